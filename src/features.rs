@@ -32,7 +32,10 @@ use std::{
 
 use anyhow::Context as _;
 
-pub(crate) use {gateway::host::introduction_url, services::share::Share};
+pub(crate) use {
+    gateway::host::introduction_url,
+    services::{share::Share, visit::ServiceFault},
+};
 
 use crate::{
     api::{
@@ -181,7 +184,11 @@ pub(crate) mod client {
     pub use super::services::client::{
         PipeReader, PipeWriter, ShareChange, ShareOptions, SharedService,
     };
-    pub use super::services::share::Share;
+    pub use super::services::{
+        share::{Proxy, Share},
+        url::{InvalidUrl, ServiceUrl},
+        visit::{KnownApplication, Rejection, ServiceFault, Visit},
+    };
     pub use super::sites::client::{
         LeftOut, LeftOutReason, PublishOptions, PublishedSite, Site, SiteList,
     };
@@ -403,6 +410,7 @@ pub(crate) fn serve(
     let (gateway, web) = gateway::daemon::start(node, daemon, web, config.access.clone())
         .context("serving sites")?;
     let _ = daemon.features.https.set(gateway::daemon::https::Https::start(node, gateway));
+    services::handlers::trials::start(runtime, node);
     let launcher = agents::daemon::launch::Launcher { config: config.clone(), dns };
     runtime.spawn(agents::daemon::run(node.clone(), peers.clone(), launcher));
     Ok((players, web))

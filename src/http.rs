@@ -33,6 +33,7 @@ pub mod metrics;
 pub(crate) mod proxy;
 pub(crate) mod range;
 mod status_page;
+pub(crate) mod upstream;
 
 use crate::{
     limits::{

@@ -117,6 +117,15 @@ pub(crate) async fn run_limited<T: Send + 'static>(
     .await
 }
 
+/// A task that is cancelled when this is dropped.
+pub(crate) struct OwnedTask<T>(pub JoinHandle<T>);
+
+impl<T> Drop for OwnedTask<T> {
+    fn drop(&mut self) {
+        self.0.abort();
+    }
+}
+
 /// The message of a panic.
 pub(crate) fn panic_message(panic: &(dyn std::any::Any + Send)) -> &str {
     let text = panic.downcast_ref::<&str>().copied();

@@ -7,7 +7,13 @@ use std::{net::IpAddr, time::Duration};
 
 use serde::{Deserialize, Serialize};
 
-use crate::{control::report::Status, id::Id, key::PublicKey, page::name::Name};
+use crate::{
+    control::report::Status,
+    features::{ServiceFault, Share},
+    id::Id,
+    key::PublicKey,
+    page::name::Name,
+};
 
 /// Something that needs attention. `Display` describes it, with its cause and remedy.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -127,6 +133,8 @@ pub enum ProblemKind {
     SiteInvalid { site: Name, reason: String },
     /// No program listens on the port of a shared service.
     ServiceNotListening { service: Name, port: u16 },
+    /// The last visit to a shared service has failed.
+    ServiceFails { share: Box<Share>, fault: ServiceFault },
     /// Something worked on the machine of a restored backup, and does not work here yet.
     AfterRestore { step: RestoreStep, is_last: bool },
     /// No upstream resolver is configured (with a `reason`), or all were dropped.
@@ -232,7 +240,7 @@ pub enum Remedy {
     /// Propose an address, or request it from the participants.
     SetAddress { page: Name, owner: String, address: IpAddr, is_request: bool },
     /// Share a service from this machine.
-    Share(Box<crate::features::Share>),
+    Share(Box<Share>),
     /// Stop sharing a service.
     Unshare { service: Name },
     /// Take lost files from a backup.

@@ -14,13 +14,18 @@ pub(crate) mod cli;
 pub(crate) mod client;
 pub(crate) mod daemon;
 pub(crate) mod handlers;
+pub(crate) mod http;
 pub(crate) mod limits;
 pub(crate) mod network;
 pub(crate) mod node;
 pub(crate) mod peers;
 #[warn(missing_docs)]
 pub(crate) mod share;
-mod text;
+pub(crate) mod text;
+#[warn(missing_docs)]
+pub(crate) mod url;
+#[warn(missing_docs)]
+pub(crate) mod visit;
 pub(crate) mod visitor_address;
 
 #[cfg(any(test, feature = "fuzzing"))]

@@ -374,6 +374,7 @@ fn sentence(kind: &ProblemKind, command: &str) -> String {
              Start the program, or stop sharing it with {command}",
             bare(service)
         ),
+        ServiceFails { share, fault } => fault.describe(share),
         AfterRestore { step, is_last } => {
             let dismiss = "\n`djdns repair --dismiss` hides the steps after the restore";
             restore_step(step, command) + if *is_last { dismiss } else { "" }

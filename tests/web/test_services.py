@@ -127,7 +127,7 @@ class Services(lab.Test):
 
     def test_each_direction_of_a_pipe_ends_alone(self):
         serve(self.ann, 7001, digest_after_end)
-        self.share(7001, "tool")
+        self.share(7001, "tool", "--no-check")
         data = os.urandom(MIB)
         for home in (self.ben, self.ann):
             done = home.execute("djdns", "pipe", "tool.ourclub", input=data, text=False)
@@ -144,7 +144,7 @@ class Services(lab.Test):
                 received.append("reset")
 
         serve(self.ann, 7002, read_after_own_end)
-        self.assertEqual(self.ann.run("share", 7002, "--at", "tool.ourclub"), "", "another port needs no vote")
+        self.assertEqual(self.ann.run("share", 7002, "--at", "tool.ourclub", "--no-check"), "", "another port needs no vote")
         for is_killed, expected in ((False, b"late"), (True, "reset")):
             pipe = self.ben.spawn("djdns", "pipe", "tool.ourclub", stdin=subprocess.PIPE, stdout=subprocess.PIPE)
             self.assertEqual(pipe.stdout.read(), b"goodbye")

@@ -5,7 +5,7 @@
 //! origins apart.
 
 mod backend;
-mod body;
+pub(crate) mod body;
 mod cache;
 mod connection;
 mod files;
@@ -13,10 +13,10 @@ mod gateway;
 mod introduction;
 mod isolation;
 mod media_types;
-mod origin;
+pub(crate) mod origin;
 mod owners;
 mod pages;
-mod proxy;
+pub(crate) mod proxy;
 mod router;
 mod send_file;
 mod visitor;

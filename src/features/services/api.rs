@@ -1,15 +1,20 @@
 //! Requests about shared services, and the messages of a pipe (W4).
 
-use std::io;
+use std::{io, net::SocketAddr};
 
 use serde::{Deserialize, Serialize};
 
-use super::share::Share;
+use super::{
+    share::Share,
+    url::Host,
+    visit::{ServiceFault, Visit},
+};
 use crate::{
     control::{read_message, write_message},
     key::RawKey,
     os::{
         control_socket::Stream,
+        interfaces,
         tcp_owner::{self, ListenerId},
     },
     page::name::Name,
@@ -29,6 +34,13 @@ pub(crate) enum ShareError {
     },
     PortZero,
     OwnPort(u16),
+    PortAndUrl,
+    InvalidHost,
+    InvalidPin,
+    /// The URL leads to where no share may lead.
+    Fault(Box<Share>, ServiceFault),
+    /// The server of an https URL does not show its certificate.
+    NothingToPin(Box<Share>, ServiceFault),
     /// Another page has the name than a moment ago.
     Moved(Name),
     IsSite(Name),
@@ -41,8 +53,18 @@ pub(crate) enum ShareError {
 /// Fails if a djdns process has the port. Both the daemon and the command check this, since a daemon without privileges
 /// cannot see the sockets of another user's console.
 pub(crate) fn refuse_own_port(share: &Share) -> Result<(), ShareError> {
-    if tcp_owner::loopback_listeners(share.port).any(ListenerId::is_of_this_program) {
-        return Err(ShareError::OwnPort(share.port));
+    let url = share.url();
+    let addresses = match url.host {
+        Host::Address(address) if interfaces::is_local(address) => {
+            vec![SocketAddr::new(address, url.port)]
+        }
+        host if host.is_localhost() => tcp_owner::loopback(url.port).to_vec(),
+        _ => Vec::new(),
+    };
+    let mut listeners =
+        addresses.into_iter().filter_map(|address| tcp_owner::listener(address).ok()?);
+    if listeners.any(ListenerId::is_of_this_program) {
+        return Err(ShareError::OwnPort(url.port));
     }
     Ok(())
 }
@@ -61,8 +83,10 @@ pub enum ServiceRequest {
     List,
     /// Opens a stream to the service of a name. After the answer, the connection carries [`PipeMessage`]s.
     Pipe { name: Name },
-    /// Checks that a service can be shared, and fills in its page. Changes nothing.
+    /// Checks that a service can be shared, and fills in its page and its pin. Changes nothing.
     Prepare(Share),
+    /// Tries one share, or all shares, as a visitor would.
+    Try { name: Option<Name> },
 }
 
 impl ServiceRequest {
@@ -85,8 +109,11 @@ pub struct ShareReport {
     pub(crate) node: RawKey,
     /// Whether the name leads to this node, by a ratified SERVICE record of the share's page.
     pub(crate) is_named: bool,
-    /// Whether a program listens on the port.
+    /// Whether a program listens on the port. For a URL: whether no connection is known to have failed.
     pub(crate) is_listening: bool,
+    /// The result of [`ServiceRequest::Try`]. `None` for other requests, and for a share that is never tried.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) visit: Option<Visit>,
 }
 
 /// A message of a pipe, in either direction.

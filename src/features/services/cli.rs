@@ -1,4 +1,4 @@
-//! `djdns share` and `djdns unshare`: offer a local port to other nodes under a name.
+//! `djdns share` and `djdns unshare`: offer a local port or a URL to other nodes under a name.
 
 use clap::{Args, Subcommand};
 use serde::Serialize;
@@ -6,7 +6,10 @@ use serde::Serialize;
 use super::{
     api::refuse_own_port,
     client::{ShareChange, ShareOptions, SharedService},
-    share,
+    share::{self, Proxy},
+    text::visit::TAKEN_FOR_LOCAL,
+    url::ServiceUrl,
+    visit::Visit,
 };
 use crate::{
     cli::{
@@ -23,32 +26,46 @@ use crate::{
 
 pub(crate) mod pipe;
 
-/// Share a local TCP port under a name.
+/// Share a local TCP port, or a web application's URL, under a name.
 ///
 /// The nodes of the page's participants then reach the service through routers and relays: with a browser, or with
-/// `djdns pipe`. The port stays on this machine. The page gets a SERVICE record, which names only this machine's node.
-/// The command proposes that record, and prints the id of the proposal.
+/// `djdns pipe`. The port or URL stays on this machine. The page gets a SERVICE record, which names only this machine's node.
+/// The command proposes that record, and prints the id of the proposal. It then tries the service as a visitor would, and
+/// says what to change if that fails.
 ///
-/// The service sees every visitor as a connection from 127.0.0.1. Run the command again to change the port or who is
-/// admitted, which needs no vote.
+/// A port carries any protocol, and its service sees every visitor as a connection from 127.0.0.1. A URL may lead to another
+/// machine, and its application gets the visitor's keys in the headers Djdns-Node and Djdns-Member. Run the command again to
+/// change the port, the URL or the options, which needs no vote.
 #[derive(Args)]
 #[command(
     subcommand_negates_reqs = true,
-    override_usage = "djdns share [OPTIONS] --at <NAME> <PORT>\n       djdns share list",
-    after_help = "EXAMPLE\n  djdns share 8096 --at films.ff.ct --public --as alice\n  djdns share list"
+    override_usage = "djdns share [OPTIONS] --at <NAME> <PORT|URL>\n       djdns share list",
+    after_help = "EXAMPLE\n  djdns share 8096 --at films.ff.ct --public --as alice\n  djdns share http://127.0.0.1:8123 --at lamps.ff.ct --public --as alice\n  djdns share list"
 )]
 pub struct Share {
     #[command(subcommand)]
     action: Option<Action>,
-    /// The TCP port on which the service listens at 127.0.0.1 or ::1
-    #[arg(required = true, value_parser = clap::value_parser!(u16).range(1..))]
-    port: Option<u16>,
+    /// The TCP port on which the service listens at 127.0.0.1 or ::1, or a URL such as https://192.168.1.20:8443
+    #[arg(required = true, value_name = "PORT|URL", value_parser = place)]
+    place: Option<Place>,
     /// The whole name, such as films.ourclub
     #[arg(long, required = true, value_name = "NAME", value_parser = args::name)]
     at: Option<Name>,
     /// Admit every node, not only the participants' nodes
     #[arg(long)]
     public: bool,
+    /// For a URL: send this Host header, in place of the shared name. The application may then take visitors for local users
+    #[arg(long, value_name = "HOST")]
+    host: Option<String>,
+    /// For a URL: leave out Forwarded and X-Forwarded-*. The application may then take visitors for local users
+    #[arg(long)]
+    no_forwarded_headers: bool,
+    /// For an https URL: accept only the server key with this SHA-256. By default a self-signed certificate's key is pinned
+    #[arg(long, value_name = "HASH")]
+    pin: Option<String>,
+    /// Never try the service, as for a program that accepts only one connection
+    #[arg(long)]
+    no_check: bool,
     /// Do not propose the record, but show the command for it. For a machine without an identity key
     #[arg(long)]
     no_propose: bool,
@@ -56,9 +73,23 @@ pub struct Share {
     casting: Casting,
 }
 
+#[derive(Clone)]
+enum Place {
+    Port(u16),
+    Url(ServiceUrl),
+}
+
+fn place(text: &str) -> std::result::Result<Place, String> {
+    if text.contains([':', '.', '/']) {
+        return text.parse::<ServiceUrl>().map(Place::Url).map_err(|error| error.to_string());
+    }
+    let port = text.parse().ok().filter(|port| *port != 0);
+    port.map(Place::Port).ok_or_else(|| "expected a port from 1 to 65535, or a URL".to_owned())
+}
+
 #[derive(Subcommand)]
 enum Action {
-    /// List the services that this machine shares.
+    /// List the services that this machine shares, and try each as a visitor would.
     #[command(after_help = "EXAMPLE\n  djdns share list")]
     List,
 }
@@ -90,11 +121,20 @@ struct Row<'a> {
     /// Whether the name leads to this node.
     named: bool,
     listening: bool,
+    /// The URL and its options.
+    #[serde(flatten)]
+    proxy: Option<Proxy>,
+    /// Whether the front page opens. Absent if the service was not tried, or does not speak HTTP.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    works: Option<bool>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    problem: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     proposal: Option<&'a OperationReport>,
 }
 
 fn row<'a>(service: &SharedService, proposal: Option<&'a OperationReport>) -> Row<'a> {
+    let fault = service.visit().and_then(Visit::fault);
     Row {
         name: service.name.to_string(),
         page: service.page.to_string(),
@@ -103,6 +143,9 @@ fn row<'a>(service: &SharedService, proposal: Option<&'a OperationReport>) -> Ro
         node: service.node.to_string(),
         named: service.is_named,
         listening: service.is_listening,
+        proxy: service.share().proxy.clone(),
+        works: fault.map(|_| false).or((service.visit() == Some(&Visit::Works)).then_some(true)),
+        problem: fault.map(|fault| fault.describe(service.share())),
         proposal,
     }
 }
@@ -114,28 +157,30 @@ fn page_of(service: &SharedService) -> String {
 
 impl Share {
     pub fn run(self, context: &mut Context) -> Result<()> {
-        let (port, name) = match (&self.action, self.port, &self.at) {
+        let share = match (&self.action, &self.place, &self.at) {
             (Some(Action::List), None, None) => return list(context),
-            (None, Some(port), Some(name)) => (port, name),
+            (None, Some(place), Some(name)) => self.share(place, name.clone())?,
             _ => return Err(ClientError::invalid("give either a port and --at NAME, or `list`")),
         };
-        let public = self.public;
-        let share = share::Share { is_public: public, ..share::Share::of_port(name.clone(), port) };
         refuse_own_port(&share).map_err(ClientError::refused)?;
         let propose = (!self.no_propose).then(|| self.casting.options());
-        let change = context.share_service(share, propose.as_ref()).inspect_err(|error| {
+        let mut change = context.share_service(share, propose.as_ref()).inspect_err(|error| {
             if matches!(error, ClientError::NotParticipant { .. } | ClientError::NoKey { .. }) {
                 context.note(
                     "note: with --no-propose, a member can propose the name on another machine",
                 );
             }
         })?;
+        let tried = try_services(context, Some(&change.service.name));
+        if let Some(service) = tried.and_then(|mut services| services.pop()) {
+            change.service = service;
+        }
         show(context, &change)?;
-        let (service, name) = (&change.service, typed_page(name));
-        let page = page_of(service);
-        context.note(match public {
-            true => format!("port {port} is shared as {name} with everybody who uses djdns"),
-            false => format!("port {port} is shared as {name} with the members of {page}"),
+        let (service, name) = (&change.service, typed_page(&change.service.name));
+        let (page, place) = (page_of(service), service.share().place());
+        context.note(match self.public {
+            true => format!("{place} is shared as {name} with everybody who uses djdns"),
+            false => format!("{place} is shared as {name} with the members of {page}"),
         });
         if service.is_named {
             context.note(format!("Visitors run `djdns open {name}`, or `djdns pipe {name}`"));
@@ -145,14 +190,62 @@ impl Share {
             context.note("The name does not lead here yet. A member proposes that with:");
             context.suggest(&format!("djdns propose {page} set {name} SERVICE {}", service.node));
         }
-        if !service.is_listening {
-            context
-                .note(format!("note: no program listens on port {port} of 127.0.0.1 or ::1 yet"));
+        match &service.share().proxy {
+            Some(proxy) => {
+                if let Some(pin) = &proxy.pin {
+                    context.note(format!("The key of its certificate is pinned: {pin}"));
+                }
+                if proxy.hides_visitors() {
+                    context.note(format!("warning: {TAKEN_FOR_LOCAL}"));
+                }
+            }
+            None if !service.is_listening => {
+                context.note(format!("note: no program listens on {place} of 127.0.0.1 or ::1 yet"));
+            }
+            None if service.visit() == Some(&Visit::Silent) => context.note(format!(
+                "note: {place} sends no HTTP response. That is fine for a service that needs no browser"
+            )),
+            None => {}
         }
+        advise(context, service);
         if !context.daemon_runs()? {
             context.note("note: the service is reachable only while `djdns serve` runs");
         }
         Ok(())
+    }
+
+    /// The share that the arguments describe.
+    fn share(&self, place: &Place, name: Name) -> Result<share::Share> {
+        let (host, omits_forwarding) = (self.host.clone(), self.no_forwarded_headers);
+        let pin = self.pin.as_ref().map(|pin| pin.replace(':', "").to_ascii_lowercase());
+        let share = match place {
+            Place::Url(url) => {
+                share::Share::of_url(name, Proxy { url: url.clone(), host, omits_forwarding, pin })
+            }
+            Place::Port(port) if host.is_some() || omits_forwarding || pin.is_some() => {
+                return Err(ClientError::invalid(format!(
+                    "--host, --no-forwarded-headers and --pin need a URL, because a port's bytes pass unchanged\n\
+                     Give http://localhost:{port} in place of {port}"
+                )));
+            }
+            Place::Port(port) => share::Share::of_port(name, *port),
+        };
+        Ok(share::Share { is_public: self.public, is_unchecked: self.no_check, ..share })
+    }
+}
+
+/// Tries services. A failure is only a note, since an older daemon still shares and lists them.
+fn try_services(context: &mut Context, name: Option<&Name>) -> Option<Vec<SharedService>> {
+    let tried = context.try_services(name);
+    tried.inspect_err(|error| context.note(format!("note: no visit was tried: {error}"))).ok()
+}
+
+/// Says why visitors do not get a service, and what mends that.
+fn advise(context: &Context, service: &SharedService) {
+    let Some(fault) = service.visit().and_then(Visit::fault) else { return };
+    context.note(format!("warning: {}", fault.explain(service.share())));
+    if let Some(mended) = fault.mended(service.share()) {
+        context.suggest(&mended.command());
     }
 }
 
@@ -162,8 +255,8 @@ impl Unshare {
         let options = ShareOptions { public: false, no_propose, propose };
         let change = context.unshare(&self.name, &options)?;
         show(context, &change)?;
-        let (port, name) = (change.service.port, typed_page(&self.name));
-        context.note(format!("port {port} is no longer shared as {name}"));
+        let (place, name) = (change.service.share().place(), typed_page(&self.name));
+        context.note(format!("{place} is no longer shared as {name}"));
         Ok(())
     }
 }
@@ -178,7 +271,10 @@ fn show(context: &mut Context, ShareChange { service, proposal }: &ShareChange) 
 }
 
 fn list(context: &mut Context) -> Result<()> {
-    let services = context.shared_services()?;
+    let mut services = context.shared_services()?;
+    if !services.is_empty() {
+        services = try_services(context, None).unwrap_or(services);
+    }
     if context.json {
         let rows: Vec<Row> = services.iter().map(|service| row(service, None)).collect();
         return output::print_json(&rows);
@@ -189,18 +285,22 @@ fn list(context: &mut Context) -> Result<()> {
     }
     let mut rows = Table::new(["NAME", "PORT", "FOR", "STATE"]);
     for service in &services {
-        let state = match service {
-            SharedService { page_name: None, .. } => "its page is missing",
-            SharedService { is_named: false, .. } => "the name does not lead here",
-            SharedService { is_listening: false, .. } => "nothing listens",
-            _ => "ready",
+        let state = match (service, service.visit()) {
+            (SharedService { page_name: None, .. }, _) => "its page is missing".to_owned(),
+            (SharedService { is_named: false, .. }, _) => "the name does not lead here".to_owned(),
+            (_, Some(visit)) => visit.state(),
+            (SharedService { is_listening: false, .. }, _) => "nothing listens".to_owned(),
+            _ => "not tried".to_owned(),
         };
+        let url = service.share().proxy.as_ref().map(|proxy| table::text(&proxy.url));
         rows.row([
             table::text(bare(&service.name)),
-            table::number(service.port),
+            url.unwrap_or_else(|| table::number(service.port)),
             table::text(if service.public { "everybody" } else { "members" }),
             table::text(state),
         ]);
     }
-    output::print(&rows.render(context.style))
+    output::print(&rows.render(context.style))?;
+    services.iter().for_each(|service| advise(context, service));
+    Ok(())
 }

@@ -1,4 +1,4 @@
-//! Shares local ports under names, and connects to the services that other machines share.
+//! Shares ports and URLs under names, and connects to the services that other machines share.
 
 use std::io::{self, Read, Write};
 
@@ -6,6 +6,7 @@ use super::{
     api::{PipeEnd, PipeMessage, ShareError, ShareReport},
     limits::SERVICE_BUFFER_BYTES,
     share::Share,
+    visit::Visit,
 };
 use crate::{
     api::calls::Call,
@@ -46,7 +47,7 @@ pub struct SharedService {
     pub page: Id,
     /// That page's name. `None` if the page is no longer stored here.
     pub page_name: Option<Name>,
-    /// The TCP port on the loopback address.
+    /// The TCP port on the loopback address, or 0 for a URL.
     pub port: u16,
     /// Whether every node is admitted.
     pub public: bool,
@@ -54,14 +55,15 @@ pub struct SharedService {
     pub node: PublicKey,
     /// Whether the name leads to this node.
     pub is_named: bool,
-    /// Whether a program listens on the port.
+    /// Whether a program listens on the port. For a URL: whether no connection is known to have failed.
     pub is_listening: bool,
     share: Share,
+    visit: Option<Visit>,
 }
 
 impl SharedService {
     fn of(report: ShareReport) -> Result<SharedService> {
-        let ShareReport { share, page_name, node, is_named, is_listening } = report;
+        let ShareReport { share, page_name, node, is_named, is_listening, visit } = report;
         Ok(SharedService {
             name: share.name.clone(),
             page: share.page,
@@ -72,12 +74,18 @@ impl SharedService {
             is_named,
             is_listening,
             share,
+            visit,
         })
     }
 
     /// What is shared, and how.
     pub fn share(&self) -> &Share {
         &self.share
+    }
+
+    /// What [`Client::try_services`] has found. `None` if the service was not tried, or nothing listens on its port.
+    pub fn visit(&self) -> Option<&Visit> {
+        self.visit.as_ref()
     }
 }
 
@@ -104,7 +112,7 @@ impl Client {
     /// Shares a service. With `propose`, also proposes the SERVICE record, unless the name leads here already.
     ///
     /// # Errors
-    /// If no page has the name, if the port belongs to djdns, or as [`Client::propose`]. Nothing is shared then.
+    /// If no page has the name, if the port belongs to djdns, if the URL is not allowed, or as [`Client::propose`]. Nothing is shared then.
     pub fn share_service(
         &mut self,
         share: Share,
@@ -151,6 +159,16 @@ impl Client {
     /// If the node cannot be reached.
     pub fn shared_services(&mut self) -> Result<Vec<SharedService>> {
         self.call_about_shares(super::calls::list())?.into_iter().map(SharedService::of).collect()
+    }
+
+    /// Tries the service of a name, or all services of this machine, as a visitor would. That takes up to 30 seconds.
+    ///
+    /// # Errors
+    /// If nothing is shared under the name, or the daemon is too old.
+    pub fn try_services(&mut self, name: Option<&Name>) -> Result<Vec<SharedService>> {
+        let tried =
+            self.call_or_explain(super::calls::try_shares(name.cloned()), "cannot try services")?;
+        tried.into_iter().map(SharedService::of).collect()
     }
 
     /// Opens a byte stream to the service of a name. Its two halves may be used by different threads.

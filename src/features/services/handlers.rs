@@ -1,11 +1,14 @@
 //! Handles requests about shared services (W4).
 
 pub(crate) mod machine;
+pub(crate) mod trials;
 
 use super::{
     Target,
     api::{ServiceRequest, ShareError, ShareReport, refuse_own_port},
+    peers::connector::Connector,
     share::Share,
+    visit::{ServiceFault, Visit},
 };
 use crate::{
     api::problem::{Problem, ProblemKind, Remedy, RestoreStep},
@@ -28,7 +31,11 @@ pub(crate) fn handle(
         ServiceRequest::Check { name, port, is_public } => {
             vec![check(api, Share { is_public, ..Share::of_port(name, port) })?]
         }
-        ServiceRequest::Prepare(share) => vec![check(api, share)?],
+        ServiceRequest::Prepare(share) => {
+            let (share, connector) = (check(api, share)?, Connector::new(node));
+            vec![trials::block_on(api, Box::pin(trials::settle_url(node, &connector, share)))??]
+        }
+        ServiceRequest::Try { name } => return try_shares(api, name),
         ServiceRequest::Share(share) => {
             if check(api, share.clone())? != share {
                 return Err(ShareError::Moved(share.name).into());
@@ -48,6 +55,18 @@ pub(crate) fn handle(
         }
     };
     Ok(shares.into_iter().map(|share| report(node, share)).collect())
+}
+
+fn try_shares(api: Api<'_>, name: Option<Name>) -> Result<Vec<ShareReport>, Failure> {
+    let (node, services) = (api.node, &api.node.features.services);
+    let shares = match name {
+        Some(name) => vec![services.get(&name).ok_or(ShareError::NotShared(name))?],
+        None => services.list(),
+    };
+    let connector = Connector::new(node);
+    trials::block_on(api, Box::pin(trials::try_shares(node, &connector, shares.clone())))?;
+    let tried = |share| ShareReport { visit: services.visits.of(&share), ..report(node, share) };
+    Ok(shares.into_iter().map(tried).collect())
 }
 
 fn look_up(node: &Node, name: &Name) -> Lookup {
@@ -72,8 +91,12 @@ fn check(api: Api<'_>, share: Share) -> Result<Share, ShareError> {
     if page.page().is_demonstration() && !share.is_public {
         return Err(ShareError::Demonstration { name, page: page.page().name().clone() });
     }
-    if share.port == 0 {
-        return Err(ShareError::PortZero);
+    match &share.proxy {
+        None if share.port == 0 => return Err(ShareError::PortZero),
+        Some(_) if share.port != 0 => return Err(ShareError::PortAndUrl),
+        Some(proxy) if !proxy.has_valid_host() => return Err(ShareError::InvalidHost),
+        Some(proxy) if !proxy.has_valid_pin() => return Err(ShareError::InvalidPin),
+        _ => {}
     }
     // Without a daemon this process may be a program that shares a port of its own.
     if api.daemon.is_some() {
@@ -90,26 +113,45 @@ pub(crate) fn report(node: &Node, share: Share) -> ShareReport {
         }
         _ => false,
     };
+    let is_listening = if share.proxy.is_some() {
+        !last_fault(node, &share).is_some_and(|fault| fault.is_of_connection())
+    } else {
+        tcp_owner::loopback_listeners(share.port).next().is_some()
+    };
     ShareReport {
         page_name: node.page(&share.page).map(|page| page.page().name().clone()),
         node: key,
         is_named,
-        is_listening: tcp_owner::loopback_listeners(share.port).next().is_some(),
+        is_listening,
+        visit: None,
         share,
     }
 }
 
-/// The shared services whose visitors are refused, because their programs do not run.
+fn last_fault(node: &Node, share: &Share) -> Option<ServiceFault> {
+    node.features.services.visits.of(share).as_ref().and_then(Visit::fault).cloned()
+}
+
+/// The shared services whose programs do not run, or whose last visit has failed. Old visits are repeated afterwards.
 pub(crate) fn problems(api: Api<'_>) -> Vec<Problem> {
+    let services = &api.node.features.services;
     // Without a daemon nothing is shared.
-    let shares = api.daemon.map(|_| api.node.features.services.list()).unwrap_or_default();
-    let reports = shares.into_iter().map(|share| report(api.node, share));
-    let problem = |ShareReport { share, .. }| {
-        let kind =
-            ProblemKind::ServiceNotListening { service: share.name.clone(), port: share.port };
-        Problem::new(kind).with(Remedy::Unshare { service: share.name })
+    let shares = api.daemon.map(|_| services.list()).unwrap_or_default();
+    if !shares.is_empty() {
+        services.visits.wanted.notify_one();
+    }
+    let problem = |ShareReport { share, is_listening, .. }| {
+        if share.proxy.is_none() && !is_listening {
+            let kind =
+                ProblemKind::ServiceNotListening { service: share.name.clone(), port: share.port };
+            return Some(Problem::new(kind).with(Remedy::Unshare { service: share.name }));
+        }
+        let fault = last_fault(api.node, &share)?;
+        let remedy = fault.mended(&share).map(|mended| Remedy::Share(Box::new(mended)));
+        Some(Problem::new(ProblemKind::ServiceFails { share: Box::new(share), fault }).with(remedy))
     };
-    reports.filter(|report| report.is_named && !report.is_listening).map(problem).collect()
+    let reports = shares.into_iter().map(|share| report(api.node, share));
+    reports.filter(|report| report.is_named).filter_map(problem).collect()
 }
 
 /// A step for each share whose name does not lead to this node after a restore.

@@ -59,3 +59,28 @@ pub(crate) const SERVICE_AWAY_PATIENCE: Duration = Duration::from_secs(2);
 pub(crate) const SERVICE_JUST_PARTED: Duration = Duration::from_secs(60);
 /// Time without news of a machine after which a node that does not host the page takes it for away (choice).
 pub(crate) const SERVICE_AWAY_AFTER: Duration = Duration::from_secs(3600);
+
+/// Addresses of a URL that are tried (choice: what fits into [`SERVICE_REQUEST_TIME`]).
+pub(crate) const SERVICE_ADDRESSES_MAX: usize = 3;
+/// The longest time for one address of a URL to accept (choice: one lost packet, and the system's search for an absent neighbour).
+pub(crate) const SERVICE_CONNECT_TIME: Duration = Duration::from_secs(4);
+/// The longest wait of a URL's proxy for the head of a request (choice: longer than the visitor's gateway keeps a connection).
+pub(crate) const SERVICE_HEAD_TIME: Duration = Duration::from_secs(120);
+
+/// The longest time for a trial of a share (choice: a person waits for it).
+pub(crate) const TRIAL_TIME: Duration = Duration::from_secs(30);
+/// The longest wait for one response of a trial (choice: the first page of an application on a small machine).
+pub(crate) const TRIAL_RESPONSE_TIME: Duration = Duration::from_secs(5);
+/// How long a trial waits for a server that speaks first (choice: sshd starts a process before it greets).
+pub(crate) const TRIAL_PAUSE: Duration = Duration::from_millis(200);
+/// Redirects that a trial follows (choice: a front page, a default view and a login need three).
+pub(crate) const TRIAL_REDIRECTS_MAX: usize = 5;
+/// Bytes of a page in which a trial looks for the application's name (choice: the title comes early).
+pub(crate) const TRIAL_BODY_BYTES_MAX: usize = 16 * KIB;
+/// Trials that run at a time (choice).
+pub(crate) const TRIALS_AT_ONCE_MAX: usize = 32;
+/// The age at which a failed visit is repeated, and a successful visit (choice: health checks must not fill an application's log).
+pub(crate) const TRIAL_FAILED_AGE: Duration = Duration::from_secs(15);
+pub(crate) const TRIAL_WORKING_AGE: Duration = Duration::from_secs(300);
+/// The longest pause between the trials of a failing share, while the list of problems is not read (choice).
+pub(crate) const TRIAL_RETRY_PAUSE_MAX: Duration = Duration::from_secs(3600);

@@ -17,9 +17,9 @@ use quinn::{
     VarInt,
 };
 use quinn_proto::{ConnectionIdGenerator, RandomConnectionIdGenerator};
-use tokio::{net::TcpStream, sync::watch, time::timeout};
+use tokio::{sync::watch, time::timeout};
 
-pub(crate) use self::stream::ServiceStream;
+pub(crate) use self::{socket::ServiceSocket, stream::ServiceStream};
 use super::{
     Refusal, StreamRequest,
     limits::{
@@ -38,6 +38,7 @@ use crate::{
 };
 
 mod calls;
+mod socket;
 mod stream;
 pub(crate) mod visitors;
 
@@ -67,7 +68,7 @@ pub(crate) trait ServiceHost: Send + Sync + 'static {
 
 /// A connection to a local service, for one stream.
 pub(crate) struct Admitted {
-    pub socket: TcpStream,
+    pub socket: ServiceSocket,
     /// Completes when the stream has to end.
     pub revoked: BoxFuture<'static, ()>,
 }

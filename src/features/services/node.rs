@@ -1,26 +1,34 @@
-//! The local ports that this machine shares, and who is admitted to them (W4).
+//! The services that this machine shares, and who is admitted to them (W4).
 //!
-//! A SERVICE record names only a node. The port is known here alone, for one name on one page, so no record can lead to
+//! A SERVICE record names only a node. The port or URL is known here alone, for one name on one page, so no record can lead to
 //! another port.
 
-use std::{collections::BTreeMap, sync::Mutex};
+pub(crate) mod visits;
+
+use std::{
+    collections::BTreeMap,
+    sync::{Arc, Mutex},
+};
 
 use tokio::sync::watch;
 
+use self::visits::Visits;
 use super::{
     Refusal, StreamRequest,
     api::ShareError,
     limits::SERVICES_MAX,
-    share::{Share, parse, write},
+    share::{Identity, Share, parse, write},
+    visit::Visit,
 };
 use crate::{
     control::request::Failure,
-    governance::Governance,
+    governance::{Governance, machines::MachineList, presence::Presence, statement::Statement},
     id::Id,
-    key::PublicKey,
+    key::{PublicKey, RawKey},
     node::{Node, sentence},
     page::name::Name,
     store::{Store, files},
+    time::Tick,
     util::mutex::lock,
 };
 
@@ -30,6 +38,7 @@ pub(crate) struct SharedServices {
     table: watch::Sender<Table>,
     /// Held while the file is written.
     writing: Mutex<()>,
+    pub visits: Arc<Visits>,
 }
 
 /// Everything that admission depends on. Reading it never waits for the node.
@@ -42,8 +51,8 @@ pub(crate) struct Table {
 
 /// The permission for one stream.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Grant {
-    pub port: u16,
+pub(crate) struct Grant<'a> {
+    pub share: &'a Share,
     /// Whether the stream counts for the participants' limit.
     pub is_participant: bool,
 }
@@ -54,13 +63,13 @@ impl Table {
         &self,
         visitor: Option<&PublicKey>,
         request: &StreamRequest,
-    ) -> Result<Grant, Refusal> {
+    ) -> Result<Grant<'_>, Refusal> {
         let share = self.shares.get(&request.name).filter(|share| share.page == request.page);
         let share = share.ok_or(Refusal::NotShared)?;
         let is_named = |node| self.pages.get(&share.page).is_some_and(|page| names(page, node));
         let is_participant = !request.is_guest && visitor.is_none_or(is_named);
         match is_participant || share.is_public {
-            true => Ok(Grant { port: share.port, is_participant }),
+            true => Ok(Grant { share, is_participant }),
             false => Err(Refusal::NotAdmitted),
         }
     }
@@ -68,6 +77,14 @@ impl Table {
     /// Whether a node belongs to a participant of any page with a share.
     pub fn is_participant(&self, node: &PublicKey) -> bool {
         self.pages.values().any(|page| names(page, node))
+    }
+
+    /// Who visits a share of this page from a node.
+    pub fn identify(&self, page: &Id, node: PublicKey, is_guest: bool) -> Identity {
+        let page = self.pages.get(page).filter(|page| !is_guest && names(page, &node));
+        let member = page.and_then(|page| only_member(page, &node.raw()));
+        let name = member.and_then(|it| Some(it.as_presence()?.name()?.to_owned()));
+        Identity { node, is_guest, member: member.map(Statement::author), name }
     }
 
     fn has_share_on(&self, page: &Id) -> bool {
@@ -80,12 +97,22 @@ fn names(page: &Governance, node: &PublicKey) -> bool {
     !page.page().is_demonstration() && page.seating().includes(node)
 }
 
+/// The presence of the participant who has a node, unless several have it. A participant can list any node.
+pub(crate) fn only_member<'p>(page: &'p Governance, node: &RawKey) -> Option<&'p Statement> {
+    let is_listed =
+        |it: &Presence| it.node.contains(node) || MachineList::of(it).get(node).is_some();
+    let takes_part = |it: &&Statement| page.page().roster().power(&it.author()).is_some();
+    let listing = page.presences().filter(|it| it.as_presence().is_some_and(is_listed));
+    let mut members = listing.filter(takes_part);
+    members.next().filter(|_| members.next().is_none())
+}
+
 impl SharedServices {
     /// Reads the file. If it is lost, nothing is shared.
     pub(crate) fn open(store: &Store) -> SharedServices {
         let shares = parse(&store.load(files::SERVICES));
         let table = watch::Sender::new(Table { shares, pages: BTreeMap::new() });
-        SharedServices { table, writing: Mutex::default() }
+        SharedServices { table, writing: Mutex::default(), visits: Arc::default() }
     }
 
     /// The table, with notification of its changes.
@@ -96,6 +123,18 @@ impl SharedServices {
     /// The shares, ordered by name.
     pub fn list(&self) -> Vec<Share> {
         self.table.borrow().shares.values().cloned().collect()
+    }
+
+    pub fn get(&self, name: &Name) -> Option<Share> {
+        self.table.borrow().shares.get(name).cloned()
+    }
+
+    /// Notes a visit, unless the share has changed meanwhile.
+    pub fn note_visit(&self, share: &Share, visit: Visit, now: Tick) {
+        let table = self.table.borrow();
+        if table.shares.get(&share.name) == Some(share) {
+            self.visits.note(share, visit, now);
+        }
     }
 
     /// Notes the new state of a page, or that the page is gone.
@@ -141,6 +180,7 @@ impl SharedServices {
         let page = |share: &Share| Some((share.page, state.page(&share.page)?.clone()));
         let pages = shares.values().filter_map(page).collect();
         self.table.send_replace(Table { shares, pages });
+        self.visits.forget(name);
         stored.map(|()| previous)
     }
 }
@@ -162,7 +202,7 @@ mod tests {
     fn admit(is_local: bool, name: &str, page: Id, is_guest: bool) -> Result<u16, Refusal> {
         let stranger = SecretKey::from_seed(&[9; 32]).public();
         let request = StreamRequest { page, name: Name::parse(name).unwrap(), is_guest };
-        table().admit((!is_local).then_some(&stranger), &request).map(|grant| grant.port)
+        table().admit((!is_local).then_some(&stranger), &request).map(|grant| grant.share.port)
     }
 
     /// W4 accepts: strangers and guests at a public service, and this machine's user at any service.

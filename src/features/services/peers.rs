@@ -1,65 +1,66 @@
-//! Finds the node of a shared service, and connects the streams of visitors to local ports (W4).
+//! Finds the node of a shared service, and connects the streams of visitors to ports and URLs (W4).
 //!
 //! [`super::node`] decides who is admitted, and [`super::network`] carries the bytes.
 
-use std::{
-    io,
-    net::SocketAddr,
-    num::NonZeroUsize,
-    sync::{Arc, Mutex},
-};
+pub(crate) mod connector;
+pub(crate) mod trial;
+
+use std::sync::Arc;
 
 use futures_util::future::BoxFuture;
-use lru::LruCache;
 use tokio::{
-    net::TcpStream,
+    io::duplex,
     sync::{Semaphore, watch},
     time::timeout,
 };
 
+use self::connector::Connector;
 use super::{
     Caller, Refusal, ServiceError, StreamRequest, Target,
+    http::{self, Application},
     limits::{
-        SERVICE_OPEN_TIME, SERVICE_PARTICIPANT_STREAMS_MAX, SERVICE_REQUEST_TIME,
-        SERVICE_STRANGER_STREAMS_MAX, SERVICES_MAX,
+        SERVICE_BUFFER_BYTES, SERVICE_OPEN_TIME, SERVICE_PARTICIPANT_STREAMS_MAX,
+        SERVICE_REQUEST_TIME, SERVICE_STRANGER_STREAMS_MAX,
     },
-    network::{Admitted, ServiceHost, ServiceStream},
-    node::Table,
+    network::{Admitted, ServiceHost, ServiceSocket, ServiceStream},
+    node::{Table, visits::Visits},
+    share::{Identity, Proxy, Share},
+    visit::{ServiceFault, Visit},
 };
 use crate::{
+    features::gateway::http::Stream,
     id::Id,
     key::PublicKey,
     limits::*,
     network::Peer,
     node::Node,
-    os::{
-        sockets,
-        tcp_owner::{self, ListenerId},
-    },
+    page::name::Name,
     peers::{Peers, Shared},
-    runtime::spawn_blocking,
+    runtime::{self, OwnedTask, spawn_blocking},
     sync::Replica,
-    util::mutex::lock,
+    system,
 };
 
-/// Connects admitted streams to the shared ports of this machine. A clone shares the limits.
+/// Connects admitted streams to the shared ports and URLs of this machine. A clone shares the limits.
 #[derive(Clone)]
 pub(crate) struct LocalPorts {
+    key: PublicKey,
     table: watch::Receiver<Table>,
+    visits: Arc<Visits>,
     participants: Arc<Semaphore>,
     strangers: Arc<Semaphore>,
-    /// The listener that was checked last at each address, and whether it is one of djdns.
-    checked: Arc<Mutex<LruCache<SocketAddr, (ListenerId, bool)>>>,
+    connector: Connector,
 }
 
 impl LocalPorts {
     pub(crate) fn new(node: &Node) -> LocalPorts {
-        let addresses = NonZeroUsize::new(SERVICES_MAX).unwrap_or(NonZeroUsize::MIN);
         LocalPorts {
+            key: node.key(),
             table: node.features.services.watch(),
+            visits: node.features.services.visits.clone(),
             participants: Arc::new(Semaphore::new(SERVICE_PARTICIPANT_STREAMS_MAX)),
             strangers: Arc::new(Semaphore::new(SERVICE_STRANGER_STREAMS_MAX)),
-            checked: Arc::new(Mutex::new(LruCache::new(addresses))),
+            connector: Connector::new(node),
         }
     }
 
@@ -69,52 +70,76 @@ impl LocalPorts {
         visitor: Option<PublicKey>,
         request: StreamRequest,
     ) -> Result<Admitted, Refusal> {
-        let grant = self.table.borrow().admit(visitor.as_ref(), &request)?;
-        let limit = if grant.is_participant { &self.participants } else { &self.strangers };
+        let (share, is_participant) = {
+            let table = self.table.borrow();
+            let grant = table.admit(visitor.as_ref(), &request)?;
+            (grant.share.clone(), grant.is_participant)
+        };
+        let limit = if is_participant { &self.participants } else { &self.strangers };
         let permit = limit.clone().try_acquire_owned().map_err(|_| Refusal::Busy)?;
-        let socket = timeout(SERVICE_REQUEST_TIME, self.connect_to(grant.port)).await;
-        let socket = socket.map_err(|_| Refusal::Busy)??;
+        let socket = match share.proxy.clone() {
+            Some(proxy) => {
+                let (near, far) = duplex(SERVICE_BUFFER_BYTES);
+                let (node, is_guest) = (visitor.unwrap_or(self.key), request.is_guest);
+                let url =
+                    SharedUrl { host: self.clone(), share: share.clone(), proxy, node, is_guest };
+                let _task = OwnedTask(runtime::spawn(http::serve(far, Arc::new(url))));
+                ServiceSocket::Proxy { stream: near, _task }
+            }
+            None => match timeout(SERVICE_REQUEST_TIME, self.connector.open_port(share.port)).await
+            {
+                Ok(Ok(socket)) => ServiceSocket::Port(socket),
+                Ok(Err(ServiceFault::NotListening)) => return Err(Refusal::NotListening),
+                Ok(Err(_)) => return Err(Refusal::NotShared),
+                Err(_) => return Err(Refusal::Busy),
+            },
+        };
         let mut table = self.table;
         let revoked = Box::pin(async move {
             let _permit = permit;
-            let port = |table: &Table| table.admit(visitor.as_ref(), &request).map(|new| new.port);
-            drop(table.wait_for(|table| port(table) != Ok(grant.port)).await);
+            let holds = |table: &Table| {
+                let grant = table.admit(visitor.as_ref(), &request);
+                grant
+                    .is_ok_and(|new| new.share.port == share.port && new.share.proxy == share.proxy)
+            };
+            drop(table.wait_for(|table| !holds(table)).await);
         });
         Ok(Admitted { socket, revoked })
     }
+}
 
-    async fn connect_to(&self, port: u16) -> Result<TcpStream, Refusal> {
-        for address in tcp_owner::loopback(port) {
-            let Ok(socket) = sockets::connect(address).await else { continue };
-            // djdns may have taken the port after it was shared. Its ports trust connections from this machine.
-            return match self.is_port_of_djdns(address).await {
-                Ok(false) => {
-                    let _ = socket.set_nodelay(true);
-                    Ok(socket)
-                }
-                Ok(true) => Err(Refusal::NotShared),
-                Err(error) => {
-                    tracing::debug!(%address, %error, "cannot tell which program has a shared port");
-                    Err(Refusal::NotShared)
-                }
-            };
-        }
-        Err(Refusal::NotListening)
+/// The application at a shared URL, for one stream.
+struct SharedUrl {
+    host: LocalPorts,
+    share: Share,
+    proxy: Proxy,
+    node: PublicKey,
+    is_guest: bool,
+}
+
+impl Application for SharedUrl {
+    fn name(&self) -> &Name {
+        &self.share.name
     }
 
-    async fn is_port_of_djdns(&self, address: SocketAddr) -> io::Result<bool> {
-        // A program that serves a single connection has closed its listener by now.
-        let Some(listener) = tcp_owner::listener(address)? else { return Ok(false) };
-        let known = lock(&self.checked).get(&address).copied();
-        if let Some((_, is_own)) = known.filter(|(checked, _)| *checked == listener) {
-            return Ok(is_own);
-        }
-        let is_own = spawn_blocking(move || listener.is_of_this_program()).await?;
-        if is_own {
-            tracing::warn!(%address, "a shared port now belongs to djdns itself, so its visitors are refused");
-        }
-        lock(&self.checked).put(address, (listener, is_own));
-        Ok(is_own)
+    fn proxy(&self) -> &Proxy {
+        &self.proxy
+    }
+
+    fn visitor(&self) -> Identity {
+        self.host.table.borrow().identify(&self.share.page, self.node, self.is_guest)
+    }
+
+    fn connect(&self) -> BoxFuture<'_, Result<Box<dyn Stream>, ServiceFault>> {
+        Box::pin(async move {
+            let (connected, visits) =
+                (self.host.connector.open_url(&self.proxy).await, &self.host.visits);
+            match &connected {
+                Ok(_) => visits.note_connected(&self.share),
+                Err(fault) => visits.note(&self.share, Visit::Fails(fault.clone()), system::tick()),
+            }
+            connected
+        })
     }
 }
 

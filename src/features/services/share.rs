@@ -8,8 +8,10 @@ use std::collections::BTreeMap;
 use data_encoding::BASE64;
 use serde::{Deserialize, Serialize};
 
+use super::url::{Host, ServiceUrl};
 use crate::{
     id::Id,
+    key::PublicKey,
     page::{codec::reader::from_named_slice, name::Name},
 };
 
@@ -21,16 +23,89 @@ pub struct Share {
     pub name: Name,
     /// The page that has the name, and whose participants are admitted. The node fills it in.
     pub page: Id,
-    /// The TCP port on the loopback address.
+    /// The TCP port on the loopback address. It is 0 for a URL, so that no program of version 0.3 takes that for a local port.
     pub port: u16,
     /// Whether every node is admitted, and not only the nodes of the page's participants.
     pub is_public: bool,
+    /// Set if the share is a URL. This node is then an HTTP proxy.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub proxy: Option<Proxy>,
+    /// Whether this node never tries the service.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_unchecked: bool,
+}
+
+/// How the sharing node passes requests to a URL.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Proxy {
+    /// The application's server.
+    pub url: ServiceUrl,
+    /// The `Host` that the application gets, in place of the name in the visitor's address.
+    pub host: Option<String>,
+    /// Whether `Forwarded` and `X-Forwarded-*` are left out.
+    pub omits_forwarding: bool,
+    /// The SHA-256 of the server's public key, in lower-case hex. Without it, an https server needs a certificate that this
+    /// machine trusts. The node fills it in when a URL without such a certificate is first shared.
+    pub pin: Option<String>,
+}
+
+/// What a sharing node knows about the visitor of a stream.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Identity {
+    /// The key that the handshake has proved.
+    pub node: PublicKey,
+    /// Whether the visitor lacks the rights of that node.
+    pub is_guest: bool,
+    /// The only participant who has the node.
+    pub member: Option<PublicKey>,
+    /// The name that this participant has chosen.
+    pub name: Option<String>,
+}
+
+impl Proxy {
+    /// The default options for a URL.
+    pub fn to(url: ServiceUrl) -> Proxy {
+        Proxy { url, host: None, omits_forwarding: false, pin: None }
+    }
+
+    /// These options, and besides them the URL's own host, no forwarding headers, or both.
+    pub(crate) fn varied(&self, own_host: bool, no_forwarding: bool) -> Proxy {
+        let host = own_host.then(|| self.url.authority()).or_else(|| self.host.clone());
+        Proxy { host, omits_forwarding: self.omits_forwarding || no_forwarding, ..self.clone() }
+    }
+
+    /// Whether the options remove the signs by which applications tell remote visitors from local users.
+    pub(crate) fn hides_visitors(&self) -> bool {
+        self.omits_forwarding || self.host.is_some()
+    }
+
+    pub(crate) fn has_valid_host(&self) -> bool {
+        self.host.as_deref().is_none_or(|host| Host::with_port(host).is_ok())
+    }
+
+    pub(crate) fn has_valid_pin(&self) -> bool {
+        let is_digit = |byte| matches!(byte, b'0'..=b'9' | b'a'..=b'f');
+        self.pin
+            .as_deref()
+            .is_none_or(|pin| self.url.is_tls && pin.len() == 64 && pin.bytes().all(is_digit))
+    }
 }
 
 impl Share {
     /// A TCP port of the loopback address, for the page's participants.
     pub fn of_port(name: Name, port: u16) -> Share {
-        Share { name, page: Id::ZERO, port, is_public: false }
+        Share { name, page: Id::ZERO, port, is_public: false, proxy: None, is_unchecked: false }
+    }
+
+    /// A web application at a URL, for the page's participants.
+    pub fn of_url(name: Name, proxy: Proxy) -> Share {
+        Share { proxy: Some(proxy), ..Share::of_port(name, 0) }
+    }
+
+    /// The URL that is shared, or that a shared port has if it speaks HTTP.
+    pub(crate) fn url(&self) -> ServiceUrl {
+        self.proxy.as_ref().map_or_else(|| ServiceUrl::of_localhost(self.port), |it| it.url.clone())
     }
 
     /// Whether version 0.3 knows all options of this share. It would ignore the other options in a request.
@@ -68,4 +143,42 @@ pub(crate) fn parse(text: &[u8]) -> BTreeMap<Name, Share> {
     };
     let text = String::from_utf8_lossy(text);
     text.lines().filter_map(line).map(|share| (share.name.clone(), share)).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const PAGE: Id = Id::from_bytes([1; 32]);
+
+    #[test]
+    fn version_0_3_reads_only_plain_shares() {
+        let released =
+            format!("{PAGE} 8096 participants films.club.\n{PAGE} 80 public wiki.club.\n");
+        let mut shares = parse(released.as_bytes());
+        assert_eq!(write(&shares), released.as_bytes());
+        let proxy = Proxy::to("https://10.0.0.5:8443".parse().unwrap()).varied(true, true);
+        let proxy = Proxy { pin: Some("ab".repeat(32)), ..proxy };
+        let share = Share { page: PAGE, ..Share::of_url(Name::parse("z.club").unwrap(), proxy) };
+        shares.insert(share.name.clone(), share);
+        let written = String::from_utf8(write(&shares)).unwrap();
+        assert_eq!(parse(written.as_bytes()), shares);
+        let added = written.strip_prefix(&released).unwrap();
+        assert_eq!(Id::from_hex(added.split(' ').next().unwrap()), None);
+    }
+
+    #[test]
+    fn a_plain_share_keeps_its_released_bytes() {
+        #[derive(Serialize)]
+        struct Released {
+            name: Name,
+            page: Id,
+            port: u16,
+            is_public: bool,
+        }
+        let name = Name::parse("films.club").unwrap();
+        let released = Released { name: name.clone(), page: Id::ZERO, port: 80, is_public: false };
+        let bytes = rmp_serde::to_vec_named(&released).unwrap();
+        assert_eq!(rmp_serde::to_vec_named(&Share::of_port(name, 80)).unwrap(), bytes);
+    }
 }

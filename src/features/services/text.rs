@@ -1,19 +1,48 @@
 //! The sentences about shared services, and the commands that they name.
 
+pub(crate) mod visit;
+
 use std::fmt::{self, Display, Formatter};
 
 use super::{ServiceError, api::ShareError, limits::SERVICES_MAX, share::Share};
-use crate::control::{request::Failure, shell_word::typed_page};
+use crate::control::{
+    request::Failure,
+    shell_word::{typed, typed_page},
+};
 
 impl Share {
     /// The command that shares this service.
     pub(crate) fn command(&self) -> String {
-        let mut command = format!("djdns share {} --at {}", self.port, typed_page(&self.name));
+        let target = self.proxy.as_ref().map_or_else(|| self.port.to_string(), |it| typed(&it.url));
+        let mut command = format!("djdns share {target} --at {}", typed_page(&self.name));
+        if let Some(proxy) = &self.proxy {
+            for (option, value) in [("host", &proxy.host), ("pin", &proxy.pin)] {
+                command.extend(value.as_ref().map(|value| format!(" --{option} {}", typed(value))));
+            }
+            if proxy.omits_forwarding {
+                command += " --no-forwarded-headers";
+            }
+        }
+        if self.is_unchecked {
+            command += " --no-check";
+        }
         if self.is_public {
             command += " --public";
         }
         command
     }
+
+    /// "port 8096", or the URL.
+    pub(crate) fn place(&self) -> String {
+        self.proxy.as_ref().map_or_else(|| format!("port {}", self.port), |it| it.url.to_string())
+    }
+}
+
+fn own_port(port: u16) -> String {
+    format!(
+        "port {port} belongs to djdns itself, and cannot be shared\n\
+         Visitors would get the rights of this machine's users. Give the port of another program"
+    )
 }
 
 impl Display for ShareError {
@@ -42,10 +71,22 @@ impl Display for ShareError {
                  Everybody can act as its participant. Choose a name of your own page, or add --public"
             ),
             PortZero => write!(f, "0 is not a port. Give the TCP port of the service"),
-            OwnPort(port) => write!(
+            OwnPort(port) => f.write_str(&own_port(*port)),
+            PortAndUrl => write!(f, "a share has a port or a URL, but not both"),
+            InvalidHost => write!(
                 f,
-                "port {port} belongs to djdns itself, and cannot be shared\n\
-                 Visitors would get the rights of this machine's users. Give the port of another program"
+                "the value of --host is no host name\nGive a name or an address, with or without a port, such as localhost:8888"
+            ),
+            InvalidPin => write!(
+                f,
+                "the value of --pin is no key of an https URL\nGive the SHA-256 of the server's public key, as 64 hex digits"
+            ),
+            Fault(share, fault) => f.write_str(&fault.explain(share)),
+            NothingToPin(share, fault) => write!(
+                f,
+                "{} is not shared, because its certificate could not be read\n{}",
+                share.place(),
+                fault.explain(share)
             ),
             Moved(name) => {
                 write!(f, "{name} has just moved to another page. Run the command again")

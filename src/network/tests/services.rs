@@ -12,7 +12,7 @@ use crate::{
     features::services::{
         Caller, Refusal, ServiceError, StreamRequest, Target,
         limits::{SERVICE_STREAMS_MAX, SERVICE_UPLOAD_WINDOW_BYTES},
-        network::{Admitted, ServiceHost, ServiceStream},
+        network::{Admitted, ServiceHost, ServiceSocket, ServiceStream},
     },
     id::Id,
     page::name::Name,
@@ -40,6 +40,7 @@ impl ServiceHost for Host {
         Box::pin(async move {
             is_admitted.then_some(()).ok_or(Refusal::NotAdmitted)?;
             let socket = TcpStream::connect(address).await.map_err(|_| Refusal::NotListening)?;
+            let socket = ServiceSocket::Port(socket);
             Ok(Admitted { socket, revoked: Box::pin(async move { drop(revoked.changed().await) }) })
         })
     }

@@ -1,6 +1,6 @@
 //! Connects to an origin by TLS: never without checking its TLSA records, and never to this machine (W5).
 
-mod dane;
+pub(crate) mod dane;
 
 use std::{
     io,

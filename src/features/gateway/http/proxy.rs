@@ -4,7 +4,7 @@
 //! visitor, and only while the page still has the records for which it was opened.
 
 mod guard;
-mod headers;
+pub(crate) mod headers;
 
 pub(super) use headers::is_proxied;
 

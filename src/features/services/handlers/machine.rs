@@ -6,11 +6,9 @@ use crate::{
     features::services::{
         Target,
         limits::{SERVICE_AWAY_AFTER, SERVICE_JUST_PARTED},
+        node::only_member,
     },
-    governance::{
-        Governance, machines::MachineList, operation::Register, presence::Presence,
-        statement::Statement,
-    },
+    governance::{Governance, operation::Register},
     key::PublicKey,
     node::Node,
 };
@@ -22,7 +20,7 @@ pub(crate) fn of(api: Api<'_>, target: &Target) -> Option<ServiceMachine> {
     let member = member(node, &page, target);
     let owner = member.and_then(|it| Some(page.presence(&it)?.as_presence()?.name()?.to_owned()));
     if key == node.key() {
-        let share = node.features.services.list().into_iter().find(|it| it.name == target.name);
+        let share = node.features.services.get(&target.name);
         let is_shared = share.is_some();
         let is_listening = share.is_some_and(|share| super::report(node, share).is_listening);
         return Some(ServiceMachine {
@@ -47,14 +45,8 @@ pub(crate) fn of(api: Api<'_>, target: &Target) -> Option<ServiceMachine> {
 
 /// The only member who has named the machine. Otherwise the member who set the service's name.
 fn member(node: &Node, page: &Governance, target: &Target) -> Option<PublicKey> {
-    let is_listed = |presence: &Presence| {
-        presence.node.contains(&target.node)
-            || MachineList::of(presence).get(&target.node).is_some()
-    };
-    let presences = page.presences().filter(|it| it.as_presence().is_some_and(is_listed));
-    let mut members = presences.map(Statement::author);
-    if let (Some(only), None) = (members.next(), members.next()) {
-        return Some(only);
+    if let Some(only) = only_member(page, &target.node) {
+        return Some(only.author());
     }
     let owner = target.name.relative_to(page.page().name()).ok()?;
     Some(node.stored_statement(&target.page, &page.version(&Register::Entry(owner)))?.author())

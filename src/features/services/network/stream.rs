@@ -8,12 +8,9 @@ use std::{
 
 use futures_util::future::BoxFuture;
 use quinn::{ReadError, RecvStream, SendStream, WriteError};
-use tokio::{
-    io::{AsyncRead, AsyncWrite, ReadBuf},
-    net::TcpStream,
-};
+use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
-use super::{Admitted, BROKEN, InUse, REVOKED};
+use super::{Admitted, BROKEN, InUse, REVOKED, ServiceSocket};
 use crate::network::fault::why_ended;
 
 /// A byte stream to a service. Like a TCP connection, it can be shut down for writing, and dropping it closes it.
@@ -27,7 +24,7 @@ enum Kind {
     },
     /// The service is on this machine. `revoked` is `None` after it has completed.
     Local {
-        socket: TcpStream,
+        socket: ServiceSocket,
         revoked: Option<BoxFuture<'static, ()>>,
     },
 }
@@ -45,7 +42,7 @@ impl ServiceStream {
     pub(crate) fn abort(mut self) {
         match &mut self.0 {
             Kind::Remote { send, .. } => drop(send.reset(BROKEN)),
-            Kind::Local { socket, .. } => super::visitors::reset_on_close(socket),
+            Kind::Local { socket, .. } => socket.reset_on_close(),
         }
     }
 

@@ -5,21 +5,16 @@ use std::{
     net::SocketAddr,
     pin::pin,
     sync::{Arc, Mutex},
-    time::Duration,
 };
 
 use bytes::BytesMut;
 use quinn::{Connection, RecvStream, SendStream, VarInt};
 use tokio::{
-    io::{AsyncReadExt, AsyncWriteExt},
-    net::{
-        TcpStream,
-        tcp::{ReadHalf, WriteHalf},
-    },
+    io::{AsyncReadExt, AsyncWriteExt, ReadHalf, WriteHalf, split},
     time::{sleep, timeout},
 };
 
-use super::{Admitted, BROKEN, REVOKED, ServiceHost, Usage};
+use super::{Admitted, BROKEN, REVOKED, ServiceHost, ServiceSocket, Usage};
 use crate::{
     features::services::{
         OPEN, Refusal, StreamRequest,
@@ -148,12 +143,7 @@ async fn serve_stream(
     };
     // Neither side may take an interrupted transfer for complete.
     let _ = (send.reset(code), recv.stop(code));
-    reset_on_close(&socket);
-}
-
-/// Makes closing a socket send a reset instead of an orderly end.
-pub(super) fn reset_on_close(socket: &TcpStream) {
-    let _ = socket2::SockRef::from(socket).set_linger(Some(Duration::ZERO));
+    socket.reset_on_close();
 }
 
 async fn read_request(recv: &mut RecvStream) -> Option<StreamRequest> {
@@ -174,12 +164,12 @@ enum Download {
 
 /// Copies in both directions, until both have ended.
 async fn copy(
-    socket: &mut TcpStream,
+    socket: &mut ServiceSocket,
     send: &mut SendStream,
     recv: &mut RecvStream,
     connection: &Connection,
 ) -> io::Result<()> {
-    let (from_service, to_service) = socket.split();
+    let (from_service, to_service) = split(socket);
     let mut upload = pin!(upload(recv, to_service));
     let mut download = pin!(download(from_service, send, connection));
     let both = async {
@@ -200,7 +190,10 @@ async fn copy(
     }
 }
 
-async fn upload(recv: &mut RecvStream, mut to_service: WriteHalf<'_>) -> io::Result<()> {
+async fn upload(
+    recv: &mut RecvStream,
+    mut to_service: WriteHalf<&mut ServiceSocket>,
+) -> io::Result<()> {
     let mut buffer = vec![0; SERVICE_BUFFER_BYTES];
     while let Some(count) = recv.read(&mut buffer).await? {
         if to_service.write_all(&buffer[..count]).await.is_err() {
@@ -215,7 +208,7 @@ async fn upload(recv: &mut RecvStream, mut to_service: WriteHalf<'_>) -> io::Res
 }
 
 async fn download(
-    mut from_service: ReadHalf<'_>,
+    mut from_service: ReadHalf<&mut ServiceSocket>,
     send: &mut SendStream,
     connection: &Connection,
 ) -> io::Result<Download> {

@@ -27,9 +27,27 @@ pub(super) fn client_config(
     records: &[Tlsa],
     base: ServerName<'static>,
 ) -> Result<Arc<ClientConfig>, Error> {
+    config(Some(records.to_vec()), base)
+}
+
+/// The TLS settings for a caller that checks the certificate itself, before it sends anything. The handshake only proves that
+/// the server has the certificate's key.
+pub(crate) fn config_for_any_key(name: ServerName<'static>) -> Result<Arc<ClientConfig>, Error> {
+    config(None, name)
+}
+
+/// The SubjectPublicKeyInfo of a certificate.
+pub(crate) fn key_of(certificate: &[u8]) -> Option<&[u8]> {
+    Fields::of(certificate).map(|fields| fields.key)
+}
+
+fn config(
+    records: Option<Vec<Tlsa>>,
+    base: ServerName<'static>,
+) -> Result<Arc<ClientConfig>, Error> {
     let provider = Arc::new(ring::default_provider());
     let algorithms = provider.signature_verification_algorithms;
-    let verifier = Verifier { records: records.to_vec(), base, algorithms };
+    let verifier = Verifier { records, base, algorithms };
     let mut config = ClientConfig::builder_with_provider(provider)
         .with_safe_default_protocol_versions()?
         .dangerous()
@@ -43,14 +61,15 @@ pub(super) fn client_config(
 
 #[derive(Debug)]
 struct Verifier {
-    records: Vec<Tlsa>,
+    /// `None` accepts every certificate.
+    records: Option<Vec<Tlsa>>,
     base: ServerName<'static>,
     algorithms: WebPkiSupportedAlgorithms,
 }
 
 impl Verifier {
     fn with_usage(&self, usage: Usage) -> impl Iterator<Item = &Tlsa> {
-        self.records.iter().filter(move |record| record.usage() == Some(usage))
+        self.records.iter().flatten().filter(move |record| record.usage() == Some(usage))
     }
 
     fn names(&self, usage: Usage, certificate: &[u8]) -> bool {
@@ -94,7 +113,7 @@ impl ServerCertVerifier for Verifier {
         now: UnixTime,
     ) -> Result<ServerCertVerified, Error> {
         // The record alone binds the key to the name, so names and dates are ignored (RFC 7671 section 5.1).
-        if self.names(Usage::EndEntity, leaf) {
+        if self.records.is_none() || self.names(Usage::EndEntity, leaf) {
             return Ok(ServerCertVerified::assertion());
         }
         let anchors = self.anchors(leaf, issuers);
@@ -216,7 +235,7 @@ mod tests {
     fn accepts(record: Tlsa, chain: &[&Certificate]) -> bool {
         let base = ServerName::try_from(NAME).unwrap();
         let algorithms = ring::default_provider().signature_verification_algorithms;
-        let verifier = Verifier { records: vec![record], base: base.clone(), algorithms };
+        let verifier = Verifier { records: Some(vec![record]), base: base.clone(), algorithms };
         let issuers: Vec<Certificate> = chain[1..].iter().map(|&issuer| issuer.clone()).collect();
         let now = UnixTime::since_unix_epoch(Duration::from_secs(1_780_000_000));
         verifier.verify_server_cert(chain[0], &issuers, &base, &[], now).is_ok()

@@ -23,7 +23,7 @@ const HOP_BY_HOP: [&str; 9] = [
 ];
 
 /// Beginnings of the headers in which a proxy describes its client or the original request. Servers trust them.
-const FROM_PROXIES: [&str; 13] = [
+pub(crate) const FROM_PROXIES: [&str; 13] = [
     "cf-connecting-ip",
     "client-ip",
     "forwarded",
@@ -198,11 +198,11 @@ fn is_from_proxy(name: &HeaderName) -> bool {
     FROM_PROXIES.iter().any(|beginning| name.starts_with(beginning))
 }
 
-fn text<'h>(headers: &'h HeaderMap, name: &str) -> Option<&'h str> {
+pub(crate) fn text<'h>(headers: &'h HeaderMap, name: &str) -> Option<&'h str> {
     str::from_utf8(headers.get(name)?.as_bytes()).ok()
 }
 
-fn set(headers: &mut HeaderMap, name: &'static str, value: &str) {
+pub(crate) fn set(headers: &mut HeaderMap, name: &'static str, value: &str) {
     match HeaderValue::from_str(value) {
         Ok(value) => headers.insert(name, value),
         Err(_) => headers.remove(name),
@@ -216,17 +216,17 @@ fn items(headers: &HeaderMap, name: HeaderName) -> impl Iterator<Item = &[u8]> {
 }
 
 /// Whether a head is part of a WebSocket handshake. Other upgrades, such as `h2c`, would carry requests past the gateway.
-pub(super) fn is_websocket(headers: &HeaderMap) -> bool {
+pub(crate) fn is_websocket(headers: &HeaderMap) -> bool {
     items(headers, header::CONNECTION).any(|item| item.eq_ignore_ascii_case(b"upgrade"))
         && items(headers, header::UPGRADE).any(|item| item.eq_ignore_ascii_case(b"websocket"))
 }
 
 /// Whether a body has a transfer coding that hyper does not undo.
-pub(super) fn has_other_coding(headers: &HeaderMap) -> bool {
+pub(crate) fn has_other_coding(headers: &HeaderMap) -> bool {
     items(headers, header::TRANSFER_ENCODING).any(|item| !item.eq_ignore_ascii_case(b"chunked"))
 }
 
-fn remove_hop_by_hop(headers: &mut HeaderMap, is_websocket: bool) {
+pub(crate) fn remove_hop_by_hop(headers: &mut HeaderMap, is_websocket: bool) {
     if headers.contains_key(header::TRANSFER_ENCODING) {
         headers.remove(header::CONTENT_LENGTH);
     }

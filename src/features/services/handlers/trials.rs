@@ -1,0 +1,106 @@
+//! Tries the shares of this machine: for a command, and in the daemon for the list of problems (W4).
+
+use std::{sync::Arc, thread};
+
+use futures_util::{StreamExt, stream};
+use tokio::{runtime::Builder, time::sleep};
+
+use crate::{
+    control::request::Failure,
+    daemon::api::Api,
+    features::services::{
+        api::ShareError,
+        limits::{TRIAL_FAILED_AGE, TRIAL_RETRY_PAUSE_MAX, TRIALS_AT_ONCE_MAX},
+        peers::{connector::Connector, trial::Trial},
+        share::Share,
+        visit::ServiceFault,
+    },
+    node::Node,
+    runtime::Spawner,
+    system,
+};
+
+/// Tries shares, and notes the visits in the node.
+pub(super) async fn try_shares(node: &Node, connector: &Connector, shares: Vec<Share>) {
+    let trial = |share: Share| async move {
+        let trial = Trial { connector: connector.clone(), share: share.clone(), node: node.key() };
+        let visit = trial.run().await;
+        node.features.services.note_visit(&share, visit, system::tick());
+    };
+    let trials: Vec<_> =
+        shares.into_iter().filter(|share| !share.is_unchecked).map(trial).collect();
+    let mut running = stream::iter(trials).buffer_unordered(TRIALS_AT_ONCE_MAX);
+    while running.next().await.is_some() {}
+}
+
+/// Tries each share at the daemon's start, and again when the list of problems is read. It repeats failed visits by itself, so
+/// that a problem goes away once it is mended.
+pub(crate) fn start(runtime: &Spawner, node: &Arc<Node>) {
+    runtime.spawn(repeat(node.clone(), Connector::new(node)));
+}
+
+async fn repeat(node: Arc<Node>, connector: Connector) {
+    let (services, mut pause) = (&node.features.services, TRIAL_FAILED_AGE);
+    loop {
+        let (mut due, now) = (services.list(), system::tick());
+        due.retain(|share| services.visits.is_due(share, now));
+        try_shares(&node, &connector, due).await;
+        let fails =
+            |share: &Share| services.visits.of(share).is_some_and(|it| it.fault().is_some());
+        let has_fault = services.list().iter().any(fails);
+        pause = tokio::select! {
+            () = services.visits.wanted.notified() => TRIAL_FAILED_AGE,
+            () = sleep(pause), if has_fault => TRIAL_RETRY_PAUSE_MAX.min(pause * 2),
+        };
+    }
+}
+
+/// Checks where the URL of a share leads, and pins its server's key unless this machine trusts the certificate.
+///
+/// A URL that is shared already keeps its pin, so that repeating a command never accepts another key.
+pub(super) async fn settle_url(
+    node: &Node,
+    connector: &Connector,
+    mut share: Share,
+) -> Result<Share, ShareError> {
+    let Some(mut proxy) = share.proxy.clone() else { return Ok(share) };
+    match connector.check(&proxy.url).await {
+        // The server may be off, and its name with it.
+        Ok(()) | Err(ServiceFault::NoAddress) => {}
+        Err(fault) => return Err(ShareError::Fault(Box::new(share), fault)),
+    }
+    if !proxy.url.is_tls || proxy.pin.is_some() {
+        return Ok(share);
+    }
+    let earlier = node.features.services.get(&share.name).and_then(|earlier| earlier.proxy);
+    proxy.pin = match earlier.filter(|earlier| earlier.url == proxy.url) {
+        Some(earlier) => earlier.pin,
+        None => match connector.open_url(&proxy).await {
+            Ok(_) => None,
+            Err(ServiceFault::OtherKey(hash)) => Some(hash),
+            Err(fault) => return Err(ShareError::NothingToPin(Box::new(share), fault)),
+        },
+    };
+    share.proxy = Some(proxy);
+    Ok(share)
+}
+
+/// Waits for work with sockets. Without a daemon it gets a thread, since the calling program may be inside a runtime.
+pub(super) fn block_on<T: Send>(
+    api: Api<'_>,
+    work: impl Future<Output = T> + Send,
+) -> Result<T, Failure> {
+    if let Some(daemon) = api.daemon {
+        return Ok(daemon.runtime().block_on(work));
+    }
+    let runtime = Builder::new_current_thread().enable_all().build().map_err(Failure::refused)?;
+    let run = move || {
+        let result = runtime.block_on(work);
+        runtime.shutdown_background();
+        result
+    };
+    thread::scope(|scope| {
+        let running = thread::Builder::new().spawn_scoped(scope, run).map_err(Failure::refused)?;
+        Ok(running.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic)))
+    })
+}

@@ -1,0 +1,169 @@
+//! The sharing node's HTTP proxy, which serves the streams of a share by URL (W4).
+//!
+//! A visitor sees an ordinary HTTP/1.1 server, so released nodes need no change. Each stream keeps one connection to the
+//! application, which no other stream uses. The visitor decides how long it waits: the proxy ends with its stream.
+
+pub(crate) mod heads;
+pub(crate) mod tls;
+
+use std::{
+    convert::Infallible,
+    sync::{Arc, Mutex},
+};
+
+use futures_util::future::BoxFuture;
+use http_body_util::BodyExt;
+use hyper::{
+    Method, Request, Response, StatusCode,
+    body::{Body as _, Incoming},
+    header::{self, HeaderValue},
+    server::conn::http1,
+    service::service_fn,
+    upgrade::{self, OnUpgrade},
+};
+use hyper_util::rt::{TokioIo, TokioTimer};
+use tokio::io::{DuplexStream, copy_bidirectional_with_sizes};
+
+use self::heads::Translation;
+use super::{
+    limits::{SERVICE_BUFFER_BYTES, SERVICE_HEAD_TIME},
+    share::{Identity, Proxy},
+    visit::{ProxyError, ServiceFault},
+};
+use crate::{
+    features::gateway::{
+        http::{
+            Body, Stream,
+            body::{BodyError, full},
+            proxy::headers::{has_other_coding, is_websocket},
+        },
+        limits::WEB_BUFFER_BYTES,
+    },
+    http::upstream::Upstream,
+    page::name::Name,
+    util::mutex::lock,
+};
+
+/// The application behind one stream.
+pub(crate) trait Application: Send + Sync + 'static {
+    /// The shared name.
+    fn name(&self) -> &Name;
+
+    fn proxy(&self) -> &Proxy;
+
+    /// The stream's visitor, by the present state of the page.
+    fn visitor(&self) -> Identity;
+
+    /// Opens a new connection.
+    fn connect(&self) -> BoxFuture<'_, Result<Box<dyn Stream>, ServiceFault>>;
+}
+
+/// The state of one stream. Its requests come one after the other.
+struct Session {
+    application: Arc<dyn Application>,
+    /// The connection of the last response, and whether another request may use it.
+    upstream: Mutex<Option<(Upstream, bool)>>,
+    /// The visitor's and the application's end of a WebSocket.
+    tunnel: Mutex<Option<[OnUpgrade; 2]>>,
+}
+
+/// Serves one stream until it ends.
+pub(crate) async fn serve(stream: DuplexStream, application: Arc<dyn Application>) {
+    let session =
+        Arc::new(Session { application, upstream: Mutex::default(), tunnel: Mutex::default() });
+    if let Err(error) = session.clone().serve_requests(stream).await {
+        tracing::debug!(%error, "a stream to a shared URL ended with an error");
+    }
+    let Some([near, far]) = lock(&session.tunnel).take() else { return };
+    if let Ok((near, far)) = tokio::try_join!(near, far) {
+        let (mut near, mut far, size) =
+            (TokioIo::new(near), TokioIo::new(far), SERVICE_BUFFER_BYTES);
+        let _ = copy_bidirectional_with_sizes(&mut near, &mut far, size, size).await;
+    }
+}
+
+impl Session {
+    fn serve_requests(
+        self: Arc<Self>,
+        stream: DuplexStream,
+    ) -> BoxFuture<'static, hyper::Result<()>> {
+        let respond =
+            service_fn(move |request| -> BoxFuture<'static, Result<Response<Body>, Infallible>> {
+                let session = self.clone();
+                Box::pin(async move {
+                    Ok(session.pass(request).await.unwrap_or_else(|error| error.response()))
+                })
+            });
+        let serving = http1::Builder::new()
+            .timer(TokioTimer::new())
+            .header_read_timeout(SERVICE_HEAD_TIME)
+            .max_buf_size(WEB_BUFFER_BYTES)
+            .half_close(true)
+            .serve_connection(TokioIo::new(stream), respond);
+        Box::pin(serving.with_upgrades())
+    }
+
+    async fn pass(&self, mut request: Request<Incoming>) -> Result<Response<Body>, ProxyError> {
+        if request.method() == Method::CONNECT || has_other_coding(request.headers()) {
+            return Err(ProxyError::Unsupported);
+        }
+        let application = &self.application;
+        let near = is_websocket(request.headers()).then(|| upgrade::on(&mut request));
+        let (mut head, body) = request.into_parts();
+        let translation = Translation::new(&head.headers, application.name(), application.proxy());
+        translation.rewrite_request(&mut head, &application.visitor(), near.is_some());
+        if body.size_hint().exact().is_none() {
+            head.headers.insert(header::TRANSFER_ENCODING, HeaderValue::from_static("chunked"));
+        }
+        let mut response = self.send(Request::from_parts(head, body)).await?;
+        if has_other_coding(response.headers()) {
+            return Err(ProxyError::NoResponse);
+        }
+        if response.status() == StatusCode::SWITCHING_PROTOCOLS {
+            // After any other upgrade, requests would pass without their headers being checked.
+            let near =
+                near.filter(|_| is_websocket(response.headers())).ok_or(ProxyError::NoResponse)?;
+            *lock(&self.tunnel) = Some([near, upgrade::on(&mut response)]);
+        }
+        let (mut head, body) = response.into_parts();
+        translation.rewrite_response(&mut head);
+        Ok(Response::from_parts(head, body.map_err(BodyError::from).boxed_unsync()))
+    }
+
+    /// Sends a request on the kept connection, or on a new connection.
+    async fn send(&self, request: Request<Incoming>) -> Result<Response<Incoming>, ProxyError> {
+        let (head, body) = request.into_parts();
+        // An application may respond before it has read an upload, whose rest would then block the connection.
+        let is_reusable = body.is_end_stream();
+        // It may also close a kept connection at any moment, so only a request that may be sent twice uses it.
+        let is_repeatable = is_reusable && head.method.is_idempotent();
+        let kept = lock(&self.upstream).take().filter(|(_, is_free)| *is_free && is_repeatable);
+        if let Some((mut upstream, _)) = kept
+            && let Ok(response) = upstream.send(Request::from_parts(head.clone(), full(""))).await
+        {
+            *lock(&self.upstream) = Some((upstream, true));
+            return Ok(response);
+        }
+        let stream = self.application.connect().await.map_err(ProxyError::Connection)?;
+        let mut upstream = Upstream::new(stream).await.map_err(|_| ProxyError::NoResponse)?;
+        let request = Request::from_parts(head, body.map_err(BodyError::from).boxed_unsync());
+        let response = upstream.send(request).await.map_err(|_| ProxyError::NoResponse)?;
+        *lock(&self.upstream) = Some((upstream, is_reusable));
+        Ok(response)
+    }
+}
+
+impl ProxyError {
+    /// The response for the visitor.
+    fn response(&self) -> Response<Body> {
+        let mut response = Response::new(full(self.to_string()));
+        *response.status_mut() = match self {
+            ProxyError::Unsupported => StatusCode::NOT_IMPLEMENTED,
+            _ => StatusCode::BAD_GATEWAY,
+        };
+        let headers = response.headers_mut();
+        headers.insert(header::CONTENT_TYPE, HeaderValue::from_static("text/plain; charset=utf-8"));
+        headers.insert(header::CACHE_CONTROL, HeaderValue::from_static("no-store"));
+        response
+    }
+}

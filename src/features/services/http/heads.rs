@@ -1,0 +1,237 @@
+//! Rewrites the heads of requests and responses on the sharing node (W4).
+//!
+//! A visitor can write any bytes into a stream, so only the proven node key is trusted.
+
+use std::fmt::Write;
+
+use hyper::{
+    HeaderMap, StatusCode, Uri, Version,
+    header::{self, HeaderName},
+    http::{request, response},
+};
+
+use crate::{
+    features::{
+        gateway::http::proxy::headers::{FROM_PROXIES, remove_hop_by_hop, set, text},
+        services::{
+            share::{Identity, Proxy},
+            url::Host,
+            visitor_address::visitor_address,
+        },
+    },
+    page::name::Name,
+};
+
+/// Beginnings of the headers in which djdns and other proxies name a user.
+const IDENTITIES: [&str; 7] = [
+    "cf-access-",
+    "djdns-",
+    "tailscale-",
+    "x-auth-request-",
+    "x-authentik-",
+    "x-goog-authenticated-user-",
+    "x-webauth-",
+];
+
+/// The address of one request, as the visitor and as the application know it.
+pub(crate) struct Translation<'a> {
+    proxy: &'a Proxy,
+    /// Such as `https://films.ourclub`.
+    visitor_origin: String,
+    /// The scheme and host that the application is told.
+    scheme: &'static str,
+    host: String,
+}
+
+impl<'a> Translation<'a> {
+    /// For a request with these headers to the service `name`.
+    pub fn new(headers: &HeaderMap, name: &Name, proxy: &'a Proxy) -> Translation<'a> {
+        let is_https = text(headers, "x-forwarded-proto") == Some("https");
+        let scheme = if is_https { "https" } else { "http" };
+        let claimed = text(headers, "host").filter(|host| Host::with_port(host).is_ok());
+        let claimed = claimed.map_or_else(|| name.to_host(), str::to_ascii_lowercase);
+        let visitor_origin = format!("{scheme}://{claimed}");
+        let (scheme, host) = match &proxy.host {
+            Some(host) => (proxy.url.scheme(), host.clone()),
+            None if is_host_of(&claimed, name) => (scheme, claimed),
+            // Any other host could select another virtual host of the server, or pass for a local user's request.
+            None => (scheme, name.to_host()),
+        };
+        Translation { proxy, visitor_origin, scheme, host }
+    }
+
+    /// Replaces all that a request says about its sender with what is known of the visitor.
+    pub fn rewrite_request(
+        &self,
+        head: &mut request::Parts,
+        visitor: &Identity,
+        is_websocket: bool,
+    ) {
+        head.version = Version::HTTP_11;
+        head.uri = head.uri.path_and_query().cloned().map(Uri::from).unwrap_or_default();
+        head.extensions.clear();
+        let headers = &mut head.headers;
+        remove_hop_by_hop(headers, is_websocket);
+        // This node has answered it.
+        headers.remove(header::EXPECT);
+        let claims: Vec<HeaderName> =
+            headers.keys().filter(|name| is_claim(name)).cloned().collect();
+        for name in claims {
+            headers.remove(name);
+        }
+        let Translation { scheme, host, .. } = self;
+        set(headers, "host", host);
+        // Applications compare these headers with `Host`. Another site's origin stays as it is.
+        for name in ["origin", "referer", "destination"] {
+            let rest = text(headers, name).and_then(|url| url.strip_prefix(&self.visitor_origin));
+            if let Some(rest) = rest.filter(|rest| rest.is_empty() || rest.starts_with('/')) {
+                let url = format!("{scheme}://{host}{rest}");
+                set(headers, name, &url);
+            }
+        }
+        if !self.proxy.omits_forwarding {
+            let client = visitor_address(&visitor.node.raw());
+            set(
+                headers,
+                "forwarded",
+                &format!("for=\"[{client}]\";host=\"{host}\";proto={scheme}"),
+            );
+            set(headers, "x-forwarded-for", &client.to_string());
+            set(headers, "x-forwarded-host", host);
+            set(headers, "x-forwarded-proto", scheme);
+        }
+        // An application that admits a node must not admit its guests by mistake.
+        let node_header = if visitor.is_guest { "djdns-guest-node" } else { "djdns-node" };
+        set(headers, node_header, &visitor.node.to_string());
+        if let Some(member) = visitor.member {
+            set(headers, "djdns-member", &member.to_string());
+        }
+        if let Some(name) = &visitor.name {
+            set(headers, "djdns-display-name", &percent_encoded(name));
+        }
+    }
+
+    /// Points redirects to the application's own address at the visitor's address.
+    pub fn rewrite_response(&self, head: &mut response::Parts) {
+        head.version = Version::HTTP_11;
+        let headers = &mut head.headers;
+        remove_hop_by_hop(headers, head.status == StatusCode::SWITCHING_PROTOCOLS);
+        for name in ["location", "content-location"] {
+            if let Some(path) = text(headers, name).and_then(|url| self.own_path(url)) {
+                let url = format!("{}{path}", self.visitor_origin);
+                set(headers, name, &url);
+            }
+        }
+        let refresh = text(headers, "refresh").and_then(|refresh| refresh.split_once('='));
+        if let Some((delay, url)) = refresh
+            && let Some(path) = self.own_path(url)
+        {
+            let refresh = format!("{delay}={}{path}", self.visitor_origin);
+            set(headers, "refresh", &refresh);
+        }
+    }
+
+    /// The rest of an absolute URL after its host, if it names this application.
+    pub fn own_path<'u>(&self, url: &'u str) -> Option<&'u str> {
+        let (scheme, rest) = url.split_once("//")?;
+        let default_port = match scheme.to_ascii_lowercase().as_str() {
+            "http:" => ":80",
+            "https:" => ":443",
+            "" => "",
+            _ => return None,
+        };
+        let (authority, path) = rest.split_at(rest.find(['/', '?', '#']).unwrap_or(rest.len()));
+        let short = authority.strip_suffix(default_port).unwrap_or(authority);
+        let is_named = |own: &str| [authority, short].iter().any(|it| it.eq_ignore_ascii_case(own));
+        (is_named(&self.host) || is_named(&self.proxy.url.authority())).then_some(path)
+    }
+}
+
+/// Whether a gateway serves the name under this host.
+fn is_host_of(authority: &str, name: &Name) -> bool {
+    let Ok((host, _)) = Host::with_port(authority) else { return false };
+    let suffixes = ["", ".localhost", ".djdns.alt", ".djdns.alt.localhost"];
+    host.to_string().strip_prefix(&name.to_host()).is_some_and(|rest| suffixes.contains(&rest))
+}
+
+/// Whether an application may read a header as a proxy's statement about the visitor.
+fn is_claim(name: &HeaderName) -> bool {
+    // CGI, PHP and their heirs turn `-`, `.` and other signs into `_`.
+    let name = name.as_str().replace(|sign: char| !sign.is_ascii_alphanumeric(), "-");
+    FROM_PROXIES.iter().chain(&IDENTITIES).any(|beginning| name.starts_with(beginning))
+}
+
+fn percent_encoded(text: &str) -> String {
+    let mut encoded = String::new();
+    for byte in text.bytes() {
+        if byte.is_ascii_alphanumeric() || b"-._~".contains(&byte) {
+            encoded.push(byte.into());
+        } else {
+            let _ = write!(encoded, "%{byte:02X}");
+        }
+    }
+    encoded
+}
+
+#[cfg(test)]
+mod tests {
+    use hyper::Request;
+
+    use super::*;
+    use crate::key::SecretKey;
+
+    fn proxy() -> Proxy {
+        Proxy::to("http://10.0.0.5:8080".parse().unwrap())
+    }
+
+    fn visitor() -> Identity {
+        let [node, member] = [1, 2].map(|seed| SecretKey::from_seed(&[seed; 32]).public());
+        Identity { node, is_guest: false, member: Some(member), name: Some("Zoë B".to_owned()) }
+    }
+
+    fn passed(proxy: &Proxy, visitor: &Identity, sent: &[(&str, &str)]) -> HeaderMap {
+        let request =
+            sent.iter().fold(Request::get("/"), |it, (name, value)| it.header(*name, *value));
+        let (mut head, ()) = request.body(()).unwrap().into_parts();
+        let name = Name::parse("films.club").unwrap();
+        Translation::new(&head.headers, &name, proxy).rewrite_request(&mut head, visitor, false);
+        head.headers
+    }
+
+    /// W4 refuses: identity and forwarding headers of the visitor, in every spelling.
+    #[test]
+    fn a_visitor_cannot_forge_an_identity() {
+        let names = "Djdns-Node djdns_member DJDNS.Member djdns~display-name X_Forwarded_For \
+                     x.forwarded.for Forwarded X-Real-IP Remote_User Tailscale-User-Login";
+        let mut sent: Vec<_> = names.split(' ').map(|name| (name, "forged")).collect();
+        sent.push(("Connection", "djdns-node, x-forwarded-for"));
+        let (proxy, visitor) = (proxy(), visitor());
+        let headers = passed(&proxy, &visitor, &sent);
+        assert_eq!(headers, passed(&proxy, &visitor, &[]));
+        assert_eq!(headers["djdns-node"], visitor.node.to_string());
+        assert_eq!(headers["djdns-display-name"], "Zo%C3%AB%20B");
+        assert_eq!(headers["x-forwarded-for"], visitor_address(&visitor.node.raw()).to_string());
+    }
+
+    #[test]
+    fn a_visitor_cannot_choose_another_host() {
+        let host = |claimed| passed(&proxy(), &visitor(), &[("host", claimed)])["host"].clone();
+        assert_eq!(host("films.club.localhost:8055"), "films.club.localhost:8055");
+        for claimed in ["localhost", "router.lan", "films.club.example", "films.club:1@a", "a\"b"] {
+            assert_eq!(host(claimed), "films.club", "{claimed}");
+        }
+    }
+
+    #[test]
+    fn only_the_own_origin_follows_the_host() {
+        let proxy = proxy().varied(true, true);
+        let origin = |origin| {
+            let sent = [("host", "films.club"), ("x-forwarded-proto", "https"), ("origin", origin)];
+            let headers = passed(&proxy, &visitor(), &sent);
+            assert!(!headers.contains_key("forwarded"));
+            headers["origin"].clone()
+        };
+        assert_eq!(origin("https://films.club"), "http://10.0.0.5:8080");
+        assert_eq!(origin("https://films.club.example"), "https://films.club.example");
+    }
+}

@@ -1,0 +1,68 @@
+//! TLS to the server of a URL share, whose key is pinned or has a certificate that this machine trusts (W4).
+
+use std::sync::LazyLock;
+
+use data_encoding::HEXLOWER;
+use rustls::{
+    CertificateError, RootCertStore,
+    client::{verify_server_cert_signed_by_trust_anchor, verify_server_name},
+    crypto::ring,
+    pki_types::{CertificateDer, ServerName, UnixTime},
+    server::ParsedCertificate,
+};
+use sha2::{Digest, Sha256};
+use tokio::net::TcpStream;
+use tokio_rustls::{TlsConnector, client::TlsStream};
+
+use crate::{
+    features::{
+        gateway::http::origin::dane,
+        services::{url::Host, visit::ServiceFault},
+    },
+    os::root_certificates,
+    runtime::spawn_blocking,
+};
+
+/// Connects by TLS. Nothing is sent to a server that fails the check. `now` is for the dates of a certificate without a pin.
+pub(crate) async fn handshake(
+    socket: TcpStream,
+    host: &Host,
+    pin: Option<&str>,
+    now: UnixTime,
+) -> Result<TlsStream<TcpStream>, ServiceFault> {
+    fn failed(error: impl ToString) -> ServiceFault {
+        ServiceFault::Handshake(error.to_string())
+    }
+    let name = match host {
+        Host::Address(address) => ServerName::from(*address),
+        Host::Name(name) => ServerName::try_from(name.to_host()).map_err(failed)?,
+    };
+    let config = dane::config_for_any_key(name.clone()).map_err(failed)?;
+    let connecting = TlsConnector::from(config).connect(name.clone(), socket);
+    let stream = Box::pin(connecting).await.map_err(failed)?;
+    let chain = stream.get_ref().1.peer_certificates().unwrap_or_default().to_vec();
+    let key = chain.first().and_then(|leaf| dane::key_of(leaf));
+    let key = key.ok_or_else(|| failed(rustls::Error::from(CertificateError::BadEncoding)))?;
+    let hash = HEXLOWER.encode(&Sha256::digest(key));
+    let is_expected = match pin {
+        Some(pin) => pin == hash,
+        None => spawn_blocking(move || is_trusted(&chain, &name, now)).await.unwrap_or(false),
+    };
+    if is_expected { Ok(stream) } else { Err(ServiceFault::OtherKey(hash)) }
+}
+
+/// Whether an authority that this machine trusts has certified the name. The first call reads the authorities' files.
+fn is_trusted(chain: &[CertificateDer<'_>], name: &ServerName<'_>, now: UnixTime) -> bool {
+    static ROOTS: LazyLock<RootCertStore> = LazyLock::new(|| {
+        let mut roots = RootCertStore::empty();
+        roots.add_parsable_certificates(root_certificates::load().0);
+        roots
+    });
+    let Some((leaf, issuers)) = chain.split_first() else { return false };
+    let algorithms = ring::default_provider().signature_verification_algorithms.all;
+    ParsedCertificate::try_from(leaf).is_ok_and(|leaf| {
+        verify_server_name(&leaf, name).is_ok()
+            && verify_server_cert_signed_by_trust_anchor(&leaf, &ROOTS, issuers, now, algorithms)
+                .is_ok()
+    })
+}

@@ -1,0 +1,102 @@
+//! Remembers the last visit to each share, so that the list of problems need not wait for a service (W4).
+
+use std::{collections::BTreeMap, sync::Mutex};
+
+use tokio::sync::Notify;
+
+use crate::{
+    features::services::{
+        limits::{TRIAL_FAILED_AGE, TRIAL_WORKING_AGE},
+        share::Share,
+        visit::{ServiceFault, Visit},
+    },
+    page::name::Name,
+    time::Tick,
+    util::mutex::lock,
+};
+
+/// The last visits, at most one for each shared name. They are not stored.
+#[derive(Default)]
+pub(crate) struct Visits {
+    last: Mutex<BTreeMap<Name, Last>>,
+    /// Wakes the task that repeats the trials that are due.
+    pub wanted: Notify,
+}
+
+struct Last {
+    /// A visit says nothing about a share with other options.
+    share: Share,
+    visit: Visit,
+    at: Tick,
+}
+
+impl Visits {
+    pub fn of(&self, share: &Share) -> Option<Visit> {
+        let last = lock(&self.last);
+        last.get(&share.name).filter(|last| last.share == *share).map(|last| last.visit.clone())
+    }
+
+    pub fn note(&self, share: &Share, visit: Visit, now: Tick) {
+        // The system shows at any time whether a port has a listener.
+        if visit == Visit::Fails(ServiceFault::NotListening) {
+            return self.forget(&share.name);
+        }
+        let is_fault = visit.fault().is_some();
+        let new = Last { share: share.clone(), visit, at: now };
+        let old = lock(&self.last).insert(share.name.clone(), new);
+        if is_fault && old.is_none_or(|old| old.visit.fault().is_none()) {
+            self.wanted.notify_one();
+        }
+    }
+
+    /// Notes that a visitor's connection has reached the server.
+    pub fn note_connected(&self, share: &Share) {
+        if self
+            .of(share)
+            .as_ref()
+            .and_then(Visit::fault)
+            .is_some_and(ServiceFault::is_of_connection)
+        {
+            self.forget(&share.name);
+        }
+    }
+
+    pub fn forget(&self, name: &Name) {
+        lock(&self.last).remove(name);
+    }
+
+    /// Whether a share is to be tried again. A port with another protocol is left alone.
+    pub fn is_due(&self, share: &Share, now: Tick) -> bool {
+        let last = lock(&self.last);
+        let is_old = |last: &Last| match last.visit {
+            Visit::Works => now.since(last.at) >= TRIAL_WORKING_AGE,
+            Visit::Fails(_) => now.since(last.at) >= TRIAL_FAILED_AGE,
+            Visit::OtherProtocol | Visit::Silent => false,
+        };
+        !share.is_unchecked
+            && last.get(&share.name).filter(|it| it.share == *share).is_none_or(is_old)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_web_applications_are_tried_again() {
+        let (visits, share) =
+            (Visits::default(), Share::of_port(Name::parse("a.club").unwrap(), 80));
+        assert!(visits.is_due(&share, Tick::START));
+        assert!(!visits.is_due(&Share { is_unchecked: true, ..share.clone() }, Tick::START));
+        let times = [Tick::START, Tick::START + TRIAL_FAILED_AGE, Tick::START + TRIAL_WORKING_AGE];
+        for (visit, expect) in [
+            (Visit::Works, [false, false, true]),
+            (Visit::Fails(ServiceFault::RedirectLoop), [false, true, true]),
+            (Visit::OtherProtocol, [false; 3]),
+        ] {
+            visits.note(&share, visit, Tick::START);
+            assert_eq!(times.map(|now| visits.is_due(&share, now)), expect);
+        }
+        assert_eq!(visits.of(&Share { port: 81, ..share }), None);
+    }
+}

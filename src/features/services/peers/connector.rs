@@ -1,0 +1,200 @@
+//! Connects to the port or the URL of a share, and checks each connection's address (W4).
+
+use std::{
+    io,
+    net::{IpAddr, SocketAddr, ToSocketAddrs},
+    num::NonZeroUsize,
+    sync::{Arc, Mutex},
+    time::Duration,
+};
+
+use arc_swap::ArcSwap;
+use lru::LruCache;
+use rustls::pki_types::UnixTime;
+use socket2::{SockRef, TcpKeepalive};
+use tokio::{net::TcpStream, time::timeout};
+
+use crate::{
+    dns::{Answer, Source, View, answer::Part, query_name::QueryName},
+    features::{
+        gateway::{http::Stream, limits::origins::ORIGIN_KEEPALIVE},
+        services::{
+            http::tls,
+            limits::{
+                SERVICE_ADDRESSES_MAX, SERVICE_CONNECT_TIME, SERVICE_REQUEST_TIME, SERVICES_MAX,
+            },
+            share::Proxy,
+            url::{Host, ServiceUrl, may_lead_to},
+            visit::ServiceFault,
+        },
+    },
+    node::Node,
+    os::{
+        interfaces, sockets,
+        tcp_owner::{self, ListenerId},
+    },
+    page::{name::Name, record::RecordType},
+    runtime::spawn_blocking,
+    system,
+    util::{mutex::lock, octets},
+};
+
+/// Opens the connections of shares. A clone shares what is known about listeners.
+#[derive(Clone)]
+pub(crate) struct Connector {
+    view: Arc<ArcSwap<View>>,
+    /// The listener that was checked last at each address, and whether it is one of djdns.
+    checked: Arc<Mutex<LruCache<SocketAddr, (ListenerId, bool)>>>,
+}
+
+impl Connector {
+    pub fn new(node: &Node) -> Connector {
+        let addresses = NonZeroUsize::new(SERVICES_MAX).unwrap_or(NonZeroUsize::MIN);
+        Connector {
+            view: node.view().clone(),
+            checked: Arc::new(Mutex::new(LruCache::new(addresses))),
+        }
+    }
+
+    /// Connects to a port of the loopback address.
+    pub async fn open_port(&self, port: u16) -> Result<TcpStream, ServiceFault> {
+        for address in tcp_owner::loopback(port) {
+            if let Ok(socket) = sockets::connect(address).await {
+                return self.accept(socket, address).await;
+            }
+        }
+        Err(ServiceFault::NotListening)
+    }
+
+    /// Connects to the server of a URL, with TLS if the URL has `https`.
+    pub async fn open_url(&self, proxy: &Proxy) -> Result<Box<dyn Stream>, ServiceFault> {
+        let opening = async {
+            let socket = self.open_any(&proxy.url).await?;
+            // Another machine can vanish without closing its connections.
+            let keepalive = TcpKeepalive::new().with_time(ORIGIN_KEEPALIVE);
+            let _ = SockRef::from(&socket).set_tcp_keepalive(&keepalive);
+            if !proxy.url.is_tls {
+                return Ok::<Box<dyn Stream>, ServiceFault>(Box::new(socket));
+            }
+            let now = UnixTime::since_unix_epoch(Duration::from_secs(system::now()));
+            Ok(Box::new(tls::handshake(socket, &proxy.url.host, proxy.pin.as_deref(), now).await?))
+        };
+        let opened = timeout(SERVICE_REQUEST_TIME, Box::pin(opening)).await;
+        opened.unwrap_or_else(|_| Err(unreachable(&io::ErrorKind::TimedOut.into())))
+    }
+
+    /// Checks where a URL leads now, without a connection.
+    pub async fn check(&self, url: &ServiceUrl) -> Result<(), ServiceFault> {
+        for address in self.addresses(url).await? {
+            if is_local(address.ip()) {
+                self.refuse_own(address).await?;
+            }
+        }
+        Ok(())
+    }
+
+    async fn open_any(&self, url: &ServiceUrl) -> Result<TcpStream, ServiceFault> {
+        let mut fault = ServiceFault::NoAddress;
+        for address in self.addresses(url).await? {
+            let connected = timeout(SERVICE_CONNECT_TIME, sockets::connect(address)).await;
+            match connected.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into())) {
+                Ok(socket) => return self.accept(socket, address).await,
+                Err(error) => fault = unreachable(&error),
+            }
+        }
+        Err(fault)
+    }
+
+    /// The permitted addresses of a URL, IPv4 first.
+    async fn addresses(&self, url: &ServiceUrl) -> Result<Vec<SocketAddr>, ServiceFault> {
+        let all = match &url.host {
+            Host::Address(address) => vec![*address],
+            host if host.is_localhost() => tcp_owner::loopback(0).map(|it| it.ip()).to_vec(),
+            Host::Name(name) => self.resolve(name).await?,
+        };
+        let (mut permitted, forbidden): (Vec<IpAddr>, Vec<IpAddr>) =
+            all.iter().map(IpAddr::to_canonical).partition(|address| may_lead_to(*address));
+        if permitted.is_empty() {
+            let first = forbidden.first().copied();
+            return Err(first.map_or(ServiceFault::NoAddress, ServiceFault::ForbiddenAddress));
+        }
+        // The sockets of the https gateway may be with its helper, which runs as another user.
+        let gateway = self.view.load().gateway().map(|(address, _)| address);
+        if gateway.is_some_and(|gateway| permitted.contains(&gateway)) {
+            return Err(ServiceFault::OwnPort(url.port));
+        }
+        permitted.sort_by_key(IpAddr::is_ipv6);
+        permitted.truncate(SERVICE_ADDRESSES_MAX);
+        Ok(permitted.into_iter().map(|address| SocketAddr::new(address, url.port)).collect())
+    }
+
+    /// The addresses of a name outside the pages: from the configuration and the hosts file, or else from the system.
+    async fn resolve(&self, name: &Name) -> Result<Vec<IpAddr>, ServiceFault> {
+        let own = own_addresses(&self.view.load(), name)?;
+        if !own.is_empty() {
+            return Ok(own);
+        }
+        // The final dot turns off the search list, which could lead into a page.
+        let absolute = format!("{}.", name.to_host());
+        let found = spawn_blocking(move || (absolute, 0).to_socket_addrs()).await;
+        Ok(found.ok().and_then(Result::ok).into_iter().flatten().map(|it| it.ip()).collect())
+    }
+
+    /// Checks a new connection, before anything is sent.
+    async fn accept(&self, socket: TcpStream, to: SocketAddr) -> Result<TcpStream, ServiceFault> {
+        // djdns may have taken the port after it was shared. Its ports trust connections from this machine.
+        if is_local(to.ip()) || socket.local_addr().is_ok_and(|from| from.ip() == to.ip()) {
+            self.refuse_own(to).await?;
+        }
+        let _ = socket.set_nodelay(true);
+        Ok(socket)
+    }
+
+    async fn refuse_own(&self, address: SocketAddr) -> Result<(), ServiceFault> {
+        match self.is_port_of_djdns(address).await {
+            Ok(false) => Ok(()),
+            Ok(true) => Err(ServiceFault::OwnPort(address.port())),
+            Err(error) => {
+                tracing::debug!(%address, %error, "cannot tell which program has a shared port");
+                Err(ServiceFault::UnknownOwner)
+            }
+        }
+    }
+
+    async fn is_port_of_djdns(&self, address: SocketAddr) -> io::Result<bool> {
+        // A program that serves a single connection has closed its listener by now.
+        let Some(listener) = tcp_owner::listener(address)? else { return Ok(false) };
+        let known = lock(&self.checked).get(&address).copied();
+        if let Some((_, is_own)) = known.filter(|(checked, _)| *checked == listener) {
+            return Ok(is_own);
+        }
+        let is_own = spawn_blocking(move || listener.is_of_this_program()).await?;
+        if is_own {
+            tracing::warn!(%address, "a shared port now belongs to djdns itself, so its visitors are refused");
+        }
+        lock(&self.checked).put(address, (listener, is_own));
+        Ok(is_own)
+    }
+}
+
+/// The addresses that this machine gives a name itself. Fails for a name of a page, since a vote could repoint it.
+fn own_addresses(view: &View, name: &Name) -> Result<Vec<IpAddr>, ServiceFault> {
+    let mut addresses = Vec::new();
+    for rtype in [RecordType::A, RecordType::AAAA] {
+        let answer = Answer::look_up(view, &QueryName::from(name), rtype);
+        if answer.source == Source::Page {
+            return Err(ServiceFault::NameInPage);
+        }
+        let records = answer.answer.iter().filter(|part| part.rtype == rtype).flat_map(Part::iter);
+        addresses.extend(records.filter_map(|record| octets::to_ip(record.rdata)));
+    }
+    Ok(addresses)
+}
+
+fn is_local(address: IpAddr) -> bool {
+    address.is_loopback() || interfaces::is_local(address)
+}
+
+fn unreachable(error: &io::Error) -> ServiceFault {
+    ServiceFault::Unreachable(error.kind().to_string())
+}

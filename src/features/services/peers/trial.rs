@@ -1,0 +1,233 @@
+//! Tries a shared service as a visitor would, and finds the cause if that fails (W4).
+//!
+//! A trial requests the front page under both of the gateway's addresses, and follows the redirects that stay in the
+//! application. After an error it varies the request, to learn which header the application objects to. It only sends GET.
+
+use http_body_util::BodyExt;
+use hyper::{Request, header};
+use tokio::{io::AsyncReadExt, time::timeout};
+
+use super::connector::Connector;
+use crate::{
+    features::{
+        gateway::http::{Stream, body::full, proxy::headers::text},
+        services::{
+            http::heads::Translation,
+            limits::{
+                TRIAL_BODY_BYTES_MAX, TRIAL_PAUSE, TRIAL_REDIRECTS_MAX, TRIAL_RESPONSE_TIME,
+                TRIAL_TIME,
+            },
+            share::{Identity, Proxy, Share},
+            visit::{KnownApplication, Reception, Rejection, ServiceFault, Visit},
+        },
+    },
+    http::upstream::Upstream,
+    key::PublicKey,
+};
+
+/// The gateway's two addresses: a scheme, and what follows the name. The port is the default of the visitor's gateway.
+const ADDRESSES: [Address; 2] = [("http", ".localhost:8055"), ("https", "")];
+
+type Address = (&'static str, &'static str);
+
+/// The last response of a visit.
+struct Page {
+    status: u16,
+    application: Option<KnownApplication>,
+}
+
+/// Why a visit has no page.
+enum Failure {
+    /// The server speaks first.
+    Greeting,
+    NotHttp,
+    Closed,
+    Timeout,
+    Fault(ServiceFault),
+}
+
+/// One trial of a share.
+pub(crate) struct Trial {
+    pub connector: Connector,
+    pub share: Share,
+    /// This node, which is the visitor.
+    pub node: PublicKey,
+}
+
+impl Trial {
+    pub async fn run(self) -> Visit {
+        let visit = timeout(TRIAL_TIME, Box::pin(self.judge())).await;
+        visit.unwrap_or_else(|_| self.without_response(Visit::Silent))
+    }
+
+    async fn judge(&self) -> Visit {
+        let proxy = self.share.proxy.clone().unwrap_or_else(|| Proxy::to(self.share.url()));
+        let visit = match self.visit_both(&proxy).await {
+            Ok(None) => return Visit::Works,
+            Ok(Some(rejection)) => Visit::Fails(ServiceFault::Rejected(rejection)),
+            Err(Failure::Greeting) => return self.without_response(Visit::OtherProtocol),
+            Err(Failure::Timeout) => return self.without_response(Visit::Silent),
+            Err(Failure::NotHttp) => self.without_response(Visit::OtherProtocol),
+            Err(Failure::Closed) => self.without_response(Visit::Silent),
+            Err(Failure::Fault(fault)) => Visit::Fails(fault),
+        };
+        // A TLS server closes the connection, sends an alert, responds with status 400, or redirects to https.
+        let may_need_tls = match visit.fault() {
+            Some(ServiceFault::Rejected(it)) => {
+                it.status == 400 && !it.checks_host && !it.refuses_forwarding
+            }
+            fault => !fault.is_some_and(ServiceFault::is_of_connection),
+        };
+        if may_need_tls && !proxy.url.is_tls && self.works_with_tls(&proxy).await {
+            return Visit::Fails(ServiceFault::NeedsTls(proxy.url.with_tls()));
+        }
+        visit
+    }
+
+    /// A port may speak any protocol, but a URL has to speak HTTP.
+    fn without_response(&self, of_port: Visit) -> Visit {
+        if self.share.proxy.is_some() { Visit::Fails(ServiceFault::NoResponse) } else { of_port }
+    }
+
+    async fn works_with_tls(&self, proxy: &Proxy) -> bool {
+        let mut proxy = Proxy { url: proxy.url.with_tls(), ..proxy.clone() };
+        if let Err(ServiceFault::OtherKey(hash)) = self.connector.open_url(&proxy).await {
+            proxy.pin = Some(hash);
+        }
+        self.visit(&proxy, ADDRESSES[1]).await.is_ok()
+    }
+
+    async fn visit_both(&self, proxy: &Proxy) -> Result<Option<Rejection>, Failure> {
+        if self.share.proxy.is_none() {
+            self.await_greeting().await?;
+        }
+        let pages =
+            [self.visit(proxy, ADDRESSES[0]).await?, self.visit(proxy, ADDRESSES[1]).await?];
+        let receptions = pages.each_ref().map(|page| Reception::of(page.status));
+        let worse = usize::from(receptions[1] < receptions[0]);
+        let reception = receptions[worse];
+        if reception == Reception::Page {
+            return Ok(None);
+        }
+        let mut rejection = Rejection {
+            status: pages[worse].status,
+            below_localhost: receptions[0] == reception,
+            with_https: receptions[1] == reception,
+            checks_host: false,
+            refuses_forwarding: false,
+            application: pages[worse].application,
+        };
+        for (own_host, no_forwarding) in [(true, false), (false, true), (true, true)] {
+            let varied = proxy.varied(own_host, no_forwarding);
+            if varied != *proxy
+                && let Ok(page) = self.visit(&varied, ADDRESSES[worse]).await
+                && Reception::of(page.status) > reception
+            {
+                (rejection.checks_host, rejection.refuses_forwarding) = (own_host, no_forwarding);
+                rejection.application = rejection.application.or(page.application);
+                return Ok(Some(rejection));
+            }
+        }
+        Ok((reception == Reception::Error).then_some(rejection))
+    }
+
+    /// Fails if the server speaks first, as ssh and mail servers do. They would log a request as an attack.
+    async fn await_greeting(&self) -> Result<(), Failure> {
+        let mut socket = self.connector.open_port(self.share.port).await.map_err(Failure::Fault)?;
+        match timeout(TRIAL_PAUSE, socket.read(&mut vec![0; TRIAL_BODY_BYTES_MAX])).await {
+            Ok(Ok(1..)) => Err(Failure::Greeting),
+            _ => Ok(()),
+        }
+    }
+
+    /// Opens the front page under one address.
+    async fn visit(&self, proxy: &Proxy, (scheme, suffix): Address) -> Result<Page, Failure> {
+        let visitor = Identity { node: self.node, is_guest: false, member: None, name: None };
+        let (mut path, mut redirects) = ("/".to_owned(), 0);
+        loop {
+            let request = Request::get(&path)
+                .header(header::HOST, format!("{}{suffix}", self.share.name.to_host()))
+                .header(header::USER_AGENT, "Mozilla/5.0 (compatible; djdns trial visit)")
+                .header(header::ACCEPT, "text/html,*/*")
+                .header("x-forwarded-proto", scheme);
+            let (mut head, body) =
+                request.body(full("")).map_err(|_| Failure::Closed)?.into_parts();
+            let translation = Translation::new(&head.headers, &self.share.name, proxy);
+            translation.rewrite_request(&mut head, &visitor, false);
+            if self.share.proxy.is_none() {
+                head.headers.remove("djdns-node");
+            }
+            let mut upstream =
+                Upstream::new(self.open(proxy).await?).await.map_err(|_| Failure::Closed)?;
+            let sending = upstream.send(Request::from_parts(head, body));
+            let response = match timeout(TRIAL_RESPONSE_TIME, sending).await {
+                Ok(Ok(response)) => response,
+                Ok(Err(error)) if error.is_parse() => return Err(Failure::NotHttp),
+                Ok(Err(_)) => return Err(Failure::Closed),
+                Err(_) => return Err(Failure::Timeout),
+            };
+            let (head, mut body) = response.into_parts();
+            let location = text(&head.headers, "location").filter(|_| head.status.is_redirection());
+            let next = location.and_then(|url| followed(&path, url, translation.own_path(url)));
+            match next.filter(|_| redirects < TRIAL_REDIRECTS_MAX) {
+                Some(next) if next != path => (path, redirects) = (next, redirects + 1),
+                // With the cookie, a browser may get another response.
+                Some(_) if !head.headers.contains_key(header::SET_COOKIE) => {
+                    return Err(Failure::Fault(ServiceFault::RedirectLoop));
+                }
+                _ => {
+                    let mut begin = Vec::new();
+                    let read = async {
+                        while begin.len() < TRIAL_BODY_BYTES_MAX
+                            && let Some(Ok(frame)) = body.frame().await
+                        {
+                            begin.extend_from_slice(&frame.into_data().unwrap_or_default());
+                        }
+                    };
+                    // The page may be a stream without an end.
+                    let _ = timeout(TRIAL_PAUSE * 4, read).await;
+                    let application = KnownApplication::of(&begin);
+                    return Ok(Page { status: head.status.as_u16(), application });
+                }
+            }
+        }
+    }
+
+    async fn open(&self, proxy: &Proxy) -> Result<Box<dyn Stream>, Failure> {
+        if self.share.proxy.is_some() || proxy.url.is_tls {
+            return self.connector.open_url(proxy).await.map_err(Failure::Fault);
+        }
+        Ok(Box::new(self.connector.open_port(self.share.port).await.map_err(Failure::Fault)?))
+    }
+}
+
+/// The path to which a redirect from `path` leads, unless it leaves the application. `own` is the rest of an absolute URL
+/// that names the application.
+fn followed(path: &str, location: &str, own: Option<&str>) -> Option<String> {
+    let directory = path.split('?').next()?.rsplit_once('/')?.0;
+    let first = location.split(['/', '?', '#']).next()?;
+    let next = match own {
+        Some(rest) => format!("/{}", rest.strip_prefix('/').unwrap_or(rest)),
+        None if location.starts_with("//") || first.contains(':') => return None,
+        None if location.starts_with('/') => location.to_owned(),
+        None if first == ".." || location.starts_with(['?', '#']) => return None,
+        None => format!("{directory}/{}", location.strip_prefix("./").unwrap_or(location)),
+    };
+    Some(next.parse::<http::uri::PathAndQuery>().ok()?.to_string())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_trial_stays_in_the_application() {
+        let next = |location, own| followed("/a/b?c=/d", location, own);
+        assert_eq!(next("/login?next=/#top", None).unwrap(), "/login?next=/");
+        assert_eq!(next("./web/", None).unwrap(), "/a/web/");
+        assert_eq!(next("https://films.club?a", Some("?a")).unwrap(), "/?a");
+        for location in ["https://other.example/", "//other.example", "mailto:a", "/a b"] {
+            assert_eq!(next(location, None), None, "{location}");
+        }
+    }
+}

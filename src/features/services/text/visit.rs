@@ -1,0 +1,197 @@
+//! Says what a trial visit has found, and which setting or option mends it.
+
+use std::fmt::{self, Display, Formatter};
+
+use crate::features::services::{
+    share::Share,
+    visit::{KnownApplication, ProxyError, Rejection, ServiceFault, Visit},
+};
+
+/// What an owner has to know about a share whose options hide that visitors are remote.
+pub(crate) const TAKEN_FOR_LOCAL: &str = "with --host or --no-forwarded-headers, the application may take every visitor \
+    for a local user. Make sure that it asks for a password";
+
+impl Visit {
+    /// The state in the list of shares.
+    pub(crate) fn state(&self) -> String {
+        use ServiceFault::*;
+        let state = match self {
+            Visit::Works => "ready",
+            Visit::OtherProtocol => "ready, not HTTP",
+            Visit::Silent => "listens, no HTTP response",
+            Visit::Fails(NotListening) => "nothing listens",
+            Visit::Fails(Unreachable(_) | NoAddress) => "cannot be reached",
+            Visit::Fails(NameInPage | ForbiddenAddress(_) | OwnPort(_) | UnknownOwner) => {
+                "its address is not allowed"
+            }
+            Visit::Fails(Handshake(_)) => "TLS fails",
+            Visit::Fails(OtherKey(_)) => "its certificate has changed",
+            Visit::Fails(NoResponse) => "no HTTP response",
+            Visit::Fails(NeedsTls(_)) => "needs TLS",
+            Visit::Fails(RedirectLoop) => "redirects to itself",
+            Visit::Fails(Rejected(it)) => {
+                let only = match (it.below_localhost, it.with_https) {
+                    (true, false) => " below .localhost",
+                    (false, true) => " with https",
+                    _ => "",
+                };
+                return format!("status {}{only}", it.status);
+            }
+        };
+        state.to_owned()
+    }
+}
+
+impl ServiceFault {
+    /// What is wrong, and what helps. If [`ServiceFault::mended`] has a share, the text leads up to its command.
+    pub(crate) fn explain(&self, share: &Share) -> String {
+        use ServiceFault::*;
+        let (name, url) = (share.name.to_host(), share.url());
+        let (place, host) = (share.place(), &url.host);
+        match self {
+            NotListening => format!("no program listens on {place} of 127.0.0.1 or ::1 yet"),
+            Unreachable(error) => format!(
+                "the server of {name}, {url}, cannot be reached: {error}\n\
+                 Start the application, and let it accept connections from this machine"
+            ),
+            NoAddress => format!(
+                "the server of {name}, {url}, cannot be reached: {host} has no address\n\
+                 Give the whole host name, since no search domain is added, or give the IP address"
+            ),
+            NameInPage => format!(
+                "{name} cannot lead to {url}, because a page answers for {host}\n\
+                 A vote could point that name at any machine in your network. Give the IP address"
+            ),
+            ForbiddenAddress(address) => format!(
+                "{name} cannot lead to {url}, because {address} is a link-local, multicast or unspecified address\n\
+                 Give the server's ordinary address, or 127.0.0.1 for this machine"
+            ),
+            OwnPort(port) => super::own_port(*port),
+            UnknownOwner => format!(
+                "{name} is closed to visitors, because the system does not show which program has {place}\n\
+                 The port might belong to djdns itself. Let the daemon read the system's list of sockets"
+            ),
+            Handshake(error) => format!(
+                "the TLS handshake with the server of {name}, {url}, fails: {error}\n\
+                 The server needs TLS 1.2 or 1.3. If it speaks plain HTTP, give its URL with http://"
+            ),
+            OtherKey(_) => format!(
+                "{name} is closed to visitors, because the certificate of {url} {}\n\
+                 Either the certificate was replaced, or another machine answers there. \
+                 If you know that the new certificate is right, pin its key with:",
+                if share.proxy.as_ref().is_some_and(|proxy| proxy.pin.is_some()) {
+                    "has another key than the pinned key"
+                } else {
+                    "is no longer valid, or not from an authority that this machine trusts"
+                }
+            ),
+            NoResponse => format!(
+                "the server of {name}, {url}, accepts connections but sends no HTTP response\n\
+                 Check that the URL opens on this machine. For other protocols, share a port of this machine"
+            ),
+            NeedsTls(_) => format!(
+                "{name} does not open in a browser, because {place} wants TLS\nShare it as an https URL:"
+            ),
+            RedirectLoop => format!(
+                "{name} does not open in a browser, because its front page redirects to itself\n\
+                 Turn off the application's redirect to https, since djdns encrypts the visit already"
+            ),
+            Rejected(rejection) => rejection.explain(share),
+        }
+    }
+
+    /// [`ServiceFault::explain`] with its command, for the list of problems.
+    pub(crate) fn describe(&self, share: &Share) -> String {
+        let command = self.mended(share).map(|mended| format!(" `{}`", mended.command()));
+        let (text, command) = (self.explain(share), command.unwrap_or_default());
+        format!("{text}{command}\n`djdns share list` tries the service again")
+    }
+}
+
+/// A visitor reads this, so it names no address of the sharing home.
+impl Display for ProxyError {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        let fact = match self {
+            ProxyError::Unsupported => {
+                return writeln!(
+                    f,
+                    "djdns supports neither CONNECT nor transfer codings other than chunked."
+                );
+            }
+            ProxyError::Connection(ServiceFault::OtherKey(_)) => {
+                "The application's certificate has changed, so your request was not sent."
+            }
+            ProxyError::Connection(_) => {
+                "The machine that shares this service cannot connect to the application."
+            }
+            ProxyError::NoResponse => "The application sent no valid response.",
+        };
+        writeln!(f, "{fact}\n`djdns share list` on the sharing machine says what to do.")
+    }
+}
+
+impl Rejection {
+    fn explain(&self, share: &Share) -> String {
+        let (name, status) = (share.name.to_host(), self.status);
+        let address = match (self.below_localhost, self.with_https) {
+            (true, false) => format!("http://{name}.localhost"),
+            (false, true) => format!("https://{name}"),
+            _ => name.clone(),
+        };
+        let fact = format!("visitors of {address} get status {status}");
+        let (cause, effect) = match (self.checks_host, self.refuses_forwarding) {
+            (true, false) => ("refuses this host name", "send the application's own host name"),
+            (false, true) => ("refuses X-Forwarded-For", "leave out the forwarding headers"),
+            (true, true) => {
+                ("refuses this host name and X-Forwarded-For", "send only its own host name")
+            }
+            (false, false) => {
+                return format!(
+                    "{fact}, also with the application's own host name and without forwarding headers\n\
+                     See the application's log. If it is meant to have no front page, share it with --no-check"
+                );
+            }
+        };
+        let mut lines = vec![format!("{fact}, because the application {cause}")];
+        if self.trusts_localhost() {
+            lines.push(format!(
+                "Warning: it takes visitors of {name}.localhost for local users, and may let them in without a password"
+            ));
+        }
+        lines.push(self.setting(&name));
+        lines.push(format!(
+            "Or let djdns {effect}. The application may then take every visitor for a local user, so it needs a password:"
+        ));
+        lines.join("\n")
+    }
+
+    /// The application's own setting.
+    fn setting(&self, name: &str) -> String {
+        use KnownApplication::*;
+        match (self.application, self.checks_host, self.refuses_forwarding) {
+            (Some(Django), true, false) => format!(
+                "In Django's settings.py, add `ALLOWED_HOSTS += [\"{name}\", \"{name}.localhost\", \"localhost\"]` and \
+                 `CSRF_TRUSTED_ORIGINS = [\"https://{name}\"]`"
+            ),
+            (Some(Jupyter), true, false) => {
+                "Start Jupyter with `--ServerApp.allow_remote_access=True`, and keep its token or password".to_owned()
+            }
+            (Some(Syncthing), true, false) => "In Syncthing, first set a GUI user and password under Settings. Then turn \
+                 on `insecureSkipHostcheck` under Advanced, GUI"
+                .to_owned(),
+            (Some(Vite), true, false) => {
+                format!("In vite.config.js, add `server: {{ allowedHosts: [\"{name}\"] }}`")
+            }
+            (Some(HomeAssistant), false, true) => "In Home Assistant's configuration.yaml, add `use_x_forwarded_for: true` \
+                 below `http:`, and this machine's address to `trusted_proxies`"
+                .to_owned(),
+            (_, true, false) => {
+                format!("Add {name} and {name}.localhost to the application's allowed hosts")
+            }
+            (_, false, _) => "Add this machine to the application's trusted proxies".to_owned(),
+            (_, true, true) => format!(
+                "Add {name} and {name}.localhost to the application's allowed hosts, and this machine to its trusted proxies"
+            ),
+        }
+    }
+}

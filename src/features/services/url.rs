@@ -1,0 +1,213 @@
+//! The URL of a shared service, and the addresses to which it may lead (W4).
+
+use std::{
+    fmt::{self, Display, Formatter},
+    net::{IpAddr, Ipv4Addr, Ipv6Addr},
+    str::FromStr,
+};
+
+use serde::{Deserialize, Serialize};
+
+use crate::{features::gateway::origin::is_never_remote, page::name::Name};
+
+/// Where the sharing node reaches a web application: `http://HOST:PORT` or `https://HOST:PORT`, without a path.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(try_from = "String", into = "String")]
+pub struct ServiceUrl {
+    pub(crate) is_tls: bool,
+    pub(crate) host: Host,
+    pub(crate) port: u16,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Host {
+    Address(IpAddr),
+    Name(Name),
+}
+
+/// Why a text is no [`ServiceUrl`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
+pub enum InvalidUrl {
+    /// It begins with neither `http://` nor `https://`.
+    #[error("a URL begins with http:// or https://, as in http://192.168.1.20:8123")]
+    Scheme,
+    /// It has a path, a query or a fragment.
+    #[error("a whole server is shared, so leave out the path of the URL")]
+    Path,
+    /// It has a user name or a password.
+    #[error("every visitor would get this login, so leave out the user and password of the URL")]
+    Login,
+    /// Its host or port is malformed.
+    #[error(
+        "expected a host name or an IP address, and a port from 1 to 65535, as in nas.lan:5000 or [fd00::5]:80"
+    )]
+    Authority,
+}
+
+impl Host {
+    /// Reads `HOST` or `HOST:PORT`.
+    pub fn with_port(authority: &str) -> Result<(Host, Option<u16>), InvalidUrl> {
+        let (host, port) = match authority.rsplit_once(':').filter(|_| !authority.ends_with(']')) {
+            Some((host, port)) => {
+                let is_decimal = port.bytes().all(|byte| byte.is_ascii_digit());
+                let port = port.parse().ok().filter(|port| is_decimal && *port != 0);
+                (host, Some(port.ok_or(InvalidUrl::Authority)?))
+            }
+            None => (authority, None),
+        };
+        Ok((Host::parse(&host.to_ascii_lowercase()).ok_or(InvalidUrl::Authority)?, port))
+    }
+
+    fn parse(host: &str) -> Option<Host> {
+        if let Some(inside) = host.strip_prefix('[') {
+            let address: Ipv6Addr = inside.strip_suffix(']')?.parse().ok()?;
+            return Some(Host::Address(address.to_canonical()));
+        }
+        if let Ok(address) = host.parse::<Ipv4Addr>() {
+            return Some(Host::Address(address.into()));
+        }
+        let host = host.strip_suffix('.').unwrap_or(host);
+        // Resolvers and browsers read `127.1` and `0x7f000001` as addresses.
+        let last = host.rsplit('.').next()?;
+        let is_number = last.starts_with("0x") || last.bytes().all(|byte| byte.is_ascii_digit());
+        Name::from_host(host).filter(|_| !is_number).map(Host::Name)
+    }
+
+    /// Whether this is `localhost` or a name below it.
+    pub fn is_localhost(&self) -> bool {
+        matches!(self, Host::Name(name) if name.labels().last() == Some(&b"localhost"[..]))
+    }
+}
+
+impl Display for Host {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        match self {
+            Host::Address(IpAddr::V6(address)) => write!(f, "[{address}]"),
+            Host::Address(address) => write!(f, "{address}"),
+            Host::Name(name) => f.write_str(&name.to_host()),
+        }
+    }
+}
+
+impl ServiceUrl {
+    /// A port of this machine, at either loopback address.
+    pub(crate) fn of_localhost(port: u16) -> ServiceUrl {
+        let name = Name::from_host("localhost").expect("this is a host name");
+        ServiceUrl { is_tls: false, host: Host::Name(name), port }
+    }
+
+    pub(crate) fn scheme(&self) -> &'static str {
+        if self.is_tls { "https" } else { "http" }
+    }
+
+    /// The host and port as a browser writes them in `Host`.
+    pub(crate) fn authority(&self) -> String {
+        if self.port == default_port(self.is_tls) {
+            return self.host.to_string();
+        }
+        format!("{}:{}", self.host, self.port)
+    }
+
+    /// Where this server would offer TLS.
+    pub(crate) fn with_tls(&self) -> ServiceUrl {
+        let port = if self.port == default_port(false) { default_port(true) } else { self.port };
+        ServiceUrl { is_tls: true, host: self.host.clone(), port }
+    }
+}
+
+fn default_port(is_tls: bool) -> u16 {
+    if is_tls { 443 } else { 80 }
+}
+
+impl FromStr for ServiceUrl {
+    type Err = InvalidUrl;
+
+    fn from_str(text: &str) -> Result<ServiceUrl, InvalidUrl> {
+        let (scheme, rest) = text.split_once("://").ok_or(InvalidUrl::Scheme)?;
+        let is_tls = scheme.eq_ignore_ascii_case("https");
+        if !is_tls && !scheme.eq_ignore_ascii_case("http") {
+            return Err(InvalidUrl::Scheme);
+        }
+        let authority = rest.strip_suffix('/').unwrap_or(rest);
+        if authority.contains(['/', '?', '#']) {
+            return Err(InvalidUrl::Path);
+        }
+        if authority.contains('@') {
+            return Err(InvalidUrl::Login);
+        }
+        let (host, port) = Host::with_port(authority)?;
+        Ok(ServiceUrl { is_tls, host, port: port.unwrap_or(default_port(is_tls)) })
+    }
+}
+
+impl Display for ServiceUrl {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        write!(f, "{}://{}", self.scheme(), self.authority())
+    }
+}
+
+impl TryFrom<String> for ServiceUrl {
+    type Error = InvalidUrl;
+
+    fn try_from(text: String) -> Result<ServiceUrl, InvalidUrl> {
+        text.parse()
+    }
+}
+
+impl From<ServiceUrl> for String {
+    fn from(url: ServiceUrl) -> String {
+        url.to_string()
+    }
+}
+
+/// Whether a share may lead to an address. A link-local address is another machine in each network, and clouds hand out
+/// credentials there.
+pub(crate) fn may_lead_to(address: IpAddr) -> bool {
+    address.to_canonical().is_loopback() || !is_never_remote(address)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn urls_have_one_spelling() {
+        for (text, expect) in [
+            ("HTTP://NAS.lan.:80/", "http://nas.lan"),
+            ("https://192.168.1.20:8443", "https://192.168.1.20:8443"),
+            ("https://[FD00::5]", "https://[fd00::5]"),
+            ("http://[::ffff:10.0.0.1]:443", "http://10.0.0.1:443"),
+        ] {
+            let url: ServiceUrl = text.parse().unwrap();
+            assert_eq!((url.to_string().as_str(), expect.parse()), (expect, Ok(url)));
+        }
+    }
+
+    #[test]
+    fn malformed_urls_are_refused() {
+        let check = |error, texts: &str| {
+            for text in texts.split(' ') {
+                assert_eq!(text.parse::<ServiceUrl>(), Err(error), "{text}");
+            }
+        };
+        check(InvalidUrl::Scheme, "nas:80 ftp://nas //nas");
+        check(InvalidUrl::Path, "http://nas/app http://nas?token=1 http://nas/#a");
+        check(InvalidUrl::Login, "http://ann:secret@nas");
+        check(
+            InvalidUrl::Authority,
+            "http:// http://nas:0 http://nas:+1 http://nas:65536 http://::1 http://[fe80::1%eth0] \
+             http://127.1 http://0x7f000001 http://*.lan http://a\nb",
+        );
+    }
+
+    /// W4 refuses: link-local, multicast and unspecified addresses, also in IPv4-mapped form.
+    #[test]
+    fn a_share_leads_to_no_link_local_address() {
+        let leads = |text: &str| may_lead_to(text.parse().unwrap());
+        let refused =
+            "169.254.7.7 ::ffff:169.254.7.7 ::169.254.7.7 fe80::1 0.0.0.0 :: 224.0.0.1 ff02::1";
+        assert_eq!(refused.split(' ').find(|text| leads(text)), None);
+        assert!("127.0.0.1 ::1 192.168.1.20 fd00::5".split(' ').all(leads));
+    }
+}
