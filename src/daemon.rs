@@ -38,7 +38,9 @@ use crate::{
     network::{NetworkError, relay::RelayLimits},
     node::{Node, retention},
     os::{
-        control_socket, open_files,
+        control_socket,
+        interfaces::NetworkChanges,
+        open_files,
         signals::{Hangup, Request, Signals},
     },
     peers::{self, Peers, handle::PeersHandle},
@@ -160,7 +162,8 @@ pub(crate) fn serve_with(
     })?;
     let shared_runtime = SharedRuntime::start().context("starting the shared runtime")?;
     let shared = shared_runtime.spawner();
-    let mut setup = PeerSetup::of(node, &mut bound, options, public_address.get());
+    let network = NetworkChanges::subscribe(shared);
+    let mut setup = PeerSetup::of(node, &mut bound, options, public_address.get(), network.clone());
     let may_fetch = setup.is_some();
     if setup.as_ref().is_some_and(PeerSetup::has_known_peers) {
         node.start_seal_delay();
@@ -229,7 +232,7 @@ pub(crate) fn serve_with(
             Box::new(NodeSession::new(served.clone(), Some(serving_daemon.clone())))
         };
         server::start(shared, control, new_session).context("serving the control socket")?;
-        shared.spawn(follower::run(node.clone(), started_peers.clone()));
+        shared.spawn(follower::run(node.clone(), started_peers.clone(), network));
         shared.spawn(seal_when_due(node.clone()));
         let (loaded, notified) = (node.clone(), daemon.clone());
         std::thread::spawn(move || load_in_background(&loaded, &notified, setup, &started_peers));
@@ -370,6 +373,7 @@ struct PeerSetup {
     public_address: Option<PublicAddress>,
     content: Content,
     relay: Option<RelayLimits>,
+    network_changes: NetworkChanges,
 }
 
 impl PeerSetup {
@@ -379,6 +383,7 @@ impl PeerSetup {
         bound: &mut BoundSockets,
         options: &ServeOptions,
         public_address: Option<PublicAddress>,
+        network_changes: NetworkChanges,
     ) -> Option<PeerSetup> {
         let sockets = std::mem::take(&mut bound.peers);
         if sockets.is_empty() {
@@ -405,6 +410,7 @@ impl PeerSetup {
             public_address,
             content,
             relay,
+            network_changes,
         })
     }
 
@@ -421,8 +427,10 @@ fn start_peers(
     setup: Option<PeerSetup>,
     peers: &PeersHandle,
 ) -> Option<String> {
-    let start = |PeerSetup { sockets, known, options, public_address, content, relay }| {
-        let peers = Peers::start(runtime, node, sockets, known, options)?;
+    let start = |setup| {
+        let PeerSetup { sockets, known, options, public_address, content, relay, network_changes } =
+            setup;
+        let peers = Peers::start(runtime, node, sockets, known, options, network_changes)?;
         peers.set_public_address(public_address);
         peers.transfers().set_rates(content.rates());
         peers.set_relay_limits(relay);

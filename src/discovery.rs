@@ -12,7 +12,7 @@ mod lan;
 
 use std::{net::SocketAddr, sync::Arc};
 
-use crate::{beacon::Beacon, sync::How};
+use crate::{beacon::Beacon, runtime, sync::How};
 
 pub(crate) use crate::os::interfaces::{NetworkChanges, Route, default_routes};
 pub use interfaces::own_addresses;
@@ -74,11 +74,23 @@ pub struct Discovery {
 impl Discovery {
     /// Starts the chosen methods in the current tokio runtime. Also returns the errors of methods that did not start.
     pub fn start(options: Options, found: SightingCallback) -> (Discovery, Vec<DiscoveryError>) {
+        let network = NetworkChanges::subscribe(&runtime::Spawner::current());
+        Discovery::start_with(options, found, &network)
+    }
+
+    /// [`Discovery::start`] with an existing subscription.
+    pub(crate) fn start_with(
+        options: Options,
+        found: SightingCallback,
+        network: &NetworkChanges,
+    ) -> (Discovery, Vec<DiscoveryError>) {
         let mut errors = Vec::new();
         let mut keep = |error: DiscoveryError| errors.push(error);
-        let lan = options.lan.then(|| lan::Lan::start(&options, found.clone()));
+        let lan = options.lan.then(|| lan::Lan::start(&options, found.clone(), network.clone()));
         let lan = lan.and_then(|lan| lan.map_err(&mut keep).ok());
-        let broadcast = options.broadcast.then(|| broadcast::Broadcast::start(&options, found));
+        let broadcast = options
+            .broadcast
+            .then(|| broadcast::Broadcast::start(&options, found, network.clone()));
         let broadcast = broadcast.and_then(|broadcast| broadcast.map_err(&mut keep).ok());
         (Discovery { lan, broadcast }, errors)
     }

@@ -26,6 +26,7 @@ use crate::{
     limits::*,
     network::{self, Bounds, Network, NetworkError, upnp::Routers},
     node::{Node, retention::policy},
+    os::interfaces::NetworkChanges,
     runtime::Spawner,
     sync::{Book, Event, Handed, Input, Moment, SyncEngine, Want},
     system,
@@ -177,6 +178,7 @@ impl Peers {
         sockets: Vec<UdpSocket>,
         known: Book,
         mut options: Options,
+        network_changes: NetworkChanges,
     ) -> Result<Arc<Peers>, NetworkError> {
         let shared = Arc::new_cyclic(|me| Shared {
             me: me.clone(),
@@ -240,7 +242,7 @@ impl Peers {
         shared.init_beacon();
         let engine = driver::start(&shared, known)?;
         shared.fetch_anchors();
-        shared.clone().begin(options);
+        shared.clone().begin(options, network_changes);
         Ok(Arc::new(Peers { shared, engine: Mutex::new(Some(engine)) }))
     }
 
@@ -277,10 +279,10 @@ impl Peers {
 
 impl Shared {
     /// Starts all background tasks besides the sync engine.
-    fn begin(self: Arc<Self>, options: Options) {
+    fn begin(self: Arc<Self>, options: Options, network_changes: NetworkChanges) {
         self.set_contacts(options.contacts);
-        let network = self.watch_network();
-        self.clone().discover(options.lan);
+        let network = self.watch_network(network_changes);
+        self.clone().discover(options.lan, &network);
         self.ask_router(options.port_mapping);
         let (renewing, calling, evicting) = (self.clone(), self.clone(), self.clone());
         let keeping = self.clone();

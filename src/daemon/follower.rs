@@ -12,8 +12,7 @@ use crate::{
 };
 
 /// Keeps followed names current. The peers wake it after each check of the public address, unless it is idle.
-pub(super) async fn run(node: Arc<Node>, peers: Arc<PeersHandle>) {
-    let network = NetworkChanges::subscribe();
+pub(super) async fn run(node: Arc<Node>, peers: Arc<PeersHandle>, mut network: NetworkChanges) {
     loop {
         let (following, peers) = (node.clone(), peers.clone());
         let pass = move || {

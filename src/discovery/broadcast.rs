@@ -54,7 +54,11 @@ impl Broadcast {
     ///
     /// # Errors
     /// If the port cannot be bound in IPv4.
-    pub fn start(options: &Options, found: SightingCallback) -> Result<Broadcast, DiscoveryError> {
+    pub fn start(
+        options: &Options,
+        found: SightingCallback,
+        network: NetworkChanges,
+    ) -> Result<Broadcast, DiscoveryError> {
         let port = options.broadcast_port;
         let v4 = open(SocketAddr::from((Ipv4Addr::UNSPECIFIED, port)));
         let v4 = v4.map_err(|source| DiscoveryError::Broadcast { port, source })?;
@@ -75,7 +79,7 @@ impl Broadcast {
             found,
         };
         let (beacon, changed) = watch::channel(options.beacon.clone());
-        let task = runtime::spawn(driver.run(changed)).abort_handle();
+        let task = runtime::spawn(driver.run(changed, network)).abort_handle();
         Ok(Broadcast { beacon, task })
     }
 
@@ -92,10 +96,8 @@ impl Drop for Broadcast {
 }
 
 impl Driver {
-    async fn run(mut self, mut changed: watch::Receiver<Beacon>) {
+    async fn run(mut self, mut changed: watch::Receiver<Beacon>, mut network: NetworkChanges) {
         let (mut four, mut six) = (buffer(), buffer());
-        let network = NetworkChanges::subscribe();
-        let mut network_changed = Box::pin(network.next());
         loop {
             let ticks = self.clock.now();
             self.look(ticks);
@@ -110,11 +112,7 @@ impl Driver {
                     Some(beacon) => self.talk.restart(Some(beacon), ticks),
                     None => return,
                 },
-                // It is not begun again for each datagram, because it takes a moment to settle.
-                () = &mut network_changed => {
-                    network_changed.set(network.next());
-                    self.looks_at = Tick::START;
-                }
+                () = network.next() => self.looks_at = Tick::START,
                 () = time::sleep(wake) => {}
             }
         }

@@ -96,14 +96,18 @@ impl Lan {
     ///
     /// # Errors
     /// If multicast DNS cannot be started.
-    pub fn start(options: &Options, found: SightingCallback) -> Result<Lan, DiscoveryError> {
+    pub fn start(
+        options: &Options,
+        found: SightingCallback,
+        network: NetworkChanges,
+    ) -> Result<Lan, DiscoveryError> {
         let beacon = options.beacon.clone();
         let intake = Intake::new(beacon.key());
         let (daemon, events) = open(&beacon)?;
         let state = Arc::new(Mutex::new(State { beacon, daemon: Some(daemon), stopped: false }));
         let (now, clock) = (options.now, Clock(options.ticks));
         let browser = Browser { state: state.clone(), intake, now, clock, found };
-        let following = follow_network(state.clone(), NetworkChanges::subscribe());
+        let following = follow_network(state.clone(), network);
         let tasks = [runtime::spawn(browser.run(events)), runtime::spawn(following)];
         Ok(Lan { state, tasks: tasks.map(|task| task.abort_handle()) })
     }
@@ -203,7 +207,7 @@ impl Browser {
 }
 
 /// Makes the responder list the interfaces after each change. It has no call for that, only an interval in seconds.
-async fn follow_network(state: Arc<Mutex<State>>, changes: NetworkChanges) {
+async fn follow_network(state: Arc<Mutex<State>>, mut changes: NetworkChanges) {
     let list_every = |seconds: u32| {
         if let Some(daemon) = &lock(&state).daemon {
             let _ = daemon.set_ip_check_interval(seconds);

@@ -16,13 +16,44 @@ use std::{
     path::Path,
 };
 
+use tokio::{runtime::Handle, sync::watch};
+
 #[cfg(all(target_os = "linux", not(feature = "portable")))]
 use self::linux as system;
 #[cfg(not(all(target_os = "linux", not(feature = "portable"))))]
 use self::portable as system;
-pub(crate) use system::{NetworkChanges, ipv6_states, is_local};
+pub(crate) use system::{ipv6_states, is_local};
 
 use super::platform::Platform;
+
+/// Notifications about links, addresses and routes. Clones share one subscription, and each clone gets every notification.
+#[derive(Clone, Debug)]
+pub(crate) struct NetworkChanges(watch::Receiver<()>);
+
+impl NetworkChanges {
+    /// Subscribes, until the last clone is dropped.
+    pub fn subscribe(runtime: &Handle) -> NetworkChanges {
+        let _inside = runtime.enter();
+        let (source, (sender, receiver)) = (system::ChangeSource::subscribe(), watch::channel(()));
+        crate::runtime::spawn(async move {
+            loop {
+                tokio::select! {
+                    () = source.next() => sender.send_replace(()),
+                    () = sender.closed() => return,
+                }
+            }
+        });
+        NetworkChanges(receiver)
+    }
+
+    /// Waits until something may have changed. No notification is lost if this is cancelled.
+    pub async fn next(&mut self) {
+        // The sender only ends with its runtime.
+        if self.0.changed().await.is_err() {
+            std::future::pending().await
+        }
+    }
+}
 
 /// The route to the internet in one address family.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -49,7 +49,7 @@ impl Shared {
     }
 
     /// Starts discovery on the local network, which also announces this node.
-    pub(crate) fn discover(self: Arc<Self>, lan: Lan) {
+    pub(super) fn discover(self: Arc<Self>, lan: Lan, network: &NetworkWatch) {
         let Some(beacon) = self.own_beacon().filter(|_| lan != Lan::Off) else { return };
         let [seed, ..] = system::random_words();
         let options = discovery::Options {
@@ -64,7 +64,8 @@ impl Shared {
         let found = self.clone();
         let (discovery, errors) = {
             let _inside = self.runtime.enter();
-            Discovery::start(options, Arc::new(move |sighting| found.discovered(sighting)))
+            let found = Arc::new(move |sighting| found.discovered(sighting));
+            Discovery::start_with(options, found, &network.changes)
         };
         for error in errors {
             let error = format!("{:#}", anyhow::Error::from(error));
@@ -102,9 +103,8 @@ impl Shared {
         }
     }
 
-    pub(super) fn watch_network(&self) -> NetworkWatch {
-        let _inside = self.runtime.enter();
-        NetworkWatch { changes: NetworkChanges::subscribe(), last: self.attachment() }
+    pub(super) fn watch_network(&self, changes: NetworkChanges) -> NetworkWatch {
+        NetworkWatch { changes, last: self.attachment() }
     }
 
     fn attachment(&self) -> Attachment {
@@ -147,7 +147,7 @@ impl Shared {
             let _ = spawn_blocking(renew).await;
             if !is_discovering && self.own_beacon().is_some() {
                 is_discovering = true;
-                self.clone().discover(lan);
+                self.clone().discover(lan, &network);
             }
         }
     }

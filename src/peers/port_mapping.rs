@@ -213,7 +213,11 @@ mod tests {
         let (node, contacts) = (node(), Vec::new());
         let known = remembered(&node);
         let options = Options { contacts, lan: Lan::Off, port_mapping, asked_max, dht: None };
-        (Peers::start(runtime.spawner(), &node, vec![socket], known, options).unwrap(), port)
+        let network = crate::os::interfaces::NetworkChanges::subscribe(runtime.spawner());
+        (
+            Peers::start(runtime.spawner(), &node, vec![socket], known, options, network).unwrap(),
+            port,
+        )
     }
 
     #[test]

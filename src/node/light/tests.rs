@@ -444,8 +444,10 @@ fn a_query_waits_for_its_bucket_over_the_network() {
             asked_max: DEFAULT_BOUNDS,
             dht: None,
         };
+        let network = crate::os::interfaces::NetworkChanges::subscribe(runtime.spawner());
         (
-            Peers::start(runtime.spawner(), node, vec![socket], remembered(node), options).unwrap(),
+            Peers::start(runtime.spawner(), node, vec![socket], remembered(node), options, network)
+                .unwrap(),
             at,
         )
     };

@@ -120,11 +120,11 @@ fn open(groups: i32) -> io::Result<OwnedFd> {
 }
 
 /// Notifications about links, addresses and routes.
-pub(crate) struct NetworkChanges(Option<UdpSocket>);
+pub(super) struct ChangeSource(Option<UdpSocket>);
 
-impl NetworkChanges {
+impl ChangeSource {
     /// Subscribes, in the current tokio runtime. Where netlink is forbidden there are no notifications.
-    pub fn subscribe() -> NetworkChanges {
+    pub fn subscribe() -> ChangeSource {
         let groups = libc::RTMGRP_LINK
             | libc::RTMGRP_IPV4_IFADDR
             | libc::RTMGRP_IPV4_ROUTE
@@ -135,7 +135,7 @@ impl NetworkChanges {
         let failed = |error: &io::Error| {
             tracing::debug!("cannot watch the network interfaces for changes: {error}");
         };
-        NetworkChanges(socket.inspect_err(failed).ok())
+        ChangeSource(socket.inspect_err(failed).ok())
     }
 
     /// Waits until something may have changed. No notification is lost if this is cancelled.

@@ -89,21 +89,21 @@ fn poll() -> io::Result<()> {
 }
 
 /// Notifications about links, addresses and routes.
-pub(crate) struct NetworkChanges {
+pub(super) struct ChangeSource {
     /// The value of [`CHANGES`] that was reported last.
     reported: AtomicU64,
 }
 
-impl NetworkChanges {
+impl ChangeSource {
     /// Subscribes. All subscriptions of a process share one source, which stays until the process ends.
-    pub fn subscribe() -> NetworkChanges {
+    pub fn subscribe() -> ChangeSource {
         static WATCHING: Once = Once::new();
         WATCHING.call_once(|| {
             if let Err(error) = native::watch(count_change).or_else(|_| poll()) {
                 tracing::debug!("cannot watch the network interfaces for changes: {error}");
             }
         });
-        NetworkChanges { reported: AtomicU64::new(*CHANGES.borrow()) }
+        ChangeSource { reported: AtomicU64::new(*CHANGES.borrow()) }
     }
 
     /// Waits until something may have changed. No notification is lost if this is cancelled.
@@ -126,7 +126,7 @@ mod tests {
 
     #[tokio::test]
     async fn a_cancelled_wait_loses_no_change() {
-        let changes = NetworkChanges::subscribe();
+        let changes = ChangeSource::subscribe();
         count_change();
         assert!(changes.next().now_or_never().is_none());
         changes.next().await;

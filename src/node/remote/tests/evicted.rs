@@ -318,7 +318,12 @@ fn starts(node: &Arc<Node>, to: Option<&str>, pages: usize) -> (Arc<Peers>, Stri
     let known = remembered(node);
     let options = Options { contacts, lan: Lan::Off, port_mapping: None, asked_max, dht: None };
     let runtime = SharedRuntime::start().unwrap();
-    (Peers::start(runtime.spawner(), node, vec![socket], known, options).unwrap(), at, runtime)
+    let network = crate::os::interfaces::NetworkChanges::subscribe(runtime.spawner());
+    (
+        Peers::start(runtime.spawner(), node, vec![socket], known, options, network).unwrap(),
+        at,
+        runtime,
+    )
 }
 
 /// The driver applies the bounds by itself, and writes the times of the queries when it stops.
