@@ -181,10 +181,32 @@ pub(crate) enum Route {
     Why,
     Peers,
     Charts,
-    Music,
     Inbox,
     Undo,
-    Site,
+    /// The [`FeatureView`] with this path.
+    Feature(&'static str),
+}
+
+/// A view that a feature adds.
+pub(crate) struct FeatureView {
+    pub path: &'static str,
+    pub navigation: Navigation,
+    pub show: fn(&mut Console<'_>, &Fields) -> Result<View>,
+}
+
+/// The place of a [`FeatureView`] in the navigation.
+#[derive(Clone, Copy)]
+pub(crate) enum Navigation {
+    /// An entry of its own, with this title and icon.
+    Entry(&'static str, ui::Icon),
+    /// It belongs to the entry of this route.
+    Below(Route),
+}
+
+impl FeatureView {
+    fn at(path: &str) -> Option<&'static FeatureView> {
+        features::console::VIEWS.iter().find(|view| view.path == path)
+    }
 }
 
 impl Route {
@@ -204,11 +226,9 @@ impl Route {
             "why" => Route::Why,
             "peers" => Route::Peers,
             "charts" => Route::Charts,
-            "music" => Route::Music,
             "inbox" => Route::Inbox,
             "undo" => Route::Undo,
-            "site" => Route::Site,
-            _ => return None,
+            _ => Route::Feature(FeatureView::at(path)?.path),
         })
     }
 }
@@ -268,10 +288,9 @@ impl<'s> Console<'s> {
             Route::Why => why::view(self, query),
             Route::Peers => peers::view(self),
             Route::Charts => Ok(charts::view(self)),
-            Route::Music => features::console::music(self, query),
             Route::Inbox => inbox::view(self, query),
             Route::Undo => undo::view(self, query),
-            Route::Site => features::console::site_view(self, query),
+            Route::Feature(path) => (FeatureView::at(path)?.show)(self, query),
         };
         Some(self.framed(route, view))
     }

@@ -116,16 +116,52 @@ pub(crate) const TOOLS: &[&[Tool]] = &[agents::mcp::TOOLS];
 
 /// The views and parts of views that features add to the console.
 pub(crate) mod console {
-    pub(crate) use super::gateway::{
-        api::WebLink,
-        console::{gateway_port, open_link, web_row},
+    use http_body_util::Full;
+    use hyper::{Response, body::Bytes};
+    use maud::Markup;
+
+    pub(crate) use super::gateway::console::{gateway_port, open_link};
+    pub(crate) use super::music::console::proposed_album;
+    pub(crate) use super::sites::console::versions_link;
+    use super::{gateway, music, sites, system};
+    use crate::{
+        client::{Client, Result},
+        console::{Console, FeatureView, Fields, Machine, OwnKey},
+        control::report::PageSummary,
     };
-    pub(crate) use super::music::console::{player::bar as player, proposed_album, view as music};
-    pub(crate) use super::sites::{
-        console::{DOWNLOAD as SITE_DOWNLOAD, versions_link, view as site_view},
-        console_server::download as download_site,
-    };
-    pub(crate) use super::system::console_server::machine;
+
+    pub(crate) const VIEWS: &[FeatureView] = &[music::console::VIEW, sites::console::VIEW];
+    pub(crate) const STYLES: &[&str] = &[music::console::STYLE];
+    pub(crate) const SCRIPTS: &[&str] = &[music::console::SCRIPT];
+
+    type Download = fn(&mut Client, &Fields) -> Result<Response<Full<Bytes>>>;
+
+    /// The files that `djdns open` serves, by path.
+    pub(crate) const DOWNLOADS: &[(&str, Download)] =
+        &[(sites::console::DOWNLOAD, sites::console_server::download)];
+
+    /// The parts that stay when the view changes.
+    pub(crate) fn below_every_view() -> Markup {
+        music::console::player::bar()
+    }
+
+    /// The sections of the home view for these clubs, and a name of the first club that opens in a browser.
+    pub(crate) fn home_sections(
+        console: &mut Console<'_>,
+        clubs: &[(&PageSummary, Vec<OwnKey>)],
+    ) -> (Markup, Option<String>) {
+        gateway::console::home_section(console, clubs)
+    }
+
+    /// The buttons beside the name of a club. `seats` are the user's keys in it.
+    pub(crate) fn club_buttons(club: &PageSummary, seats: &[OwnKey]) -> Markup {
+        gateway::console::add_site(club, seats)
+    }
+
+    /// Whether programs on this machine use djdns, if that is known.
+    pub(crate) fn this_machine(client: &mut Client) -> Option<Machine> {
+        system::console_server::machine(client)
+    }
 }
 
 /// The hooks with which features complete the review of a change.

@@ -1,23 +1,26 @@
-//! The frame of every view: navigation, the outcome of the last action, the content, and the player.
+//! The frame of every view: navigation, the outcome of the last action, the content, and the parts of features.
 
 use maud::{DOCTYPE, Markup, html};
 
-use super::{
-    ActionReport, Notes, Route, View,
-    markup::{Tone, clean, sentence},
-    ui::{Icon, command_toggle, icon, notice},
-};
+use super::{ActionReport, Notes, Route, View, markup::{Tone, clean, sentence}, ui::{Icon, command_toggle, icon, notice}, FeatureView, Navigation};
 use crate::features;
 
 /// The navigation. Six entries fit in one row on a phone.
-const SECTIONS: [(Route, &str, &str, Icon); 6] = [
-    (Route::Home, "./", "Home", Icon::Home),
-    (Route::Inbox, "inbox", "Votes", Icon::Vote),
-    (Route::Pages, "pages", "Clubs", Icon::People),
-    (Route::Music, "music", "Music", Icon::Music),
-    (Route::Peers, "peers", "Network", Icon::Network),
-    (Route::Why, "why", "Why?", Icon::Search),
-];
+fn sections() -> Vec<(Route, &'static str, &'static str, Icon)> {
+    let mut sections = vec![
+        (Route::Home, "./", "Home", Icon::Home),
+        (Route::Inbox, "inbox", "Votes", Icon::Vote),
+        (Route::Pages, "pages", "Clubs", Icon::People),
+    ];
+    for view in features::console::VIEWS {
+        if let Navigation::Entry(title, symbol) = view.navigation {
+            sections.push((Route::Feature(view.path), view.path, title, symbol));
+        }
+    }
+    sections.push((Route::Peers, "peers", "Network", Icon::Network));
+    sections.push((Route::Why, "why", "Why?", Icon::Search));
+    sections
+}
 
 /// The largest count that is shown exactly (choice: more digits do not fit on the icon).
 const COUNT_MAX: usize = 99;
@@ -25,7 +28,11 @@ const COUNT_MAX: usize = 99;
 /// The entry of the navigation that a route belongs to.
 fn section(route: Route) -> Route {
     match route {
-        Route::Page | Route::Site => Route::Pages,
+        Route::Page => Route::Pages,
+        Route::Feature(path) => match FeatureView::at(path).map(|view| view.navigation) {
+            Some(Navigation::Below(entry)) => entry,
+            _ => route,
+        },
         Route::Undo => Route::Inbox,
         Route::Found | Route::Join | Route::Joining | Route::Demonstration => Route::Home,
         Route::Namesake | Route::Recover | Route::Returning | Route::Key => Route::Home,
@@ -78,7 +85,7 @@ impl Frame<'_> {
                         div #live { (view.main) }
                     }
                     div #news role="status" {}
-                    (features::console::player())
+                    (features::console::below_every_view())
                 }
             }
         }
@@ -96,7 +103,7 @@ impl Frame<'_> {
         let here = self.route.map(section);
         html! {
             nav #sections aria-label="Console" {
-                @for (route, href, title, symbol) in SECTIONS {
+                @for (route, href, title, symbol) in sections() {
                     a href=(href) aria-current=[(Some(route) == here).then_some("page")] {
                         (icon(symbol)) (title)
                         @if let (Route::Inbox, Some(count)) = (route, self.count()) {

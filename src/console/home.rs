@@ -1,4 +1,4 @@
-//! The home view: the sites and services of the user's clubs, what waits for the user, the clubs, and this machine.
+//! The home view: the sections of features, the votes that wait for the user, the clubs, and this machine.
 
 use maud::{Markup, html};
 
@@ -10,14 +10,7 @@ use super::{
     ui::{self, Icon, icon},
     welcome,
 };
-use crate::{
-    client::{Result, pages::lookup},
-    control::{
-        machines::MachinesOf,
-        report::{PageReport, PageSummary, Participant},
-    },
-    features::console::{WebLink, web_row},
-};
+use crate::{client::{Result, pages::lookup}, control::{machines::MachinesOf, report::{PageReport, PageSummary, Participant}}, features};
 
 /// The most pages that are shown, and that are searched for the user's seats (choice: each costs several requests).
 const PAGES_SHOWN: usize = 4;
@@ -26,10 +19,6 @@ const PAGES_SEARCHED: usize = 32;
 const VOTES_SHOWN: usize = 5;
 const PEOPLE_SHOWN: usize = 8;
 const CHANGES_SHOWN: usize = 5;
-/// The sites and services in sight (choice: waiting votes still begin on the first screen of a phone).
-const LINKS_SHOWN: usize = 6;
-/// The sites and services in the fold below them (choice: a few screens).
-const LINKS_FOLDED: usize = 60;
 
 pub fn view(console: &mut Console<'_>) -> Result<View> {
     let report = console.client.node_problems()?;
@@ -43,11 +32,9 @@ pub fn view(console: &mut Console<'_>) -> Result<View> {
     let mut shown: Vec<(&PageSummary, Vec<OwnKey>)> = seated.collect();
     shown.sort_by_key(|(page, seats)| (seats.is_empty(), !page.linked));
     shown.truncate(PAGES_SHOWN);
-    let links = if own.is_empty() { Vec::new() } else { console.client.web_links() };
-    let example = shown.first().map(|(page, _)| {
-        let first = links.iter().find(|link| link.page == page.page_id && !link.is_service);
-        first.map_or_else(|| format!("www.{}", pages::title(page)), |link| link.host.clone())
-    });
+    let (of_features, name_to_try) = features::console::home_sections(console, &shown);
+    let default_name = || shown.first().map(|(page, _)| format!("www.{}", pages::title(page)));
+    let example = name_to_try.or_else(default_name);
     let is_new = own.is_empty() && console.joins.is_empty();
     let has_seat = shown.iter().any(|(_, seats)| !seats.is_empty());
     let main = html! {
@@ -57,7 +44,7 @@ pub fn view(console: &mut Console<'_>) -> Result<View> {
         }
         (this_machine::trouble(console, &report))
         (joining::card(console)?)
-        @if !shown.is_empty() { (sites(console, &shown, &links)) }
+        (of_features)
         (votes(console, has_seat))
         @if !shown.is_empty() { (super::setbacks::notices(console)) }
         (this_machine::warnings(console, &report))
@@ -74,50 +61,6 @@ pub fn view(console: &mut Console<'_>) -> Result<View> {
         }
     };
     Ok(View::new("Home", main))
-}
-
-/// The sites and services of all clubs, club by club. Sites come before services.
-fn sites(
-    console: &Console<'_>,
-    clubs: &[(&PageSummary, Vec<OwnKey>)],
-    links: &[WebLink],
-) -> Markup {
-    let mut all: Vec<&WebLink> = Vec::new();
-    for (club, _) in clubs {
-        let own = links.iter().filter(|link| link.page == club.page_id);
-        let (services, sites): (Vec<_>, Vec<_>) = own.partition(|link| link.is_service);
-        all.extend(sites.into_iter().chain(services));
-    }
-    let (first, more) = all.split_at(all.len().min(LINKS_SHOWN));
-    let tiles = |links: &[&WebLink]| {
-        html! { ul .launch { @for link in links.iter().take(LINKS_FOLDED) { (web_row(console, link)) } } }
-    };
-    // With several clubs, each club has its own button.
-    let add = match clubs {
-        [(club, seats)] => add_site(club, seats),
-        _ => html! {},
-    };
-    html! {
-        section .sites aria-labelledby="sites" {
-            header { h2 #sites { "Sites and services" } (add) }
-            @if all.is_empty() {
-                ul .card .rows {
-                    (ui::row(ui::tile(Icon::Globe, Tone::Dim), html! { "No site yet" }, html! { "A folder with an index.html is enough." }, html! {}))
-                }
-            } @else { (tiles(first)) }
-            @if !more.is_empty() {
-                (ui::fold(&format!("{} more", more.len()), html! {
-                    (tiles(more))
-                    @if more.len() > LINKS_FOLDED { p { a href="pages" { "Find the rest among the names of a club" } } }
-                }))
-            }
-        }
-    }
-}
-
-fn add_site(club: &PageSummary, seats: &[OwnKey]) -> Markup {
-    let href = link("page", &[("id", &club.page_id), ("show", "site")]);
-    html! { @if !seats.is_empty() { a .button .secondary .small href=(href) { (icon(Icon::Plus)) "Add a site" } } }
 }
 
 /// The proposals that wait for the user's vote.
@@ -145,7 +88,7 @@ fn club(console: &mut Console<'_>, page: &PageSummary, seats: &[OwnKey], is_only
             header {
                 h2 id=(heading) { a href=(tab("")) { (plain(pages::title(page))) } }
                 div .buttons {
-                    @if !is_only { (add_site(page, seats)) }
+                    @if !is_only { (features::console::club_buttons(page, seats)) }
                     a .button .secondary .small href=(tab("")) { (icon(Icon::Name)) "Names" }
                     @if !seats.is_empty() { a .button .secondary .small href=(tab("invite")) { (icon(Icon::Invite)) "Invite" } }
                 }

@@ -90,7 +90,7 @@ impl ConsoleSite {
         let key_without_copy = path.is_empty().then(|| client.key_without_copy()).flatten();
         let keys = keys(&client);
         let people = People::new(Acquaintances::of(&mut client).rows()).shortened();
-        let machine = if path.is_empty() { features::console::machine(&mut client) } else { None };
+        let machine = if path.is_empty() { features::console::this_machine(&mut client) } else { None };
         let joins = self.joins.pending(&mut client);
         let installation =
             (path == uninstall::PATH).then(|| client.installation(&SystemOptions::default()));
@@ -131,14 +131,15 @@ impl ConsoleSite {
         page.map(response::of_page)
     }
 
-    /// The archive of a site, or a page with the reason why there is none.
-    fn download_site(&self, request: &HttpRequest<Bytes>) -> Response<Full<Bytes>> {
+    /// The download of a feature, or a page with the reason why it fails. `None` if no download has this path.
+    fn download(&self, path: &str, request: &HttpRequest<Bytes>) -> Option<Response<Full<Bytes>>> {
+        let (_, download) = features::console::DOWNLOADS.iter().find(|(known, _)| *known == path)?;
         let query = Fields::read(request.uri().query().unwrap_or_default().as_bytes());
         let mut client = Client::new(self.options.clone());
-        features::console::download_site(&mut client, &query).unwrap_or_else(|error| {
+        Some(download(&mut client, &query).unwrap_or_else(|error| {
             let report = ActionReport { result: error.to_string(), ..ActionReport::default() };
             response::of_page(Console::refused(&report))
-        })
+        }))
     }
 
     /// Performs the action of a form, and redirects to a page.
@@ -253,9 +254,7 @@ impl Site for ConsoleSite {
                 Method::POST if path == recovery::CODE_FILE => {
                     actions::recovery::code_file(&Fields::read(request.body()))
                 }
-                Method::GET if path == features::console::SITE_DOWNLOAD => {
-                    self.download_site(request)
-                }
+                Method::GET if let Some(download) = self.download(&path, request) => download,
                 Method::GET | Method::HEAD => response::of_asset(&path)
                     .or_else(|| self.show(&path, request))
                     .unwrap_or_else(|| {

@@ -574,10 +574,11 @@ impl Service {
             let question = query.question.as_ref();
             wire::truncate(&mut bytes, question.map_or(0, |question| question.raw.len()));
         }
-        // Without a clock there are no keys.
-        let now = self.0.features.now().or_else(|| self.0.transfers.as_ref().map(|it| it.now()));
-        if let Some(now) = now {
-            signing.apply(&mut bytes, now);
+        match (self.0.features.now(), &self.0.transfers) {
+            (Some(now), _) => signing.apply(&mut bytes, now),
+            (None, Some(transfers)) => signing.apply(&mut bytes, transfers.now()),
+            // Without both there are no keys.
+            (None, None) => {}
         }
         bytes
     }

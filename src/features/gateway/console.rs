@@ -3,15 +3,12 @@
 use maud::{Markup, html};
 
 use super::{api::WebLink, host};
-use crate::{
-    console::{
-        Console,
-        markup::{Tone, clean, plain},
-        ui::{self, Icon, icon},
-    },
-    features::sites::console::versions_link,
-    page::name::Name,
-};
+use crate::{console::{Console, markup::{Tone, clean, plain, link}, ui::{self, Icon, icon}, OwnKey}, features::sites::console::versions_link, page::name::Name, control::report::PageSummary};
+
+/// The sites and services in sight (choice: waiting votes still begin on the first screen of a phone).
+const LINKS_SHOWN: usize = 6;
+/// The sites and services in the fold below them (choice: a few screens).
+const LINKS_FOLDED: usize = 60;
 
 /// The port at which this browser opens sites as `NAME.localhost`.
 pub(crate) fn gateway_port(console: &mut Console<'_>) -> Option<u16> {
@@ -33,7 +30,7 @@ pub(crate) fn open_link(name: &Name, port: Option<u16>) -> Markup {
 }
 
 /// A site or a service, with its link if this browser can open it.
-pub(crate) fn web_row(console: &Console<'_>, link: &WebLink) -> Markup {
+fn web_row(console: &Console<'_>, link: &WebLink) -> Markup {
     let label = link.host.rsplit('.').next().unwrap_or_default();
     let has_https = console
         .machine
@@ -61,4 +58,60 @@ pub(crate) fn web_row(console: &Console<'_>, link: &WebLink) -> Markup {
         html! { (kind) },
         html! { @if !link.is_service { (versions_link(&link.host)) } },
     )
+}
+
+/// The section of the home view, and the first site of the first club.
+pub(crate) fn home_section(
+    console: &mut Console<'_>,
+    clubs: &[(&PageSummary, Vec<OwnKey>)],
+) -> (Markup, Option<String>) {
+    let Some((club, _)) = clubs.first() else { return (html! {}, None) };
+    let links = console.client.web_links();
+    let first = links.iter().find(|link| link.page == club.page_id && !link.is_service);
+    (sites(console, clubs, &links), first.map(|link| link.host.clone()))
+}
+
+/// The sites and services of all clubs, club by club. Sites come before services.
+fn sites(
+    console: &Console<'_>,
+    clubs: &[(&PageSummary, Vec<OwnKey>)],
+    links: &[WebLink],
+) -> Markup {
+    let mut all: Vec<&WebLink> = Vec::new();
+    for (club, _) in clubs {
+        let own = links.iter().filter(|link| link.page == club.page_id);
+        let (services, sites): (Vec<_>, Vec<_>) = own.partition(|link| link.is_service);
+        all.extend(sites.into_iter().chain(services));
+    }
+    let (first, more) = all.split_at(all.len().min(LINKS_SHOWN));
+    let tiles = |links: &[&WebLink]| {
+        html! { ul .launch { @for link in links.iter().take(LINKS_FOLDED) { (web_row(console, link)) } } }
+    };
+    // With several clubs, each club has its own button.
+    let add = match clubs {
+        [(club, seats)] => add_site(club, seats),
+        _ => html! {},
+    };
+    html! {
+        section .sites aria-labelledby="sites" {
+            header { h2 #sites { "Sites and services" } (add) }
+            @if all.is_empty() {
+                ul .card .rows {
+                    (ui::row(ui::tile(Icon::Globe, Tone::Dim), html! { "No site yet" }, html! { "A folder with an index.html is enough." }, html! {}))
+                }
+            } @else { (tiles(first)) }
+            @if !more.is_empty() {
+                (ui::fold(&format!("{} more", more.len()), html! {
+                    (tiles(more))
+                    @if more.len() > LINKS_FOLDED { p { a href="pages" { "Find the rest among the names of a club" } } }
+                }))
+            }
+        }
+    }
+}
+
+/// The button that adds a site to a club, for its members.
+pub(crate) fn add_site(club: &PageSummary, seats: &[OwnKey]) -> Markup {
+    let href = link("page", &[("id", &club.page_id), ("show", "site")]);
+    html! { @if !seats.is_empty() { a .button .secondary .small href=(href) { (icon(Icon::Plus)) "Add a site" } } }
 }

@@ -7,15 +7,7 @@ use super::{
     client::catalog,
     search::Query,
 };
-use crate::{
-    client::{Result, pages::lookup},
-    console::{
-        Console, Fields, View,
-        markup::{Tone, bare, command, counted, link, plain},
-        ui::{Icon, back_link, empty, fold, icon, notice, page_header},
-    },
-    control::review::ProposedAlbum,
-};
+use crate::{client::{Result, pages::lookup}, console::{Console, Fields, View, markup::{Tone, bare, command, counted, link, plain}, ui::{Icon, back_link, empty, fold, icon, notice, page_header}, FeatureView, Navigation}, control::review::ProposedAlbum};
 use player::{Song, clock, cover};
 
 pub(crate) mod player;
@@ -23,7 +15,12 @@ pub(crate) mod player;
 /// Albums in one view (choice: some screens of covers).
 const ALBUMS_SHOWN: usize = 60;
 
-pub fn view(console: &mut Console<'_>, query: &Fields) -> Result<View> {
+pub(crate) const VIEW: FeatureView =
+    FeatureView { path: "music", navigation: Navigation::Entry("Music", Icon::Music), show: view };
+pub(crate) const STYLE: &str = include_str!("console/music.css");
+pub(crate) const SCRIPT: &str = include_str!("console/music.js");
+
+fn view(console: &mut Console<'_>, query: &Fields) -> Result<View> {
     let albums = library(console)?;
     let base = console.media();
     let base = base.as_deref();

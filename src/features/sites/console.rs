@@ -2,15 +2,10 @@
 
 use maud::{Markup, html};
 
-use crate::{
-    client::{ClientError, Result},
-    console::{
-        Console, Fields, View,
-        markup::{Tone, clean, command, link, plain},
-        ui::{self, Icon, icon},
-    },
-    page::name::Name,
-};
+use crate::{client::{ClientError, Result}, console::{Console, Fields, View, markup::{Tone, clean, command, link, plain}, ui::{self, Icon, icon}, FeatureView, Navigation, Route}, page::name::Name};
+
+pub(crate) const VIEW: FeatureView =
+    FeatureView { path: "site", navigation: Navigation::Below(Route::Pages), show: view };
 
 /// The path of a download. Its dot keeps the console's script from taking it for a view.
 pub(crate) const DOWNLOAD: &str = "site.zip";
@@ -18,13 +13,13 @@ pub(crate) const DOWNLOAD: &str = "site.zip";
 /// The link to the versions of a site.
 pub(crate) fn versions_link(host: &str) -> Markup {
     html! {
-        a .button .quiet .small href=(link("site", &[("name", host)])) {
+        a .button .quiet .small href=(link(VIEW.path, &[("name", host)])) {
             (icon(Icon::Folder)) "Get the files" span .visually-hidden { " of " (clean(host)) }
         }
     }
 }
 
-pub(crate) fn view(console: &mut Console<'_>, query: &Fields) -> Result<View> {
+fn view(console: &mut Console<'_>, query: &Fields) -> Result<View> {
     let name = Name::parse(query.get("name")).map_err(ClientError::refused)?;
     let (host, versions) = (name.to_host(), console.client.kept_site_versions(&name)?);
     let title = format!("Files of {host}");

@@ -1,4 +1,4 @@
-//! The player at the bottom of every view, the buttons that start it, and covers. `assets/music.js` drives it.
+//! The player at the bottom of every view, the buttons that start it, and covers. `music.js` drives it.
 
 use std::net::{IpAddr, SocketAddr};
 
