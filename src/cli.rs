@@ -263,7 +263,7 @@ fn parse(arguments: Vec<OsString>) -> Result<(Cli, String), clap::Error> {
     Ok((cli, name))
 }
 
-/// Tells a user who was admitted after `djdns join` had ended what is left to do. `inbox` and `status` say it themselves.
+/// Shows the next steps to a user who was admitted after `djdns join` had ended. `inbox` and `status` say it themselves.
 fn remind_to_host(context: &mut Context) {
     for page in context.pages_to_host().unwrap_or_default() {
         context.note(format!(

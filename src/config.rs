@@ -219,7 +219,7 @@ impl Config {
         let refused = |error: toml::de::Error| {
             let line = line(text, error.span().map_or(0, |span| span.start));
             let parser_message = error.message().trim().to_owned();
-            // What looks right on the screen is named first.
+            // Characters that look right on the screen are reported first.
             let found = text.lines().nth(line - 1).and_then(text_file::in_line);
             let message = found.map(|found| found.to_string());
             (line, message.unwrap_or_else(|| errors::plain(&parser_message, text, line)))

@@ -45,7 +45,7 @@ pub(crate) use sealing::*;
 pub(crate) const KIB: usize = 1024;
 pub(crate) const MIB: usize = 1024 * KIB;
 
-/// Nested arrays in an encoded value. The deepest statement has 6; guess with room.
+/// Nested arrays in an encoded value. The deepest statement has 6; guess with a margin.
 pub const CODEC_DEPTH_MAX: usize = 12;
 
 /// Octets of a domain name in wire form, the root's zero included (RFC 1035 section 2.3.4).
@@ -116,7 +116,7 @@ pub const CHAIN_WINDOW_SEALS: usize = 256;
 /// Undecided seals of one page that contradict the ones held here, kept as evidence; and as many of
 /// each height that the operator decided (choice: one is proof enough).
 pub const FORKS_KEPT_MAX: usize = 8;
-/// A decision between two seals, encoded: two heights and two ids with room to spare.
+/// A decision between two seals, encoded: two heights and two ids with a margin.
 pub const DECISION_BYTES_MAX: usize = 128;
 /// Keys of this node in the vote journal of a page, each with its last votes (choice: a new key is
 /// made by hand, by removing the old one, so this number is out of reach).
@@ -191,10 +191,10 @@ pub const PETITION_LIFE: Duration = Duration::from_secs(14 * 24 * 3600);
 pub const PETITION_AHEAD_MAX: Duration = Duration::from_secs(3600);
 /// Open operations of one page that one answer to `djdns inbox` lists (choice).
 pub const INBOX_OPERATIONS_MAX: usize = 1000;
-/// How long authors are told that another operation was sealed in place of theirs (choice: enough
+/// How long authors are notified that another operation was sealed in place of theirs (choice: enough
 /// for a look once a week).
 pub const SUPERSEDED_TOLD: Duration = Duration::from_secs(8 * 24 * 3600);
-/// Superseded operations that one author is told of at once on one page, newest first (choice: some
+/// Superseded operations that one author is notified of at once on one page, newest first (choice: some
 /// lines).
 pub const SUPERSEDED_TOLD_MAX: usize = 20;
 /// Newest closed operations of a page among which the removal of a participant is looked for (choice: some days of most
@@ -314,7 +314,7 @@ pub const FORWARD_ATTEMPT: Duration = Duration::from_millis(1500);
 /// Answers of other upstreams after which an upstream is asked first for once, to measure it again
 /// (choice: one query in fifty waits a little longer, if it is still slow).
 pub const FORWARD_UNMEASURED_MAX: u32 = 50;
-/// Consecutive failures of an upstream before users are told (choice: each query is sent twice, and
+/// Consecutive failures of an upstream before users are warned (choice: each query is sent twice, and
 /// a datagram may be lost).
 pub const FORWARD_FAILURES_TOLD: u32 = 2;
 /// Consecutive failures of every upstream after which names outside the pages count as unavailable
@@ -455,7 +455,7 @@ pub const DNS_UDP_SEND_BYTES: usize = 4 * MIB;
 /// first waits for the last).
 pub const DNS_UDP_BATCH: usize = 64;
 /// Bytes of a UDP query; a longer one is cut off, and malformed (choice: three times the longest
-/// with a name, a cookie and room for extensions).
+/// with a name, a cookie and space for extensions).
 pub const DNS_UDP_QUERY_BYTES_MAX: usize = 2048;
 /// The longest that a worker repeats an answer from the forwarder's cache before it reads the cache again; also at most
 /// a tenth of its TTL (choice: the cache learns in time which names to refresh).
@@ -471,7 +471,7 @@ pub const DNS_WORKERS_MAX: usize = 64;
 pub const DNS_WORKER_TURN: Duration = Duration::from_micros(100);
 
 // Transfers to secondaries.
-/// Transfers at a time; the next secondary is told to try again (choice: each may keep an old state
+/// Transfers at a time; the next secondary is asked to try again (choice: each may keep an old state
 /// in memory, and a message).
 pub const TRANSFERS_MAX: usize = 16;
 /// Places of the state that a transfer reads at a time (choice: some messages need two such
@@ -523,7 +523,7 @@ pub const REFUSALS_SAID_MAX: usize = 32;
 /// How long a refusal to a secondary is reported (choice: it asks again each hour, by the SOA).
 pub const MIRROR_REFUSED_TOLD: Duration = Duration::from_secs(3600);
 
-/// Bytes of one frame of a page's log: the largest genesis and room for the heads of records.
+/// Bytes of one frame of a page's log: the largest genesis and space for the heads of records.
 /// Larger changes are refused before they are written.
 pub const LOG_FRAME_BYTES_MAX: usize = 64 * MIB + 64 * KIB;
 /// Damaged logs of one page that are kept after their repair (choice: a failing disk must not fill
@@ -539,7 +539,7 @@ pub const LOG_FOUNDING_FRAME_BYTES: usize = 2 * MIB;
 pub(crate) const PAGE_FILE_BYTES_MAX: u64 = 2048 * MIB as u64;
 /// Bytes of the operation ids that `vote` reads from standard input: all open operations, with as much white space.
 pub(crate) const VOTE_INPUT_BYTES_MAX: u64 = OPEN_OPERATIONS_MAX as u64 * 128;
-/// Bytes of a scenario, the list of people, or a file of the system's resolver (choice: a thousand times the usual).
+/// Bytes of a scenario, the list of people, or a file of the system's resolver (choice: a thousand times the typical size).
 pub(crate) const TEXT_FILE_BYTES_MAX: u64 = 16 * MIB as u64;
 /// Bytes by which an audit file may exceed the export of the whole log and is still compared row by row (choice).
 pub(crate) const AUDIT_EXCESS_BYTES_MAX: u64 = 16 * MIB as u64;
@@ -585,7 +585,7 @@ pub const CONTROL_CLIENTS_MAX: usize = 64;
 pub const LOG_LINES_MAX: usize = 1000;
 /// Characters of one such line (choice): with [`LOG_LINES_MAX`] at most a few megabytes.
 pub const LOG_LINE_CHARACTERS_MAX: usize = 1000;
-/// How long a node waits for the next log line before it tells a follower that there is none
+/// How long a node waits for the next log line before it notifies a follower that there is none
 /// (choice: this also detects a follower that left).
 pub const LOG_WAIT: Duration = Duration::from_secs(5);
 /// Pages with metrics of their own (choice): a monitoring system stores a series for each.
@@ -620,7 +620,7 @@ pub const IMAGE_NAMES_MIN: usize = 10_000;
 pub const IMAGE_BYTES_MAX: usize = 1024 * MIB;
 /// Bytes of an image that are written at once (choice: few enough system calls).
 pub const IMAGE_WRITE_BYTES: usize = MIB;
-/// Bytes of free disk space that an image leaves, so that a change finds room while one is written
+/// Bytes of free disk space that an image leaves, so that a change finds space while one is written
 /// (choice).
 pub const IMAGE_SPARES: u64 = 64 * MIB as u64;
 /// Bytes of free space below which the disk counts as full (choice: a change and its seal write a few blocks).

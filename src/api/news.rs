@@ -1,4 +1,4 @@
-//! What the members of a club should know about: the data behind `djdns watch` and `djdns` alone.
+//! The news for the members of a club: the data behind `djdns watch` and `djdns` alone.
 
 use serde::{Deserialize, Serialize};
 

@@ -1,4 +1,4 @@
-//! What undoing a member's latest proposal would do, as plain data.
+//! The effect of undoing a member's latest proposal, as plain data.
 
 use serde::{Deserialize, Serialize};
 

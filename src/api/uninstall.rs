@@ -1,10 +1,10 @@
-//! What removing djdns from this machine would do, as plain data.
+//! The effect of removing djdns from this machine, as plain data.
 
 use std::path::PathBuf;
 
 use serde::Serialize;
 
-/// What the user has asked to delete, besides the program and its set-up.
+/// The data that the user has asked to delete, besides the program and its set-up.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Deleting {
     /// The data directory and the settings.

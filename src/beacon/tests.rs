@@ -196,7 +196,7 @@ fn as_many_addresses_are_signed_as_there_is_room_for() {
         assert!(beacon.to_string().len() <= letters);
         Ok::<_, BeaconRefusal>(beacon.addresses().len())
     };
-    // A character-string of DNS has room for four IPv4 addresses.
+    // A character-string of DNS has space for four IPv4 addresses.
     assert_eq!(within(&addresses(9), 255), Ok(4));
     assert_eq!(within(&addresses(9), PRESENCE_BEACON_BYTES_MAX), Ok(8));
     let six = address("[2001:db8::1]:31415");

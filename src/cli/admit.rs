@@ -172,7 +172,7 @@ fn member(applicant: &Applicant, lost: PublicKey) -> String {
     if applicant.name.is_empty() { lost.stub() } else { clean(&applicant.name) }
 }
 
-/// What a voter has to know about an applicant who has the name of a member.
+/// The warning for voters about an applicant who has the name of a member.
 fn warning(applicant: &Applicant) -> Option<String> {
     let Some(lost) = applicant.lost_key() else {
         return applicant.has_taken_name.then(|| second_member(&clean(&applicant.name)));

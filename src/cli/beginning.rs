@@ -76,7 +76,7 @@ pub fn start_at_login(context: &mut Context) -> Result<()> {
 /// The path of this program.
 ///
 /// # Errors
-/// If the system does not tell it.
+/// If the system does not report it.
 pub fn program() -> Result<PathBuf> {
     env::current_exe()
         .map_err(|error| ClientError::refused(format!("cannot find the djdns program: {error}")))

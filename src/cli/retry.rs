@@ -65,7 +65,7 @@ impl Retry {
     }
 }
 
-/// What happened to a proposal, why, and the command that proposes it again.
+/// The outcome of a proposal, its cause, and the command that proposes it again.
 fn notice(own: &OwnProposal, known: &Acquaintances) -> String {
     let author = key_text(own.change.author);
     let reader = Reader { name: &|key| known.short(key), own: Some(&author) };

@@ -1,4 +1,4 @@
-//! Tells the node that the user has done something that concerns other machines, which permits the public DHT (D3).
+//! Notifies the node that the user has done something that concerns other machines, which permits the public DHT (D3).
 
 use super::{Client, Result};
 use crate::{api::calls, client::NoteKind, id::Id};

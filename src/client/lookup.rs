@@ -166,7 +166,7 @@ impl Client {
         })
     }
 
-    /// The steps by which a name leads to a site or a service. Empty if the daemon is too old to tell.
+    /// The steps by which a name leads to a site or a service. Empty if the daemon is too old to report that.
     pub(crate) fn trace(&mut self, name: &Name) -> Trace {
         self.call_optional(calls::trace(name.clone())).unwrap_or_default()
     }

@@ -2,7 +2,11 @@
 
 use maud::{DOCTYPE, Markup, html};
 
-use super::{ActionReport, Notes, Route, View, markup::{Tone, clean, sentence}, ui::{Icon, command_toggle, icon, notice}, FeatureView, Navigation};
+use super::{
+    ActionReport, FeatureView, Navigation, Notes, Route, View,
+    markup::{Tone, clean, sentence},
+    ui::{Icon, command_toggle, icon, notice},
+};
 use crate::features;
 
 /// The navigation. Six entries fit in one row on a phone.

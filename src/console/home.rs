@@ -10,7 +10,14 @@ use super::{
     ui::{self, Icon, icon},
     welcome,
 };
-use crate::{client::{Result, pages::lookup}, control::{machines::MachinesOf, report::{PageReport, PageSummary, Participant}}, features};
+use crate::{
+    client::{Result, pages::lookup},
+    control::{
+        machines::MachinesOf,
+        report::{PageReport, PageSummary, Participant},
+    },
+    features,
+};
 
 /// The most pages that are shown, and that are searched for the user's seats (choice: each costs several requests).
 const PAGES_SHOWN: usize = 4;

@@ -20,7 +20,7 @@ use crate::{
 /// How often an open view replaces the invitation (choice: rarely while it is scanned, and soon after an address has changed).
 const RENEWED_SECONDS: u64 = 600;
 
-/// How often an open view tells the daemon to expect friends (choice: before the daemon stops expecting them).
+/// How often an open view asks the daemon to expect friends (choice: before the daemon stops expecting them).
 const DHT_RENEWED_SECONDS: u64 = DOORBELL_EAGER_TIME.as_secs() / 3;
 
 /// The line that invites to a page, with this beacon.

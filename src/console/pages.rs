@@ -84,7 +84,7 @@ pub(super) fn noun(page: &PageSummary) -> &'static str {
     if is_own(page) && page.name != "." { "club" } else { "page" }
 }
 
-/// What is unusual about this machine's copy of a page, in a sentence and in detail. Staleness has its own notice.
+/// The unusual state of this machine's copy of a page, in a sentence and in detail. Staleness has its own notice.
 pub(super) fn copy_state(page: &PageSummary) -> Option<(&'static str, String)> {
     let plain = PageSummary {
         linked: true,

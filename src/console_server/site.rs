@@ -90,7 +90,8 @@ impl ConsoleSite {
         let key_without_copy = path.is_empty().then(|| client.key_without_copy()).flatten();
         let keys = keys(&client);
         let people = People::new(Acquaintances::of(&mut client).rows()).shortened();
-        let machine = if path.is_empty() { features::console::this_machine(&mut client) } else { None };
+        let machine =
+            if path.is_empty() { features::console::this_machine(&mut client) } else { None };
         let joins = self.joins.pending(&mut client);
         let installation =
             (path == uninstall::PATH).then(|| client.installation(&SystemOptions::default()));
@@ -133,7 +134,8 @@ impl ConsoleSite {
 
     /// The download of a feature, or a page with the reason why it fails. `None` if no download has this path.
     fn download(&self, path: &str, request: &HttpRequest<Bytes>) -> Option<Response<Full<Bytes>>> {
-        let (_, download) = features::console::DOWNLOADS.iter().find(|(known, _)| *known == path)?;
+        let (_, download) =
+            features::console::DOWNLOADS.iter().find(|(known, _)| *known == path)?;
         let query = Fields::read(request.uri().query().unwrap_or_default().as_bytes());
         let mut client = Client::new(self.options.clone());
         Some(download(&mut client, &query).unwrap_or_else(|error| {

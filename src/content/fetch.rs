@@ -1,7 +1,7 @@
 //! Decides which piece of a content is requested from which peer, and when (C3).
 //!
 //! Pieces are requested in order from where the content is read. Every peer gets a few requests at a time, so that fast
-//! ones send more. A late piece is requested from a second peer. The driver tells what happened, with the time in
+//! ones send more. A late piece is requested from a second peer. The driver reports events, with the time in
 //! milliseconds of a monotonic clock.
 
 use std::collections::{BTreeMap, BTreeSet};

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use crate::{key::PublicKey, limits::CONTENT_PIECE_BYTES};
 
-/// Milliseconds for which a refused peer counts as waiting (choice: it comes back when it was told to).
+/// Milliseconds for which a refused peer counts as waiting (choice: it comes back at the time in the refusal).
 const WAITING: u64 = 5_000;
 
 /// The bytes that may be sent per second, and the turns of the peers.

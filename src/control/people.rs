@@ -1,4 +1,4 @@
-//! Shows people by name where sentences of the daemon have their keys, and tells them of their removal.
+//! Shows people by name where sentences of the daemon have their keys, and notifies them of their removal.
 
 use serde::{Deserialize, Serialize};
 

@@ -113,7 +113,7 @@ pub struct EncryptedDoors {
     pub certificate: String,
     /// SHA-256 of its public key in base64.
     pub pin: String,
-    /// Whether djdns created the certificate. Clients then have to be told to trust it.
+    /// Whether djdns created the certificate. Clients then have to be configured to trust it.
     pub own: bool,
     /// When the certificate expires, in seconds since 1970 (UTC). 0 if an older daemon answers.
     #[serde(default)]

@@ -120,7 +120,7 @@ impl<'s> BatchContext<'s> {
                         let place = group.place(n, simple.path, simple.qtype);
                         self.answer(&view, place, simple, from, datagram)
                     }
-                    None => self.begin(datagram.query, from, datagram.room).map(|(len, _)| len),
+                    None => self.begin(datagram.query, from, datagram.buffer).map(|(len, _)| len),
                 };
                 match answered {
                     Ok(len) => datagram.answer(len),
@@ -142,7 +142,7 @@ impl<'s> BatchContext<'s> {
         place: Authority<'_>,
         simple: &mut SimpleQuery<'_>,
         from: SocketAddr,
-        Datagram { query: message, room: buffer, .. }: &mut Datagram<'_>,
+        Datagram { query: message, buffer, .. }: &mut Datagram<'_>,
     ) -> Result<usize, NotNow> {
         let (service, client) = (self.service, from.ip());
         if features::may_answer_query(view, simple.path, simple.qtype, client) {

@@ -72,7 +72,7 @@ impl Response {
         });
         let read = |parts: &[Part<'_>]| {
             let count = parts.iter().map(|part| usize::from(part.count)).sum();
-            // A record takes a quarter of a kilobyte, and an iterator would reserve room for four.
+            // A record takes a quarter of a kilobyte, and an iterator would reserve space for four.
             let mut records = Vec::with_capacity(count);
             parts.iter().for_each(|part| to_records(part, asked, &mut records));
             records
@@ -268,7 +268,7 @@ fn to_records(part: &Part<'_>, asked: &[u8], to: &mut Vec<Record>) {
     to.extend(part.iter().map(record));
 }
 
-/// The OPT with these options, and then the extended errors (RFC 8914 section 2), as far as there is room.
+/// The OPT with these options, and then the extended errors (RFC 8914 section 2), as far as there is space.
 fn opt(
     dnssec_ok: bool,
     options: &[EdnsOption],

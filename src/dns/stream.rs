@@ -307,7 +307,7 @@ impl Connection {
         ControlFlow::Continue(())
     }
 
-    /// Answers complete messages while there is room for answers. True if there was one.
+    /// Answers complete messages while there is space for answers. True if there was one.
     fn take_messages(&mut self) -> bool {
         let mut heard = false;
         while self.may_write()
@@ -320,7 +320,7 @@ impl Connection {
         heard
     }
 
-    /// Writes more messages of the current zone transfer while there is room. True if there was one.
+    /// Writes more messages of the current zone transfer while there is space. True if there was one.
     fn go_on(&mut self) -> bool {
         let Some(mut transfer) = self.transfer.take() else { return false };
         while self.may_write() {
@@ -365,7 +365,7 @@ impl Connection {
         !self.unread.is_empty() || self.unsent
     }
 
-    /// Whether there is room for one more answer.
+    /// Whether there is space for one more answer.
     fn may_write(&self) -> bool {
         self.unread.len() < DNS_TCP_UNREAD_BYTES
     }

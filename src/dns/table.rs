@@ -225,7 +225,7 @@ impl Default for Table {
 }
 
 impl<'t> Probe<'t> {
-    /// Brings the tags and offsets of a usual bucket into the processor's cache.
+    /// Brings the tags and offsets of a typical bucket into the processor's cache.
     #[inline]
     pub(super) fn load_bucket(&self) {
         octets::load_ends(&self.bucket.0[..self.bucket.0.len().min(HEAD + (1 + END) * BUILT)]);

@@ -254,13 +254,13 @@ impl Transfers {
         page: &Page,
         credential: Arc<Credential>,
         signer: Signer,
-        course: RunningTransfer,
+        running: RunningTransfer,
     ) -> Transfer {
         // A zone's serial has 32 bits and wraps around (RFC 1982).
         let state = Sealed { serial: page.height() as u32, state: page.state().clone() };
         let zone = Arc::new(ZoneHistory::new(page.name().clone(), state));
         let servers = self.servers(&zone);
-        Transfer::whole(query, (zone, servers), signer, course).limited_to(credential)
+        Transfer::whole(query, (zone, servers), signer, running).limited_to(credential)
     }
 
     /// Counts and reports a refused request.
@@ -340,14 +340,14 @@ impl Transfers {
         if let Diff::Nothing = lacking {
             return Err(self.soa(client, &zone).into());
         }
-        let course = self.reserve(query, client)?;
+        let running = self.reserve(query, client)?;
         let servers = self.servers(&zone);
         let zone = (zone, servers);
         Ok(match lacking {
             Diff::Changes(old, keys) => {
-                Transfer::since(query, zone, (old, keys), signer.clone(), course)
+                Transfer::since(query, zone, (old, keys), signer.clone(), running)
             }
-            _ => Transfer::whole(query, zone, signer.clone(), course),
+            _ => Transfer::whole(query, zone, signer.clone(), running),
         })
     }
 

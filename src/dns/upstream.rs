@@ -294,7 +294,7 @@ fn suffixes(wire: &[u8]) -> impl Iterator<Item = &[u8]> {
 
 /// Names with local addresses, from the configuration and the hosts file.
 ///
-/// They decide the A, AAAA and PTR records of a name. Records of other types are looked up as usual, unless the name is
+/// They decide the A, AAAA and PTR records of a name. Records of other types are looked up normally, unless the name is
 /// blocked, or `only` stands among its addresses.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Overrides {

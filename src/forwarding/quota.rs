@@ -78,7 +78,7 @@ impl fmt::Display for Source {
 }
 
 impl Shares {
-    /// A quarter of the free places for each sender. So there is always room for another one, without removing what
+    /// A quarter of the free places for each sender. So there is always space for another one, without removing what
     /// waits (dynamic thresholds, Choudhury and Hahne 1998).
     pub fn of_free(free: usize) -> Shares {
         Shares { per_key: free / 4, per_address: free / 4 }

@@ -368,7 +368,7 @@ impl OpenHeight {
         let is_new = self.take(messages)?;
         let is_first =
             is_answer && messages.votes.len() < VOTES_SENT_MAX && self.answered.insert(peer.raw());
-        // A request shows what the peer has kept. What it has just been told, and did not keep, is of no use to it.
+        // A request shows what the peer has kept. Messages that it was just sent, and did not keep, are of no use to it.
         if self.known_by.len() > PEERS_KNOWN_MAX {
             self.known_by.clear();
         }

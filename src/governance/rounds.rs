@@ -262,7 +262,7 @@ impl Rounds {
         let is_shared =
             slot.iter().any(|(other, said)| *other != node && said.contains(&vote.seal));
         let said = slot.entry(node).or_default();
-        // What others vote for, too, always counts: else a liar could use up its places first.
+        // A seal that other nodes vote for, too, always counts: else a liar could use up its places first.
         let is_new = !said.contains(&vote.seal) && (said.len() < ROUND_VOTES_MAX || is_shared);
         if is_new {
             said.push(vote.seal);

@@ -213,7 +213,7 @@ impl Governance {
     }
 
     /// The statements that the next seal applies: presences, then the operations of every
-    /// register's walk, with all ballots that count on them, as far as a seal has room.
+    /// register's walk, with all ballots that count on them, as far as a seal has space.
     fn sealable(&self, left: &OrdSet<Register>) -> Contents {
         let mut budget = Budget { left: SEAL_STATEMENTS_BYTES_MAX, taken: BTreeSet::new() };
         let mut contents = Contents::default();

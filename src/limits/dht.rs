@@ -11,7 +11,7 @@ pub const DHT_START_SHARE: u64 = 30;
 /// Nodes of the DHT that are remembered between runs, and asked for it at a start (choice: each gets a packet every two
 /// seconds until one answers).
 pub const DHT_REMEMBERED_MAX: usize = 16;
-/// Nodes of the DHT that a peer is told, and peers that are asked for some (choice: one that answers is enough).
+/// Nodes of the DHT that a peer is sent, and peers that are asked for some (choice: one that answers is enough).
 pub const DHT_HANDED_MAX: usize = 8;
 pub const DHT_PEERS_ASKED: usize = 4;
 /// The longest time for the first answer from the DHT (choice: several rounds of requests that time out after 2 s).
@@ -46,7 +46,7 @@ pub const DHT_SAVED_EVERY: Duration = Duration::from_secs(3600);
 pub const DHT_SERVED_KEYS_MAX: usize = 500;
 pub const DHT_SERVED_ADDRESSES_MAX: usize = 100;
 pub const DHT_SERVED_ITEMS_MAX: usize = 500;
-/// Requests of others that are answered in a second (choice: a usual node of the DHT gets some ten).
+/// Requests of others that are answered in a second (choice: a typical node of the DHT gets some ten).
 pub const DHT_SERVED_PER_SECOND: u64 = 200;
 /// Ports of one IP address that are stored under one key (choice: the nodes of a household).
 pub(crate) const DHT_SERVED_PORTS_MAX: usize = 8;

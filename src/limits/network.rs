@@ -90,7 +90,7 @@ pub const NETWORK_NOT_UNDERSTOOD_MAX: u32 = 16;
 /// Requests processed at a time: of one peer and of all (choice: they read the disk).
 pub const NETWORK_WORKED_ON_PER_PEER_MAX: usize = 4;
 pub const NETWORK_WORKED_ON_MAX: usize = 16;
-/// Bytes of unsent answers to one peer, and to all (N6, choice: two of the longest usual answers,
+/// Bytes of unsent answers to one peer, and to all (N6, choice: two of the longest typical answers,
 /// and fifteen peers that do not read them).
 pub const NETWORK_ANSWERS_BYTES_PER_PEER: usize = 2 * NETWORK_ANSWER_BYTES_USUAL;
 pub const NETWORK_ANSWERS_BYTES: usize = 256 * MIB;
@@ -100,9 +100,9 @@ pub const NETWORK_REQUEST_TIME: Duration = Duration::from_secs(20);
 pub const NETWORK_TURN_TIME: Duration = Duration::from_secs(5);
 /// The longest time for a peer to read [`NETWORK_BUFFER_BYTES`] (choice: 17 kbit/s).
 pub const NETWORK_UNREAD_TIME: Duration = Duration::from_secs(30);
-/// Time without reading after which a peer can be disconnected while others wait for room for their
+/// Time without reading after which a peer can be disconnected while others wait for space for their
 /// answers, and the interval between two such disconnects (N6, choice: a peer that reads at all
-/// does so within a second, and the others, which wait [`NETWORK_TURN_TIME`], all get room).
+/// does so within a second, and the others, which wait [`NETWORK_TURN_TIME`], all get space).
 pub const NETWORK_UNREAD_PRESSED: Duration = Duration::from_secs(1);
 pub const NETWORK_UNREAD_LOOK: Duration = Duration::from_millis(100);
 /// Unsent notices to a peer, and their bytes (N6, choice).
@@ -153,7 +153,7 @@ pub const INTRODUCTION_TIME: Duration = Duration::from_secs(4);
 pub const INTRODUCTION_AFTER: Duration = Duration::from_secs(1);
 /// The longest wait for a peer that is asked for an introduction (choice: its sync engine may be busy for 2 s).
 pub const INTRODUCTION_PATIENCE: Duration = Duration::from_secs(3);
-/// Peers asked for one introduction at a time (choice: each that knows the node tells it to call).
+/// Peers asked for one introduction at a time (choice: each that knows the node asks it to call).
 pub const INTRODUCTION_ASKED: usize = 3;
 /// Addresses at which one node is called, if neighbours see several (choice: one neighbour may lie).
 pub const INTRODUCTION_ADDRESSES: usize = 2;

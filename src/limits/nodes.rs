@@ -15,7 +15,7 @@ pub const MISS_PATIENCE: Duration = Duration::from_secs(3);
 /// are; an endless chain ends with [`MISS_PATIENCE`] anyway).
 pub const MISS_PAGES_ON_THE_WAY_MAX: usize = 16;
 /// Queries that wait for pages at a time, and for one page (choice: less than
-/// `FORWARD_WAITING_MAX`, so that names outside the pages always find room).
+/// `FORWARD_WAITING_MAX`, so that names outside the pages always find space).
 pub const MISS_WAITING_MAX: usize = 256;
 pub const MISS_WAITING_PER_PAGE_MAX: usize = 64;
 /// Time after the first query for a missing page in which further queries wait too (choice: later
@@ -77,7 +77,7 @@ pub const ASKED_PAGES_MAX: usize = 1000;
 /// Bytes of their logs together (choice: no burden for a laptop).
 pub const ASKED_BYTES_MAX: u64 = 1024 * MIB as u64;
 /// Bytes of the state of one, as fetched (choice: a million names have less, and four that large
-/// have room).
+/// have space).
 pub const ASKED_PAGE_BYTES_MAX: u64 = 256 * MIB as u64;
 /// How long one stays without a query (choice: a month, for names used with each bill; a page that
 /// is queried again returns within seconds if a peer has it).
@@ -115,7 +115,7 @@ pub const ROUNDS_KEPT: u32 = 3;
 // Snapshots (N5, T1).
 
 /// Bytes of one piece of a page's state (choice): two thousand hashes, or an entry of the largest
-/// size with room.
+/// size with a margin.
 pub const PIECE_BYTES_MAX: u32 = 80 * 1024;
 /// Proofs in a chain of certificates (choice): a page that replaces its participants once a week
 /// can be proved from its genesis for eighty years.
@@ -221,7 +221,7 @@ pub const ASK_PATIENCE: Duration = Duration::from_secs(10);
 pub const ASK_BYTES_PER_SECOND_MIN: usize = MIB;
 /// Extra time before a request without any result is given up (choice).
 pub const ASK_GRACE: Duration = Duration::from_secs(5);
-/// A request is late after so many of the peer's usual response times, and is then sent to another
+/// A request is late after so many of the peer's typical response times, and is then sent to another
 /// peer as well (choice); with the least and the greatest delay, and that for a peer without any
 /// answer yet.
 pub const LATE_USUAL_TIMES: u64 = 4;
@@ -281,7 +281,7 @@ pub const CLOCK_STEP: Duration = Duration::from_secs(60);
 /// (choice: a clock that was set is noticed before the next round of seals,
 /// [`SEAL_LOOK_INTERVAL`](super::SEAL_LOOK_INTERVAL)).
 pub const CLOCK_LOOK: Duration = Duration::from_secs(10);
-/// Pause before a notice is repeated for a peer that had no room for it (choice).
+/// Pause before a notice is repeated for a peer that had no space for it (choice).
 pub const UNTOLD_AGAIN: Duration = Duration::from_secs(5);
 /// Attempts to verify a page that changes in the meantime (choice).
 pub const VERIFY_TRIES: usize = 3;
@@ -436,7 +436,7 @@ pub const WISHES_MAX: usize = 10_000;
 pub const FOLLOW_EVERY_MIN: Duration = Duration::from_secs(10);
 /// The greatest interval (choice: a year).
 pub const FOLLOW_EVERY_MAX: Duration = Duration::from_secs(365 * 86_400);
-/// Bytes of a file of this kind (choice: the address book, and room).
+/// Bytes of a file of this kind (choice: the address book, and a margin).
 pub const NOTE_BYTES_MAX: usize = 4 * MIB;
 
 // Petitions to pages that other nodes host (G13).

@@ -227,7 +227,7 @@ impl<H: Head> Intake<H> {
         let take = arrived.len().min(until.saturating_sub(self.bytes.len()));
         let (now, later) = arrived.split_at(take);
         if self.bytes.capacity() - self.bytes.len() < take {
-            // Once a part has arrived, the rest gets its room in few steps, so that long bodies are not copied often.
+            // Once a part has arrived, the rest gets its space in few steps, so that long bodies are not copied often.
             let wanted = until.min(self.bytes.len() * 64).saturating_sub(self.bytes.len());
             self.bytes.reserve(wanted.max(take));
         }

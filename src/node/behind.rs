@@ -63,7 +63,7 @@ impl Node {
         Ok(())
     }
 
-    /// Notes for good that this node has, or is told of, a peer.
+    /// Notes for good that this node has, or learns of, a peer.
     pub(crate) fn note_any_peer(&self) {
         if !std::mem::replace(&mut self.state().behind.has_had_peer, true)
             && let Err(error) = self.store.save(files::MET, &[])

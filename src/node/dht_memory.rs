@@ -12,7 +12,7 @@ use crate::{control::request::Failure, store::files, util::mutex::lock};
 pub(crate) enum Permission {
     #[default]
     None,
-    /// The user has not been told yet what that means.
+    /// The user has not seen the explanation yet.
     Given,
     Explained,
 }

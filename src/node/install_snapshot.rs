@@ -393,7 +393,7 @@ impl Node {
     }
 
     /// Drops the download of a page that is not held when the rest of it cannot be stored, so that
-    /// held pages get the room. Returns the reason as a message.
+    /// held pages get the space. Returns the reason as a message.
     pub(crate) fn abandon_download(&self, id: Option<&Id>, failure: Failure) -> String {
         let is_full = self.store.is_full();
         let is_stored = |id: &Id| {

@@ -1,4 +1,4 @@
-//! Tells from signatures which nodes of a page are on, for nodes that are not connected to this node (S8).
+//! Infers from signatures which nodes of a page are on, for nodes that are not connected to this node (S8).
 //!
 //! Attestations, commits and votes travel through other peers. An idle node signs only every six hours, so its silence
 //! means nothing until a seal is overdue. Then only the nodes that vote count.

@@ -27,7 +27,7 @@ pub(crate) struct PagePeers {
 }
 
 impl PagePeers {
-    /// Takes the present peers. `has_seat` tells whose arrival is a meeting while other peers are connected.
+    /// Takes the present peers. `has_seat` decides whose arrival is a meeting while other peers are connected.
     pub fn update(
         &mut self,
         nodes: &[PublicKey],

@@ -57,11 +57,11 @@ mod tests {
             let mut batch = Batch::new();
             assert_eq!(receive(&mut batch, &server), 3);
             for n in 0..3 {
-                let (query, room, from) = batch.slot(n);
+                let (query, buffer, from) = batch.slot(n);
                 let expect = if n == 1 { &other } else { &client };
                 assert_eq!(from, Some(expect.local_addr().unwrap()));
                 let len = query.len();
-                room[..len].copy_from_slice(&query.to_ascii_uppercase());
+                buffer[..len].copy_from_slice(&query.to_ascii_uppercase());
                 batch.answer(n, if n == 1 { 0 } else { len });
             }
             assert_eq!(batch.send_on(&server), 0);

@@ -1,4 +1,4 @@
-//! Tells whether a name has a meaning outside the pages, so that no page takes it over unnoticed (T2).
+//! Decides whether a name has a meaning outside the pages, so that no page takes it over unnoticed (T2).
 
 use super::{icann, name::Name};
 

@@ -88,7 +88,7 @@ impl Shared {
                 found.extend(answer.ok().and_then(Result::ok).unwrap_or_default());
             }
         };
-        // What has come by then counts.
+        // The answers that have arrived by then count.
         let _ = timeout(MEMBERSHIP_PATIENCE, collecting).await;
         found
     }

@@ -37,7 +37,7 @@ struct Search {
 pub struct Wanted {
     /// A new search has to be started.
     pub is_new: bool,
-    /// The query may wait, because the search is young and there is room.
+    /// The query may wait, because the search is young and there is space.
     pub may_wait: bool,
 }
 
@@ -52,7 +52,7 @@ impl MissingPages {
         Wanted { is_new, may_wait: may_wait && self.waiting < MISS_WAITING_MAX }
     }
 
-    /// Registers a waiting query. Returns `None` if waiting makes no sense or there is no room.
+    /// Registers a waiting query. Returns `None` if waiting makes no sense or there is no space.
     /// Every successful call needs a call of [`MissingPages::leave`].
     pub fn enter(&mut self, page: &Id, now: Tick) -> Option<watch::Receiver<Option<bool>>> {
         let has_capacity = self.waiting < MISS_WAITING_MAX;

@@ -2,7 +2,7 @@
 //!
 //! Events that must not be lost are always accepted. There is at most one for each connection and
 //! running request, and these have limits of their own. Notices of peers are dropped when too many
-//! wait. The peers concerned are asked for their state as soon as there is room again.
+//! wait. The peers concerned are asked for their state as soon as there is space again.
 
 use std::{
     collections::{BTreeSet, VecDeque},
@@ -56,7 +56,7 @@ struct State {
 }
 
 impl State {
-    /// Subtracts a notice that left the queue. When half of the room is free, the peers whose
+    /// Subtracts a notice that left the queue. When half of the space is free, the peers whose
     /// notices were dropped are asked for their state.
     fn taken(&mut self, bytes: usize) {
         self.notices -= bytes.min(self.notices);

@@ -1,4 +1,4 @@
-//! Tells the network which nodes belong to this node's pages, and retries direct connections with relayed peers (N11).
+//! Notifies the network which nodes belong to this node's pages, and retries direct connections with relayed peers (N11).
 //!
 //! [`crate::network::relay`] carries the packets, and replaces relays that fail.
 

@@ -182,7 +182,7 @@ impl Deception {
         self.has(Lie::Repeats)
     }
 
-    /// Tells half of the nodes the contrary of its votes.
+    /// Sends half of the nodes the contrary of its votes.
     fn contradict(&self, messages: &mut RoundMessages, to: &PublicKey) {
         let key = self.key.as_ref().filter(|_| self.has(Lie::TwoFaced) && to.raw().0[0] & 1 == 1);
         let Some(key) = key else { return };

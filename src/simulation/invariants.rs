@@ -132,7 +132,7 @@ pub fn query(name: &[u8]) -> Vec<u8> {
 /// Acknowledged statements and served heights survive crashes and restarts.
 ///
 /// # Errors
-/// What was lost.
+/// The change that was lost.
 pub fn invariant_nothing_acknowledged_is_lost(member: &Member, node: &Node) -> Result<(), String> {
     for (page, statements) in &member.acknowledged {
         for id in statements {

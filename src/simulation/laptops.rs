@@ -50,7 +50,7 @@ pub(crate) struct Setting {
     pub participants: u32,
     /// Whether a follower without power is always on.
     pub mailbox: bool,
-    /// Participants whose nodes tell each peer something else, and pass nothing on.
+    /// Participants whose nodes send each peer something else, and pass nothing on.
     pub liars: u32,
     /// Participants whose laptops are never on.
     pub lost: u32,

@@ -56,7 +56,7 @@ impl Extents {
         self.frames.get(&(*page, spot.offset))?.get(spot.position as usize).copied()
     }
 
-    /// Remembers a frame. If there is no room, all others are forgotten.
+    /// Remembers a frame. If there is no space, all others are forgotten.
     pub fn insert(&mut self, page: &Id, frame: u64, extents: Vec<Extent>) {
         if self.count + extents.len() > LOG_EXTENTS_MAX {
             *self = Extents::default();

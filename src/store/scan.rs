@@ -96,7 +96,7 @@ impl Scan {
         Ok(())
     }
 
-    /// Whether the first bytes of the log have the recorded CRC. Tells `progress` how many bytes it has read. False after a read
+    /// Whether the first bytes of the log have the recorded CRC. Reports to `progress` how many bytes it has read. False after a read
     /// error, which [`Scan::step`] then locates.
     pub fn begins_with(&mut self, verified: &Verified, progress: &mut dyn FnMut(u64)) -> bool {
         if verified.bytes > self.window.length {

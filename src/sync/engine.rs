@@ -229,7 +229,7 @@ impl SyncEngine {
         }
     }
 
-    /// Tells the address book if this node may need another node to seal a page: that node has a seat there, or carries
+    /// Notifies the address book if this node may need another node to seal a page: that node has a seat there, or carries
     /// votes as a peer.
     fn note_need(&mut self, key: &PublicKey, replica: &dyn Replica) {
         let is_needed = |(id, page): (&Id, &Page)| {

@@ -47,7 +47,7 @@ pub fn hold(
     want_listed(peer, records, page, want_list, manager, replica);
 }
 
-/// Wants what these seals list, as far as the want list has room.
+/// Wants what these seals list, as far as the want list has space.
 fn want_listed(
     peer: &PublicKey,
     records: &VecDeque<SealRecord>,

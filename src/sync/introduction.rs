@@ -51,7 +51,7 @@ pub struct Introduced {
 pub enum Request {
     /// Asks a neighbour to introduce a node. The answer is none or one [`Introduced`].
     Meet(Who),
-    /// Tells a node to call another one. The answer is empty.
+    /// Asks a node to call another one. The answer is empty.
     Call(Introduced),
 }
 

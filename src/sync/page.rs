@@ -84,7 +84,7 @@ impl Page {
         self.context.policy != PageContext::new(self.context.id).policy
     }
 
-    /// Updates this node's standing, tells peers about it, and requests what is missing.
+    /// Updates this node's standing, notifies peers of it, and requests what is missing.
     pub fn look(&mut self, manager: &mut PeerManager, replica: &dyn Replica) {
         self.context.look_at = Tick::NEVER;
         rounds::run(&mut self.context, &mut self.want_list, manager, replica);
@@ -263,7 +263,7 @@ impl Page {
         }
     }
 
-    /// Updates this node's standing, and tells peers that follow the page what changed. `giver` has the news already,
+    /// Updates this node's standing, and notifies the page's followers of the changes. `giver` has the news already,
     /// so it gets only the standing.
     fn refresh(
         &mut self,
@@ -288,7 +288,7 @@ impl Page {
         }
     }
 
-    /// Tells all peers that the page is held here from now on.
+    /// Notifies all peers that the page is held here from now on.
     fn arrived(&mut self, standing: Standing, manager: &mut PeerManager) {
         self.stop();
         if self.context.lookup.take().is_some() {
@@ -299,7 +299,7 @@ impl Page {
         manager.notify_all(&follow);
     }
 
-    /// Tells peers that follow the page about the new standing, with the ids of new statements.
+    /// Notifies peers that follow the page of the new standing, with the ids of new statements.
     fn changed(
         &mut self,
         before: &LocalState,

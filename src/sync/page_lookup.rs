@@ -59,7 +59,7 @@ impl PageLookup {
         if why != Want::Resolve {
             self.until = None;
         }
-        // A person wants it now, whether there was room for it or not.
+        // A person wants it now, whether there was space for it or not.
         if why == Want::Anchor {
             (self.rests_until, self.rests) = (Tick::START, 0);
         }
@@ -107,7 +107,7 @@ impl PageLookup {
         Some(self.rests_until).filter(|until| *until > now)
     }
 
-    /// Puts off the next download, for longer each time, because there was no room for the last one. Returns
+    /// Puts off the next download, for longer each time, because there was no space for the last one. Returns
     /// the end of the pause.
     pub fn rest(&mut self, manager: &mut PeerManager) -> Tick {
         let span = ROOM_WAIT.saturating_mul(1 << self.rests.min(16)).min(ROOM_WAIT_MAX);

@@ -41,7 +41,7 @@ struct Comparison {
     fetch: Fetch,
     /// When the answer is late; none: no request is under way.
     late_at: Option<Tick>,
-    /// Whether the want list had room for all ids that were found so far.
+    /// Whether the want list had space for all ids that were found so far.
     is_whole: bool,
 }
 
@@ -153,7 +153,7 @@ impl Reconciliation {
         }
     }
 
-    /// Notes that the want list had no room for all ids that were found: the comparison is repeated later.
+    /// Notes that the want list had no space for all ids that were found: the comparison is repeated later.
     pub fn on_full(&mut self, peer: &PublicKey) {
         self.comparisons.get_mut(peer).into_iter().for_each(|compared| compared.is_whole = false);
     }

@@ -1,6 +1,6 @@
 //! Exchanges the votes on a page's next seal with the peers that hold the page (S3).
 //!
-//! Votes travel in requests, and what the peer has to say in the answers. A node tells its own votes at once to the
+//! Votes travel in requests, and what the peer has to say in the answers. A node sends its own votes at once to the
 //! nodes that decide, and those of others only to peers that still lack them after a moment.
 
 use super::{
@@ -14,7 +14,7 @@ use crate::{
     time::Tick,
 };
 
-/// Runs the timers of the page's next seal, and tells peers what they lack.
+/// Runs the timers of the page's next seal, and sends peers the messages that they lack.
 pub fn run(
     page: &mut PageContext,
     want_list: &mut WantList,
@@ -43,7 +43,7 @@ pub fn run(
         if exchange.is_asked {
             continue;
         }
-        // What the peer did not keep when it was told is of no use to it, or not yet.
+        // Messages that the peer was sent and did not keep are of no use to it, or not yet.
         let is_new = exchange.version != version;
         let news = if is_new { replica.round_news(&page.id, &peer) } else { News::None };
         let pause = match news {

@@ -399,7 +399,7 @@ impl SnapshotSync {
         let is_answer = items.is_some();
         download.in_flight.completed(peer, asked, is_answer, manager.now.tick());
         let Some(fetch) = &mut download.fetch else { return };
-        // What is missing at the end of an answer is as good as empty.
+        // Rows that are missing at the end of an answer count as empty.
         let items =
             items.unwrap_or_default().into_iter().chain(repeat_with(|| Rdata(Box::default())));
         let mut fetched = FetchedParts::default();

@@ -74,7 +74,7 @@ impl WantList {
     }
 
     /// Frees a slot for one more statement of a peer, if its share allows one. In a full list the peer with the
-    /// largest share loses a row, so that peers which invent ids take no room from others.
+    /// largest share loses a row, so that peers which invent ids take no space from others.
     fn free_slot(&mut self, peer: &PublicKey) -> bool {
         let own = self.shares.get(peer).copied().unwrap_or_default();
         if own >= DUE_PER_PEER_MAX || self.rows.len() < DUE_MAX {
@@ -92,7 +92,7 @@ impl WantList {
         is_evicted
     }
 
-    /// Adds a statement that a peer has. Returns whether there was room.
+    /// Adds a statement that a peer has. Returns whether there was space.
     fn insert(&mut self, id: Id, peer: &PublicKey) -> bool {
         if let Some(row) = self.rows.get_mut(&id) {
             if row.from.len() < ANNOUNCERS_MAX && !row.from.contains(peer) {
@@ -115,7 +115,7 @@ impl WantList {
         !is_open && !self.deferred.contains(id) && replica.stored(&page.id, id).is_none()
     }
 
-    /// Adds what a peer announced as news, as far as there is room.
+    /// Adds what a peer announced as news, as far as there is space.
     pub fn on_news(
         &mut self,
         peer: &PublicKey,
@@ -133,7 +133,7 @@ impl WantList {
         }
     }
 
-    /// Adds what a seal of a peer lists, which the peer may have dropped since. Returns whether there was room
+    /// Adds what a seal of a peer lists, which the peer may have dropped since. Returns whether there was space
     /// for all of it.
     pub fn on_sealed<'a>(
         &mut self,
@@ -152,7 +152,7 @@ impl WantList {
         })
     }
 
-    /// Adds what was found in the open set of a peer. Returns whether there was room for all of it.
+    /// Adds what was found in the open set of a peer. Returns whether there was space for all of it.
     pub fn on_found(
         &mut self,
         peer: &PublicKey,

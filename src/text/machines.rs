@@ -7,7 +7,7 @@ use crate::{
     time,
 };
 
-/// What a removal does not do.
+/// The limit of a removal.
 pub const KEY_STAYS: &str =
     "Your key is not revoked: anyone who has that machine can still vote as you";
 

@@ -105,7 +105,7 @@ fn sentences(
             None => line,
         }
     };
-    let with_wish = |fact: &str| match review {
+    let with_summary = |fact: &str| match review {
         Some(review) => words![fact, ": ", cut(review.sentence(reader)), "."],
         None => words![fact, "."],
     };
@@ -117,8 +117,8 @@ fn sentences(
         None => "A proposal".into(),
     };
     match kind {
-        NewsKind::Vote => with_wish("A vote waits"),
-        NewsKind::Request => with_wish("A request waits"),
+        NewsKind::Vote => with_summary("A vote waits"),
+        NewsKind::Request => with_summary("A request waits"),
         NewsKind::Join { name } if name.is_empty() => "A person asks to join.".into(),
         NewsKind::Join { name } => words![Word::Quoted(name.clone()), " asks to join."],
         NewsKind::Expiring => words![proposal, " is about to expire. It still needs votes."],

@@ -3,7 +3,7 @@
 use super::bare;
 use crate::api::machines::MemberMachines;
 
-/// What a machine does for a member who has just been restored on it, in lines.
+/// The role of a machine for a member who has just been restored on it, in lines.
 pub fn restored(list: &MemberMachines) -> String {
     let club = bare(&list.page);
     let role = match list.machines.iter().find(|machine| machine.seals && !machine.is_this) {

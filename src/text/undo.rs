@@ -29,7 +29,7 @@ impl Undo {
         words!["Your latest proposal", place, " ", verb, " ", aim, "."]
     }
 
-    /// What undoing it does, or why that is impossible.
+    /// The effect of undoing it, or why that is impossible.
     pub fn plan(&self) -> Text {
         match &self.step {
             UndoStep::Withdraw => "It is still open. Undoing takes it back, and no one is asked to vote on it.".into(),

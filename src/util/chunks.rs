@@ -9,7 +9,7 @@ use crate::util::octets;
 const FIRST_BYTES: usize = 256 * 1024;
 /// Octets of later chunks (choice: more than mimalloc puts on one page with others, 512 KiB).
 const LATER_BYTES: usize = 636 * 1024;
-/// Room that a chunk must have for another record (choice). A longer one makes the chunk grow.
+/// Space that a chunk must have for another record (choice). A longer one makes the chunk grow.
 const RECORD_BYTES: usize = 1024;
 
 /// Records in the order in which they were added.

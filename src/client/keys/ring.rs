@@ -134,7 +134,7 @@ impl Keyring {
         ClientError::NoKey { name: name.map(str::to_owned), is_elsewhere }
     }
 
-    /// The only key there is. `how` tells the user how to choose one of several.
+    /// The only key there is. `how` explains how to choose one of several.
     ///
     /// # Errors
     /// That there is none, or more than one.

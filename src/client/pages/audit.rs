@@ -130,7 +130,7 @@ fn check(rows: &[AuditRow], text: &str) -> Result<(u64, u64), String> {
         Some(body) => (AuditFormat::Csv, body),
         None => (AuditFormat::Json, text.as_str()),
     };
-    // What follows a row, if the text begins with that row.
+    // The text after a row, if the text begins with that row.
     let after = |text, row: &AuditRow| {
         str::strip_prefix(text, &unix(&line(row, format)))
             .or_else(|| str::strip_prefix(text, &unix(&legacy_line(row, format))))

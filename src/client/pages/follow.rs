@@ -63,7 +63,7 @@ impl Client {
         let FollowOptions { pace, max_size, max_rate, announce, light } = *options;
         // A refused light copy must change no setting. The whole page is fetched last, with the new settings.
         let mut copy = (light == Some(true)).then(|| self.change_copy(page, true)).transpose()?;
-        // The node announces a light copy only after it was told to fetch the whole page.
+        // The node announces a light copy only after it was asked to fetch the whole page.
         let announces_last = light == Some(false) && announce == Some(true);
         let announce = announce.filter(|_| !announces_last);
         let change =

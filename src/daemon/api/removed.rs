@@ -62,7 +62,7 @@ fn removed_key(statement: &Statement, key: &PublicKey) -> Option<Option<PublicKe
 /// The reason that the author of an operation gave with their vote.
 fn reason(node: &Node, page: &Governance, operation: &Statement) -> String {
     let (mut found, id) = (String::new(), operation.id());
-    // Without a readable log there is no reason, and the removal is still told.
+    // Without a readable log there is no reason, and the removal is still reported.
     let _ = node.store.read(&page.page().id(), Cursor::START, &mut |record| {
         let is_ballot = Kind::from_tag(record.kind) == Some(Kind::Ballot);
         let said = is_ballot.then(|| Statement::reopen(&record.bytes).ok()).flatten();

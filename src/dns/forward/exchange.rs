@@ -418,7 +418,7 @@ enum UdpOutcome {
     Answer(Kept),
     /// TCP is necessary: the answer does not fit, or forged ones arrive.
     NeedsTcp,
-    /// The answer has the question in another letter case, so it may be forged. TCP needs no case to tell.
+    /// The answer has the question in another letter case, so it may be forged. TCP does not rely on the case.
     OtherCase,
 }
 

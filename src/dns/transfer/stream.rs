@@ -43,7 +43,7 @@ pub struct Transfer {
     grant: Option<Arc<Credential>>,
     signer: Signer,
     /// Holds a transfer slot until the end.
-    course: RunningTransfer,
+    running: RunningTransfer,
 }
 
 /// How far the transfer has got.
@@ -73,14 +73,14 @@ impl Transfer {
         query: &Query<'_>,
         (zone, servers): (Arc<ZoneHistory>, Nameservers),
         signer: Signer,
-        course: RunningTransfer,
+        running: RunningTransfer,
     ) -> Self {
         let now = zone.now();
         let mut items = VecDeque::from([soa(&servers, zone.name(), now.serial)]);
         items.extend(nameservers(&[], &servers));
         items.extend(Contents::new(zone.name(), &now.state, &servers).server());
         let zone = (zone.clone(), servers);
-        Transfer::begin(query, zone, items, Stage::Entries(None), signer, course)
+        Transfer::begin(query, zone, items, Stage::Entries(None), signer, running)
     }
 
     /// Starts a transfer of the changes since an older state.
@@ -89,7 +89,7 @@ impl Transfer {
         (zone, servers): (Arc<ZoneHistory>, Nameservers),
         (old, keys): (Sealed, Arc<[Id]>),
         signer: Signer,
-        course: RunningTransfer,
+        running: RunningTransfer,
     ) -> Self {
         let reaches_down = |sealed: &Sealed| {
             let contents = Contents::new(zone.name(), &sealed.state, &servers);
@@ -97,11 +97,11 @@ impl Transfer {
         };
         // A DNAME hides or reveals records whose own entries have not changed, so the whole page is sent.
         if reaches_down(&old) || reaches_down(zone.now()) {
-            return Transfer::whole(query, (zone, servers), signer, course);
+            return Transfer::whole(query, (zone, servers), signer, running);
         }
         let both = [zone.now().serial, old.serial].map(|it| soa(&servers, zone.name(), it));
         let stage = Stage::Gone(old, keys, 0);
-        Transfer::begin(query, (zone, servers), VecDeque::from(both), stage, signer, course)
+        Transfer::begin(query, (zone, servers), VecDeque::from(both), stage, signer, running)
     }
 
     fn begin(
@@ -110,7 +110,7 @@ impl Transfer {
         items: VecDeque<Item>,
         stage: Stage,
         signer: Signer,
-        mut course: RunningTransfer,
+        mut running: RunningTransfer,
     ) -> Transfer {
         let is_whole = query.question.as_ref().is_some_and(|q| q.qtype == RecordType::AXFR);
         let end = match (is_whole, &stage) {
@@ -118,7 +118,7 @@ impl Transfer {
             (false, Stage::Entries(_)) => End::WholeForChanges,
             (false, _) => End::Changes,
         };
-        course.begin(zone.name(), zone.now().serial, end);
+        running.begin(zone.name(), zone.now().serial, end);
         // AA is set, RD is copied from the request (RFC 5936 section 2.2.1).
         let mut metadata = Metadata::new(query.id, MessageType::Response, OpCode::Query);
         metadata.authoritative = true;
@@ -130,7 +130,7 @@ impl Transfer {
             edns
         });
         let grant = None;
-        Transfer { zone, servers, stage, items, metadata, question, edns, grant, signer, course }
+        Transfer { zone, servers, stage, items, metadata, question, edns, grant, signer, running }
     }
 
     /// Leaves out the records that this credential may not change.
@@ -147,14 +147,14 @@ impl Transfer {
     pub fn next(&mut self, now: u64) -> Option<Vec<u8>> {
         let records = self.next_records();
         if records.is_empty() {
-            self.course.end();
+            self.running.end();
             return None;
         }
         let edns = self.edns.as_ref();
         let mut message =
             response::write_answers(&self.metadata, &self.question, &records, edns).ok()?;
         self.signer.sign(&mut message, now);
-        self.course.sent(records.len() as u16, message.len());
+        self.running.sent(records.len() as u16, message.len());
         Some(message)
     }
 

@@ -254,7 +254,7 @@ impl Agents {
         }
     }
 
-    /// Tells an agent that a task and its result are not needed any longer.
+    /// Notifies an agent that a task and its result are not needed any longer.
     fn send_cancel(&mut self, asked: &Asked, past: &Attempt, now: Timestamp) {
         let from = PublicKey::admitted_before(asked.from);
         let id = Id::hash(&[b"djdns/1/cancel/", past.task.as_bytes()]);
@@ -263,7 +263,7 @@ impl Agents {
         let _ = self.send(&from, past.to.clone(), cancel, Some(past.task), id, now.0);
     }
 
-    /// Ends a task, and tells the agents that may still work on it.
+    /// Ends a task, and notifies the agents that may still work on it.
     fn end_asked(&mut self, asked: &Asked, state: TaskState, words: &str, now: Timestamp) {
         for past in &asked.attempts {
             if past.state.is_some_and(TaskState::is_final) {

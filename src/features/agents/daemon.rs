@@ -57,7 +57,7 @@ type Busy = Mutex<BTreeSet<Id>>;
 
 /// Works on tasks for as long as the process runs. Only a task that is being worked on has a thread.
 pub(crate) async fn run(node: Arc<Node>, peers: Arc<PeersHandle>, launcher: Launcher) {
-    // What an interrupted run has left.
+    // An interrupted run may have left files.
     let folder = node.data_dir().join(TASKS);
     let _ = spawn_blocking(move || remove_folder(&folder)).await;
     let [jobs, results] = [Arc::new(Busy::default()), Arc::new(Busy::default())];

@@ -45,7 +45,7 @@ pub struct FetchOf {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Verdict {
     Taken,
-    /// It has no room now.
+    /// It has no space now.
     Later,
     /// It does not take it at all.
     Refused(String),

@@ -97,7 +97,7 @@ impl Agents {
             && waiting().filter(|job| job.from == giver).count() < JOBS_PER_SENDER_MAX
     }
 
-    /// Tells the giver of a task about its state.
+    /// Reports the state of a task to its sender.
     fn report(&mut self, job: &Job, words: String, now: Timestamp) {
         let result = job.result.iter().cloned().collect();
         let report = Report { task: job.task, state: job.state, words, result };

@@ -54,13 +54,13 @@ pub const CARDS_PER_ADDRESS_MAX: usize = 16;
 /// Pause before a node that has not answered gets messages again, first and at most (choice).
 pub const MAIL_RETRY: Duration = Duration::from_secs(5);
 pub const MAIL_RETRY_MAX: Duration = Duration::from_secs(1800);
-/// Pause after a node had no room for a message (choice).
+/// Pause after a node had no space for a message (choice).
 pub const MAIL_FULL_PAUSE: Duration = Duration::from_secs(30);
 /// Interval at which an agent's messages are fetched from the nodes that keep them, while it waits for an answer and
 /// otherwise (choice: seldom enough that an idle node sends little).
 pub const MAIL_FETCHED_EVERY_WAITING: Duration = Duration::from_secs(2);
 pub const MAIL_FETCHED_EVERY: Duration = Duration::from_secs(60);
-/// The same while the inbox has no room for some of them (choice: its owner has to read first).
+/// The same while the inbox has no space for some of them (choice: its owner has to read first).
 pub const MAIL_FETCHED_FULL: Duration = Duration::from_secs(600);
 /// The same at a node that only earlier cards name, and how many such nodes are remembered (choice: few senders still
 /// use them).

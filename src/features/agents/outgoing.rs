@@ -399,7 +399,7 @@ impl Agents {
     /// Takes the answer of a node; `None`: it was not reached, or gave none.
     ///
     /// # Errors
-    /// What is wrong with the answer, which is the fault of that node.
+    /// The defect of the answer, which is the fault of that node.
     pub fn answered(
         &mut self,
         errand: &Errand,
@@ -508,7 +508,7 @@ impl Agents {
     ) {
         let (mut arrived, mut last, mut is_full) = (Vec::new(), Id::ZERO, false);
         for bytes in messages {
-            // What cannot be read is of no use there either.
+            // An unreadable message is of no use there either.
             let Ok(sealed) = SealedMessage::decode(&bytes.0, now.0) else { continue };
             let Some(agent) = PublicKey::admit(sealed.to).ok() else { continue };
             last = sealed.id();
@@ -546,7 +546,7 @@ impl Agents {
         self.retries.clear();
     }
 
-    /// Tells the owners of messages that were not delivered in their time.
+    /// Notifies the owners of messages that were not delivered in their time.
     pub(super) fn expire_outgoing(&mut self, now: Timestamp) {
         let is_over = |row: &Outgoing| now >= Timestamp(row.created) + MESSAGE_LIFE;
         let over = self.outgoing.values().filter(|row| is_over(row)).cloned();

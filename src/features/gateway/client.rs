@@ -42,7 +42,7 @@ impl Client {
         })
     }
 
-    /// The sites and services of all pages. Empty if the daemon is too old to tell.
+    /// The sites and services of all pages. Empty if the daemon is too old to report that.
     pub(crate) fn web_links(&mut self) -> Vec<WebLink> {
         self.call_optional(super::calls::web_names()).unwrap_or_default()
     }

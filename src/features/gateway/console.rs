@@ -3,7 +3,16 @@
 use maud::{Markup, html};
 
 use super::{api::WebLink, host};
-use crate::{console::{Console, markup::{Tone, clean, plain, link}, ui::{self, Icon, icon}, OwnKey}, features::sites::console::versions_link, page::name::Name, control::report::PageSummary};
+use crate::{
+    console::{
+        Console, OwnKey,
+        markup::{Tone, clean, link, plain},
+        ui::{self, Icon, icon},
+    },
+    control::report::PageSummary,
+    features::sites::console::versions_link,
+    page::name::Name,
+};
 
 /// The sites and services in sight (choice: waiting votes still begin on the first screen of a phone).
 const LINKS_SHOWN: usize = 6;

@@ -7,7 +7,15 @@ use super::{
     client::catalog,
     search::Query,
 };
-use crate::{client::{Result, pages::lookup}, console::{Console, Fields, View, markup::{Tone, bare, command, counted, link, plain}, ui::{Icon, back_link, empty, fold, icon, notice, page_header}, FeatureView, Navigation}, control::review::ProposedAlbum};
+use crate::{
+    client::{Result, pages::lookup},
+    console::{
+        Console, FeatureView, Fields, Navigation, View,
+        markup::{Tone, bare, command, counted, link, plain},
+        ui::{Icon, back_link, empty, fold, icon, notice, page_header},
+    },
+    control::review::ProposedAlbum,
+};
 use player::{Song, clock, cover};
 
 pub(crate) mod player;

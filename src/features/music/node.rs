@@ -90,7 +90,7 @@ impl Listing {
     /// Follows the page to its present state. Returns whether its entries have changed.
     pub(crate) fn update(&mut self, page: &Governance) -> bool {
         let state = page.page().state();
-        // What was sealed before, at each name that the new state changes.
+        // The records that were sealed before, at each name that the new state changes.
         let mut replaced: BTreeMap<Owner, Option<RecordSets>> = BTreeMap::new();
         if state.root() != self.state.root() {
             let (sealed, types) = (&mut self.sealed, self.types);

@@ -2,7 +2,15 @@
 
 use maud::{Markup, html};
 
-use crate::{client::{ClientError, Result}, console::{Console, Fields, View, markup::{Tone, clean, command, link, plain}, ui::{self, Icon, icon}, FeatureView, Navigation, Route}, page::name::Name};
+use crate::{
+    client::{ClientError, Result},
+    console::{
+        Console, FeatureView, Fields, Navigation, Route, View,
+        markup::{Tone, clean, command, link, plain},
+        ui::{self, Icon, icon},
+    },
+    page::name::Name,
+};
 
 pub(crate) const VIEW: FeatureView =
     FeatureView { path: "site", navigation: Navigation::Below(Route::Pages), show: view };

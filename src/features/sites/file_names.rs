@@ -8,7 +8,7 @@ use unicode_normalization::UnicodeNormalization;
 
 /// Bytes of a name on common file systems.
 const NAME_BYTES_MAX: usize = 255;
-/// Bytes of a longer name that are kept (choice: room for a number and an extension).
+/// Bytes of a longer name that are kept (choice: space for a number and an extension).
 const STEM_BYTES_KEPT: usize = 200;
 /// Bytes of an extension that stays at the end of a changed name (choice: longer endings are no extensions).
 const EXTENSION_BYTES_MAX: usize = 16;

@@ -137,7 +137,7 @@ mod tests {
 
     const DAY: u64 = 86_400;
 
-    /// A version is told by its number of bytes.
+    /// A version is identified by its number of bytes.
     fn listed(bytes: u64, is_proposed: bool) -> Listed {
         let record = SiteRecord { root: Id::ZERO, manifest_bytes: 1, files: 1, bytes };
         let proposal = is_proposed.then_some(Id::ZERO);

@@ -83,7 +83,7 @@ impl Edit {
         sets
     }
 
-    /// The words of a petition with this edit. A message that leaves no room for the edit stays as it is.
+    /// The words of a petition with this edit. A message that leaves no space for the edit stays as it is.
     pub(crate) fn words(&self, message: &str) -> String {
         let space = if message.is_empty() { "" } else { " " };
         let words = format!("{message}{space}{self}");
@@ -119,7 +119,7 @@ impl Edit {
     }
 
     /// Finds the edit of a petition that states none. `versions` begins with the present entry, and goes back as far as the
-    /// log does. `is_complete` tells afterwards whether it has reached the first version.
+    /// log does. `is_complete` reports afterwards whether it has reached the first version.
     ///
     /// The author saw the newest earlier version from which one command leads to `asked`. Returns `None` if the petition
     /// might remove records that its author did not see.

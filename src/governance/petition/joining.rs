@@ -15,7 +15,7 @@ use crate::{
 };
 
 /// The owner of a petition by which its author asks to take part. It has no records, so that version 0.1 nodes take it
-/// as a wish to delete a name that does not exist, with the code among its words.
+/// as a request to delete a name that does not exist, with the code among its words.
 const JOINING_OWNER: &[u8] = b"\x05_join";
 
 /// The owner of a request to take the place of a lost key. Version 0.3 does not take it for a request to join, and so

@@ -1,7 +1,7 @@
 //! Model check of the consensus on one height: every order of messages, restart and lie up to some round (S2, S3, S5).
 //!
 //! A state is what each honest node has stored. In a move, one of them restarts from that, gets some of what the others
-//! have said, and the shipped [`Rounds`] tell what it does. This needs no network: a message that came before can come
+//! have said, and the shipped [`Rounds`] decide what it does. This needs no network: a message that came before can come
 //! again, and one that never does is lost. The faulty node says whatever helps, and all turns to propose are its own.
 //!
 //! A node's options depend on its own history only, so the engine runs once for each history, not for each state.

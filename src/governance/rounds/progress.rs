@@ -1,4 +1,4 @@
-//! Tells how far the consensus on a seal is, and which nodes it waits for (S8).
+//! Reports how far the consensus on a seal is, and which nodes it waits for (S8).
 
 use super::{Electorate, Phase, Rounds, support};
 use crate::{governance::seal::Step, key::RawKey};

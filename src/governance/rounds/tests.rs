@@ -14,7 +14,7 @@ fn seal(n: u8) -> Id {
     Id::from_bytes([n; 32])
 }
 
-/// Nodes with this power each, under the usual threshold of 70 %.
+/// Nodes with this power each, under the default threshold of 70 %.
 fn electorate(powers: &[u64]) -> Electorate {
     let total: u64 = powers.iter().sum();
     let mut up_to = 0;

@@ -384,7 +384,7 @@ fn sealed_picture(page: &Governance) -> impl PartialEq + std::fmt::Debug + use<>
 /// Whether both saw every operation end, or neither did, and nothing waits for an operation that
 /// one of them never had. When an author fills one slot several times under one seal, a copy may
 /// keep an operation based on one that it never had, for which another copy, which saw that one
-/// end, has no room: it competes for the slot until it expires (P5).
+/// end, has no space: it competes for the slot until it expires (P5).
 fn saw_the_same_end(history: &History, alice: &Governance, late: &Governance) -> bool {
     let waits = |page: &Governance| page.proposals().any(|p| page.state(p) == State::Waiting);
     let same = |s: &Statement| {

@@ -182,7 +182,7 @@ fn the_statements_of_a_seal_are_limited() {
     };
     (1..=full).for_each(|n| add(&mut page, n, text));
     add(&mut page, full + 1, 30_000);
-    // The last one fills the room that the ballots leave: their size does not depend on the ids in
+    // The last one fills the space that the ballots leave: their size does not depend on the ids in
     // them.
     ids.push(Id::ZERO);
     let count = ids.len();

@@ -87,7 +87,7 @@ fn join(group: Ipv4Addr, port: u16, own: Ipv4Addr) -> io::Result<UdpSocket> {
     UdpSocket::from_std(socket.into())
 }
 
-/// Tells the SSDP announcements after a restart from the periodic ones. Times are in ticks.
+/// Distinguishes the SSDP announcements after a restart from the periodic ones. Times are in ticks.
 struct History {
     /// Hashes of the location and boot id of recent announcements.
     known: VecDeque<Id>,

@@ -256,7 +256,7 @@ fn publish(sender: &watch::Sender<State>, state: State) {
     sender.send_if_modified(|old| std::mem::replace(old, state.clone()) != state);
 }
 
-/// How much a failure tells the user. The failure with the most detail is reported.
+/// How much detail a failure has for the user. The failure with the most detail is reported.
 fn detail(why: &NoMapping) -> u8 {
     match why {
         NoMapping::NoAddress => 0,

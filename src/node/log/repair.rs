@@ -28,7 +28,7 @@ pub(crate) struct Repair {
     /// The fault and its place, in a few words.
     pub fault: String,
     /// Whether a frame was damaged, and the page was not compared with a peer or a bundle since. A
-    /// statement or a seal may be lost of which nothing here tells.
+    /// statement or a seal may be lost of which nothing here has a trace.
     pub is_incomplete: bool,
     /// The seals of the damaged log that were not applied yet, by height and id.
     pub seals: BTreeMap<(u64, Id), SealRecord>,

@@ -55,7 +55,7 @@ pub fn parents_of(rows: &[Row], stays: impl Fn(&Row) -> bool) -> BTreeSet<Id> {
 }
 
 /// The pages to remove, in this order. Pages that were not queried since `idle_since` are removed
-/// even if there is room.
+/// even if there is space.
 pub fn to_remove(rows: &[Row], bounds: Bounds, idle_since: Option<u64>) -> Vec<(Id, Reason)> {
     let kept_parents = parents_of(rows, |row| row.stays);
     let may_go = |row: &&Row| !row.stays && !kept_parents.contains(&row.page);

@@ -32,7 +32,7 @@ pub(super) fn bind_public(dir: &fs::Metadata) -> io::Result<UnixListener> {
     // A socket of a process that died. If it belongs to another user, binding fails.
     let _ = fs::remove_file(&path);
     let listener = UnixListener::bind(&path)?;
-    // Other users connect, and are told why they are rejected.
+    // Other users connect, and learn why they are rejected.
     fs::set_permissions(&path, fs::Permissions::from_mode(0o666)).map(|()| listener)
 }
 

@@ -239,7 +239,7 @@ fn if_present<T>(result: io::Result<T>) -> io::Result<Option<T>> {
         Err(error) if matches!(error.kind(), NotFound | NotADirectory | ConnectionRefused) => {
             Ok(None)
         }
-        // What macOS reports for a file of another kind, such as the file that Windows leaves.
+        // macOS reports this for a file of another kind, such as the file that Windows leaves.
         Err(error) if error.raw_os_error() == Some(libc::ENOTSOCK) => Ok(None),
         result => result.map(Some),
     }

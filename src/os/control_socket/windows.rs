@@ -80,7 +80,7 @@ impl Stream {
         true
     }
 
-    /// The [`user_number`] of the client. It is 0 for another user with administrator rights, as after sudo. Windows tells it only
+    /// The [`user_number`] of the client. It is 0 for another user with administrator rights, as after sudo. Windows reports it only
     /// after data was read.
     pub fn peer_user(&self) -> io::Result<u32> {
         let token = self.0.with_handle(client_token)?;
@@ -308,7 +308,7 @@ pub(crate) fn is_open_to(path: &Path, user: Sid) -> bool {
     Sid::current().is_ok_and(|own| own == user) || clients(path).contains(&user)
 }
 
-/// The number of a user in the control protocol and in stored agents: 0 for the system, or else a hash above all usual Unix ids.
+/// The number of a user in the control protocol and in stored agents: 0 for the system, or else a hash above all typical Unix ids.
 pub(crate) fn user_number(user: Sid) -> u32 {
     let digest = Sha256::digest(user.to_string());
     match user == users::ROOT {

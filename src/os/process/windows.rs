@@ -59,7 +59,7 @@ fn may_leave_job() -> bool {
 
 /// The command in a variable such as `%PAGER%`: the path of a program, or a program with arguments.
 ///
-/// cmd.exe is not used, because its exit code does not tell that the program is missing.
+/// cmd.exe is not used, because its exit code does not show that the program is missing.
 pub(crate) fn from_command_line(line: &str) -> Command {
     let line = line.trim();
     let (program, arguments) = match line.strip_prefix('"') {

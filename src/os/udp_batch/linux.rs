@@ -41,7 +41,7 @@ pub struct Batch {
 /// A received datagram, with the buffer for its answer.
 pub(crate) struct Datagram<'b> {
     pub(crate) query: &'b [u8],
-    pub(crate) room: &'b mut Room,
+    pub(crate) buffer: &'b mut Room,
     slot: &'b mut Slot,
     control: &'b Control,
 }
@@ -179,10 +179,10 @@ impl Batch {
         let mut slots = self.slots[..self.received].iter_mut().enumerate();
         let mut answers = self.answers.iter_mut();
         iter::from_fn(move || {
-            let ((n, slot), room) = (slots.next()?, answers.next()?);
+            let ((n, slot), buffer) = (slots.next()?, answers.next()?);
             Some(Datagram {
                 query: &queries[n][..slot.query_len],
-                room,
+                buffer,
                 slot,
                 control: &controls[n],
             })
@@ -247,7 +247,7 @@ impl Datagram<'_> {
     /// Sets the length of the answer, in octets.
     #[inline]
     pub(crate) fn answer(&mut self, len: usize) {
-        self.slot.answer_len = len.min(self.room.len());
+        self.slot.answer_len = len.min(self.buffer.len());
     }
 
     /// The addresses for an answer that comes later.

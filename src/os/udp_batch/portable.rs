@@ -27,7 +27,7 @@ pub struct Batch {
 /// A received datagram, with the buffer for its answer.
 pub(crate) struct Datagram<'b> {
     pub(crate) query: &'b [u8],
-    pub(crate) room: &'b mut Room,
+    pub(crate) buffer: &'b mut Room,
     slot: &'b mut Slot,
 }
 
@@ -92,14 +92,18 @@ impl Batch {
 
     /// A received datagram, the buffer for its answer, and its source address.
     pub fn slot(&mut self, n: usize) -> (&[u8], &mut Room, Option<SocketAddr>) {
-        let (slot, (query, room)) = (&self.slots[n], &mut self.buffers[n]);
-        (&query[..slot.query_len], room, Some(slot.path.to))
+        let (slot, (query, buffer)) = (&self.slots[n], &mut self.buffers[n]);
+        (&query[..slot.query_len], buffer, Some(slot.path.to))
     }
 
     /// The received datagrams, and the buffers for their answers.
     pub(crate) fn split(&mut self) -> impl Iterator<Item = Datagram<'_>> {
         let all = self.slots.iter_mut().zip(&mut self.buffers);
-        all.map(|(slot, (query, room))| Datagram { query: &query[..slot.query_len], room, slot })
+        all.map(|(slot, (query, buffer))| Datagram {
+            query: &query[..slot.query_len],
+            buffer,
+            slot,
+        })
     }
 
     /// Sets the length of the answer to this datagram, in octets.
@@ -120,7 +124,7 @@ impl Batch {
     fn flush(&self, socket: &Socket) -> usize {
         let answered = self.slots.iter().zip(&self.buffers).filter(|(slot, _)| slot.answer_len > 0);
         let sent =
-            answered.map(|(slot, (_, room))| slot.path.reply(socket, &room[..slot.answer_len]));
+            answered.map(|(slot, (_, buffer))| slot.path.reply(socket, &buffer[..slot.answer_len]));
         sent.filter(Result::is_err).count()
     }
 }

@@ -9,7 +9,7 @@ use crate::os::windows::{Sid, from_wide, wide};
 
 const PROFILES: &str = r"SOFTWARE\Microsoft\Windows NT\CurrentVersion\ProfileList";
 
-/// The user of this process. If Windows does not tell, it is the null SID, which no account has.
+/// The user of this process. If Windows does not report it, it is the null SID, which no account has.
 pub(crate) fn effective_id() -> Sid {
     Sid::current().unwrap_or(Sid::new(0, &[0]))
 }

@@ -12,7 +12,7 @@ use rustix::{
     io::Errno,
 };
 
-/// Wakes the thread that has the [`Waiter`]. Dropping it tells that thread to stop.
+/// Wakes the thread that has the [`Waiter`]. Dropping it stops that thread.
 pub(crate) struct Waker(UnixStream);
 
 /// The side that waits.

@@ -14,7 +14,7 @@ use std::{
 
 use windows_sys::Win32::Networking::WinSock::{POLLRDNORM, WSAPOLLFD, WSAPoll};
 
-/// Wakes the thread that has the [`Waiter`]. Dropping it tells that thread to stop.
+/// Wakes the thread that has the [`Waiter`]. Dropping it stops that thread.
 pub(crate) struct Waker(Arc<Signal>);
 
 /// The side that waits.

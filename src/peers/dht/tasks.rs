@@ -186,7 +186,7 @@ impl Shared {
             return Err(None);
         };
         let (mut calls, mut silent) = (JoinSet::new(), None);
-        // Many may claim one id, and only TLS tells which of them has the key.
+        // Many may claim one id, and only TLS shows which of them has the key.
         let places = Arc::new(Semaphore::new(DHT_TRIED_MAX));
         let short = *short;
         let found = dht.find(Topic::Node(short.id()), |address| {

@@ -54,7 +54,7 @@ pub struct Node {
     pub key: PublicKey,
     pub address: SocketAddr,
     pub beacon: Beacon,
-    /// None: an attacker, which has an old state, hands out beacons of other attackers, and tells nothing new.
+    /// None: an attacker, which has an old state, hands out beacons of other attackers, and sends nothing new.
     pub engine: Option<SyncEngine>,
     pub replica: LightReplica,
     /// Connected nodes, and whether this node opened the connection.
@@ -206,7 +206,7 @@ impl Network {
         }
     }
 
-    /// Tells a node of some random others after a while.
+    /// Gives a node some random peers after a while.
     pub fn introduce(&mut self, n: usize, wait: u64) {
         for _ in 0..KNOWN_AT_FIRST {
             let other = self.chance.below(self.nodes.len() as u64) as usize;

@@ -45,7 +45,7 @@ fn a_content_is_stored_once() {
     assert!(matches!(store.forget(&first.content), Err(ContentError::Absent(_))));
 }
 
-/// C2 refuses: bytes that have changed on the disk, an empty file, and more than there is room for.
+/// C2 refuses: bytes that have changed on the disk, an empty file, and more than there is space for.
 #[test]
 fn changed_bytes_and_a_full_store_are_found() {
     let dir = tempfile::tempdir().unwrap();

@@ -2,7 +2,7 @@
 
 use std::net::{IpAddr, SocketAddr};
 
-/// A network: an IPv4 /16 or an IPv6 /32, the usual allocation of a provider (like Bitcoin Core's netgroups).
+/// A network: an IPv4 /16 or an IPv6 /32, the typical allocation of a provider (like Bitcoin Core's netgroups).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Group {
     V4([u8; 2]),

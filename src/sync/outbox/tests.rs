@@ -174,7 +174,7 @@ fn hosts_that_lost_the_petition_get_it_again() {
 }
 
 /// P5 accepts: the maximum number of petitions, sent to the maximum number of hosts.
-/// P5 refuses: one more, unless a decided one makes room.
+/// P5 refuses: one more, unless a decided one makes space.
 #[test]
 fn petitions_and_hosts_are_limited() {
     let mut outbox = Outbox::default();

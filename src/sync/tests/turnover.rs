@@ -192,7 +192,7 @@ fn the_dht_cannot_fill_the_outbound_places() {
             last = n;
         }
     }
-    // The page has no source, so the DHT gets some places beside the usual ones.
+    // The page has no source, so the DHT gets some places beside the typical ones.
     assert_eq!(last, OUTBOUND_WANTED + DHT_TRIED_MAX);
     let minutes = OUTBOUND_WANTED + 2 * DHT_TRIED_MAX;
     for _ in 0..minutes {

@@ -1,4 +1,4 @@
-//! Tells authors why a proposal has failed, or needs more than they expect.
+//! Explains to authors why a proposal has failed, or needs more than they expect.
 
 use super::{describe, key_text};
 use crate::{

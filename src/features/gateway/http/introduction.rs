@@ -12,7 +12,7 @@ use crate::{
     page::name::Name,
 };
 
-/// The introduction. `has_https` tells whether a name also opens without `.localhost`.
+/// The introduction. `has_https`: whether a name also opens without `.localhost`.
 pub(super) fn page(
     names: &[WebName],
     port: u16,

@@ -354,7 +354,7 @@ fn discover(body: Option<&[u8]>, library: &dyn Library) -> Answer {
             "Expected {\"peer\": {\"peer_id\": …, \"host\": …, \"port\": …}}.\n",
         );
     };
-    // What it says of itself is not believed: peers connect by their keys.
+    // Its claims about itself are not believed: peers connect by their keys.
     tracing::debug!(peer = peer.peer_id, "a music network node requested the track list");
     let shelf = library.shelf();
     json(&Discovered { peer: library.me(), tracks: track_rows(&shelf) })

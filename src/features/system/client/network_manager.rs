@@ -1,4 +1,4 @@
-//! Plans the change for NetworkManager, which is told to leave `/etc/resolv.conf` alone.
+//! Plans the change for NetworkManager, which is configured to leave `/etc/resolv.conf` alone.
 //!
 //! The setting is `dns=none` (NetworkManager.conf(5)). With it NetworkManager still writes
 //! /run/NetworkManager/no-stub-resolv.conf, from which djdns reads the network's servers

@@ -11,7 +11,7 @@ use crate::{
     features::updates::api::NewSecret,
 };
 
-/// The TSIG algorithm that clients are told to use.
+/// The TSIG algorithm that the recipes give to clients.
 pub(crate) const ALGORITHM: &str = "hmac-sha256";
 
 /// Where clients reach the daemon.

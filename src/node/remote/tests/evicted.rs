@@ -133,7 +133,7 @@ impl Scenario {
 
 const NOTHING: [usize; 0] = [];
 
-/// N2 accepts: a page that was fetched for a query, while it is queried and there is room.
+/// N2 accepts: a page that was fetched for a query, while it is queried and there is space.
 /// N2 refuses: more of them than that.
 #[test]
 fn the_page_queried_longest_ago_is_removed_first() {
@@ -189,7 +189,7 @@ fn pages_without_queries_go_after_a_month() {
 fn pages_with_a_reason_stay_and_report_it() {
     let mut scenario = Scenario::begin();
     let [ct, c2] = ["ct", "c2.ct"].map(|name| Name::parse(name).unwrap());
-    // Each is queried, and gets another reason to stay while there is room.
+    // Each is queried, and gets another reason to stay while there is space.
     for n in 0..5 {
         scenario.asks(n);
         let page = scenario.below[n];

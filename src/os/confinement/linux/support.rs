@@ -1,6 +1,6 @@
 //! Finds out which means of confinement this process may use, by trying them.
 //!
-//! The kernel's version does not tell: Landlock can be turned off, and service managers and containers forbid system calls.
+//! The kernel's version is not enough: Landlock can be turned off, and service managers and containers forbid system calls.
 
 use std::{fs::File, io, sync::OnceLock, thread};
 

@@ -64,7 +64,7 @@ pub fn mp4_box(kind: &[u8; 4], parts: &[&[u8]]) -> Vec<u8> {
     [&(body.len() as u32 + 8).to_be_bytes()[..], kind, &body].concat()
 }
 
-/// An MP4 file whose header has no samples. Its fragments last 2 + 3 + 4 seconds, each told in another way.
+/// An MP4 file whose header has no samples. Its fragments last 2 + 3 + 4 seconds, each stated in another way.
 pub fn fragmented_mp4(codec: &[u8; 4]) -> Vec<u8> {
     let numbers = |kind, numbers: &[u32]| {
         mp4_box(kind, &[&numbers.iter().flat_map(|n| n.to_be_bytes()).collect::<Vec<u8>>()])
