@@ -35,7 +35,7 @@ impl NetworkChanges {
     pub fn subscribe(runtime: &Handle) -> NetworkChanges {
         let _inside = runtime.enter();
         let (source, (sender, receiver)) = (system::ChangeSource::subscribe(), watch::channel(()));
-        crate::runtime::spawn(async move {
+        runtime.spawn(async move {
             loop {
                 tokio::select! {
                     () = source.next() => sender.send_replace(()),

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::{Attachment, policy::Policy};
-use crate::{control::request::Failure, id::Id, key::RawKey, page::name::Name};
+use crate::{id::Id, key::RawKey, page::name::Name};
 
 /// The values of [`Delivery::state`].
 pub(crate) const DELIVERED: &str = "delivered";
@@ -39,16 +39,6 @@ pub(crate) enum AgentError {
     AmbiguousName {
         name: String,
     },
-}
-
-impl From<AgentError> for Failure {
-    fn from(error: AgentError) -> Failure {
-        use AgentError::*;
-        match error {
-            NotListed { .. } | NotOffered { .. } | UnknownTask { .. } => Failure::not_found(error),
-            _ => Failure::refused(error),
-        }
-    }
 }
 
 /// A remark of the client about an agent.

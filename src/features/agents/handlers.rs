@@ -58,6 +58,16 @@ impl User {
     }
 }
 
+impl From<AgentError> for Failure {
+    fn from(error: AgentError) -> Failure {
+        use AgentError::*;
+        match error {
+            NotListed { .. } | NotOffered { .. } | UnknownTask { .. } => Failure::not_found(error),
+            _ => Failure::refused(error),
+        }
+    }
+}
+
 /// Answers a request of this user.
 ///
 /// # Errors
