@@ -42,6 +42,7 @@ use crate::{
     runtime,
     sync::introduction::is_relayed,
     time::Clock,
+    util::sort::Order as _,
 };
 
 mod bounds;
@@ -307,7 +308,7 @@ impl Network {
             .iter()
             .map(|live| live.look(self.0.address_of(live), ticks))
             .collect();
-        peers.sort_by_key(|peer| peer.key);
+        peers.order_by_key(|peer| peer.key);
         peers
     }
 

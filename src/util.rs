@@ -7,3 +7,4 @@ pub(crate) mod octets;
 pub(crate) mod pasted;
 pub(crate) mod plural;
 pub(crate) mod rate_limiter;
+pub(crate) mod sort;

@@ -13,6 +13,7 @@ use crate::{
     id::Id,
     key::PublicKey,
     page::name::Name,
+    util::sort::Order as _,
 };
 
 /// The most pages whose participants are looked up (choice: people are in a few pages, a server may host thousands).
@@ -95,7 +96,7 @@ impl Client {
         let mut chosen: Vec<PageSummary> = all.into_iter().filter(is_users_page).collect();
         let count = chosen.len();
         chosen.retain(|page| page.damaged.is_none());
-        chosen.sort_by_key(|page| !page.linked);
+        chosen.order_by_key(|page| !page.linked);
         chosen.truncate(PAGES_MAX);
         let mut pages = Vec::new();
         if !chosen.is_empty() {
@@ -154,7 +155,7 @@ impl Observer {
         };
         let mut participants: Vec<Attendee> =
             report.roster.iter().map(attendee).collect::<Result<_>>()?;
-        participants.sort_by(|a, b| (!a.is_own, &a.name).cmp(&(!b.is_own, &b.name)));
+        participants.order_by(|a, b| (!a.is_own, &a.name).cmp(&(!b.is_own, &b.name)));
         let page = &report.summary;
         Ok(PageAttendance {
             founding: crate::text::founding::founding_notice(report, is_ending, |key| {

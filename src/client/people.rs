@@ -14,6 +14,7 @@ use crate::{
     control::{report::PageSummary, shell_word::typed_page},
     key::PublicKey,
     text::bare,
+    util::sort::Order as _,
 };
 
 /// A member with every name that the user may know the member by.
@@ -107,7 +108,7 @@ fn select(members: &[Member], name: &str, club: &str) -> Result<PublicKey> {
                 .iter()
                 .map(|member| member.names.first().cloned().unwrap_or_else(|| member.key.stub()))
                 .collect();
-            names.sort();
+            names.order();
             let names = first_names(names.iter().map(String::as_str));
             Err(ClientError::not_found(format!(
                 "{club} has no member called {name}\nIts members are {names}"

@@ -12,7 +12,7 @@ use serde::Deserialize;
 use toml::Spanned;
 
 use super::upstream::{Addresses, Domain, OneName, Servers};
-use crate::page::name::Name;
+use crate::{page::name::Name, util::sort::Order as _};
 
 /// A position in the text of the configuration, and a message about it.
 pub(super) type Finding = (usize, String);
@@ -71,7 +71,7 @@ fn by_name<V: Clone + PartialEq>(
     unused: &mut Vec<Finding>,
 ) -> Result<BTreeMap<Name, V>, Finding> {
     let mut written: Vec<(&Spanned<String>, &V)> = written.iter().collect();
-    written.sort_by_key(|(key, _)| key.span().start);
+    written.order_by_key(|(key, _)| key.span().start);
     let mut rows = Vec::new();
     for (key, value) in written {
         let (at, key) = (key.span().start, key.get_ref());
@@ -79,7 +79,7 @@ fn by_name<V: Clone + PartialEq>(
         rows.push((form, names, at, key, value));
     }
     // Of two prefixes with a common zone, the longer prefix has fewer zones.
-    rows.sort_by_key(|(form, names, ..)| (*form, names.len()));
+    rows.order_by_key(|(form, names, ..)| (*form, names.len()));
     let mut all: BTreeMap<Name, V> = BTreeMap::new();
     for (form, names, at, key, value) in rows {
         let mut lost = Vec::new();

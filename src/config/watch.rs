@@ -17,6 +17,7 @@ use super::system_dns;
 use crate::{
     os::{change_notices::ChangeNotices, file_system::Version},
     system,
+    util::sort::Order as _,
 };
 
 /// The polling interval (choice: a person hardly notices the delay on a new network).
@@ -83,7 +84,7 @@ impl Watch {
                 .flatten()
                 .filter_map(|entry| Some(entry.ok()?.path()))
                 .collect();
-            entries.sort();
+            entries.order();
             seen.extend(entries.into_iter().chain([at]).map(|path| {
                 let version = fs::metadata(&path).ok().map(|file| Version::of(&file));
                 (path, version)

@@ -21,6 +21,7 @@ use crate::{
         review::standing,
         sentence::{Reader, Text, Word, words},
     },
+    util::sort::Order as _,
 };
 
 /// A machine that signed within this many seconds without being connected has only just left (choice: the daemon counts
@@ -61,7 +62,7 @@ impl Network {
             console.keys.unwrap_or_default().iter().any(|own| own.key == one.key)
         };
         let mut roster: Vec<&Participant> = roster.iter().collect();
-        roster.sort_by_cached_key(|one| {
+        roster.order_by_key(|one| {
             (!is_user(one), Reverse(one.power), console.people.name(&one.key).to_lowercase())
         });
         html! { ul .rows .people { @for one in roster { (self.person(console, one, more(one))) } } }

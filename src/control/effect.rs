@@ -16,6 +16,7 @@ use crate::{
         name::Owner,
         record::RecordType,
     },
+    util::sort::Order as _,
 };
 
 /// The changes that an operation or a batch has made to a page.
@@ -67,7 +68,7 @@ pub(crate) fn undo(changed: &ChangedEntry, now: &[RecordSet]) -> Undone {
         undone.sets.retain(|set| set.rtype != rtype);
         undone.sets.extend(set);
     }
-    undone.sets.sort_unstable_by_key(|set| set.rtype);
+    undone.sets.order_by_key(|set| set.rtype);
     undone
 }
 

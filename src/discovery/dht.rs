@@ -17,7 +17,7 @@ use crate::{
     key::{PublicKey, SecretKey},
     limits::DOORBELL_NODES,
     time::Clock,
-    util::octets,
+    util::{octets, sort::Order as _},
 };
 
 pub mod agenda;
@@ -258,7 +258,7 @@ fn each_peer_once(order: Id, mut found: impl FnMut(SocketAddr)) -> impl FnMut(&B
     let mut seen = BTreeSet::new();
     move |body| {
         let mut new: Vec<SocketAddr> = body.peers().filter(|peer| seen.insert(*peer)).collect();
-        new.sort_by_cached_key(|peer| Id::hash(&[order.as_bytes(), &octets::of_socket(*peer)]));
+        new.order_by_key(|peer| Id::hash(&[order.as_bytes(), &octets::of_socket(*peer)]));
         new.into_iter().for_each(&mut found);
     }
 }

@@ -14,6 +14,7 @@ use crate::{
         interfaces::{default_routes, ipv6_states},
         port_helper::ADDRESS_LABEL,
     },
+    util::sort::Order as _,
 };
 
 /// The interface addresses on which this node listens, for its beacon. The most useful address comes first.
@@ -54,7 +55,7 @@ pub(crate) fn lasting_addresses() -> Vec<IpAddr> {
         rank(&local.ip) < ELSEWHERE && local.link != Link::Guests && local.age != Age::Deprecated
     });
     locals.retain(|local| local.link != Link::Vpn || is_global(local.ip));
-    locals.sort_by_key(|local| (local.link, local.age, local.ip));
+    locals.order_by_key(|local| (local.link, local.age, local.ip));
     locals.iter().map(|local| local.ip).collect()
 }
 
@@ -207,7 +208,7 @@ fn choose(listening: &[SocketAddr], locals: &[Local]) -> Vec<SocketAddr> {
     };
     let best = found.iter().map(|(local, _)| tier(local)).min();
     found.retain(|(local, _)| Some(tier(local)) == best);
-    found.sort_by_key(|(local, port)| {
+    found.order_by_key(|(local, port)| {
         let rank = rank(&local.ip);
         (rank == ELSEWHERE, local.link >= Link::Vpn, rank, local.link, local.ip, *port)
     });
@@ -245,7 +246,7 @@ pub fn broadcasts() -> Vec<Ipv4Addr> {
         _ => None,
     };
     let mut addresses: Vec<Ipv4Addr> = up().iter().filter_map(broadcast).collect();
-    addresses.sort_unstable();
+    addresses.order();
     addresses.dedup();
     addresses
 }
@@ -257,7 +258,7 @@ pub fn multicast_indices() -> Vec<u32> {
         _ => None,
     };
     let mut indices: Vec<u32> = up().iter().filter_map(index).collect();
-    indices.sort_unstable();
+    indices.order();
     indices.dedup();
     indices
 }

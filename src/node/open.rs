@@ -20,7 +20,7 @@ use crate::{
     limits::{CHECKPOINT_BYTES_MAX, CHECKPOINT_GROWTH_BYTES, CHECKPOINT_RENEWED_LEAVES_MAX},
     page::{Founding, bundle, genesis::Genesis, name::Name},
     store::{Cursor, Mark, Record, StoreError},
-    util::mutex::lock,
+    util::{mutex::lock, sort::Order as _},
 };
 
 /// Why a page cannot be read from its log.
@@ -104,7 +104,7 @@ impl Node {
         ids.retain(|id| !self.loading.has(id));
         if self.memory_max.is_some() {
             // If not all pages fit, the largest are left out.
-            ids.sort_by_cached_key(|id| self.store.bytes(id));
+            ids.order_by_key(|id| self.store.bytes(id));
         }
         for (n, id) in ids.iter().enumerate() {
             progress("loading pages", n as u64, ids.len() as u64);

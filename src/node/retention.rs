@@ -23,7 +23,7 @@ use crate::{
     limits::*,
     page::{genesis::Genesis, name::Name},
     store::{PetitionBox, StoreError},
-    util::mutex::lock,
+    util::{mutex::lock, sort::Order as _},
 };
 
 pub(crate) mod choice;
@@ -284,7 +284,7 @@ impl Node {
 
 /// Ranks the pages that only name this node and exceed [`SEALED_BOUNDS`] like queried pages. Their age still removes none.
 fn limit_sealed(mut rows: Vec<&mut Row>, idle_since: Option<u64>) {
-    rows.sort_by_key(|row| (row.bytes, Reverse(row.queried_at), row.page));
+    rows.order_by_key(|row| (row.bytes, Reverse(row.queried_at), row.page));
     let mut bytes = 0u64;
     for (n, row) in rows.into_iter().enumerate() {
         bytes = bytes.saturating_add(row.bytes);

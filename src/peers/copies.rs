@@ -27,6 +27,7 @@ use crate::{
     store::content::Pin,
     system,
     time::Tick,
+    util::sort::Order as _,
 };
 
 /// The content of a page that the peers had when they were asked last.
@@ -63,7 +64,7 @@ impl Peers {
             );
         }
         let mut all = asking.join_all().await;
-        all.sort_unstable();
+        all.order();
         all
     }
 }

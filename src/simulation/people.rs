@@ -23,6 +23,7 @@ use crate::{
         record::{PageLink, RecordType},
         roster_rows,
     },
+    util::sort::Order as _,
 };
 
 /// Start of the simulation: 2026-11-20, in seconds since 1970 (UTC).
@@ -114,7 +115,7 @@ pub fn operation(
 
 /// Creates a ballot.
 pub fn ballot(key: &SecretKey, sequence: u64, mut rows: Vec<(Id, Choice)>) -> Body {
-    rows.sort_by_key(|(id, _)| *id);
+    rows.order_by_key(|(id, _)| *id);
     Body::Ballot(Ballot { voter: key.public().raw(), sequence, rows, reason: String::new() })
 }
 

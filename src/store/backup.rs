@@ -30,6 +30,7 @@ use crate::{
     features,
     id::Id,
     os::{file_system, permissions},
+    util::sort::Order as _,
 };
 
 /// The directory of sites in a data directory, and the list of versions in it.
@@ -145,7 +146,7 @@ fn names(dir: &Path) -> Result<Vec<String>, (PathBuf, io::Error)> {
         }),
     };
     let mut names = listed.map_err(|error| (dir.to_owned(), error))?;
-    names.sort_unstable();
+    names.order();
     Ok(names)
 }
 

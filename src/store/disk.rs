@@ -7,7 +7,10 @@ use std::fs::{self, File};
 use std::io;
 use std::path::{Path, PathBuf};
 
-use crate::os::{file_system, permissions};
+use crate::{
+    os::{file_system, permissions},
+    util::sort::Order as _,
+};
 
 /// Directories and files with absolute paths.
 ///
@@ -99,7 +102,7 @@ impl Disk for RealDisk {
         let mut names: Vec<String> =
             names.filter_map(Result::transpose).collect::<io::Result<_>>()?;
         names.retain(|name| !file_system::is_file_manager_file(name));
-        names.sort();
+        names.order();
         Ok(names)
     }
 

@@ -15,6 +15,7 @@ use super::{
 use crate::{
     id::Id,
     limits::{DAMAGED_LOGS_KEPT, SALVAGED_BYTES_MAX, TOO_LARGE},
+    util::sort::Order as _,
 };
 
 /// The start of the name of a damaged log in its page's directory. A number follows.
@@ -66,7 +67,7 @@ impl Store {
         let names = self.disk.list(&dir).map_err(failed("list", &dir))?;
         let number = |name: &String| name.strip_prefix(DAMAGED_PREFIX)?.parse().ok();
         let mut earlier: Vec<u64> = names.iter().filter_map(number).collect();
-        earlier.sort_unstable();
+        earlier.order();
         let path = |number: u64| dir.join(format!("{DAMAGED_PREFIX}{number}"));
         let copy = path(earlier.last().map_or(1, |last| last.saturating_add(1)));
         let copied = self.copy_file(&self.log_path(page), &copy);

@@ -14,7 +14,9 @@ use super::{
     message::{News, Notice},
     peer_manager::PeerManager,
 };
-use crate::{id::Id, key::PublicKey, limits::*, page::trie::Trie, time::Tick};
+use crate::{
+    id::Id, key::PublicKey, limits::*, page::trie::Trie, time::Tick, util::sort::Order as _,
+};
 
 /// An announcement that waits.
 pub struct Waiting {
@@ -40,7 +42,7 @@ pub fn announce(
     let turn = manager.pick(followers.len());
     followers.rotate_left(turn);
     let is_inbound = |peer: &PublicKey| manager.peers.get(peer).is_none_or(|peer| !peer.outbound);
-    followers.sort_by_key(is_inbound);
+    followers.order_by_key(is_inbound);
     let waits_until = manager.after(NEWS_PAUSE);
     let has_sealed = seal != standing.seal && held.governance.is_named(&manager.me);
     let mut new: Option<Vec<Id>> = None;

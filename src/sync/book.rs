@@ -26,6 +26,7 @@ use crate::{
     key::PublicKey,
     limits::*,
     time::{Tick, millis},
+    util::sort::Order as _,
 };
 
 pub use file::BookRefusal;
@@ -403,7 +404,7 @@ impl Book {
             let beacon = known.beacon.as_ref().filter(|beacon| !beacon.is_expired(now.unix));
             met.extend(beacon.filter(|_| key != peer).map(|beacon| (known.met, beacon)));
         }
-        met.sort_by_key(|(at, beacon)| (std::cmp::Reverse(*at), beacon.key()));
+        met.order_by_key(|(at, beacon)| (std::cmp::Reverse(*at), beacon.key()));
         met.into_iter().take(count).map(|(_, beacon)| beacon.clone()).collect()
     }
 

@@ -14,7 +14,7 @@ use super::{
     peer_manager::{Asked, PeerManager},
     peer_state::{FutureSeal, LocalState, PeerState, is_due},
 };
-use crate::{id::Id, key::PublicKey, limits::*, time::Tick};
+use crate::{id::Id, key::PublicKey, limits::*, time::Tick, util::sort::Order as _};
 
 /// The shared state of one page.
 pub struct PageContext {
@@ -78,7 +78,7 @@ impl PageContext {
     /// Asks a few peers for their standing, first the peers that are known to hold the page.
     pub fn ask_standings(&mut self, manager: &mut PeerManager) {
         let mut known: Vec<PublicKey> = manager.peers.keys().copied().collect();
-        known.sort_by_key(|key| !self.peers.contains_key(key));
+        known.order_by_key(|key| !self.peers.contains_key(key));
         for peer in known.into_iter().take(STANDINGS_ASKED_MAX) {
             self.ask(&peer, Request::Standings(vec![self.id]), manager);
         }

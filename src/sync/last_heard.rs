@@ -16,6 +16,7 @@ use crate::{
         codec::{self, tagged},
         entry::Rdata,
     },
+    util::sort::Order as _,
 };
 
 /// The longest response: an attestation in its envelope for each node.
@@ -108,7 +109,7 @@ impl LastHeard {
         let renewed = HEARD_RENEWED_AFTER.as_secs();
         let known = nodes.iter().map(|node| (node.raw(), self.time(node).unwrap_or(0)));
         let mut nodes: Vec<_> = known.filter(|(_, time)| time + 2 * renewed <= now).collect();
-        nodes.sort_unstable_by_key(|(node, time)| (*time, *node));
+        nodes.order_by_key(|(node, time)| (*time, *node));
         nodes.dedup();
         nodes.truncate(HEARD_ASKED_MAX);
         (!nodes.is_empty()).then_some(Request { page, nodes })

@@ -44,6 +44,7 @@ use crate::{
         trie_codec,
     },
     time::Tick,
+    util::sort::Order as _,
 };
 
 mod participants;
@@ -332,7 +333,7 @@ impl LightSync {
             let (mut wants, mut is_finished) = (Vec::new(), false);
             let mut keys: Vec<(Tick, Id)> =
                 wanted.iter().map(|(key, it)| (it.until, *key)).collect();
-            keys.sort_unstable();
+            keys.order();
             for (_, key) in keys.into_iter().take(LIGHT_FETCHED_MAX) {
                 let Some(one) = wanted.get_mut(&key) else { continue };
                 let prefix = *one.prefix.get_or_insert_with(|| Prefix::among(&key, names));

@@ -17,7 +17,7 @@ use crate::{
         entry::Rdata,
         name::Name,
     },
-    util::rate_limiter::Rate,
+    util::{rate_limiter::Rate, sort::Order as _},
 };
 
 /// A question about at most [`MEMBERSHIP_KEYS_MAX`] keys.
@@ -89,7 +89,7 @@ impl Question {
     }
 
     fn find_within<'p>(&self, mut budget: usize, mut pages: Vec<&'p Page>) -> Vec<Membership> {
-        pages.sort_by_key(|page| (page.roster().len(), page.id()));
+        pages.order_by_key(|page| (page.roster().len(), page.id()));
         let compared = pages.into_iter().map_while(|page| {
             budget = budget.checked_sub(page.roster().len())?;
             Some(page)

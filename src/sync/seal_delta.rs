@@ -24,6 +24,7 @@ use crate::{
     key::PublicKey,
     limits::*,
     page::{Page, entry::Rdata},
+    util::sort::Order as _,
 };
 
 /// The request for the seals above the newest one of a page. It names the largest open batches.
@@ -38,7 +39,7 @@ pub fn request(open: &Governance) -> SealsRequest {
     batches.extend((page.roster().len() > SEATS_LISTED_MAX).then_some(Id::ZERO));
     batches.extend(sizes.iter().rev().map(|(_, id)| id));
     batches.truncate(SEALS_BATCHES_MAX);
-    batches.sort_unstable();
+    batches.order();
     SealsRequest {
         page: page.id(),
         height: page.height(),

@@ -19,7 +19,9 @@ use super::{
     page::Page,
     peer_manager::{Peer, PeerManager},
 };
-use crate::{beacon::scope::is_global, id::Id, key::PublicKey, limits::*, time::Tick};
+use crate::{
+    beacon::scope::is_global, id::Id, key::PublicKey, limits::*, time::Tick, util::sort::Order as _,
+};
 
 /// Why a peer is disconnected for a new peer.
 const REPLACED: &str = "this node connected to another peer instead";
@@ -98,7 +100,7 @@ impl PeerManager {
         let strangers =
             self.peers.iter().filter(|(_, one)| !one.outbound && one.named_by.is_none());
         let mut newcomers: Vec<(&PublicKey, &Peer)> = strangers.collect();
-        newcomers.sort_by_key(|(_, peer)| Reverse(peer.since.tick()));
+        newcomers.order_by_key(|(_, peer)| Reverse(peer.since.tick()));
         newcomers.truncate(NEWCOMER_PLACES);
         let has_place = newcomers.iter().any(|(_, peer)| Group::of(&peer.address) == network);
         let (key, oldest) = newcomers.last()?;
@@ -134,7 +136,7 @@ impl PeerManager {
         let silent = self.silent();
         let mut strangers: Vec<(&PublicKey, &Peer)> = self.outbound_strangers().collect();
         strangers.retain(|(key, peer)| is_global(peer.address.ip()) && !silent.contains(key));
-        strangers.sort_by_key(|(_, peer)| (peer.gave_news_at.is_none(), peer.since.tick()));
+        strangers.order_by_key(|(_, peer)| (peer.gave_news_at.is_none(), peer.since.tick()));
         let mut helpers = BTreeMap::new();
         for (key, peer) in strangers {
             if helpers.len() < HELPERS_KEPT {

@@ -5,7 +5,10 @@
 use crate::{
     governance::{seal::quorum, tally::voters_needed},
     page::genesis::{Parameters, reaches},
-    util::plural::{counted, whole_or_padded_percent},
+    util::{
+        plural::{counted, whole_or_padded_percent},
+        sort::Order as _,
+    },
 };
 
 /// The losses that a page survives in the worst case, when the most powerful participants fail.
@@ -31,7 +34,7 @@ pub struct Tolerance {
 
 impl Survival {
     pub(crate) fn of(mut powers: Vec<u32>, parameters: &Parameters) -> Survival {
-        powers.sort_unstable_by(|a, b| b.cmp(a));
+        powers.order_by(|a, b| b.cmp(a));
         let absent = |bp| losses(&powers, bp, parameters);
         Survival {
             track1: Tolerance {
@@ -81,7 +84,7 @@ pub fn warning(powers: &[u32], parameters: &Parameters) -> Option<String> {
     let needed = quorum(parameters.track2_bp, total(powers));
     let mut locking: Vec<u32> =
         powers.iter().copied().filter(|power| total(powers) - u64::from(*power) < needed).collect();
-    locking.sort_unstable_by(|a, b| b.cmp(a));
+    locking.order_by(|a, b| b.cmp(a));
     let (greatest, equal) = (*locking.first()?, powers.iter().all(|power| *power == powers[0]));
     let whose = match locking.len() {
         all if all == powers.len() => "if one key is lost,".to_owned(),

@@ -18,6 +18,7 @@ use crate::{
     page::{entry::RecordSet, name::Owner, record::RecordType, zonefile::TTL_DEFAULT},
     text::change::diff::data_text,
     time::lasted,
+    util::sort::Order as _,
 };
 
 /// The times to live that a form offers, in seconds.
@@ -177,7 +178,7 @@ fn options(form: &Form, kind: Kind, ttl: Option<u32>) -> Markup {
     let current = ttl.map(|ttl| ttl.to_string()).unwrap_or_default();
     let chosen = form.value("ttl", &current);
     let mut ttls: Vec<u32> = TTLS.into_iter().chain(ttl).collect();
-    ttls.sort_unstable();
+    ttls.order();
     ttls.dedup();
     let select = html! {
         select name="ttl" {

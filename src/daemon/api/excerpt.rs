@@ -17,6 +17,7 @@ use crate::{
         zonefile::canonical,
     },
     text::change::diff::data_text,
+    util::sort::Order as _,
 };
 
 /// Participants that are listed as signers of the newest seal (choice: a line).
@@ -60,7 +61,7 @@ fn names(page: &Governance, of: &ExcerptOf) -> (Vec<NameRow>, usize) {
         found.select_nth_unstable_by(of.names - 1, by_name);
     }
     found.truncate(of.names);
-    found.sort_unstable_by(by_name);
+    found.order_by(by_name);
     (found.into_iter().map(|(owner, entry)| row(owner, &entry)).collect(), more)
 }
 

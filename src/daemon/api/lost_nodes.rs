@@ -6,6 +6,7 @@ use super::{quorum::Attendance, survey::Survey};
 use crate::{
     api::problem::{Problem, ProblemKind, Remedy},
     governance::{Governance, seal::quorum},
+    util::sort::Order as _,
 };
 
 pub(super) fn problems(survey: &Survey<'_>) -> Vec<Problem> {
@@ -32,7 +33,7 @@ fn problem(page: &Governance, attendance: &Attendance) -> Option<Problem> {
         return None;
     }
     // The longest absence comes first.
-    lost.sort_by_key(|(_, absence)| Reverse(*absence));
+    lost.order_by_key(|(_, absence)| Reverse(*absence));
     let (page, is_stuck) = (page.page().name().clone(), left < needed);
     let remedy = if is_stuck {
         let without = lost.iter().map(|(key, _)| *key).collect();

@@ -12,6 +12,7 @@ use crate::{
     id::Id,
     key::{PublicKey, RawKey},
     node::{Node, log::versions::Versions},
+    util::sort::Order as _,
 };
 
 pub(super) fn handle(api: Api<'_>, request: PeopleRequest) -> Result<PeopleAnswer, Failure> {
@@ -41,7 +42,7 @@ fn changes(node: &Node, page: &Governance, id: Id) -> Result<Vec<ProposedChange>
     let mut ids = statement.as_batch().map_or(vec![id], |batch| batch.operations.clone());
     let versions = Versions::of(node, page.page(), &ids)?;
     let parent = |id: &Id| Some(versions.operation(id)?.change.parent());
-    ids.sort_by_cached_key(|id| std::iter::successors(Some(*id), parent).count());
+    ids.order_by_key(|id| std::iter::successors(Some(*id), parent).count());
     let change = |id: &Id| {
         Some(match &versions.operation(id)?.change {
             Change::SetEntry(_) => ProposedChange::Entry(versions.changed(id)?),

@@ -13,6 +13,7 @@ use crate::{
     id::Id,
     key::{PublicKey, RawKey},
     page::Page,
+    util::sort::Order as _,
 };
 
 /// The participants' nodes under the last seal.
@@ -80,7 +81,7 @@ impl SealedNodes {
         };
         let short = nodes.iter().filter(|(_, node)| is_short(node));
         signers.extend(short.filter_map(|(participant, _)| PublicKey::admit(*participant).ok()));
-        signers.sort_unstable();
+        signers.order();
         signers
     }
 }

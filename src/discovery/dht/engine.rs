@@ -23,7 +23,10 @@ use crate::{
     id::Id,
     limits::*,
     time::Tick,
-    util::rate_limiter::{Rate, RateLimiter},
+    util::{
+        rate_limiter::{Rate, RateLimiter},
+        sort::Order as _,
+    },
 };
 
 /// A node's role towards other nodes.
@@ -226,7 +229,7 @@ impl Engine {
             self.fail(job, to);
         }
         let mut jobs: Vec<_> = std::mem::take(&mut self.jobs).into_iter().collect();
-        jobs.sort_by_key(|(_, (_, priority))| *priority == Priority::Routine);
+        jobs.order_by_key(|(_, (_, priority))| *priority == Priority::Routine);
         for (id, (mut job, priority)) in jobs {
             match self.step(id, &mut job, priority, now) {
                 Some(closest) => self.outputs.push(Output::Done(id, closest)),

@@ -9,6 +9,7 @@ use crate::{
         DHT_NODES_PER_IP,
     },
     time::Tick,
+    util::sort::Order as _,
 };
 
 /// A lookup in progress.
@@ -128,7 +129,7 @@ impl Lookup {
     }
 
     fn sort(&mut self) {
-        self.candidates.sort_by_key(|known| known.id.map(|id| distance(&id, &self.key)));
+        self.candidates.order_by_key(|known| known.id.map(|id| distance(&id, &self.key)));
     }
 }
 

@@ -5,6 +5,7 @@ use std::net::{Ipv4Addr, SocketAddr};
 use crate::{
     limits::{DHT_BUCKET, DHT_NODES_PER_IP},
     time::Tick,
+    util::sort::Order as _,
 };
 
 /// A node id, or a key under which something is stored.
@@ -106,7 +107,7 @@ impl RoutingTable {
     pub fn closest(&self, key: &Key, with_failed: bool) -> Vec<Contact> {
         let mut rows: Vec<&Row> =
             self.rows.iter().filter(|row| with_failed || !row.has_failed).collect();
-        rows.sort_by_key(|row| (row.has_failed, distance(&row.contact.id, key)));
+        rows.order_by_key(|row| (row.has_failed, distance(&row.contact.id, key)));
         rows.iter().take(DHT_BUCKET).map(|row| row.contact).collect()
     }
 

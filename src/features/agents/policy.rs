@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 use crate::{
     governance::Governance,
     key::{PublicKey, RawKey},
+    util::sort::Order as _,
 };
 
 /// The choices of an agent's owner. The default adds no path, and permits the network and all senders.
@@ -45,7 +46,7 @@ impl Policy {
 pub(crate) fn people_of(node: &PublicKey, pages: &[Governance]) -> Vec<PublicKey> {
     let naming = pages.iter().filter(|page| !page.page().is_demonstration() && page.is_named(node));
     let mut people: Vec<PublicKey> = naming.flat_map(|page| page.seats_of(node)).collect();
-    people.sort_unstable();
+    people.order();
     people.dedup();
     people
 }

@@ -15,6 +15,7 @@ use crate::{
     key::PublicKey,
     page::entry::Rdata,
     time::Timestamp,
+    util::sort::Order as _,
 };
 
 /// The reason that the sender of a message to a removed agent gets.
@@ -88,7 +89,7 @@ impl Agents {
             // A text that comes again is shown again. Tasks are known by their own rows.
             let mut oldest: Vec<(Timestamp, Id)> =
                 self.seen.iter().map(|(id, until)| (*until, *id)).collect();
-            oldest.sort_unstable();
+            oldest.order();
             for (_, id) in oldest.into_iter().take(SEEN_MESSAGES_MAX / 16) {
                 self.seen.remove(&id);
                 self.changes.push(Change::Remove(Row::Seen, id));
@@ -162,7 +163,7 @@ impl Agents {
     fn drop_read(&mut self, count: usize) {
         let read = self.inbox.iter().filter(|(_, row)| row.is_read);
         let mut read: Vec<(u64, Id)> = read.map(|(id, row)| (row.received, *id)).collect();
-        read.sort_unstable();
+        read.order();
         read.iter().take(count).for_each(|(_, id)| self.drop_received(id));
     }
 
@@ -192,7 +193,7 @@ impl Agents {
             .filter(|row| row.to == raw && (all || !row.is_read))
             .cloned()
             .collect();
-        rows.sort_by_key(|row| row.order());
+        rows.order_by_key(|row| row.order());
         rows
     }
 

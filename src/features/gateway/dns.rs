@@ -25,7 +25,7 @@ use crate::{
         rdata::{ServiceRecord, SiteRecord},
         record::RecordType,
     },
-    util::octets,
+    util::{octets, sort::Order as _},
 };
 
 /// The labels before a name at which its TLSA records for https are (RFC 6698 section 3).
@@ -117,7 +117,7 @@ fn found(view: &View, name: &QueryName, destination: Destination) -> Lookup {
 pub(crate) fn list(view: &View) -> Vec<WebName> {
     // Small pages come first, so that a large page cannot use up the limits for them.
     let mut pages: Vec<&PageView> = view.pages().collect();
-    pages.sort_by_key(|page| (page.name_count(), page.meta().id));
+    pages.order_by_key(|page| (page.name_count(), page.meta().id));
     let nodes = pages.into_iter().flat_map(|page| page.nodes().map(move |node| (page, node)));
     let mut names = Vec::new();
     let candidates = nodes.take(WEB_NAMES_SEARCHED_MAX).filter_map(|(page, node)| {
@@ -129,7 +129,7 @@ pub(crate) fn list(view: &View) -> Vec<WebName> {
             _ => {}
         }
     }
-    names.sort_by(|a, b| a.name.labels().rev().cmp(b.name.labels().rev()));
+    names.order_by(|a, b| a.name.labels().rev().cmp(b.name.labels().rev()));
     names.dedup_by(|a, b| a.name == b.name);
     names
 }

@@ -14,6 +14,7 @@ use crate::{
         rdata::{Album, TagsRecord, Track},
         record::RecordType,
     },
+    util::sort::Order as _,
 };
 
 /// The key that names the first entry of an album that has several entries.
@@ -158,7 +159,7 @@ impl<'e> Reader<'e> {
 }
 
 fn join(mut parts: Vec<(u32, ListedAlbum)>) -> Option<ListedAlbum> {
-    parts.sort_by_key(|(number, _)| *number);
+    parts.order_by_key(|(number, _)| *number);
     parts.into_iter().map(|(_, part)| part).reduce(|mut album, next| {
         album.items.extend(next.items);
         album.owners.extend(next.owners);

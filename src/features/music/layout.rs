@@ -16,7 +16,7 @@ use crate::{
         record::RecordType,
         zonefile::TTL_DEFAULT,
     },
-    util::folding::fold,
+    util::{folding::fold, sort::Order as _},
 };
 
 /// Bytes of the tracks in one entry (choice: other records fit in the same entry).
@@ -118,12 +118,12 @@ pub(crate) fn entry(before: &[RecordSet], records: Vec<(RecordType, Vec<u8>)>) -
         by_type.entry(rtype).or_default().push(Rdata(data.into()));
     }
     for (rtype, mut rdata) in by_type {
-        rdata.sort();
+        rdata.order();
         rdata.dedup();
         let ttl = before.iter().find(|set| set.rtype == rtype).map_or(TTL_DEFAULT, |set| set.ttl);
         sets.push(RecordSet { rtype, ttl, rdata });
     }
-    sets.sort_by_key(|set| set.rtype);
+    sets.order_by_key(|set| set.rtype);
     sets
 }
 

@@ -1,7 +1,7 @@
 //! The files that differ between two versions of a site (W1).
 
 use super::Index;
-use crate::page::change::ChangeKind;
+use crate::{page::change::ChangeKind, util::sort::Order as _};
 
 /// A file that differs between two versions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -28,6 +28,6 @@ pub(crate) fn between<'a>(before: Option<&'a Index>, after: &'a Index) -> Vec<Fi
             changes.push(FileChange { path, kind: ChangeKind::Removed, size: file.size });
         }
     }
-    changes.sort_by_key(|change| change.path);
+    changes.order_by_key(|change| change.path);
     changes
 }

@@ -32,7 +32,7 @@ use crate::{
         disk::{RealDisk, sync_dir},
         files::{SITE_VERSIONS, ledger::Found},
     },
-    util::{mutex::lock, plural::size},
+    util::{mutex::lock, plural::size, sort::Order as _},
 };
 
 /// Why a part or the list of versions cannot be stored.
@@ -103,7 +103,7 @@ impl State {
         let highest = self.priority(&part.root).min(Priority::Previous);
         let all = self.parts.iter().map(|(root, one)| (self.priority(root), one.used, *root));
         let mut candidates: Vec<_> = all.filter(|(priority, ..)| *priority <= highest).collect();
-        candidates.sort_unstable();
+        candidates.order();
         let mut evicted = Vec::new();
         for (priority, _, root) in candidates {
             // A sixteenth more of the cache is removed, so that not every new part needs this search.

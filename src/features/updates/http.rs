@@ -31,6 +31,7 @@ use crate::{
         mutex::lock,
         plural::joined,
         rate_limiter::{Rate, RateLimiter},
+        sort::Order as _,
     },
 };
 
@@ -181,7 +182,7 @@ fn addresses(request: &Request<Bytes>, client: IpAddr) -> Option<Vec<IpAddr>> {
     let mut addresses = parsed.collect::<Option<Vec<IpAddr>>>()?;
     // Routers send zeros for a family in which they have no address.
     addresses.retain(|address| !address.is_unspecified());
-    addresses.sort_unstable();
+    addresses.order();
     addresses.dedup();
     (1..=DYNDNS_ADDRESSES_MAX).contains(&addresses.len()).then_some(addresses)
 }

@@ -37,6 +37,7 @@ use crate::{
     page::{Changes, Page, change::Change, credential::Credential, name::Name},
     store::Record,
     system,
+    util::sort::Order as _,
 };
 
 pub(crate) mod credentials;
@@ -314,7 +315,7 @@ impl Node {
             }))?);
         }
         let mut targets: Vec<Id> = statements.iter().map(Statement::id).collect();
-        targets.sort_unstable();
+        targets.order();
         // When all batch slots are taken, the ballot names the operations itself.
         if targets.len() > 1
             && let Some(slot) = free(Kind::Batch).next()

@@ -31,7 +31,7 @@ use crate::{
     limits::{RELAY_CHECKED_EVERY, RELAY_INBOX_PACKETS},
     runtime,
     time::{Clock, Tick},
-    util::mutex::lock,
+    util::{mutex::lock, sort::Order as _},
 };
 
 pub(super) struct Switch {
@@ -154,7 +154,7 @@ impl Switch {
     pub(super) fn candidates(&self, to: &PublicKey) -> Vec<Candidate> {
         let state = self.state();
         let mut all: Vec<&Carrier> = state.carriers.values().filter(|one| one.key != *to).collect();
-        all.sort_by_cached_key(|one| (one.failed_at, !one.is_own, one.connection.rtt()));
+        all.order_by_key(|one| (one.failed_at, !one.is_own, one.connection.rtt()));
         all.into_iter()
             .map(|&Carrier { key, is_own, failed_at, .. }| Candidate { key, is_own, failed_at })
             .collect()

@@ -2,7 +2,7 @@
 
 use std::{cmp::Reverse, collections::BTreeMap};
 
-use crate::{governance::Governance, key::PublicKey, node::Node};
+use crate::{governance::Governance, key::PublicKey, node::Node, util::sort::Order as _};
 
 /// The further machines that count as hosts (choice: far more than a club has. Checking a key takes time).
 const FURTHER_HOSTS_MAX: usize = 64;
@@ -20,7 +20,7 @@ pub fn hosts(page: &Governance) -> Vec<PublicKey> {
         }
     }
     let mut hosts: Vec<(PublicKey, u64)> = power.into_iter().collect();
-    hosts.sort_by_key(|(host, power)| (Reverse(*power), *host));
+    hosts.order_by_key(|(host, power)| (Reverse(*power), *host));
     hosts.into_iter().map(|(host, _)| host).collect()
 }
 

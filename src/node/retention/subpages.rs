@@ -17,7 +17,7 @@ use crate::{
         pages_towards,
     },
     page::{name::Owner, record::RecordType},
-    util::mutex::lock,
+    util::{mutex::lock, sort::Order as _},
 };
 
 /// The kept subpages of a node.
@@ -143,7 +143,7 @@ impl Node {
                 ranked.push(((*choice, is_proposed, turn), Lacking { page: id, name }));
             }
         }
-        ranked.sort_by_key(|(rank, _)| *rank);
+        ranked.order_by_key(|(rank, _)| *rank);
         ranked.into_iter().map(|(_, link)| link).collect()
     }
 }

@@ -3,6 +3,8 @@
 //! A private file has one user. SYSTEM and Administrators can use it too, like root on Unix, and so can the djdns service
 //! if the file is in a directory that is shared with the service.
 
+use crate::util::sort::Order as _;
+
 const SYSTEM: &str = "S-1-5-18";
 const ADMINISTRATORS: &str = "S-1-5-32-544";
 /// CREATOR OWNER and OWNER RIGHTS, which stand for the owner.
@@ -74,7 +76,7 @@ impl Process {
 }
 
 fn distinct(mut accounts: Vec<&str>) -> Vec<&str> {
-    accounts.sort_unstable();
+    accounts.order();
     accounts.dedup();
     accounts
 }

@@ -5,6 +5,7 @@ use std::{cmp::Reverse, collections::BinaryHeap};
 use serde::Serialize;
 
 use super::network::{Arrival, Network, Node, Traffic, wire};
+use crate::util::sort::Order as _;
 
 /// How a change reached the nodes.
 #[derive(Clone, Debug, Serialize)]
@@ -60,8 +61,8 @@ pub fn of_change(network: &Network, from: usize, begin: u64) -> Spread {
     let arrivals: Vec<Arrival> = honest.clone().filter_map(|node| node.arrival).collect();
     let mut hops: Vec<u32> = arrivals.iter().map(|arrival| arrival.hops).collect();
     let mut times: Vec<u64> = arrivals.iter().map(|arrival| arrival.at - begin).collect();
-    hops.sort_unstable();
-    times.sort_unstable();
+    hops.order();
+    times.order();
     let seconds = |share| part(&times, share) as f64 / 1000.0;
     let sent = honest.clone().map(|node| node.changes.sent);
     let sum = |of: fn(&Node) -> u64| honest.clone().map(of).sum::<u64>();

@@ -24,6 +24,7 @@ use crate::{
         journal,
         report::StoreError,
     },
+    util::sort::Order as _,
 };
 
 /// A backup's verdict on a file.
@@ -145,7 +146,7 @@ impl Survey {
                 }
             }
         }
-        unknown.sort();
+        unknown.order();
         unknown
     }
 }

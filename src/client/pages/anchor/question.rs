@@ -4,7 +4,7 @@ use super::NewAnchor;
 use crate::{
     client::signing::Acquaintances,
     control::replacement::{Comparison, NameSource, Rosters, SomeKeys},
-    util::plural::counted,
+    util::{plural::counted, sort::Order as _},
 };
 
 /// Both pages, and which participants of the page in use have signed the new page.
@@ -62,7 +62,7 @@ fn signatures(rosters: &Rosters, people: &Acquaintances) -> Vec<String> {
 
 fn names(keys: &SomeKeys, people: &Acquaintances) -> String {
     let mut names: Vec<String> = keys.first.iter().map(|key| people.short(key)).collect();
-    names.sort();
+    names.order();
     match keys.count.saturating_sub(names.len()) {
         0 => names.join(", "),
         more => format!("{} and {more} more", names.join(", ")),

@@ -26,6 +26,7 @@ use crate::{
     key::PublicKey,
     limits::{INBOX_OPERATIONS_MAX, SOFT_CHAIN_MAX, SUPERSEDED_TOLD_MAX},
     node::{Node, log::roster_changes::SealedChange},
+    util::sort::Order as _,
 };
 
 /// An operation or a batch, before it is described.
@@ -133,7 +134,7 @@ impl History<'_> {
             .filter(|batch| batch.author() == *author)
             .for_each(|batch| group(&mut rows, &batch));
         // A failure is easier to understand before its consequences.
-        rows.sort_by_key(|row| row.setback == Setback::ParentFailed);
+        rows.order_by_key(|row| row.setback == Setback::ParentFailed);
         let (settled, rows): (Vec<Row>, Vec<Row>) =
             rows.into_iter().partition(|row| row.is_settled);
         [rows, settled]

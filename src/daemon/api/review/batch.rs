@@ -12,6 +12,7 @@ use crate::{
         rdata::ServiceRecord,
         record::RecordType,
     },
+    util::sort::Order as _,
 };
 
 /// `None` if the operation is unknown, or changes only music.
@@ -43,7 +44,7 @@ fn kind(found: &Found) -> Option<EffectKind> {
 pub(super) fn rank(reviewer: &Reviewer<'_>, author: &PublicKey, all: &[Found]) -> Operations {
     let mut ranked: Vec<(EffectKind, &Found)> =
         all.iter().filter_map(|found| Some((kind(found)?, found))).collect();
-    ranked.sort_by_key(|(kind, found)| match found {
+    ranked.order_by_key(|(kind, found)| match found {
         Found::Entry(entry) => (*kind, Some(entry.owner.wire().get(1..).unwrap_or_default())),
         _ => (*kind, None),
     });

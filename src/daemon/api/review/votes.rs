@@ -11,6 +11,7 @@ use crate::{
     },
     key::PublicKey,
     limits::{REVIEW_COMBINED_VOTERS_MAX, REVIEW_PEOPLE_MAX},
+    util::sort::Order as _,
 };
 
 /// The largest page whose missing voters are named (choice: on a larger page, eight names are a random sample).
@@ -102,7 +103,7 @@ fn missing(page: &Governance, proposal: &Proposal) -> Vec<PublicKey> {
     }
     let mut missing: Vec<(&PublicKey, u32)> =
         roster.iter().filter(|(key, _)| proposal.cast_of(key).is_none()).collect();
-    missing.sort_by_key(|(_, power)| Reverse(*power));
+    missing.order_by_key(|(_, power)| Reverse(*power));
     missing.into_iter().map(|(key, _)| *key).collect()
 }
 

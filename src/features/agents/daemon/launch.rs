@@ -18,6 +18,7 @@ use crate::{
     node::Node,
     os::{permissions, process},
     system,
+    util::sort::Order as _,
 };
 
 /// The hidden command that runs a program within limits.
@@ -97,7 +98,7 @@ impl Launcher {
         let mut known = secrets::known(node.data_dir());
         known.extend(key_dirs);
         known.extend(self.config.secret_files().iter().flat_map(path::absolute));
-        known.sort();
+        known.order();
         known.dedup();
         let mut hidden = secrets::linked(&known);
         for folder in permitted {

@@ -6,7 +6,10 @@ use super::{
     tags::{self, Refusal, Tags},
     walk::{self, Candidate, Walk},
 };
-use crate::client::{Client, ClientError, Result};
+use crate::{
+    client::{Client, ClientError, Result},
+    util::sort::Order as _,
+};
 
 /// A file with its tags.
 pub struct TaggedFile {
@@ -31,7 +34,7 @@ pub fn find(client: &Client, paths: &[PathBuf]) -> Result<Vec<TaggedFile>> {
         }
     }
     drop(progress);
-    left_out.sort();
+    left_out.order();
     for (path, why) in &left_out {
         client.warn(format!("{} is left out: {why}", path.display()));
     }

@@ -19,6 +19,7 @@ use crate::{
     },
     id::Id,
     page::rdata::Track,
+    util::sort::Order as _,
 };
 
 /// The files that are being added, and the other files of their albums.
@@ -133,7 +134,7 @@ pub fn group(
         }
         found.groups.extend(grouping::albums(files));
     }
-    found.groups.sort_by_cached_key(|files| {
+    found.groups.order_by_key(|files| {
         files.first().map(|file| (file.details.album_artist.clone(), file.track.album.clone()))
     });
     found
@@ -159,7 +160,7 @@ impl Folder {
             }
         }
         if others.len() <= MUSIC_FOLDER_FILES_MAX {
-            others.sort_by(|a, b| a.0.cmp(&b.0));
+            others.order_by(|a, b| a.0.cmp(&b.0));
             let read = |(path, location): (PathBuf, Location)| {
                 Some((files::read_quietly(&path)?, location, false))
             };

@@ -27,6 +27,7 @@ use crate::{
         rdata::Track,
         record::RecordType,
     },
+    util::sort::Order as _,
 };
 
 /// A page as it will be when its open proposals of music are accepted.
@@ -108,7 +109,7 @@ impl Listing {
             }
             changes.albums.extend((!changed.is_empty()).then_some(changed));
         }
-        changes.albums.sort_by_key(Vec::len);
+        changes.albums.order_by_key(Vec::len);
         changes
     }
 

@@ -34,7 +34,9 @@ use unicode_normalization::UnicodeNormalization;
 
 pub use self::audio::Refusal;
 use self::{audio::Audio, chapters::WithoutChapters, source::Source};
-use crate::{control::plain_text::is_bidi_control, limits::CONTENT_PICTURE_BYTES_MAX};
+use crate::{
+    control::plain_text::is_bidi_control, limits::CONTENT_PICTURE_BYTES_MAX, util::sort::Order as _,
+};
 
 /// The formats that are read, for messages.
 pub const FORMATS: &str = "MP3, FLAC, Ogg, Opus, M4A, AAC, WAV, AIFF, APE, WavPack and Musepack";
@@ -155,7 +157,7 @@ fn parse_with(
 /// The tags of a file, the format's own tag first. ID3v1 is last, because it cuts texts at 30 bytes.
 fn ranked(file: &TaggedFile) -> Vec<&Tag> {
     let mut tags: Vec<&Tag> = file.tags().iter().collect();
-    tags.sort_by_key(|tag| {
+    tags.order_by_key(|tag| {
         (tag.tag_type() != file.primary_tag_type(), tag.tag_type() == TagType::Id3v1)
     });
     tags
@@ -203,7 +205,7 @@ pub fn picture_in(folder: &Path, warn: &dyn Fn(String)) -> Option<Vec<u8>> {
     };
     let files = folder.read_dir().ok()?.flatten().map(|entry| entry.path());
     let mut pictures: Vec<_> = files.filter_map(|path| Some((rank(&path)?, path))).collect();
-    pictures.sort();
+    pictures.order();
     pictures.into_iter().find_map(|(_, path)| {
         let mut bytes = Vec::new();
         let most = CONTENT_PICTURE_BYTES_MAX as u64 + 1;

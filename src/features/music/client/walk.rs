@@ -10,6 +10,7 @@ use super::tags::{self, Refusal};
 use crate::{
     client::{ClientError, Result},
     features::music::limits::MUSIC_FOLDER_DEPTH_MAX,
+    util::sort::Order as _,
 };
 
 /// How the names of files end that djdns reads.
@@ -62,7 +63,7 @@ impl Walk {
     fn folder(&mut self, folder: &Path, depth: usize) -> io::Result<()> {
         let entries = folder.read_dir()?.map(|entry| Ok(entry?.path()));
         let mut paths = entries.collect::<io::Result<Vec<_>>>()?;
-        paths.sort();
+        paths.order();
         for path in paths {
             if let Some(why) = self.entry(&path, depth) {
                 self.left_out.push((path, why));

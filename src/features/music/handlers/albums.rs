@@ -16,6 +16,7 @@ use crate::{
     limits::CONTROL_PART_BYTES,
     page::{name::Owner, record::RecordType},
     store::content::{ContentStore, Pin},
+    util::sort::Order as _,
 };
 
 /// The details that TAGS records add to an album's row.
@@ -89,7 +90,7 @@ fn chain(
     user: &RawKey,
 ) -> Option<ProposedEntry> {
     let is_own = |proposal: &Proposal| proposal.statement().author().raw() == *user;
-    open.sort_by_key(|proposal| (!is_own(proposal), proposal.statement().id()));
+    open.order_by_key(|proposal| (!is_own(proposal), proposal.statement().id()));
     let mut last = page.version(&Register::Entry(owner.clone()));
     let (mut by_user, mut by_others, mut sets) = (Vec::new(), Vec::new(), None);
     while let Some(next) = open.iter().find(|next| next.operation().change.parent() == last) {

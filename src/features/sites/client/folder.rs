@@ -22,6 +22,7 @@ use crate::{
         },
     },
     os::file_system,
+    util::sort::Order as _,
 };
 
 /// A file or a folder that a site does not include.
@@ -74,8 +75,8 @@ impl Folder {
         while let Some(prefix) = prefixes.pop() {
             folder.scan_one(&prefix, &mut prefixes)?;
         }
-        folder.files.sort_unstable_by(|one, other| one.path.cmp(&other.path));
-        folder.left_out.sort_unstable();
+        folder.files.order_by(|one, other| one.path.cmp(&other.path));
+        folder.left_out.order();
         if folder.files.is_empty() {
             let has_left_out = !folder.left_out.is_empty();
             return Err(SiteActionError::EmptyFolder { folder: folder.dir, has_left_out }.into());

@@ -19,6 +19,7 @@ use crate::{
     limits::TEXT_FILE_BYTES_MAX,
     os::{file_system, permissions, platform::Platform},
     store::disk::sync_dir,
+    util::sort::Order as _,
 };
 
 /// The file, link or nothing at a path.
@@ -170,7 +171,7 @@ impl Root {
         let entries = fs::read_dir(self.at(path)).into_iter().flatten().flatten();
         let mut names: Vec<_> =
             entries.map(|entry| entry.file_name().to_string_lossy().into_owned()).collect();
-        names.sort();
+        names.order();
         names
     }
 

@@ -22,7 +22,7 @@ use crate::{
     node::{Node, name_keys::NameKey, sentence},
     page::{codec, credential::Credential, entry::Rdata, name::Name, record::RecordType},
     store::files,
-    util::mutex::lock,
+    util::{mutex::lock, sort::Order as _},
 };
 
 /// A credential as the file has it.
@@ -74,7 +74,7 @@ impl Node {
         name: Name,
         mut types: Vec<RecordType>,
     ) -> Result<Arc<Credential>, Failure> {
-        types.sort_unstable();
+        types.order();
         types.dedup();
         let is_fixed = |rtype: &&RecordType| {
             !rtype.is_data() || [RecordType::SOA, RecordType::PAGE].contains(*rtype)

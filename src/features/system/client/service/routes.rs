@@ -11,6 +11,7 @@ use crate::{
     },
     os::platform::Platform,
     page::{icann, outside_use::RESERVED},
+    util::sort::Order as _,
 };
 
 /// How the registry keys of the NRPT rules of djdns begin. A number follows.
@@ -52,7 +53,7 @@ impl Routes {
         if !can_use(platform, list.address) {
             return routes;
         }
-        suffixes.sort();
+        suffixes.order();
         suffixes.dedup();
         let mut routed = Vec::new();
         for suffix in suffixes {
@@ -93,7 +94,7 @@ impl Table {
     pub fn suffixes(&self) -> Vec<String> {
         let namespaces = self.own.iter().flat_map(|rule| &rule.namespaces);
         let mut suffixes: Vec<String> = namespaces.map(|name| suffix_of(name)).collect();
-        suffixes.sort();
+        suffixes.order();
         suffixes.dedup();
         suffixes
     }
