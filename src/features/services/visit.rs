@@ -124,7 +124,7 @@ pub(crate) enum Reception {
 impl Reception {
     pub fn of(status: u16) -> Reception {
         match status {
-            ..400 | 401 => Reception::Page,
+            ..=399 | 401 => Reception::Page,
             404..=406 | 415 | 426 | 429 => Reception::NoPage,
             _ => Reception::Error,
         }
