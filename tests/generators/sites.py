@@ -29,8 +29,8 @@ class Site:
     pypi: tuple = ()
     npm: tuple = ()
     cdn: tuple = ()
-    # Caddy's `try_files` for the paths of this site, as its documentation recommends them.
-    try_files: str = "{path} {path}/"
+    # Caddy's `try_files`, for a site whose paths are not those of its files.
+    try_files: str = ""
 
     @property
     def folder(self):
@@ -127,6 +127,12 @@ export default {props: ["id"], render() { return `Member ${members[this.id]}` }}
                                            "<style>a { color: green }</style>",
                   "src/pages/rules.md": "Water the beans.\n"},
          pages={"/": "Welcome", "/rules": "Water the beans"}),
+    Site("hexo", "npm pkg set hexo.version=7.3.0 type=commonjs && hexo generate --silent",
+         npm=("hexo@7.3.0", "hexo-theme-landscape@1.1.0", "hexo-generator-index@4.0.0", "hexo-generator-archive@2.0.0",
+              "hexo-renderer-ejs@2.0.0", "hexo-renderer-marked@6.3.0", "hexo-renderer-stylus@3.0.1"),
+         sources={"_config.yml": "title: Welcome\ntheme: landscape\npermalink: :title/\n",
+                  "source/_posts/rules.md": "---\ntitle: Rules\ndate: 2026-01-01\n---\nWater the beans.\n"},
+         pages={"/": "Welcome", "/rules/": "Water the beans", "/archives": "Rules"}),
 ]
 
 if __name__ == "__main__":

@@ -3,18 +3,22 @@
 import functools
 import http.server
 import pathlib
+import signal
 import subprocess
 import threading
 
 import app
 import lab
 import nodes
+import other_hosts
 
 HOSTILE = pathlib.Path(__file__).parent / "hostile"
 EVIL, GOOD, FILMS = (f"http://{label}.ourclub.localhost:8055/" for label in ("evil", "good", "films"))
 # The same hostile files without a policy, as any other server on this machine would send them.
 UNCONFINED = "http://unconfined.ourclub.localhost:9001/"
 OTHER_PORT = "http://127.0.0.1:9000/"
+# Mocks with a trusted certificate: a public host, and a development server on this machine.
+PUBLIC, LOCAL = "cdn.example.net", "dev.example.net"
 
 
 class Files(http.server.SimpleHTTPRequestHandler):
@@ -29,6 +33,14 @@ def serve_files(home, port):
     with home.network():
         server = http.server.ThreadingHTTPServer(("127.0.0.1", port), functools.partial(Files, directory=HOSTILE))
     threading.Thread(target=server.serve_forever, daemon=True).start()
+
+
+def answer(host, path):
+    """`/to/URL` redirects, and `/hostile/` has the hostile files without a policy."""
+    if path.startswith("/to/"):
+        return 307, {"Location": path.removeprefix("/to/")}, b""
+    status, headers, body = other_hosts.anything(host, path)
+    return status, headers, (HOSTILE / path.rpartition("/")[2]).read_bytes() if path.startswith("/hostile/") else body
 
 
 def attack(browser, base, has_policy=True):
@@ -54,6 +66,12 @@ class Isolation(lab.Test):
     def setUpClass(cls):
         cls.home = home = lab.Home("ann")
         lab.Club("ourclub", home)
+        # The hook that copies the system's store for Java takes many seconds.
+        home.execute("rm", "-rf", "/etc/ca-certificates/update.d")
+        home.enable_https("ourclub")
+        cls.hosts = other_hosts.OtherHosts([PUBLIC, LOCAL], answer)
+        cls.hosts.introduce(home, local=[LOCAL])
+        cls.hosts.listen(home, "127.0.0.1", 8443)
         good = home.folder / "good"
         good.mkdir()
         (good / "index.html").write_text("<title>Good</title><script>document.title = `Good ${document.cookie}`</script>secret")
@@ -69,6 +87,7 @@ class Isolation(lab.Test):
     def setUp(self):
         self.other.requests.clear()
         self.films.requests.clear()
+        self.hosts.requests.clear()
 
     def test_the_attacks_work_without_the_policy(self):
         for browser in self.home.browsers:
@@ -87,6 +106,57 @@ class Isolation(lab.Test):
                     outcomes = attack(browser, target)
                     self.assertEqual([name for name in outcomes if outcomes[name] != "failed"], [])
         self.assertEqual(self.other.requests + self.films.requests, [])
+
+    def test_a_site_reaches_other_hosts_on_port_443(self):
+        for browser in self.home.browsers:
+            with self.subTest(browser):
+                browser.open(EVIL)
+                # `//host` means http here, which the browser replaces with https.
+                for base in (f"https://{PUBLIC}/{browser}/tls/", f"http://{PUBLIC}/{browser}/upgraded/"):
+                    arrived = lambda: {request.rpartition("/")[2] for request in self.hosts.requests if base.partition("//")[2] in request}
+                    # The gateway's error pages have a stricter policy.
+                    names = set(attack(browser, base, has_policy=False)) - {"errorFrame", "badPathFrame", "longUrlFrame"}
+                    nodes.poll(lambda: names <= arrived(), 10, pause=0.2)
+                    self.assertEqual(names - arrived(), set(), base)
+
+    def test_https_leads_to_no_other_port_and_no_service(self):
+        for browser in self.home.browsers:
+            for site in (EVIL, "https://evil.ourclub/"):
+                with self.subTest(browser, site=site):
+                    self.assertEqual(browser.open(site).title, "Hostile")
+                    self.assertEqual(set(attack(browser, f"https://{LOCAL}:8443/").values()), {"failed"})
+                    # The policy allows these requests, so the gateway or the redirected request has to fail.
+                    attack(browser, "https://films.ourclub/echo/", has_policy=False)
+                    attack(browser, f"https://{PUBLIC}/to/{OTHER_PORT}echo/", has_policy=False)
+                    self.assertEqual(attack(browser, "https://good.ourclub/logo.svg?", has_policy=False)["image"], "failed")
+            self.assertEqual(browser.open(f"https://{LOCAL}:8443/control").status, 200)
+            self.assertEqual(browser.open("https://films.ourclub/").title, "App")
+        self.assertEqual(self.other.requests + [line for line in self.films.requests if line != "GET /"], [])
+        self.assertEqual({request.partition("/")[2] for request in self.hosts.requests if LOCAL in request} - {"favicon.ico"}, {"control"})
+
+    def test_a_foreign_frame_reaches_no_port_unasked(self):
+        embed = """const frame = Object.assign(document.createElement("iframe"), {src: args[0], allow: args[1]});
+                   const reply = new Promise(resolve => addEventListener("message", event => resolve(event.data)));
+                   frame.onload = () => frame.contentWindow.postMessage(args[2], "*");
+                   document.body.append(frame);
+                   return reply"""
+        features = "local-network-access *; local-network *; loopback-network *"
+        for browser in self.home.browsers:
+            with self.subTest(browser):
+                browser.open(EVIL)
+                outcome = browser.js(embed, f"https://{PUBLIC}/hostile/frame.html", features, f"{OTHER_PORT}echo/{browser}")
+                self.assertIn(outcome, ("failed", "asked the user"))
+        self.assertEqual(self.other.requests, [])
+
+    def test_a_preview_reaches_no_other_host(self):
+        lab.Club("pair", self.home, lab.Home("ben"))
+        self.home.run("site", "publish", HOSTILE, "www.pair")
+        (preview,) = (site["url"] for site in self.home.json("site", "list")["sites"] if site["proposal"])
+        for browser in self.home.browsers:
+            with self.subTest(browser):
+                browser.open(preview)
+                self.assertEqual(set(attack(browser, f"https://{PUBLIC}/").values()), {"failed"})
+        self.assertEqual(self.hosts.requests, [])
 
     def test_a_hostile_service_is_confined_too(self):
         for browser in self.home.browsers:
@@ -209,6 +279,16 @@ class Isolation(lab.Test):
                 browser.open(EVIL)
                 browser.js("setTimeout(() => location = args[0])", GOOD)
                 self.assertEqual(arrive(browser, GOOD).text, "secret")
+
+    def test_the_visitor_can_forbid_other_hosts(self):
+        (self.home.folder / ".config/djdns/djdns.toml").write_text("[content]\nsites-other-hosts = false\n")
+        self.home.daemon.send_signal(signal.SIGHUP)
+        lab.wait_for(lambda: "https:" not in self.home.curl(EVIL).headers["content-security-policy"], "the new setting")
+        for browser in self.home.browsers:
+            with self.subTest(browser):
+                browser.open(EVIL)
+                self.assertEqual(set(attack(browser, f"https://{PUBLIC}/").values()), {"failed"})
+        self.assertEqual(self.hosts.requests, [])
 
 
 lab.main()

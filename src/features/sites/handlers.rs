@@ -8,7 +8,7 @@ use std::{
 };
 
 use futures_util::future::{OptionFuture, join, join_all};
-use tokio::time::{Instant, timeout_at};
+use tokio::time::timeout;
 
 use super::{
     Index, Part,
@@ -291,10 +291,10 @@ fn compare_files(
     let Some((runtime, sites)) = running.filter(|_| !pairs.is_empty()) else { return Vec::new() };
     let (sender, opened) = mpsc::channel();
     runtime.spawn(async move {
-        let (mut opening, deadline) = (Vec::new(), Instant::now() + patience);
+        let mut opening = Vec::new();
         for (before, after, is_open) in pairs {
-            let before = OptionFuture::from(before.map(|before| open(&sites, before, deadline)));
-            opening.push(join(before, open_and_search(&sites, after, is_open, deadline)));
+            let before = OptionFuture::from(before.map(|before| open(&sites, before, patience)));
+            opening.push(join(before, open_and_search(&sites, after, is_open, patience)));
         }
         let _ = sender.send(join_all(opening).await);
     });
@@ -312,23 +312,33 @@ fn compare_files(
 
 type Opened = Result<Arc<OpenSite>, SiteError>;
 
-async fn open(sites: &Sites, record: SiteRecord, deadline: Instant) -> Opened {
-    let late = |_| Err(SiteError::Unavailable("no peer has sent it so far".to_owned()));
-    timeout_at(deadline, sites.open(&record)).await.unwrap_or_else(late)
+fn late() -> Opened {
+    Err(SiteError::Unavailable("no peer has sent it so far".to_owned()))
 }
 
+async fn open(sites: &Sites, record: SiteRecord, patience: Duration) -> Opened {
+    timeout(patience, sites.open(&record)).await.unwrap_or_else(|_| late())
+}
+
+/// Both steps together wait up to `patience`.
 async fn open_and_search(
     sites: &Sites,
     record: SiteRecord,
     is_open: bool,
-    deadline: Instant,
+    patience: Duration,
 ) -> (Opened, SiteHosts) {
-    let site = match open(sites, record, deadline).await {
-        Ok(site) if is_open => site,
-        other => return (other, SiteHosts::NotSearched),
+    let (mut opened, mut hosts) = (late(), SiteHosts::NotSearched);
+    let steps = async {
+        opened = sites.open(&record).await;
+        if is_open && let Ok(site) = opened.clone() {
+            hosts = SiteHosts::Pending;
+            if let Some(found) = site.hosts().await {
+                hosts = SiteHosts::Found(Box::new(found));
+            }
+        }
     };
-    let hosts = timeout_at(deadline, site.clone().hosts()).await.ok().flatten();
-    (Ok(site), hosts.map_or(SiteHosts::Pending, |hosts| SiteHosts::Found(Box::new(hosts))))
+    let _ = timeout(patience, steps).await;
+    (opened, hosts)
 }
 
 fn files(before: Option<&Index>, after: &Index, is_old_unreadable: bool) -> FileChanges {
