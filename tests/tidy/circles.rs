@@ -31,28 +31,19 @@ pub fn check(sources: &[Source]) -> Vec<String> {
             circles.insert(circle);
         }
     }
-    let names = |circle: &BTreeSet<&Module>| {
-        circle.iter().map(|file| file.join("::")).collect::<Vec<_>>().join(", ")
+    let refusal = |circle: BTreeSet<&Module>| {
+        let names = Vec::from_iter(circle.iter().map(|file| file.join("::"))).join(", ");
+        format!("{} files import each other in a circle: {names}", circle.len())
     };
-    circles
-        .iter()
-        .map(|circle| {
-            format!("{} files import each other in a circle: {}", circle.len(), names(circle))
-        })
-        .collect()
+    circles.into_iter().map(refusal).collect()
 }
 
 /// The files that each file imports from.
 fn imports(sources: &[Source]) -> Imports {
     let modules: BTreeSet<Module> = sources.iter().map(Source::module).collect();
-    let offered: BTreeMap<Module, Vec<Named>> = sources
-        .iter()
-        .map(|source| {
-            let here = source.module();
-            let offered = reexported(&source.tokens_outside_tests(), &here, &modules);
-            (here, offered)
-        })
-        .collect();
+    let offered_by =
+        |source: &Source| reexported(&source.tokens_outside_tests(), &source.module(), &modules);
+    let offered = BTreeMap::from_iter(sources.iter().map(|it| (it.module(), offered_by(it))));
     let mut imports = Imports::new();
     for source in outside_tests(sources) {
         let here = source.module();
@@ -117,14 +108,10 @@ mod tests {
     fn check_files(files: &[(&str, &str)], expect: &[&str]) {
         let sources: Vec<Source> =
             files.iter().map(|(path, text)| Source::new(path, text)).collect();
-        let expect: Vec<String> = expect
-            .iter()
-            .map(|names| {
-                let count = names.split(", ").count();
-                format!("{count} files import each other in a circle: {names}")
-            })
-            .collect();
-        assert_eq!(check(&sources), expect);
+        let refusal = |names: &&str| {
+            format!("{} files import each other in a circle: {names}", names.split(", ").count())
+        };
+        assert_eq!(check(&sources), Vec::from_iter(expect.iter().map(refusal)));
     }
 
     #[test]

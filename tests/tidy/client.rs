@@ -3,7 +3,7 @@
 
 use super::{
     layers,
-    source::{Source, is_at, named, test_modules},
+    source::{Source, is_at, named, outside_tests},
 };
 
 /// Paths of the command line and of the terminal.
@@ -44,9 +44,9 @@ fn is_raw(here: &[&str], path: &[&str]) -> bool {
 
 /// Refuses raw requests in the client and the faces. Refuses clap, the command line and printing outside `cli`.
 pub fn check(sources: &[Source]) -> Vec<String> {
-    let (modules, tests) = (layers::modules(sources), test_modules(sources));
+    let modules = layers::modules(sources);
     let mut refusals = Vec::new();
-    for source in sources.iter().filter(|source| !tests.contains(&source.module())) {
+    for source in outside_tests(sources) {
         let (here, tokens) = (source.module(), source.tokens_outside_tests());
         let module = layers::as_core(&here);
         if !matches!(module[..], ["client" | "cli" | "console" | "console_server" | "mcp", ..]) {
@@ -76,32 +76,15 @@ pub fn check(sources: &[Source]) -> Vec<String> {
     refusals
 }
 
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn printing_and_raw_requests_are_refused() {
-        let count = |path: &str, text: &str| check(&[Source::new(path, text)]).len();
-        for text in [
-            "use clap::Args;",
-            "use crate::cli::output;",
-            "fn f() { println!(); }",
-            "fn f() { io::stderr(); }",
-        ] {
-            assert_eq!(
-                (count("src/client/vote.rs", text), count("src/cli/vote.rs", text)),
-                (1, 0),
-                "{text}"
-            );
-        }
-        assert_eq!(
-            count("src/client/vote.rs", "fn f() { command.stdout(null); let print = 1; }"),
-            0
-        );
-        let counts =
-            |text| ["client", "console", "mcp"].map(|top| count(&format!("src/{top}/a.rs"), text));
-        assert_eq!(counts("use crate::control::sites::SiteRequest;"), [1, 1, 1]);
-        assert_eq!(counts("use crate::api::calls;"), [0, 1, 1]);
+#[test]
+fn printing_and_raw_requests_are_refused() {
+    let count = |path: &str, text: &str| check(&[Source::new(path, text)]).len();
+    for text in ["use clap::Args;", "use crate::cli::output;", "println!();", "io::stderr();"] {
+        assert_eq!(["src/client.rs", "src/cli.rs"].map(|path| count(path, text)), [1, 0], "{text}");
     }
+    assert_eq!(count("src/client.rs", "command.stdout(null); let print = 1;"), 0);
+    let counts =
+        |text| ["client", "console", "mcp"].map(|top| count(&format!("src/{top}/a.rs"), text));
+    assert_eq!(counts("use crate::control::sites::SiteRequest;"), [1, 1, 1]);
+    assert_eq!(counts("use crate::api::calls;"), [0, 1, 1]);
 }

@@ -2,7 +2,7 @@
 
 use super::{
     layers,
-    source::{Named, Source, named, test_modules},
+    source::{Named, Source, named, outside_tests},
 };
 
 /// Files of the core that name a feature. `control/request` lists the released requests. `dns` and `network` share their
@@ -12,11 +12,11 @@ pub const EXCEPTIONS: &str = "\
 
 /// Refuses a file of the core that names a feature, and an exception that is no longer needed.
 pub fn check(sources: &[Source], exceptions: &str) -> Vec<String> {
-    let (modules, tests) = (layers::modules(sources), test_modules(sources));
+    let modules = layers::modules(sources);
     let is_feature =
         |path: &[String]| path.len() > 2 && path[1] == "features" && modules.contains(&path[1..3]);
     let mut refusals = Vec::new();
-    for source in sources.iter().filter(|source| !tests.contains(&source.module())) {
+    for source in outside_tests(sources) {
         let here = source.module();
         let is_core = here.first().is_some_and(|top| top != "features" && top != "compat");
         let all = named(&source.tokens_outside_tests(), &here, &modules);
@@ -36,16 +36,10 @@ pub fn check(sources: &[Source], exceptions: &str) -> Vec<String> {
 
 #[test]
 fn a_feature_in_the_core_is_refused() {
-    let count = |text, exceptions| {
-        check(&[Source::new("src/node.rs", text), Source::new("src/features/a.rs", "")], exceptions)
-            .len()
+    let counts = |text| {
+        let sources = [Source::new("src/node.rs", text), Source::new("src/features/a.rs", "")];
+        ["", "node"].map(|exceptions| check(&sources, exceptions).len())
     };
-    assert_eq!(
-        ["", "node"].map(|exceptions| count("use crate::features::a::A;", exceptions)),
-        [1, 0]
-    );
-    assert_eq!(
-        ["", "node"].map(|exceptions| count("use crate::features::State;", exceptions)),
-        [0, 1]
-    );
+    assert_eq!(counts("use crate::features::a::A;"), [1, 0]);
+    assert_eq!(counts("use crate::features::State;"), [0, 1]);
 }

@@ -479,8 +479,7 @@ mod tests {
     fn tests_are_left_out_and_nothing_behind_them() {
         let check = |text: &str, expect: &[&str]| {
             let source = Source::new("x.rs", text);
-            let kept: Vec<&str> =
-                source.tokens_outside_tests().into_iter().map(|token| token.text).collect();
+            let kept = Vec::from_iter(source.tokens_outside_tests().iter().map(|token| token.text));
             assert_eq!(kept, expect, "{text}");
         };
         check("a #[cfg(test)] mod tests { fn b() { c } } d", &["a", "d"]);
