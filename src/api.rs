@@ -5,11 +5,14 @@
 pub mod calls;
 pub mod change;
 pub mod error;
+pub mod lookup;
 pub mod machines;
 pub mod news;
+pub mod peers;
 pub mod people;
 pub mod problem;
 pub mod quorum;
+pub mod status;
 pub mod trace;
 pub mod undo;
 pub mod uninstall;

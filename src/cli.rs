@@ -38,6 +38,7 @@ mod help;
 mod inbox;
 pub(crate) mod input;
 mod join;
+mod json;
 mod key;
 mod logs;
 mod machines;

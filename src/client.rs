@@ -162,6 +162,7 @@ pub use crate::{control::report::Power, governance::ballot::Choice};
 pub use crate::control::names::{ClaimState, FollowedName, Scope};
 
 #[doc(inline)]
+pub use crate::api::lookup::{AnswerRecord, AnswerStatus, ResponseCode};
 pub use crate::features::client::*;
 pub use attendance::{Attendance, Attendee, NodeContact, PageAttendance};
 pub use autostart::StartedDaemon;
@@ -172,19 +173,22 @@ pub use keys::{
     code::RecoveryCode,
     replacement::{KeyProposal, ReplacedKey},
 };
-pub use lookup::{AnswerRecord, AnswerStatus, Explanation, ProvenPage, Resolution, ResponseCode};
+pub use lookup::{Explanation, ProvenPage, Resolution};
 pub use machines::{AddMachineOptions, RemoveMachineOptions};
 pub use monitoring::{Log, LogLevel, LogLine, Stats};
 pub use names::{Claim, ClaimOptions, ClaimedName, Release, ReleaseOptions};
 pub use peers::{Connected, Peer, Peers};
 pub use status::Status;
+pub(crate) use status::UserStatus;
 
 #[doc(inline)]
 pub use crate::api::machines::{MemberMachine, MemberMachines, RemovedMachine};
 
 #[doc(inline)]
 pub use crate::api::problem::{
-    Outage, Problem, ProblemArea, ProblemKind, Remedy, RestoreStep, Severity,
+    BindFailure, BindReason, DaemonProblem, FetchProgress, HeldBack, LogDamage, MemoryLimit,
+    NameProblem, Outage, PeerProblem, Problem, ProblemArea, ProblemKind, Remedy, RestoreStep,
+    SettingProblem, Severity, StaleReason, StorageProblem,
 };
 
 #[doc(inline)]

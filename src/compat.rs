@@ -1,7 +1,9 @@
 //! The released paths, and the released reports of strings, which are made from the data of [`crate::api`].
 
+pub mod lookup;
 mod node;
 pub(crate) mod paths;
+pub mod peers;
 pub mod review;
 mod serve;
 pub mod status;

@@ -28,7 +28,6 @@ pub mod server;
 pub(crate) mod shares;
 pub(crate) mod shell_word;
 pub(crate) mod states;
-pub mod sync_status;
 
 #[doc(hidden)]
 pub use crate::compat::paths::control::*;

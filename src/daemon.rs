@@ -17,6 +17,10 @@ use tokio::{
 };
 
 use crate::{
+    api::{
+        problem::{DaemonProblem, Problem, ProblemArea},
+        status::NodeStatus,
+    },
     config::{
         Config,
         content::Content,
@@ -25,10 +29,7 @@ use crate::{
         public_address::{PublicAddress, PublicAddressSetting},
         relay::RelaySettings,
     },
-    control::{
-        report::Status,
-        server::{self, Session},
-    },
+    control::server::{self, Session},
     dns::{Cookies, Encrypted, Listeners, Places, Service, Upstream},
     features,
     limits::{
@@ -48,12 +49,12 @@ use crate::{
     sync::Book,
     system,
     text::error::daemon::DEMONSTRATION_ROOT,
-    time::date,
+    text::problem,
     util::{mutex::lock, plural::joined},
 };
 
 pub mod api;
-mod attached;
+pub(crate) mod attached;
 pub mod certificate;
 mod follower;
 pub mod handle;
@@ -173,12 +174,12 @@ pub(crate) fn serve_with(
     let peers = Arc::new(PeersHandle::default());
     // Peers start only after the logs are loaded, so that they get complete answers about pages.
     if !node.is_loading() {
-        bound.notes.extend(start_peers(shared, node, setup.take(), &peers));
+        bound.problems.extend(start_peers(shared, node, setup.take(), &peers));
     }
     let started_peers = peers.clone();
     let served = runtime.block_on(async {
         bound.print_notes(options);
-        let (problems, http, sockets) = (bound.problems(), bound.http, bound.features);
+        let (problems, http, sockets) = (bound.problems, bound.http, bound.features);
         let web_addresses: Vec<_> = sockets.web.iter().flat_map(TcpListener::local_addr).collect();
         let (listeners, certificate) =
             add_certificate(node, bound.listeners, bound.encrypted, options)?;
@@ -301,9 +302,9 @@ fn load_in_background(
         let _ = read.join();
         tracing::info!("all pages are fully loaded from disk");
         // Starts from a thread of normal priority, which its threads inherit.
-        if let Some(note) = start_peers(daemon.runtime(), node, setup, peers) {
-            tracing::warn!("{note}");
-            daemon.note_door(note);
+        if let Some(problem) = start_peers(daemon.runtime(), node, setup, peers) {
+            tracing::warn!("{problem}");
+            daemon.add_socket_problems(vec![problem]);
         }
     }
     server::step_back();
@@ -420,13 +421,13 @@ impl PeerSetup {
     }
 }
 
-/// Starts the peers, if there are sockets for them. Returns a notice if that fails.
+/// Starts the peers, if there are sockets for them. Returns the problem if that fails.
 fn start_peers(
     runtime: &Spawner,
     node: &Arc<Node>,
     setup: Option<PeerSetup>,
     peers: &PeersHandle,
-) -> Option<String> {
+) -> Option<Problem> {
     let start = |setup| {
         let PeerSetup { sockets, known, options, public_address, content, relay, network_changes } =
             setup;
@@ -442,11 +443,7 @@ fn start_peers(
         Err(error) => (None, Some(anyhow::Error::from(error))),
     };
     peers.set(found);
-    fault.map(|fault| {
-        format!(
-            "this node has no peers, so its pages are not updated: {fault:#}\nFix this, then restart djdns"
-        )
-    })
+    fault.map(|fault| DaemonProblem::NoPeers { cause: format!("{fault:#}") }.into())
 }
 
 /// Reloads the configuration. Returns the result as a sentence for the service manager.
@@ -461,11 +458,9 @@ fn reload(config: &LiveConfig) -> String {
         }
         Err(refusal) => {
             tracing::error!("configuration not reloaded: {refusal}");
-            let at = date(system::now());
-            let notice = format!(
-                "the configuration was not reloaded ({at}), so the previous configuration stays in force: {refusal}"
-            );
-            (format!("configuration not reloaded: {refusal}"), Some(notice))
+            let problem =
+                DaemonProblem::NotReloaded { at: system::now(), cause: refusal.to_string() };
+            (format!("configuration not reloaded: {refusal}"), Some(problem.into()))
         }
     };
     config.record_refusal(refused);
@@ -501,9 +496,9 @@ pub fn session(node: &Arc<Node>) -> Box<dyn Session> {
 /// Logs and prints the addresses of DNS, with a command to try.
 fn announce(api: Api<'_>, addresses: &[SocketAddr], quiet: bool) {
     tracing::info!(dns = %joined(addresses, " and "), "ready");
-    let status = api.status();
-    if status.root.is_none() || api.node.store.is_read_only() {
-        tracing::warn!("{}", status.health);
+    let status = api.node_status();
+    if status.root().is_none() || api.node.store.is_read_only() {
+        tracing::warn!("{}", problem::summary(&status.problems));
     }
     if quiet {
         return;
@@ -515,14 +510,16 @@ fn announce(api: Api<'_>, addresses: &[SocketAddr], quiet: bool) {
     let _ = io::stdout().write_all(greeting(&status, addresses, of_features).as_bytes());
 }
 
-fn greeting(status: &Status, addresses: &[SocketAddr], of_features: Vec<String>) -> String {
+fn greeting(status: &NodeStatus, addresses: &[SocketAddr], of_features: Vec<String>) -> String {
     let mut lines =
         vec![format!("djdns {} answers DNS on {}", status.version, joined(addresses, " and "))];
-    if status.demonstration {
+    if status.is_demonstration {
         lines.push(DEMONSTRATION_ROOT.to_owned());
     }
     lines.extend(status.encrypted.iter().flat_map(|encrypted| status::encrypted_words(encrypted)));
-    lines.extend(status.notices.iter().map(|notice| format!("note: {notice}")));
+    let notices =
+        problem::in_areas(&status.problems, &[ProblemArea::Storage, ProblemArea::General]);
+    lines.extend(notices.map(|notice| format!("note: {notice}")));
     lines.extend(of_features);
     if let Some(address) = addresses.first() {
         let (ip, port) = (address.ip(), address.port());

@@ -24,10 +24,11 @@ pub(crate) mod system;
 pub(crate) mod updates;
 
 use std::{
+    collections::BTreeMap,
     io,
     net::{IpAddr, SocketAddr, TcpListener},
     path::{Path, PathBuf},
-    sync::{Arc, OnceLock},
+    sync::{Arc, Mutex, OnceLock},
 };
 
 use anyhow::Context as _;
@@ -39,8 +40,8 @@ pub(crate) use {
 
 use crate::{
     api::{
-        problem::{Problem, Remedy, RestoreStep},
-        trace::Trace,
+        problem::{BindFailure, Problem, ProblemKind, Remedy, RestoreStep},
+        trace::Web,
     },
     cli::context::{Context, commands},
     client::Result as ClientResult,
@@ -72,6 +73,7 @@ use crate::{
     peers::{Shared, handle::PeersHandle},
     runtime::Spawner,
     store::Store,
+    util::mutex::lock,
 };
 
 // The commands of the features, each with its group in `djdns --help`.
@@ -169,6 +171,7 @@ pub(crate) mod review {
     use super::{Answer, Api, Governance, Name, music, sites};
     use crate::{
         api::change::{Change, EntryChange, Operations},
+        control::report::OperationReport,
         text::sentence::Description,
     };
 
@@ -192,6 +195,15 @@ pub(crate) mod review {
         sites::handlers::compare_sites(api, page, changes);
     }
 
+    /// Does the same for the reports of operations.
+    pub(crate) fn complete_reports(
+        api: Api<'_>,
+        page: &Governance,
+        reports: &mut [OperationReport],
+    ) {
+        sites::handlers::add_changed_files(api, page, reports);
+    }
+
     /// Does the same for the released reports in an answer. `page` is the page of a list of proposals.
     pub(crate) fn complete_answer(
         api: Api<'_>,
@@ -205,6 +217,7 @@ pub(crate) mod review {
 /// The plain data that features add to the core's replies.
 pub(crate) mod data {
     pub(crate) use super::sites::hosts::{Excerpt, Hosts};
+    pub use super::{gateway::api::https::HttpsProblem, music::api::MusicProblem};
 }
 
 /// The types that features add to [`crate::client`].
@@ -215,6 +228,7 @@ pub(crate) mod client {
         permissions::AgentPermissions,
         tasks::{Task, TaskInput, TaskOptions, TaskStatus},
     };
+    pub use super::data::{HttpsProblem, MusicProblem};
     pub(crate) use super::gateway::api::https::HttpsReport;
     pub use super::music::client as music;
     pub use super::services::client::{
@@ -244,6 +258,8 @@ pub(crate) struct State {
     services: services::node::SharedServices,
     sites: sites::node::SiteState,
     credentials: updates::node::credentials::Cached,
+    /// The tasks whose last run failed.
+    failures: Mutex<BTreeMap<&'static str, Problem>>,
 }
 
 impl State {
@@ -254,6 +270,7 @@ impl State {
             services: services::node::SharedServices::open(store),
             sites: Default::default(),
             credentials: Default::default(),
+            failures: Mutex::default(),
         }
     }
 }
@@ -285,9 +302,9 @@ pub(crate) fn restore_steps(api: Api<'_>) -> Vec<(RestoreStep, Remedy)> {
     services::handlers::restore_steps(api).collect()
 }
 
-/// Adds what the features know about a name.
-pub(crate) fn complete_trace(api: Api<'_>, name: &Name, trace: &mut Trace) {
-    trace.web = gateway::handlers::web_of(api, name);
+/// The site or the service that a name leads to.
+pub(crate) fn web_of(api: Api<'_>, name: &Name) -> Option<Web> {
+    gateway::handlers::web_of(api, name)
 }
 
 /// Adds the numbers of the features.
@@ -399,6 +416,8 @@ pub(crate) struct DaemonState {
     /// The address at which the gateway serves `NAME.localhost`.
     web: OnceLock<SocketAddr>,
     https: OnceLock<gateway::daemon::https::Https>,
+    /// Why the default address for players is not bound.
+    default_players: OnceLock<BindFailure>,
     sites: OnceLock<Arc<sites::daemon::Sites>>,
     streams: services::daemon::Streams,
 }
@@ -407,24 +426,24 @@ pub(crate) struct DaemonState {
 #[derive(Default)]
 pub(crate) struct Sockets {
     players: Option<Http>,
+    default_players: Option<BindFailure>,
     /// For the gateway's `NAME.localhost`.
     pub web: Vec<TcpListener>,
 }
 
 impl Sockets {
-    /// Binds the sockets, and adds a note for each that is not available. `web` is the argument `--web`.
+    /// Binds the sockets, and adds a problem for each that is not available. `web` is the argument `--web`.
     pub(crate) fn bind(
         options: &ServeOptions,
         web: Option<HttpListen>,
         access: &Access,
-        notes: &mut Vec<String>,
+        problems: &mut Vec<Problem>,
     ) -> anyhow::Result<Sockets> {
-        let (players, note) = music::daemon::bind(options.config.content.door(), access);
-        notes.extend(note);
+        let players = music::daemon::bind(options.config.content.door(), access, problems);
         let web = config::web::addresses(web.or(config::web::load(&options.config)?), options.http);
-        let (web, note) = gateway::daemon::bind(&web, access)?;
-        notes.extend(note);
-        Ok(Sockets { players, web })
+        let web = gateway::daemon::bind(&web, access, problems)?;
+        let default_players = players.as_ref().err().cloned();
+        Ok(Sockets { players: players.ok().flatten(), default_players, web })
     }
 }
 
@@ -435,10 +454,11 @@ pub(crate) fn serve(
     daemon: &Arc<DaemonHandle>,
     peers: &Arc<PeersHandle>,
     config: &Arc<LiveConfig>,
-    Sockets { players, web }: Sockets,
+    Sockets { players, default_players, web }: Sockets,
     dns: Vec<SocketAddr>,
 ) -> anyhow::Result<impl Sized + use<>> {
     let _ = daemon.features.sites.set(sites::daemon::Sites::start(runtime, node, peers));
+    let _ = default_players.map(|failure| daemon.features.default_players.set(failure));
     let players = players.map(|http| http.with_names(config.http_names.clone()));
     let players =
         players.map(|http| music::daemon::serve(node, daemon, http, config.access.clone()));
@@ -459,12 +479,23 @@ pub(crate) fn problems(api: Api<'_>) -> Vec<Problem> {
         problems.extend(sites::daemon::hosting::problems(sites));
     }
     problems.extend(services::handlers::problems(api));
+    problems.extend(music::handlers::problems(api));
+    problems.extend(lock(&api.node.features.failures).values().cloned());
     problems
 }
 
-/// The problems of the features' listeners, as sentences. They are listed with those of the core's listeners.
-pub(crate) fn listener_problems(daemon: &DaemonHandle) -> Vec<String> {
-    daemon.https().map(|https| https.report().problems).unwrap_or_default()
+/// The problems of the features' listeners. They are listed with those of the core's listeners.
+pub(crate) fn listener_problems(daemon: &DaemonHandle) -> Vec<Problem> {
+    daemon.https().iter().flat_map(|https| https.problems()).map(Problem::from).collect()
+}
+
+/// Records the result of a feature's background task. A failure is a problem until the task succeeds.
+pub(crate) fn record_result(node: &Node, task: &'static str, failure: Option<ProblemKind>) {
+    let mut failures = lock(&node.features.failures);
+    match failure {
+        Some(kind) => failures.insert(task, Problem::new(kind)),
+        None => failures.remove(task),
+    };
 }
 
 /// The problems with the settings of features. They are listed earlier, near the problems with the core's settings.

@@ -31,6 +31,7 @@ use state::{PageState, State};
 
 use crate::{
     api::error::seal::SealError,
+    api::problem::{Problem, StorageProblem},
     beacon::Verified,
     control::request::Failure,
     dns::{Trouble, View},
@@ -191,26 +192,26 @@ pub(crate) enum Opening {
 /// Receives the id of a changed page. The node is locked meanwhile, so it must not call the node.
 pub type Listener = Box<dyn Fn(&Id) + Send + Sync>;
 
-/// A message for the operator.
+/// Something that the node has found in its data directory.
 pub(crate) struct NodeNotice {
-    /// The page that the message is about, if any.
+    /// The page that it is about, if any.
     pub page: Option<Id>,
-    pub text: String,
+    pub problem: Problem,
 }
 
-impl From<String> for NodeNotice {
-    fn from(text: String) -> NodeNotice {
-        NodeNotice { page: None, text }
+impl From<StorageProblem> for NodeNotice {
+    fn from(problem: StorageProblem) -> NodeNotice {
+        NodeNotice { page: None, problem: problem.into() }
     }
 }
 
-impl From<&Notice> for NodeNotice {
-    fn from(notice: &Notice) -> NodeNotice {
+impl NodeNotice {
+    fn of_store(notice: &Notice) -> NodeNotice {
         let page = match notice {
             Notice::TornTail { page, .. } | Notice::Damaged { page, .. } => Some(*page),
             _ => None,
         };
-        NodeNotice { page, text: notice.to_string() }
+        NodeNotice { page, problem: StorageProblem::Logs(notice.clone()).into() }
     }
 }
 
@@ -286,8 +287,10 @@ impl Node {
         // `Node::keep_damage` reports a damaged page with its name.
         let is_other = |notice: &&Notice| !matches!(notice, Notice::Damaged { .. });
         let mut notices: Vec<NodeNotice> =
-            notices.iter().filter(is_other).map(NodeNotice::from).collect();
-        notices.extend(store.check_files().into_iter().map(NodeNotice::from));
+            notices.iter().filter(is_other).map(NodeNotice::of_store).collect();
+        notices.extend(
+            store.check_files().into_iter().map(StorageProblem::File).map(NodeNotice::from),
+        );
         let anchors_bytes = store.load(files::ANCHORS);
         let anchors = match anchors::read(&anchors_bytes) {
             Ok(anchors) => anchors,
@@ -296,7 +299,7 @@ impl Node {
                 Anchors::new()
             }
         };
-        let (policies, damaged) = FollowPolicies::open(&store)?;
+        let (policies, damaged) = FollowPolicies::load(&store)?;
         notices.extend(damaged.map(NodeNotice::from));
         let opened_at = (env.ticks)();
         let (last_queried, damaged) = LastQueried::open(&store, opened_at);
@@ -308,13 +311,15 @@ impl Node {
         let (key, has_key) = match key::load_or_create(&env, data_dir) {
             Ok(key) => (key, true),
             Err(error) if error.is::<SealError>() || store.is_read_only() => {
-                notices.push(NodeNotice::from(format!("this node seals nothing: {error}")));
+                notices.push(StorageProblem::NoNodeKey { cause: error.to_string() }.into());
                 (SecretKey::from_seed(&(env.random)()), false)
             }
             Err(error) => return Err(error),
         };
         // The inventory learns of a new key.
-        notices.extend(store.check_files().into_iter().map(NodeNotice::from));
+        notices.extend(
+            store.check_files().into_iter().map(StorageProblem::File).map(NodeNotice::from),
+        );
         let view = View::new().with_lost_anchors(store.is_lost(files::ANCHORS));
         let loading = Loading::of(images.keys().copied());
         let mut state = State {
@@ -494,14 +499,17 @@ impl Node {
         StateGuard::lock(&self.state, &self.alarm)
     }
 
-    /// Adds a message for the operator.
-    pub fn notice(&self, text: String) {
-        self.state().notices.push(NodeNotice::from(text));
+    /// Adds a problem that stays until the node stops, and returns whether it is new.
+    pub(crate) fn add_problem(&self, problem: impl Into<Problem>) -> bool {
+        let (problem, mut state) = (problem.into(), self.state());
+        let is_new = state.notices.iter().all(|notice| notice.problem != problem);
+        state.notices.extend(is_new.then_some(NodeNotice { page: None, problem }));
+        is_new
     }
 
     /// Messages for the operator.
     pub fn notices(&self) -> Vec<String> {
-        self.state().notices.iter().map(|notice| notice.text.clone()).collect()
+        self.state().notices.iter().map(|notice| notice.problem.to_string()).collect()
     }
 
     /// [`Node::notices`] without those about damaged pages: a command that needs such a page
@@ -515,7 +523,7 @@ impl Node {
                 .is_some_and(|page| page.damage.is_some())
         };
         let notices = state.notices.iter().filter(|notice| !is_damage(notice));
-        notices.map(|notice| notice.text.clone()).collect()
+        notices.map(|notice| notice.problem.to_string()).collect()
     }
 
     /// The message about a torn end of the page's log, if it was cut at the start.

@@ -17,6 +17,7 @@ use arc_swap::{ArcSwap, ArcSwapOption};
 use tokio::sync::Notify;
 
 use crate::{
+    api::problem::PeerProblem,
     beacon::Beacon,
     config::peers::{Contact, Lan},
     dns::{Lacking, View},
@@ -74,7 +75,6 @@ mod subpages;
 mod symmetric_router;
 
 use duplicate_key::DuplicateKeys;
-pub use fetch::fetched_words;
 pub use known_peers::remembered;
 use log_limiter::LogLimiter;
 use missing_pages::MissingPages;
@@ -163,8 +163,8 @@ struct Facts {
     stuck: BTreeMap<Id, String>,
     /// The difference of this clock from those of most peers, in seconds.
     clock_off: Option<i64>,
-    /// Problems of discovery, as sentences.
-    remarks: Vec<String>,
+    /// Problems of discovery.
+    problems: Vec<PeerProblem>,
 }
 
 impl Peers {

@@ -3,8 +3,11 @@
 pub mod change;
 pub mod error;
 pub mod founding;
+pub mod lookup;
 pub mod machines;
 pub mod news;
+pub mod pages;
+pub mod peers;
 pub mod people;
 pub mod problem;
 pub mod quorum;

@@ -3,7 +3,11 @@
 //! `calls::page("club")` is a [`Call`] whose reply is a [`PageReport`]. `Client::call` sends it.
 //! The calls of a feature are in that feature's module. `daemon::api::session` handles the requests.
 
-use super::problem::StatusWithProblems;
+use super::{
+    lookup::{Explained, Lookup},
+    peers::PeerList,
+    status::NodeStatus,
+};
 use crate::{
     api::quorum::Obstacle,
     control::{
@@ -17,7 +21,7 @@ use crate::{
         light::{LightAnswer, LightReport, LightRequest},
         machines::{Machines, MachinesOf},
         names::{ClaimReport, NameRequest, Scope},
-        peers::{Connected, Joining, OfferedPage, Peers},
+        peers::{Connected, Joining, OfferedPage},
         replacement::Comparison,
         report::*,
         request::{Answer, Draft, Failure, Request, WishChange},
@@ -117,19 +121,20 @@ pub struct Proposals {
 
 // The node and its peers.
 declare_calls! {
+    /// The released report, which daemons of all versions send.
     status() -> Status = Request::Status, Answer::Status(status) => status;
     /// A daemon of version 0.3 or older does not know this call.
-    problems() -> StatusWithProblems = Request::Problems, Answer::Problems(report) => *report;
+    problems() -> NodeStatus = Request::Problems, Answer::Problems(report) => *report;
     confirm_clock() -> () = Request::ConfirmClock, Answer::Status(_) => ();
     stats() -> Box<Stats> = Request::Stats, Answer::Stats(stats) => stats;
     day() -> Vec<HourReport> = Request::Day, Answer::Day(hours) => hours;
     log(from: u64, wait: bool) -> LogPart = Request::Log { from, wait }, Answer::Log(part) => part;
     flush_cache() -> u64 = Request::FlushCache, Answer::CacheFlushed { removed } => removed;
-    resolve(name: Name, rtype: RecordType, offline: bool) -> Resolution
-        = Request::Resolve { name, rtype, offline }, Answer::Resolved(resolution) => resolution;
-    explain(name: Name) -> Explanation = Request::Explain { name }, Answer::Explained(explanation) => explanation;
-    trace(name: Name) -> super::trace::Trace = Request::Trace { name }, Answer::Trace(trace) => trace;
-    peers() -> Box<Peers> = Request::Peers, Answer::Peers(peers) => peers;
+    resolve(name: Name, rtype: RecordType, offline: bool) -> Lookup
+        = Request::Lookup { name, rtype, offline }, Answer::Lookup(lookup) => *lookup;
+    explain(name: Name) -> Explained = Request::Reasons { name }, Answer::Reasons(explained) => *explained;
+    web_of(name: Name) -> Option<super::trace::Web> = Request::Trace { name }, Answer::Trace(web) => web;
+    peers() -> PeerList = Request::PeerList, Answer::PeerList(list) => *list;
     connect(to: String) -> Connected = Request::Connect { to }, Answer::Connected(connected) => connected;
     connections() -> Connections = Request::Connections, Answer::Connections(connections) => connections;
     machines(of: MachinesOf) -> Machines = Request::Machines(of), Answer::Machines(machines) => machines;

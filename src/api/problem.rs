@@ -1,18 +1,31 @@
 //! The problems of a node. `djdns status`, `/health` and the console show one list of them.
 //!
 //! Dates are seconds since 1970 (UTC). A selector names a page in a command: by its name, or by its id if the name is
-//! ambiguous.
+//! ambiguous. A `cause` is the error of the system, of a library or of a lower layer, as it prints.
 
-use std::{net::IpAddr, time::Duration};
+mod daemon;
+mod pages;
+mod peers;
+mod storage;
+
+use std::{
+    net::{IpAddr, SocketAddr},
+    time::Duration,
+};
 
 use serde::{Deserialize, Serialize};
 
+pub use self::{daemon::*, pages::*, peers::*, storage::*};
+use super::quorum::{Obstacle, SealProgress};
 use crate::{
-    control::report::Status,
-    features::{ServiceFault, Share},
+    features::{
+        ServiceFault, Share,
+        data::{HttpsProblem, MusicProblem},
+    },
     id::Id,
     key::PublicKey,
     page::name::Name,
+    store::files::Loss,
 };
 
 /// Something that needs attention. `Display` describes it, with its cause and remedy.
@@ -72,17 +85,19 @@ pub enum ProblemKind {
     /// The disk of the data directory is full.
     DiskFull,
     /// A stored file is damaged or missing.
-    FileLost { file: String, message: String },
+    FileLost { file: String, loss: Loss, is_repair_waiting: bool },
     /// A changed file could not be written yet.
-    FileNotSaved { file: String, contents: String },
+    FileNotSaved { file: String },
+    /// Something else was found in the data directory.
+    Storage(StorageProblem),
     /// No root page is configured.
     NoRoot,
     /// A trusted page is not stored here.
-    PageMissing { page: Id, name: Name, is_out_of_space: bool, reason: Option<String> },
+    PageMissing { page: Id, name: Name, is_out_of_space: bool, progress: Option<FetchProgress> },
     /// The log of a page is damaged, so the page is not served.
-    PageDamaged { page: Id, is_trusted: bool, message: String },
+    PageDamaged { page: Id, name: Option<Name>, is_trusted: bool, damage: LogDamage },
     /// A page does not fit in the memory of a 32-bit machine.
-    PageTooLarge { page: Id, message: String },
+    PageTooLarge { page: Id, name: Option<Name>, limit: MemoryLimit },
     /// A page will soon not fit. `others_are_large` means that removing another page helps.
     PageAlmostTooLarge { page: Name, bytes: u64, bytes_max: u64, others_are_large: bool },
     /// A page is being fetched again, because nothing is left of its log.
@@ -96,17 +111,21 @@ pub enum ProblemKind {
     /// A peer may have later changes of a page. `signed_height` is a lost seal that this node has signed.
     PageBehind { page: Name, height: u64, signed_height: Option<u64> },
     /// A page may be out of date. `is_ahead` means that its newest seal is dated in the future.
-    PageStale { page: Name, is_ahead: bool, reason: String },
+    PageStale { page: Name, is_ahead: bool, reason: StaleReason },
     /// The public DNS answers for the name of a page, which is served below `suffix` instead.
     PageHidden { page: Id, name: Name, suffix: String },
     /// Participants of this page and of `more` pages chose this node, but the user did not choose the pages.
     PagesOnlySealed { page: Name, more: usize },
     /// A light copy may be out of date.
-    LightCopyStale { page: Name, reason: String },
+    LightCopyStale { page: Name, reason: StaleReason },
     /// No connected peer can supply the names that a light copy lacks.
     LightCopyWithoutPeer { page: Name },
     /// A change waits for the signatures of its seal.
-    SealPending { page: Name, message: String },
+    SealPending(SealProgress),
+    /// Too few nodes can sign the seals of a page.
+    SealBlocked(Box<Obstacle>),
+    /// This node does not sign a seal that it could sign.
+    SealHeldBack { page: Name, reason: HeldBack },
     /// Participants are away for so long that the page is at risk. `is_stuck` means that too few are left.
     ParticipantsAway { page: Name, away: Vec<(PublicKey, Duration)>, is_stuck: bool },
     /// A node voted for two seals of one height.
@@ -120,7 +139,13 @@ pub enum ProblemKind {
     /// A published beacon of this node expires soon, has expired, or is dated too far ahead.
     BeaconExpiring { page: Name, owner: String, expires: u64, is_expired: bool, is_misdated: bool },
     /// A claimed name cannot follow this machine's addresses.
-    NameNotUpdated { name: Name, reason: String },
+    NameNotUpdated { name: Name, reason: NameProblem },
+    /// This machine cannot change the page of a claimed name.
+    Claim(NameProblem),
+    /// A setting has no effect.
+    Setting(SettingProblem),
+    /// A key file of the user cannot be used.
+    KeyUnusable { cause: String },
     /// A name has an address that this machine has lost.
     AddressLost { name: Name, address: IpAddr, ago: Duration, can_be_claimed: bool },
     /// Pages take precedence over the configured addresses of these names.
@@ -137,8 +162,10 @@ pub enum ProblemKind {
     ServiceFails { share: Box<Share>, fault: ServiceFault },
     /// Something worked on the machine of a restored backup, and does not work here yet.
     AfterRestore { step: RestoreStep, is_last: bool },
-    /// No upstream resolver is configured (with a `reason`), or all were dropped.
-    NoUpstream { reason: Option<String> },
+    /// No upstream resolver is known. The configured resolvers in `left_out` cannot be used.
+    NoUpstream { left_out: Vec<String> },
+    /// All upstream resolvers were dropped, because they send queries back to djdns.
+    UpstreamsDropped,
     /// All upstream resolvers fail. `is_refused` means that at least one responds with an error.
     UpstreamsDown { outage: Outage, is_refused: bool },
     /// All upstream resolvers failed a query, but too few queries to call it an outage.
@@ -150,13 +177,31 @@ pub enum ProblemKind {
     /// All resolvers of the rule for a domain fail.
     RuleDown { domain: Name, outage: Outage },
     /// A page cannot be brought up to date with its peers.
-    PageNotInSync { page: Name, reason: String },
+    PageNotInSync { page: Name, cause: String },
+    /// Other nodes are not found or not reached.
+    Peers(PeerProblem),
     /// A seal is held back until its date: by peers if `is_here`, or else by this node.
     SealPostponed { page: Name, sealed: u64, is_here: bool, votes_expire: bool },
     /// This machine's clock differs from the clocks of most peers.
     ClockDiffers { by: Duration, is_behind: bool },
-    /// The daemon did not get port 53, which it tries by default.
-    DefaultPortUnavailable { message: String },
+    /// The daemon did not get port 53, which it tries by default, and answers on `instead`.
+    DefaultPortUnavailable { failure: BindFailure, instead: SocketAddr },
+    /// A part of the daemon does not work.
+    Daemon(DaemonProblem),
+    /// The gateway's own port cannot be bound.
+    NoGateway(BindFailure),
+    /// Sites and services do not open with https.
+    Https(HttpsProblem),
+    /// Music cannot be stored or played.
+    Music(MusicProblem),
+    /// The file of secrets for updates cannot be read, so all updates are refused.
+    UpdateSecretsUnreadable { cause: String },
+    /// The time of a signed update could not be stored, so the update was refused.
+    UpdateTimeNotStored { cause: String },
+    /// The file from which the system learns the names of pages cannot be written.
+    RoutesNotWritten { file: String, cause: String },
+    /// The system cannot confine a part of what the programs of agents do.
+    AgentsUnconfined { cause: String },
     /// Standard error is not read, so log lines were dropped.
     LogLinesDropped { count: u64 },
     /// Every query is logged.
@@ -173,8 +218,8 @@ pub enum ProblemKind {
     KeyRemoved { selector: String },
     /// No node signs seals for a key of the user.
     KeyNotHosted { selector: String },
-    /// A problem that is known only by its message. Later versions may give it a kind of its own.
-    Other { area: ProblemArea, message: String },
+    /// A sentence of an older daemon, or of a program that embeds a node.
+    Foreign { area: ProblemArea, message: String },
 }
 
 /// What is left to do after a restore.
@@ -263,21 +308,9 @@ pub enum Remedy {
     StartAtLogin,
 }
 
-/// The state of a node, and its problems.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct StatusWithProblems {
-    pub status: Status,
-    pub problems: Vec<Problem>,
-}
-
 impl Problem {
     pub(crate) fn new(kind: ProblemKind) -> Problem {
         Problem { severity: kind.severity(), kind, remedy: None }
-    }
-
-    /// A problem that is known only by its message.
-    pub(crate) fn other(area: ProblemArea, message: impl ToString) -> Problem {
-        Problem::new(ProblemKind::Other { area, message: message.to_string() })
     }
 
     pub(crate) fn with(self, remedy: impl Into<Option<Remedy>>) -> Problem {
@@ -288,8 +321,10 @@ impl Problem {
     pub fn area(&self) -> ProblemArea {
         use ProblemKind::*;
         match self.kind {
-            Other { area, .. } => area,
-            ChosenSealMissing { .. } | SealPending { .. } => ProblemArea::Sealing,
+            Foreign { area, .. } => area,
+            ChosenSealMissing { .. } | SealPending(_) | SealBlocked(_) | SealHeldBack { .. } => {
+                ProblemArea::Sealing
+            }
             PageStale { .. } | LightCopyStale { .. } | LightCopyWithoutPeer { .. } => {
                 ProblemArea::Freshness
             }
@@ -298,21 +333,51 @@ impl Problem {
             | FileLost { .. }
             | FileNotSaved { .. }
             | PageDamaged { .. }
-            | PageTooLarge { .. } => ProblemArea::Storage,
+            | PageTooLarge { .. }
+            | UpdateSecretsUnreadable { .. }
+            | Storage(_) => ProblemArea::Storage,
             NoUpstream { .. }
+            | UpstreamsDropped
             | UpstreamsDown { .. }
             | QueryUnanswered { .. }
             | UpstreamDown { .. }
             | UpstreamLoop { .. }
             | RuleDown { .. } => ProblemArea::Upstreams,
-            PageNotInSync { .. } | SealPostponed { .. } | ClockDiffers { .. } => ProblemArea::Peers,
-            DefaultPortUnavailable { .. } | LogLinesDropped { .. } | QueryLogOn => {
-                ProblemArea::Daemon
+            PageNotInSync { .. } | SealPostponed { .. } | ClockDiffers { .. } | Peers(_) => {
+                ProblemArea::Peers
             }
+            DefaultPortUnavailable { .. }
+            | Daemon(_)
+            | NoGateway(_)
+            | Https(_)
+            | Music(MusicProblem::PlayersExposed { .. } | MusicProblem::NoPlayers(_))
+            | LogLinesDropped { .. }
+            | QueryLogOn => ProblemArea::Daemon,
             _ => ProblemArea::General,
         }
     }
 }
+
+/// Lets the problems of one part stand for a [`Problem`] without a remedy.
+macro_rules! into_problem {
+    ($($kind:ident($type:ty)),*) => {$(
+        impl From<$type> for Problem {
+            fn from(problem: $type) -> Problem {
+                Problem::new(ProblemKind::$kind(problem))
+            }
+        }
+    )*};
+}
+
+into_problem!(
+    Storage(StorageProblem),
+    Setting(SettingProblem),
+    Claim(NameProblem),
+    Peers(PeerProblem),
+    Daemon(DaemonProblem),
+    Https(HttpsProblem),
+    Music(MusicProblem)
+);
 
 impl ProblemKind {
     fn severity(&self) -> Severity {
@@ -332,6 +397,7 @@ impl ProblemKind {
             | PageForked { .. }
             | PageBehind { .. }
             | NoUpstream { .. }
+            | UpstreamsDropped
             | UpstreamsDown { .. } => Severity::Error,
             VotesAwaited { .. }
             | RequestsWaiting { .. }

@@ -2,13 +2,17 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::{control::shares::Shares, key::RawKey, page::name::Name};
+use crate::{
+    control::shares::Shares,
+    key::{PublicKey, RawKey},
+    page::name::Name,
+};
 
 /// Participants that are listed by name (choice: a line or two).
 const NAMED_MAX: usize = 5;
 
 /// The power that a seal needs, and the power that is available.
-#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Shortfall {
     pub shares: Shares,
     pub quorum: u64,
@@ -19,7 +23,7 @@ pub struct Shortfall {
 }
 
 /// The participants who keep the changes of a page from becoming final.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Obstacle {
     pub page: Name,
     pub is_demonstration: bool,
@@ -36,7 +40,7 @@ pub struct Obstacle {
 }
 
 /// The number of some participants, and the first keys, each with the seconds since its node was last seen.
-#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Participants {
     pub count: usize,
     pub first: Vec<(RawKey, Option<u64>)>,
@@ -50,10 +54,52 @@ impl Participants {
 }
 
 /// How a change of participants or rules would make seals harder.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum QuorumWarning {
     /// Too few nodes could sign.
     Obstacle(Box<Obstacle>),
     /// The node of every participant would have to sign.
     AllNeeded { page: Name, participants: usize },
+}
+
+/// How far the next seal of a page is.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SealProgress {
+    pub page: Name,
+    /// The share of the needed signatures that this node has. `None` until a node has proposed the seal.
+    pub percent: Option<u64>,
+    pub next: NextSigner,
+}
+
+/// The machine that a seal waits for. `until` is the date after which another machine takes its turn.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum NextSigner {
+    /// No other machine of the page has been seen.
+    Unknown,
+    /// It is this machine's turn, and it is alone.
+    AnyOther,
+    OwnTurn,
+    /// It is the turn of a machine that is online.
+    Turn(Alternatives),
+    /// One of these machines has to come online.
+    Offline {
+        owners: Alternatives,
+        until: Option<u64>,
+    },
+    /// It is the turn of a participant who has named no machine.
+    Unnamed {
+        until: Option<u64>,
+    },
+    /// These machines are online, and have not signed.
+    Online(Alternatives),
+    /// The machines disagree, and vote again.
+    NextRound,
+    OwnSignature,
+}
+
+/// The first participants of whom any can help, and the number of the rest.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Alternatives {
+    pub first: Vec<PublicKey>,
+    pub more: usize,
 }

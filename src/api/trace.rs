@@ -1,18 +1,6 @@
-//! Where a name leads and how that is proved, as plain data beside the sentences of an explanation.
+//! The site or the service that a name leads to.
 
 use serde::{Deserialize, Serialize};
-
-use crate::id::Id;
-
-/// The facts about a name that DNS records do not show.
-#[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub struct Trace {
-    /// The pages on the way to the name whose links could not be verified.
-    pub unproved: Vec<Id>,
-    /// The operation that set the name's final records.
-    pub set_by: Option<Id>,
-    pub web: Option<Web>,
-}
 
 /// The site or the service that a name leads to.
 #[derive(Clone, Debug, Serialize, Deserialize)]

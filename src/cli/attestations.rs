@@ -37,7 +37,7 @@ pub struct Attestations {
 
 impl Attestations {
     pub fn run(self, context: &mut Context) -> Result<()> {
-        let report = context.attestations(&self.page)?.report;
+        let report = context.attestations_report(&self.page)?;
         if context.json {
             return output::print_json(&report);
         }

@@ -97,13 +97,13 @@ impl Beacon {
     }
 
     fn show(self, context: &mut Context) -> Result<()> {
-        let beacon = if self.long { context.long_beacon()? } else { context.beacon()? };
+        let (beacon, peers_are_off) = context.beacon_report(self.long)?;
         if context.json {
-            return output::print_json(&beacon.report);
+            return output::print_json(&beacon);
         }
         let long = beacon.long.as_ref().filter(|_| self.long || self.qr);
         let code = long.unwrap_or(&beacon.short);
-        if beacon.peers_are_off {
+        if peers_are_off {
             context.note(format!("note: other nodes cannot use this code, because {ARE_OFF}"));
         } else if self.qr && beacon.long.is_none() {
             context.note("note: this is the short form, because no address of this node is known");

@@ -24,7 +24,7 @@ pub struct Connect {
 
 impl Connect {
     pub fn run(self, context: &mut Context) -> Result<()> {
-        let met = context.connect(&self.to)?.report;
+        let met = context.connect_report(&self.to)?;
         if context.json {
             return output::print_json(&met);
         }

@@ -5,15 +5,16 @@ use clap::Args;
 use super::{
     args,
     context::Context,
-    output::{self, Paint, clean},
+    json,
+    output::{Paint, clean},
     proposals, resolve,
 };
 use crate::{
+    api::lookup::Explained,
     client::{
         AnswerStatus, ClientError, ResponseCode, Result, review::Reviews, signing::Acquaintances,
     },
-    control::plain_text::list_item,
-    control::{report::Explanation, shell_word::typed},
+    control::{plain_text::list_item, shell_word::typed},
     page::name::Name,
 };
 
@@ -32,56 +33,55 @@ pub struct Explain {
 
 impl Explain {
     pub fn run(self, context: &mut Context) -> Result<()> {
-        let explained = context.explain(&self.name)?;
-        let explanation = &explained.report;
-        if !context.json
-            && let Some(web) = context.trace(&self.name).web
-        {
-            context.note(web.lines(&self.name.to_host()));
+        let (explained, name) = (context.explained(&self.name)?, &self.name);
+        if context.json {
+            json::explained(&explained)?;
+        } else {
+            if let Some(web) = context.web_of(name) {
+                context.note(web.lines(&name.to_host()));
+            }
+            Explain::show(context, &explained)?;
+            if let Explained {
+                page: Some(page),
+                owner: Some(owner),
+                code: Some(ResponseCode::NxDomain),
+                ..
+            } = &explained
+            {
+                context.note(format!(
+                    "to request this name from the participants of {0}: `djdns request {0} set {1} A ADDRESS`",
+                    page.name,
+                    typed(owner)
+                ));
+            }
         }
-        match context.json {
-            true => output::print_json(explanation)?,
-            false => Explain::show(context, explained.status, explanation)?,
-        }
-        let name = &explanation.name;
-        if let (Some(page), Some(owner), Some(ResponseCode::NxDomain)) =
-            (&explanation.page, &explanation.owner, &explained.code)
-            && !context.json
-        {
-            context.note(format!(
-                "to request this name from the participants of {0}: `djdns request {0} set {1} A ADDRESS`",
-                page.name,
-                typed(owner)
-            ));
-        }
-        let rcode = &explanation.rcode;
         match explained.code {
             Some(ResponseCode::NoError) | None => Ok(()),
             Some(ResponseCode::NxDomain) => {
                 Err(ClientError::not_found(format!("{name} does not exist (NXDOMAIN)")))
             }
-            Some(_) => Err(ClientError::refused(format!("{name} cannot be resolved ({rcode})"))),
+            Some(code) => Err(ClientError::refused(format!("{name} cannot be resolved ({code})"))),
         }
     }
 
-    fn show(context: &mut Context, status: AnswerStatus, explanation: &Explanation) -> Result<()> {
-        let (paint, status) = match status {
+    fn show(context: &mut Context, explanation: &Explained) -> Result<()> {
+        let (paint, status) = match explanation.status {
             AnswerStatus::Final => (Paint::Good, "final"),
             AnswerStatus::NotFinal => (Paint::Notice, "not final yet"),
             AnswerStatus::Contested => (Paint::Notice, "contested"),
             AnswerStatus::NotFound => (Paint::Dim, "not found"),
             AnswerStatus::OutsidePages => (Paint::Dim, "outside the pages"),
-            AnswerStatus::Unknown => (Paint::Dim, &*explanation.status),
+            AnswerStatus::Unknown => (Paint::Dim, "unknown"),
         };
         let style = context.style;
         let status = style.paint(paint, status);
-        let mut out = format!("{}: {status}\n", clean(&explanation.name));
+        let mut out = format!("{}: {status}\n", clean(&explanation.name.to_string()));
         let known = Acquaintances::of(context);
-        for sentence in &explanation.why {
-            out += &list_item(&known.named(sentence));
+        for sentence in explanation.sentences(&|text| known.named(text)) {
+            out += &list_item(&sentence);
         }
         if let Some(page) = &explanation.page {
-            out += &resolve::proof_text(page, style);
+            out += &resolve::page_text(page, style, false);
         }
         if !explanation.operations.is_empty() {
             out += &proposals::render(&explanation.operations, &known, style, &Reviews::default());

@@ -7,8 +7,8 @@ use super::{
     output::{self, Paint, Style, clean},
 };
 use crate::{
-    client::{LogLevel, LogLine, Result},
-    control::running::LogPart,
+    client::{LogLevel, Result},
+    control::running::LogLine,
     time::date,
 };
 
@@ -30,13 +30,12 @@ pub struct Logs {
 
 impl Logs {
     pub fn run(self, context: &mut Context) -> Result<()> {
-        let mut part = context.logs()?;
+        let mut part = context.log_part(None)?;
         let skipped = self.lines.map_or(0, |lines| part.lines.len().saturating_sub(lines));
         part.lines.drain(..skipped);
         if !self.follow {
             if context.json {
-                let lines = part.lines.into_iter().map(|line| line.report).collect();
-                return output::print_json(&LogPart { lines, next: part.next });
+                return output::print_json(&part);
             }
             let text: String = part.lines.iter().map(|line| shown(line, context.style)).collect();
             return context.print_paged(&text);
@@ -44,23 +43,23 @@ impl Logs {
         loop {
             for line in &part.lines {
                 match context.json {
-                    true => output::print_json(&line.report)?,
+                    true => output::print_json(line)?,
                     false => output::print(&shown(line, context.style))?,
                 }
             }
-            part = context.wait_for_logs(part.next)?;
+            part = context.log_part(Some(part.next))?;
         }
     }
 }
 
 /// One log line, without line feeds and control characters.
 fn shown(line: &LogLine, style: Style) -> String {
-    let paint = match line.level {
+    let paint = match LogLevel::of(line) {
         LogLevel::Error => Paint::Bad,
         LogLevel::Warning => Paint::Notice,
         LogLevel::Info => Paint::Dim,
     };
-    let (LogLine { time, message, .. }, level) = (line, &line.report.level);
+    let LogLine { time, level, message, .. } = line;
     let message = crate::control::plain_text::one_line(&clean(message));
     format!("{} {} {message}\n", date(*time), style.paint(paint, &format!("{level:5}")))
 }
@@ -71,12 +70,12 @@ mod tests {
 
     #[test]
     fn a_log_line_has_no_control_characters() {
-        let line = LogLine::of(crate::control::running::LogLine {
+        let line = LogLine {
             time: 1_800_000_000,
             level: "warn".into(),
             target: "djdns".into(),
             message: "a\x1b[2J\nb".into(),
-        });
+        };
         assert_eq!(shown(&line, Style::plain()), "2027-01-15T08:00:00Z warn  a\u{fffd}[2J. b\n");
     }
 }

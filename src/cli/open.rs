@@ -39,7 +39,7 @@ impl Open {
     pub fn run(self, context: &mut Context) -> Result<()> {
         if let Some(name) = &self.name {
             let url = context.web_url(name)?;
-            if let Some(web) = context.trace(name).web.filter(|web| web.trouble().is_some()) {
+            if let Some(web) = context.web_of(name).filter(|web| web.trouble().is_some()) {
                 context.warn(web.lines(&name.to_host()));
             }
             context.disconnect();

@@ -6,18 +6,21 @@ use clap::Args;
 
 use super::{
     context::Context,
-    output::{self, Paint, Style, clean},
+    json,
+    output::{Paint, Style, clean},
     table::{Table, key, number, text},
 };
 use crate::{
-    client::{self, Result, signing::Acquaintances},
+    api::peers::PeerList,
+    client::{Result, signing::Acquaintances},
     control::plain_text::list_item,
     control::{
-        connections::{Connections, WithConnections},
-        peers::{Liar, Peer, Peers as Report, SharedPage, no_peers},
+        connections::Connections,
+        peers::{Liar, Peer, SharedPage},
     },
+    text::peers::no_peers,
     time::{lasted, since},
-    util::plural::agree,
+    util::plural::{agree, joined},
 };
 
 /// Show the peers of this node.
@@ -41,31 +44,37 @@ pub struct Peers {}
 
 impl Peers {
     pub fn run(self, context: &mut Context) -> Result<()> {
-        let client::Peers { report: mut peers, connections, .. } = context.peers()?;
+        let peers = context.peer_list()?;
+        let known = Acquaintances::with_keys(context);
+        let connections = context.connections(known.people());
         if context.json {
-            let connections = connections.as_ref();
-            return output::print_json(&WithConnections { report: &peers, connections });
+            return json::peers(peers, connections);
         }
         let known = Acquaintances::of(context);
-        peers.remarks.iter_mut().for_each(|remark| *remark = known.named(remark));
-        let connections = connections.unwrap_or_default();
-        let text = render(&peers, &connections, crate::system::now(), context.style);
+        let mut text =
+            render(&peers, &connections.unwrap_or_default(), crate::system::now(), context.style);
+        for problem in &peers.problems {
+            text +=
+                &context.style.paint(Paint::Notice, &list_item(&known.named(&problem.to_string())));
+        }
         context.print_paged(&text)
     }
 }
 
-fn render(peers: &Report, connections: &Connections, now: u64, style: Style) -> String {
+fn render(peers: &PeerList, connections: &Connections, now: u64, style: Style) -> String {
     let beacon =
         peers.beacon.as_deref().unwrap_or("no beacon, because other nodes cannot reach this node");
     let mut out = format!("this node is {}\n  {beacon}\n", peers.node);
-    out += &format!("  listens on {}\n", peers.listening.join(", "));
-    if !connections.reachability.words.is_empty() {
-        out += &format!("  {}\n", clean(&connections.reachability.words));
-    }
-    peers.router.iter().for_each(|words| out += &format!("  {}\n", clean(words)));
-    out += &format!("  DHT: {}\n", clean(peers.dht.as_deref().unwrap_or("off")));
+    let network = &peers.network;
+    out +=
+        &format!("  listens on {}\n  {}\n", joined(&network.listening, ", "), network.reachability);
+    network.router.iter().for_each(|router| out += &format!("  {}\n", clean(&router.to_string())));
+    out += &format!(
+        "  DHT: {}\n",
+        network.dht.as_ref().map_or_else(|| "off".to_owned(), ToString::to_string)
+    );
     if peers.peers.is_empty() {
-        out += &(no_peers(peers.finds_peers, connections.in_dht) + "\n");
+        out += &(no_peers(network) + "\n");
     } else {
         out += &table(&peers.peers, connections).render(style);
     }
@@ -92,9 +101,6 @@ fn render(peers: &Report, connections: &Connections, now: u64, style: Style) -> 
     }
     if more > 0 {
         out += &format!("- {more} more sent false data earlier; `--json` lists all\n");
-    }
-    for remark in &peers.remarks {
-        out += &style.paint(Paint::Notice, &list_item(remark));
     }
     out
 }
@@ -157,32 +163,35 @@ fn table(peers: &[Peer], connections: &Connections) -> Table {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::control::connections::Route;
+    use crate::{
+        api::peers::{Dht, DhtState, NetworkState, PortMapping, Router},
+        control::connections::Route,
+        key::SecretKey,
+    };
 
-    fn report() -> Report {
-        Report {
-            finds_peers: true,
-            node: "did:key:zMe".to_owned(),
+    fn report(state: DhtState) -> PeerList {
+        let router = Some(Router { ipv4: PortMapping::Asking, pinhole: None });
+        let dht = Some(Dht { state, serves_at: None });
+        PeerList {
+            node: SecretKey::from_seed(&[1; 32]).public(),
             beacon: Some("DMCT:0.5428:31415:a3f2c8b9".to_owned()),
-            listening: vec!["[::]:31415".to_owned()],
-            router: Some("the router lets others in".to_owned()),
-            dht: Some("joined; 20 nodes known".to_owned()),
+            network: NetworkState { is_on_lan: true, router, dht, ..NetworkState::default() },
             peers: Vec::new(),
             known: 0,
             liars: Vec::new(),
-            remarks: Vec::new(),
+            problems: Vec::new(),
         }
     }
 
     #[test]
     fn a_node_without_peers_says_how_to_connect() {
-        let said = render(&report(), &Connections::default(), 0, Style::plain());
+        let shown = |state| render(&report(state), &Connections::default(), 0, Style::plain());
+        let said = shown(DhtState::Joining);
         assert!(said.contains("DMCT:0.5428:31415:a3f2c8b9\n"), "{said}");
         assert!(said.contains("`djdns connect`"), "{said}");
-        assert!(said.contains("\n  the router lets others in\n"), "{said}");
+        assert!(said.contains("\n  asking the router to open a port\n"), "{said}");
+        let said = shown(DhtState::Joined { nodes: 20, announced: vec![], sought: vec![] });
         assert!(said.contains("\n  DHT: joined; 20 nodes known\n"), "{said}");
-        let searching = Connections { in_dht: true, ..Connections::default() };
-        let said = render(&report(), &searching, 0, Style::plain());
         assert!(said.contains("DHT is searched") && !said.contains("`djdns connect`"), "{said}");
     }
 
@@ -217,7 +226,8 @@ mod tests {
         let older = |n| Liar { key: format!("did:key:z{n}"), what: "x".to_owned(), when: n };
         liars.extend((0..8).map(older));
         let silent = Peer { silent_seconds: Some(9), faults: Vec::new(), ..peer.clone() };
-        let report = Report { peers: vec![peer, silent], liars, known: 2, ..report() };
+        let report =
+            PeerList { peers: vec![peer, silent], liars, known: 2, ..report(DhtState::Idle) };
         let (key, name) = ("did:key:zAnotherNode".to_owned(), Some("ben".to_owned()));
         let routes = vec![Route { key, name, ..Route::default() }];
         let connections = Connections { routes, ..Connections::default() };

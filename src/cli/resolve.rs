@@ -5,16 +5,14 @@ use clap::Args;
 use super::{
     args,
     context::Context,
+    json,
     output::{self, Paint, Style, clean},
     table::{Table, label, text},
 };
 use crate::{
-    client::{self, ClientError, ResponseCode, Result, text::short},
-    control::{
-        report::{ForwardedStep, PageStep, Resolution},
-        request::Failure,
-    },
-    dns::Source,
+    api::lookup::{AnswerRecord, Forwarded, Lookup, Origin, Step},
+    client::{ClientError, ResponseCode, Result},
+    control::request::Failure,
     page::{name::Name, record::RecordType},
     util::plural::padded_percent,
 };
@@ -47,19 +45,16 @@ pub struct Resolve {
 impl Resolve {
     pub fn run(self, context: &mut Context) -> Result<()> {
         let Resolve { name, rtype, trace, offline } = self;
-        let resolution = match offline {
-            true => context.resolve_offline(&name, rtype)?,
-            false => context.resolve(&name, rtype)?,
-        };
+        let resolution = context.look_up(&name, rtype, offline)?;
         if context.json {
-            output::print_json(&resolution.report)?;
+            json::lookup(&resolution)?;
         } else {
-            output::print(&render(&resolution.report, trace, context.style))?;
+            output::print(&render(&resolution, trace, context.style))?;
         }
         let is_address = [RecordType::A, RecordType::AAAA].contains(&rtype);
         let lacks_address =
             is_address && resolution.code == ResponseCode::NoError && resolution.records.is_empty();
-        if lacks_address && let Some(web) = context.trace(&name).web {
+        if lacks_address && let Some(web) = context.web_of(&name) {
             context.note(web.lines(&name.to_host()));
             context.note(format!("It needs no address, so it has no {rtype} record"));
             return Ok(());
@@ -68,57 +63,48 @@ impl Resolve {
     }
 }
 
-fn render(resolution: &Resolution, trace: bool, style: Style) -> String {
+fn render(lookup: &Lookup, trace: bool, style: Style) -> String {
     let mut out = String::new();
     if trace {
-        for step in &resolution.pages {
-            out += &step_text(step, style);
-        }
-        out += &resolution.forwarded.iter().map(forwarded_text).collect::<String>();
-        let line = format!("{} {}\n", resolution.rcode, outcome(resolution));
-        out += &style.paint(Paint::Bold, &line);
+        out.extend(lookup.pages.iter().map(|step| page_text(step, style, true)));
+        out.extend(lookup.forwarded.iter().map(forwarded_text));
+        out += &style.paint(Paint::Bold, &format!("{} {}\n", lookup.code, outcome(lookup)));
     }
-    for row in &resolution.answers {
-        out += &clean(&format!("{} {} IN {} {}", row.name, row.ttl, row.rtype, row.data));
-        out.push('\n');
+    for AnswerRecord { name, rtype, ttl, data } in &lookup.records {
+        out += &clean(&format!("{name} {ttl} IN {rtype} {data}\n"));
     }
     out
 }
 
 /// The status of the answer, or why there is none.
-fn outcome(resolution: &Resolution) -> String {
-    let source = resolution.forwarded.as_ref().and_then(source);
-    let status = &resolution.status;
-    match source {
-        Some(Source::Stale) => format!("{status}, expired (stale)"),
-        Some(Source::Failed) => match &resolution.notes[..] {
-            [] => "no answer".to_owned(),
-            notes => format!("no answer: {}", clean(&notes.join("; "))),
-        },
-        _ if resolution.fresh => format!("{status}, fresh"),
-        _ if resolution.pages.iter().any(|step| step.stale.is_some()) => format!("{status}, stale"),
+fn outcome(lookup: &Lookup) -> String {
+    let status = lookup.status_word();
+    match lookup.forwarded.as_ref().map(|step| step.origin) {
+        Some(Origin::Expired) => format!("{status}, expired (stale)"),
+        Some(Origin::Failed) => format!("no answer{}", clean(&notes(lookup))),
+        _ if lookup.is_fresh => format!("{status}, fresh"),
+        _ if lookup.pages.iter().any(|step| step.stale.is_some()) => format!("{status}, stale"),
         _ => format!("{status}, as last known on this machine"),
     }
 }
 
-/// A page on the way to a name, with its seal, as `--trace` shows it.
-fn step_text(step: &PageStep, style: Style) -> String {
-    page_text(step, style, true)
+/// The notes after a colon, or nothing.
+fn notes(lookup: &Lookup) -> String {
+    if lookup.notes.is_empty() {
+        String::new()
+    } else {
+        format!(": {}", lookup.note_texts().join("; "))
+    }
 }
 
-/// A page on the way to a name, without its seal.
-pub fn proof_text(step: &PageStep, style: Style) -> String {
-    page_text(step, style, false)
-}
-
-fn page_text(step: &PageStep, style: Style, with_seal: bool) -> String {
-    let mut out = style.paint(Paint::Bold, &clean(&step.name)) + "\n";
-
+/// A page on the way to a name.
+pub fn page_text(step: &Step, style: Style, with_seal: bool) -> String {
+    let mut out = style.paint(Paint::Bold, &clean(&step.name.to_string())) + "\n";
     let mut table = Table::new(["", "", ""]);
     let mut row = |what: &str, value: String| table.row([text(""), label(what), text(value)]);
-    row("page", short(&step.page_id));
+    row("page", step.page.short());
     if with_seal {
-        row("seal", format!("{} at height {}", short(&step.seal), step.height));
+        row("seal", format!("{} at height {}", step.seal.short(), step.height));
     }
     // Without attestations both are zero and mean nothing.
     if with_seal && (step.strength_bp > 0 || step.coherence_bp > 0) {
@@ -127,7 +113,7 @@ fn page_text(step: &PageStep, style: Style, with_seal: bool) -> String {
         row("support", format!("{strength} strength, {coherence} coherence"));
     }
     if let Some(why) = step.stale.as_ref().filter(|_| step.forked.is_none()) {
-        row("stale", clean(why));
+        row("stale", clean(&why.to_string()));
     }
     if let Some(height) = step.forked {
         row(
@@ -138,39 +124,30 @@ fn page_text(step: &PageStep, style: Style, with_seal: bool) -> String {
             },
         );
     }
-    row("proof", step.proof.clone());
+    row("proof", step.proof_text());
     if let Some(operation) = &step.operation {
-        row("operation", short(operation));
+        row("operation", operation.short());
     }
     out += &table.render(style);
     out
 }
 
-/// The source of an answer; `None` for a word of a newer version.
-fn source(step: &ForwardedStep) -> Option<Source> {
-    Source::ALL.into_iter().find(|source| source.word() == step.source)
-}
-
 /// The line about an answer from outside the pages.
-fn forwarded_text(step: &ForwardedStep) -> String {
-    let upstream = step.upstream.as_deref().unwrap_or("an upstream resolver");
-    let ago = step.age.map_or_else(String::new, |age| format!(", {age} s ago"));
-    clean(&match source(step) {
-        Some(Source::Override) => "from this machine's overrides or hosts file\n".to_owned(),
-        Some(Source::Cache) => format!("from the cache: answered by {upstream}{ago}\n"),
-        Some(Source::Stale) => format!("from the cache, expired: answered by {upstream}{ago}\n"),
-        Some(Source::Forwarded) => format!("answered by {upstream}\n"),
-        _ => "no upstream resolver responds\n".to_owned(),
+fn forwarded_text(step: &Forwarded) -> String {
+    let upstream = step.by.as_ref().map_or("an upstream resolver", |(upstream, _)| upstream);
+    let ago = step.by.as_ref().map_or_else(String::new, |(_, age)| format!(", {age} s ago"));
+    clean(&match step.origin {
+        Origin::Override => "from this machine's overrides or hosts file\n".to_owned(),
+        Origin::Cache => format!("from the cache: answered by {upstream}{ago}\n"),
+        Origin::Expired => format!("from the cache, expired: answered by {upstream}{ago}\n"),
+        Origin::Upstream => format!("answered by {upstream}\n"),
+        Origin::Failed => "no upstream resolver responds\n".to_owned(),
     })
 }
 
 /// Turns the response code into a remark, or into a failure with its exit code.
-fn judge(context: &Context, resolution: &client::Resolution) -> Result<()> {
-    let Resolution { name, rtype, rcode, .. } = &resolution.report;
-    let notes = match &resolution.notes[..] {
-        [] => String::new(),
-        notes => format!(": {}", notes.join("; ")),
-    };
+fn judge(context: &Context, resolution: &Lookup) -> Result<()> {
+    let (Lookup { name, rtype, code, .. }, notes) = (resolution, notes(resolution));
     match resolution.code {
         ResponseCode::NoError => {
             if !resolution.referral.is_empty() {
@@ -181,7 +158,7 @@ fn judge(context: &Context, resolution: &client::Resolution) -> Result<()> {
             } else if resolution.records.is_empty() {
                 context.note(format!("{name} exists and has no {rtype} record{notes}"));
             } else if !resolution.notes.is_empty() {
-                context.note(resolution.notes.join("; "));
+                context.note(resolution.note_texts().join("; "));
             }
             Ok(())
         }
@@ -189,10 +166,12 @@ fn judge(context: &Context, resolution: &client::Resolution) -> Result<()> {
             Err(ClientError::not_found(format!("{name} does not exist (NXDOMAIN){notes}")))
         }
         _ => {
-            let message = format!("{name} cannot be resolved ({rcode}){notes}");
-            Err(match resolution.upstream_failed {
-                true => Failure::unreachable(message + ". See `djdns status`").into(),
-                false => ClientError::refused(message),
+            let message = format!("{name} cannot be resolved ({code}){notes}");
+            Err(match resolution.forwarded {
+                Some(Forwarded { origin: Origin::Failed, .. }) => {
+                    Failure::unreachable(message + ". See `djdns status`").into()
+                }
+                _ => ClientError::refused(message),
             })
         }
     }
@@ -201,35 +180,35 @@ fn judge(context: &Context, resolution: &client::Resolution) -> Result<()> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::control::report::AnswerRow;
+    use crate::{
+        api::lookup::{AnswerStatus, Note, Proof},
+        id::Id,
+    };
 
-    fn resolution() -> Resolution {
-        let answer = AnswerRow {
-            name: "a.ct.".into(),
-            rtype: "A".into(),
-            ttl: 60,
-            data: "192.0.2.1".into(),
-        };
-        let step = PageStep {
-            name: "ct.".into(),
-            page_id: "0123456789".into(),
+    fn resolution() -> Lookup {
+        let (name, rtype) = (Name::parse("a.ct").unwrap(), RecordType::A);
+        let record = AnswerRecord { name: name.clone(), rtype, ttl: 60, data: "192.0.2.1".into() };
+        let step = Step {
+            name: Name::parse("ct").unwrap(),
+            page: Id::from_bytes([1; 32]),
+            is_light: false,
             height: 0,
-            seal: "0123456789".into(),
+            seal: Id::from_bytes([2; 32]),
             strength_bp: 10_000,
             coherence_bp: 5,
             stale: None,
             forked: None,
-            proof: "linked from .".into(),
-            operation: Some("abcdef0123".into()),
+            proof: Proof::NotFinal { parent: Name::root() },
+            operation: Some(Id::from_bytes([3; 32])),
         };
-        Resolution {
-            name: "a.ct.".into(),
-            rtype: "A".into(),
-            rcode: "NOERROR".into(),
-            answers: vec![answer],
-            status: "sealed".into(),
+        Lookup {
+            name,
+            rtype,
+            code: ResponseCode::NoError,
+            records: vec![record],
+            status: AnswerStatus::Final,
             forwarded: None,
-            fresh: true,
+            is_fresh: true,
             pages: vec![step],
             referral: Vec::new(),
             notes: Vec::new(),
@@ -246,11 +225,11 @@ mod tests {
     fn a_trace_shows_the_pages_first() {
         let expect = "\
 ct.
-  page       01234567
-  seal       01234567 at height 0
+  page       01010101
+  seal       02020202 at height 0
   support    100.00 % strength, 0.05 % coherence
-  proof      linked from .
-  operation  abcdef01
+  proof      linked by ., ratified, not sealed yet
+  operation  03030303
 NOERROR sealed, fresh
 a.ct. 60 IN A 192.0.2.1
 ";
@@ -258,34 +237,25 @@ a.ct. 60 IN A 192.0.2.1
     }
 
     #[test]
-    fn a_trace_names_the_upstream_resolver() {
-        let check = |source: &str, age, expect: &str| {
-            let upstream = Some("192.0.2.53".to_owned());
-            let step = ForwardedStep { source: source.to_owned(), upstream, age };
-            let shown = Resolution { forwarded: Some(step), pages: vec![], ..resolution() };
-            assert_eq!(render(&shown, true, Style::plain()).lines().next(), Some(expect));
-        };
-        check("forwarded", Some(0), "answered by 192.0.2.53");
-        check("cache", Some(7), "from the cache: answered by 192.0.2.53, 7 s ago");
-        check("failed", None, "no upstream resolver responds");
-    }
-
-    #[test]
-    fn a_trace_ends_with_the_status() {
-        let check = |source: &str, expect: &str| {
-            let step = ForwardedStep { source: source.to_owned(), upstream: None, age: None };
-            let shown = Resolution {
-                status: "forwarded".into(),
-                forwarded: Some(step),
+    fn a_trace_names_the_upstream_and_the_status() {
+        let check = |origin, expect: [&str; 2]| {
+            let shown = Lookup {
+                status: AnswerStatus::OutsidePages,
+                forwarded: Some(Forwarded { origin, by: Some(("192.0.2.53".into(), 7)) }),
                 pages: vec![],
-                answers: vec![],
-                notes: vec!["no upstream answers: 192.0.2.1: it is silent".into()],
+                records: vec![],
+                notes: vec![Note::Extended("it is silent".into())],
                 ..resolution()
             };
-            assert_eq!(render(&shown, true, Style::plain()).lines().nth(1), Some(expect));
+            assert_eq!(render(&shown, true, Style::plain()).lines().collect::<Vec<_>>(), expect);
         };
-        check("stale", "NOERROR forwarded, expired (stale)");
-        check("failed", "NOERROR no answer: no upstream answers: 192.0.2.1: it is silent");
-        check("forwarded", "NOERROR forwarded, fresh");
+        check(Origin::Upstream, ["answered by 192.0.2.53", "NOERROR forwarded, fresh"]);
+        check(
+            Origin::Cache,
+            ["from the cache: answered by 192.0.2.53, 7 s ago", "NOERROR forwarded, fresh"],
+        );
+        let expired = "from the cache, expired: answered by 192.0.2.53, 7 s ago";
+        check(Origin::Expired, [expired, "NOERROR forwarded, expired (stale)"]);
+        check(Origin::Failed, ["no upstream resolver responds", "NOERROR no answer: it is silent"]);
     }
 }

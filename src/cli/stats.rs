@@ -30,7 +30,7 @@ pub struct Stats {}
 
 impl Stats {
     pub fn run(self, context: &mut Context) -> Result<()> {
-        let stats = context.stats()?.report;
+        let stats = context.stats_report()?;
         if context.json {
             return output::print_json(&stats);
         }

@@ -3,27 +3,29 @@
 use std::net::SocketAddr;
 
 use clap::Args;
-use serde::Serialize;
 
 use super::{
     context::Context,
-    inbox,
+    inbox, json,
     output::{self, Paint, Style},
     proposals::{self, cards},
     retry, sentences,
     table::{Cell, Table, label, text},
 };
 use crate::{
-    api::problem::{Problem, ProblemArea, ProblemKind},
-    client::{self, Attendance, NodeContact, Result, signing::Acquaintances, text::short},
+    api::{
+        problem::{Problem, ProblemArea, ProblemKind},
+        status::{NodeStatus, Upstreams},
+    },
+    client::{Attendance, NodeContact, Result, UserStatus, signing::Acquaintances, text::short},
     control::{
-        connections::{Connections, WithConnections},
+        connections::Connections,
         light::LightReport,
         machines::PageMachines,
         plain_text::list_item,
         report,
         review::Votes,
-        running::{EncryptedDoors, Forwarding, Mirror},
+        running::{EncryptedDoors, Mirror},
         shell_word::typed_page,
     },
     features::{client::HttpsReport, introduction_url},
@@ -35,7 +37,7 @@ use crate::{
         review::standing,
     },
     time::{date, lasted},
-    util::plural::{agree, counted},
+    util::plural::{agree, counted, joined},
 };
 
 /// Show your pages, who is online, and what needs attention.
@@ -56,27 +58,20 @@ pub struct Status {}
 
 impl Status {
     pub fn run(self, context: &mut Context) -> Result<()> {
-        let mut status = context.status()?;
-        let setbacks = status.setbacks.take();
-        let light: Vec<LightReport> =
-            context.light_copies()?.into_iter().map(|copy| copy.report).collect();
+        let (mut status, _) = context.user_status()?;
+        let light = context.light_reports(None)?;
         if context.json {
-            let client::Status { report, connections, web, https, .. } = status;
-            let status = WithConnections { report: &report, connections: connections.as_ref() };
-            let anchors = status.report.anchors.iter().map(|anchor| anchor.name.as_str());
-            let replaced_names =
-                anchors.filter(|name| OutsideUse::of_text(name).is_some()).collect();
-            let report = WithWeb { status, web, https, light_copies: &light, replaced_names };
-            return output::print_json(&retry::WithSetbacks::new(report, setbacks.as_deref()));
+            return json::status(status, light);
         }
+        let setbacks = status.setbacks.take();
         if setbacks.is_some() {
-            status.report.superseded.clear();
+            status.superseded.clear();
         }
         let (known, mut attendance) = (context.people(), context.attendance()?);
         for one in attendance.pages.iter_mut().flat_map(|page| &mut page.participants) {
             one.name = known.short(&one.key.to_string());
         }
-        let connections = status.connections.unwrap_or_default();
+        let connections = status.connections.take().unwrap_or_default();
         let mut connections = connections.named(|key| known.name(key).map(str::to_owned));
         for route in connections.routes.iter_mut().filter(|_| !context.details) {
             route.name.get_or_insert_with(|| "another machine".to_owned());
@@ -86,33 +81,17 @@ impl Status {
             + &machine(
                 context.style,
                 context.details,
-                &status.report,
+                &status.node,
                 &connections,
                 status.web,
-                status.https,
+                status.https.take(),
                 &light,
             )
             + "\n"
-            + &attention(context, &attendance, &status.report, &status.problems, &known)
+            + &attention(context, &attendance, &status, &known)
             + &retry::notices(context, &setbacks.unwrap_or_default(), &known);
         context.print_paged(&text)
     }
-}
-
-/// The JSON output.
-#[derive(Serialize)]
-struct WithWeb<'a> {
-    #[serde(flatten)]
-    status: WithConnections<'a, report::Status>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    web: Option<SocketAddr>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    https: Option<HttpsReport>,
-    #[serde(skip_serializing_if = "<[_]>::is_empty")]
-    light_copies: &'a [LightReport],
-    /// The public and special names for which pages are trusted.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    replaced_names: Vec<&'a str>,
 }
 
 /// Peers that are listed by name (choice: a club fits into two lines).
@@ -188,7 +167,7 @@ pub(super) fn contact(contact: NodeContact, now: u64) -> Cell {
 fn machine(
     style: Style,
     details: bool,
-    status: &report::Status,
+    status: &NodeStatus,
     connections: &Connections,
     web: Option<SocketAddr>,
     https: Option<HttpsReport>,
@@ -198,16 +177,19 @@ fn machine(
     let mut row = |what: &str, value: String| table.row([label(what), text(value)]);
     match &status.peers {
         Some(peers) => {
-            row("peers", peers.words.clone());
+            row("peers", peers.line());
             connections.summary(PEERS_SHOWN).into_iter().for_each(|words| row("connected", words));
-            row("listens on", peers.listening.join(", "));
-            if !connections.reachability.words.is_empty() {
+            row("listens on", joined(&peers.network.listening, ", "));
+            if peers.older.is_none() {
+                row("from outside", peers.network.reachability.to_string());
+            } else if !connections.reachability.words.is_empty() {
                 row("from outside", connections.reachability.words.clone());
             }
-            peers.router.iter().for_each(|words| row("router", words.clone()));
-            row("DHT", peers.dht.clone().unwrap_or_else(|| "off".to_owned()));
-            if !peers.strangers.is_empty() {
-                row("others can see", peers.strangers.join("; "));
+            peers.router().into_iter().for_each(|words| row("router", words));
+            row("DHT", peers.dht().unwrap_or_else(|| "off".to_owned()));
+            let facts = peers.seen_by_strangers();
+            if !facts.is_empty() {
+                row("others can see", facts.join("; "));
             }
         }
         None if status.daemon.is_some() => row("peers", "off".to_owned()),
@@ -223,8 +205,8 @@ fn machine(
     );
     row("data", status.data_dir.clone());
     if !status.dns.is_empty() {
-        row("DNS", status.dns.join(", "));
-        if !status.dns.iter().any(|address| address.ends_with(":53")) {
+        row("DNS", joined(&status.dns, ", "));
+        if !status.dns.iter().any(|address| address.port() == 53) {
             row(
                 "port 53",
                 "not used, which is fine for trying djdns. To use it, see docs/guide/every-program.md"
@@ -253,13 +235,13 @@ fn machine(
     if let Some(HttpsReport { address: Some(address), labels, .. }) = https {
         row("https", format!("for names below {}, at {address}", labels.join(", ")));
     }
-    if let Some(forwarding) = &status.forwarding {
+    if let Some(forwarding) = &status.upstreams {
         row("other names", default_upstreams(forwarding));
         for rule in &forwarding.rules {
             row(&rule.domain, format!("sent to {}", listed(&rule.upstreams)));
         }
     }
-    status.mirrors.iter().for_each(|mirrors| row("secondaries", secondaries(mirrors)));
+    status.secondaries.iter().for_each(|mirrors| row("secondaries", secondaries(mirrors)));
     // These numbers include the demonstration.
     if details {
         row("pages", format!("{}, with {} entries", status.pages, status.entries));
@@ -274,23 +256,19 @@ fn machine(
     if let more @ 1.. = light.len().saturating_sub(LIGHT_COPIES_SHOWN) {
         row("light copy", format!("and {more} more: see `djdns page list`"));
     }
-    let root = status.root.as_deref().unwrap_or("none");
+    let root = status.root().map_or_else(|| "none".to_owned(), |page| page.to_string());
     row(
         "root",
-        match (status.demonstration, details) {
+        match (status.is_demonstration, details) {
             (true, true) => format!("{root} (the public demonstration)"),
             (true, false) => "the public demonstration".to_owned(),
-            (false, _) => root.to_owned(),
+            (false, _) => root,
         },
     );
-    for anchor in status.anchors.iter().filter(|anchor| anchor.name != ".") {
-        let usage = OutsideUse::of_text(&anchor.name);
+    for (name, id) in status.anchors.iter().filter(|(name, _)| !name.is_root()) {
+        let usage = OutsideUse::of_text(&name.to_string());
         let mark = usage.map_or_else(String::new, |usage| format!(" (replaces {})", usage.names()));
-        let page = if details {
-            format!("{} {}", anchor.name, anchor.page_id)
-        } else {
-            bare(&anchor.name)
-        };
+        let page = if details { format!("{name} {id}") } else { bare(name) };
         row("trusted", page + &mark);
     }
     table.render(style)
@@ -300,11 +278,10 @@ fn machine(
 fn attention(
     context: &mut Context,
     attendance: &Attendance,
-    status: &report::Status,
-    problems: &[Problem],
+    UserStatus { node: status, superseded, removed, .. }: &UserStatus,
     known: &Acquaintances,
 ) -> String {
-    let style = context.style;
+    let (style, problems) = (context.style, &status.problems);
     let mut out = style.paint(Paint::Bold, &output::clean(&summary(problems))) + "\n";
     for (n, waiting) in status.waiting.iter().enumerate() {
         out += &waiting_for(context, waiting, known);
@@ -316,10 +293,10 @@ fn attention(
             out += &format!("- {}: {count} more {wait} for votes: {see}\n", bare(page));
         }
     }
-    for one in &status.superseded {
+    for one in superseded {
         out += &style.paint(Paint::Notice, &list_item(&inbox::superseded(one, known)));
     }
-    for one in &status.removed {
+    for one in removed {
         out += &style.paint(Paint::Notice, &list_item(&inbox::removed(one, known)));
     }
     for report::Counted { page, count } in &status.petitions {
@@ -351,11 +328,11 @@ fn attention(
 fn unsealed(problem: &Problem, pages: &[PageMachines], known: &Acquaintances) -> Option<String> {
     cards::with_reader(known, |reader| {
         pages.iter().find_map(|PageMachines { page: name, seal, .. }| match &problem.kind {
-            ProblemKind::SealPending { page, .. } if page.to_string() == *name => {
+            ProblemKind::SealPending(progress) if progress.page.to_string() == *name => {
                 standing::signatures(name, seal, system::now().max(seal.due), reader)
             }
-            ProblemKind::Other { message, .. } if seal.obstacle.as_ref() == Some(message) => {
-                Some(standing::obstacle(seal.obstacle_data.as_ref()?, reader).to_string())
+            ProblemKind::SealBlocked(obstacle) if obstacle.page.to_string() == *name => {
+                Some(standing::obstacle(obstacle, reader).to_string())
             }
             _ => None,
         })
@@ -390,8 +367,8 @@ fn secondaries(mirrors: &[Mirror]) -> String {
 const SECONDARIES_SHOWN: usize = 3;
 
 /// The resolvers for names outside the pages, and the file that names them.
-fn default_upstreams(forwarding: &Forwarding) -> String {
-    match &forwarding.usual[..] {
+fn default_upstreams(forwarding: &Upstreams) -> String {
+    match &forwarding.defaults[..] {
         [] => "not resolved: no upstream resolver is known".to_owned(),
         upstreams => format!("sent to {} (from {})", listed(upstreams), forwarding.from),
     }
@@ -484,8 +461,11 @@ ourclub  4 members, 1 name, 1 change not final yet, 1 open proposal
     #[test]
     fn port_53_is_one_line_after_the_peers() {
         let shown = |dns: &str| {
-            let status =
-                report::Status { daemon: Some(7), dns: vec![dns.to_owned()], ..Default::default() };
+            let status = NodeStatus {
+                daemon: Some(7),
+                dns: vec![dns.parse().unwrap()],
+                ..Default::default()
+            };
             machine(Style::plain(), false, &status, &Connections::default(), None, None, &[])
         };
         let trying = shown("127.0.0.1:5300");

@@ -36,7 +36,6 @@ pub struct Beacon {
     pub expires: Option<u64>,
     /// Whether the daemon runs with peers turned off, so that no node can connect.
     pub peers_are_off: bool,
-    pub(crate) report: BeaconReport,
 }
 
 /// The contents of a beacon.
@@ -55,6 +54,14 @@ pub struct DecodedBeacon {
     pub expires: Option<u64>,
     /// Why the beacon cannot be used now, for example because it has expired.
     pub problem: Option<String>,
+}
+
+impl Beacon {
+    fn of((report, peers_are_off): (BeaconReport, bool)) -> Result<Beacon> {
+        let BeaconReport { key, short, long, addresses, expires, .. } = report;
+        let (key, addresses) = (field::key(&key)?, field::addresses(&addresses));
+        Ok(Beacon { key, short, long, addresses, expires, peers_are_off })
+    }
 }
 
 impl DecodedBeacon {
@@ -109,16 +116,16 @@ impl Client {
     /// # Errors
     /// If the node cannot be reached, or has no usable key.
     pub fn beacon(&mut self) -> Result<Beacon> {
+        self.beacon_report(false).and_then(Beacon::of)
+    }
+
+    /// The node's report, and whether the daemon runs without peers.
+    pub(crate) fn beacon_report(&mut self, needs_long: bool) -> Result<(BeaconReport, bool)> {
         let report = own(self, PRESENCE_BEACON_BYTES_MAX)?;
-        Ok(Beacon {
-            key: field::key(&report.key)?,
-            short: report.short.clone(),
-            long: report.long.clone(),
-            addresses: field::addresses(&report.addresses),
-            expires: report.expires,
-            peers_are_off: has_no_peers(self, &report)?,
-            report,
-        })
+        if needs_long && report.long.is_none() {
+            return Err(no_address(self, &report)?);
+        }
+        has_no_peers(self, &report).map(|peers_are_off| (report, peers_are_off))
     }
 
     /// Returns this node's beacon, and requires its long form.
@@ -126,11 +133,7 @@ impl Client {
     /// # Errors
     /// As [`Client::beacon`], and with the cause if no address of this node is known.
     pub fn long_beacon(&mut self) -> Result<Beacon> {
-        let beacon = self.beacon()?;
-        match beacon.long {
-            Some(_) => Ok(beacon),
-            None => Err(no_address(self, &beacon.report)?),
-        }
+        self.beacon_report(true).and_then(Beacon::of)
     }
 
     /// This node's beacon in the size of a record: the long form, if an address is known.

@@ -22,7 +22,6 @@ pub struct ImportedBundle {
     pub statements: usize,
     /// The number of seals that are new on this machine.
     pub seals: usize,
-    pub(crate) report: Carried,
 }
 
 /// The outcome of the import of a bundle.
@@ -62,16 +61,18 @@ impl Client {
     /// # Errors
     /// If the bundle is invalid, or has another page.
     pub fn import_bundle(&mut self, bundle: &[u8], page: Option<&str>) -> Result<ImportedBundle> {
-        self.allow_creating();
-        let report =
-            carry(self, bundle, |genesis| page.map_or(Ok(()), |page| check_named(page, genesis)))?;
+        let report = self.import_report(bundle, page)?;
         Ok(ImportedBundle {
             page_id: field::id(&report.page.page_id)?,
             outcome: ImportOutcome::of(&report.outcome),
             statements: report.statements,
             seals: report.seals,
-            report,
         })
+    }
+
+    pub(crate) fn import_report(&mut self, bundle: &[u8], page: Option<&str>) -> Result<Carried> {
+        self.allow_creating();
+        carry(self, bundle, |genesis| page.map_or(Ok(()), |page| check_named(page, genesis)))
     }
 }
 

@@ -26,6 +26,7 @@ use crate::{
     daemon::certificate,
     limits::CONTENT_STORE_BYTES,
     system,
+    util::plural::texts,
 };
 
 /// A configuration that passed [`Client::check_config`].
@@ -74,7 +75,7 @@ impl Client {
         };
         read.check_reach().map_err(ClientError::refused)?;
         let mut unused = texts(&read.unused(&environment));
-        unused.extend(read.overlooked_files(&environment));
+        unused.extend(read.overlooked_files(&environment).iter().map(ToString::to_string));
         // systemd sets this for the check before a reload, which a file that older versions accepted has to pass.
         let is_reload = environment("MAINPID").is_some();
         if !unused.is_empty() && !is_reload {
@@ -219,15 +220,11 @@ fn report(
     if settings.hosts_names > 0 {
         notes.push(format!("{hosts_file} has {} names", settings.hosts_names));
     }
-    notes.extend(settings.files_left_out(root));
+    notes.extend(settings.files_left_out(root).iter().map(ToString::to_string));
     let errors = settings.hosts_faults.iter().filter(|(line, _)| *line > 0);
     notes.extend(errors.map(|(line, why)| format!("{hosts_file}, line {line}: {why}")));
     notes.extend(texts(&config.unused(&environment)));
     EffectiveConfig { settings: rows, notes }
-}
-
-fn texts(list: &[impl ToString]) -> Vec<String> {
-    list.iter().map(ToString::to_string).collect()
 }
 
 #[cfg(test)]

@@ -177,7 +177,7 @@ impl Client {
         let mut new =
             NewPage::new(name.clone()).participant(key.public(), founding::founder_power(friends));
         new.parameters = founding::parameters();
-        let page = self.create_page(&new)?.page.report.page_id;
+        let page = self.create_page(&new)?.page.id.to_string();
         self.warn_of_few_friends(friends);
         Ok(page)
     }

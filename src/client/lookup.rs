@@ -6,12 +6,11 @@ use super::{
     session::Client,
 };
 use crate::{
-    api::{calls, trace::Trace},
-    control::{
-        report::{self, PageStep},
-        states::NameStatus,
+    api::{
+        calls,
+        lookup::{AnswerRecord, AnswerStatus, Explained, Lookup, Origin, ResponseCode, Step},
+        trace::Web,
     },
-    dns::Source,
     id::Id,
     page::{name::Name, record::RecordType},
 };
@@ -38,53 +37,6 @@ pub struct Resolution {
     pub referral: Vec<String>,
     /// Extended DNS errors (RFC 8914) as text.
     pub notes: Vec<String>,
-    pub(crate) report: report::Resolution,
-}
-
-/// A DNS response code.
-#[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
-pub enum ResponseCode {
-    /// The name exists. It may have no record of the requested type.
-    NoError,
-    /// The name does not exist.
-    NxDomain,
-    /// The name cannot be resolved now.
-    ServFail,
-    /// Another code, by its mnemonic.
-    Other(String),
-}
-
-/// A record in an answer.
-#[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
-pub struct AnswerRecord {
-    /// The owner name.
-    pub name: Name,
-    /// The record type.
-    pub rtype: RecordType,
-    /// The time to live, in seconds.
-    pub ttl: u32,
-    /// The data as in a zone file, such as `192.0.2.1`.
-    pub data: String,
-}
-
-/// Where an answer comes from, and whether it can still change without a new vote.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
-pub enum AnswerStatus {
-    /// A seal has made the entry final.
-    Final,
-    /// The entry has enough votes, but a competing change can still replace it.
-    NotFinal,
-    /// Several changes of the name compete.
-    Contested,
-    /// No page has the name.
-    NotFound,
-    /// The name is outside the pages, so upstream resolvers answer it.
-    OutsidePages,
-    /// A status that only a newer daemon knows.
-    Unknown,
 }
 
 /// A page on the path from an anchor to a name.
@@ -119,7 +71,6 @@ pub struct Explanation {
     pub reasons: Vec<String>,
     /// The ids of the proposals that concern the name, or the participants of its page.
     pub proposals: Vec<Id>,
-    pub(crate) report: report::Explanation,
 }
 
 impl Client {
@@ -128,7 +79,7 @@ impl Client {
     /// # Errors
     /// If records cannot have the type, or the node cannot be reached.
     pub fn resolve(&mut self, name: &Name, rtype: RecordType) -> Result<Resolution> {
-        self.look_up(name, rtype, false)
+        self.look_up(name, rtype, false).map(resolution)
     }
 
     /// Resolves a name from the pages on this machine, without querying upstream resolvers or peers.
@@ -136,7 +87,7 @@ impl Client {
     /// # Errors
     /// As [`Client::resolve`].
     pub fn resolve_offline(&mut self, name: &Name, rtype: RecordType) -> Result<Resolution> {
-        self.look_up(name, rtype, true)
+        self.look_up(name, rtype, true).map(resolution)
     }
 
     pub(crate) fn look_up(
@@ -144,31 +95,21 @@ impl Client {
         name: &Name,
         rtype: RecordType,
         offline: bool,
-    ) -> Result<Resolution> {
+    ) -> Result<Lookup> {
         if !rtype.is_data() && rtype != RecordType::ANY {
             return Err(ClientError::invalid(format!(
                 "{rtype} is not a type that records can have"
             )));
         }
-        let report = self.call(calls::resolve(name.clone(), rtype, offline))?;
-        let forwarded = report.forwarded.as_ref();
-        Ok(Resolution {
-            code: response_code(&report.rcode),
-            records: report.answers.iter().map(answer_record).collect::<Result<_>>()?,
-            status: answer_status(&report.status),
-            is_fresh: report.fresh,
-            pages: report.pages.iter().map(proven_page).collect::<Result<_>>()?,
-            upstream: forwarded.and_then(|step| step.upstream.clone()),
-            upstream_failed: forwarded.is_some_and(|step| step.source == Source::Failed.word()),
-            referral: report.referral.clone(),
-            notes: report.notes.clone(),
-            report,
-        })
+        self.call_or_explain(
+            calls::resolve(name.clone(), rtype, offline),
+            "did not resolve the name",
+        )
     }
 
-    /// The steps by which a name leads to a site or a service. Empty if the daemon is too old to report that.
-    pub(crate) fn trace(&mut self, name: &Name) -> Trace {
-        self.call_optional(calls::trace(name.clone())).unwrap_or_default()
+    /// The site or the service that a name leads to. `None` also if the daemon is too old to report that.
+    pub(crate) fn web_of(&mut self, name: &Name) -> Option<Web> {
+        self.call_optional(calls::web_of(name.clone()))?
     }
 
     /// Explains the answer for a name: its page, whether it is final, and which votes are missing.
@@ -176,74 +117,47 @@ impl Client {
     /// # Errors
     /// If the node cannot be reached.
     pub fn explain(&mut self, name: &Name) -> Result<Explanation> {
-        let report = self.call(calls::explain(name.clone()))?;
-        let proposals = report.operations.iter().map(|operation| field::id(&operation.id));
+        let explained = self.explained(name)?;
+        let proposals = explained.operations.iter().map(|operation| field::id(&operation.id));
         Ok(Explanation {
-            status: answer_status(&report.status),
-            code: (!report.rcode.is_empty()).then(|| response_code(&report.rcode)),
-            page: report.page.as_ref().map(proven_page).transpose()?,
-            reasons: report.why.clone(),
+            status: explained.status,
+            page: explained.page.as_ref().map(proven_page),
+            reasons: explained.sentences(&str::to_owned),
             proposals: proposals.collect::<Result<_>>()?,
-            report,
+            code: explained.code,
         })
     }
-}
 
-fn response_code(mnemonic: &str) -> ResponseCode {
-    match mnemonic {
-        "NOERROR" => ResponseCode::NoError,
-        "NXDOMAIN" => ResponseCode::NxDomain,
-        "SERVFAIL" => ResponseCode::ServFail,
-        other => ResponseCode::Other(other.to_owned()),
+    /// [`Client::explain`] as data.
+    pub(crate) fn explained(&mut self, name: &Name) -> Result<Explained> {
+        self.call_or_explain(calls::explain(name.clone()), "did not explain the name")
     }
 }
 
-fn answer_status(word: &str) -> AnswerStatus {
-    match NameStatus::parse(word) {
-        Some(NameStatus::Sealed) => AnswerStatus::Final,
-        Some(NameStatus::Soft) => AnswerStatus::NotFinal,
-        Some(NameStatus::Contested) => AnswerStatus::Contested,
-        Some(NameStatus::None) => AnswerStatus::NotFound,
-        Some(NameStatus::Outside) => AnswerStatus::OutsidePages,
-        None if word == "forwarded" => AnswerStatus::OutsidePages,
-        None => AnswerStatus::Unknown,
+fn resolution(lookup: Lookup) -> Resolution {
+    Resolution {
+        notes: lookup.note_texts(),
+        code: lookup.code,
+        records: lookup.records,
+        status: lookup.status,
+        is_fresh: lookup.is_fresh,
+        pages: lookup.pages.iter().map(proven_page).collect(),
+        upstream_failed: lookup
+            .forwarded
+            .as_ref()
+            .is_some_and(|step| step.origin == Origin::Failed),
+        upstream: lookup.forwarded.and_then(|step| step.by).map(|(upstream, _)| upstream),
+        referral: lookup.referral,
     }
 }
 
-fn answer_record(row: &report::AnswerRow) -> Result<AnswerRecord> {
-    let rtype = row.rtype.parse().map_err(|_| ClientError::UnexpectedResponse)?;
-    Ok(AnswerRecord { name: field::name(&row.name)?, rtype, ttl: row.ttl, data: row.data.clone() })
-}
-
-fn proven_page(step: &PageStep) -> Result<ProvenPage> {
-    Ok(ProvenPage {
-        name: field::name(&step.name)?,
-        id: field::id(&step.page_id)?,
+fn proven_page(step: &Step) -> ProvenPage {
+    ProvenPage {
+        name: step.name.clone(),
+        id: step.page,
         height: step.height,
-        proof: step.proof.clone(),
-        stale: step.stale.clone(),
+        proof: step.proof_text(),
+        stale: step.stale.as_ref().map(ToString::to_string),
         forked_at: step.forked,
-    })
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn records_of_any_type_and_name_are_read_back() {
-        for (name, code) in
-            [(".", 1), ("*.a.ct.", 46), ("a\\.b\\000.ct.", 65_280), ("_x.ct.", 4711)]
-        {
-            let (name, rtype) = (Name::parse(name).unwrap(), RecordType(code));
-            let row = report::AnswerRow {
-                name: name.to_string(),
-                rtype: rtype.to_string(),
-                ttl: 60,
-                data: String::new(),
-            };
-            let record = answer_record(&row).unwrap();
-            assert_eq!((record.name, record.rtype), (name, rtype));
-        }
     }
 }

@@ -31,7 +31,6 @@ pub struct Stats {
     pub cache_entries: u64,
     /// The number of connected peers. `None` if peers are turned off.
     pub peers: Option<u64>,
-    pub(crate) report: running::Stats,
 }
 
 /// A part of the daemon's log.
@@ -54,7 +53,6 @@ pub struct LogLine {
     pub level: LogLevel,
     /// Its text, which may contain control characters.
     pub message: String,
-    pub(crate) report: running::LogLine,
 }
 
 /// The severity of a log line.
@@ -75,18 +73,21 @@ impl Client {
     /// # Errors
     /// [`ClientError::NoDaemon`], or if the daemon cannot be reached.
     pub fn stats(&mut self) -> Result<Stats> {
-        let report = self.call_daemon(calls::stats())?;
+        let report = self.stats_report()?;
         Ok(Stats {
             uptime: Duration::from_secs(report.uptime_seconds),
             memory_bytes: report.memory_bytes,
-            queries: report.queries.transports.clone(),
-            responses: report.queries.rcodes.clone(),
+            queries: report.queries.transports,
+            responses: report.queries.rcodes,
             cache_hits: report.forwarding.cache_hits,
             cache_misses: report.forwarding.cache_misses,
             cache_entries: report.forwarding.cache_entries,
             peers: report.peers.as_ref().map(|peers| peers.connected),
-            report: *report,
         })
+    }
+
+    pub(crate) fn stats_report(&mut self) -> Result<running::Stats> {
+        self.call_daemon(calls::stats()).map(|stats| *stats)
     }
 
     /// The daemon's counters for each of the last 24 hours. `None` if no daemon runs, or it is too old.
@@ -99,7 +100,7 @@ impl Client {
     /// # Errors
     /// As [`Client::stats`].
     pub fn logs(&mut self) -> Result<Log> {
-        self.read_log(0, false)
+        self.log_part(None).map(Log::of)
     }
 
     /// Waits for log lines after the position [`Log::next`]. Returns no lines if none is logged for a while.
@@ -107,25 +108,36 @@ impl Client {
     /// # Errors
     /// Of kind [`ErrorKind::Unreachable`] if the daemon has stopped.
     pub fn wait_for_logs(&mut self, next: u64) -> Result<Log> {
-        self.read_log(next, true).map_err(|error| match error.kind() {
-            ErrorKind::Unreachable => ActionError::NoDaemonForLog.into(),
+        self.log_part(Some(next)).map(Log::of)
+    }
+
+    /// The newest lines, or the lines after a position, for which this waits.
+    pub(crate) fn log_part(&mut self, next: Option<u64>) -> Result<running::LogPart> {
+        let part = self.call_daemon(calls::log(next.unwrap_or(0), next.is_some()));
+        part.map_err(|error| match error.kind() {
+            ErrorKind::Unreachable if next.is_some() => ActionError::NoDaemonForLog.into(),
             _ => error,
         })
     }
+}
 
-    fn read_log(&mut self, from: u64, wait: bool) -> Result<Log> {
-        let part = self.call_daemon(calls::log(from, wait))?;
-        Ok(Log { lines: part.lines.into_iter().map(LogLine::of).collect(), next: part.next })
+impl Log {
+    fn of(part: running::LogPart) -> Log {
+        let line = |line: running::LogLine| LogLine {
+            time: line.time,
+            level: LogLevel::of(&line),
+            message: line.message,
+        };
+        Log { lines: part.lines.into_iter().map(line).collect(), next: part.next }
     }
 }
 
-impl LogLine {
-    pub(crate) fn of(report: running::LogLine) -> LogLine {
-        let level = match report.level.as_str() {
+impl LogLevel {
+    pub(crate) fn of(line: &running::LogLine) -> LogLevel {
+        match line.level.as_str() {
             "error" => LogLevel::Error,
             "warn" => LogLevel::Warning,
             _ => LogLevel::Info,
-        };
-        LogLine { time: report.time, level, message: report.message.clone(), report }
+        }
     }
 }

@@ -112,9 +112,7 @@ pub fn span(text: &str) -> Result<Duration, String> {
 
 /// Writes a duration in the largest unit that needs no fraction.
 pub fn span_words(seconds: u64) -> String {
-    let units = [("d", 86_400), ("h", 3600), ("m", 60)];
-    let unit = units.iter().find(|(_, unit)| seconds > 0 && seconds.is_multiple_of(*unit));
-    unit.map_or_else(|| format!("{seconds}s"), |(word, unit)| format!("{}{word}", seconds / unit))
+    crate::util::plural::in_whole_unit(seconds, &[("d", 86_400), ("h", 3600), ("m", 60)], "s")
 }
 
 #[cfg(test)]

@@ -4,13 +4,13 @@ use std::{net::SocketAddr, time::Duration};
 
 use super::{
     dht_entry,
-    error::{ClientError, Result},
+    error::{ClientError, ErrorKind, Result},
     key_prefix, report_fields as field,
     session::Client,
     signing::{self, Acquaintances},
 };
 use crate::{
-    api::calls,
+    api::{calls, peers::PeerList},
     beacon::Code,
     config::peers::Contact,
     control::{connections::Connections, peers as report},
@@ -36,8 +36,6 @@ pub struct Peers {
     pub disconnected: usize,
     /// Peers that sent provably false data, and are not contacted again.
     pub banned: Vec<PublicKey>,
-    pub(crate) report: report::Peers,
-    pub(crate) connections: Option<Connections>,
 }
 
 /// A connected peer.
@@ -70,7 +68,6 @@ pub struct Connected {
     pub address: Option<SocketAddr>,
     /// Whether it was already connected.
     pub was_connected: bool,
-    pub(crate) report: report::Connected,
 }
 
 impl Client {
@@ -79,20 +76,34 @@ impl Client {
     /// # Errors
     /// [`ClientError::NoDaemon`], or if the daemon cannot be reached.
     pub fn peers(&mut self) -> Result<Peers> {
-        let report = self.call_daemon(calls::peers())?;
+        let PeerList { node, network, peers, known: disconnected, liars, .. } = self.peer_list()?;
         let known = Acquaintances::with_keys(self);
         let connections = self.connections(known.people());
-        let connected = report.peers.iter().map(|one| peer(one, connections.as_ref()));
         Ok(Peers {
-            node: field::key(&report.node)?,
-            listening: field::addresses(&report.listening),
-            is_reachable: connections.as_ref().and_then(|all| all.reachability.reachable),
-            connected: connected.collect::<Result<_>>()?,
-            disconnected: report.known,
-            banned: report.liars.iter().map(|one| field::key(&one.key)).collect::<Result<_>>()?,
-            report: *report,
-            connections,
+            node,
+            listening: network.listening,
+            is_reachable: network.reachability.is_reachable,
+            connected: peers
+                .iter()
+                .map(|one| peer(one, connections.as_ref()))
+                .collect::<Result<_>>()?,
+            disconnected,
+            banned: liars.iter().map(|one| field::key(&one.key)).collect::<Result<_>>()?,
         })
+    }
+
+    /// [`Client::peers`] with all that the daemon reports.
+    pub(crate) fn peer_list(&mut self) -> Result<PeerList> {
+        self.require_daemon()?;
+        match self.call(calls::peers()) {
+            // A daemon without peers refuses this call as well. An older daemon answers it.
+            Err(error) if error.kind() == ErrorKind::Unreachable => {
+                self.disconnect();
+                self.call_daemon(calls::connections())?;
+                Err(self.explain_old_daemon(error, "listed no peers"))
+            }
+            result => result,
+        }
     }
 
     /// Connects the running daemon to another node, and remembers that node.
@@ -102,6 +113,15 @@ impl Client {
     /// # Errors
     /// If `to` is malformed, no daemon runs, or the node cannot be reached.
     pub fn connect(&mut self, to: &str) -> Result<Connected> {
+        let report::Connected { key, address, before } = self.connect_report(to)?;
+        Ok(Connected {
+            key: field::key(&key)?,
+            address: direct_address(&address),
+            was_connected: before,
+        })
+    }
+
+    pub(crate) fn connect_report(&mut self, to: &str) -> Result<report::Connected> {
         let named = pasted::key(to);
         if let Some(too_short) = key_prefix::too_short(&named) {
             return Err(too_short);
@@ -117,13 +137,7 @@ impl Client {
         if self.daemon_runs()? {
             dht_entry::permit(self, None, false);
         }
-        let report = self.call_daemon(calls::connect(to))?;
-        Ok(Connected {
-            key: field::key(&report.key)?,
-            address: direct_address(&report.address),
-            was_connected: report.before,
-            report,
-        })
+        self.call_daemon(calls::connect(to))
     }
 
     /// The daemon's connections, with the names that this user knows. `None` if the daemon is too old to report them.

@@ -271,7 +271,7 @@ impl Acquaintances {
 
     /// The first letters of a key.
     pub fn stub(key: &str) -> String {
-        PublicKey::parse(key).map_or_else(|_| key.to_owned(), |key| key.stub())
+        crate::control::connections::stub(key)
     }
 
     /// A sentence with its keys replaced by [`Acquaintances::short`].

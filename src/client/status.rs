@@ -1,5 +1,7 @@
 //! The state of the node, and what needs attention.
 
+mod older;
+
 use std::{
     net::SocketAddr,
     path::{Path, PathBuf},
@@ -9,7 +11,6 @@ use super::{
     HttpsReport,
     error::{ErrorKind, Result},
     keys::ring::Keyring,
-    report_fields as field,
     session::{Client, environment},
     signing::Acquaintances,
 };
@@ -17,15 +18,19 @@ use crate::{
     api::{
         calls,
         people::{OwnProposal, Setback},
-        problem::{Problem, ProblemArea, ProblemKind, Remedy, StatusWithProblems},
+        problem::{Problem, ProblemArea, ProblemKind, Remedy, SettingProblem},
+        status::NodeStatus,
     },
-    compat,
     config::paths,
-    control::{connections::Connections, report},
+    control::{
+        connections::Connections,
+        report::{self, Removed, Superseded},
+    },
     id::Id,
     limits::CONTROL_SILENCE,
     page::name::Name,
     system,
+    text::problem::{in_areas, summary},
 };
 
 /// The state of a node.
@@ -60,13 +65,22 @@ pub struct Status {
     pub anchors: Vec<(Name, Id)>,
     /// Whether the root page is the public demonstration.
     pub is_demonstration: bool,
-    pub(crate) problems: Vec<Problem>,
+    problems: Vec<Problem>,
+}
+
+/// The state of the node, with the problems of the user's keys and settings.
+pub(crate) struct UserStatus {
+    pub node: NodeStatus,
+    /// The user's proposals that other changes have replaced.
+    pub superseded: Vec<Superseded>,
+    /// The pages in which a key of the user no longer takes part.
+    pub removed: Vec<Removed>,
     /// `None` if the daemon is too old to know them.
-    pub(crate) setbacks: Option<Vec<OwnProposal>>,
-    pub(crate) report: report::Status,
-    pub(crate) connections: Option<Connections>,
+    pub setbacks: Option<Vec<OwnProposal>>,
+    pub connections: Option<Connections>,
+    pub web: Option<SocketAddr>,
     /// `None` unless the daemon serves https.
-    pub(crate) https: Option<HttpsReport>,
+    pub https: Option<HttpsReport>,
 }
 
 impl Status {
@@ -77,13 +91,13 @@ impl Status {
 }
 
 impl Client {
-    /// The status as the node reports it, without what depends on the user's keys and settings.
+    /// The released report, which daemons of all versions send.
     pub(crate) fn node_status(&mut self) -> Result<report::Status> {
         self.call(calls::status())
     }
 
-    /// [`Client::node_status`] with the node's problems.
-    pub(crate) fn node_problems(&mut self) -> Result<StatusWithProblems> {
+    /// The state of the node, without what depends on the user's keys and settings.
+    pub(crate) fn node_problems(&mut self) -> Result<NodeStatus> {
         let begun = system::ticks();
         let result = self.call(calls::problems());
         // An older daemon closes the connection at once. A stuck daemon must not be waited for twice.
@@ -91,8 +105,7 @@ impl Client {
         match result {
             Err(error) if error.kind() == ErrorKind::Unreachable && !was_silent => {
                 self.disconnect();
-                let status = self.node_status()?;
-                Ok(StatusWithProblems { problems: compat::status::problems_of(&status), status })
+                older::read(self.node_status()?)
             }
             result => result,
         }
@@ -103,67 +116,71 @@ impl Client {
     /// # Errors
     /// If there is no data directory, or the daemon cannot be reached.
     pub fn status(&mut self) -> Result<Status> {
-        let StatusWithProblems { status: mut report, mut problems } = self.node_problems()?;
-        problems.extend(own_key_problems(self, &mut report));
-        let setbacks = self.setbacks(None).ok();
-        problems.extend(setback_problems(setbacks.as_deref(), &report));
-        let unused = unused_settings(self, &report).into_iter();
-        problems.extend(unused.map(|message| Problem::other(ProblemArea::General, message)));
-        problems.sort_by_key(Problem::area);
-        compat::status::set_sentences(&mut report, &problems);
-        let known = Acquaintances::with_keys(self);
-        let connections = report.peers.as_ref().and_then(|_| self.connections(known.people()));
-        let web = report.daemon.and_then(|_| self.gateway_address());
-        let https = report.daemon.and_then(|_| self.https_report());
-        let anchor = |one: &report::Anchor| Ok((field::name(&one.name)?, field::id(&one.page_id)?));
+        use ProblemArea::*;
+        let (UserStatus { node, web, .. }, known) = self.user_status()?;
+        let areas: [&[_]; 6] =
+            [&[Upstreams], &[Peers], &[Daemon], &[Sealing], &[Freshness], &[Storage, General]];
+        let notices = areas.into_iter().flat_map(|areas| in_areas(&node.problems, areas));
+        let query_log =
+            node.problems.iter().filter(|problem| problem.kind == ProblemKind::QueryLogOn);
         Ok(Status {
-            health: report.health.clone(),
-            // The first sentence is the health.
-            notices: compat::status::in_words(&report)
-                .iter()
-                .skip(1)
-                .map(|one| known.named(one))
+            health: summary(&node.problems),
+            notices: notices
+                .chain(query_log)
+                .map(|problem| known.named(&problem.to_string()))
                 .collect(),
-            resolves: report.resolves,
-            version: report.version.clone(),
-            daemon: report.daemon,
-            data_dir: PathBuf::from(&report.data_dir),
-            dns: field::addresses(&report.dns),
-            http: report.http.as_ref().and_then(|address| address.parse().ok()),
+            resolves: node.resolves,
+            version: node.version,
+            daemon: node.daemon,
+            data_dir: node.data_dir.into(),
+            dns: node.dns,
+            http: node.http,
             web,
-            peers: report.peers.as_ref().map(|peers| peers.connected),
-            page_count: report.pages,
-            open_proposals: report.open_operations,
-            anchors: report.anchors.iter().map(anchor).collect::<Result<_>>()?,
-            is_demonstration: report.demonstration,
-            problems,
-            setbacks,
-            report,
-            connections,
-            https,
+            peers: node.peers.map(|peers| peers.connected),
+            page_count: node.pages,
+            open_proposals: node.open_operations,
+            anchors: node.anchors,
+            is_demonstration: node.is_demonstration,
+            problems: node.problems,
         })
     }
-}
 
-/// The problems of the user's keys. Adds the details of superseded proposals and of removals to the report.
-fn own_key_problems(client: &mut Client, status: &mut report::Status) -> Vec<Problem> {
-    let (keys, errors) = Keyring::open(client).and_then(|ring| ring.all()).unwrap_or_default();
-    let mut problems: Vec<Problem> =
-        errors.iter().map(|error| Problem::other(ProblemArea::General, error)).collect();
-    for key in keys.iter().take(KEYS_MAX) {
-        if let Ok(own) = client.call(calls::inbox(key.file.public().raw())) {
-            status.superseded.extend(own.pages.into_iter().flat_map(|page| page.superseded));
-            problems.extend(own.unhosted.iter().map(|page| super::inbox::unhosted(page)));
-            status.removed.extend(own.removed);
+    /// [`Client::status`] with all that the node reports, and the names that the user knows.
+    pub(crate) fn user_status(&mut self) -> Result<(UserStatus, Acquaintances)> {
+        let (mut node, mut superseded, mut removed) =
+            (self.node_problems()?, Vec::new(), Vec::new());
+        let (keys, errors) = Keyring::open(self).and_then(|ring| ring.all()).unwrap_or_default();
+        let unusable =
+            errors.iter().map(|error| ProblemKind::KeyUnusable { cause: error.to_string() });
+        node.problems.extend(unusable.map(Problem::new));
+        for key in keys.iter().take(KEYS_MAX) {
+            if let Ok(own) = self.call(calls::inbox(key.file.public().raw())) {
+                superseded.extend(own.pages.into_iter().flat_map(|page| page.superseded));
+                node.problems.extend(own.unhosted.iter().map(|page| super::inbox::unhosted(page)));
+                removed.extend(own.removed);
+            }
         }
+        let setbacks = self.setbacks(None).ok();
+        let news = removed
+            .iter()
+            .map(|one: &Removed| ProblemKind::KeyRemoved { selector: one.page.clone() });
+        let news = news.chain(setback_problems(setbacks.as_deref(), &superseded));
+        node.problems.extend(news.map(|kind| Problem::new(kind).with(Remedy::ShowInbox)));
+        let unused = unused_settings(self, &node);
+        node.problems.extend(unused.into_iter().map(Problem::from));
+        node.problems.sort_by_key(Problem::area);
+        let known = Acquaintances::with_keys(self);
+        let connections = node.peers.as_ref().and_then(|_| self.connections(known.people()));
+        let web = node.daemon.and_then(|_| self.gateway_address());
+        let https = node.daemon.and_then(|_| self.https_report());
+        Ok((UserStatus { node, superseded, removed, setbacks, connections, web, https }, known))
     }
-    let removed =
-        status.removed.iter().map(|one| ProblemKind::KeyRemoved { selector: one.page.clone() });
-    problems.extend(removed.map(|kind| Problem::new(kind).with(Remedy::ShowInbox)));
-    problems
 }
 
-fn setback_problems(setbacks: Option<&[OwnProposal]>, status: &report::Status) -> Vec<Problem> {
+fn setback_problems(
+    setbacks: Option<&[OwnProposal]>,
+    superseded: &[Superseded],
+) -> Vec<ProblemKind> {
     let kind = |own: &OwnProposal| {
         let selector = own.change.page.name.to_string();
         match own.setback {
@@ -173,35 +190,31 @@ fn setback_problems(setbacks: Option<&[OwnProposal]>, status: &report::Status) -
             _ => ProblemKind::ProposalSetBack { selector },
         }
     };
-    let kinds: Vec<ProblemKind> = match setbacks {
-        Some(setbacks) => setbacks.iter().map(kind).collect(),
-        None => status
-            .superseded
-            .iter()
-            .map(|one| ProblemKind::ProposalSuperseded { selector: one.page.clone() })
-            .collect(),
-    };
-    kinds.into_iter().map(|kind| Problem::new(kind).with(Remedy::ShowInbox)).collect()
+    let older = |one: &Superseded| ProblemKind::ProposalSuperseded { selector: one.page.clone() };
+    setbacks.map_or_else(
+        || superseded.iter().map(older).collect(),
+        |all| all.iter().map(kind).collect(),
+    )
 }
 
 /// The notices that no daemon reports: a `~` in the directory of an option or variable, and the configuration while none runs.
-fn unused_settings(client: &Client, status: &report::Status) -> Vec<String> {
+fn unused_settings(client: &Client, status: &NodeStatus) -> Vec<SettingProblem> {
     let (config, dir) = (client.config(), Path::new(&status.data_dir));
     let mut notices = Vec::new();
     if !config.as_ref().is_ok_and(|config| config.data_dir.as_deref() == Some(dir)) {
         let literal = paths::unexpanded(Path::new(""), dir, &environment);
-        notices.extend(literal.map(|why| format!("the data directory {why}")));
+        notices.extend(
+            literal.map(|error| SettingProblem::LiteralDirectory { is_for_keys: false, error }),
+        );
     }
     let keys = environment("DJDNS_KEYS").unwrap_or_default();
     let literal = paths::unexpanded(Path::new(""), Path::new(&keys), &environment);
-    notices.extend(literal.map(|why| format!("the key directory {why}")));
+    notices
+        .extend(literal.map(|error| SettingProblem::LiteralDirectory { is_for_keys: true, error }));
     match config {
         _ if status.daemon.is_some() => {}
-        Ok(config) => {
-            notices.extend(config.unused(&environment).iter().map(ToString::to_string));
-            notices.extend(config.overlooked_files(&environment));
-        }
-        Err(error) => notices.push(error.to_string()),
+        Ok(config) => notices.extend(config.problems(&environment)),
+        Err(error) => notices.push(SettingProblem::InFile { error: error.to_string() }),
     }
     notices
 }

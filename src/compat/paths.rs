@@ -26,10 +26,18 @@ pub mod content {
 }
 
 pub mod control {
-    pub use crate::{
-        control::sync_status as remarks,
-        features::{agents::api as agents, music::api as content},
-    };
+    pub use self::sync_status as remarks;
+    pub use crate::features::{agents::api as agents, music::api as content};
+
+    pub mod sync_status {
+        pub use crate::text::pages::{beside, kept, of};
+
+        /// Formats a number with a noun that has a regular plural.
+        #[deprecated(note = "a formatting helper that is not part of the library")]
+        pub fn count(n: usize, one: &str) -> String {
+            crate::util::plural::counted(n, one)
+        }
+    }
 }
 
 pub mod daemon {
@@ -93,7 +101,8 @@ pub mod node {
 }
 
 pub mod status {
-    pub use crate::compat::status::in_words;
+    #[expect(deprecated, reason = "released paths")]
+    pub use crate::compat::status::{in_words, page, page_with, pages, status, summary};
 }
 
 pub mod store {

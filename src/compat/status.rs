@@ -1,58 +1,82 @@
-//! Converts between problems and the sentences of the released [`Status`] report.
+//! The released [`Status`] report, and the released functions that return problems as sentences.
 
+use super::peers::neighbourhood;
 use crate::{
-    api::problem::{Problem, ProblemArea, ProblemKind, Severity},
-    control::report::Status,
-    daemon::{api::beacon, handle::DaemonHandle},
-    node::Node,
-    text::problem::{QUERY_LOG_IS_ON, details, summary},
+    api::{
+        problem::{Problem, ProblemArea, ProblemKind, Severity},
+        status::{NodeStatus, Upstreams},
+    },
+    control::{
+        report::{Anchor, PageReport, PageSummary, Status},
+        running::Forwarding,
+    },
+    daemon::{
+        api::beacon,
+        attached,
+        certificate::{Certificate, CertificateInfo},
+        handle::DaemonHandle,
+    },
+    governance::Governance,
+    id::Id,
+    node::{Node, follow_policy::FollowPolicies},
+    page::name::Name,
+    store::{Store, StoreError},
+    text::problem::{self, QUERY_LOG_IS_ON, in_areas},
+    util::plural::texts,
 };
 
-/// Replaces the sentences of a report with the sentences about these problems.
-pub(crate) fn set_sentences(status: &mut Status, problems: &[Problem]) {
-    let sentences = |areas: &[ProblemArea]| {
-        // The query log has a field of its own.
-        let listed = details(problems).filter(|problem| problem.kind != ProblemKind::QueryLogOn);
-        listed.filter(|problem| areas.contains(&problem.area())).map(Problem::to_string).collect()
-    };
-    status.health = summary(problems);
-    status.unsealed = sentences(&[ProblemArea::Sealing]);
-    status.stale = sentences(&[ProblemArea::Freshness]);
-    status.notices = sentences(&[ProblemArea::Storage, ProblemArea::General]);
-    status.doors = sentences(&[ProblemArea::Daemon]);
-    if let Some(forwarding) = &mut status.forwarding {
-        forwarding.troubles = sentences(&[ProblemArea::Upstreams]);
-    }
-    if let Some(peers) = &mut status.peers {
-        peers.troubles = sentences(&[ProblemArea::Peers]);
+pub(crate) fn report(status: NodeStatus) -> Status {
+    use ProblemArea::*;
+    let (root, problems) = (status.root(), &status.problems);
+    let sentences = |areas: &[ProblemArea]| texts(in_areas(problems, areas));
+    let anchor =
+        |(name, id): &(Name, Id)| Anchor { name: name.to_string(), page_id: id.to_string() };
+    Status {
+        health: problem::summary(problems),
+        version: status.version,
+        daemon: status.daemon,
+        data_dir: status.data_dir,
+        dns: texts(status.dns),
+        encrypted: status.encrypted,
+        http: status.http.map(|address| address.to_string()),
+        doors: sentences(&[Daemon]),
+        mirrors: status.secondaries,
+        forwarding: status.upstreams.map(|upstreams| forwarding(upstreams, problems)),
+        peers: status.peers.map(|peers| neighbourhood(&peers, sentences(&[Peers]))),
+        query_log: problems.iter().any(|problem| problem.kind == ProblemKind::QueryLogOn),
+        resolves: status.resolves,
+        pages: status.pages,
+        entries: status.entries,
+        open_operations: status.open_operations,
+        root: root.map(|page| page.to_string()),
+        anchors: status.anchors.iter().map(anchor).collect(),
+        demonstration: status.is_demonstration,
+        waiting: status.waiting,
+        waiting_more: status.waiting_more,
+        petitions: status.petitions,
+        unsealed: sentences(&[Sealing]),
+        stale: sentences(&[Freshness]),
+        notices: sentences(&[Storage, General]),
+        superseded: Vec::new(),
+        removed: Vec::new(),
     }
 }
 
-/// The problems in the report of a daemon of version 0.3 or older.
-pub(crate) fn problems_of(status: &Status) -> Vec<Problem> {
-    let mut problems = Vec::new();
-    // Those versions send the severity only as these words.
-    if status.health != "all is well" {
-        let is_warning = status.health.starts_with("names resolve;");
-        problems.push(Problem {
-            kind: ProblemKind::OlderDaemon { summary: status.health.clone() },
-            severity: if is_warning { Severity::Warning } else { Severity::Error },
-            remedy: None,
-        });
+fn forwarding(
+    Upstreams { from, all, defaults, rules, left_out }: Upstreams,
+    problems: &[Problem],
+) -> Forwarding {
+    let troubles = || in_areas(problems, &[ProblemArea::Upstreams]);
+    let works = troubles().all(|problem| problem.severity < Severity::Error);
+    Forwarding {
+        from,
+        upstreams: all,
+        usual: defaults,
+        rules,
+        left_out,
+        works,
+        troubles: texts(troubles()),
     }
-    let fields = [
-        (ProblemArea::Sealing, Some(&status.unsealed)),
-        (ProblemArea::Freshness, Some(&status.stale)),
-        (ProblemArea::General, Some(&status.notices)),
-        (ProblemArea::Upstreams, status.forwarding.as_ref().map(|part| &part.troubles)),
-        (ProblemArea::Peers, status.peers.as_ref().map(|part| &part.troubles)),
-        (ProblemArea::Daemon, Some(&status.doors)),
-    ];
-    for (area, messages) in fields {
-        problems.extend(messages.into_iter().flatten().map(|text| Problem::other(area, text)));
-    }
-    problems.extend(status.query_log.then(|| Problem::new(ProblemKind::QueryLogOn)));
-    problems
 }
 
 /// The health, and every sentence that needs action on this machine.
@@ -70,29 +94,97 @@ pub fn reminders(node: &Node) -> Vec<String> {
     beacon::problems(node).iter().map(Problem::to_string).collect()
 }
 
+fn foreign(area: ProblemArea, message: String) -> Problem {
+    Problem::new(ProblemKind::Foreign { area, message })
+}
+
+impl Node {
+    /// Adds a message for the operator.
+    pub fn notice(&self, text: String) {
+        self.add_problem(foreign(ProblemArea::Storage, text));
+    }
+}
+
+impl FollowPolicies {
+    /// Reads the stored settings, with a message if they are damaged.
+    ///
+    /// # Errors
+    /// Disk errors.
+    pub fn open(store: &Store) -> Result<(FollowPolicies, Option<String>), StoreError> {
+        FollowPolicies::load(store)
+            .map(|(all, problem)| (all, problem.map(|problem| problem.to_string())))
+    }
+}
+
+impl Certificate {
+    /// Problems of the certificate, as sentences.
+    pub fn troubles(&self, now: u64) -> Vec<String> {
+        self.problems(now).iter().map(ToString::to_string).collect()
+    }
+}
+
+impl CertificateInfo {
+    /// A warning if the certificate is not valid yet, has expired, or will expire soon.
+    pub fn warning(&self, now: u64) -> Option<String> {
+        self.problem(now).map(|problem| problem.to_string())
+    }
+}
+
 impl DaemonHandle {
+    /// Adds a notice about a socket.
+    pub fn note_door(&self, sentence: String) {
+        self.add_socket_problems(vec![foreign(ProblemArea::Daemon, sentence)]);
+    }
+
+    /// Records why the configuration was not reloaded, or `None` after a successful reload.
+    pub fn set_refused(&self, why: Option<String>) {
+        self.set_reload_problem(why.map(|why| foreign(ProblemArea::Daemon, why)));
+    }
+
+    /// The upstream resolvers, their state, and problems with them.
+    pub fn forwarding(&self) -> Forwarding {
+        forwarding(self.upstreams(), &self.upstream_problems())
+    }
+
     /// All notices about sockets, the configuration, the certificate, secondaries and the log.
     pub fn doors(&self) -> Vec<String> {
         self.listener_problems().iter().map(Problem::to_string).collect()
     }
 }
 
-#[cfg(test)]
-mod tests {
-    use super::*;
+#[doc(hidden)]
+#[deprecated(note = "use `djdns::client`")]
+pub fn status(node: &Node) -> Status {
+    report(attached::api(node).node_status())
+}
 
-    #[test]
-    fn the_sentences_of_an_older_daemon_are_kept() {
-        let check = |health: &str, notices: &[&str], expect: Option<Severity>| {
-            let notices = notices.iter().map(ToString::to_string).collect();
-            let old = Status { health: health.to_owned(), notices, ..Status::default() };
-            let (problems, mut new) = (problems_of(&old), Status::default());
-            set_sentences(&mut new, &problems);
-            assert_eq!(in_words(&new), in_words(&old));
-            assert_eq!(problems.iter().map(|problem| problem.severity).max(), expect);
-        };
-        check("all is well", &[], None);
-        check("names resolve; there are notices, see below", &["a", "b"], Some(Severity::Warning));
-        check("the disk is full", &[], Some(Severity::Error));
+#[doc(hidden)]
+#[deprecated(note = "use `djdns::client`")]
+pub fn pages(node: &Node) -> Vec<PageSummary> {
+    attached::api(node).page_summaries()
+}
+
+#[doc(hidden)]
+#[deprecated(note = "use `djdns::client`")]
+pub fn summary(node: &Node, governance: &Governance) -> PageSummary {
+    attached::api(node).page_summary(governance)
+}
+
+#[doc(hidden)]
+#[deprecated(note = "use `djdns::client`")]
+pub fn page(node: &Node, governance: &Governance) -> PageReport {
+    attached::api(node).page_report(governance)
+}
+
+#[doc(hidden)]
+#[deprecated(note = "use `djdns::client`")]
+pub fn page_with(node: &Node, governance: &Governance, participants: usize) -> PageReport {
+    attached::api(node).page_report_with(governance, participants)
+}
+
+#[cfg(test)]
+impl crate::daemon::api::Api<'_> {
+    pub(crate) fn status(self) -> Status {
+        report(self.node_status())
     }
 }

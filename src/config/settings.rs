@@ -15,6 +15,7 @@ use super::{
     upstream::Address,
 };
 use crate::{
+    api::problem::SettingProblem,
     dns::{Overrides, Upstream, Upstreams, special},
     limits::HOSTS_BYTES_MAX,
     page::name::Name,
@@ -142,8 +143,8 @@ impl Settings {
         }
     }
 
-    /// A sentence for each file of this machine that exists, would count, and cannot be read.
-    pub(crate) fn files_left_out(&self, root: &Path) -> Vec<String> {
+    /// The files of this machine that exist, would count, and cannot be read.
+    pub(crate) fn files_left_out(&self, root: &Path) -> Vec<SettingProblem> {
         let mut files = match &self.upstreams_from {
             Origin::System(used) => system_dns::unreadable(root, Some(used)),
             Origin::Default if self.upstreams.usual().is_empty() => {
@@ -153,9 +154,10 @@ impl Settings {
         };
         let hosts = self.hosts_faults.iter().filter(|(line, _)| *line == 0);
         let hosts_file = system_dns::hosts_file();
-        files.extend(
-            hosts.map(|(_, why)| format!("{} cannot be read: {why}", hosts_file.display())),
-        );
+        files.extend(hosts.map(|(_, why)| SettingProblem::FileUnreadable {
+            file: hosts_file.display().to_string(),
+            cause: why.clone(),
+        }));
         files
     }
 }
@@ -245,8 +247,11 @@ mod tests {
             ("/etc/resolv.conf.bak", &huge),
             ("/etc/hosts/file", ""),
         ]);
-        let of =
-            |text| Settings::read(&config(text), &[], root.path(), &[]).files_left_out(root.path());
+        let of = |text| {
+            let files =
+                Settings::read(&config(text), &[], root.path(), &[]).files_left_out(root.path());
+            files.iter().map(ToString::to_string).collect::<Vec<_>>()
+        };
         let expect = [
             "/run/resolvconf/interface/eth0 cannot be read: it is longer than 1024 KiB",
             "/etc/hosts cannot be read: it is not a regular file",

@@ -39,6 +39,5 @@ pub fn size(text: &str) -> Result<u64, String> {
 
 /// Writes a number of bytes in the largest unit that needs no fraction.
 pub fn size_words(bytes: u64) -> String {
-    let unit = SIZES.iter().find(|(_, unit)| bytes > 0 && bytes.is_multiple_of(*unit));
-    unit.map_or_else(|| format!("{bytes} bytes"), |(word, unit)| format!("{}{word}", bytes / unit))
+    crate::util::plural::in_whole_unit(bytes, &SIZES, " bytes")
 }

@@ -17,9 +17,11 @@ use super::{
     resolved_conf::{self, ResolvedConf},
 };
 use crate::{
+    api::problem::SettingProblem,
     dns::Upstream,
     limits::CONFIG_BYTES_MAX,
     os::{interfaces, platform::Platform, resolver_settings},
+    text::problem::no_upstream,
     text_file,
 };
 
@@ -79,17 +81,9 @@ impl fmt::Display for LeftOut {
 
 /// The failure to find any upstream resolver.
 #[derive(Clone, Debug, Default, PartialEq, Eq, thiserror::Error)]
-#[error(
-    "names outside the pages do not resolve, because no upstream resolver is known{}\n\
-             Set a resolver with --upstream, or with `upstreams = [\"192.0.2.53\"]` in the configuration",
-    because(.left_out)
-)]
+#[error("{}", no_upstream(.left_out))]
 pub struct NothingFound {
     pub left_out: Vec<LeftOut>,
-}
-
-fn because(left_out: &[LeftOut]) -> String {
-    left_out.iter().map(|one| format!("\n{one}")).collect()
 }
 
 /// A file or directory that can name servers.
@@ -196,8 +190,8 @@ pub(super) fn search_domains(root: &Path, own: &[SocketAddr]) -> Vec<String> {
     conf.map(|conf| conf.search).unwrap_or_default()
 }
 
-/// A sentence for each file that [`find`] skipped because it cannot be read, up to the place that is used.
-pub(super) fn unreadable(root: &Path, used: Option<&Path>) -> Vec<String> {
+/// The files that [`find`] skipped because they cannot be read, up to the place that is used.
+pub(super) fn unreadable(root: &Path, used: Option<&Path>) -> Vec<SettingProblem> {
     let last = SOURCES.iter().position(|place| Some(Path::new(place.path)) == used);
     let mut files: Vec<PathBuf> = Vec::new();
     for Source { path, kind } in &SOURCES[..last.map_or(SOURCES.len(), |last| last + 1)] {
@@ -213,12 +207,15 @@ pub(super) fn unreadable(root: &Path, used: Option<&Path>) -> Vec<String> {
     }
     // Some of these paths lead to the same file.
     let mut seen = BTreeSet::new();
-    let sentence = |path: PathBuf| {
+    let problem = |path: PathBuf| {
         let at = place(root, &path).filter(|at| at.exists() && seen.insert(at.clone()))?;
         let error = file::read(&at, CONFIG_BYTES_MAX).err()?;
-        Some(format!("{} cannot be read: {error}", path.display()))
+        Some(SettingProblem::FileUnreadable {
+            file: path.display().to_string(),
+            cause: error.to_string(),
+        })
     };
-    files.into_iter().filter_map(sentence).collect()
+    files.into_iter().filter_map(problem).collect()
 }
 
 fn conf(root: &Path, place: &Source) -> Option<ResolvConf> {

@@ -19,7 +19,7 @@ use super::{
     system_dns::{self, Reason},
     upstream::{Address, Domain, TopLevel},
 };
-use crate::page::name::Name;
+use crate::{api::problem::SettingProblem, page::name::Name};
 
 type Text = Spanned<String>;
 type List = Spanned<Vec<Text>>;
@@ -75,19 +75,24 @@ impl Config {
         written.is_some_and(|written| written.trust_ad == Some(false))
     }
 
-    /// If no configuration was found: files that were probably meant to be one, each with a sentence.
-    pub(crate) fn overlooked_files(&self, env: Environment<'_>) -> Vec<String> {
+    /// [`Config::unused`] and [`Config::overlooked_files`], for the list of problems.
+    pub(crate) fn problems(&self, env: Environment<'_>) -> Vec<SettingProblem> {
+        let unused = self
+            .unused(env)
+            .into_iter()
+            .map(|error| SettingProblem::InFile { error: error.to_string() });
+        unused.chain(self.overlooked_files(env)).collect()
+    }
+
+    /// If no configuration was found: files that were probably meant to be one.
+    pub(crate) fn overlooked_files(&self, env: Environment<'_>) -> Vec<SettingProblem> {
         if self.file.is_some() {
             return Vec::new();
         }
         let system = directories::system_file(env);
         let is_untrusted = system.exists() && directories::trusted_system_file(env).is_none();
-        let untrusted = is_untrusted.then(|| {
-            format!(
-                "{} is not read: a user who is not an administrator can change it",
-                system.display()
-            )
-        });
+        let untrusted = is_untrusted
+            .then(|| SettingProblem::FileUntrusted { file: system.display().to_string() });
         let expected = own_file(env).into_iter().chain((!is_untrusted).then_some(system));
         expected.flat_map(|file| overlooked(&file)).chain(untrusted).collect()
     }
@@ -99,17 +104,18 @@ impl Config {
 }
 
 /// A broken link in place of the configuration, and files with a similar name.
-fn overlooked(expected: &Path) -> Vec<String> {
+fn overlooked(expected: &Path) -> Vec<SettingProblem> {
+    let text = |path: &Path| path.display().to_string();
     if let Ok(target) = fs::read_link(expected) {
-        let (link, target) = (expected.display(), target.display());
-        return vec![format!("{link} is not read: it is a link to {target}, which does not exist")];
+        return vec![SettingProblem::BrokenLink { file: text(expected), target: text(&target) }];
     }
     let names = ["config.toml", "djdns.conf", "djdns.toml.txt", "djdns.TOML", "djdns.yaml"];
     let similar = names.into_iter().map(|name| expected.with_file_name(name));
-    let sentence = |file: PathBuf| {
-        format!("{} is not read: the configuration is {}", file.display(), expected.display())
+    let misnamed = |file: PathBuf| SettingProblem::FileMisnamed {
+        file: text(&file),
+        expected: text(expected),
     };
-    similar.filter(|file| file.exists()).map(sentence).collect()
+    similar.filter(|file| file.exists()).map(misnamed).collect()
 }
 
 fn find(text: &str, config: &Config, base: &Path, env: Environment<'_>) -> Vec<Finding> {
@@ -292,11 +298,11 @@ mod tests {
         let expected = dir.path().join("djdns.toml");
         assert!(overlooked(&expected).is_empty());
         fs::write(dir.path().join("config.toml"), "").unwrap();
-        assert!(overlooked(&expected)[0].contains("config.toml is not read"));
+        assert!(overlooked(&expected)[0].to_string().contains("config.toml is not read"));
         #[cfg(unix)]
         {
             std::os::unix::fs::symlink("/mnt/none", &expected).unwrap();
-            assert!(overlooked(&expected)[0].contains("a link to /mnt/none"));
+            assert!(overlooked(&expected)[0].to_string().contains("a link to /mnt/none"));
         }
     }
 }

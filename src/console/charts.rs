@@ -154,7 +154,7 @@ pub fn summary(console: &mut Console<'_>) -> Markup {
 }
 
 pub fn view(console: &mut Console<'_>) -> View {
-    let stats = console.client.stats().ok().map(|stats| stats.report);
+    let stats = console.client.stats_report().ok();
     let content = match (&stats, Day::ask(console)) {
         (Some(stats), Some(day)) => charts(&day, stats, console.now),
         (Some(_), None) => ui::empty(

@@ -47,7 +47,7 @@ pub fn view(console: &mut Console<'_>) -> Result<View> {
     let main = html! {
         @if is_new { (welcome::choices(has_demonstration)) } @else {
             (ui::page_header("Home", html! {}, html! {}))
-            @if report.status.daemon.is_none() { (welcome::stopped(console)) }
+            @if report.daemon.is_none() { (welcome::stopped(console)) }
         }
         (this_machine::trouble(console, &report))
         (joining::card(console)?)

@@ -93,7 +93,8 @@ fn subject(kind: &ProblemKind) -> String {
         PageStale { page, .. } | LightCopyStale { page, .. } => format!("stale {page}"),
         PageNotInSync { page, .. } => format!("not in sync {page}"),
         PageAlmostTooLarge { page, .. } => format!("large {page}"),
-        SealPending { page, .. } => format!("not final {page}"),
+        SealPending(progress) => format!("not final {}", progress.page),
+        SealBlocked(obstacle) => format!("blocked {} {:?}", obstacle.page, obstacle.shortfall),
         SealAfterClock { page, sealed, .. } => format!("after the clock {page} {sealed}"),
         SealFarAhead { page, .. } => format!("far ahead {page}"),
         // The jump in days, because it is measured again for each report.

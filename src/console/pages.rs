@@ -14,10 +14,10 @@ use crate::{
         excerpt::{ExcerptOf, Subject},
         light::LightReport,
         report::{Kept, PageSummary},
-        sync_status,
     },
     key::PublicKey,
     page::outside_use::OutsideUse,
+    text::pages as remarks,
 };
 
 /// The consent to replace a page, or the public names at `name`. Without it the command refuses, and shows who has signed
@@ -93,7 +93,7 @@ pub(super) fn copy_state(page: &PageSummary) -> Option<(&'static str, String)> {
         kept: None,
         ..page.clone()
     };
-    let details = sync_status::of(&plain);
+    let details = remarks::of(&plain);
     let state = if page.damaged.is_some() {
         "This machine cannot read its copy"
     } else if page.forked.is_some() {
@@ -128,14 +128,13 @@ pub fn view(console: &mut Console<'_>, query: &Fields) -> Result<View> {
         pages.iter().filter(is_meant).partition(|page| is_own(page));
     let (demonstration, fetched): (Vec<_>, Vec<_>) =
         rest.into_iter().partition(|page| page.demonstration);
-    let copies = console.client.light_copies().unwrap_or_default();
-    let light: Vec<&LightReport> =
-        copies.iter().map(|copy| &copy.report).filter(|copy| is_meant(&&copy.summary)).collect();
+    let copies = console.client.light_reports(None).unwrap_or_default();
+    let light: Vec<&LightReport> = copies.iter().filter(|copy| is_meant(&&copy.summary)).collect();
     let begin = html! {
         a .button href="found" { (icon(Icon::Plus)) "Found a club" }
         a .button .secondary href="join" { "Join a club" }
     };
-    let has_own = pages.iter().chain(copies.iter().map(|copy| &copy.report.summary)).any(is_own);
+    let has_own = pages.iter().chain(copies.iter().map(|copy| &copy.summary)).any(is_own);
     let lead = html! { "Each club has its own names, sites and services." };
     let main = html! {
         (ui::page_header("Clubs", lead, html! { @if has_own && console.keys.is_some() { (begin) } }))
@@ -184,7 +183,7 @@ fn light_group(copies: &[&LightReport]) -> Markup {
         return html! {};
     }
     let row = |page: &PageSummary| {
-        let remarks = sync_status::of(page);
+        let remarks = remarks::of(page);
         let tile = match page.forked {
             Some(_) => ui::tile(Icon::Error, Tone::Bad),
             None => ui::tile(Icon::Page, Tone::Dim),

@@ -5,20 +5,21 @@ use maud::{Markup, html};
 use super::{
     Console, View,
     machines::{self, Network},
-    markup::{Tone, bare, command, counted, link, number, plain, sentence, short},
+    markup::{Tone, bare, command, counted, link, number, plain, sentence},
     proposals::{advice, viewers},
     ui::{Icon, card, copy_box, empty, field, fold, notice, page_header, row, status, tile},
 };
 use crate::{
+    api::peers::PeerList,
     client::Result,
+    control::connections::stub,
     control::{
-        connections::Reachability,
         machines::{MachinesOf, PageMachines},
-        peers::{Peer, Peers},
+        peers::Peer,
     },
-    key::PublicKey,
     text::quorum::Advice,
     time::lasted,
+    util::plural::joined,
 };
 
 /// Connections that are listed (choice: a readable number).
@@ -27,8 +28,8 @@ const ROWS_SHOWN: usize = 100;
 pub fn view(console: &mut Console<'_>) -> Result<View> {
     let header =
         html! { (page_header("Network", html! {}, html! {})) (super::charts::tabs(false)) };
-    let peers = match console.client.peers() {
-        Ok(peers) => peers.report,
+    let peers = match console.client.peer_list() {
+        Ok(peers) => peers,
         // Peers are off because the user wants that, or no daemon runs.
         Err(why) => {
             let main = html! {
@@ -48,7 +49,7 @@ pub fn view(console: &mut Console<'_>) -> Result<View> {
     let console = &*console;
     let main = html! {
         (header)
-        (this_machine(console, &peers, &network))
+        (this_machine(console, &peers))
         @for page in &network.machines.pages { (people(console, page, &network)) }
         (connections(console, &peers, &network))
         (command(&["peers"]))
@@ -56,14 +57,9 @@ pub fn view(console: &mut Console<'_>) -> Result<View> {
     Ok(View::new("Network", main))
 }
 
-fn stub(key: &str) -> String {
-    PublicKey::parse(key).map_or_else(|_| short(key), |key| key.stub())
-}
-
-fn this_machine(console: &Console<'_>, peers: &Peers, network: &Network) -> Markup {
-    let unknown = Reachability::default();
-    let reach = network.connections.as_ref().map_or(&unknown, |all| &all.reachability);
-    let (symbol, tone, title, meaning) = match (reach.reachable, &reach.address) {
+fn this_machine(console: &Console<'_>, peers: &PeerList) -> Markup {
+    let (network, reach) = (&peers.network, peers.network.reachability);
+    let (symbol, tone, title, meaning) = match (reach.is_reachable, reach.address) {
         (Some(true), _) => (
             Icon::Globe,
             Tone::Good,
@@ -91,17 +87,17 @@ fn this_machine(console: &Console<'_>, peers: &Peers, network: &Network) -> Mark
     };
     let facts = html! {
         dl .facts {
-            @if !reach.words.is_empty() { dt { "From outside" } dd { (sentence(&reach.words)) } }
-            dt { "Listens on" } dd { (peers.listening.join(", ")) }
-            @if let Some(router) = &peers.router { dt { "Router" } dd { (sentence(router)) } }
-            @if let Some(dht) = &peers.dht { dt { "DHT" } dd { (sentence(dht)) } }
-            dt { "Key of this machine" } dd { code { (stub(&peers.node)) } }
+            dt { "From outside" } dd { (sentence(&reach.to_string())) }
+            dt { "Listens on" } dd { (joined(&network.listening, ", ")) }
+            @if let Some(router) = &network.router { dt { "Router" } dd { (sentence(&router.to_string())) } }
+            @if let Some(dht) = &network.dht { dt { "DHT" } dd { (sentence(&dht.to_string())) } }
+            dt { "Key of this machine" } dd { code { (peers.node.stub()) } }
         }
         @if let Some(beacon) = &peers.beacon { (copy_box("this machine's beacon", beacon)) }
     };
     let body = html! {
         ul .rows { (row(tile(symbol, tone), html! { (title) }, html! { (meaning) }, html! {})) }
-        @for remark in &peers.remarks { (advice(Tone::Dim, console.people, &Advice::of_lines(remark))) }
+        @for problem in &peers.problems { (advice(Tone::Dim, console.people, &Advice::of_lines(&problem.to_string()))) }
         (fold("Addresses and details", facts))
     };
     card("This machine", html! {}, body)
@@ -118,7 +114,7 @@ fn people(console: &Console<'_>, page: &PageMachines, network: &Network) -> Mark
     card(bare(&page.page), all, body)
 }
 
-fn connections(console: &Console<'_>, peers: &Peers, network: &Network) -> Markup {
+fn connections(console: &Console<'_>, peers: &PeerList, network: &Network) -> Markup {
     let more = peers.peers.len().saturating_sub(ROWS_SHOWN);
     let invite = html! { a .button .secondary href="pages" { "Invite friends to a club" } };
     let body = html! {
@@ -159,7 +155,7 @@ fn connection(peer: &Peer, network: &Network) -> Markup {
     row(tile(Icon::Machine, Tone::Dim), title, about, state)
 }
 
-fn addresses(peers: &Peers, network: &Network) -> Markup {
+fn addresses(peers: &PeerList, network: &Network) -> Markup {
     let name = |key: &str| network.connections.as_ref()?.route(key)?.name.clone();
     html! {
         dl .facts {

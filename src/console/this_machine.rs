@@ -8,12 +8,16 @@ use super::{
     notices, ui,
 };
 use crate::{
-    api::problem::{Problem, ProblemKind, Severity, StatusWithProblems},
+    api::{
+        problem::{Problem, ProblemKind, Severity},
+        status::NodeStatus,
+    },
     os::platform::Platform,
     text::{
         capitalized,
         problem::{details, headline, worst},
     },
+    util::plural::joined,
 };
 
 /// The most warnings above the clubs on the home view (choice: half a screen of a phone). The card has the rest.
@@ -33,16 +37,14 @@ pub struct Machine {
 }
 
 /// The warning for the top of the home view, if names do not resolve or changes are refused.
-pub fn trouble(console: &Console<'_>, report: &StatusWithProblems) -> Markup {
+pub fn trouble(console: &Console<'_>, report: &NodeStatus) -> Markup {
     // The page of a request to join is missing until it arrives, and the request shows that.
     let is_awaited = |problem: &Problem| {
         !console.joins.is_empty()
             && matches!(problem.kind, ProblemKind::PageMissing { is_out_of_space: false, .. })
     };
     let error = worst(&report.problems).filter(|problem| {
-        report.status.daemon.is_some()
-            && problem.severity == Severity::Error
-            && !is_awaited(problem)
+        report.daemon.is_some() && problem.severity == Severity::Error && !is_awaited(problem)
     });
     html! {
         @if let Some(error) = error {
@@ -54,7 +56,7 @@ pub fn trouble(console: &Console<'_>, report: &StatusWithProblems) -> Markup {
 }
 
 /// The first problems that ask the user to do something.
-fn urgent<'r>(console: &Console<'_>, report: &'r StatusWithProblems) -> Vec<&'r Problem> {
+fn urgent<'r>(console: &Console<'_>, report: &'r NodeStatus) -> Vec<&'r Problem> {
     let asking = details(&report.problems).filter(|problem| {
         notices::tone(problem) == Tone::Notice && !notices::is_dismissed(console, problem)
     });
@@ -62,18 +64,17 @@ fn urgent<'r>(console: &Console<'_>, report: &'r StatusWithProblems) -> Vec<&'r 
 }
 
 /// The warnings for the upper part of the home view.
-pub fn warnings(console: &Console<'_>, report: &StatusWithProblems) -> Markup {
+pub fn warnings(console: &Console<'_>, report: &NodeStatus) -> Markup {
     html! { @for problem in urgent(console, report) { (notices::of_problem(console, problem)) } }
 }
 
 /// The card at the end of the home view. `example` is a name of the user's page.
-pub fn card(console: &Console<'_>, report: &StatusWithProblems, example: Option<&str>) -> Markup {
-    let status = &report.status;
+pub fn card(console: &Console<'_>, report: &NodeStatus, example: Option<&str>) -> Markup {
     let urgent = urgent(console, report);
     let (dismissed, rest): (Vec<&Problem>, Vec<&Problem>) = details(&report.problems)
         .filter(|problem| !urgent.contains(problem))
         .partition(|problem| notices::is_dismissed(console, problem));
-    let state = match status.daemon {
+    let state = match report.daemon {
         Some(_) => ui::status(Tone::Good, "Running"),
         None => ui::status(Tone::Dim, "Not running"),
     };
@@ -84,8 +85,8 @@ pub fn card(console: &Console<'_>, report: &StatusWithProblems, example: Option<
     let body = html! {
         @match &console.machine {
             Some(machine) => (programs(machine, example)),
-            None if status.daemon.is_none() => p .dim { "djdns starts when you found or join a club." },
-            None => p .dim { "djdns answers DNS queries at " (status.dns.join(" and ")) "." },
+            None if report.daemon.is_none() => p .dim { "djdns starts when you found or join a club." },
+            None => p .dim { "djdns answers DNS queries at " (joined(&report.dns, " and ")) "." },
         }
         (super::autostart::fold(console))
         (list(&rest, "notice"))

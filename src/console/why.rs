@@ -4,19 +4,19 @@ use maud::{Markup, html};
 
 use super::{
     Console, Fields, OwnKey, View, history,
-    markup::{Tone, badge, bare, command, link, plain, sentence, short},
+    markup::{Tone, badge, command, link, plain, sentence},
     proposals::{Item, Place, cards, hidden, signature},
     ui::{Icon, card, empty, field, fold, notice, page_header, row, tile},
 };
 use crate::{
-    api::trace::{Trace, Web, WebKind},
-    client::Result,
-    control::{
-        report::{Explanation, ForwardedStep, PageStep, Resolution},
-        states::NameStatus,
+    api::{
+        lookup::{AnswerStatus, Explained, Forwarded, Lookup, Origin, ResponseCode, Step},
+        trace::{Web, WebKind},
     },
+    client::Result,
     features,
     page::{name::Name, record::RecordType},
+    text::bare,
     time::lasted,
 };
 
@@ -78,24 +78,26 @@ fn host(typed: &str) -> &str {
 fn explained(console: &mut Console<'_>, name: Name, rtype: RecordType) -> Result<Markup> {
     // Other resolvers are not asked on behalf of a page that only shows: its visitors may be others.
     let offline = console.keys.is_none();
-    let resolved = console.client.look_up(&name, rtype, offline)?.report;
-    let explanation = console.client.explain(&name)?.report;
-    let trace = console.client.trace(&name);
-    let had_site = trace.web.is_none() && console.client.site_versions(&name).is_ok();
+    let resolved = console.client.look_up(&name, rtype, offline)?;
+    let explanation = console.client.explained(&name)?;
+    let web = console.client.web_of(&name);
+    let had_site = web.is_none() && console.client.site_versions(&name).is_ok();
     // A site or a service opens without an address.
-    let is_answered = trace.web.is_some() && rtype == RecordType::A && resolved.answers.is_empty();
-    let seats =
-        explanation.page.as_ref().map_or_else(Vec::new, |page| console.seats(&page.page_id));
+    let is_answered = web.is_some() && rtype == RecordType::A && resolved.records.is_empty();
+    let seats = explanation
+        .page
+        .as_ref()
+        .map_or_else(Vec::new, |page| console.seats(&page.page.to_string()));
     Ok(html! {
         // Each update would query the upstream resolvers again.
         @if resolved.forwarded.is_some() { span hidden data-still {} }
-        @if let Some(web) = &trace.web { (web_card(console, &name, web)) }
+        @if let Some(web) = &web { (web_card(console, &name, web)) }
         @if !is_answered { (answers(&resolved, &explanation)) }
         @if had_site {
             (notice(Tone::Dim, "This name has no site now, but versions of a site are kept", features::console::versions_link(&name.to_host())))
         }
-        @if explanation.rcode == "NXDOMAIN" { (request_form(console, &explanation, &seats)) }
-        (path(console, &resolved, &explanation, &trace))
+        @if explanation.code == Some(ResponseCode::NxDomain) { (request_form(console, &explanation, &seats)) }
+        (path(console, &resolved, &explanation))
         (proposals(console, &explanation, &seats))
     })
 }
@@ -120,26 +122,26 @@ fn web_card(console: &mut Console<'_>, name: &Name, web: &Web) -> Markup {
     card(&host, state, body)
 }
 
-fn answers(resolved: &Resolution, explanation: &Explanation) -> Markup {
-    let is_found = !resolved.answers.is_empty();
-    let (tone, state, meaning) = match NameStatus::parse(&explanation.status) {
-        Some(NameStatus::Sealed) => (Tone::Good, "final", "The members agreed on this answer."),
-        Some(NameStatus::Soft) => (
+fn answers(resolved: &Lookup, explanation: &Explained) -> Markup {
+    let is_found = !resolved.records.is_empty();
+    let (tone, state, meaning) = match explanation.status {
+        AnswerStatus::Final => (Tone::Good, "final", "The members agreed on this answer."),
+        AnswerStatus::NotFinal => (
             Tone::Notice,
             "not final yet",
             "A change has enough votes and is in use. It becomes final when enough machines have signed it.",
         ),
-        Some(NameStatus::Contested) => (
+        AnswerStatus::Contested => (
             Tone::Notice,
             "contested",
             "Conflicting changes have enough votes. The change with the most votes is in use.",
         ),
-        Some(NameStatus::None) if is_found => {
+        AnswerStatus::NotFound if is_found => {
             (Tone::Good, "built in", "djdns itself answers this name.")
         }
-        Some(NameStatus::None) => (Tone::Dim, "not found", ""),
-        Some(NameStatus::Outside) => (Tone::Dim, "outside the pages", "No page has this name."),
-        None => (Tone::Dim, &*explanation.status, ""),
+        AnswerStatus::NotFound => (Tone::Dim, "not found", ""),
+        AnswerStatus::OutsidePages => (Tone::Dim, "outside the pages", "No page has this name."),
+        AnswerStatus::Unknown => (Tone::Dim, "unknown", ""),
     };
     let body = html! {
         @if is_found {
@@ -148,9 +150,9 @@ fn answers(resolved: &Resolution, explanation: &Explanation) -> Markup {
                 table .stacked {
                     thead { tr { th { "Name" } th { "Type" } th { "Value" } th .number { "Cached for" } } }
                     tbody {
-                        @for row in &resolved.answers {
+                        @for row in &resolved.records {
                             tr {
-                                td .data { (plain(bare(&row.name))) }
+                                td .data { (plain(&bare(&row.name))) }
                                 td { span .badge .dim { (row.rtype) } }
                                 td .data { code { (plain(&row.data)) } }
                                 td .number .dim { (lasted(row.ttl.into())) }
@@ -160,50 +162,45 @@ fn answers(resolved: &Resolution, explanation: &Explanation) -> Markup {
                 }
             }
         } @else {
-            p { @match &*resolved.rcode {
-                "NXDOMAIN" => "The name does not exist.",
-                "NOERROR" => { "The name has no record of type " (resolved.rtype) "." },
+            p { @match &resolved.code {
+                ResponseCode::NxDomain => "The name does not exist.",
+                ResponseCode::NoError => { "The name has no record of type " (resolved.rtype) "." },
                 rcode => { "The query failed (" (rcode) ")." },
             } }
         }
-        (command(&["resolve", bare(&resolved.name), &resolved.rtype, "--trace"]))
+        (command(&["resolve", &bare(&resolved.name), &resolved.rtype.to_string(), "--trace"]))
     };
-    card(bare(&resolved.name), badge(tone, state), body)
+    card(&bare(&resolved.name), badge(tone, state), body)
 }
 
 /// The pages and resolvers that the answer came through, and the daemon's explanation.
-fn path(
-    console: &mut Console<'_>,
-    resolved: &Resolution,
-    explanation: &Explanation,
-    trace: &Trace,
-) -> Markup {
-    let is_final = NameStatus::parse(&explanation.status) == Some(NameStatus::Sealed);
-    let origin = match explanation.page.as_ref().filter(|_| is_final).zip(trace.set_by) {
-        Some((page, operation)) => history::cited(console, &page.page_id, operation),
+fn path(console: &mut Console<'_>, resolved: &Lookup, explanation: &Explained) -> Markup {
+    let origin = match explanation.page.as_ref().zip(explanation.set_by()) {
+        Some((page, operation)) => history::cited(console, &page.page.to_string(), operation),
         None => html! {},
     };
     let named = |text: &str| sentence(&console.people.named(text));
+    let sentences = explanation.sentences(&|text| console.people.named(text));
     let reasons = html! {
-        @for line in explanation.why.iter().flat_map(|words| words.lines()) { p { (named(line)) } }
-        @for note in &resolved.notes { p { (plain(note)) } }
+        @for line in sentences.iter().flat_map(|words| words.lines()) { p { (sentence(line)) } }
+        @for note in &resolved.note_texts() { p { (plain(note)) } }
     };
     let proofs = html! {
         @for step in &resolved.pages {
             p {
-                (plain(page_name(step))) ", seal " (step.height) ": " (named(&step.proof))
-                @if let Some(id) = &step.operation { "; set by " code { (short(id)) } }
+                (plain(&page_name(step))) ", seal " (step.height) ": " (named(&step.proof_text()))
+                @if let Some(id) = &step.operation { "; set by " code { (id.short()) } }
             }
         }
     };
     // The rows and proposals say in plain words what the reasons say, unless the query failed or left the pages.
-    let is_settled =
-        explanation.page.is_some() && matches!(&*resolved.rcode, "NOERROR" | "NXDOMAIN");
+    let is_settled = explanation.page.is_some()
+        && matches!(resolved.code, ResponseCode::NoError | ResponseCode::NxDomain);
     let body = html! {
         @if !resolved.pages.is_empty() || resolved.forwarded.is_some() {
             ul .rows {
                 @for (n, step) in resolved.pages.iter().enumerate() {
-                    (page_row(step, n.checked_sub(1).map(|above| &resolved.pages[above]), trace))
+                    (page_row(step, n.checked_sub(1).map(|above| &resolved.pages[above])))
                 }
                 (origin)
                 @if let Some(step) = &resolved.forwarded { (upstream_row(step)) }
@@ -211,57 +208,60 @@ fn path(
         }
         @for step in &resolved.pages {
             @if let Some(why) = &step.stale {
-                (notice(Tone::Dim, &format!("{} may be out of date", page_name(step)), fold("Details", html! { p { (named(why)) } })))
+                (notice(Tone::Dim, &format!("{} may be out of date", page_name(step)), fold("Details", html! { p { (named(&why.to_string())) } })))
             }
         }
         @if !is_settled && !reasons.0.is_empty() { div .stack { (reasons) } }
         @if is_settled || !proofs.0.is_empty() {
             (fold("Technical details", html! { div .stack .small .dim { @if is_settled { (reasons) } (proofs) } }))
         }
-        (command(&["explain", bare(&explanation.name)]))
+        (command(&["explain", &bare(&explanation.name)]))
     };
     card("Where the answer comes from", html! {}, body)
 }
 
-fn page_name(step: &PageStep) -> &str {
-    if step.name == "." { "The root page" } else { bare(&step.name) }
+fn page_name(step: &Step) -> String {
+    if step.name.is_root() { "The root page".to_owned() } else { bare(&step.name) }
 }
 
-fn page_row(step: &PageStep, above: Option<&PageStep>, trace: &Trace) -> Markup {
-    let is_proved = trace.unproved.iter().all(|page| page.to_string() != step.page_id);
+fn page_row(step: &Step, above: Option<&Step>) -> Markup {
+    let is_proved = step.proof.is_valid();
     let (tone, state) = match (is_proved, step.forked, &step.stale) {
         (false, ..) => (Tone::Bad, "not verified"),
         (_, Some(_), _) => (Tone::Bad, "contradicts itself"),
         (_, _, Some(_)) => (Tone::Notice, "may be out of date"),
         _ => (Tone::Good, "verified"),
     };
-    let title =
-        html! { a href=(link("page", &[("id", &step.page_id)])) { (plain(page_name(step))) } };
+    let title = html! { a href=(link("page", &[("id", &step.page.to_string())])) { (plain(&page_name(step))) } };
     let details = html! {
         @match above {
             None => "This machine trusts this page.",
-            Some(above) if is_proved => { (plain(page_name(above))) " links to this page." },
+            Some(above) if is_proved => { (plain(&page_name(above))) " links to this page." },
             Some(_) => "The link to this page could not be verified.",
         }
     };
     row(tile(Icon::Page, tone), title, details, badge(tone, state))
 }
 
-fn upstream_row(step: &ForwardedStep) -> Markup {
-    let (tone, title) = match &*step.source {
-        "override" => (Tone::Dim, "A local entry on this machine"),
-        "cache" => (Tone::Dim, "This machine's cache"),
-        "stale" => (Tone::Notice, "An expired answer from this machine's cache"),
-        "failed" => (Tone::Bad, "No upstream resolver responded"),
-        _ => (Tone::Dim, "An upstream resolver"),
+fn upstream_row(step: &Forwarded) -> Markup {
+    let (tone, title) = match step.origin {
+        Origin::Override => (Tone::Dim, "A local entry on this machine"),
+        Origin::Cache => (Tone::Dim, "This machine's cache"),
+        Origin::Expired => (Tone::Notice, "An expired answer from this machine's cache"),
+        Origin::Failed => (Tone::Bad, "No upstream resolver responded"),
+        Origin::Upstream => (Tone::Dim, "An upstream resolver"),
     };
-    let details = html! { @if let Some(from) = &step.upstream { "Answered by " (plain(from)) } };
+    let details = html! { @if let Some((from, _)) = &step.by { "Answered by " (plain(from)) } };
     row(tile(Icon::Globe, tone), html! { (title) }, details, html! {})
 }
 
 /// The proposals that set the name or would change it.
-fn proposals(console: &mut Console<'_>, explanation: &Explanation, seats: &[OwnKey]) -> Markup {
-    let (page, id) = explanation.page.as_ref().map_or(("", ""), |page| (&page.name, &page.page_id));
+fn proposals(console: &mut Console<'_>, explanation: &Explained, seats: &[OwnKey]) -> Markup {
+    let (page, id) = &explanation
+        .page
+        .as_ref()
+        .map(|page| (page.name.to_string(), page.page.to_string()))
+        .unwrap_or_default();
     let items = Item::first(&[], &explanation.operations, &[]);
     html! {
         @if !explanation.operations.is_empty() {
@@ -272,11 +272,11 @@ fn proposals(console: &mut Console<'_>, explanation: &Explanation, seats: &[OwnK
 }
 
 /// The form that proposes or requests a name that does not exist.
-fn request_form(console: &Console<'_>, explanation: &Explanation, seats: &[OwnKey]) -> Markup {
+fn request_form(console: &Console<'_>, explanation: &Explained, seats: &[OwnKey]) -> Markup {
     let (Some(page), Some(owner)) = (&explanation.page, &explanation.owner) else {
         return html! {};
     };
-    let votes = !seats.is_empty();
+    let (owner, votes) = (&owner.to_string(), !seats.is_empty());
     let keys = if votes { seats } else { console.keys.unwrap_or_default() };
     let (verb, act, label) =
         if votes { ("propose", "set", "Propose it") } else { ("request", "ask", "Request it") };
@@ -290,10 +290,10 @@ fn request_form(console: &Console<'_>, explanation: &Explanation, seats: &[OwnKe
         field(label, control, "", error.unwrap_or_default())
     };
     let body = html! {
-        p .dim { "The members of " (plain(bare(&page.name))) " decide." }
+        p .dim { "The members of " (plain(&bare(&page.name))) " decide." }
         @if !keys.is_empty() {
             form method="post" action="do" {
-                (form.marker()) (hidden("page", &page.page_id)) (hidden("owner", owner)) (hidden("type", "A"))
+                (form.marker()) (hidden("page", &page.page.to_string())) (hidden("owner", owner)) (hidden("type", "A"))
                 div .fields {
                     (input("Address", "data", "192.0.2.1", true))
                     (input("Message", "reason", "Optional", false))
@@ -302,7 +302,7 @@ fn request_form(console: &Console<'_>, explanation: &Explanation, seats: &[OwnKe
                 button name="act" value=(act) { (label) }
             }
         }
-        (command(&[verb, bare(&page.name), "set", owner, "A", "ADDRESS"]))
+        (command(&[verb, &bare(&page.name), "set", owner, "A", "ADDRESS"]))
     };
     card("Do you want this name?", html! {}, body)
 }

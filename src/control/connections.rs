@@ -40,15 +40,6 @@ pub struct Route {
     pub relay: Option<String>,
 }
 
-/// A report with the fields of [`Connections`] after its own, for JSON output.
-#[derive(Serialize)]
-pub struct WithConnections<'a, T> {
-    #[serde(flatten)]
-    pub report: &'a T,
-    #[serde(flatten)]
-    pub connections: Option<&'a Connections>,
-}
-
 impl Connections {
     /// Names each peer. `name_of` knows the names of participant keys and node keys.
     pub fn named(mut self, name_of: impl Fn(&str) -> Option<String>) -> Connections {
@@ -67,23 +58,6 @@ impl Connections {
     pub fn name(&self, key: &str) -> String {
         self.route(key).and_then(|route| route.name.clone()).unwrap_or_else(|| stub(key))
     }
-
-    /// "direct", or "relayed by" and the name of the relay.
-    pub fn way(&self, route: &Route) -> String {
-        match &route.relay {
-            Some(relay) => format!("relayed by {}", self.name(relay)),
-            None => "direct".to_owned(),
-        }
-    }
-
-    /// The first `count` peers with their ways, in a line. `None` without peers.
-    pub fn summary(&self, count: usize) -> Option<String> {
-        let one = |route: &Route| format!("{}: {}", self.name(&route.key), self.way(route));
-        let mut listed: Vec<String> = self.routes.iter().take(count).map(one).collect();
-        let more = self.routes.len() - listed.len();
-        listed.extend((more > 0).then(|| format!("{more} more, see `djdns peers`")));
-        (!listed.is_empty()).then(|| listed.join("; "))
-    }
 }
 
 /// The names of a node's participants. Participants with a known name come first.
@@ -96,7 +70,8 @@ fn names(participants: &[String], name_of: impl Fn(&str) -> Option<String>) -> O
     (!names.is_empty()).then(|| names.join(", "))
 }
 
-fn stub(key: &str) -> String {
+/// The first letters of a key.
+pub(crate) fn stub(key: &str) -> String {
     PublicKey::parse(key).map_or_else(|_| key.to_owned(), |key| key.stub())
 }
 
@@ -130,21 +105,5 @@ mod tests {
         let short = connections().summary(1);
         assert_eq!(short.as_deref(), Some("ann: direct; 4 more, see `djdns peers`"));
         assert_eq!(Connections::default().summary(5), None);
-    }
-
-    #[test]
-    fn json_keeps_the_fields_of_the_report() {
-        #[derive(Serialize)]
-        struct Report {
-            node: u8,
-            known: u8,
-        }
-        let json = |connections| {
-            let report = &Report { node: 1, known: 2 };
-            serde_json::to_string(&WithConnections { report, connections }).unwrap()
-        };
-        let connections = connections();
-        assert_eq!(json(None), r#"{"node":1,"known":2}"#);
-        assert!(json(Some(&connections)).starts_with(r#"{"node":1,"known":2,"reachability":{"#));
     }
 }

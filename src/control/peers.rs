@@ -10,23 +10,6 @@ use crate::time::date;
 pub(crate) const ARE_OFF: &str = "peer connections are off\n\
      Restart the daemon without `--listen off` or `listen = \"off\"` below [peers], or with a free port";
 
-/// Says that no peer is connected, and how peers are found.
-pub(crate) fn no_peers(on_lan: bool, in_dht: bool) -> String {
-    let lan = match on_lan {
-        true => "Peers on this network are found automatically",
-        false => "Discovery on this network is off",
-    };
-    let elsewhere = match in_dht {
-        true => {
-            "The DHT is searched for the other nodes of your pages. They connect while they are online"
-        }
-        false => {
-            "To connect to another node, run `djdns beacon --long` there and `djdns connect` with its output here"
-        }
-    };
-    format!("no peer is connected. {lan}\n{elsewhere}")
-}
-
 /// The answer to `djdns peers`.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Peers {

@@ -164,6 +164,13 @@ pub enum Kept {
     Asked,
 }
 
+impl Kept {
+    /// Whether a user of this machine chose the page itself, so that it belongs in the user's lists.
+    pub(crate) fn is_users_choice(self) -> bool {
+        matches!(self, Kept::Trusted | Kept::Used | Kept::Wished | Kept::Brought)
+    }
+}
+
 /// Replaces the name of a page whose log is too damaged to contain it.
 pub const UNKNOWN_NAME: &str = "?";
 

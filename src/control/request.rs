@@ -16,7 +16,11 @@ use super::{
     running::{LogPart, Stats},
 };
 use crate::{
-    api::problem::StatusWithProblems,
+    api::{
+        lookup::{Explained, Lookup},
+        peers::PeerList,
+        status::NodeStatus,
+    },
     features::{
         agents::api::{AgentAnswer, AgentRequest},
         gateway::api::{
@@ -193,12 +197,18 @@ pub enum Request {
     Confirm { page: PageSelector },
     /// Sets whether a page keeps its whole history, or returns to the default (N13).
     KeepHistory { page: PageSelector, is_whole: Option<bool> },
-    /// The site or service of a name, and the origin of its records.
+    /// The site or service of a name.
     Trace { name: Name },
     /// What undoing the latest proposal of these keys would do, on one page or on any. Changes nothing.
     Undo { page: Option<PageSelector>, authors: Vec<RawKey> },
-    /// [`Request::Status`] with the list of problems.
+    /// [`Request::Status`] as data.
     Problems,
+    /// [`Request::Peers`] as data.
+    PeerList,
+    /// [`Request::Resolve`] as data.
+    Lookup { name: Name, rtype: RecordType, offline: bool },
+    /// [`Request::Explain`] as data.
+    Reasons { name: Name },
     /// Waits until the node's count of changes differs from `known`, for at most a minute.
     AwaitChange { known: Option<u64>, milliseconds: u64 },
     /// The news of the clubs of these keys. Without keys, the news for all members.
@@ -332,9 +342,12 @@ pub enum Answer {
     Confirmed(bool),
     /// Whether the page keeps its whole history.
     KeepsHistory(bool),
-    Trace(crate::api::trace::Trace),
+    Trace(Option<crate::api::trace::Web>),
     Undo(Option<Box<crate::api::undo::Undo>>),
-    Problems(Box<StatusWithProblems>),
+    Problems(Box<NodeStatus>),
+    PeerList(Box<PeerList>),
+    Lookup(Box<Lookup>),
+    Reasons(Box<Explained>),
     /// The response to a [`Request::Review`] that accepts data.
     Changes(super::review::ReviewAnswer<crate::api::change::Change>),
     ChangeCount(u64),

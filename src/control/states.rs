@@ -80,19 +80,6 @@ states! {
     }
 }
 
-states! {
-    /// Where a name is answered from, in [`Explanation::status`](super::report::Explanation).
-    NameStatus {
-        Sealed = "sealed",
-        Soft = "soft",
-        Contested = "contested",
-        /// No page has the name.
-        None = "none",
-        /// Upstream resolvers are asked.
-        Outside = "outside",
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -44,7 +44,6 @@ pub(crate) mod stats;
 pub mod status;
 pub(crate) mod superseded;
 mod survey;
-mod trace;
 pub(crate) mod trust;
 mod unchosen;
 mod undo;

@@ -18,7 +18,7 @@ pub(super) fn daemon(node: &Node) -> Option<&Arc<DaemonHandle>> {
 }
 
 /// The API of a node, with its attached daemon if it has one.
-pub(super) fn api(node: &Node) -> Api<'_> {
+pub(crate) fn api(node: &Node) -> Api<'_> {
     Api { node, daemon: daemon(node).map(Arc::as_ref) }
 }
 

@@ -28,6 +28,7 @@ use rustls::{
 use sha2::{Digest, Sha256};
 
 use crate::{
+    api::problem::DaemonProblem,
     config::{file, tls::CertificateFiles},
     dns::{Places, Tls, encrypted::TlsError},
     limits::{
@@ -40,7 +41,6 @@ use crate::{
     },
     store::disk::sync_dir,
     text_file,
-    time::date,
     util::mutex::lock,
 };
 
@@ -100,8 +100,8 @@ pub struct Certificate {
     places: Places,
     tls: Tls,
     shown: Mutex<CertificateInfo>,
-    /// Why the last renewal failed, as a sentence.
-    fault: Mutex<Option<String>>,
+    /// Why the last renewal failed.
+    fault: Mutex<Option<DaemonProblem>>,
 }
 
 /// The facts about a certificate that clients need.
@@ -126,28 +126,15 @@ impl CertificateInfo {
         (self.begins..=self.ends).contains(&now)
     }
 
-    /// A warning if the certificate is not valid yet, has expired, or will expire soon.
-    pub fn warning(&self, now: u64) -> Option<String> {
-        let CertificateInfo { file, begins, ends, is_own, .. } = self;
-        let soon = now.saturating_add(DNS_CERTIFICATE_TOLD.as_secs());
-        let (file, when) = (file.display(), date(*ends));
-        if *begins > now {
-            let begins = date(*begins);
-            return Some(format!(
-                "the certificate {file} is not valid before {begins}\n\
-             Clients refuse it until then. Check this machine's clock"
-            ));
+    /// The problem if the certificate is not valid yet, has expired, or will expire soon.
+    pub(crate) fn problem(&self, now: u64) -> Option<DaemonProblem> {
+        let &CertificateInfo { ref file, begins, ends, is_own, .. } = self;
+        let file = file.display().to_string();
+        if begins > now {
+            return Some(DaemonProblem::CertificateEarly { file, begins });
         }
-        if *is_own || *ends >= soon {
-            return None;
-        }
-        let what = match *ends < now {
-            true => format!("the certificate {file} expired at {when}, and clients refuse it"),
-            false => {
-                format!("the certificate {file} expires at {when}, and clients refuse it then")
-            }
-        };
-        Some(format!("{what}\nRenew it, then run `systemctl reload djdns`"))
+        let is_due = !is_own && ends < now.saturating_add(DNS_CERTIFICATE_TOLD.as_secs());
+        is_due.then_some(DaemonProblem::CertificateExpiring { file, ends, is_expired: ends < now })
     }
 }
 
@@ -173,7 +160,7 @@ impl Certificate {
         let (proof, fault) = load_or_make_unsaved(data_dir, &places, files, now)?;
         let tls = Tls::new(&proof.chain, &proof.key);
         let tls = tls.map_err(|error| unfit(used_files(data_dir, files), error))?;
-        proof.shown.warning(now).iter().for_each(|words| tracing::warn!("{words}"));
+        proof.shown.problem(now).iter().for_each(|words| tracing::warn!("{words}"));
         let (data_dir, shown) = (data_dir.to_owned(), Mutex::new(proof.shown));
         let certificate = Certificate { data_dir, places, tls, shown, fault: Mutex::default() };
         certificate.note(fault.as_ref(), now);
@@ -198,7 +185,7 @@ impl Certificate {
         };
         let replaced = self.tls.replace(&chain, &key);
         let is_other = replaced.map_err(|error| unfit(used_files(&self.data_dir, files), error))?;
-        shown.warning(now).iter().for_each(|words| tracing::warn!("{words}"));
+        shown.problem(now).iter().for_each(|words| tracing::warn!("{words}"));
         *lock(&self.shown) = shown;
         self.note(fault.as_ref(), now);
         Ok(is_other)
@@ -215,14 +202,16 @@ impl Certificate {
 
     /// Records why the renewal failed, for `djdns status`.
     pub fn note(&self, fault: Option<&CertificateFault>, now: u64) {
-        let words = |fault| format!("the certificate was not renewed ({}): {fault}", date(now));
-        *lock(&self.fault) = fault.map(words);
+        let problem = |fault: &CertificateFault| DaemonProblem::CertificateNotRenewed {
+            at: now,
+            cause: fault.to_string(),
+        };
+        *lock(&self.fault) = fault.map(problem);
     }
 
-    /// Problems of the certificate, as sentences.
-    pub fn troubles(&self, now: u64) -> Vec<String> {
+    pub(crate) fn problems(&self, now: u64) -> Vec<DaemonProblem> {
         let fault = lock(&self.fault).clone();
-        fault.into_iter().chain(self.shown().warning(now)).collect()
+        fault.into_iter().chain(self.shown().problem(now)).collect()
     }
 
     pub fn shown(&self) -> CertificateInfo {
@@ -259,7 +248,7 @@ fn load_or_make_unsaved(
 pub fn look(files: &CertificateFiles, now: u64) -> Result<Option<String>, CertificateFault> {
     let LoadedCertificate { chain, key, shown } = load_files(files)?;
     Tls::new(&chain, &key).map_err(|error| unfit(files.clone(), error))?;
-    Ok(shown.warning(now))
+    Ok(shown.problem(now).map(|problem| problem.to_string()))
 }
 
 fn unfit(

@@ -17,12 +17,13 @@ use super::{
     secondaries::Notifier, unused_settings::UnusedSettings,
 };
 use crate::{
-    api::problem::{Outage, Problem, ProblemArea, ProblemKind, Severity},
+    api::problem::{DaemonProblem, Outage, Problem, ProblemKind, SettingProblem},
+    api::status::Upstreams,
     beacon::Beacon,
     config::settings::Settings,
     control::{
         files::SYSTEM_RECORD,
-        running::{EncryptedDoors, Forwarding, Mirror, Rule, UpstreamReport},
+        running::{EncryptedDoors, Mirror, Rule, UpstreamReport},
     },
     dns::{
         Answer, Forward, QueryObserver, Rcode, Resolver, Upstream, View, encrypted::DOH_PATH,
@@ -36,6 +37,7 @@ use crate::{
     runtime::Spawner,
     system,
     util::mutex::lock,
+    util::plural::texts,
 };
 
 /// A running daemon.
@@ -64,7 +66,7 @@ pub struct DaemonHandle {
     /// Sends NOTIFY to secondaries.
     notifier: OnceLock<Arc<Notifier>>,
     /// Why the last reload of the configuration failed.
-    refused: Mutex<Option<String>>,
+    refused: Mutex<Option<Problem>>,
     /// Settings that have no effect.
     pub(super) unused: ArcSwap<UnusedSettings>,
     pub recent: LogBuffer,
@@ -85,11 +87,11 @@ pub struct UpstreamSettings {
     /// The resolvers for a domain and everything below it.
     rules: Vec<(Name, Vec<Upstream>)>,
     from: String,
-    /// Why there is no resolver for names without a rule.
-    no_upstream: Option<String>,
+    /// The resolvers that were left out, if none remains for names without a rule.
+    no_upstream: Option<Vec<String>>,
     left_out: Vec<String>,
     /// Files of this machine that cannot be read.
-    files_left_out: Vec<String>,
+    files_left_out: Vec<SettingProblem>,
 }
 
 #[doc(hidden)]
@@ -163,24 +165,25 @@ impl DaemonHandle {
         self.dns_runtime.spawn(async move { forward.find_loops().await });
     }
 
-    /// Adds a notice about a socket.
-    pub fn note_door(&self, sentence: String) {
-        self.add_socket_problems(vec![Problem::other(ProblemArea::Daemon, sentence)]);
-    }
-
-    pub(super) fn add_socket_problems(&self, problems: Vec<Problem>) {
+    pub(crate) fn add_socket_problems(&self, problems: Vec<Problem>) {
         lock(&self.socket_problems).extend(problems);
     }
 
     /// The problems of sockets, the configuration, certificates, secondaries and standard error.
     pub(crate) fn listener_problems(&self) -> Vec<Problem> {
-        let mut messages = Vec::from_iter(lock(&self.refused).clone());
-        messages.extend(self.certificate().iter().flat_map(|one| one.troubles(system::now())));
-        messages.extend(self.mirrors().into_iter().flatten().flat_map(|mirror| mirror.troubles));
-        messages.extend(features::listener_problems(self));
         let mut problems = lock(&self.socket_problems).clone();
-        problems
-            .extend(messages.iter().map(|message| Problem::other(ProblemArea::Daemon, message)));
+        problems.extend(lock(&self.refused).clone());
+        problems.extend(
+            self.certificate()
+                .iter()
+                .flat_map(|one| one.problems(system::now()))
+                .map(Problem::from),
+        );
+        for Mirror { address, troubles, .. } in self.mirrors().into_iter().flatten() {
+            let problem = |cause| DaemonProblem::Secondary { address: address.clone(), cause };
+            problems.extend(troubles.into_iter().map(problem).map(Problem::from));
+        }
+        problems.extend(features::listener_problems(self));
         problems.extend(log_output::problem());
         problems
     }
@@ -195,18 +198,18 @@ impl DaemonHandle {
             });
         }
         problems.extend(self.witness.is_logging().then(|| Problem::new(ProblemKind::QueryLogOn)));
-        problems.extend(self.asked.load().problems(&self.forward.upstreams(), Clock::read()));
+        problems.extend(self.upstream_problems());
         problems
     }
 
-    /// Notices about settings that have no effect, and about files that are left out.
-    pub(crate) fn unused_settings(&self, node: &Node) -> Vec<String> {
-        [self.unused.load().notices(node), self.asked.load().files_left_out.clone()].concat()
+    /// Settings that have no effect, and files that are left out.
+    pub(crate) fn unused_settings(&self, node: &Node) -> Vec<SettingProblem> {
+        [self.unused.load().problems(node), self.asked.load().files_left_out.clone()].concat()
     }
 
     /// Records why the configuration was not reloaded, or `None` after a successful reload.
-    pub fn set_refused(&self, why: Option<String>) {
-        *lock(&self.refused) = why;
+    pub(crate) fn set_reload_problem(&self, problem: Option<Problem>) {
+        *lock(&self.refused) = problem;
     }
 
     /// Sets the notifier of secondaries.
@@ -295,21 +298,20 @@ impl DaemonHandle {
             .block_on(async { follow::follow(view, begun, wanted, &self.forward).await })
     }
 
-    /// The upstream resolvers, their state, and problems with them.
-    pub fn forwarding(&self) -> Forwarding {
-        let asked = self.asked.load();
-        let servers = self.forward.upstreams();
-        let clock = Clock::read();
-        let problems = asked.problems(&servers, clock);
-        Forwarding {
+    /// The upstream resolvers and their state.
+    pub(crate) fn upstreams(&self) -> Upstreams {
+        let (asked, clock) = (self.asked.load(), Clock::read());
+        Upstreams {
             from: asked.from.clone(),
-            upstreams: servers.iter().map(|server| report(server, clock)).collect(),
-            usual: texts(&asked.defaults),
+            all: self.forward.upstreams().iter().map(|server| report(server, clock)).collect(),
+            defaults: texts(&asked.defaults),
             rules: asked.rules.iter().map(rule).collect(),
             left_out: asked.left_out.clone(),
-            works: problems.iter().all(|problem| problem.severity < Severity::Error),
-            troubles: texts(&problems),
         }
+    }
+
+    pub(crate) fn upstream_problems(&self) -> Vec<Problem> {
+        self.asked.load().problems(&self.forward.upstreams(), Clock::read())
     }
 }
 
@@ -339,7 +341,7 @@ impl UpstreamSettings {
             defaults: settings.upstreams.usual().to_vec(),
             rules: settings.rules.clone(),
             from: settings.upstreams_from.to_string(),
-            no_upstream: settings.nobody.as_ref().map(ToString::to_string),
+            no_upstream: settings.nobody.as_ref().map(|nothing| texts(&nothing.left_out)),
             left_out: settings.left_out.iter().map(ToString::to_string).collect(),
             files_left_out: settings.files_left_out(Path::new("/")),
         }
@@ -353,8 +355,8 @@ impl UpstreamSettings {
 
     /// The problems of the resolvers for names without a rule, and all loops.
     fn default_problems(&self, servers: &[Server], clock: Clock) -> Vec<ProblemKind> {
-        if self.no_upstream.is_some() {
-            return vec![ProblemKind::NoUpstream { reason: self.no_upstream.clone() }];
+        if let Some(left_out) = self.no_upstream.clone() {
+            return vec![ProblemKind::NoUpstream { left_out }];
         }
         let defaults = servers.iter().filter(|server| self.defaults.contains(&server.upstream));
         let (looped, asked): (Vec<&Server>, Vec<&Server>) = defaults.partition(|one| one.looped);
@@ -371,7 +373,7 @@ impl UpstreamSettings {
             });
         let mut kinds: Vec<ProblemKind> = loops.collect();
         if !works && asked.is_empty() {
-            kinds.insert(0, ProblemKind::NoUpstream { reason: None });
+            kinds.insert(0, ProblemKind::UpstreamsDropped);
         } else if !works {
             let is_refused = gone.iter().any(|server| server.refusal.is_some());
             kinds
@@ -402,10 +404,6 @@ fn report(server: &Server, clock: Clock) -> UpstreamReport {
 
 fn rule((domain, upstreams): &(Name, Vec<Upstream>)) -> Rule {
     Rule { domain: domain.to_string(), upstreams: texts(upstreams) }
-}
-
-fn texts(list: &[impl ToString]) -> Vec<String> {
-    list.iter().map(ToString::to_string).collect()
 }
 
 /// The problem if all resolvers of a rule fail.
@@ -445,7 +443,7 @@ mod tests {
     use std::time::Duration;
 
     use super::*;
-    use crate::dns::forward::pool::Pool;
+    use crate::{api::problem::Severity, dns::forward::pool::Pool};
 
     const CLOCK: Clock = Clock { now: 1_800_000_100, ticks: 100_000 };
 
@@ -525,11 +523,9 @@ mod tests {
             pool.answered(1, Duration::from_millis(1));
         };
         check(&asked(), back, true, &["192.0.2.1 has not responded"]);
-        let empty = UpstreamSettings {
-            no_upstream: Some("no resolver".to_owned()),
-            ..UpstreamSettings::default()
-        };
-        check(&empty, |_| (), false, &["no resolver"]);
+        let empty =
+            UpstreamSettings { no_upstream: Some(Vec::new()), ..UpstreamSettings::default() };
+        check(&empty, |_| (), false, &["no upstream resolver is known"]);
     }
 
     #[test]

@@ -1,11 +1,6 @@
 //! The console, health check and Prometheus metrics that the daemon serves over HTTP.
 
-use std::{
-    collections::BTreeMap,
-    io,
-    net::{IpAddr, SocketAddr},
-    sync::Arc,
-};
+use std::{collections::BTreeMap, io, net::IpAddr, sync::Arc};
 
 use anyhow::bail;
 use arc_swap::ArcSwap;
@@ -18,18 +13,19 @@ use super::{
     log_output,
 };
 use crate::{
+    api::problem::{BindFailure, DaemonProblem, Problem},
     config::door::HttpListen,
     control::{
+        connections::stub,
         people,
         running::{Mirror, MirrorStats, PageStats, PeerStats, Stats, Times, UpstreamReport},
         server::Session,
     },
-    dns::{Access, port_owner},
+    dns::Access,
     http::{
         Asked, Health, Http, List, Serving, StatusProvider,
         metrics::{Family, Histogram},
     },
-    key::PublicKey,
     limits::METRICS_PAGES_MAX,
     node::Node,
     text::problem::{details, summary},
@@ -48,13 +44,17 @@ struct StatusSource {
     console: ConsoleHook,
 }
 
-/// Binds the HTTP socket, if one is configured. If that fails, returns a notice, and DNS is served
+/// Binds the HTTP socket, if one is configured. If that fails, adds a problem, and DNS is served
 /// without HTTP.
 ///
 /// # Errors
 /// The address is reachable from other machines and no access list covers it.
-pub fn bind(listen: HttpListen, access: &Access) -> anyhow::Result<(Option<Http>, Option<String>)> {
-    let Some(address) = listen.address() else { return Ok((None, None)) };
+pub fn bind(
+    listen: HttpListen,
+    access: &Access,
+    problems: &mut Vec<Problem>,
+) -> anyhow::Result<Option<Http>> {
+    let Some(address) = listen.address() else { return Ok(None) };
     if !access.covers(address) {
         bail!(
             "other machines can reach HTTP on {address}\n\
@@ -62,10 +62,8 @@ pub fn bind(listen: HttpListen, access: &Access) -> anyhow::Result<(Option<Http>
              127.0.0.1 or [::1] with --http"
         );
     }
-    Ok(match Http::bind(address) {
-        Ok(http) => (Some(http), None),
-        Err(error) => (None, Some(bind_notice(address, &error))),
-    })
+    let failed = |error| DaemonProblem::NoHttp(BindFailure::of_tcp(address, &error)).into();
+    Ok(Http::bind(address).map_err(|error| problems.push(failed(error))).ok())
 }
 
 /// Serves HTTP to the clients that may also query DNS, until the result is dropped.
@@ -86,25 +84,6 @@ pub fn serve(
     Ok(serving)
 }
 
-/// Why a TCP address cannot be bound, with the program that has it.
-pub(crate) fn bind_failure(address: SocketAddr, error: &io::Error) -> String {
-    match error.kind() {
-        io::ErrorKind::AddrInUse => {
-            let by = port_owner::of("tcp", address);
-            format!("{address} is taken{}", by.map_or_else(String::new, |by| format!(" by {by}")))
-        }
-        _ => format!("{address}: {error}"),
-    }
-}
-
-fn bind_notice(address: SocketAddr, error: &io::Error) -> String {
-    let why = bind_failure(address, error);
-    format!(
-        "HTTP and its metrics are off: {why}\n\
-         Choose another address with --http or `http = \"127.0.0.1:8054\"`, or `off`"
-    )
-}
-
 impl StatusProvider for StatusSource {
     fn metrics(&self) -> Vec<Family> {
         let mut families = families(&stats(&self.node, &self.daemon));
@@ -118,20 +97,19 @@ impl StatusProvider for StatusSource {
     /// Fails only if page names do not resolve. A probe restarts a failing daemon, which does not
     /// help against a lost network or missing votes.
     fn health(&self) -> Health {
-        let report = Api::new(&self.node, &self.daemon).status_with_problems();
+        let report = Api::new(&self.node, &self.daemon).node_status();
         let names = keys::names(&self.node);
         let name = |word: &str| {
             let (key, name) = names.iter().find(|(key, _)| key == word)?;
             // Several people may choose one name.
-            let stub = PublicKey::parse(key).map_or_else(|_| key.clone(), |key| key.stub());
-            Some(format!("{name} ({stub})"))
+            Some(format!("{name} ({})", stub(key)))
         };
         let words = [summary(&report.problems)]
             .into_iter()
             .chain(details(&report.problems).map(ToString::to_string))
             .map(|sentence| crate::control::plain_text::one_line(&people::named(&sentence, name)))
             .collect();
-        Health { serves: report.status.resolves, words }
+        Health { serves: report.resolves, words }
     }
 
     /// The console replaces these tables.

@@ -22,6 +22,7 @@ use super::{
     unused_settings::Start,
 };
 use crate::{
+    api::problem::Problem,
     config::{
         Config, ConfigError,
         content::Content,
@@ -263,8 +264,8 @@ impl LiveConfig {
     }
 
     /// Records why the reload failed, for `djdns status`, or `None` after a successful one.
-    pub fn record_refusal(&self, why: Option<String>) {
-        self.daemon.get().inspect(|running| running.set_refused(why.clone()));
+    pub fn record_refusal(&self, problem: Option<Problem>) {
+        self.daemon.get().inspect(|running| running.set_reload_problem(problem));
     }
 
     /// Renews the self-signed certificate if it is due, or loads the operator's files, which may

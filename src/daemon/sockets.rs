@@ -11,14 +11,13 @@ use anyhow::{Context, anyhow};
 
 use super::{ServeOptions, http, log_output};
 use crate::{
-    api::problem::{Problem, ProblemArea, ProblemKind},
+    api::problem::{BindFailure, BindReason, Problem, ProblemKind},
     config::door::HttpListen,
     dns::{Access, Encrypted, ListenError, Listeners, is_present},
     features,
     http::Http,
     os::{platform::Platform, privileges, service_manager},
     peers::sockets::PeerSockets,
-    text::error::listen::{fallback_notice, with_cause},
 };
 
 /// All bound sockets, with notices about those that could not be bound.
@@ -28,10 +27,10 @@ pub struct BoundSockets {
     pub(super) http: Option<Http>,
     pub(super) features: features::Sockets,
     pub(super) peers: Vec<UdpSocket>,
-    /// Each failure with its fallback and remedy, as sentences.
+    /// The sockets that could not be bound.
+    pub(super) problems: Vec<Problem>,
+    /// The same as sentences.
     pub notes: Vec<String>,
-    /// Whether the first note says that port 53 could not be bound.
-    lacks_default_port: bool,
 }
 
 #[doc(hidden)]
@@ -61,13 +60,12 @@ pub(crate) fn open_with(
     let access = Access::new(options.config.allow.clone());
     access.check(&bound.listeners.doors())?;
     bound.encrypted = encrypted(options, &access)?;
-    let (http, note) = http::bind(options.http, &access)?;
-    bound.http = http;
-    bound.notes.extend(note);
-    bound.features = features::Sockets::bind(options, web, &access, &mut bound.notes)?;
-    let PeerSockets { sockets, notes } = PeerSockets::open(&options.listen);
+    bound.http = http::bind(options.http, &access, &mut bound.problems)?;
+    bound.features = features::Sockets::bind(options, web, &access, &mut bound.problems)?;
+    let PeerSockets { sockets, problems } = PeerSockets::open(&options.listen);
     bound.peers = sockets;
-    bound.notes.extend(notes);
+    bound.problems.extend(problems);
+    bound.notes = bound.problems.iter().map(Problem::to_string).collect();
     // A system without capabilities refuses, and has none to drop.
     if let Err(error) = privileges::give_up() {
         tracing::warn!(%error, "cannot drop the privileges of this process");
@@ -97,20 +95,9 @@ impl BoundSockets {
         self.listeners.addresses()
     }
 
-    /// The notes as problems.
-    pub(super) fn problems(&self) -> Vec<Problem> {
-        let mut notes = self.notes.iter().cloned();
-        let port = if self.lacks_default_port { notes.next() } else { None };
-        let port =
-            port.map(|message| Problem::new(ProblemKind::DefaultPortUnavailable { message }));
-        port.into_iter()
-            .chain(notes.map(|note| Problem::other(ProblemArea::Daemon, note)))
-            .collect()
-    }
-
     /// Prints the notices.
     pub(super) fn print_notes(&self, options: &ServeOptions) {
-        self.notes.iter().for_each(|note| log_output::line(&format!("djdns: {note}")));
+        self.problems.iter().for_each(|problem| log_output::line(&format!("djdns: {problem}")));
         for absent in options.dns.iter().filter(|address| !is_present(address.ip())) {
             log_output::line(&format!(
                 "djdns: this machine does not have the address {} now. DNS is answered there once the address \
@@ -129,8 +116,27 @@ impl BoundSockets {
 
     /// Sockets for plain DNS only, without notices.
     fn dns_only(listeners: Listeners) -> BoundSockets {
-        let (encrypted, http, features, peers, notes, lacks_default_port) = Default::default();
-        BoundSockets { listeners, encrypted, http, features, peers, notes, lacks_default_port }
+        let (encrypted, http, features, peers, problems, notes) = Default::default();
+        BoundSockets { listeners, encrypted, http, features, peers, problems, notes }
+    }
+
+    /// Sockets for plain DNS that lack port 53 of `wanted`, and answer on `instead`.
+    fn instead_of(
+        wanted: SocketAddr,
+        error: &ListenError,
+        listeners: Listeners,
+        instead: SocketAddr,
+    ) -> BoundSockets {
+        let (reason, is_udp) = match error {
+            ListenError::Taken { holder, transport, .. } => {
+                (BindReason::Taken(holder.clone()), *transport == "udp")
+            }
+            ListenError::NotAllowed(_) => (BindReason::NotAllowed, true),
+            _ => (BindReason::Other, true),
+        };
+        let failure = BindFailure { address: wanted, is_udp, reason, cause: sentence(error) };
+        let problems = vec![Problem::new(ProblemKind::DefaultPortUnavailable { failure, instead })];
+        BoundSockets { problems, ..BoundSockets::dns_only(listeners) }
     }
 
     /// The sockets passed by systemd and those in the options, or else the defaults.
@@ -158,26 +164,15 @@ impl BoundSockets {
             Ok(listeners) => listeners,
             Err(error) => {
                 let second = SocketAddr::new(v4.ip(), FALLBACK_PORT);
-                let listeners = bind(&[second]).with_context(|| with_cause(&error))?;
-                return Ok(BoundSockets {
-                    notes: vec![fallback_notice(Platform::CURRENT, &error, second)],
-                    lacks_default_port: true,
-                    ..BoundSockets::dns_only(listeners)
-                });
+                let listeners = bind(&[second]).with_context(|| sentence(&error))?;
+                return Ok(BoundSockets::instead_of(v4, &error, listeners, second));
             }
         };
         Ok(match Listeners::bind(&[v6]) {
             Ok(more) => BoundSockets::dns_only(listeners.and(more)),
             // Without IPv6 on this machine, IPv4 is enough.
             Err(ListenError::NoSuchAddress(_)) => BoundSockets::dns_only(listeners),
-            Err(error) => {
-                let note = format!("{}. DNS is answered on {v4} only", with_cause(&error));
-                BoundSockets {
-                    notes: vec![note],
-                    lacks_default_port: true,
-                    ..BoundSockets::dns_only(listeners)
-                }
-            }
+            Err(error) => BoundSockets::instead_of(v6, &error, listeners, v4),
         })
     }
 }
@@ -238,8 +233,13 @@ fn root_notice(mut addresses: impl Iterator<Item = SocketAddr>) -> String {
     )
 }
 
-#[cfg(test)]
-#[cfg(all(target_os = "linux", not(feature = "portable")))]
+/// An error with its cause, in one line.
+fn sentence(error: &ListenError) -> String {
+    let source = std::error::Error::source(error);
+    source.map_or_else(|| error.to_string(), |source| format!("{error}: {source}"))
+}
+
+#[cfg(all(test, target_os = "linux", not(feature = "portable")))]
 mod tests {
     use super::*;
 

@@ -1,4 +1,4 @@
-//! Notices about settings that have no effect in the running daemon.
+//! Finds settings that have no effect in the running daemon.
 //!
 //! Besides what `djdns config check` refuses, these depend on the options, the listeners and the pages.
 
@@ -6,6 +6,7 @@ use std::{env, net::SocketAddr};
 
 use super::ServeOptions;
 use crate::{
+    api::problem::SettingProblem,
     config::{Config, door::HttpListen, unused, web},
     node::Node,
     page::name::Name,
@@ -19,14 +20,14 @@ pub(super) struct Start {
     /// Whether other machines can reach a listener for clients.
     is_reachable: bool,
     is_encrypted: bool,
-    /// Notices about options.
-    notices: Vec<String>,
+    /// Options that have no effect.
+    problems: Vec<SettingProblem>,
 }
 
 /// The settings in force, as far as they may be without effect.
 #[derive(Default)]
 pub(crate) struct UnusedSettings {
-    notices: Vec<String>,
+    problems: Vec<SettingProblem>,
     rules: Vec<Name>,
     public: Vec<Name>,
 }
@@ -43,7 +44,7 @@ impl Start {
             web: web::load(&options.config).unwrap_or_default(),
             is_reachable: listeners.any(|address| !address.ip().to_canonical().is_loopback()),
             is_encrypted: !options.encrypted.is_empty(),
-            notices: peers.map(|message| format!("--peer: {message}")).collect(),
+            problems: peers.map(|error| SettingProblem::PeerArgument { error }).collect(),
         }
     }
 
@@ -55,24 +56,20 @@ impl Start {
     /// Checks a configuration that was just read. `pending` are its changed settings that need a restart.
     pub fn check(&self, config: &Config, pending: &[&str]) -> UnusedSettings {
         let env = |name: &str| env::var_os(name);
-        let mut notices = self.notices.clone();
-        notices.extend(config.unused(&env).iter().map(ToString::to_string));
-        notices.extend(config.overlooked_files(&env));
+        let mut problems = [self.problems.clone(), config.problems(&env)].concat();
         if !pending.is_empty() {
-            notices.push(format!("changed settings need a restart: {}", pending.join(", ")));
+            let settings = pending.iter().map(ToString::to_string).collect();
+            problems.push(SettingProblem::RestartNeeded { settings });
         }
         if !config.allow.is_empty() && !self.is_reachable {
-            let notice = "`allow` has no effect: djdns listens only on localhost. Add an address of this machine to `dns`";
-            notices.push(notice.to_owned());
+            problems.push(SettingProblem::AllowUnused);
         }
         if config.tls_cert.is_some() && !self.is_encrypted {
-            let notice =
-                "`tls-cert` has no effect: encrypted DNS is off. Set `dot`, `doh` or `doq`";
-            notices.push(notice.to_owned());
+            problems.push(SettingProblem::CertificateUnused);
         }
-        notices.iter().for_each(|notice| tracing::warn!("{notice}"));
+        problems.iter().for_each(|problem| tracing::warn!("{problem}"));
         UnusedSettings {
-            notices,
+            problems,
             rules: config.rules.keys().map(|domain| domain.0.clone()).collect(),
             public: config.public.keys().map(|domain| domain.0.clone()).collect(),
         }
@@ -80,21 +77,21 @@ impl Start {
 }
 
 impl UnusedSettings {
-    /// All notices, for the pages that the node has now.
-    pub fn notices(&self, node: &Node) -> Vec<String> {
-        let mut notices = self.notices.clone();
+    /// All problems, for the pages that the node has now.
+    pub fn problems(&self, node: &Node) -> Vec<SettingProblem> {
+        let mut problems = self.problems.clone();
         // The root page has only some top-level domains.
-        let rules = self.rules.iter().filter(|domain| !domain.is_root());
-        notices.extend(rules.filter(|domain| node.is_answered_by_page(domain)).map(|domain| {
-            format!("the rule for {domain} has no effect: a page answers this domain")
-        }));
+        let rules = self
+            .rules
+            .iter()
+            .filter(|domain| !domain.is_root() && node.is_answered_by_page(domain));
+        problems.extend(rules.cloned().map(|domain| SettingProblem::RuleUnused { domain }));
         if !self.public.is_empty() && !node.is_loading() {
             let pages = node.pages();
             let is_absent = |name: &&Name| pages.iter().all(|page| page.page().name() != *name);
-            notices.extend(self.public.iter().filter(is_absent).map(|name| {
-                format!("{name} in [public] has no effect: there is no page with this name")
-            }));
+            let absent = self.public.iter().filter(is_absent).cloned();
+            problems.extend(absent.map(|page| SettingProblem::PublicPageMissing { page }));
         }
-        notices
+        problems
     }
 }

@@ -14,6 +14,7 @@ pub(crate) mod host;
 pub(crate) mod http;
 pub(crate) mod limits;
 pub(crate) mod origin;
+mod text;
 
 pub(crate) use origin::Origin;
 

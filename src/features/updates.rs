@@ -129,6 +129,9 @@ pub(crate) trait Updates: Send + Sync {
         false
     }
 
+    /// Records whether the time of a signed update could be stored. Without that, signed updates are refused.
+    fn record_time_error(&self, _error: Option<String>) {}
+
     /// Queues an update whose sender has proved the credential. Updates are applied in the order of
     /// the calls, also if the result is never awaited.
     fn apply(&self, credential: Arc<Credential>, update: Update) -> Applying;

@@ -11,10 +11,8 @@ use super::{
     sentence,
 };
 use crate::{
-    api::{
-        error::seal::SealError,
-        problem::{Problem, ProblemKind},
-    },
+    api::error::seal::SealError,
+    api::problem::{HeldBack, Problem, ProblemKind},
     governance::{
         Governance,
         height::{Clocks, News, OpenHeight, OpenRounds, Stepped},
@@ -30,6 +28,12 @@ use crate::{
 
 /// Nodes with contradicting votes that are remembered of each page (choice: a few lines of a report).
 const CONTRADICTING_KEPT_MAX: usize = 8;
+
+impl HeldBack {
+    fn of(self, page: &Governance) -> Problem {
+        Problem::new(ProblemKind::SealHeldBack { page: page.page().name().clone(), reason: self })
+    }
+}
 
 impl Node {
     /// Does what this node can do now for the next seal of a page. Returns whether there is a new one.
@@ -49,7 +53,7 @@ impl Node {
         let electorate = height.electorate();
         let power = electorate.power.get(&self.key().raw()).copied().unwrap_or_default();
         let is_alone = power >= electorate.quorum;
-        let behind = is_alone.then(|| self.behind_message(state, &page)).flatten();
+        let behind = is_alone.then(|| self.behind_problem(state, &page)).flatten();
         let is_delayed = || behind.is_some() || self.must_wait_to_seal(id);
         match is_due && power > 0 && !(is_alone && is_delayed()) {
             true => height.start(self.ticks()),
@@ -64,16 +68,10 @@ impl Node {
         };
         if must_wait {
             tracing::debug!(page = %id, "waits: {height}");
-            let restored = state.restored_message(&page).filter(|_| !is_alone);
+            let restored = (!is_alone && state.is_restored(id)).then_some(HeldBack::Restored);
+            let reason = height.is_doubled().then_some(HeldBack::KeyUsedTwice).or(restored);
             let held = state.of(id);
-            let doubled = height.is_doubled().then(|| {
-                format!(
-                    "this node does not vote on {}: another node has the same key, and votes with it\n\
-                     Stop one of the two nodes, or give it its own data directory",
-                    page.page().name()
-                )
-            });
-            held.held_back = doubled.or(restored).or(behind);
+            held.held_back = reason.map(|reason| reason.of(&page)).or(behind);
             held.next_seal = Some(now.saturating_add(1)).filter(|_| is_due).or(held.next_seal);
             held.height = Some(height);
             // The others are to be asked what they know.
@@ -85,15 +83,17 @@ impl Node {
         state.of(id).has_recalled |= power > 0 && !is_alone;
         let said = self.logged_statements(&page);
         let mut held_back = None;
-        let mut may_propose =
-            |proposal: &SealProposal| match self.may_sign(&page, proposal, is_alone, now) {
-                Ok(()) => true,
-                Err(why) => {
-                    tracing::debug!(page = %id, "not sealed: {why}");
-                    held_back = Some(why);
-                    false
-                }
-            };
+        let mut may_propose = |proposal: &SealProposal| match self
+            .may_sign(&page, proposal, is_alone, now)
+            .map_err(|reason| reason.of(&page))
+        {
+            Ok(()) => true,
+            Err(why) => {
+                tracing::debug!(page = %id, "not sealed: {why}");
+                held_back = Some(why);
+                false
+            }
+        };
         let proposed = height.own_proposal();
         let stepped = height.step(&page, &self.key, clocks, &said, &mut may_propose);
         let Stepped { has_spoken, decided } = stepped;
@@ -146,7 +146,7 @@ impl Node {
             return Some(known);
         }
         let mut height =
-            self.restore_height(page).map_err(|why| held.held_back = Some(why)).ok()?;
+            self.restore_height(page).map_err(|why| held.held_back = Some(why.of(page))).ok()?;
         self.load_carried(held, &id, &mut height);
         Some(height)
     }
@@ -155,27 +155,27 @@ impl Node {
     ///
     /// # Errors
     /// The journal is damaged, or it is ahead of the page: this node has voted there before (S5).
-    fn restore_height(&self, page: &Governance) -> Result<OpenHeight, String> {
+    fn restore_height(&self, page: &Governance) -> Result<OpenHeight, HeldBack> {
         let (id, key, next) = (page.page().id(), self.key(), page.page().height() + 1);
-        let damaged = |refusal| format!("the journal of this node's votes is damaged: {refusal}");
+        let unreadable = |error| HeldBack::JournalUnreadable { cause: sentence(error).message };
         let journal = self.store.open_height(&id, &key.raw());
-        let journal = journal.map_err(|error| sentence(error).message)?;
+        let journal = journal.map_err(unreadable)?;
         let restored = journal.as_ref().map(|journal| OpenHeight::restore(page, &key, journal));
-        let restored = restored.transpose().map_err(damaged)?.flatten();
+        let restored = restored
+            .transpose()
+            .map_err(|refusal| HeldBack::JournalDamaged { cause: refusal.to_string() })?
+            .flatten();
         let height = restored.unwrap_or_else(|| OpenHeight::new(page, &key));
         let electorate = height.electorate();
         // A node that seals alone checks each of its seals against the journal.
         if electorate.power.get(&key.raw()).is_none_or(|power| *power >= electorate.quorum) {
             return Ok(height);
         }
-        let sealed = self.store.vote(&id, &key.raw()).map_err(|error| sentence(error).message)?;
+        let sealed = self.store.vote(&id, &key.raw()).map_err(unreadable)?;
         let open = journal.as_deref().and_then(OpenHeight::height_in).filter(|open| *open > next);
         match open.max(sealed.map(|vote| vote.height)).filter(|voted| *voted >= next) {
             None => Ok(height),
-            Some(voted) => {
-                let name = page.page().name().clone();
-                Err(SealError::VotedAhead { name, voted, height: next - 1 }.to_string())
-            }
+            Some(voted) => Err(HeldBack::VotedAlready { voted, height: next - 1 }),
         }
     }
 
@@ -188,7 +188,8 @@ impl Node {
         let time = self.seal_time(&page, now);
         let (record, proposal) =
             page.seal_alone_early(&self.key, time).map_err(|why| why.to_string())?;
-        self.may_sign(&page, &proposal, true, now)?;
+        self.may_sign(&page, &proposal, true, now)
+            .map_err(|reason| reason.of(&page).to_string())?;
         if !self.write_seal(state, &record, &proposal, now) {
             return Err(SealError::NotWritten.to_string());
         }

@@ -10,7 +10,7 @@ use std::{collections::BTreeMap, sync::Arc};
 
 use super::{Node, NodeNotice, Reopening, log::replay::WholeRefusal, memory::TooLarge};
 use crate::{
-    api::problem::{Problem, ProblemArea, ProblemKind},
+    api::problem::{LogDamage, Problem, ProblemKind},
     control::{
         report::{PageSummary, UNKNOWN_NAME},
         request::PageSelector,
@@ -104,18 +104,22 @@ impl Node {
     pub(crate) fn keep_damage(&self, id: &Id, error: &Reopening) {
         let genesis = self.stored_genesis(id);
         let (what, is_repairable) = (fault_of(error), is_repairable(error, genesis.as_ref()));
-        let sentence = match error {
-            Reopening::Store(StoreError::Damaged(fault)) => fault.to_string(),
-            error => format!("page {id} is not served: {error}"),
+        let (sentence, damage) = match error {
+            Reopening::Store(StoreError::Damaged(fault)) => {
+                (fault.to_string(), LogDamage::Bytes(fault.clone()))
+            }
+            error => (
+                format!("page {id} is not served: {error}"),
+                LogDamage::Refused { cause: error.to_string() },
+            ),
         };
         let name = self.damaged_name(id, genesis.as_ref());
-        let of = name.as_ref().map_or(String::new(), |name| format!("{name}, "));
-        let notice = match error {
-            Reopening::Store(StoreError::Damaged(_)) => {
-                format!("{of}page {id}, is not available: {sentence}")
-            }
-            _ => format!("{of}{sentence}"),
-        };
+        let notice = Problem::new(ProblemKind::PageDamaged {
+            page: *id,
+            name: name.clone(),
+            is_trusted: false,
+            damage,
+        });
         let demonstration = genesis.is_some_and(|genesis| genesis.raw().demonstration);
         let damage = Damage { page: *id, name, demonstration, is_repairable, what, sentence };
         self.store_damage(id, damage, notice);
@@ -124,12 +128,12 @@ impl Node {
     /// Marks a stored page as too large. Its log stays as it is.
     pub(super) fn keep_too_large(&self, id: &Id, refusal: &TooLarge) {
         let name = self.damaged_name(id, self.stored_genesis(id).as_ref());
-        let title = name.as_ref().map_or_else(|| format!("page {}", id.short()), Name::to_string);
-        let sentence = format!(
-            "{title} is {TOO_LARGE}, and is not served\n{}. Its files are unchanged",
-            refusal.advice()
-        );
-        let (what, notice) = (TOO_LARGE.to_owned(), sentence.clone());
+        let notice = Problem::new(ProblemKind::PageTooLarge {
+            page: *id,
+            name: name.clone(),
+            limit: refusal.advice(),
+        });
+        let (what, sentence) = (TOO_LARGE.to_owned(), notice.to_string());
         self.store_damage(
             id,
             Damage { page: *id, name, demonstration: false, is_repairable: false, what, sentence },
@@ -146,30 +150,24 @@ impl Node {
     /// The node's notices as problems. Each damaged page has a notice.
     pub(crate) fn damage_problems(&self) -> Vec<Problem> {
         let state = self.state();
-        let problem = |notice: &NodeNotice| {
-            let message = notice.text.clone();
-            let damage = notice.page.and_then(|page| state.pages.get(&page)?.damage.as_ref());
-            let Some(Damage { page, what, .. }) = damage else {
-                return Problem::other(ProblemArea::Storage, message);
-            };
-            let (page, is_trusted) = (*page, state.anchors.values().any(|id| id == page));
-            Problem::new(if what == TOO_LARGE {
-                ProblemKind::PageTooLarge { page, message }
-            } else {
-                ProblemKind::PageDamaged { page, is_trusted, message }
-            })
-        };
-        state.notices.iter().map(problem).collect()
+        let mut problems: Vec<Problem> =
+            state.notices.iter().map(|notice| notice.problem.clone()).collect();
+        for problem in &mut problems {
+            if let ProblemKind::PageDamaged { page, is_trusted, .. } = &mut problem.kind {
+                *is_trusted = state.anchors.values().any(|id| id == page);
+            }
+        }
+        problems
     }
 
     fn damaged_name(&self, id: &Id, genesis: Option<&Genesis>) -> Option<Name> {
         genesis.map(|genesis| genesis.raw().name.clone()).or_else(|| self.trusted_as(id))
     }
 
-    fn store_damage(&self, id: &Id, damage: Damage, notice: String) {
+    fn store_damage(&self, id: &Id, damage: Damage, problem: Problem) {
         // A notice, not a log line: commands for other pages leave it out.
         let mut state = self.state();
-        state.notices.push(NodeNotice { page: Some(*id), text: notice });
+        state.notices.push(NodeNotice { page: Some(*id), problem });
         let page = state.of(id);
         page.damage = Some(damage);
         page.image = None;

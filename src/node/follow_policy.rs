@@ -16,6 +16,7 @@ use std::{
 use super::{Node, sentence};
 use crate::{
     api::error::page::PageError,
+    api::problem::StorageProblem,
     control::{
         report::Following,
         request::{Failure, WishChange},
@@ -47,17 +48,19 @@ pub type Wishes = FollowPolicies;
 type Listener = Box<dyn Fn(&Id, Wish) + Send + Sync>;
 
 impl FollowPolicies {
-    /// Reads the stored settings. If they are damaged, returns [`USUAL`] for every page and a
-    /// message.
+    /// Reads the stored settings. If they are damaged, returns [`USUAL`] for every page and the
+    /// problem.
     ///
     /// # Errors
     /// Disk errors.
-    pub fn open(store: &Store) -> Result<(FollowPolicies, Option<String>), StoreError> {
+    pub(crate) fn load(
+        store: &Store,
+    ) -> Result<(FollowPolicies, Option<StorageProblem>), StoreError> {
         let (rows, warning) = match read(&store.load(files::FOLLOW_POLICIES)) {
             Ok(rows) => (rows, None),
             Err(line) => {
                 store.give_up_file(files::FOLLOW_POLICIES)?;
-                (BTreeMap::new(), Some(format!("line {line} of the file `wishes` is damaged")))
+                (BTreeMap::new(), Some(StorageProblem::FollowSettingsDamaged { line }))
             }
         };
         Ok((FollowPolicies { rows: Mutex::new(rows), listener: OnceLock::new() }, warning))

@@ -21,6 +21,7 @@ use super::{
     name_keys::NameKey,
 };
 use crate::{
+    api::problem::NameProblem,
     control::names::Scope,
     limits::{FOLLOW_ABSENCE, FOLLOW_RETRY, FOLLOW_TTL_SECONDS},
     page::{change::Change, entry::RecordSets, name::Name, record::RecordType},
@@ -38,7 +39,7 @@ pub(crate) struct Follower {
     /// For the public and the local addresses. Locked during a whole pass, so that an older reading cannot overwrite a newer one.
     absences: Mutex<[Absence; 2]>,
     /// Lock nothing else while this is locked.
-    troubles: Mutex<BTreeMap<Name, String>>,
+    troubles: Mutex<BTreeMap<Name, NameProblem>>,
 }
 
 impl Follower {
@@ -93,7 +94,7 @@ pub(crate) fn follow(node: &Node, gather: &dyn Fn() -> Evidence) -> Option<Durat
                     timers.push(FOLLOW_RETRY);
                     Some(why)
                 }
-                Ok(()) => unknown_address(*scope, present.of(*scope)).map(str::to_owned),
+                Ok(()) => unknown_address(*scope, present.of(*scope)),
             };
             troubles.extend(trouble.map(|trouble| (name.clone(), trouble)));
         }
@@ -109,37 +110,40 @@ pub(crate) fn wait_for_pass(node: &Node) {
 }
 
 /// Why a followed name may not have this machine's addresses.
-pub(crate) fn trouble(node: &Node, name: &Name) -> Option<String> {
+pub(crate) fn trouble(node: &Node, name: &Name) -> Option<NameProblem> {
     lock(&node.follower.troubles).get(name).cloned()
 }
 
-fn unknown_address(scope: Scope, readings: [Reading; 2]) -> Option<&'static str> {
+fn unknown_address(scope: Scope, readings: [Reading; 2]) -> Option<NameProblem> {
     match (readings, scope) {
-        ([Reading::Unknown, _], _) => Some(
-            "this machine's public IPv4 address is not known yet\n\
-             It comes from the DHT, the router, two peers, or the setting `public-address`",
-        ),
-        ([Reading::Absent, Reading::Absent], Scope::Public) => {
-            Some("this machine has no connection to the internet")
-        }
-        ([Reading::Absent, Reading::Absent], Scope::Lan) => Some("this machine is in no network"),
+        ([Reading::Unknown, _], _) => Some(NameProblem::AddressUnknown),
+        ([Reading::Absent, Reading::Absent], Scope::Public) => Some(NameProblem::NoInternet),
+        ([Reading::Absent, Reading::Absent], Scope::Lan) => Some(NameProblem::NoNetwork),
         _ => None,
     }
 }
 
-fn publish(node: &Node, key: &NameKey, name: &Name, readings: [Reading; 2]) -> Result<(), String> {
-    let page = node.own_name_page(key).map_err(|error| error.to_string())?;
-    let owner = name.relative_to(key.name()).map_err(|refusal| refusal.to_string())?;
+fn publish(
+    node: &Node,
+    key: &NameKey,
+    name: &Name,
+    readings: [Reading; 2],
+) -> Result<(), NameProblem> {
+    let page = node.own_name_page(key)?;
+    let owner = name
+        .relative_to(key.name())
+        .map_err(|refusal| NameProblem::Refused { cause: refusal.to_string() })?;
     let present = page.ratified(&owner).0;
     // An update may have made the name an alias. Added addresses would be skipped without an error.
     if present.get(RecordType::CNAME).is_some() {
-        return Err("it has a CNAME record, so it cannot have addresses".to_owned());
+        return Err(NameProblem::Alias);
     }
     let changes = changes(name, &present, readings);
     if changes.is_empty() {
         return Ok(());
     }
-    node.apply_updates(&key.page(), changes).map_err(|refusal| refusal.to_string())?;
+    node.apply_updates(&key.page(), changes)
+        .map_err(|refusal| NameProblem::Refused { cause: refusal.to_string() })?;
     let addresses: Vec<IpAddr> = readings.into_iter().filter_map(Reading::known).collect();
     tracing::info!(%name, ?addresses, "a followed name has new addresses");
     Ok(())

@@ -116,7 +116,7 @@ impl Node {
 
 impl State {
     /// The operator's decision for a seal above those held, which is not here yet (T4).
-    fn chosen_seal(&self, page: &Governance) -> Option<Decision> {
+    pub(crate) fn chosen_seal(&self, page: &Governance) -> Option<Decision> {
         let (id, height) = (page.page().id(), page.page().height());
         self.forks_of(&id).decisions().find(|decision| decision.height > height)
     }

@@ -19,6 +19,7 @@ use super::{
 };
 use crate::{
     api::error::page::{PageError, WholeReason},
+    api::problem::StorageProblem,
     beacon::{Beacon, beacons_of, beacons_of_link},
     control::request::Failure,
     dns::{PageMeta, PageView, Trouble, View},
@@ -71,7 +72,7 @@ impl Node {
         if choices.is_none()
             && let Err(error) = store.give_up_file(files::COPIES)
         {
-            self.notice(format!("the file `copies` is damaged: {}", sentence(error)));
+            self.add_problem(StorageProblem::CopiesDamaged { cause: sentence(error).message });
         }
         let mut strays: BTreeSet<String> = store.light_files().into_iter().collect();
         let (mut saved, mut copies) = (lock(&self.light.saved), BTreeMap::new());

@@ -118,7 +118,7 @@ impl Node {
         });
         match checked {
             Ok(notices) => {
-                self.state().notices.extend(notices.iter().map(NodeNotice::from));
+                self.state().notices.extend(notices.iter().map(NodeNotice::of_store));
                 self.load_page(page, progress);
             }
             Err(error) => self.load_damaged(page, &error.into(), progress),

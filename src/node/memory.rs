@@ -15,7 +15,7 @@ use super::{
     },
 };
 use crate::{
-    api::problem::{Problem, ProblemKind},
+    api::problem::{MemoryLimit, Problem, ProblemKind},
     control::request::Failure,
     id::{Id, Kind},
     limits::*,
@@ -25,8 +25,6 @@ use crate::{
         trie::Fetched,
     },
     store::Record,
-    text::problem::memory_advice,
-    util::plural::size,
 };
 
 /// The longest row of a participant in a genesis.
@@ -151,14 +149,13 @@ pub(crate) struct TooLarge {
 }
 
 impl TooLarge {
-    /// The cause and the remedy, one line each.
-    pub(crate) fn advice(&self) -> String {
-        format!(
-            "It needs more than the {} of memory that are available for it. All pages together may use {}.\n{}",
-            size(self.allowed),
-            size(self.budget.max),
-            memory_advice(self.budget.others_are_large())
-        )
+    /// The limit, which prints as the cause and the remedy.
+    pub(crate) fn advice(&self) -> MemoryLimit {
+        MemoryLimit {
+            allowed: self.allowed,
+            max: self.budget.max,
+            others_are_large: self.budget.others_are_large(),
+        }
     }
 }
 

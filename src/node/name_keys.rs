@@ -13,6 +13,7 @@ use zeroize::Zeroizing;
 use super::{Node, log::replay::PageLog, sentence};
 use crate::{
     api::error::{claim::ClaimError, seal::SealError},
+    api::problem::NameProblem,
     control::{names::Scope, request::Failure},
     governance::{
         Governance,
@@ -170,7 +171,7 @@ impl Node {
     /// # Errors
     /// If the page is missing, or this node has no usable key.
     pub(crate) fn host_name_page(&self, key: &NameKey) -> Result<(), Failure> {
-        let (page, author) = (self.page_of_name_key(key)?, key.public());
+        let (page, author) = (self.page_of_name_key(key).map_err(Failure::refused)?, key.public());
         let own = self.nameable_key().ok_or(SealError::NoKey)?;
         let named = named_node(&page, key);
         if named == Some(own) {
@@ -183,7 +184,7 @@ impl Node {
         };
         self.submit(&[key.sign(Body::Presence(presence)).map_err(Failure::refused)?])?;
         // The user says that the name goes on from here (S5).
-        let page = self.page_of_name_key(key)?;
+        let page = self.page_of_name_key(key).map_err(Failure::refused)?;
         self.confirm_not_behind(&page).map(drop)
     }
 
@@ -191,18 +192,18 @@ impl Node {
     ///
     /// # Errors
     /// Why this machine must not change the page, and what to do.
-    pub(crate) fn own_name_page(&self, key: &NameKey) -> Result<Governance, ClaimError> {
+    pub(crate) fn own_name_page(&self, key: &NameKey) -> Result<Governance, NameProblem> {
         let page = self.page_of_name_key(key)?;
         if named_node(&page, key) == Some(self.key()) {
             return Ok(page);
         }
         let is_trusted = self.anchors().get(&key.name) == Some(&key.page);
-        Err(ClaimError::SealedElsewhere { name: key.name.clone(), is_trusted })
+        Err(NameProblem::SealedElsewhere { name: key.name.clone(), is_trusted })
     }
 
-    fn page_of_name_key(&self, key: &NameKey) -> Result<Governance, ClaimError> {
+    fn page_of_name_key(&self, key: &NameKey) -> Result<Governance, NameProblem> {
         self.page(&key.page)
-            .ok_or_else(|| ClaimError::PageMissing { name: key.name.clone(), page: key.page })
+            .ok_or_else(|| NameProblem::PageMissing { name: key.name.clone(), page: key.page })
     }
 
     /// Lets a name of a key's page follow this machine's addresses, or stops that.

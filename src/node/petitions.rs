@@ -11,7 +11,8 @@ use std::fmt::Display;
 
 use super::{Node, sentence};
 use crate::{
-    control::request::Failure, governance::petition::Petition, id::Id, store::PetitionBox,
+    api::problem::StorageProblem, control::request::Failure, governance::petition::Petition,
+    id::Id, store::PetitionBox,
 };
 
 /// Reads the rows of a page's inbox or outbox. Files that hold none of its petitions become notices.
@@ -25,21 +26,20 @@ fn read_rows<Row, Refusal: Display>(
     let letters = node.store.letters(from, page).map_err(sentence)?;
     let mut rows = Vec::new();
     for (id, letter) in letters.sound {
-        match decode(&letter) {
+        let cause = match decode(&letter) {
             Ok(row) if (petition(&row).id(), petition(&row).page()) == (id, *page) => {
                 rows.push(row);
+                continue;
             }
-            Ok(_) => {
-                node.notice(format!(
-                    "page {page}: the file of petition {id} contains a different petition"
-                ));
-            }
-            Err(refusal) => node.notice(format!("page {page}: the petition {id}: {refusal}")),
-        }
+            other => other.err().map(|refusal| refusal.to_string()),
+        };
+        node.add_problem(StorageProblem::PetitionUnreadable { page: *page, petition: id, cause });
     }
     for path in letters.damaged {
-        let path = path.display();
-        node.notice(format!("page {page}: {path} is damaged. Remove it"));
+        node.add_problem(StorageProblem::PetitionFileDamaged {
+            page: *page,
+            path: path.display().to_string(),
+        });
     }
     Ok(rows)
 }

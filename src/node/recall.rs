@@ -201,15 +201,9 @@ impl Node {
 }
 
 impl State {
-    /// The message about a page on which a restored node may not vote yet.
-    pub(super) fn restored_message(&self, page: &Governance) -> Option<String> {
-        self.recall.pages.get(&page.page().id()).filter(|doubt| doubt.is_restored)?;
-        Some(format!(
-            "this node does not vote on {} yet: it was restored from a backup, and may have voted since\n\
-             The node votes again after a seal that is dated after the restore, or once it has been connected to \
-             enough participants' nodes to make a seal",
-            page.page().name()
-        ))
+    /// Whether this node may not vote on a page yet, because it was restored.
+    pub(super) fn is_restored(&self, page: &Id) -> bool {
+        self.recall.pages.get(page).is_some_and(|doubt| doubt.is_restored)
     }
 }
 

@@ -19,7 +19,7 @@ use super::{
     },
 };
 use crate::{
-    api::problem::{Problem, ProblemKind, Remedy},
+    api::problem::{Problem, ProblemKind, Remedy, StaleReason, StorageProblem},
     governance::{Governance, seal::SealRecord, statement::Statement},
     id::{Id, Kind},
     key::PublicKey,
@@ -258,6 +258,13 @@ impl Node {
         Some(format!("{fault}; being repaired up to height {height}"))
     }
 
+    /// Why a page that is being repaired is stale.
+    pub(crate) fn repair_staleness(&self, id: &Id) -> Option<StaleReason> {
+        let state = self.state();
+        let Repair { height, fault, .. } = state.pages.get(id)?.repair.as_ref()?;
+        Some(StaleReason::InRepair { fault: fault.to_string(), height: *height })
+    }
+
     /// Continues the repair of a page that was just read, and tells the operator about it.
     pub(super) fn resume_repairs(&self, id: &Id) {
         let Some(fault) = self.state().repair_mut(id).map(|repair| repair.fault.clone()) else {
@@ -268,12 +275,8 @@ impl Node {
             return tracing::warn!("{message}");
         }
         let Some(page) = self.page(id) else { return };
-        self.notice(format!(
-            "{} was repaired. Its log was damaged {fault}\n\
-             A proposal or vote in the damaged part is recovered only if a peer has it\n\
-             The damaged log is kept in pages/{id}",
-            page.page().name()
-        ));
+        let (name, fault) = (page.page().name().clone(), fault.to_string());
+        self.add_problem(StorageProblem::PageRepaired { page: *id, name, fault });
     }
 
     /// The genesis at the start of a page's log, if it is readable. Its hash proves it (P6).

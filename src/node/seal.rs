@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use super::{Node, State, state::PageState};
 use crate::{
-    api::error::seal::SealError,
+    api::problem::{HeldBack, Problem},
     governance::{
         Governance,
         height::OpenHeight,
@@ -102,8 +102,7 @@ impl Node {
         proposal: &SealProposal,
         is_alone: bool,
         now: u64,
-    ) -> Result<(), String> {
-        let name = page.page().name();
+    ) -> Result<(), HeldBack> {
         let time = self.seal_clock().confirmed_time().unwrap_or(now).max(proposal.seal.time);
         let leap = time.saturating_sub(page.page().head().time);
         // Other nodes check the date by their own clocks (S4).
@@ -112,42 +111,37 @@ impl Node {
             && self.clock_steady_for() < SEAL_LEAP_WAIT
             && page.would_end(proposal, time)
         {
-            return Err(format!(
-                "{name} is not sealed yet: its newest seal is {} days old by this machine's clock\n\
-                 The next seal would end open operations or lent power. If the clock is wrong, set it\n\
-                 The page is sealed once the clock has run for ten minutes without a jump",
-                leap / (24 * 3600)
-            ));
+            return Err(HeldBack::LongPause { days: leap / (24 * 3600) });
         }
         let since = self.clock_ahead_since();
         let is_by_own_clock = self.clock_lag(page) == 0;
         if is_by_own_clock && since > 0 && now.saturating_sub(since) < SEAL_CLOCK_WAIT.as_secs() {
-            return Err(format!(
-                "{name} is not sealed: this machine's clock is ahead of most peers' clocks\n\
-                 The peers would hold back a seal dated in their future. Set the clock"
-            ));
+            return Err(HeldBack::ClockAhead);
         }
         let height = proposal.seal.height;
         match self.store.vote(&page.page().id(), &self.key().raw()) {
             Ok(Some(vote)) if vote.height >= height && vote.seal != proposal.seal.id() => {
-                let name = page.page().name().clone();
-                Err(SealError::SignedAhead { name, signed: vote.height, height: height - 1 }
-                    .to_string())
+                Err(HeldBack::SignedAlready { signed: vote.height, height: height - 1 })
             }
             Ok(_) => Ok(()),
-            Err(error) => Err(error.to_string()),
+            Err(error) => Err(HeldBack::JournalUnreadable { cause: error.to_string() }),
         }
     }
 
     /// Why pages that this node could seal are not sealed.
     pub fn held(&self) -> Vec<(Id, String)> {
         let state = self.state();
-        let why = |(id, page): (&Id, &PageState)| Some((*id, page.held_back.clone()?));
+        let why = |(id, page): (&Id, &PageState)| Some((*id, page.held_back.as_ref()?.to_string()));
         state.pages.iter().filter_map(why).collect()
     }
 
     /// Why a page that this node could seal is not sealed.
     pub fn held_back(&self, id: &Id) -> Option<String> {
+        self.held_back_problem(id).map(|problem| problem.to_string())
+    }
+
+    /// The same as data.
+    pub(crate) fn held_back_problem(&self, id: &Id) -> Option<Problem> {
         self.state().pages.get(id)?.held_back.clone()
     }
 

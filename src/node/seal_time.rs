@@ -10,6 +10,7 @@ use std::{
 
 use super::{Node, State, env::Environment, seal_clock::SealClock, sentence};
 use crate::{
+    api::problem::StorageProblem,
     control::request::Failure,
     governance::Governance,
     limits::SEAL_CLOCK_LEAP,
@@ -68,17 +69,17 @@ fn ahead(wall: u64, ticks: u64) -> i64 {
 }
 
 /// Reads the stored seal clock. If it is damaged, a new clock is returned with a message.
-pub(super) fn open(store: &Store, env: &Environment) -> (SealClock, Option<String>) {
+pub(super) fn open(store: &Store, env: &Environment) -> (SealClock, Option<StorageProblem>) {
     let (wall, ticks) = (env.now(), (env.ticks)() / 1000);
     if store.is_lost(files::CLOCK) {
         return (SealClock::new(wall, ticks), None);
     }
     match SealClock::restore(&store.load(files::CLOCK), wall, ticks) {
         Ok(clock) => (clock, None),
-        Err(refusal) => {
-            let message = format!("the file `clock` is damaged, and is recreated: {refusal}");
-            (SealClock::new(wall, ticks), Some(message))
-        }
+        Err(refusal) => (
+            SealClock::new(wall, ticks),
+            Some(StorageProblem::ClockDamaged { cause: refusal.to_string() }),
+        ),
     }
 }
 

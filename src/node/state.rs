@@ -11,6 +11,7 @@ use super::{
     page_peers::PagePeers, recall::Recall,
 };
 use crate::{
+    api::problem::Problem,
     dns::PageView,
     governance::{
         Governance,
@@ -73,7 +74,7 @@ pub(crate) struct PageState {
     /// When to try to seal it, in seconds since 1970 (UTC). None if this node has no seat there.
     pub next_seal: Option<u64>,
     /// Why this node does not seal it although it could.
-    pub held_back: Option<String>,
+    pub held_back: Option<Problem>,
     /// The votes of the nodes of its seats on its next seal (S3).
     pub height: Option<OpenHeight>,
     /// The stored part of `height` (S9).

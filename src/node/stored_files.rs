@@ -2,22 +2,19 @@
 
 use super::{Node, sentence};
 use crate::{
-    api::{
-        error::daemon::DaemonError,
-        problem::{Problem, ProblemKind, Remedy},
-    },
-    control::{files::OldMachine, request::Failure},
+    api::error::daemon::DaemonError,
+    api::problem::{Problem, ProblemKind, Remedy, StorageProblem},
+    control::files::OldMachine,
+    control::request::Failure,
     store::files::{self, Declared},
 };
 
 impl Node {
     /// Checks every file, and mends damage from memory.
     pub(crate) fn check_files(&self) {
-        for message in self.store.check_files() {
-            tracing::warn!("{message}");
-            if !self.notices().contains(&message) {
-                self.notice(message);
-            }
+        for notice in self.store.check_files() {
+            tracing::warn!("{notice}");
+            self.add_problem(StorageProblem::File(notice));
         }
     }
 
@@ -76,18 +73,13 @@ impl Node {
     pub(crate) fn file_problems(&self) -> Vec<Problem> {
         let store = &self.store;
         let lost = store.lost_files().into_iter().map(|lost| {
-            let (message, remedy) = if store.is_repair_waiting(lost.file) {
-                (format!("{}\nRestart djdns to use the file from the backup", lost.title()), None)
-            } else {
-                (lost.to_string(), Some(Remedy::RepairFromBackup))
-            };
-            Problem::new(ProblemKind::FileLost { file: lost.file.name.to_owned(), message })
-                .with(remedy)
+            let (file, is_repair_waiting) =
+                (lost.file.name.to_owned(), store.is_repair_waiting(lost.file));
+            Problem::new(ProblemKind::FileLost { file, loss: lost.loss, is_repair_waiting })
+                .with((!is_repair_waiting).then_some(Remedy::RepairFromBackup))
         });
-        let unsaved = store.save_pending().into_iter().map(|file| {
-            let (file, contents) = (file.name.to_owned(), file.holds.to_owned());
-            Problem::new(ProblemKind::FileNotSaved { file, contents })
-        });
+        let unsaved = store.save_pending().into_iter().map(|file| file.name.to_owned());
+        let unsaved = unsaved.map(|file| Problem::new(ProblemKind::FileNotSaved { file }));
         lost.chain(unsaved).collect()
     }
 }

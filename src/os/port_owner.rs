@@ -10,7 +10,7 @@ pub use self::linux::of;
 use super::platform::Platform;
 
 /// The process that uses an address.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct Holder {
     /// Name of the program as the system reports it. Linux reports the first 15 characters.
     pub name: String,

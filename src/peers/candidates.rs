@@ -39,7 +39,7 @@ impl Peers {
         let joining = self.join(page, progress)?;
         // After a delay, `join` explains how to withdraw a trust that a candidate does not have.
         let delay = self.fetch_delay(&page.page).filter(|_| joining.state == "wanted");
-        Ok(Joining { words: delay.unwrap_or(joining.words), ..joining })
+        Ok(Joining { words: delay.map_or(joining.words, |delay| delay.to_string()), ..joining })
     }
 
     /// Whether a page was fetched for a comparison, and has not expired.

@@ -201,7 +201,7 @@ impl Shared {
             Err(None) => {}
         }
         if lock(&self.discovery).is_none() {
-            return Err(PeerError::DiscoveryOff { node: *short, dht: self.dht.words() }.into());
+            return Err(PeerError::DiscoveryOff { node: *short, dht: self.dht.report() }.into());
         }
         let begun = system::tick();
         loop {

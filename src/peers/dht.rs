@@ -26,6 +26,7 @@ use tokio::{
 
 use super::{Shared, lock, moment};
 use crate::{
+    api::peers::{self, DhtState},
     beacon::Short,
     config::{
         self,
@@ -38,9 +39,7 @@ use crate::{
     node::dht_memory::DhtMemory,
     runtime::spawn_blocking,
     system,
-    text::bare,
     time::{Clock, Tick},
-    util::plural::counted,
 };
 
 mod entry;
@@ -102,8 +101,8 @@ struct State {
     serves_at: Option<u16>,
     /// When the first attempt to join began. `None` without permission.
     entering_since: Option<Tick>,
-    /// Why it is not joined, as a clause.
-    trouble: Option<String>,
+    /// Why it is not joined.
+    trouble: Option<DhtState>,
     /// Pages that are announced, and pages that are looked for, by name.
     announced: Vec<String>,
     sought: Vec<String>,
@@ -206,31 +205,18 @@ impl DhtService {
         lock(&self.state).is_isolated
     }
 
-    /// How the DHT is doing, as a clause. `None` if it is off.
-    pub fn words(&self) -> Option<String> {
+    /// The state of the DHT. `None` if it is off.
+    pub fn report(&self) -> Option<peers::Dht> {
         self.settings.as_ref()?;
-        let State { dht, nodes, serves_at, entering_since, trouble, .. } = self.state();
-        let serves = serves_at.map(|port| format!(", and this node answers at UDP port {port}"));
-        let serves = serves.unwrap_or_default();
-        Some(match (dht, trouble) {
-            (Some(_), _) => format!("joined; {} known{serves}", counted(nodes.len(), "node")),
-            (None, Some(trouble)) => format!("{trouble}{serves}"),
-            (None, None) if entering_since.is_some() => format!("joining{serves}"),
-            (None, None) => format!("not joined until you invite, join, host or connect{serves}"),
-        })
-    }
-
-    /// The facts that strangers can learn from the DHT, as a clause.
-    pub fn seen_by_strangers(&self) -> Option<String> {
-        let State { dht, announced, sought, .. } = self.state();
-        dht?;
-        let listed = |pages: &[String], what: &str| match pages {
-            [] => String::new(),
-            [one] => format!(", that it {what} {}", bare(one)),
-            [one, rest @ ..] => format!(", that it {what} {} and {} more", bare(one), rest.len()),
+        let State { dht, nodes, serves_at, entering_since, trouble, announced, sought, .. } =
+            self.state();
+        let state = match (dht, trouble) {
+            (Some(_), _) => DhtState::Joined { nodes: nodes.len(), announced, sought },
+            (None, Some(trouble)) => trouble,
+            (None, None) if entering_since.is_some() => DhtState::Joining,
+            (None, None) => DhtState::Idle,
         };
-        let (has, looks) = (listed(&announced, "has"), listed(&sought, "looks for"));
-        Some(format!("the address, key and beacon of this node{has}{looks}"))
+        Some(peers::Dht { state, serves_at })
     }
 }
 
@@ -271,8 +257,7 @@ impl Shared {
                     self.use_dht(settings, dht).await;
                     lock(&self.dht.state).dht = None;
                 }
-                let why = "not joined: no DHT node responds";
-                lock(&self.dht.state).trouble.get_or_insert_with(|| why.to_owned());
+                lock(&self.dht.state).trouble.get_or_insert(DhtState::Silent);
             }
             sleep(DHT_LOOK_LEAST).await;
             let _ = timeout(rest, self.dht.wake.notified()).await;
@@ -298,10 +283,8 @@ impl Shared {
                 Some(dht)
             }
             Err(error) => {
-                lock(&self.dht.state).trouble = Some(format!(
-                    "not joined: UDP address {} cannot be used: {error}. Choose another address with `--dht`",
-                    settings.address
-                ));
+                lock(&self.dht.state).trouble =
+                    Some(DhtState::Unbound { address: settings.address, cause: error.to_string() });
                 None
             }
         }
@@ -325,7 +308,7 @@ impl Shared {
             () = self.answer_doorbell(dht) => {}
             () = self.maintain_dht_nodes(settings, dht) => {}
         }
-        lock(&self.dht.state).trouble = Some("not joined: no DHT node responds".to_owned());
+        lock(&self.dht.state).trouble = Some(DhtState::Silent);
     }
 
     async fn follow_agenda(self: &Arc<Self>, dht: &Dht) {

@@ -21,6 +21,7 @@ use super::{
     reachability::{Reachability, RouterKind, is_global, public_v4},
 };
 use crate::{
+    api::problem::PeerProblem,
     beacon::{Beacon, hints::Hints},
     discovery::dht::{Dht, Key, Priority, doorbell},
     id::Id,
@@ -355,26 +356,21 @@ impl Shared {
         });
     }
 
-    /// Advice about nodes that were found and not reached, while a page has no peer.
-    pub(super) fn unreached(&self) -> Vec<String> {
+    /// A node that was found and not reached, while a page has no peer.
+    pub(super) fn unreached(&self) -> Option<PeerProblem> {
         let failed = self.doorbell.last_failed(system::tick()).filter(|_| self.dht.is_isolated());
-        failed.map(|address| advice(address, &self.reachability())).into_iter().collect()
+        failed.map(|address| advice(address, &self.reachability()))
     }
 }
 
-/// Why the node at an address may not answer, and what a person can do.
-fn advice(address: SocketAddrV4, own: &Reachability) -> String {
-    let ip = address.ip();
+/// Why the node at an address may not answer.
+fn advice(address: SocketAddrV4, own: &Reachability) -> PeerProblem {
+    let ip = *address.ip();
     if own.is_reachable == Some(true) {
-        return format!("the node at {ip} does not respond, and may be off");
+        return PeerProblem::NodeOff { ip };
     }
-    let whose = if own.router_kind == RouterKind::SymmetricRouter { "this" } else { "its" };
-    format!(
-        "the node at {ip} does not respond\n\
-         It is off, or {whose} router needs a relay and no relay was found\n\
-         If the node is on, forward UDP port {} to this machine in your router",
-        own.port
-    )
+    let is_own_router_symmetric = own.router_kind == RouterKind::SymmetricRouter;
+    PeerProblem::NodeUnreached { ip, is_own_router_symmetric, port: own.port }
 }
 
 /// The key that signs the introducers of the node at an address. Anyone can derive it, so the item is only a hint.
@@ -420,6 +416,7 @@ mod tests {
 
         let said = |is_reachable, router_kind| {
             advice(at, &Reachability { address: None, is_reachable, router_kind, port: 4242 })
+                .to_string()
         };
         for (router_kind, cause) in
             [(RouterKind::Router, "its router"), (RouterKind::SymmetricRouter, "this router")]

@@ -14,7 +14,7 @@ use std::{
 };
 
 use crate::{
-    api::error::peer::PeerError,
+    api::problem::PeerProblem,
     beacon::Beacon,
     key::PublicKey,
     limits::*,
@@ -66,7 +66,12 @@ impl DuplicateKeys {
 
     /// Checks a received beacon with this node's key. Returns a warning at the first sign of a
     /// duplicate. `now` is in seconds since 1970.
-    pub fn received(&mut self, beacon: &Beacon, now: Timestamp, ticks: Tick) -> Option<String> {
+    pub fn received(
+        &mut self,
+        beacon: &Beacon,
+        now: Timestamp,
+        ticks: Tick,
+    ) -> Option<PeerProblem> {
         let elsewhere = *beacon.addresses().iter().find(|at| !self.addresses.contains(at))?;
         let is_known = self.own_duplicate(ticks).is_some();
         // Both nodes may have started within the same second.
@@ -80,7 +85,7 @@ impl DuplicateKeys {
 
     /// Records that a peer replaced this node's connection by another with the same key. Returns a
     /// warning at the first sign of a duplicate.
-    pub fn replaced(&mut self, ticks: Tick) -> Option<String> {
+    pub fn replaced(&mut self, ticks: Tick) -> Option<PeerProblem> {
         let is_known = self.own_duplicate(ticks).is_some();
         count(&mut self.replacements, DOUBLE_PUSHES, ticks);
         if self.replacements.len() < DOUBLE_PUSHES {
@@ -99,7 +104,12 @@ impl DuplicateKeys {
     }
 
     /// Records a connection. Returns a warning at the first sign that two nodes have the key.
-    pub fn connected(&mut self, key: &PublicKey, at: SocketAddr, ticks: Tick) -> Option<String> {
+    pub fn connected(
+        &mut self,
+        key: &PublicKey,
+        at: SocketAddr,
+        ticks: Tick,
+    ) -> Option<PeerProblem> {
         if !self.others.contains_key(key) && self.others.len() >= DOUBLES_WATCHED_MAX {
             let oldest = self.others.iter().min_by_key(|(_, origins)| origins.connected);
             let oldest = oldest.map(|(key, _)| *key);
@@ -112,7 +122,7 @@ impl DuplicateKeys {
     }
 
     /// All current warnings.
-    pub fn warnings(&self, ticks: Tick) -> Vec<String> {
+    pub fn warnings(&self, ticks: Tick) -> Vec<PeerProblem> {
         let others = self.others.iter().filter_map(|(key, origins)| origins.warnings(key, ticks));
         self.own_warning(ticks).into_iter().chain(others.take(DOUBLES_TOLD)).collect()
     }
@@ -121,9 +131,8 @@ impl DuplicateKeys {
         self.own.as_ref().filter(|duplicate| is_recent(duplicate.received, ticks))
     }
 
-    fn own_warning(&self, ticks: Tick) -> Option<String> {
-        let duplicate = self.own_duplicate(ticks)?;
-        Some(PeerError::OwnKeyDuplicated { address: duplicate.at }.to_string())
+    fn own_warning(&self, ticks: Tick) -> Option<PeerProblem> {
+        Some(PeerProblem::OwnKeyUsedTwice { at: self.own_duplicate(ticks)?.at })
     }
 }
 
@@ -149,11 +158,11 @@ impl Origins {
             && self.returns.back().is_some_and(|last| is_recent(*last, ticks))
     }
 
-    fn warnings(&self, key: &PublicKey, ticks: Tick) -> Option<String> {
+    fn warnings(&self, key: &PublicKey, ticks: Tick) -> Option<PeerProblem> {
         let mut newest = self.addresses.iter().rev();
         let (one, other) = (newest.next()?, newest.next()?);
         self.are_several(ticks)
-            .then(|| PeerError::KeyDuplicated { key: *key, one: *one, other: *other }.to_string())
+            .then_some(PeerProblem::KeyUsedTwice { key: *key, at: [*one, *other] })
     }
 }
 
@@ -212,10 +221,7 @@ mod tests {
         let mut keys = DuplicateKeys::default();
         keys.signed(&beacon(1, NOW));
         let warning = keys.received(&beacon(2, NOW + 1), Timestamp(NOW), Tick(0)).unwrap();
-        assert!(
-            warning.contains("(at 192.0.2.2:31415)") && warning.contains("`node.key`"),
-            "{warning}"
-        );
+        assert_eq!(warning, PeerProblem::OwnKeyUsedTwice { at: Some(at(2)) });
         // The duplicate is still noticed after this node has signed a newer beacon.
         keys.signed(&beacon(1, NOW + 2));
         let almost = later() - 1;

@@ -5,6 +5,7 @@ use std::{sync::Arc, time::Duration};
 use super::{Peers, Shared, lock};
 use crate::{
     api::error::peer::PeerError,
+    api::problem::FetchProgress,
     control::peers::Joining,
     dns::{Fetch, Lacking, fetch::Waiting},
     id::Id,
@@ -99,12 +100,13 @@ impl Peers {
             progress("fetching", done.into(), total);
             shared.wait_for_change(JOIN_LOOKED_EVERY);
         }
-        Ok(match self.progress(&lacking.page) {
-            Some(progress) if progress.fetched_bytes > 0 => {
-                joining("fetching", still_fetching(&fetched_words(&progress)))
+        Ok(match self.arrival(&lacking.page) {
+            running @ FetchProgress::Running { .. } => {
+                joining("fetching", still_fetching(&running))
             }
-            _ => {
-                joining("wanted", [vec![self.no_source()], shared.unreached()].concat().join("; "))
+            waiting => {
+                let unreached = shared.unreached().map(|problem| format!("; {problem}"));
+                joining("wanted", format!("{waiting}{}", unreached.unwrap_or_default()))
             }
         })
     }
@@ -137,10 +139,33 @@ impl Peers {
         self.shared.dht.wake();
     }
 
-    /// Why a trusted page has not arrived although nothing has failed, and what helps.
-    pub fn no_source(&self) -> String {
-        let (connected, is_in_dht) = (self.stats().connected, self.shared.dht.is_joined());
-        self.ipv4_advice().unwrap_or(PeerError::NoPeerHasPage { connected, is_in_dht }).to_string()
+    /// Why a trusted page has not arrived, or how much of it has.
+    pub fn fetch_progress(&self, page: &Id) -> FetchProgress {
+        let given_up = self.shared.facts().given_up.get(page).cloned();
+        let given_up = given_up.map(|cause| FetchProgress::Failed { cause, is_retried: false });
+        given_up.or_else(|| self.fetch_delay(page)).unwrap_or_else(|| self.arrival(page))
+    }
+
+    /// Why a wanted page is not stored yet, although peers have it.
+    pub fn fetch_delay(&self, page: &Id) -> Option<FetchProgress> {
+        let cause = self.shared.facts().stuck.get(page).cloned()?;
+        Some(FetchProgress::Failed { cause, is_retried: true })
+    }
+
+    /// How far a page is whose fetch has not failed.
+    fn arrival(&self, page: &Id) -> FetchProgress {
+        match self.progress(page) {
+            Some(sync::Progress {
+                fetched_bytes: bytes @ 1..,
+                fetched_thousandths: thousandths,
+                ..
+            }) => FetchProgress::Running { bytes, thousandths },
+            _ if self.lacks_ipv4() => FetchProgress::NoIpv4,
+            _ => FetchProgress::NoSource {
+                connected: self.stats().connected,
+                is_in_dht: self.shared.dht.is_joined(),
+            },
+        }
     }
 
     /// Requests every trusted page that is not stored here.
@@ -167,12 +192,6 @@ impl Peers {
             .query_engine(PEERS_LOOK_PATIENCE, move |engine| engine.progress(&page))
             .flatten()
     }
-}
-
-/// The fetched part of a page, as a clause.
-pub fn fetched_words(progress: &sync::Progress) -> String {
-    let (bytes, thousandths) = (progress.fetched_bytes, progress.fetched_thousandths);
-    format!("{bytes} bytes fetched, about {} %", thousandths / 10)
 }
 
 impl Shared {

@@ -13,6 +13,7 @@ use tokio::time::sleep;
 
 use super::{Peers, Shared, lock, port_mapping, sightings::Seen};
 use crate::{
+    api::problem::PeerProblem,
     beacon::Beacon,
     config::peers::Lan,
     discovery::{self, Discovery, NetworkChanges, Route, Sighting, dht::is_public},
@@ -70,7 +71,9 @@ impl Shared {
         for error in errors {
             let error = format!("{:#}", anyhow::Error::from(error));
             tracing::warn!("{error}");
-            self.update_facts(|facts| facts.remarks.push(error));
+            self.update_facts(|facts| {
+                facts.problems.push(PeerProblem::DiscoveryFailed { cause: error })
+            });
         }
         *lock(&self.discovery) = Some(discovery);
     }
@@ -225,7 +228,7 @@ impl Shared {
     }
 
     /// Warnings about duplicate keys.
-    pub(crate) fn duplicate_warnings(&self) -> Vec<String> {
+    pub(crate) fn duplicate_warnings(&self) -> Vec<PeerProblem> {
         lock(&self.duplicates).warnings(system::tick())
     }
 

@@ -11,6 +11,7 @@ use tokio::sync::watch;
 
 use super::{Shared, lock};
 use crate::{
+    api::peers,
     discovery::{self, Route, dht::is_public},
     id::Id,
     network::upnp::{Mapping, Routers, SERVER_PORT, Settings, State, Target, Targets},
@@ -83,8 +84,8 @@ impl Shared {
         self.mapping_state().and_then(|state| address(&state))
     }
 
-    /// The state of the mapping, as a sentence.
-    pub(crate) fn router_words(&self) -> Option<String> {
+    /// The state of the mapping. `None` if none was requested, or none is needed.
+    pub(crate) fn router(&self) -> Option<peers::Router> {
         let listening = self.listen_addresses();
         let is_public =
             |address: &SocketAddr| matches!(address.ip(), IpAddr::V4(ip) if is_public(ip));
@@ -92,15 +93,13 @@ impl Shared {
         let needs_none = discovery::own_addresses(&listening).first().is_some_and(is_public)
             || !self.configured_addresses().is_empty();
         let pinhole = lock(&self.mapping).as_ref()?.mapping.pinhole();
-        let pinhole = pinhole.map(|address| format!("its IPv6 firewall is open for {address}"));
-        match (self.mapping_state()?, pinhole) {
-            (State::None(_) | State::Asking, None) if needs_none => None,
-            (State::None(_) | State::Asking, Some(pinhole)) => {
-                Some(format!("the router forwards no IPv4 port, but {pinhole}"))
-            }
-            (state, Some(pinhole)) => Some(format!("{}, and {pinhole}", words(&state))),
-            (state, None) => Some(words(&state)),
-        }
+        let ipv4 = match self.mapping_state()? {
+            State::At(address) => peers::PortMapping::At(address),
+            _ if needs_none && pinhole.is_none() => return None,
+            State::Asking => peers::PortMapping::Asking,
+            State::None(why) => peers::PortMapping::Failed { cause: why.to_string() },
+        };
+        Some(peers::Router { ipv4, pinhole })
     }
 
     fn mapping_state(&self) -> Option<State> {
@@ -166,14 +165,6 @@ fn address(state: &State) -> Option<SocketAddr> {
     }
 }
 
-fn words(state: &State) -> String {
-    match state {
-        State::Asking => "asking the router to open a port".to_owned(),
-        State::At(address) => format!("the router forwards {address} to this node"),
-        State::None(why) => format!("no port was opened on the router: {why}"),
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use std::{net::UdpSocket, path::Path, sync::Arc};
@@ -232,7 +223,7 @@ mod tests {
         while !has(peers.beacon()) {
             std::thread::yield_now();
         }
-        let words = peers.summary().0.router.unwrap();
+        let words = peers.summary().0.router().unwrap();
         assert_eq!(words, format!("the router forwards {outside} to this node"));
         peers.stop();
         let last = router.asked.lock().unwrap().last().cloned();
@@ -243,7 +234,7 @@ mod tests {
     fn without_the_setting_no_router_is_asked() {
         let runtime = SharedRuntime::start().unwrap();
         let (peers, _) = start(&runtime, None);
-        assert_eq!(peers.summary().0.router, None);
+        assert_eq!(peers.summary().0.router(), None);
         peers.stop();
     }
 
@@ -261,17 +252,16 @@ mod tests {
     }
 
     #[test]
-    fn mapping_states_are_sentences() {
-        let said = words(&State::None(NoMapping::NoRouter));
+    fn a_failed_mapping_names_its_cause() {
+        let said = NoMapping::NoRouter.to_string();
         assert!(said.contains("no router responds to UPnP"), "{said}");
         for (ip, expect) in [
             ([0, 0, 0, 0], "offline, or behind the provider's NAT"),
             ([100, 64, 0, 1], "so it is behind the provider's NAT"),
             ([10, 0, 0, 1], "behind another router or the provider's NAT"),
         ] {
-            let said = words(&State::None(NoMapping::NotOutside(ip.into())));
+            let said = NoMapping::NotOutside(ip.into()).to_string();
             assert!(said.contains(expect), "{said}");
         }
-        assert!(words(&State::Asking).contains("asking the router"));
     }
 }

@@ -10,6 +10,7 @@ use tokio::{sync::Notify, time::timeout};
 
 use super::{Peers, Shared, lock};
 use crate::{
+    api::problem::PeerProblem,
     config::public_address::{Host, PublicAddress, is_remote},
     limits::{CONTACTS_NAMED_EVERY, PEERS_PORT, PUBLIC_ADDRESS_RETRY},
     page::name::Name,
@@ -28,8 +29,8 @@ struct State {
     setting: Option<PublicAddress>,
     /// The result of the last lookup that succeeded.
     ips: Vec<IpAddr>,
-    /// Why the last lookup failed, as a sentence.
-    failure: Option<String>,
+    /// Why the last lookup failed.
+    failure: Option<PeerProblem>,
 }
 
 impl Peers {
@@ -77,7 +78,7 @@ impl Shared {
     }
 
     /// Why the host name of `public-address` has no current address.
-    pub(super) fn public_address_failure(&self) -> Option<String> {
+    pub(super) fn public_address_failure(&self) -> Option<PeerProblem> {
         lock(&self.public_address.state).failure.clone()
     }
 
@@ -117,10 +118,7 @@ impl State {
             (self.ips, self.failure) = (ips, None);
             return true;
         }
-        let failure = format!(
-            "the name {name} of `public-address` does not resolve to a usable address. Check the name \
-             and its DNS records"
-        );
+        let failure = PeerProblem::PublicAddressUnresolved { name: name.clone() };
         if self.failure.replace(failure.clone()).is_none() {
             tracing::warn!("{failure}");
         }

@@ -13,6 +13,7 @@ use tokio::{
 };
 
 use super::{Shared, ability::Family, lock};
+pub(super) use crate::api::peers::{Reachability, RouterKind};
 use crate::{
     beacon::Beacon,
     discovery::{
@@ -72,29 +73,6 @@ struct Seen {
     port: Option<u16>,
 }
 
-/// Whether other nodes can connect to this node.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Reachability {
-    /// The public address.
-    pub address: Option<SocketAddr>,
-    /// `None` before a peer has tested it.
-    pub is_reachable: Option<bool>,
-    pub(super) router_kind: RouterKind,
-    /// The port on which this node listens.
-    pub(super) port: u16,
-}
-
-/// The kind of router between this node and the internet.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum RouterKind {
-    /// The machine has the public address itself, or the user has configured it.
-    Open,
-    /// A router that has granted a port mapping.
-    Mapped,
-    Router,
-    SymmetricRouter,
-}
-
 impl Request {
     /// Whether bytes begin like this request.
     pub fn is_one(bytes: &[u8]) -> bool {
@@ -108,34 +86,6 @@ impl Reachability {
         let is_open = self.address.is_some()
             && matches!(self.router_kind, RouterKind::Open | RouterKind::Mapped);
         self.is_reachable.unwrap_or(is_open)
-    }
-
-    /// One line with the result and its reason.
-    pub fn words(&self) -> String {
-        let Some(address) = self.address else {
-            return "no public address is known yet".to_owned();
-        };
-        let (ip, port) = (address.ip(), self.port);
-        match (self.is_reachable, self.router_kind) {
-            (Some(true), _) => format!("reachable at {address}"),
-            (_, RouterKind::SymmetricRouter) => format!(
-                "not reachable at {ip}: the router uses another port for each peer, so friends behind routers need a relay"
-            ),
-            (None, RouterKind::Mapped) => {
-                format!("the router forwards {address}; no peer has tested that yet")
-            }
-            (None, _) => {
-                format!("at {address}; no peer has tested yet whether it is reachable there")
-            }
-            (Some(false), RouterKind::Router) => format!(
-                "not reachable at {address}: the router lets no connection in, so this node connects \
-                 to friends on request"
-            ),
-            (Some(false), RouterKind::Open | RouterKind::Mapped) => format!(
-                "not reachable at {address}: a firewall or another router blocks UDP port {port}, so this node \
-                 connects to friends on request"
-            ),
-        }
     }
 }
 
@@ -478,7 +428,7 @@ mod tests {
         {
             for is_reachable in [None, Some(false), Some(true)] {
                 let words =
-                    Reachability { address, is_reachable, router_kind, port: 31415 }.words();
+                    Reachability { address, is_reachable, router_kind, port: 31415 }.to_string();
                 assert_eq!(
                     words.starts_with("reachable at"),
                     is_reachable == Some(true),

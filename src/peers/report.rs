@@ -8,12 +8,10 @@ use std::{
 
 use super::{Facts, Peers, lock};
 use crate::{
-    api::problem::{Problem, ProblemArea, ProblemKind},
+    api::peers::{NetworkState, PeerList, PeerSummary},
+    api::problem::{PeerProblem, Problem, ProblemKind},
     control::{
-        peers::{
-            Alongside, Liar, Neighbourhood, Peer, Peers as PeersReport, PostponedSeal, SharedPage,
-            no_peers,
-        },
+        peers::{Alongside, Liar, Peer, PostponedSeal, SharedPage},
         request::Failure,
         running::PeerStats,
     },
@@ -24,7 +22,6 @@ use crate::{
     network::{Network, PeerLook},
     page::name::Name,
     sync::{Beside, How, Known, PeerReport, Postponed, Progress},
-    util::plural::counted,
 };
 
 impl Peers {
@@ -85,7 +82,7 @@ impl Peers {
     ///
     /// # Errors
     /// When the sync engine is busy for long.
-    pub fn peers(&self) -> Result<PeersReport, Failure> {
+    pub fn peers(&self) -> Result<PeerList, Failure> {
         let shared = &self.shared;
         let looked = shared.query_engine(PEERS_LOOK_PATIENCE, |engine| {
             let liars = engine.book().liars();
@@ -105,28 +102,24 @@ impl Peers {
         let peers: Vec<Peer> =
             connected.iter().map(|look| self.peer(look, report_of(&reports, &look.key))).collect();
         let known = known.saturating_sub(reports.len());
-        let facts = shared.facts();
-        let mut remarks = shared.duplicate_warnings();
-        remarks.extend(shared.symmetric_router(&reports));
-        remarks.extend(shared.unreached());
-        remarks.extend(self.ipv4_advice().map(|advice| advice.to_string()));
-        remarks.extend(clock_problem(&facts).map(|problem| problem.to_string()));
-        remarks.extend(shared.node.voting_problems().iter().map(ToString::to_string));
-        remarks.extend(facts.remarks);
-        remarks.extend(shared.public_address_failure());
-        let beacon = shared.own_beacon();
-        Ok(PeersReport {
-            node: shared.node.key().to_string(),
-            beacon: beacon.map(|beacon| beacon.short().to_string()),
-            listening: self.listening(),
-            router: shared.router_words(),
-            finds_peers: lock(&shared.discovery).is_some(),
-            dht: shared.dht.words(),
-            peers,
-            known,
-            liars,
-            remarks,
-        })
+        let mut problems = self.connection_problems(&reports);
+        problems.extend(self.lacks_ipv4().then(|| PeerProblem::NoIpv4.into()));
+        problems.extend(shared.node.voting_problems());
+        let beacon = shared.own_beacon().map(|beacon| beacon.short().to_string());
+        let (node, network) = (shared.node.key(), self.network_state());
+        Ok(PeerList { node, beacon, network, peers, known, liars, problems })
+    }
+
+    /// How other nodes find and reach this node. Does not wait for the sync engine.
+    pub fn network_state(&self) -> NetworkState {
+        let (shared, is_on_lan) = (&self.shared, lock(&self.shared.discovery).is_some());
+        NetworkState {
+            listening: shared.network().map(Network::addresses).unwrap_or_default(),
+            is_on_lan,
+            router: shared.router(),
+            dht: shared.dht.report(),
+            reachability: shared.reachability(),
+        }
     }
 
     /// The number of connected peers and their traffic. Does not wait for the sync engine.
@@ -145,23 +138,15 @@ impl Peers {
     }
 
     /// The part of `djdns status` about peers, and their problems.
-    pub fn summary(&self) -> (Neighbourhood, Vec<Problem>) {
+    pub fn summary(&self) -> (PeerSummary, Vec<Problem>) {
         let facts = self.shared.facts();
-        let other = |message: &String| Problem::other(ProblemArea::Peers, message);
-        let mut problems: Vec<Problem> =
-            self.shared.duplicate_warnings().iter().map(other).collect();
-        problems.extend(self.symmetric_router().iter().chain(&self.shared.unreached()).map(other));
-        problems.extend(clock_problem(&facts));
-        problems
-            .extend(facts.remarks.iter().chain(&self.shared.public_address_failure()).map(other));
+        let reports = self.shared.query_engine(PEERS_LOOK_PATIENCE, |engine| engine.peers());
+        let mut problems = self.connection_problems(&reports.unwrap_or_default());
         // A missing page has a problem of its own.
         let view = self.shared.view.load();
         let name = |page: &Id| Some(view.page(page)?.meta().name.clone());
         problems.extend(facts.stuck.iter().filter_map(|(page, why)| {
-            Some(Problem::new(ProblemKind::PageNotInSync {
-                page: name(page)?,
-                reason: why.to_string(),
-            }))
+            Some(Problem::new(ProblemKind::PageNotInSync { page: name(page)?, cause: why.clone() }))
         }));
         let beside = self.alongside();
         let postponed = beside.iter().filter_map(|(page, one)| Some((page, one.postponed?)));
@@ -176,30 +161,29 @@ impl Peers {
         let followed = beside.values().filter(|one| one.peers > 0);
         let (pages, connected) = (followed.clone().count(), self.shared.connected_peers().len());
         let pages_in_step = followed.filter(|one| one.in_step).count();
-        let finds_peers = lock(&self.shared.discovery).is_some();
-        let words = match connected {
-            0 => no_peers(finds_peers, self.shared.dht.is_joined()),
-            _ => words(connected, pages, pages_in_step),
-        };
-        let summary = Neighbourhood {
-            listening: self.listening(),
-            router: self.shared.router_words(),
-            connected,
-            pages,
-            pages_in_step,
-            words,
-            troubles: Vec::new(),
-            dht: self.shared.dht.words(),
-            strangers: self.seen_by_strangers(finds_peers),
-        };
-        (summary, problems)
+        (
+            PeerSummary {
+                network: self.network_state(),
+                connected,
+                pages,
+                pages_in_step,
+                older: None,
+            },
+            problems,
+        )
     }
 
-    fn seen_by_strangers(&self, announces_on_lan: bool) -> Vec<String> {
-        let on_lan = "on this network, that djdns runs here, with the key and beacon of this node";
-        let in_dht = self.shared.dht.seen_by_strangers();
-        let in_dht = in_dht.map(|words| format!("in the DHT, {words}"));
-        announces_on_lan.then(|| on_lan.to_owned()).into_iter().chain(in_dht).collect()
+    /// The problems that concern no single page.
+    fn connection_problems(&self, reports: &[PeerReport]) -> Vec<Problem> {
+        let (shared, facts) = (&self.shared, self.shared.facts());
+        let reaching = shared
+            .duplicate_warnings()
+            .into_iter()
+            .chain(shared.symmetric_router(reports))
+            .chain(shared.unreached());
+        let clock = clock_problem(&facts);
+        let finding = facts.problems.into_iter().chain(shared.public_address_failure());
+        reaching.map(Problem::from).chain(clock).chain(finding.map(Problem::from)).collect()
     }
 
     /// The state of each page compared with that of its peers.
@@ -217,23 +201,6 @@ impl Peers {
     /// The newest seal of a page, if its date lies ahead and it is held back (T7).
     pub fn postponed(&self, page: &Id) -> Option<PostponedSeal> {
         alongside(&self.progress(page)?, &BTreeSet::new()).postponed
-    }
-
-    /// Why a trusted page cannot be fetched, if that is known.
-    pub fn fetch_failure(&self, page: &Id) -> Option<String> {
-        self.shared.facts().given_up.get(page).cloned().or_else(|| self.fetch_delay(page))
-    }
-
-    /// Why a wanted page is not stored yet, although peers have it.
-    pub fn fetch_delay(&self, page: &Id) -> Option<String> {
-        let why = self.shared.facts().stuck.get(page).cloned();
-        why.map(|why| format!("{why}. It is fetched again later"))
-    }
-
-    fn listening(&self) -> Vec<String> {
-        let network = self.shared.network();
-        let addresses = network.map(Network::addresses).unwrap_or_default();
-        addresses.iter().map(ToString::to_string).collect()
     }
 
     /// Connected peers that have sent nothing for long.
@@ -330,16 +297,6 @@ fn how_word(how: How) -> &'static str {
     }
 }
 
-/// The number of connected peers, and how many pages are in sync with them.
-fn words(connected: usize, pages: usize, in_step: usize) -> String {
-    let peers = counted(connected, "peer");
-    match pages {
-        0 => format!("connected to {peers}, without a page in common"),
-        all if all == in_step => format!("in sync with {peers}"),
-        all => format!("connected to {peers}; {in_step} of {all} pages are in sync"),
-    }
-}
-
 /// The problem if this clock differs from the clocks of most peers.
 fn clock_problem(facts: &Facts) -> Option<Problem> {
     let seconds = facts.clock_off?;
@@ -351,18 +308,6 @@ fn clock_problem(facts: &Facts) -> Option<Problem> {
 mod tests {
     use super::*;
     use crate::{key::SecretKey, limits::OPERATION_LIFE};
-
-    #[test]
-    fn connections_are_summed_up_in_a_sentence() {
-        let check = |connected, pages, in_step, expect: &str| {
-            let said = words(connected, pages, in_step);
-            assert!(said.starts_with(expect), "{said}");
-        };
-        check(1, 0, 0, "connected to 1 peer, without a page in common");
-        check(1, 2, 2, "in sync with 1 peer");
-        check(3, 3, 3, "in sync with 3 peers");
-        check(3, 3, 2, "connected to 3 peers; 2 of 3 pages are in sync");
-    }
 
     #[test]
     fn silent_peers_do_not_count_against_sync() {

@@ -1,21 +1,16 @@
-//! Reports whose node each connected peer is, the way to it, and whether this node can be reached.
+//! Reports whose node each connected peer is, and the way to it.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::Peers;
-use crate::{
-    api::error::peer::PeerError,
-    control::connections::{Connections, Reachability, Route},
-    key::PublicKey,
-    network::Network,
-};
+use crate::{control::connections::Route, key::PublicKey, network::Network};
 
 /// Participants that are reported for one node (choice: a node may host a page for thousands).
 const PARTICIPANTS_MAX: usize = 16;
 
 impl Peers {
-    /// The report on connections. Does not wait for the sync engine.
-    pub fn connections(&self) -> Connections {
+    /// The connected peers, with nodes of participants first. Does not wait for the sync engine.
+    pub fn routes(&self) -> Vec<Route> {
         let network = self.shared.network();
         let peers = network.map(Network::peers).unwrap_or_default();
         let keys: Vec<PublicKey> = peers.iter().map(|peer| peer.key).collect();
@@ -28,18 +23,12 @@ impl Peers {
         };
         let mut routes: Vec<Route> = keys.iter().map(route).collect();
         routes.sort_by_key(|route| route.participants.is_empty());
-        let outside = self.shared.reachability();
-        let reachability = Reachability {
-            address: outside.address.map(|address| address.to_string()),
-            reachable: outside.is_reachable,
-            words: outside.words(),
-        };
-        Connections { reachability, in_dht: self.shared.dht.is_joined(), routes }
+        routes
     }
 
-    /// Advice for a machine that has only IPv6, and has found no peer.
-    pub(super) fn ipv4_advice(&self) -> Option<PeerError> {
-        (self.shared.has_only_ipv6() && self.stats().connected == 0).then_some(PeerError::NoIpv4)
+    /// Whether this machine has only IPv6, and has found no peer.
+    pub(super) fn lacks_ipv4(&self) -> bool {
+        self.shared.has_only_ipv6() && self.stats().connected == 0
     }
 
     /// For each node, the participants of stored pages who named it (S2) or list it (G6).

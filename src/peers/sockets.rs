@@ -8,21 +8,20 @@ use std::{
 use socket2::{Domain, Protocol, Socket, Type};
 
 use crate::{
+    api::problem::{BindFailure, DaemonProblem, Problem},
     config::peers::PeerListen,
     limits::NETWORK_UDP_BUFFER_BYTES,
     os::{
         platform::Platform,
-        port_owner,
         sockets::{enlarge_buffers, is_address_missing},
     },
 };
 
-/// Bound sockets for peers, with notices about those that could not be bound.
+/// Bound sockets for peers, with problems for those that could not be bound.
 #[derive(Debug, Default)]
 pub struct PeerSockets {
     pub sockets: Vec<UdpSocket>,
-    /// Each failure with its remedy, as sentences.
-    pub notes: Vec<String>,
+    pub problems: Vec<Problem>,
 }
 
 impl PeerSockets {
@@ -33,7 +32,9 @@ impl PeerSockets {
         for address in listen.addresses() {
             match bind(*address) {
                 Ok(socket) => bound.sockets.push(socket),
-                Err(error) => bound.notes.push(bind_notice(*address, &error)),
+                Err(error) => bound.problems.push(
+                    DaemonProblem::NoPeerSocket(BindFailure::of_udp(*address, &error)).into(),
+                ),
             }
         }
         bound
@@ -68,27 +69,6 @@ fn bind_one(address: SocketAddr) -> io::Result<UdpSocket> {
     Ok(socket.into())
 }
 
-fn bind_notice(address: SocketAddr, error: &io::Error) -> String {
-    let why = match error.kind() {
-        io::ErrorKind::AddrInUse => match port_owner::of("udp", address) {
-            Some(by) => format!("{address} (udp) is taken by {by}"),
-            None => format!(
-                "{address} (udp) is taken. `{}` shows by which program",
-                port_owner::command(Platform::CURRENT, "udp", address.port())
-            ),
-        },
-        io::ErrorKind::AddrNotAvailable => format!("this machine has no address {address}"),
-        _ => format!("{address}: {error}"),
-    };
-    let port = address.port().checked_add(1).unwrap_or(address.port() - 1);
-    let other = SocketAddr::new(address.ip(), port);
-    format!(
-        "peers cannot reach this node at {address}: {why}\n\
-         Stop that program, or choose another port with `--listen '{other}'` or `listen = [\"{other}\"]` below \
-         [peers]. `off` runs this node without peers"
-    )
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -99,7 +79,8 @@ mod tests {
         let at = taken.local_addr().unwrap();
         let bound = PeerSockets::open(&PeerListen::At(vec![at, "127.0.0.1:0".parse().unwrap()]));
         assert_eq!(bound.sockets.len(), 1);
-        let [note] = &bound.notes[..] else { panic!("{:?}", bound.notes) };
+        let [problem] = &bound.problems[..] else { panic!("{:?}", bound.problems) };
+        let note = problem.to_string();
         let pid = std::process::id().to_string();
         assert!(note.contains("is taken by") && note.contains(&pid), "{note}");
         assert!(note.contains("--listen") && note.contains("[peers]"), "{note}");
@@ -120,6 +101,6 @@ mod tests {
     #[test]
     fn off_opens_no_socket_without_a_notice() {
         let bound = PeerSockets::open(&PeerListen::Off);
-        assert!(bound.sockets.is_empty() && bound.notes.is_empty());
+        assert!(bound.sockets.is_empty() && bound.problems.is_empty());
     }
 }

@@ -8,30 +8,23 @@ use std::{
     net::{IpAddr, Ipv4Addr, SocketAddr},
 };
 
-use super::{Peers, Shared};
-use crate::{
-    limits::{PEERS_LOOK_PATIENCE, PEERS_PORT},
-    sync::PeerReport,
-    util::plural::joined,
-};
-
-impl Peers {
-    /// [`Shared::symmetric_router`] with the peers as they are now.
-    pub(super) fn symmetric_router(&self) -> Option<String> {
-        let reports = self.shared.query_engine(PEERS_LOOK_PATIENCE, |engine| engine.peers());
-        self.shared.symmetric_router(&reports?)
-    }
-}
+use super::Shared;
+use crate::{api::problem::PeerProblem, limits::PEERS_PORT, sync::PeerReport};
 
 impl Shared {
     /// A warning if the router changes ports, and forwards none to this node.
-    pub(super) fn symmetric_router(&self, peers: &[PeerReport]) -> Option<String> {
+    pub(super) fn symmetric_router(&self, peers: &[PeerReport]) -> Option<PeerProblem> {
         let listening = self.listen_addresses();
         let seen = peers.iter().filter_map(|peer| peer.seen_as);
         let for_ipv4 = |address: &&SocketAddr| address.is_ipv4() || address.ip().is_unspecified();
         let (ip, ports) = changed_ports(seen, listening.iter().filter(for_ipv4).count())?;
         let port = listening.first().map_or(PEERS_PORT, SocketAddr::port);
-        self.mapped_address().is_none().then(|| words(ip, &ports, port))
+        let seen_ports = ports.into_iter().take(PORTS_SHOWN).collect();
+        self.mapped_address().is_none().then_some(PeerProblem::SymmetricRouter {
+            ip,
+            seen_ports,
+            port,
+        })
     }
 }
 
@@ -47,15 +40,6 @@ fn changed_ports(
         }
     }
     ports.into_iter().find(|(_, ports)| ports.len() > sockets.max(1))
-}
-
-fn words(ip: Ipv4Addr, ports: &BTreeSet<u16>, port: u16) -> String {
-    format!(
-        "this node's router gives it another port for each peer ({ip}, ports {})\n\
-         Nodes behind other routers therefore connect through a relay, which is slower\n\
-         For direct connections turn on UPnP in the router, forward UDP port {port} to this machine, or use IPv6",
-        joined(ports.iter().take(PORTS_SHOWN), ", ")
-    )
 }
 
 /// Ports named in the warning (choice: enough to see that they differ).
@@ -76,7 +60,5 @@ mod tests {
         check(&["192.0.2.1:7", "192.0.2.1:8"], 1, true);
         check(&["192.0.2.1:7", "192.0.2.1:8"], 2, false);
         check(&["[2001:db8::1]:7", "[2001:db8::1]:8"], 1, false);
-        let said = words(Ipv4Addr::new(192, 0, 2, 1), &[1, 2, 3, 4].into(), 31415);
-        assert!(said.contains("192.0.2.1, ports 1, 2, 3)"), "{said}");
     }
 }

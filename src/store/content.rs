@@ -10,7 +10,7 @@
 //! The time of the tree's file is the last use: the least used content that is not pinned goes first when there is no room.
 
 use std::{
-    collections::{BTreeMap, HashMap, HashSet},
+    collections::{BTreeMap, BTreeSet, HashMap, HashSet},
     fs::{self, File, FileTimes},
     io::{self, Read, Seek, SeekFrom, Write},
     path::{Path, PathBuf},
@@ -93,6 +93,8 @@ pub struct ContentStore {
 struct Contents {
     by_hash: BTreeMap<Id, StoredContent>,
     by_root: HashMap<Id, Id>,
+    /// Contents that a person wants here, and whose files are missing or have changed.
+    lost: BTreeSet<Id>,
     bytes: u64,
     /// Bytes that all content may take.
     max: u64,
@@ -107,6 +109,7 @@ impl Contents {
     }
 
     fn remove(&mut self, content: &Id) -> Option<StoredContent> {
+        self.lost.remove(content);
         let held = self.by_hash.remove(content)?;
         self.by_root.remove(&held.tree.root());
         self.bytes -= held.tree.size();
@@ -144,10 +147,12 @@ impl ContentStore {
                 let whole = file.with_extension("");
                 let content = whole.file_name().and_then(|name| Id::from_hex(name.to_str()?));
                 let size = fs::metadata(&whole).map_or(0, |meta| meta.len());
-                if let (Some(content), Ok((tree, pin, used))) = (content, read_tree(file))
-                    && tree.size() == size
-                    && survived(&whole, &content)?
-                {
+                let (Some(content), Ok((tree, pin, used))) = (content, read_tree(file)) else {
+                    continue;
+                };
+                if tree.size() != size {
+                    contents.lost.extend((pin == Pin::Person).then_some(content));
+                } else if mend::survived(&whole, &content)? {
                     // A use in the future would keep it for ever.
                     let used = if used > now + CLOCK_SET_BACK_MIN.as_secs() { 0 } else { used };
                     contents.insert(content, StoredContent { tree: Arc::new(tree), pin, used });
@@ -252,6 +257,7 @@ impl ContentStore {
             self.lock().insert(*content, StoredContent { tree: Arc::new(tree), ..held });
             return Ok(());
         }
+        self.lock().lost.extend((held.pin == Pin::Person).then_some(*content));
         let all = Pieces::all(count(held.tree.size()));
         let have = [&encode_tree(&held.tree, Pin::None)[..], all.bits()].concat();
         replace(&path.with_extension("have"), &have)?;
@@ -634,18 +640,6 @@ fn is_given_up(part: &Path, now: u64) -> bool {
     let written =
         written.map_or(0, |at| at.duration_since(UNIX_EPOCH).map_or(0, |at| at.as_secs()));
     now > written + CONTENT_UNFINISHED_KEPT.as_secs()
-}
-
-/// Whether a whole content is still right after a crash, if it was not synced before. Else it is removed.
-fn survived(whole: &Path, content: &Id) -> Result<bool, ContentError> {
-    let have = whole.with_extension("have");
-    if !have.exists() {
-        return Ok(true);
-    }
-    let is_right = hash_file(whole, &mut |_| {})? == *content;
-    let lost = [have, whole.to_owned(), whole.with_extension("tree")];
-    lost.iter().take(if is_right { 1 } else { 3 }).for_each(|file| drop(fs::remove_file(file)));
-    Ok(is_right)
 }
 
 /// Hashes a file. Reports the bytes read.

@@ -12,6 +12,7 @@ mod tests;
 use std::fmt;
 
 use data_encoding::HEXLOWER;
+use serde::{Deserialize, Serialize};
 
 pub(crate) use self::table::*;
 use super::atomic_file::{self, Magic};
@@ -124,8 +125,8 @@ fn matches(pattern: &str, name: &str) -> bool {
 }
 
 /// How a file was lost.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Loss {
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Loss {
     Damaged,
     Missing,
     /// It has another key than before.
@@ -145,6 +146,15 @@ impl fmt::Display for Loss {
     }
 }
 
+/// What a check has done about a file, by its name.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum FileNotice {
+    Rewritten(String, Loss),
+    Dropped(String, Loss),
+    /// With the system's error.
+    NotRepaired(String, String),
+}
+
 /// A secret or a choice that is lost, until the user repairs or resets it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct LostFile {
@@ -159,10 +169,4 @@ impl LostFile {
     pub(crate) fn title(&self) -> String {
         format!("the file `{}` {}: it held {}", self.file.name, self.loss, self.file.holds)
     }
-}
-
-/// A cache that is lost, and is made again.
-pub(crate) struct LostCache<'a> {
-    pub file: &'a Declared,
-    pub loss: &'a Loss,
 }

@@ -56,7 +56,9 @@ pub struct Head {
 }
 
 /// Why the file header is invalid.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[derive(
+    Clone, Copy, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize, thiserror::Error,
+)]
 pub enum FileHeadFault {
     #[error("it is not a djdns log")]
     NoLog,

@@ -5,6 +5,8 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
+use serde::{Deserialize, Serialize, Serializer};
+
 use super::frame::FileHeadFault;
 use crate::id::Id;
 use crate::limits::{IMAGE_BYTES_MAX, IMAGE_SPARES, LOG_FRAME_BYTES_MAX, NOTE_BYTES_MAX};
@@ -63,7 +65,7 @@ pub enum StoreError {
 }
 
 /// A damaged log. It affects only its own page.
-#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
 #[error(
     "the log {} is damaged at byte {offset} (change {sequence}): {what}\n\
      The page is repaired automatically if a peer has it\n\
@@ -71,6 +73,7 @@ pub enum StoreError {
     path.display()
 )]
 pub struct LogFault {
+    #[serde(serialize_with = "lossy")]
     pub path: PathBuf,
     /// Offset of the first invalid frame.
     pub offset: u64,
@@ -80,7 +83,7 @@ pub struct LogFault {
 }
 
 /// The kind of damage.
-#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
 pub enum FaultKind {
     #[error("{0}")]
     FileHead(FileHeadFault),
@@ -103,7 +106,7 @@ pub enum FaultKind {
 }
 
 /// A message for the operator about the opening of the store.
-#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
 pub enum Notice {
     #[error(
         "page {page}: the last change was interrupted before it was acknowledged. Its {bytes} bytes at offset \
@@ -119,9 +122,14 @@ pub enum Notice {
     #[error("the index had page {0}, whose log is missing")]
     PageGone(Id),
     #[error("{} was left by an interrupted change. It was removed", .0.display())]
-    Leftover(PathBuf),
+    Leftover(#[serde(serialize_with = "lossy")] PathBuf),
     #[error("{} is not a djdns file and was left unchanged", .0.display())]
-    Stray(PathBuf),
+    Stray(#[serde(serialize_with = "lossy")] PathBuf),
+}
+
+/// Writes a path also if it is not UTF-8.
+fn lossy<S: Serializer>(path: &Path, serializer: S) -> Result<S::Ok, S::Error> {
+    serializer.collect_str(&path.display())
 }
 
 /// Adds operation and file to an I/O error. A full disk and missing permissions have errors of their own.

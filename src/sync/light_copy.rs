@@ -47,7 +47,9 @@ pub struct LightCopy {
 }
 
 /// Why the answers of a light copy may be out of date.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[derive(
+    Clone, Copy, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize, thiserror::Error,
+)]
 pub enum Staleness {
     #[error("no confirmation of its newest seal has arrived for 24 hours")]
     Unattested,

@@ -6,7 +6,6 @@ pub mod client;
 pub mod daemon;
 pub mod files;
 pub mod governance;
-pub mod listen;
 pub mod note;
 pub mod page;
 pub mod peer;

@@ -2,7 +2,11 @@
 
 use std::collections::HashMap;
 
-use crate::{control::people, key::PublicKey, limits::PEOPLE_TOLD_MAX, util::folding::lookalike};
+use crate::{
+    control::{connections::stub, people},
+    limits::PEOPLE_TOLD_MAX,
+    util::folding::lookalike,
+};
 
 /// Names by key.
 #[derive(Clone, Debug, Default)]
@@ -91,10 +95,6 @@ impl People {
             false => word.starts_with("did:key:").then(|| self.name(word)),
         })
     }
-}
-
-fn stub(key: &str) -> String {
-    PublicKey::parse(key).map_or_else(|_| key.to_owned(), |key| key.stub())
 }
 
 #[cfg(test)]

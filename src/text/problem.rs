@@ -1,9 +1,16 @@
 //! The sentences about problems, the commands of their remedies, and the summary of a list of problems.
 
+mod daemon;
+mod pages;
+mod peers;
+mod storage;
+
 use std::fmt::{self, Display, Formatter};
 
 use crate::{
-    api::problem::{Outage, Problem, ProblemArea, ProblemKind, Remedy, RestoreStep, Severity},
+    api::problem::{
+        FetchProgress, Outage, Problem, ProblemArea, ProblemKind, Remedy, RestoreStep, Severity,
+    },
     control::shell_word::{typed, typed_page},
     limits::TOO_LARGE,
     os::platform::Platform,
@@ -83,7 +90,7 @@ pub(crate) fn headline(problem: &Problem) -> Headline<'_> {
         PageBehind { .. } => {
             (13, "this node may be behind on a page, and takes no changes of it yet", NOTICES)
         }
-        NoUpstream { .. } | UpstreamsDown { .. } => {
+        NoUpstream { .. } | UpstreamsDropped | UpstreamsDown { .. } => {
             (14, "page names resolve, but other names do not", ". See below")
         }
         PageAlmostTooLarge { .. }
@@ -94,14 +101,23 @@ pub(crate) fn headline(problem: &Problem) -> Headline<'_> {
         | AddressesOverridden { .. }
         | SpecialNamesReplaced { .. }
         | AfterRestore { .. }
-        | Other { area: ProblemArea::Storage | ProblemArea::General, .. } => {
+        | Storage(_)
+        | Setting(_)
+        | Claim(_)
+        | KeyUnusable { .. }
+        | UpdateSecretsUnreadable { .. }
+        | AgentsUnconfined { .. }
+        | Foreign { area: ProblemArea::Storage | ProblemArea::General, .. } => {
             (15, "there are notices", BELOW)
         }
-        ChosenSealMissing { .. } | Other { area: ProblemArea::Sealing, .. } => {
+        ChosenSealMissing { .. }
+        | SealBlocked(_)
+        | SealHeldBack { .. }
+        | Foreign { area: ProblemArea::Sealing, .. } => {
             (16, "changes to a page cannot become final", BELOW)
         }
         PageStale { .. } | LightCopyStale { .. } => (17, "a page may be out of date", BELOW),
-        SealPending { .. } => (18, "changes are waiting for signatures", BELOW),
+        SealPending(_) => (18, "changes are waiting for signatures", BELOW),
         VotesAwaited { .. } | RequestsWaiting { .. } => {
             (19, "changes are waiting for members", BELOW)
         }
@@ -142,13 +158,23 @@ pub(crate) fn details(problems: &[Problem]) -> impl Iterator<Item = &Problem> {
     })
 }
 
-/// What helps against a page that is too large for a 32-bit machine.
-pub(crate) fn memory_advice(others_are_large: bool) -> &'static str {
-    if others_are_large {
-        "Use a 64-bit system, or remove another page with `djdns page forget`"
-    } else {
-        "Use a 64-bit system for this page"
-    }
+/// The [`details`] of some areas, without the query log, which reports show on its own.
+pub(crate) fn in_areas<'p>(
+    problems: &'p [Problem],
+    areas: &'p [ProblemArea],
+) -> impl Iterator<Item = &'p Problem> {
+    details(problems).filter(|problem| {
+        problem.kind != ProblemKind::QueryLogOn && areas.contains(&problem.area())
+    })
+}
+
+/// Says that no upstream resolver is known, and why these configured resolvers are not used.
+pub(crate) fn no_upstream(left_out: &[impl Display]) -> String {
+    let reasons: String = left_out.iter().map(|one| format!("\n{one}")).collect();
+    format!(
+        "names outside the pages do not resolve, because no upstream resolver is known{reasons}\n\
+         Set a resolver with --upstream, or with `upstreams = [\"192.0.2.53\"]` in the configuration"
+    )
 }
 
 /// A problem for a person: without keys and vote power.
@@ -182,28 +208,65 @@ fn sentence(kind: &ProblemKind, command: &str) -> String {
         DiskFull => DISK_FULL.to_owned(),
         NoRoot => NO_ROOT.to_owned(),
         QueryLogOn => QUERY_LOG_IS_ON.to_owned(),
-        OlderDaemon { summary: message }
-        | FileLost { message, .. }
-        | PageDamaged { message, .. }
-        | PageTooLarge { message, .. }
-        | SealPending { message, .. }
-        | NoUpstream { reason: Some(message) }
-        | DefaultPortUnavailable { message }
-        | Other { message, .. } => message.clone(),
-        FileNotSaved { file, contents } => format!(
-            "the file `{file}` is not stored yet: it holds {contents}\n\
-             Free up space on the data directory's disk before you restart djdns"
-        ),
-        PageMissing { page, name, reason, .. } => {
-            let reason = reason.as_ref().map(|reason| format!(": {reason}")).unwrap_or_default();
-            format!("the page {page}, trusted for {name}, is missing{reason}")
+        OlderDaemon { summary: message } | Foreign { message, .. } => message.clone(),
+        KeyUnusable { cause } | UpdateSecretsUnreadable { cause } | AgentsUnconfined { cause } => {
+            cause.clone()
         }
+        Storage(problem) => problem.to_string(),
+        Setting(problem) => problem.to_string(),
+        Claim(problem) => problem.to_string(),
+        Peers(problem) => problem.to_string(),
+        Daemon(problem) => problem.to_string(),
+        Https(problem) => problem.to_string(),
+        Music(problem) => problem.to_string(),
+        SealPending(progress) => progress.to_string(),
+        SealBlocked(obstacle) => super::quorum::obstacle(obstacle).to_string(),
+        SealHeldBack { page, reason } => pages::held_back(page, reason),
+        FileLost { file, loss, is_repair_waiting } => {
+            storage::lost_file(file, loss, *is_repair_waiting)
+        }
+        FileNotSaved { file } => storage::unsaved_file(file),
+        PageDamaged { page, name, damage, .. } => {
+            storage::damaged_page(page, name.as_ref(), damage)
+        }
+        PageTooLarge { page, name, limit } => format!(
+            "{} is {TOO_LARGE}, and is not served\n{limit}. Its files are unchanged",
+            name.as_ref().map_or_else(|| format!("page {}", page.short()), Name::to_string)
+        ),
+        PageMissing { page, name, progress, .. } => {
+            let progress = match progress {
+                Some(running @ FetchProgress::Running { .. }) => {
+                    format!(": it is being fetched, {running}")
+                }
+                Some(progress) => format!(": {progress}"),
+                None => String::new(),
+            };
+            format!("the page {page}, trusted for {name}, is missing{progress}")
+        }
+        DefaultPortUnavailable { failure, instead } if instead.port() == failure.address.port() => {
+            format!("{}. DNS is answered on {instead} only", failure.cause)
+        }
+        DefaultPortUnavailable { failure, instead } => {
+            daemon::fallback_notice(Platform::CURRENT, failure, *instead)
+        }
+        NoGateway(failure) => format!(
+            "sites do not open under .localhost: {failure}\n\
+             Choose another address with --web or `web = \"127.0.0.1:8056\"`, or `off`"
+        ),
+        UpdateTimeNotStored { cause } => format!(
+            "a signed update was refused, because its time could not be stored: {cause}\n\
+             Check the file `update-times` in the data directory, then send the update again"
+        ),
+        RoutesNotWritten { file, cause } => format!(
+            "programs on this machine do not resolve the names of new pages, because {file} cannot be written: {cause}\n\
+             Let the service's user write that directory. djdns keeps trying"
+        ),
         PageAlmostTooLarge { page, bytes, bytes_max, others_are_large } => format!(
             "{page} is almost {TOO_LARGE}\n\
              It needs {} of memory. At {} this node stops accepting its changes.\n{}",
             size(*bytes),
             size(*bytes_max),
-            memory_advice(*others_are_large)
+            storage::memory_advice(*others_are_large)
         ),
         PageRefetching { page, fault } => {
             format!("the log of page {page} was damaged {fault}. The page is being fetched again")
@@ -379,7 +442,8 @@ fn sentence(kind: &ProblemKind, command: &str) -> String {
             let dismiss = "\n`djdns repair --dismiss` hides the steps after the restore";
             restore_step(step, command) + if *is_last { dismiss } else { "" }
         }
-        NoUpstream { reason: None } => {
+        NoUpstream { left_out } => no_upstream(left_out),
+        UpstreamsDropped => {
             "names outside the pages do not resolve: no upstream resolver is left".to_owned()
         }
         UpstreamsDown { outage, is_refused } => {
@@ -403,7 +467,7 @@ fn sentence(kind: &ProblemKind, command: &str) -> String {
             "{upstream} sends queries back to djdns, so it is no longer used\nName another resolver in {source}"
         ),
         RuleDown { domain, outage } => format!("names below {domain} do not resolve: {outage}"),
-        PageNotInSync { page, reason } => format!("{} is not in sync: {reason}", bare(page)),
+        PageNotInSync { page, cause } => format!("{} is not in sync: {cause}", bare(page)),
         SealPostponed { page, sealed, is_here, votes_expire } => {
             let date = date(*sealed);
             let state = if *is_here {

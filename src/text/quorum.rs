@@ -4,9 +4,11 @@ use std::fmt;
 
 use super::change::key_text;
 use crate::{
-    api::quorum::{Obstacle, Participants, QuorumWarning, Shortfall},
+    api::quorum::{
+        Alternatives, NextSigner, Obstacle, Participants, QuorumWarning, SealProgress, Shortfall,
+    },
     control::shell_word::typed,
-    time::lasted,
+    time::{date, lasted},
     util::plural::agree,
 };
 
@@ -119,4 +121,57 @@ fn listed(Participants { count, first }: &Participants) -> String {
     });
     let more = (*count > first.len()).then(|| format!("{} more", count - first.len()));
     names.chain(more).collect::<Vec<_>>().join(", ")
+}
+
+/// One line, in which participants appear as their keys.
+impl fmt::Display for SealProgress {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self.percent {
+            None => write!(f, "the next seal of {} has not begun: ", self.page)?,
+            Some(percent) => {
+                write!(f, "the next seal of {} has {percent} % of its signatures: ", self.page)?
+            }
+        }
+        let passes = |until: &Option<u64>| {
+            let passes =
+                until.map(|until| format!(", or another machine takes over after {}", date(until)));
+            passes.unwrap_or_default()
+        };
+        match &self.next {
+            NextSigner::Unknown => f.write_str("no other machine of the page has been seen yet"),
+            NextSigner::AnyOther => {
+                f.write_str("any other machine of the page must come online next")
+            }
+            NextSigner::OwnTurn => f.write_str("it is this machine's turn"),
+            NextSigner::Turn(owners) => write!(f, "it is the turn of {owners}"),
+            NextSigner::Offline { owners, until } => {
+                write!(f, "the machine of {owners} must come online next{}", passes(until))
+            }
+            NextSigner::Unnamed { until } => {
+                write!(
+                    f,
+                    "a participant who has named no machine has to run `djdns host`{}",
+                    passes(until)
+                )
+            }
+            NextSigner::Online(owners) => {
+                write!(f, "the machine of {owners} is online, but has not signed yet")
+            }
+            NextSigner::NextRound => {
+                f.write_str("the machines disagree about the seal, and will vote on it again")
+            }
+            NextSigner::OwnSignature => f.write_str("this machine has not signed yet"),
+        }
+    }
+}
+
+impl fmt::Display for Alternatives {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let mut owners: Vec<String> = self.first.iter().map(ToString::to_string).collect();
+        owners.extend((self.more > 0).then(|| format!("one of {} more", self.more)));
+        match owners.split_last() {
+            Some((last, first @ [_, ..])) => write!(f, "{} or {last}", first.join(", ")),
+            _ => f.write_str(&owners.concat()),
+        }
+    }
 }

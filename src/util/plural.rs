@@ -14,7 +14,12 @@ pub(crate) fn counted<N: TryInto<u8> + Display + Copy>(count: N, noun: &str) -> 
 
 /// The items with a separator between them.
 pub(crate) fn joined(items: impl IntoIterator<Item: Display>, separator: &str) -> String {
-    items.into_iter().map(|item| item.to_string()).collect::<Vec<_>>().join(separator)
+    texts(items).join(separator)
+}
+
+/// The text of each item.
+pub(crate) fn texts(items: impl IntoIterator<Item: Display>) -> Vec<String> {
+    items.into_iter().map(|item| item.to_string()).collect()
 }
 
 /// A number of bytes, in a unit that people can compare.
@@ -27,13 +32,16 @@ pub(crate) fn size(bytes: u64) -> String {
     }
 }
 
-/// A limit in the largest unit that needs no fraction.
+/// A number in the largest of these units that needs no fraction, or else with the ending `smallest`.
+pub(crate) fn in_whole_unit(number: u64, units: &[(&str, u64)], smallest: &str) -> String {
+    let unit = units.iter().find(|(_, unit)| number > 0 && number.is_multiple_of(*unit));
+    let (ending, unit) = unit.copied().unwrap_or((smallest, 1));
+    format!("{}{ending}", number / unit)
+}
+
+/// A limit of bytes, without a fraction.
 pub(crate) fn exact_size(bytes: u64) -> String {
-    let units = [("GiB", 30), ("MiB", 20), ("KiB", 10)];
-    match units.iter().find(|(_, shift)| bytes > 0 && bytes.trailing_zeros() >= *shift) {
-        Some((unit, shift)) => format!("{} {unit}", bytes >> shift),
-        None => format!("{bytes} bytes"),
-    }
+    in_whole_unit(bytes, &[(" GiB", 1 << 30), (" MiB", 1 << 20), (" KiB", 1 << 10)], " bytes")
 }
 
 /// An amount of network traffic, in decimal units.

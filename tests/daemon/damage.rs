@@ -153,6 +153,9 @@ fn a_full_disk_refuses_changes_and_answers_go_on() {
     };
     assert_eq!(refusal.kind, FailureKind::Refused);
     assert!(refusal.message.contains("the disk is full: nothing was changed"), "{refusal}");
+    let Ok(Answer::Status(status)) = daemon.ask(&Request::Status) else { panic!("no status") };
+    assert!(status.health.starts_with("the disk is full"), "{}", status.health);
+    daemon.shows("disk is full, so changes are refused");
     let full = length();
     let refused = daemon.ask(&ratify(ratified, "again", &page)).expect_err("it is still full");
     assert!(refused.message.contains("the disk is full"), "{refused}");

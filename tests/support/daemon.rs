@@ -208,6 +208,21 @@ impl Daemon {
         ask(&mut self.client(), request)
     }
 
+    /// Checks that `/health` and the console's first view have these words.
+    #[track_caller]
+    pub fn shows(&self, words: &str) {
+        let Ok(Answer::Status(status)) = self.ask(&Request::Status) else { panic!("no status") };
+        let address = status.http.expect("it serves HTTP");
+        for path in ["/health", "/"] {
+            let mut stream = TcpStream::connect(&address).expect("it listens");
+            stream.set_read_timeout(Some(PATIENCE)).expect("a time");
+            write!(stream, "GET {path} HTTP/1.1\r\nHost: {address}\r\n\r\n").expect("loopback");
+            let mut response = String::new();
+            stream.read_to_string(&mut response).expect("it responds");
+            assert!(response.contains(words), "{path}: {response}");
+        }
+    }
+
     /// The addresses of a name over TCP, sorted.
     pub fn addresses_over_tcp(&self, name: Name) -> Vec<Ipv4Addr> {
         let mut stream = TcpStream::connect(self.dns()).expect("it listens");

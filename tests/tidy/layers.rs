@@ -54,10 +54,8 @@ const APART: [usize; 2] = [2, 3];
 /// `text` also describes the errors of `dns` and `http`.
 const CONTROL: [&str; 3] = ["control", "api", "text"];
 
-/// The only files that may use the released reports: the dispatcher of the control socket, and the two sources of the status
-/// as JSON.
-const COMPAT_USERS: [&str; 3] =
-    ["src/daemon/api/session.rs", "src/daemon/api/status.rs", "src/client/status.rs"];
+/// The only files that may use the released reports: the dispatcher of the control socket, and the JSON output.
+const COMPAT_USERS: [&str; 2] = ["src/daemon/api/session.rs", "src/cli/json.rs"];
 
 /// The layer of a top-level module.
 pub fn layer_of(module: &str) -> Option<usize> {

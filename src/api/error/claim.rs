@@ -25,10 +25,6 @@ pub(crate) enum ClaimError {
     Taken { name: Name, parent: Name, owner: Owner, subpage: Id },
     /// The name's records are not valid at the apex of a page.
     RecordsCannotMove { name: Name, parent: Name, owner: Owner, cause: String },
-    /// The name's page is missing or damaged.
-    PageMissing { name: Name, page: Id },
-    /// Another node seals the name's page. `is_trusted`: the name was claimed without a parent page.
-    SealedElsewhere { name: Name, is_trusted: bool },
 }
 
 impl From<ClaimError> for Failure {

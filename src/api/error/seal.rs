@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use crate::{control::request::Failure, page::name::Name};
+use crate::control::request::Failure;
 
 /// Why this node cannot sign a seal.
 #[derive(Clone, Debug, thiserror::Error)]
@@ -13,10 +13,6 @@ pub(crate) enum SealError {
     KeyExposed { path: PathBuf },
     /// The file of the node key has something else.
     KeyInvalid { path: PathBuf },
-    /// The journal has a vote above the page's height (S5).
-    VotedAhead { name: Name, voted: u64, height: u64 },
-    /// The journal has a seal above the page's height (S5).
-    SignedAhead { name: Name, signed: u64, height: u64 },
     /// The log did not take the seal.
     NotWritten,
 }

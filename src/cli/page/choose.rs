@@ -44,7 +44,7 @@ pub struct Choose {
 
 impl Choose {
     pub fn run(self, context: &mut Context) -> Result<()> {
-        let chosen = context.choose_seal(&self.page, &self.seal)?.report;
+        let chosen = context.choose_report(&self.page, &self.seal)?;
         if context.json {
             output::print_json(&chosen)?;
         } else {

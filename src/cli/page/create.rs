@@ -102,11 +102,12 @@ impl Create {
                 survival.sentence()
             ));
         }
+        let summary = context.json.then(|| context.new_page_summary(&page)).transpose()?;
         let link = link(context, &self.name, page.id, self.parent, &self.author)?;
-        if context.json {
+        if let Some(page) = summary {
             let Survival { track1, track2 } = survival;
             let created = Created {
-                page: page.report,
+                page,
                 survives_track1: track1.absent,
                 survives_track2: track2.absent,
                 liars_track1: track1.dishonest,

@@ -6,7 +6,7 @@ use clap::{Args, ValueEnum};
 
 use crate::{
     cli::{args, context::Context, output},
-    client::{FollowOptions, FollowSettings, Result, text::short},
+    client::{FollowOptions, Result, text::short},
     control::{report::Following, request::PageSelector},
     sync::Pace,
 };
@@ -82,8 +82,7 @@ impl Follow {
             announce: (self.announce || self.no_announce).then_some(self.announce),
             light: (self.light || self.whole).then_some(self.light),
         };
-        let FollowSettings { report: following, copy, .. } =
-            context.follow_page(&self.page, &options)?;
+        let (following, copy) = context.follow_report(&self.page, &options)?;
         if let Some(history) = self.history {
             let is_whole = (history != History::Auto).then_some(history == History::Whole);
             let part = if context.keep_history(&self.page, is_whole)? { "whole" } else { "recent" };

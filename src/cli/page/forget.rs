@@ -33,7 +33,7 @@ pub struct Forget {
 impl Forget {
     pub fn run(self, context: &mut Context) -> Result<()> {
         let options = ForgetOptions { untrust: self.untrust, force: self.yes };
-        let forgotten = context.forget_page(&self.page, &options)?.report;
+        let forgotten = context.forget_report(&self.page, &options)?;
         if context.json {
             output::print_json(&forgotten)?;
         } else {

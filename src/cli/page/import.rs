@@ -43,8 +43,8 @@ impl Import {
     pub fn run(self, context: &mut Context) -> Result<()> {
         let bytes = zone::read(&self.file)?;
         if bundle::is_bundle(&bytes) {
-            let imported = context.import_bundle(&bytes, Some(&self.page))?;
-            return carry::report(context, &imported.report);
+            let imported = context.import_report(&bytes, Some(&self.page))?;
+            return carry::report(context, &imported);
         }
         let propose = ProposeOptions { list_changes: !context.json, ..self.casting.options() };
         let options = ApplyOptions { propose, dry_run: false, yes: self.yes };

@@ -21,10 +21,11 @@ use crate::{
         signing::Acquaintances,
         text::short,
     },
-    control::{report::Participant, request::PageSelector, sync_status},
+    control::{report::Participant, request::PageSelector},
     page::name::Name,
     system,
     text::bare,
+    text::pages as remarks,
     time::{date, since},
     util::plural::{counted, padded_percent, whole_or_padded_percent},
 };
@@ -139,17 +140,13 @@ struct Joined {
 
 impl List {
     pub fn run(self, context: &mut Context) -> Result<()> {
-        let mut pages: Vec<(Name, Listed)> = context
-            .pages()?
-            .into_iter()
-            .map(|page| (page.name, Listed { page: page.report, light: None }))
-            .collect();
-        for copy in context.light_copies()? {
-            let is_after = |name: &Name| name.labels().rev().gt(copy.name.labels().rev());
-            let at = pages.iter().position(|(name, _)| is_after(name)).unwrap_or(pages.len());
-            pages.insert(at, (copy.name, Listed::of(copy.report)));
+        let whole = lookup::all(context)?.into_iter();
+        let mut pages: Vec<Listed> = whole.map(|page| Listed { page, light: None }).collect();
+        let name = |row: &Listed| Name::parse(&row.page.name).unwrap_or_else(|_| Name::root());
+        for copy in context.light_reports(None)?.into_iter().map(Listed::of) {
+            let is_after = |row: &Listed| name(row).labels().rev().gt(name(&copy).labels().rev());
+            pages.insert(pages.iter().position(is_after).unwrap_or(pages.len()), copy);
         }
-        let pages: Vec<Listed> = pages.into_iter().map(|(_, row)| row).collect();
         if context.json {
             return output::print_json(&pages);
         }
@@ -188,11 +185,11 @@ impl List {
 
 impl Show {
     pub fn run(self, context: &mut Context) -> Result<()> {
-        let report = match context.page(&self.page) {
-            Ok(page) => page.report,
+        let report = match context.page_report(&self.page) {
+            Ok(report) => report,
             Err(error @ ClientError::Failed(_)) => {
-                let copy = context.find_light_copies(Some(&self.page))?.pop().ok_or(error)?;
-                return light::show(context, &copy.report);
+                let copy = context.light_reports(Some(&self.page))?.pop().ok_or(error)?;
+                return light::show(context, &copy);
             }
             Err(error) => return Err(error),
         };
@@ -231,10 +228,10 @@ impl Show {
             row("updates", follow::words(&report.following));
         }
         if let Some(kept) = page.kept {
-            row("kept because", sync_status::kept(kept));
+            row("kept because", remarks::kept(kept));
         }
         if let Some(beside) = &page.alongside {
-            row("peers", sync_status::beside(page, beside));
+            row("peers", remarks::beside(page, beside));
         }
         for decided in &report.decided {
             let seal = short(&decided.seal);
@@ -243,7 +240,7 @@ impl Show {
         for (name, value) in &report.parameters {
             row(name, with_unit(name, *value));
         }
-        let remarks = sync_status::of(page);
+        let remarks = remarks::of(page);
         if !remarks.is_empty() {
             row("remarks", remarks);
         }
@@ -262,7 +259,7 @@ fn with_unit(name: &str, value: u32) -> String {
 
 impl Participants {
     pub fn run(self, context: &mut Context) -> Result<()> {
-        let report = context.page(&self.page)?.report;
+        let report = context.page_report(&self.page)?;
         if context.json {
             return output::print_json(&report.roster);
         }
@@ -324,7 +321,7 @@ fn lending(participant: &Participant, known: &Acquaintances) -> String {
 
 impl Verify {
     pub fn run(self, context: &mut Context) -> Result<()> {
-        let verified = context.verify_page(&self.page, self.full)?.report;
+        let verified = context.verify_report(&self.page, self.full)?;
         let forked = verified.forked.clone().map(ClientError::refused);
         if context.json {
             output::print_json(&verified)?;

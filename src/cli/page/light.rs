@@ -14,8 +14,8 @@ use crate::{
         light::{LightFacts, LightReport},
         report::PageSummary,
         shell_word::typed,
-        sync_status,
     },
+    text::pages as remarks,
     time::date,
     util::plural::counted,
 };
@@ -39,7 +39,7 @@ impl Listed {
             Some(done) => format!("light copy, whole page being fetched, {} %", done / 10),
             None => "light copy".to_owned(),
         });
-        let others = Some(sync_status::of(&self.page)).filter(|words| !words.is_empty());
+        let others = Some(remarks::of(&self.page)).filter(|words| !words.is_empty());
         light.into_iter().chain(others).collect::<Vec<_>>().join(", ")
     }
 }
@@ -82,7 +82,7 @@ pub fn show(context: &Context, report: &LightReport) -> Result<()> {
     row("stored", format!("{}, {} KiB", stored(page, light), light.bytes.div_ceil(1024)));
     row("updates", follow::words(following));
     if let Some(kept) = page.kept {
-        row("kept because", sync_status::kept(kept));
+        row("kept because", remarks::kept(kept));
     }
     row(
         "peers",

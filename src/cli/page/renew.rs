@@ -71,16 +71,12 @@ impl Renew {
                 counted(page.participants, "participant"),
             ));
         }
+        let summary = context.new_page_summary(&page)?;
         let link = self.link(context, name, page.id)?;
-        let invitation = invite::invitation(context, &page.report)?.line;
+        let invitation = invite::invitation(context, &summary)?.line;
         if context.json {
             let instead_of = previous.to_string();
-            return output::print_json(&Renewed {
-                page: page.report,
-                instead_of,
-                invitation,
-                link,
-            });
+            return output::print_json(&Renewed { page: summary, instead_of, invitation, link });
         }
         output::print(&format!("{invitation}\n"))?;
         context.note(format!(

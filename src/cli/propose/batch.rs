@@ -12,6 +12,7 @@ use crate::{
     control::shell_word::typed_page,
     id::Id,
     limits::OPEN_OPERATIONS_MAX,
+    util::plural::texts,
     util::plural::{agree, joined},
 };
 
@@ -45,10 +46,6 @@ fn json(applied: &ProposedBatch) -> BatchJson<'_> {
         raise: applied.raise.as_deref(),
         kept_links: &applied.kept_links,
     }
-}
-
-fn texts(ids: &[Id]) -> Vec<String> {
-    ids.iter().map(Id::to_string).collect()
 }
 
 /// Prints all differences, as the result of a dry run.

@@ -40,9 +40,6 @@ pub struct FollowSettings {
     pub max_rate: Option<u64>,
     /// Whether this node announces in the DHT that it has the page.
     pub is_announced: bool,
-    pub(crate) report: Following,
-    /// Which copy the node has after [`FollowOptions::light`], as a sentence.
-    pub(crate) copy: Option<String>,
 }
 
 impl Client {
@@ -60,6 +57,27 @@ impl Client {
     /// # Errors
     /// If the page is not on this machine and `page` is not a whole id.
     pub fn follow_page(&mut self, page: &str, options: &FollowOptions) -> Result<FollowSettings> {
+        let (report, _) = self.follow_report(page, options)?;
+        let pace = match report.pace.as_str() {
+            "live" => Pace::Live,
+            "paused" => Pace::Paused,
+            _ => Pace::Every(Duration::from_secs(report.every_seconds.unwrap_or_default())),
+        };
+        Ok(FollowSettings {
+            page: field::id(&report.page_id)?,
+            pace,
+            max_size: report.bytes_max,
+            max_rate: report.bytes_per_second_max,
+            is_announced: report.announced,
+        })
+    }
+
+    /// Also returns which copy the node has after [`FollowOptions::light`], as the node describes it.
+    pub(crate) fn follow_report(
+        &mut self,
+        page: &str,
+        options: &FollowOptions,
+    ) -> Result<(Following, Option<String>)> {
         let FollowOptions { pace, max_size, max_rate, announce, light } = *options;
         // A refused light copy must change no setting. The whole page is fetched last, with the new settings.
         let mut copy = (light == Some(true)).then(|| self.change_copy(page, true)).transpose()?;
@@ -76,19 +94,6 @@ impl Client {
             let change = WishChange { announce: Some(true), ..WishChange::default() };
             report = self.call(calls::follow(page, change))?;
         }
-        let pace = match report.pace.as_str() {
-            "live" => Pace::Live,
-            "paused" => Pace::Paused,
-            _ => Pace::Every(Duration::from_secs(report.every_seconds.unwrap_or_default())),
-        };
-        Ok(FollowSettings {
-            page: field::id(&report.page_id)?,
-            pace,
-            max_size: report.bytes_max,
-            max_rate: report.bytes_per_second_max,
-            is_announced: report.announced,
-            report,
-            copy,
-        })
+        Ok((report, copy))
     }
 }

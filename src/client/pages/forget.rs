@@ -33,7 +33,6 @@ pub struct ForgottenPage {
     pub trusted_for: Option<Name>,
     /// Whether the parent page still links the page.
     pub is_linked: bool,
-    pub(crate) report: Forgotten,
 }
 
 impl Client {
@@ -47,18 +46,25 @@ impl Client {
     /// # Errors
     /// [`ClientError::OnlyCopy`] if data may exist nowhere else, and neither `force` nor the user allows the deletion.
     pub fn forget_page(&mut self, page: &str, options: &ForgetOptions) -> Result<ForgottenPage> {
-        if !options.force {
-            confirm_loss(self, page)?;
-        }
-        let report = self.forget_page_unchecked(page, options.untrust)?;
+        let report = self.forget_report(page, options)?;
         let name = |name: &Option<String>| name.as_deref().and_then(|name| Name::parse(name).ok());
         Ok(ForgottenPage {
             page: field::id(&report.page_id)?,
             name: name(&report.name),
             trusted_for: name(&report.trusted),
             is_linked: report.linked,
-            report,
         })
+    }
+
+    pub(crate) fn forget_report(
+        &mut self,
+        page: &str,
+        options: &ForgetOptions,
+    ) -> Result<Forgotten> {
+        if !options.force {
+            confirm_loss(self, page)?;
+        }
+        self.forget_page_unchecked(page, options.untrust)
     }
 }
 

@@ -23,7 +23,6 @@ pub struct Verification {
     pub certificates: usize,
     /// A description of the two histories, if the page is forked.
     pub fork: Option<String>,
-    pub(crate) report: Verified,
 }
 
 /// Whether other nodes confirm that the copy of a page is up to date.
@@ -42,7 +41,6 @@ pub struct Freshness {
     pub strength_bp: u16,
     /// The same share, counted only among the nodes that attested.
     pub coherence_bp: u16,
-    pub(crate) report: FieldReport,
 }
 
 /// The decision between two histories of a forked page.
@@ -57,7 +55,6 @@ pub struct ChosenSeal {
     pub height: u64,
     /// The number of seals that were removed from this machine.
     pub removed_seals: u64,
-    pub(crate) report: Chosen,
 }
 
 impl Client {
@@ -66,10 +63,21 @@ impl Client {
     /// # Errors
     /// If the page is missing or damaged. A fork is reported in the result.
     pub fn verify_page(&mut self, page: &str, full: bool) -> Result<Verification> {
-        let report = self.call(calls::verify(page, full))?;
-        let Verified { height, statements, signatures, certificates, .. } = report;
-        let (page, fork) = (field::id(&report.page_id)?, report.forked.clone());
-        Ok(Verification { page, height, statements, signatures, certificates, fork, report })
+        let Verified {
+            page_id, height, statements, signatures, certificates, forked: fork, ..
+        } = self.verify_report(page, full)?;
+        Ok(Verification {
+            page: field::id(&page_id)?,
+            height,
+            statements,
+            signatures,
+            certificates,
+            fork,
+        })
+    }
+
+    pub(crate) fn verify_report(&mut self, page: &str, full: bool) -> Result<Verified> {
+        self.call(calls::verify(page, full))
     }
 
     /// Reports whether other nodes confirm that a page is up to date.
@@ -77,10 +85,27 @@ impl Client {
     /// # Errors
     /// If the page is not on this machine.
     pub fn attestations(&mut self, page: &str) -> Result<Freshness> {
-        let report = self.call(calls::attestations(page))?;
-        let FieldReport { fresh: is_fresh, height, strength_bp, coherence_bp, .. } = report;
-        let (reason, seal) = (report.freshness.clone(), field::id(&report.seal)?);
-        Ok(Freshness { is_fresh, reason, seal, height, strength_bp, coherence_bp, report })
+        let FieldReport {
+            fresh: is_fresh,
+            freshness: reason,
+            seal,
+            height,
+            strength_bp,
+            coherence_bp,
+            ..
+        } = self.attestations_report(page)?;
+        Ok(Freshness {
+            is_fresh,
+            reason,
+            seal: field::id(&seal)?,
+            height,
+            strength_bp,
+            coherence_bp,
+        })
+    }
+
+    pub(crate) fn attestations_report(&mut self, page: &str) -> Result<FieldReport> {
+        self.call(calls::attestations(page))
     }
 
     /// Decides between two histories of a forked page. `seal` is at least six digits of the id of the seal to keep.
@@ -88,8 +113,16 @@ impl Client {
     /// # Errors
     /// If the page has no fork with such a seal.
     pub fn choose_seal(&mut self, page: &str, seal: &str) -> Result<ChosenSeal> {
-        let report = self.call(calls::choose_seal(page, seal))?;
-        let (page, seal) = (Page::of(report.page.clone())?, field::id(&report.at.seal)?);
-        Ok(ChosenSeal { page, seal, height: report.at.height, removed_seals: report.gone, report })
+        let Chosen { page, at, gone } = self.choose_report(page, seal)?;
+        Ok(ChosenSeal {
+            page: Page::of(page)?,
+            seal: field::id(&at.seal)?,
+            height: at.height,
+            removed_seals: gone,
+        })
+    }
+
+    pub(crate) fn choose_report(&mut self, page: &str, seal: &str) -> Result<Chosen> {
+        self.call(calls::choose_seal(page, seal))
     }
 }

@@ -34,7 +34,6 @@ pub struct LightCopy {
     pub page_entries: Option<u64>,
     /// Whether its answers may be out of date.
     pub is_stale: bool,
-    pub(crate) report: LightReport,
 }
 
 impl Client {
@@ -43,17 +42,6 @@ impl Client {
     /// # Errors
     /// When the daemon cannot be reached.
     pub fn light_copies(&mut self) -> Result<Vec<LightCopy>> {
-        self.find_light_copies(None)
-    }
-
-    /// All light copies, or the copy of one page. A daemon of an earlier version has none.
-    pub(crate) fn find_light_copies(&mut self, page: Option<&str>) -> Result<Vec<LightCopy>> {
-        let Some(reports) = self.call_optional(calls::light_copies(page)) else {
-            return self.call(calls::status()).map(|_| Vec::new());
-        };
-        if !reports.is_empty() {
-            self.report_own_keys();
-        }
         let copy = |report: LightReport| {
             Ok(LightCopy {
                 name: field::name(&report.summary.name)?,
@@ -63,10 +51,20 @@ impl Client {
                 entries: report.summary.entries,
                 page_entries: report.light.page_entries,
                 is_stale: report.summary.stale,
-                report,
             })
         };
-        reports.into_iter().map(copy).collect()
+        self.light_reports(None)?.into_iter().map(copy).collect()
+    }
+
+    /// All light copies, or the copy of one page. A daemon of an earlier version has none.
+    pub(crate) fn light_reports(&mut self, page: Option<&str>) -> Result<Vec<LightReport>> {
+        let Some(reports) = self.call_optional(calls::light_copies(page)) else {
+            return self.call(calls::status()).map(|_| Vec::new());
+        };
+        if !reports.is_empty() {
+            self.report_own_keys();
+        }
+        Ok(reports)
     }
 
     /// Sends the user's public keys to the node, so that it fetches the user's pages whole (N12). A failure does not

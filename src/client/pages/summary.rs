@@ -41,7 +41,6 @@ pub struct Page {
     /// A description of damage to the stored copy, or that the page is too large for a 32-bit machine. The numbers
     /// of such a page are meaningless.
     pub damage: Option<String>,
-    pub(crate) report: PageSummary,
 }
 
 impl Page {
@@ -58,8 +57,7 @@ impl Page {
             is_stale: report.stale,
             is_demonstration: report.demonstration,
             forked_at: report.forked,
-            damage: report.damaged.clone(),
-            report,
+            damage: report.damaged,
         })
     }
 }
@@ -88,7 +86,6 @@ pub struct PageDetails {
     pub own_power: u64,
     /// The power of the participants whose nodes are not known to be absent. Below the quorum, no change becomes final.
     pub hosted_power: u64,
-    pub(crate) report: PageReport,
 }
 
 impl PageDetails {
@@ -99,7 +96,7 @@ impl PageDetails {
             let _ = parameters.set(name, &value.to_string());
         }
         Ok(PageDetails {
-            summary: Page::of(report.summary.clone())?,
+            summary: Page::of(report.summary)?,
             created: report.created,
             seal: field::id(&report.seal)?,
             sealed: report.sealed,
@@ -109,7 +106,6 @@ impl PageDetails {
             quorum: report.quorum,
             own_power: report.own_seats,
             hosted_power: report.hosted,
-            report,
         })
     }
 }
@@ -173,6 +169,11 @@ impl Client {
     /// A part of a page, whose size does not depend on the size of the page.
     pub(crate) fn excerpt(&mut self, of: ExcerptOf) -> Result<Box<Excerpt>> {
         self.call(calls::excerpt(of))
+    }
+
+    /// The row of a page that was just founded, which no peer follows yet.
+    pub(crate) fn new_page_summary(&mut self, page: &Page) -> Result<PageSummary> {
+        Ok(PageSummary { alongside: None, ..self.page_report(&page.id.to_string())?.summary })
     }
 
     /// The node's report, which spares the check of every participant's key.

@@ -1,10 +1,10 @@
 //! The answer to `djdns attestations`: which seal is the newest, and which nodes confirm it (T6).
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, time::Duration};
 
 use super::{Api, survey::Survey};
 use crate::{
-    api::problem::{Problem, ProblemKind, Remedy},
+    api::problem::{Problem, ProblemKind, Remedy, StaleReason},
     control::report::{CandidateReport, Contradiction, FieldReport, VoiceReport},
     governance::{
         Governance,
@@ -15,7 +15,6 @@ use crate::{
     limits::{BASIS_POINTS, FIELD_ROWS_MAX, FIELD_SEATS_NAMED_MAX, SEAL_AHEAD},
     node::Node,
     page::Head,
-    time::{date, lasted},
 };
 
 /// The answer to `djdns attestations`.
@@ -42,20 +41,22 @@ pub fn report(api: Api<'_>, governance: &Governance) -> FieldReport {
 }
 
 /// Why the page is served as stale, or `None` if it is not.
-pub fn stale(api: Api<'_>, page: &Governance, picture: &Picture) -> Option<String> {
-    let node = api.node;
-    let forked = node.forked_at(&page.page().id());
-    let forked = forked.map(|height| format!("two seals of height {height} contradict each other"));
-    let awaited = || Some(format!("it {}, which you chose", node.awaited_words(page)?));
-    let damaged =
-        || Some(format!("its log was damaged {}", node.repair_summary(&page.page().id())?));
-    forked.or_else(damaged).or_else(awaited).or_else(|| match picture.freshness {
-        Freshness::Stale(_) if is_ahead(node, page) => Some(ahead_words(page)),
-        Freshness::Stale(why @ Stale::Behind(_)) => {
-            Some(format!("{why}{}", last_heard(api, picture).unwrap_or_default()))
+pub fn stale(api: Api<'_>, page: &Governance, picture: &Picture) -> Option<StaleReason> {
+    let (node, id) = (api.node, page.page().id());
+    let forked = node.forked_at(&id).map(|height| StaleReason::Forked { height });
+    let awaited = || {
+        let chosen = node.state().chosen_seal(page)?;
+        Some(StaleReason::AwaitsChosenSeal { seal: chosen.seal, height: chosen.height })
+    };
+    forked.or_else(|| node.repair_staleness(&id)).or_else(awaited).or_else(|| {
+        let Freshness::Stale(reason) = picture.freshness else { return None };
+        if is_ahead(node, page) {
+            let Head { height, time, .. } = page.page().head();
+            return Some(StaleReason::Ahead { height, sealed: time });
         }
-        Freshness::Stale(why) => Some(why.to_string()),
-        _ => None,
+        let last_seen =
+            matches!(reason, Stale::Behind(_)).then(|| last_seen(api, picture)).flatten();
+        Some(StaleReason::Unconfirmed { reason, last_seen })
     })
 }
 
@@ -80,16 +81,8 @@ pub fn is_ahead(node: &Node, page: &Governance) -> bool {
     page.page().head().time > node.now().saturating_add(SEAL_AHEAD.as_secs())
 }
 
-fn ahead_words(page: &Governance) -> String {
-    let Head { height, time, .. } = page.page().head();
-    format!(
-        "its newest seal, at height {height}, is dated {}, and peers will not accept it before then",
-        date(time)
-    )
-}
-
-/// Names the node that last confirmed a missing seal, if none that did is connected.
-fn last_heard(api: Api<'_>, picture: &Picture) -> Option<String> {
+/// The node that last confirmed a missing seal and the time since, if none that did is connected.
+fn last_seen(api: Api<'_>, picture: &Picture) -> Option<(PublicKey, Duration)> {
     let node = api.node;
     let voices = &picture.candidates.first()?.voices;
     let newest = voices.iter().max_by_key(|voice| voice.time)?;
@@ -98,12 +91,7 @@ fn last_heard(api: Api<'_>, picture: &Picture) -> Option<String> {
         return None;
     }
     let seen = peers.and_then(|peers| peers.met(&newest.node)).unwrap_or(0);
-    Some(last_heard_words(&newest.node, newest.time.max(seen), node.now()))
-}
-
-fn last_heard_words(node: &PublicKey, time: u64, now: u64) -> String {
-    let ago = lasted(now.saturating_sub(time));
-    format!(". The peer that has it, {node}, is not connected and was last seen {ago} ago")
+    Some((newest.node, Duration::from_secs(node.now().saturating_sub(newest.time.max(seen)))))
 }
 
 /// Why the page is fresh or stale, as a sentence.
@@ -114,7 +102,7 @@ pub fn in_words(api: Api<'_>, page: &Governance, picture: &Picture) -> String {
     let postponed = postponed.map(|seal| format!("; {}", seal.words())).unwrap_or_default();
     // The text about a stale page already names its own seal.
     let postponed = if is_ahead(node, page) { String::new() } else { postponed };
-    let words = stale(api, page, picture).unwrap_or_else(|| {
+    let words = stale(api, page, picture).map(|reason| reason.to_string()).unwrap_or_else(|| {
         match picture.freshness {
             Freshness::Demonstration => "demonstration pages are always up to date",
             Freshness::Unsealable => "no node can seal the page yet, so there is no newer seal",
@@ -165,20 +153,4 @@ fn contradiction((one, other): &(Attestation, Attestation)) -> Contradiction {
     let seal = |said: &Attestation| (said.height(), said.seal().to_string());
     let seals = [one, other].map(seal).to_vec();
     Contradiction { node: one.node().to_string(), time: one.time(), seals }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::key::SecretKey;
-
-    #[test]
-    fn a_lost_peer_is_named_with_its_last_contact() {
-        let gone = SecretKey::from_seed(&[7; 32]).public();
-        let said = last_heard_words(&gone, 1000, 1000 + 3 * 24 * 3600);
-        assert!(
-            said.ends_with(&format!("{gone}, is not connected and was last seen 3 days ago")),
-            "{said}"
-        );
-    }
 }

@@ -2,13 +2,12 @@
 
 use super::{Api, survey::Survey};
 use crate::{
-    api::{
-        error::page::{PageError, WholeReason},
-        problem::{Problem, ProblemKind, Remedy},
-    },
+    api::error::page::{PageError, WholeReason},
+    api::lookup::{Proof, Step},
+    api::problem::{Problem, ProblemKind, Remedy, StaleReason},
     control::{
         light::{LightAnswer, LightFacts, LightReport, LightRequest},
-        report::{PageStep, PageSummary},
+        report::PageSummary,
         request::Failure,
     },
     dns::Lacking,
@@ -206,7 +205,8 @@ pub(super) fn problems(survey: &Survey<'_>) -> Vec<Problem> {
     for copy in &copies {
         let page = || copy.name.clone();
         if let Some(reason) = copy.staleness(api.node.now()) {
-            let kind = ProblemKind::LightCopyStale { page: page(), reason: reason.to_string() };
+            let kind =
+                ProblemKind::LightCopyStale { page: page(), reason: StaleReason::Light(reason) };
             let remedy = copy.forked.map(|_| Remedy::FetchWholePage { page: page() });
             problems.push(Problem::new(kind).with(remedy));
         }
@@ -219,21 +219,22 @@ pub(super) fn problems(survey: &Survey<'_>) -> Vec<Problem> {
 }
 
 /// A light copy on the way to a name. Its support is the power that signed its seal.
-pub(super) fn step(api: Api<'_>, copy: &LightCopy, proof: &str) -> PageStep {
+pub(super) fn step(api: Api<'_>, copy: &LightCopy, proof: Proof) -> Step {
     let stale = copy.staleness(api.node.now());
     let (power, total) = copy.seal.signed();
     let share = power * u64::from(BASIS_POINTS) / total.max(1);
     let strength_bp = if stale.is_none() { share as u16 } else { 0 };
-    PageStep {
-        name: copy.name.to_string(),
-        page_id: copy.id().to_string(),
+    Step {
+        name: copy.name.clone(),
+        page: copy.id(),
+        is_light: true,
         height: copy.seal.newest.height,
-        seal: copy.seal.newest.id.to_string(),
+        seal: copy.seal.newest.id,
         strength_bp,
         coherence_bp: if strength_bp > 0 { BASIS_POINTS } else { 0 },
-        stale: stale.map(|why| why.to_string()),
+        stale: stale.map(StaleReason::Light),
         forked: copy.forked,
-        proof: format!("light copy, {proof}"),
+        proof,
         operation: None,
     }
 }

@@ -4,10 +4,8 @@ use std::time::Duration;
 
 use super::Api;
 use crate::{
-    api::{
-        error::claim::ClaimError,
-        problem::{Problem, ProblemArea, ProblemKind, Remedy},
-    },
+    api::error::claim::ClaimError,
+    api::problem::{NameProblem, Problem, ProblemKind, Remedy},
     control::{
         names::{ClaimReport, ClaimState, FollowedName, NameRequest, Scope},
         request::{Answer, Failure, PageSelector},
@@ -162,7 +160,7 @@ fn follow(api: Api<'_>, name: &Name, scope: Option<Scope>) -> Result<ClaimReport
     let node = api.node;
     let key = node.name_key_covering(name)?.ok_or_else(|| unclaimed(name))?;
     match scope {
-        Some(_) => check_can_follow(&node.own_name_page(&key)?, name)?,
+        Some(_) => check_can_follow(&node.own_name_page(&key).map_err(Failure::refused)?, name)?,
         None if key.followed().contains_key(name) => {}
         None => {
             return Err(ClaimError::NotFollowed { name: name.clone() }.into());
@@ -227,7 +225,7 @@ fn report(node: &Node, key: &NameKey) -> ClaimReport {
             name: followed.clone(),
             scope: *scope,
             addresses: addresses::in_records(&sets).collect(),
-            trouble: follower::trouble(node, followed),
+            trouble: follower::trouble(node, followed).map(|problem| problem.to_string()),
         }
     });
     ClaimReport {
@@ -238,7 +236,7 @@ fn report(node: &Node, key: &NameKey) -> ClaimReport {
         parent: parent.as_ref().map(|parent| parent.page().id()),
         proposal,
         followed: followed.collect(),
-        trouble: node.own_name_page(key).err().map(|error| error.to_string()),
+        trouble: node.own_name_page(key).err().map(|problem| problem.to_string()),
     }
 }
 
@@ -256,11 +254,13 @@ pub(super) fn problems(node: &Node) -> Vec<Problem> {
     match node.name_keys() {
         // The list of lost files has this problem.
         Err(_) if node.store.is_lost(files::NAME_KEYS) => {}
-        Err(failure) => problems.push(Problem::other(ProblemArea::General, failure.message)),
+        Err(failure) => {
+            problems.push(NameProblem::KeysUnreadable { cause: failure.message }.into())
+        }
         Ok(keys) => {
             for key in keys.iter().filter(|key| !node.loading.has(&key.page())) {
-                if let Err(why) = node.own_name_page(key).map_err(|error| error.to_string()) {
-                    problems.push(Problem::other(ProblemArea::General, why));
+                if let Err(why) = node.own_name_page(key) {
+                    problems.push(why.into());
                     continue;
                 }
                 problems.extend(key.followed().keys().filter_map(|name| {

@@ -201,7 +201,7 @@ pub(super) fn add_seal_delay(
     let is_due = first.seal_due.is_some_and(|due| due <= now);
     let why = match seats.are_enough() {
         false => Some(seats.missing(page)),
-        true => unsealed(node, page).or_else(|| seats.progress(page)).or_else(|| {
+        true => unsealed(node, page).or_else(|| Some(seats.progress(page)?.to_string())).or_else(|| {
             // A client would compare the due time with the machine's clock (S6).
             if let Some(due) = first.seal_due.filter(|_| lag > 0 && !is_due) {
                 return api.daemon.map(|_| format!("final in {}", lasted(due - now)));

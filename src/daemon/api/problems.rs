@@ -3,18 +3,16 @@
 use super::{
     after_restore, attestations, beacon, clock, light, lost_nodes, names,
     quorum::Seats,
-    survey::{Survey, concerns_user, unsealed_page, waits_for_a_seal},
+    survey::{Survey, concerns_user, obstacle, waits_for_a_seal},
     unchosen,
 };
 use crate::{
-    api::problem::{Problem, ProblemArea, ProblemKind, Remedy},
+    api::problem::{Problem, ProblemKind, Remedy},
     daemon::handle::DaemonHandle,
     features,
     governance::{Governance, Proposal, State},
-    id::Id,
     node::{forks, petitions::inbox},
     page::name::Name,
-    peers::{Peers, fetched_words},
 };
 
 /// The functions that find problems. Within an area, problems are listed in this order.
@@ -80,7 +78,7 @@ fn settings(survey: &Survey<'_>) -> Vec<Problem> {
         problems.push(Problem::new(ProblemKind::AddressesOverridden { names }));
     }
     let unused = survey.api.daemon.iter().flat_map(|daemon| daemon.unused_settings(survey.node));
-    problems.extend(unused.map(|message| Problem::other(ProblemArea::General, message)));
+    problems.extend(unused.map(Problem::from));
     problems
 }
 
@@ -95,27 +93,16 @@ fn anchors(survey: &Survey<'_>) -> Vec<Problem> {
         if !node.is_damaged(&page) {
             let is_out_of_space = peers.is_some_and(|peers| peers.fetch_delay(&page).is_some())
                 && node.is_out_of_space(&page);
-            let reason = peers.map(|peers| fetch_state(peers, &page));
+            let progress = peers.map(|peers| peers.fetch_progress(&page));
             problems.push(Problem::new(ProblemKind::PageMissing {
                 page,
                 name,
                 is_out_of_space,
-                reason,
+                progress,
             }));
         }
     }
     problems
-}
-
-/// Why a page has not arrived, or how much of it has.
-fn fetch_state(peers: &Peers, id: &Id) -> String {
-    match (peers.fetch_failure(id), peers.progress(id)) {
-        (Some(why), _) => why,
-        (None, Some(progress)) if progress.fetched_bytes > 0 => {
-            format!("it is being fetched, {}", fetched_words(&progress))
-        }
-        _ => peers.no_source(),
-    }
 }
 
 fn behind(survey: &Survey<'_>) -> Vec<Problem> {
@@ -127,22 +114,25 @@ fn behind(survey: &Survey<'_>) -> Vec<Problem> {
 /// Why changes do not become final, and the seals that are not expected within seconds (S8).
 fn sealing(survey: &Survey<'_>) -> Vec<Problem> {
     let Survey { node, own, attendance, .. } = survey;
-    let held_back = node.held().into_iter().filter_map(|(id, message)| {
-        let page = own.iter().find(|page| page.page().id() == id)?;
-        // `behind` reports that problem.
-        let behind = node.behind_message(&node.state(), page);
-        Some(message).filter(|message| Some(message) != behind.as_ref())
-    });
-    let blocked = own.iter().filter_map(|page| unsealed_page(page, attendance)).chain(held_back);
+    let blocked = own.iter().filter_map(|page| obstacle(page, attendance).map(Box::new));
+    let held_back = own.iter().filter_map(|page| node.held_back_problem(&page.page().id()));
+    // `behind` reports that problem.
+    let held_back =
+        held_back.filter(|problem| !matches!(problem.kind, ProblemKind::PageBehind { .. }));
     let chosen =
         own.iter().filter_map(|page| forks::missing_seal(page, &node.decisions(&page.page().id())));
-    let pending = own.iter().filter(|page| waits_for_a_seal(page)).filter_map(|page| {
-        let message =
-            Some(Seats::of(page, attendance)).filter(Seats::are_enough)?.progress(page)?;
-        Some(Problem::new(ProblemKind::SealPending { page: page.page().name().clone(), message }))
+    let pending = own.iter().filter(|page| waits_for_a_seal(page));
+    let pending = pending.filter_map(|page| {
+        Some(Seats::of(page, attendance)).filter(Seats::are_enough)?.progress(page)
     });
-    let blocked = blocked.map(|message| Problem::other(ProblemArea::Sealing, message));
-    blocked.chain(chosen).chain(pending).collect()
+    let (blocked, pending) =
+        (blocked.map(ProblemKind::SealBlocked), pending.map(ProblemKind::SealPending));
+    blocked
+        .map(Problem::new)
+        .chain(held_back)
+        .chain(chosen)
+        .chain(pending.map(Problem::new))
+        .collect()
 }
 
 /// The proposals of a page that wait for votes.

@@ -6,7 +6,7 @@ use imbl::OrdSet;
 
 use super::{Api, seal_progress::SealStatus};
 use crate::{
-    api::quorum::{Obstacle, Participants, QuorumWarning, Shortfall},
+    api::quorum::{Obstacle, Participants, QuorumWarning, SealProgress, Shortfall},
     control::shares::Shares,
     governance::{
         Governance, operation::RosterChange, presence::Presence, rounds::waiting::Online,
@@ -270,7 +270,7 @@ impl Seats<'_> {
     }
 
     /// The progress of the next seal. None if it is expected within seconds, or nothing is known of other nodes.
-    pub fn progress(&self, page: &Governance) -> Option<String> {
+    pub fn progress(&self, page: &Governance) -> Option<SealProgress> {
         let node = self.attendance.node.filter(|_| self.own < self.quorum)?;
         if self.has_quorum_online && !node.liveness(page).is_overdue() {
             return None;
@@ -279,7 +279,7 @@ impl Seats<'_> {
         let (own, online) = (self.attendance.own.raw(), self.online.as_ref());
         Some(
             SealStatus { progress, own, online, has_quorum_online: self.has_quorum_online }
-                .line(page),
+                .report(page),
         )
     }
 

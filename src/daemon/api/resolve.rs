@@ -2,7 +2,9 @@
 
 use super::{Api, attestations, light};
 use crate::{
-    control::report::{AnswerRow, ForwardedStep, PageStep, Resolution},
+    api::lookup::{
+        AnswerRecord, AnswerStatus, Forwarded, Lookup, Note, Origin, Proof, ResponseCode, Step,
+    },
     dns::{
         Answer, PageMeta, PageView, Rcode, Source, Trouble, View,
         answer::{ExtendedError, NOT_ASKED, Part},
@@ -23,7 +25,7 @@ use crate::{
 };
 
 /// Resolves a name as the DNS server does. With `offline`, only with the pages stored here.
-pub fn resolve(api: Api<'_>, name: &Name, rtype: RecordType, offline: bool) -> Resolution {
+pub fn resolve(api: Api<'_>, name: &Name, rtype: RecordType, offline: bool) -> Lookup {
     let Some(path) = QueryName::read(name.wire()) else { unreachable!("a name is a path") };
     if !offline {
         fetch(api, &path, rtype);
@@ -42,36 +44,45 @@ pub fn resolve(api: Api<'_>, name: &Name, rtype: RecordType, offline: bool) -> R
             (answer, is_left)
         }
     };
-    let answers: Vec<AnswerRow> = answer.answer.iter().flat_map(|part| rows(part, name)).collect();
     // The last note says why no upstream resolver is queried, so earlier notes need not mention it.
-    let text = |error: &ExtendedError| match &*error.text {
-        NOT_ASKED if is_left => "no page has this name".to_owned(),
-        text => text.to_owned(),
+    let note = |error: &ExtendedError| match &*error.text {
+        NOT_ASKED if is_left => Note::NoPage,
+        text => Note::Extended(text.to_owned()),
     };
-    let mut notes: Vec<String> = answer.errors.iter().map(text).collect();
-    if is_left {
-        notes.push(match offline {
-            true => "`--offline` does not query upstream resolvers".to_owned(),
-            false => "only a running daemon queries upstream resolvers (`djdns serve`)".to_owned(),
-        });
-    }
-    let forwarded = forwarded(&answer);
-    let status = match forwarded {
-        Some(_) if answer.answer.is_empty() && answer.rcode != Rcode::NOERROR => "none",
-        Some(_) => "forwarded",
-        None => status(api, &view, &answer, name),
+    let mut notes: Vec<Note> = answer.errors.iter().map(note).collect();
+    notes.extend(is_left.then_some(if offline { Note::Offline } else { Note::NoDaemon }));
+    let (forwarded, pages) = (forwarded(&answer), steps(api, &view, name));
+    let status = if answer.answer.is_empty() && answer.rcode != Rcode::NOERROR {
+        AnswerStatus::NotFound
+    } else if forwarded.is_some() {
+        AnswerStatus::OutsidePages
+    } else if pages.iter().any(|step| step.operation.is_some())
+        || is_soft(api, &view, &answer, name)
+    {
+        AnswerStatus::NotFinal
+    } else {
+        AnswerStatus::Final
     };
-    Resolution {
-        name: name.to_string(),
-        rtype: rtype.to_string(),
-        rcode: answer.rcode.to_string(),
-        status: status.to_owned(),
-        fresh: is_fresh(&answer),
+    Lookup {
+        name: name.clone(),
+        rtype,
+        code: code(answer.rcode),
+        records: answer.answer.iter().flat_map(|part| records(part, name)).collect(),
+        status,
         forwarded,
-        pages: steps(api, &view, name),
+        is_fresh: is_fresh(&answer),
+        pages,
         referral: referral(&answer),
         notes,
-        answers,
+    }
+}
+
+pub(super) fn code(rcode: Rcode) -> ResponseCode {
+    match rcode {
+        Rcode::NOERROR => ResponseCode::NoError,
+        Rcode::NXDOMAIN => ResponseCode::NxDomain,
+        Rcode::SERVFAIL => ResponseCode::ServFail,
+        other => ResponseCode::Other(other.to_string()),
     }
 }
 
@@ -99,13 +110,16 @@ pub(super) fn fetch(api: Api<'_>, path: &QueryName, rtype: RecordType) {
 }
 
 /// The upstream resolver or cache that answered, if the pages did not.
-fn forwarded(answer: &Answer) -> Option<ForwardedStep> {
-    let is_local = [Source::Nowhere, Source::Page, Source::Special].contains(&answer.source);
-    (!is_local).then(|| ForwardedStep {
-        source: answer.source.word().to_owned(),
-        upstream: answer.told.as_ref().map(|origin| origin.by.to_string()),
-        age: answer.told.as_ref().map(|origin| origin.age),
-    })
+fn forwarded(answer: &Answer) -> Option<Forwarded> {
+    let origin = match answer.source {
+        Source::Nowhere | Source::Page | Source::Special => return None,
+        Source::Override => Origin::Override,
+        Source::Cache => Origin::Cache,
+        Source::Forwarded => Origin::Upstream,
+        Source::Stale => Origin::Expired,
+        Source::Failed => Origin::Failed,
+    };
+    Some(Forwarded { origin, by: answer.told.as_ref().map(|sent| (sent.by.to_string(), sent.age)) })
 }
 
 /// The name servers of a delegation, if the name is below one.
@@ -115,37 +129,27 @@ fn referral(answer: &Answer) -> Vec<String> {
     if answer.authoritative { Vec::new() } else { names.collect() }
 }
 
-fn rows<'a>(part: &'a Part<'_>, question: &Name) -> impl Iterator<Item = AnswerRow> + use<'a> {
+fn records<'a>(
+    part: &'a Part<'_>,
+    question: &Name,
+) -> impl Iterator<Item = AnswerRecord> + use<'a> {
     let owner = part.owner.as_ref().and_then(|wire| Name::from_wire(wire).ok());
-    let name = owner.as_ref().unwrap_or(question).to_string();
-    part.iter().map(move |record| AnswerRow {
+    let name = owner.unwrap_or_else(|| question.clone());
+    part.iter().map(move |record| AnswerRecord {
         name: name.clone(),
-        rtype: part.rtype.to_string(),
+        rtype: part.rtype,
         ttl: record.ttl,
         data: data_text(part.rtype, record.rdata),
     })
 }
 
-/// `soft` if any entry that the answer depends on is not final.
-fn status(api: Api<'_>, view: &View, answer: &Answer, name: &Name) -> &'static str {
-    let node = api.node;
-    if answer.answer.is_empty() && answer.rcode != Rcode::NOERROR {
-        return "none";
-    }
+/// Whether any entry in the answer is not final.
+fn is_soft(api: Api<'_>, view: &View, answer: &Answer, name: &Name) -> bool {
     let owners = answer.answer.iter().filter_map(|part| part.owner.as_ref());
     let names = owners.filter_map(|wire| Name::from_wire(wire).ok());
-    let is_soft = |name: &Name| {
-        locate(node, view, name).is_some_and(|(page, owner)| {
-            let source = source(view, &page, &owner);
-            !page.chain(&Register::Entry(source)).is_empty()
-        })
-    };
-    let way_is_soft = steps(api, view, name).iter().any(|step| step.operation.is_some());
-    if way_is_soft || names.chain([name.clone()]).any(|name| is_soft(&name)) {
-        "soft"
-    } else {
-        "sealed"
-    }
+    let mut entries = names.chain([name.clone()]).filter_map(|name| locate(api.node, view, &name));
+    entries
+        .any(|(page, owner)| !page.chain(&Register::Entry(source(view, &page, &owner))).is_empty())
 }
 
 /// The entry that answers for an owner: a delegation or DNAME above it, its own, or the wildcard at
@@ -172,17 +176,16 @@ pub fn source(view: &View, page: &Governance, owner: &Owner) -> Owner {
 }
 
 /// The pages on the way to a name, each with its proof.
-pub fn steps(api: Api<'_>, view: &View, name: &Name) -> Vec<PageStep> {
+pub fn steps(api: Api<'_>, view: &View, name: &Name) -> Vec<Step> {
     let node = api.node;
     let walked = view.walk(name);
     let step = |(n, shown): (usize, &&PageView)| {
         let meta = shown.meta();
         let proof = proof(api, meta, n.checked_sub(1).map(|n| walked[n].meta()));
-        let proof = proof.unwrap_or_else(|why| format!("NOT PROVED: {why}"));
         let next = walked.get(n + 1).map_or(name, |below| &below.meta().name);
         match node.page(&meta.id) {
             Some(page) => Some(page_step(api, view, &page, proof, next)),
-            None => Some(light::step(api, &node.light_copy(&meta.id)?, &proof)),
+            None => Some(light::step(api, &node.light_copy(&meta.id)?, proof)),
         }
     };
     walked.iter().enumerate().filter_map(step).collect()
@@ -192,20 +195,20 @@ fn page_step(
     api: Api<'_>,
     view: &View,
     governance: &Governance,
-    proof: String,
+    proof: Proof,
     next: &Name,
-) -> PageStep {
+) -> Step {
     let page = governance.page();
     let owner = next.relative_to(page.name()).map(|owner| source(view, governance, &owner));
-    let operation = owner.ok().and_then(|owner| {
-        governance.chain(&Register::Entry(owner)).last().map(ToString::to_string)
-    });
+    let operation =
+        owner.ok().and_then(|owner| governance.chain(&Register::Entry(owner)).last().copied());
     let picture = api.node.picture(governance);
-    PageStep {
-        name: page.name().to_string(),
-        page_id: page.id().to_string(),
+    Step {
+        name: page.name().clone(),
+        page: page.id(),
+        is_light: false,
         height: page.height(),
-        seal: page.seal().to_string(),
+        seal: page.seal(),
         strength_bp: picture.strength_bp,
         coherence_bp: picture.coherence_bp,
         stale: attestations::stale(api, governance, &picture),
@@ -218,43 +221,24 @@ fn page_step(
     }
 }
 
-/// The pages on the way to a name whose links cannot be verified.
-pub(super) fn unproved(api: Api<'_>, view: &View, name: &Name) -> Vec<crate::id::Id> {
-    let walked = view.walk(name);
-    let links = walked.windows(2).map(|pair| (pair[0].meta(), pair[1].meta()));
-    links
-        .filter(|(above, page)| proof(api, page, Some(above)).is_err())
-        .map(|(_, page)| page.id)
-        .collect()
-}
-
-/// Verifies the link to this page again, and describes the proof or the fault (T2, P9).
-fn proof(api: Api<'_>, page: &PageMeta, above: Option<&PageMeta>) -> Result<String, String> {
-    let Some(above) = above else {
-        return Ok("anchor: trusted on this machine".to_owned());
-    };
+/// Verifies the link to this page again (T2, P9).
+fn proof(api: Api<'_>, page: &PageMeta, above: Option<&PageMeta>) -> Proof {
+    let Some(above) = above else { return Proof::Anchor };
+    let parent = above.name.clone();
     // The view has only buckets that were verified on arrival.
-    let Some(above) = api.node.page(&above.id) else {
-        return Ok(format!("linked by {}, in a verified bucket of its light copy", above.name));
-    };
-    let Ok(owner) = page.name.relative_to(above.page().name()) else {
-        return Err(format!("{} is not a parent of this page", above.page().name()));
-    };
+    let Some(above) = api.node.page(&above.id) else { return Proof::InBucket { parent } };
+    let Ok(owner) = page.name.relative_to(&parent) else { return Proof::NoParent { parent } };
     let (sets, is_soft) = above.ratified(&owner);
     if sets.page_link().map(|link| link.page) != Some(page.id) {
-        return Err(format!("{} links to another page", above.page().name()));
+        return Proof::OtherPage { parent };
     }
     if is_soft {
-        return Ok(format!("linked by {}, ratified, not sealed yet", above.page().name()));
+        return Proof::NotFinal { parent };
     }
-    let state = above.page().state();
-    let key = entry_key(&owner);
-    match state.prove(&key).check(&above.page().state_root(), &key, state.get(&key)) {
-        Ok(()) => Ok(format!(
-            "linked by {}, proved against its state root {}",
-            above.page().name(),
-            above.page().state_root().short()
-        )),
-        Err(refusal) => Err(refusal.to_string()),
+    let (state, state_root, key) =
+        (above.page().state(), above.page().state_root(), entry_key(&owner));
+    match state.prove(&key).check(&state_root, &key, state.get(&key)) {
+        Ok(()) => Proof::Final { parent, state_root },
+        Err(refusal) => Proof::Refused { cause: refusal.to_string() },
     }
 }

@@ -1,8 +1,9 @@
-//! Describes in one line the progress of a page's next seal, and whose machine must come online next (S8).
+//! Finds the progress of a page's next seal, and whose machine must come online next (S8).
 
 use std::collections::BTreeSet;
 
 use crate::{
+    api::quorum::{Alternatives, NextSigner, SealProgress},
     governance::{
         Governance,
         rounds::{
@@ -11,7 +12,6 @@ use crate::{
         },
     },
     key::RawKey,
-    time::date,
 };
 
 /// Participants that are listed by name (choice: one line).
@@ -28,20 +28,17 @@ pub struct SealStatus<'a> {
 }
 
 impl SealStatus<'_> {
-    /// The line. Participants appear as their keys.
-    pub fn line(&self, page: &Governance) -> String {
-        let state = match self.progress.awaited {
-            Awaited::Proposal { .. } => "has not begun".to_owned(),
-            Awaited::Votes(_) => format!("has {} % of its signatures", self.progress.percent),
-        };
-        let next = match (self.online, &self.progress.awaited) {
-            (None, _) => "no other machine of the page has been seen yet".to_owned(),
+    pub fn report(&self, page: &Governance) -> SealProgress {
+        let Progress { percent, awaited } = &self.progress;
+        let next = match (self.online, awaited) {
+            (None, _) => NextSigner::Unknown,
             (Some(online), Awaited::Proposal { node, until }) => {
                 self.proposer(page, online, *node, *until)
             }
             (Some(online), Awaited::Votes(nodes)) => self.voters(page, online, nodes),
         };
-        format!("the next seal of {} {state}: {next}", page.page().name())
+        let percent = matches!(awaited, Awaited::Votes(_)).then_some(*percent);
+        SealProgress { page: page.page().name().clone(), percent, next }
     }
 
     fn proposer(
@@ -50,57 +47,47 @@ impl SealStatus<'_> {
         online: &Online,
         node: Option<RawKey>,
         until: Option<u64>,
-    ) -> String {
-        let passes =
-            until.map(|until| format!(", or another machine takes over after {}", date(until)));
-        let passes = passes.unwrap_or_default();
+    ) -> NextSigner {
         match node.map(|node| (node, owners(page, &[node]))) {
-            Some((node, _)) if node == self.own && online.nodes.is_empty() => {
-                "any other machine of the page must come online next".to_owned()
-            }
-            Some((node, _)) if node == self.own => "it is this machine's turn".to_owned(),
-            Some((node, Some(who))) if online.nodes.contains(&node) => {
-                format!("it is the turn of {who}")
-            }
-            Some((_, Some(who))) => format!("the machine of {who} must come online next{passes}"),
-            _ => format!("a participant who has named no machine has to run `djdns host`{passes}"),
+            Some((node, _)) if node == self.own && online.nodes.is_empty() => NextSigner::AnyOther,
+            Some((node, _)) if node == self.own => NextSigner::OwnTurn,
+            Some((node, Some(owners))) if online.nodes.contains(&node) => NextSigner::Turn(owners),
+            Some((_, Some(owners))) => NextSigner::Offline { owners, until },
+            _ => NextSigner::Unnamed { until },
         }
     }
 
-    fn voters(&self, page: &Governance, online: &Online, nodes: &[RawKey]) -> String {
+    fn voters(&self, page: &Governance, online: &Online, nodes: &[RawKey]) -> NextSigner {
         let awaited = nodes.iter().filter(|node| **node != self.own);
         let (on, off): (Vec<RawKey>, Vec<RawKey>) =
             awaited.partition(|node| online.nodes.contains(node));
         match (owners(page, &on), owners(page, &off)) {
-            (Some(who), off) if self.has_quorum_online || off.is_none() => {
-                format!("the machine of {who} is online, but has not signed yet")
+            (Some(owners), off) if self.has_quorum_online || off.is_none() => {
+                NextSigner::Online(owners)
             }
-            (_, Some(who)) => format!("the machine of {who} must come online next"),
-            _ if nodes.is_empty() => {
-                "the machines disagree about the seal, and will vote on it again".to_owned()
-            }
-            _ => "this machine has not signed yet".to_owned(),
+            (_, Some(owners)) => NextSigner::Offline { owners, until: None },
+            _ if nodes.is_empty() => NextSigner::NextRound,
+            _ => NextSigner::OwnSignature,
         }
     }
 }
 
-/// One participant for each of these nodes, as alternatives. None if no seat votes through any of them.
-fn owners(page: &Governance, nodes: &[RawKey]) -> Option<String> {
+/// One participant for each of these nodes. None if no seat votes through any of them.
+fn owners(page: &Governance, nodes: &[RawKey]) -> Option<Alternatives> {
     let mut nodes: BTreeSet<RawKey> = nodes.iter().copied().collect();
-    let first = page.speakers().filter(|speaker| nodes.remove(&speaker.node.raw()));
-    let mut owners: Vec<String> = first.map(|speaker| speaker.participant.to_string()).collect();
-    if owners.len() > NAMED_MAX + 1 {
-        let more = owners.split_off(NAMED_MAX).len();
-        owners.push(format!("one of {more} more"));
-    }
-    let last = owners.pop()?;
-    Some(if owners.is_empty() { last } else { format!("{} or {last}", owners.join(", ")) })
+    let speakers = page.speakers().filter(|speaker| nodes.remove(&speaker.node.raw()));
+    let mut first: Vec<_> = speakers.map(|speaker| speaker.participant).collect();
+    let more = if first.len() > NAMED_MAX + 1 { first.split_off(NAMED_MAX).len() } else { 0 };
+    (!first.is_empty()).then_some(Alternatives { first, more })
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::daemon::api::quorum::tests::{NOW, key, page};
+    use crate::{
+        daemon::api::quorum::tests::{NOW, key, page},
+        time::date,
+    };
 
     fn node(n: u8) -> RawKey {
         key(100 + n).public().raw()
@@ -114,7 +101,8 @@ mod tests {
         let progress = Progress { percent, awaited };
         let said =
             SealStatus { progress, own: node(0), online: online.as_ref(), has_quorum_online }
-                .line(&page(9, &[]));
+                .report(&page(9, &[]))
+                .to_string();
         (0..9).fold(said, |said, n| said.replace(&key(n).public().to_string(), &n.to_string()))
     }
 

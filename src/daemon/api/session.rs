@@ -77,11 +77,11 @@ impl Session for NodeSession {
         Ok(match request {
             Request::Status => {
                 node.check_files();
-                Answer::Status(api.status())
+                Answer::Status(compat::status::report(api.node_status()))
             }
             Request::Problems => {
                 node.check_files();
-                Answer::Problems(Box::new(api.status_with_problems()))
+                Answer::Problems(Box::new(api.node_status()))
             }
             Request::Files(request) => Answer::Files(super::files::handle(api, request)?),
             Request::KeepHistory { page, is_whole } => {
@@ -92,12 +92,19 @@ impl Session for NodeSession {
             }
             Request::ConfirmClock => {
                 node.confirm_clock()?;
-                Answer::Status(api.status())
+                Answer::Status(compat::status::report(api.node_status()))
             }
             Request::Stats => Answer::Stats(Box::new(stats::stats(&node, running(api)?))),
             Request::Day => Answer::Day(crate::daemon::hours::day(running(api)?, node.now())),
-            Request::Peers => Answer::Peers(Box::new(peers(api)?.peers()?)),
-            Request::Connections => Answer::Connections(peers(api)?.connections()),
+            Request::Peers => Answer::Peers(Box::new(compat::peers::list(peers(api)?.peers()?))),
+            Request::PeerList => Answer::PeerList(Box::new(peers(api)?.peers()?)),
+            Request::Connections => {
+                let peers = peers(api)?;
+                Answer::Connections(compat::peers::connections(
+                    &peers.network_state(),
+                    peers.routes(),
+                ))
+            }
             Request::Connect { to } => {
                 let peers = peers(api)?;
                 Answer::Connected(match PublicKey::parse(&to) {
@@ -190,7 +197,7 @@ impl Session for NodeSession {
             }
             Request::Machines(of) => Answer::Machines(super::machines::report(api, &of)?),
             Request::Light(request) => Answer::Light(super::light::handle(api, request, progress)?),
-            Request::Trace { name } => Answer::Trace(super::trace::of(api, &name)),
+            Request::Trace { name } => Answer::Trace(features::web_of(api, &name)),
             Request::Undo { page, authors } => {
                 Answer::Undo(super::undo::latest(api, page.as_deref(), &authors, progress)?)
             }
@@ -235,14 +242,16 @@ impl Session for NodeSession {
             Request::EnterDht { page, is_shared } => invitations::enter_dht(api, page, is_shared)?,
             Request::Invite { page } => invitations::invite(api, &page)?,
             Request::Accept { line } => invitations::accept(api, &line)?,
-            Request::Resolve { name, rtype, offline } => {
-                Answer::Resolved(resolve::resolve(api, &name, rtype, offline))
-            }
-            Request::Explain { name } => features::review::complete_answer(
-                api,
-                None,
-                Answer::Explained(explain::explain(api, &name)),
+            Request::Resolve { name, rtype, offline } => Answer::Resolved(
+                compat::lookup::resolution(resolve::resolve(api, &name, rtype, offline)),
             ),
+            Request::Lookup { name, rtype, offline } => {
+                Answer::Lookup(Box::new(resolve::resolve(api, &name, rtype, offline)))
+            }
+            Request::Explain { name } => {
+                Answer::Explained(compat::lookup::explanation(explain::explain(api, &name)))
+            }
+            Request::Reasons { name } => Answer::Reasons(Box::new(explain::explain(api, &name))),
             Request::Field { page } => {
                 Answer::Field(attestations::report(api, &node.select(&page)?))
             }

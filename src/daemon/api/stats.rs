@@ -34,7 +34,7 @@ pub fn stats(node: &Node, running: &DaemonHandle) -> Stats {
         memory_bytes: system::resident_bytes(),
         queries: queries(&counted),
         forwarding: forwarded(running),
-        upstreams: running.forwarding().upstreams,
+        upstreams: running.upstreams().all,
         peers: running.peers().map(Peers::stats),
         mirrors: running.notifier().and_then(|notifier| notifier.numbers()),
         pages: in_order(node).iter().map(page).collect(),

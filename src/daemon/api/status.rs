@@ -10,31 +10,23 @@ use super::{
     survey::{Survey, labels},
 };
 use crate::{
-    api::problem::{ProblemKind, StatusWithProblems},
-    compat,
+    api::{problem::ProblemKind, status::NodeStatus},
     control::{
-        report::{
-            Anchor, Counted, Following, Kept, PageReport, PageSummary, Participant, Status, Waiting,
-        },
+        report::{Counted, Following, Kept, PageReport, PageSummary, Participant, Waiting},
         running::EncryptedDoors,
     },
-    daemon::{attached, handle::DaemonHandle},
+    daemon::handle::DaemonHandle,
     governance::{Governance, Proposal, presence::Presence, statement::Statement},
     key::{PublicKey, RawKey},
-    node::{Node, damage::Damage, follow_policy},
+    node::{damage::Damage, follow_policy},
     page::{genesis::Roster, name::Name},
     peers::Peers,
 };
 pub use crate::{compat::paths::status::*, text::problem::QUERY_LOG_IS_ON};
 
 impl Api<'_> {
-    /// The state of this node, with its problems as sentences.
-    pub(crate) fn status(self) -> Status {
-        self.status_with_problems().status
-    }
-
     /// The state of this node, and its problems.
-    pub(crate) fn status_with_problems(self) -> StatusWithProblems {
+    pub(crate) fn node_status(self) -> NodeStatus {
         let (node, daemon, survey) = (self.node, self.daemon, Survey::of(self));
         let (pages, problems, anchors) = (&survey.pages, problems::all(&survey), node.anchors());
         let root = anchors.get(&Name::root());
@@ -52,34 +44,27 @@ impl Api<'_> {
                 _ => {}
             }
         }
-        let mut status = Status {
+        NodeStatus {
             version: env!("CARGO_PKG_VERSION").to_owned(),
             daemon: daemon.map(|_| std::process::id()),
             data_dir: node.data_dir().display().to_string(),
-            dns: daemon.iter().flat_map(|daemon| &daemon.dns).map(ToString::to_string).collect(),
+            dns: daemon.map(|daemon| daemon.dns.clone()).unwrap_or_default(),
             encrypted: daemon.and_then(DaemonHandle::encrypted).map(Box::new),
-            http: daemon.and_then(DaemonHandle::http).map(|address| address.to_string()),
-            mirrors: daemon.and_then(DaemonHandle::mirrors),
-            forwarding: daemon.map(DaemonHandle::forwarding),
+            http: daemon.and_then(DaemonHandle::http),
+            secondaries: daemon.and_then(DaemonHandle::mirrors),
+            upstreams: daemon.map(DaemonHandle::upstreams),
             peers: survey.peers.clone(),
-            query_log: daemon.is_some_and(|daemon| daemon.witness.is_logging()),
             resolves: root.is_some() && survey.missing_anchors().next().is_none(),
             pages: pages.len(),
             entries: pages.iter().map(|page| page.page().entry_count()).sum(),
             open_operations: survey.own.iter().map(open_operations).sum(),
-            root: root.map(ToString::to_string),
-            anchors: anchors
-                .iter()
-                .map(|(name, id)| Anchor { name: name.to_string(), page_id: id.to_string() })
-                .collect(),
-            demonstration: root_page.is_some_and(|page| page.page().is_demonstration()),
+            is_demonstration: root_page.is_some_and(|page| page.page().is_demonstration()),
+            anchors: anchors.into_iter().collect(),
             waiting: survey.voting().flat_map(|page| waiting(&survey, page)).collect(),
             waiting_more,
             petitions,
-            ..Status::default()
-        };
-        compat::status::set_sentences(&mut status, &problems);
-        StatusWithProblems { status, problems }
+            problems,
+        }
     }
 
     /// All pages, sorted by name from the root down.
@@ -253,34 +238,4 @@ fn waiting(survey: &Survey<'_>, page: &Governance) -> Vec<Waiting> {
 /// The number of open operations (G10), as in `djdns proposals`.
 fn open_operations(page: &Governance) -> usize {
     page.proposals().filter(|proposal| !proposal.is_taken_back()).count()
-}
-
-#[doc(hidden)]
-#[deprecated(note = "use `djdns::client`")]
-pub fn status(node: &Node) -> Status {
-    attached::api(node).status()
-}
-
-#[doc(hidden)]
-#[deprecated(note = "use `djdns::client`")]
-pub fn pages(node: &Node) -> Vec<PageSummary> {
-    attached::api(node).page_summaries()
-}
-
-#[doc(hidden)]
-#[deprecated(note = "use `djdns::client`")]
-pub fn summary(node: &Node, governance: &Governance) -> PageSummary {
-    attached::api(node).page_summary(governance)
-}
-
-#[doc(hidden)]
-#[deprecated(note = "use `djdns::client`")]
-pub fn page(node: &Node, governance: &Governance) -> PageReport {
-    attached::api(node).page_report(governance)
-}
-
-#[doc(hidden)]
-#[deprecated(note = "use `djdns::client`")]
-pub fn page_with(node: &Node, governance: &Governance, participants: usize) -> PageReport {
-    attached::api(node).page_report_with(governance, participants)
 }

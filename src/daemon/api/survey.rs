@@ -5,13 +5,13 @@ use super::{
     quorum::{Attendance, Seats},
 };
 use crate::{
-    api::problem::Problem,
-    control::peers::Neighbourhood,
+    api::{peers::PeerSummary, problem::Problem, quorum::Obstacle},
     governance::{Governance, State},
     id::Id,
     node::{Node, retention::choice::Choice},
     page::name::Name,
     peers::Peers,
+    text,
 };
 
 /// The state of a node that several functions need, and that is read only once.
@@ -24,7 +24,7 @@ pub(super) struct Survey<'a> {
     /// The served pages whose votes and seals concern this machine's user.
     pub own: Vec<Governance>,
     pub attendance: Attendance<'a>,
-    pub peers: Option<Neighbourhood>,
+    pub peers: Option<PeerSummary>,
     pub peer_problems: Vec<Problem>,
 }
 
@@ -64,10 +64,15 @@ pub(super) fn concerns_user(node: &Node, page: &Governance) -> bool {
 /// Why changes of a page do not become final: too few nodes of its participants can sign (S8). Only
 /// reported if this node votes on the page, or a change waits.
 pub fn unsealed_page(page: &Governance, attendance: &Attendance) -> Option<String> {
+    obstacle(page, attendance).map(|obstacle| text::quorum::obstacle(&obstacle).to_string())
+}
+
+/// [`unsealed_page`] as data.
+pub(super) fn obstacle(page: &Governance, attendance: &Attendance) -> Option<Obstacle> {
     let waits = !page.page().is_demonstration() && waits_for_a_seal(page);
     let seats = Seats::of(page, attendance);
     let is_wanted = seats.own > 0 || waits;
-    (!seats.are_enough() && is_wanted).then(|| seats.missing(page))
+    (!seats.are_enough() && is_wanted).then(|| seats.obstacle(page))
 }
 
 pub(super) fn waits_for_a_seal(page: &Governance) -> bool {

@@ -24,6 +24,7 @@ use super::{
     store::MailLog,
 };
 use crate::{
+    api::problem::StorageProblem,
     beacon::{Beacon, Code, beacons_of},
     control::request::Failure,
     governance::Governance,
@@ -155,7 +156,7 @@ impl Node {
         })?;
         for ((row, id), bytes) in rows {
             if let Err(why) = agents.restore(row, id, &bytes) {
-                self.notice(format!("a message or task of an agent cannot be read: {why}"));
+                self.add_problem(StorageProblem::MailUnreadable { cause: why.to_string() });
             }
         }
         Ok(log)

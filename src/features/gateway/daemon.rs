@@ -17,7 +17,8 @@ use super::{
     http::{Backend, Body, Gateway, Owners, SiteFailure, SiteFiles, Stream, Visitor, error_page},
 };
 use crate::{
-    daemon::{api::Api, handle::DaemonHandle, http},
+    api::problem::{BindFailure, Problem, ProblemKind},
+    daemon::{api::Api, handle::DaemonHandle},
     dns::{Access, Fetch, Lacking},
     features::{
         services::{self, Caller, Target},
@@ -37,14 +38,15 @@ use crate::{
 
 pub(crate) mod https;
 
-/// Binds the gateway's own port. If that fails, returns a notice, and the daemon runs without that port.
+/// Binds the gateway's own port. If that fails, adds a problem, and the daemon runs without that port.
 ///
 /// # Errors
 /// An address is reachable from other machines and no access list covers it.
 pub(crate) fn bind(
     addresses: &[SocketAddr],
     access: &Access,
-) -> anyhow::Result<(Vec<TcpListener>, Option<String>)> {
+    problems: &mut Vec<Problem>,
+) -> anyhow::Result<Vec<TcpListener>> {
     let mut listeners = Vec::new();
     for &address in addresses {
         if !access.covers(address) {
@@ -59,18 +61,15 @@ pub(crate) fn bind(
             // Without IPv6 on this machine, IPv4 is enough.
             Err(error) if !listeners.is_empty() && is_address_missing(&error) => {}
             // A browser may choose either address, so it would reach the other program.
-            Err(error) => return Ok((Vec::new(), Some(bind_notice(address, &error)))),
+            Err(error) => {
+                problems.push(Problem::new(ProblemKind::NoGateway(BindFailure::of_tcp(
+                    address, &error,
+                ))));
+                return Ok(Vec::new());
+            }
         }
     }
-    Ok((listeners, None))
-}
-
-fn bind_notice(address: SocketAddr, error: &io::Error) -> String {
-    let why = http::bind_failure(address, error);
-    format!(
-        "sites do not open under .localhost: {why}\n\
-         Choose another address with --web or `web = \"127.0.0.1:8056\"`, or `off`"
-    )
+    Ok(listeners)
 }
 
 /// Starts the gateway, for the clients that may also query DNS. Each listener is served until its [`Serving`] is dropped.
@@ -172,7 +171,10 @@ impl Backend for NodeBackend {
     }
 
     fn save_owners(&self, owners: &Owners) {
-        if let Err(error) = self.node.store.save(files::VISITED, &owners.encode()) {
+        let content = owners.encode();
+        if let Err(error) = self.node.store.save(files::VISITED, &content) {
+            // The file is a problem until it is saved.
+            self.node.store.save_later(files::VISITED, &content);
             tracing::warn!(%error, "the list of visited sites was not saved");
         }
     }

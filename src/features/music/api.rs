@@ -1,7 +1,10 @@
 //! Requests about content, and their answers: plain data with stable field names.
 
+mod problem;
+
 use serde::{Deserialize, Serialize};
 
+pub use self::problem::MusicProblem;
 use super::details::Place;
 use crate::{
     control::request::PageSelector,

@@ -11,6 +11,7 @@ use bytes::Bytes;
 use tokio::sync::Semaphore;
 
 use super::{
+    api::MusicProblem,
     http::{
         gateway::{Library, PeerRow, Peering, Reading, Source},
         subsonic::Host,
@@ -19,6 +20,7 @@ use super::{
     listening::PlayerFile,
 };
 use crate::{
+    api::problem::{BindFailure, Problem},
     config::{content::USUAL, door::HttpListen},
     daemon::handle::DaemonHandle,
     dns::Access,
@@ -164,31 +166,25 @@ impl Host for NodeLibrary {
     }
 }
 
-/// Binds the socket for players, if one is configured. Returns a notice if that fails. The default address may be taken
-/// by another node on this machine, which is none.
-pub fn bind(listen: Option<HttpListen>, access: &Access) -> (Option<Http>, Option<String>) {
-    let address = match listen {
-        None => return (Http::bind(USUAL).ok(), None),
-        Some(HttpListen::Off) => return (None, None),
-        Some(HttpListen::At(address)) => address,
-    };
-    if !access.covers(address) {
-        let notice = format!(
-            "the server for music players is off, because other machines can reach {address}\n\
-             List the allowed clients in the configuration, as in `allow = [\"192.0.2.0/24\"]`, or choose \
-             127.0.0.1 with --content"
-        );
-        return (None, Some(notice));
-    }
-    match Http::bind(address) {
-        Ok(http) => (Some(http), None),
-        Err(error) => {
-            let notice = format!(
-                "the server for music players cannot listen on {address}: {error}. Choose another address with --content"
-            );
-            (None, Some(notice))
+/// Binds the socket for players, and adds a problem if a configured address fails.
+///
+/// # Errors
+/// If the default address fails. Whether that is a problem depends on the pages.
+pub fn bind(
+    listen: Option<HttpListen>,
+    access: &Access,
+    problems: &mut Vec<Problem>,
+) -> Result<Option<Http>, BindFailure> {
+    let bind = |address| Http::bind(address).map_err(|error| BindFailure::of_tcp(address, &error));
+    let bound = match listen {
+        None => return bind(USUAL).map(Some),
+        Some(HttpListen::Off) => return Ok(None),
+        Some(HttpListen::At(address)) if !access.covers(address) => {
+            Err(MusicProblem::PlayersExposed { address })
         }
-    }
+        Some(HttpListen::At(address)) => bind(address).map_err(MusicProblem::NoPlayers),
+    };
+    Ok(bound.map_err(|problem| problems.push(problem.into())).ok())
 }
 
 /// Serves players that may also query DNS, until the result is dropped.

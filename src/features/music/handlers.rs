@@ -1,16 +1,17 @@
 //! Answers requests about content: what there is, and what is added, fetched and removed.
 
-use std::time::Duration;
+use std::{collections::BTreeSet, time::Duration};
 
 use super::{
     api::{
-        AlbumDetails, AlbumRow, Albums, ContentAnswer, ContentRequest, Fetched, Player, Stored,
-        TrackRow, Unlisted,
+        AlbumDetails, AlbumRow, Albums, ContentAnswer, ContentRequest, Fetched, MusicProblem,
+        Player, Stored, TrackRow, Unlisted,
     },
     http::subsonic::USER,
     library::{Listed, Release, is_audio},
 };
 use crate::{
+    api::problem::{BindReason, Problem},
     content::replicas::Keep,
     control::{peers::ARE_OFF, request::Failure},
     daemon::{api::Api, handle::DaemonHandle},
@@ -256,4 +257,31 @@ fn track_row(api: Api<'_>, track: &Track) -> TrackRow {
 /// The listed tracks that are sound, without covers and other files.
 pub(crate) fn track_count(node: &Node) -> u64 {
     node.shelf().all().iter().filter(|listed| is_audio(&listed.track.media_type)).count() as u64
+}
+
+/// The problems with the stored files and with the default address for players.
+pub(crate) fn problems(api: Api<'_>) -> Vec<Problem> {
+    // A command would have to read the whole directory of contents first.
+    let Some(daemon) = api.daemon else { return Vec::new() };
+    let files = match api.node.content() {
+        Ok(store) => lost_files(api.node, store.lost()),
+        Err(failure) => Some(MusicProblem::StoreUnreadable { cause: failure.message }),
+    };
+    files.into_iter().chain(default_port_problem(api.node, daemon)).map(Problem::from).collect()
+}
+
+fn lost_files(node: &Node, mut lost: BTreeSet<Id>) -> Option<MusicProblem> {
+    lost.first()?;
+    let listed: BTreeSet<Id> =
+        node.shelf().all().iter().map(|listed| listed.track.content).collect();
+    lost.retain(|content| listed.contains(content));
+    Some(MusicProblem::FilesLost { count: lost.len(), first: *lost.first()? })
+}
+
+/// Another program on the default address matters only where there is music. Another node there serves players itself.
+fn default_port_problem(node: &Node, daemon: &DaemonHandle) -> Option<MusicProblem> {
+    let failure = daemon.features.default_players.get()?;
+    let is_node =
+        matches!(&failure.reason, BindReason::Taken(Some(by)) if by.name.contains("djdns"));
+    (!is_node && track_count(node) > 0).then(|| MusicProblem::NoPlayers(failure.clone()))
 }

@@ -1,12 +1,17 @@
-//! Describes changes of music records as albums. Records that belong to no album are counted.
+//! Describes problems of music, and changes of music records as albums. Records that belong to no album are counted.
 
+use std::fmt;
+
+use super::api::MusicProblem;
 use crate::{
     api::change::{AlbumAction, AlbumChange, MusicChange, Totals},
+    api::problem::BindFailure,
     page::name::Name,
     text::{
         change::{name, quoted},
         sentence::{Clause, Description, Text, count, words},
     },
+    util::plural::{agree, counted},
 };
 
 pub(crate) fn describe(page: &Name, music: &MusicChange) -> Description {
@@ -79,5 +84,36 @@ fn titled(AlbumChange { title, artist, .. }: &AlbumChange) -> Text {
         words!["music without an album", by]
     } else {
         words!["the album ", quoted(title), by]
+    }
+}
+
+impl fmt::Display for MusicProblem {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            MusicProblem::PlayersExposed { address } => write!(
+                f,
+                "the server for music players is off, because other machines can reach {address}\n\
+                 List the allowed clients in the configuration, as in `allow = [\"192.0.2.0/24\"]`, or choose \
+                 127.0.0.1 with --content"
+            ),
+            MusicProblem::NoPlayers(BindFailure { address, cause, .. }) => write!(
+                f,
+                "the server for music players cannot listen on {address}: {cause}. Choose another address with --content"
+            ),
+            MusicProblem::StoreUnreadable { cause } => write!(
+                f,
+                "music cannot be played or stored, because its files cannot be read: {cause}\n\
+                 Give the directory `content` in the data directory to the user that runs djdns"
+            ),
+            MusicProblem::FilesLost { count, first } => write!(
+                f,
+                "{} that you added or pinned {} missing or damaged, such as {2}\n\
+                 Add the file again, or fetch it from a peer with `djdns track get {2}` and pin it\n\
+                 If no machine has the file, propose to remove its album with `djdns track unlist`",
+                counted(*count, "music file"),
+                agree(*count, "is", "are"),
+                first.short()
+            ),
+        }
     }
 }

@@ -201,19 +201,27 @@ pub(crate) fn with_changed_files(
                 reviews.extend(diffs.filter_map(|diff| review(page.as_ref()?, diff)));
             }
         }
-        Answer::Explained(explanation) if !explanation.operations.is_empty() => {
-            let name = Name::parse(&explanation.name).ok();
-            let place = name.and_then(|name| locate(api.node, &api.node.view().load(), &name));
-            let diffs = diffs(&mut explanation.operations, std::iter::empty());
-            reviews.extend(diffs.filter_map(|diff| review(&place.as_ref()?.0, diff)));
-        }
         _ => {}
     }
+    extend_diffs(api, reviews);
+    answer
+}
+
+/// [`with_changed_files`] for operations of one page.
+pub(crate) fn add_changed_files(
+    api: Api<'_>,
+    page: &Governance,
+    operations: &mut [OperationReport],
+) {
+    let diffs = diffs(operations, std::iter::empty());
+    extend_diffs(api, diffs.filter_map(|diff| review(page, diff)).collect());
+}
+
+fn extend_diffs(api: Api<'_>, reviews: Vec<(Proposed, &mut Vec<String>)>) {
     let (proposed, diffs): (Vec<_>, Vec<_>) = reviews.into_iter().unzip();
     for (lines, site) in diffs.into_iter().zip(compare(api, &proposed, SITE_REVIEW_PATIENCE)) {
         lines.extend(diff::strings(diff::site(&site)));
     }
-    answer
 }
 
 /// The id and the diff of each proposal in a report.

@@ -16,7 +16,9 @@ use std::{
 
 use super::limits::{ROUTED_SUFFIXES_MAX, ROUTES_INTERVAL};
 use crate::{
+    api::problem::{Problem, ProblemKind},
     dns::{PageView, View, packed_name::PackedName},
+    features,
     node::{Node, anchors::Anchors},
     page::name::{Name, Owner},
 };
@@ -116,14 +118,20 @@ impl Publisher {
                 if !seen.as_ref().is_some_and(|seen| Arc::ptr_eq(seen, &view)) {
                     let list = SuffixList { address, suffixes: of_pages(&view, &node.anchors()) };
                     let is_written = written.as_ref() == Some(&list);
-                    match if is_written { Ok(()) } else { write(&file, &list) } {
-                        Ok(()) => (seen, written, has_failed) = (Some(view), Some(list), false),
-                        Err(_) if has_failed => {}
-                        Err(error) => {
-                            tracing::warn!(%error, "cannot write {}, so new pages are not routed", file.display());
-                            has_failed = true;
+                    let error = if is_written { None } else { write(&file, &list).err() };
+                    let failure = error.map(|error| ProblemKind::RoutesNotWritten {
+                        file: file.display().to_string(),
+                        cause: error.to_string(),
+                    });
+                    match &failure {
+                        None => (seen, written) = (Some(view), Some(list)),
+                        Some(kind) if !has_failed => {
+                            tracing::warn!("{}", Problem::new(kind.clone()))
                         }
+                        Some(_) => {}
                     }
+                    has_failed = failure.is_some();
+                    features::record_result(&node, FILE, failure);
                 }
                 if stopped.recv_timeout(ROUTES_INTERVAL) != Err(RecvTimeoutError::Timeout) {
                     // If this fails, the routes stay until the next start.
@@ -192,6 +200,23 @@ mod tests {
         let mut suffixes = of_pages(&view, &anchors.into());
         suffixes.sort();
         assert_eq!(suffixes, ["ct", "djdns.alt", "org", "ourclub"]);
+    }
+
+    #[test]
+    fn an_unwritten_file_is_a_problem() {
+        let (node, ..) = crate::node::freshness::tests::home();
+        let dir = tempfile::tempdir().unwrap();
+        let (address, file) = ("127.0.0.1:53".parse().unwrap(), dir.path().join("new").join(FILE));
+        let _publisher = Publisher::start(node.clone(), &[address], file.clone()).unwrap();
+        let wait_for = |count: usize| {
+            while features::problems(crate::daemon::api::Api::offline(&node)).len() != count {
+                crate::system::pause(ROUTES_INTERVAL / 100);
+            }
+        };
+        wait_for(1);
+        fs::create_dir(dir.path().join("new")).unwrap();
+        wait_for(0);
+        assert!(file.exists());
     }
 
     #[test]

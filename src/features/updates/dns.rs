@@ -165,7 +165,9 @@ impl UpdateService {
             let service = self.clone();
             // The thread holds the turn, also if this future is dropped: an older time never overwrites a newer one.
             let write = move || service.times.write(&mark).map(|()| turn);
-            turn = blocking(write).await.map_err(|error| {
+            let written = blocking(write).await;
+            self.updates.record_time_error(written.as_ref().err().map(ToString::to_string));
+            turn = written.map_err(|error| {
                 UpdateRefusal::Failed(format!("cannot store the time of the signature: {error}"))
             })?;
             lock(&self.replays).note_written(&mark);

@@ -64,7 +64,9 @@ pub enum Freshness {
 }
 
 /// Why a page is stale.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[derive(
+    Clone, Copy, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize, thiserror::Error,
+)]
 pub enum Stale {
     #[error("no node has confirmed the newest seal for {0} hours", ATTESTATION_LIFE.as_secs() / 3600)]
     Unheard,

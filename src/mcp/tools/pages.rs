@@ -5,10 +5,12 @@ use serde_json::{Value, json};
 use super::{Call, Effect, Kind, Parameter, Tool, optional, required};
 use crate::{
     api::change::{SiteChange, SiteHosts},
+    api::lookup::AnswerRecord,
     client::{
-        Change, ClientError, Id, LightCopy, Name, NewRecord, Page, Proposal, RecordType, Result,
+        Change, ClientError, Id, Name, NewRecord, Page, Proposal, RecordType, Result,
         pages::export, parse, review::Reviews, signing::Acquaintances,
     },
+    control::light::LightReport,
     limits::MCP_ROWS_MAX,
     text::sentence::Reader,
 };
@@ -115,24 +117,26 @@ impl Call<'_> {
 
 fn resolve(call: &mut Call) -> Result<Value> {
     let (name, rtype) = (call.name()?, call.record_type()?.unwrap_or(RecordType::A));
-    let resolution = call.client.resolve(&name, rtype)?;
+    let lookup = call.client.look_up(&name, rtype, false)?;
+    let record = |one: &AnswerRecord| json!({ "name": one.name.to_string(), "type": one.rtype.to_string(), "ttl": one.ttl, "data": one.data });
+    let records: Vec<Value> = lookup.records.iter().map(record).collect();
     Ok(json!({
-        "code": resolution.report.rcode,
-        "status": resolution.report.status,
-        "is_fresh": resolution.is_fresh,
-        "page": resolution.pages.last().map(|page| page.name.to_string()),
-        "untrusted": { "records": resolution.report.answers, "notes": resolution.notes },
+        "code": lookup.code.to_string(),
+        "status": lookup.status_word(),
+        "is_fresh": lookup.is_fresh,
+        "page": lookup.pages.last().map(|page| page.name.to_string()),
+        "untrusted": { "records": records, "notes": lookup.note_texts() },
     }))
 }
 
 fn explain(call: &mut Call) -> Result<Value> {
     let name = call.name()?;
-    let explanation = call.client.explain(&name)?;
+    let explanation = call.client.explained(&name)?;
     let people = Acquaintances::with_keys(&mut call.client);
-    let reasons: Vec<String> = explanation.reasons.iter().map(|it| people.named(it)).collect();
-    let proposals = explanation.proposals.iter().take(MCP_ROWS_MAX).map(ToString::to_string);
+    let reasons = explanation.sentences(&|text| people.named(text));
+    let proposals = explanation.operations.iter().take(MCP_ROWS_MAX).map(|one| &one.id);
     Ok(json!({
-        "status": explanation.report.status,
+        "status": explanation.status.word(),
         "page": explanation.page.map(|page| page.name.to_string()),
         "proposals": proposals.collect::<Vec<_>>(),
         "untrusted": { "reasons": reasons },
@@ -154,19 +158,19 @@ fn summary(page: &Page) -> Value {
 }
 
 /// A light copy cannot count its names, participants and proposals.
-fn light_summary(copy: &LightCopy) -> Value {
+fn light_summary(LightReport { summary: copy, .. }: &LightReport) -> Value {
     json!({
-        "name": copy.name.to_string(),
-        "id": copy.id.to_string(),
-        "resolves": copy.report.summary.linked,
-        "may_be_outdated": copy.is_stale,
+        "name": copy.name,
+        "id": copy.page_id,
+        "resolves": copy.linked,
+        "may_be_outdated": copy.stale,
         "is_demonstration": false,
         "is_light_copy": true,
     })
 }
 
 fn list_pages(call: &mut Call) -> Result<Value> {
-    let (pages, copies) = (call.client.pages()?, call.client.light_copies()?);
+    let (pages, copies) = (call.client.pages()?, call.client.light_reports(None)?);
     let all = pages.iter().map(summary).chain(copies.iter().map(light_summary));
     let shown: Vec<Value> = all.skip(call.offset()).take(MCP_ROWS_MAX).collect();
     Ok(json!({ "pages": shown, "total": pages.len() + copies.len() }))

@@ -2,6 +2,7 @@
 
 use super::{inbox, outbox};
 use crate::{
+    api::problem::StorageProblem,
     control::request::Failure,
     governance::petition::Petition,
     node::{Node, sentence},
@@ -47,10 +48,10 @@ pub(crate) fn release(node: &Node, now: u64) -> bool {
             outbox::share(node, petition, now)
         });
         if let Err(failure) = queued {
-            node.notice(format!(
-                "the request to join page {} was not sent: {failure}",
-                petition.page()
-            ));
+            node.add_problem(StorageProblem::JoinRequestNotSent {
+                page: petition.page(),
+                cause: failure.message,
+            });
         }
     }
     if let Err(failure) = write(node, &waiting) {

@@ -13,6 +13,7 @@ use tokio::sync::Notify;
 
 use super::{hosts::other_hosts, inbox, read_rows};
 use crate::{
+    api::problem::StorageProblem,
     beacon::{Beacon, beacons_of},
     control::request::Failure,
     governance::{
@@ -251,7 +252,7 @@ pub fn told(node: &Node, errand: &Errand, answer: Option<&[u8]>, now: u64) -> Re
 /// Turns an error of this node's disk into a notice, so that the other pages go on.
 fn noted<T: Default>(node: &Node, done: Result<T, Failure>) -> T {
     done.unwrap_or_else(|failure| {
-        node.notice(format!("a sent petition could not be read or written: {failure}"));
+        node.add_problem(StorageProblem::OutboxFailed { cause: failure.message });
         T::default()
     })
 }

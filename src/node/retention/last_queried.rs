@@ -10,6 +10,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::{
+    api::problem::StorageProblem,
     id::Id,
     limits::EVICTION_SAVED_EVERY,
     store::{Store, StoreError, files},
@@ -28,11 +29,9 @@ pub struct LastQueried {
 impl LastQueried {
     /// Reads the stored times. If they are damaged, every page counts as queried just now, and a
     /// message is returned.
-    pub fn open(store: &Store, ticks: u64) -> (LastQueried, Option<String>) {
+    pub fn open(store: &Store, ticks: u64) -> (LastQueried, Option<StorageProblem>) {
         let read = read(&store.load(files::ASKED));
-        let warning = read.as_ref().err().map(|line| {
-            format!("line {line} of the file `asked` is damaged, so every page counts as queried just now")
-        });
+        let warning = read.as_ref().err().map(|&line| StorageProblem::QueryTimesDamaged { line });
         (LastQueried { rows: read.unwrap_or_default(), saved: ticks, is_changed: false }, warning)
     }
 

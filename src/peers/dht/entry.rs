@@ -15,6 +15,7 @@ use tokio::{
 
 use super::DhtSettings;
 use crate::{
+    api::peers::DhtState,
     config::dht::{DhtNode, USUAL},
     control::request::Failure,
     discovery::{
@@ -137,8 +138,7 @@ impl Shared {
         let Some(nodes) = self.public_entries(settings, RecordType::A).await else { return false };
         dht.set_private(false);
         if nodes.is_empty() {
-            let why = "not joined: the upstream resolvers do not resolve the names of the DHT's bootstrap nodes";
-            lock(&self.dht.state).trouble = Some(why.to_owned());
+            lock(&self.dht.state).trouble = Some(DhtState::NoBootstrap);
             return false;
         }
         self.join_through(dht, nodes).await

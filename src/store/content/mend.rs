@@ -6,7 +6,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use super::{Pin, read_tree, write_tree};
+use super::{ContentError, Pin, hash_file, read_tree, write_tree};
 use crate::{
     content::tree::{Digester, Tree},
     id::Id,
@@ -41,4 +41,16 @@ pub(super) fn rebuild_tree(file: &Path, content: &Id, pin: Pin) -> Option<Tree> 
     write_tree(file, &tree, pin).ok()?;
     tracing::warn!(content = %content.short(), "the lost list of a stored file's pieces was rebuilt");
     Some(tree)
+}
+
+/// Whether a whole content is still right after a crash, if it was not synced before. Else it is removed.
+pub(super) fn survived(whole: &Path, content: &Id) -> Result<bool, ContentError> {
+    let have = whole.with_extension("have");
+    if !have.exists() {
+        return Ok(true);
+    }
+    let is_right = hash_file(whole, &mut |_| {})? == *content;
+    let lost = [have, whole.to_owned(), whole.with_extension("tree")];
+    lost.iter().take(if is_right { 1 } else { 3 }).for_each(|file| drop(fs::remove_file(file)));
+    Ok(is_right)
 }

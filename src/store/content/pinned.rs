@@ -1,11 +1,12 @@
 //! The contents that a person wants here, read beside a running daemon.
 
 use std::{
+    collections::BTreeSet,
     fs,
     path::{Path, PathBuf},
 };
 
-use super::{ContentError, Pin, entries, mend::without_tree, read_tree};
+use super::{ContentError, ContentStore, Pin, entries, mend::without_tree, read_tree};
 use crate::id::Id;
 
 /// A whole content that a person added or pinned.
@@ -58,4 +59,11 @@ pub(crate) fn lost_pinned(data_dir: &Path) -> usize {
             && matches!(read_tree(file), Ok((_, Pin::Person, _)))
     };
     files.filter(is_lost).count()
+}
+
+impl ContentStore {
+    /// The contents that a person wants here, and whose files were found missing or changed.
+    pub(crate) fn lost(&self) -> BTreeSet<Id> {
+        self.lock().lost.clone()
+    }
 }

@@ -12,7 +12,7 @@ use std::{
 
 use zeroize::Zeroizing;
 
-use super::{Class, Declared, Format, INVENTORY, Loss, LostFile, inventory::Inventory};
+use super::{Class, Declared, FileNotice, Format, INVENTORY, Loss, LostFile, inventory::Inventory};
 use crate::{
     limits::{DAMAGED_FILES_KEPT, NOTE_BYTES_MAX},
     store::{
@@ -160,20 +160,20 @@ impl Store {
         waiting
     }
 
-    /// Checks all small files, and handles each loss by its class. Returns a message for each file that was mended or
+    /// Checks all small files, and handles each loss by its class. Returns a notice for each file that was mended or
     /// dropped. [`Store::lost_files`] has the other losses.
-    pub(crate) fn check_files(&self) -> Vec<String> {
+    pub(crate) fn check_files(&self) -> Vec<FileNotice> {
         let (mut ledger, mut messages) = (self.ledger(), Vec::new());
         if ledger.written.is_none() {
             let read = Inventory::read(&*self.disk, &self.dir);
             if read.is_none() && self.disk.exists(&self.dir.join(INVENTORY.name)).unwrap_or(true) {
-                messages.push(dropped(INVENTORY, &Loss::Damaged));
+                messages.push(FileNotice::Dropped(INVENTORY.name.to_owned(), Loss::Damaged));
             }
             ledger.inventory = read.unwrap_or_default();
             ledger.written = Some(ledger.inventory.clone());
             for file in Declared::checked() {
                 if let Err(error) = self.take_repaired(&mut ledger, file) {
-                    messages.push(format!("the file `{}` was not repaired: {error}", file.name));
+                    messages.push(FileNotice::NotRepaired(file.name.to_owned(), error.to_string()));
                 }
             }
         }
@@ -185,7 +185,7 @@ impl Store {
         messages
     }
 
-    fn check_file(&self, ledger: &mut Ledger, file: &'static Declared) -> Option<String> {
+    fn check_file(&self, ledger: &mut Ledger, file: &'static Declared) -> Option<FileNotice> {
         // The node has started without this choice, so a later change would overwrite it.
         let stays_blocked = file.class == Class::Choice && ledger.blocked.contains_key(file.name);
         if stays_blocked || ledger.unsaved.contains(file.name) {
@@ -217,10 +217,7 @@ impl Store {
             if self.set_aside(file).and_then(|()| self.write_file(file, bytes)).is_err() {
                 ledger.unsaved.insert(file.name);
             }
-            return Some(format!(
-                "the file `{}` {loss}, and is written again from memory",
-                file.name
-            ));
+            return Some(FileNotice::Rewritten(file.name.to_owned(), loss));
         }
         match file.class {
             Class::Cache => {
@@ -229,7 +226,10 @@ impl Store {
                     // If it stays, its next version replaces it.
                     let _ = self.disk.remove(&self.dir.join(file.name));
                 }
-                return ledger.dropped.insert(file.name).then(|| dropped(file, &loss));
+                return ledger
+                    .dropped
+                    .insert(file.name)
+                    .then(|| FileNotice::Dropped(file.name.to_owned(), loss));
             }
             _ if loss == Loss::Missing => {
                 ledger.blocked.remove(file.name);
@@ -392,8 +392,4 @@ fn framed(file: &Declared, content: &[u8]) -> Result<Bytes, StoreError> {
         Format::Framed(magic) => atomic_file::framed(&magic, content),
         _ => content.to_vec(),
     }))
-}
-
-fn dropped(file: &Declared, loss: &Loss) -> String {
-    super::LostCache { file, loss }.to_string()
 }

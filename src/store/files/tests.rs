@@ -8,7 +8,7 @@ use crate::store::{Store, fake::FakeDisk};
 fn open(disk: &FakeDisk) -> Store {
     let opened = Store::open(Arc::new(disk.clone()), Path::new("/data"), "a test", &mut |_| {});
     let (store, _) = opened.unwrap();
-    assert_eq!(store.check_files(), [""; 0]);
+    assert_eq!(store.check_files(), []);
     store
 }
 
@@ -29,7 +29,7 @@ fn damage_is_mended_from_memory() {
     store.save(NAME_KEYS, b"keys").unwrap();
     let sound = disk.bytes(path);
     disk.set_bytes(path, b"garbage");
-    assert!(store.check_files()[0].contains("written again from memory"));
+    assert_eq!(store.check_files(), [FileNotice::Rewritten("name-keys".to_owned(), Loss::Damaged)]);
     assert_eq!((disk.bytes(path), store.lost_files()), (sound, Vec::new()));
     assert_eq!(disk.bytes(Path::new("/data/name-keys.damaged-1")), b"garbage");
 }

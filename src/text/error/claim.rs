@@ -60,20 +60,6 @@ impl Display for ClaimError {
                 typed_page(parent),
                 typed(owner)
             ),
-            PageMissing { name, page } => write!(
-                f,
-                "the page of the claimed name {0} is missing or damaged\n\
-                 Fetch it with `djdns page join {0} {page}`, or give it up with `djdns name release {0}`",
-                typed_page(name)
-            ),
-            SealedElsewhere { name, is_trusted } => write!(
-                f,
-                "this machine has the key of {0}, but another node seals its page\n\
-                 First let djdns connect to a peer of the page, if there is one: it may have later changes\n\
-                 If that node never runs again, move the name here: `djdns name claim {1}{0}`",
-                typed_page(name),
-                if *is_trusted { "--page " } else { "" }
-            ),
         }
     }
 }

@@ -6,7 +6,7 @@ use crate::{
     limits::CONTENT_BYTES_MAX,
     store::{
         content::ContentError,
-        files::{Declared, Loss, LostCache, LostFile, Saved},
+        files::{Declared, FileNotice, Loss, LostFile, Saved},
     },
 };
 
@@ -89,11 +89,22 @@ impl Display for LostFile {
     }
 }
 
-impl Display for LostCache<'_> {
+impl Display for FileNotice {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
-        let LostCache { file, loss } = self;
-        writeln!(f, "the file `{}` {loss}, and is made again: it held {}", file.name, file.holds)?;
-        f.write_str(consequence(file))
+        match self {
+            FileNotice::Rewritten(name, loss) => {
+                write!(f, "the file `{name}` {loss}, and is written again from memory")
+            }
+            FileNotice::Dropped(name, loss) => {
+                write!(f, "the file `{name}` {loss}, and is made again")?;
+                Declared::of(name).map_or(Ok(()), |file| {
+                    write!(f, ": it held {}\n{}", file.holds, consequence(file))
+                })
+            }
+            FileNotice::NotRepaired(name, cause) => {
+                write!(f, "the file `{name}` was not repaired: {cause}")
+            }
+        }
     }
 }
 

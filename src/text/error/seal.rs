@@ -27,20 +27,6 @@ impl Display for SealError {
                  another node with `djdns host`",
                 path.display()
             ),
-            VotedAhead { name, voted, height } => write!(
-                f,
-                "this node does not vote on {name}: it has voted at height {voted} already, but the page is at height \
-                 {height} here\n\
-                 The node votes again when a peer has supplied the missing seals\n\
-                 If no node has those seals, participants must name another node with `djdns host`"
-            ),
-            SignedAhead { name, signed, height } => write!(
-                f,
-                "this node has signed a seal of {name} at height {signed} already, but the page is at height {height} \
-                 here\n\
-                 Import the page's newer history with `djdns page carry FILE`, or let its participants name another \
-                 node with `djdns host`"
-            ),
             NotWritten => write!(f, "the seal could not be written. See `djdns logs`"),
         }
     }

@@ -1,15 +1,12 @@
 //! The problems of features are in the one list that `status`, `/health`, the console and the client show.
 
-use std::{
-    fs,
-    io::{Read, Write},
-    net::{TcpListener, TcpStream},
+use std::{fs, net::TcpListener};
+
+use djdns::client::{
+    Client, Id, MusicProblem, Name, Options, Problem, ProblemKind, Remedy, Severity,
 };
 
-use djdns::client::{Client, Name, Options, Problem, ProblemKind, Remedy, Severity};
-
 use super::{Node, ZONE};
-use crate::support::daemon::PATIENCE;
 
 const WELL: &str = "\nall is well\n";
 
@@ -42,15 +39,7 @@ impl Node {
         self.says(&["status"], words);
         assert!(!self.types(&["status"]).contains(WELL));
         let status = self.client().status().expect("a status");
-        let address = status.http.expect("it serves HTTP");
-        for path in ["/health", "/"] {
-            let mut stream = TcpStream::connect(address).expect("it listens");
-            stream.set_read_timeout(Some(PATIENCE)).expect("a time");
-            write!(stream, "GET {path} HTTP/1.1\r\nHost: {address}\r\n\r\n").expect("loopback");
-            let mut response = String::new();
-            stream.read_to_string(&mut response).expect("it responds");
-            assert!(response.contains(words), "{path}: {response}");
-        }
+        self.daemon.as_ref().expect("it runs").shows(words);
         assert!(status.notices.iter().any(|notice| notice.contains(words)), "{status:?}");
         let mut problems = status.problems().iter();
         problems.find(|problem| problem.to_string().contains(words)).expect("it is listed").clone()
@@ -121,4 +110,32 @@ fn a_service_without_its_program_is_a_problem() {
     assert_eq!(problem.remedy.expect("a remedy").to_string(), "djdns unshare films.club");
     node.types(&["unshare", "films.club", "--as", "demo:alice"]);
     assert!(!node.types(&["status"]).contains("no program listens"));
+}
+
+#[test]
+fn a_lost_music_file_is_a_problem() {
+    let mut node = Node::start(&[]);
+    node.hosts_club();
+    // A second of silence, with 8,000 samples of one byte.
+    let head = b"RIFF\x64\x1f\0\0WAVEfmt \x10\0\0\0\x01\0\x01\0\x40\x1f\0\0\x40\x1f\0\0\x01\0\x08\0data\x40\x1f\0\0";
+    let (song, file) =
+        ([&head[..], &[128; 8000]].concat(), node.home.data_dir().with_file_name("Quiet.wav"));
+    fs::write(&file, &song).expect("a file");
+    let add = ["track", "add", file.to_str().expect("a plain path")];
+    node.agrees_on(&[&add[..], &["--page", "club"]].concat());
+    let (first, words) = (Id::hash(&[&song]), "music file that you added or pinned is missing");
+    let hash = first.to_string();
+    let stored = node.home.data_dir().join("content").join(&hash[..2]).join(&hash);
+    node.end();
+    fs::remove_file(&stored).expect("it was stored");
+    node.run(&[]);
+    assert_eq!(
+        node.reports(words).kind,
+        ProblemKind::Music(MusicProblem::FilesLost { count: 1, first })
+    );
+    node.types(&add);
+    assert!(!node.types(&["status"]).contains(words));
+    fs::write(&stored, vec![0; song.len()]).expect("it is stored again");
+    node.try_types(&["track", "verify"]).expect_err("the file has changed");
+    node.reports(words);
 }

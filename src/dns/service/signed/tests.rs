@@ -47,7 +47,7 @@ fn name(text: &str) -> Name {
 
 /// Records the updates. One for another zone is refused, and one that equals the last changes nothing.
 #[derive(Default)]
-struct Recorder(Mutex<Vec<Update>>);
+struct Recorder(Mutex<Vec<Update>>, Mutex<Option<String>>);
 
 impl Updates for Recorder {
     fn credential(&self, id: &Name) -> Option<Arc<Credential>> {
@@ -69,6 +69,10 @@ impl Updates for Recorder {
         };
         applied.push(update);
         Box::pin(async { result })
+    }
+
+    fn record_time_error(&self, error: Option<String>) {
+        *lock(&self.1) = error;
     }
 
     fn current(&self, _: &Credential, zone: &Name) -> Result<Page, UpdateRefusal> {
@@ -319,6 +323,7 @@ async fn updates_without_a_change_need_no_sync() {
     assert_eq!((syncs.count(), server.disk.used()), (1, 16));
     server.disk.crash_at(0, 0);
     server.expect(&sign(update(2), NOW + 50), UDP, "SERVFAIL signed - cannot store").await;
+    assert!(lock(&server.recorder.1).is_some(), "the failure is reported as a problem");
     assert_eq!(server.applied(), 50);
 }
 

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use crate::{
-    api::problem::{Problem, ProblemArea},
+    api::problem::{Problem, ProblemKind},
     control::request::Failure,
     features::agents::{
         api::SenderReport,
@@ -81,7 +81,10 @@ fn check_writable(path: &Path) -> Result<(), Failure> {
 }
 
 pub(crate) fn problems(node: &Node) -> Vec<Problem> {
-    warnings(node).iter().map(|warning| Problem::other(ProblemArea::General, warning)).collect()
+    warnings(node)
+        .into_iter()
+        .map(|cause| Problem::new(ProblemKind::AgentsUnconfined { cause }))
+        .collect()
 }
 
 /// Warnings about access that this machine cannot confine, if it has an agent with a program.

@@ -32,7 +32,7 @@ use crate::{
     dns::View,
     features::gateway::{
         Lookup,
-        api::https::{HttpsReport, HttpsRequest},
+        api::https::{HttpsProblem, HttpsReport, HttpsRequest},
         http::{Gateway, Scheme, Stream, Visitor},
         limits::https::{HTTPS_ACCEPT_RETRY, HTTPS_HANDSHAKE_TIMEOUT, HTTPS_HANDSHAKES_MAX},
     },
@@ -41,7 +41,6 @@ use crate::{
     os::port_helper,
     page::name::Name,
     runtime, system,
-    time::date,
     util::mutex::lock,
 };
 
@@ -64,7 +63,7 @@ pub(crate) struct Https {
 struct State {
     /// The address, and the tasks that accept connections on it. Dropping them closes the ports.
     listening: Option<(Ipv4Addr, JoinSet<()>)>,
-    problems: Vec<String>,
+    problems: Vec<HttpsProblem>,
 }
 
 impl Https {
@@ -128,33 +127,37 @@ impl Https {
 
     /// The address, the labels, and what needs attention.
     pub fn report(&self) -> HttpsReport {
-        let (state, signers) = (lock(&self.state), self.certificates.signers.load());
-        let authorities = signers.iter().map(|signer| &signer.authority);
-        let expiring = authorities.clone().filter(|one| one.needs_renewal(system::now()));
-        let renewals = expiring.map(|Authority { label, expires, .. }| {
-            format!(
-                "the https root for `{label}` needs renewal; it is valid for ten years until {}\n\
-                 Check the clock, then run `sudo djdns system https {label}`",
-                date(*expires)
-            )
-        });
+        let address = lock(&self.state).listening.as_ref().map(|(address, _)| *address);
+        let signers = self.certificates.signers.load();
         HttpsReport {
-            address: state.listening.as_ref().map(|(address, _)| *address),
-            labels: authorities.map(|authority| authority.label.clone()).collect(),
-            problems: state.problems.iter().cloned().chain(renewals).collect(),
+            address,
+            labels: signers.iter().map(|signer| signer.authority.label.clone()).collect(),
+            problems: self.problems().iter().map(ToString::to_string).collect(),
         }
     }
 
-    fn listen(&self, label: &str) -> Result<JoinSet<()>, String> {
-        let remedy = format!("run `sudo djdns system https {label}`");
+    pub fn problems(&self) -> Vec<HttpsProblem> {
+        let (mut problems, signers) =
+            (lock(&self.state).problems.clone(), self.certificates.signers.load());
+        let authorities = signers.iter().map(|signer| &signer.authority);
+        let expiring = authorities.filter(|one| one.needs_renewal(system::now()));
+        problems.extend(expiring.map(|one| HttpsProblem::RootExpiring {
+            label: one.label.clone(),
+            expires: one.expires,
+        }));
+        problems
+    }
+
+    fn listen(&self, label: &str) -> Result<JoinSet<()>, HttpsProblem> {
         let ports = port_helper::receive(Path::new(HELPER_SOCKET)).map_err(|error| {
-            format!(
-                "https is off, because the helper that opens ports 80 and 443 does not respond\n\
-                 Cause: {error}\nTo start it, {remedy}"
-            )
+            HttpsProblem::HelperSilent { label: label.to_owned(), cause: error.to_string() }
         })?;
-        let ports = ports.map_err(|why| format!("https is off: {why}\nThen {remedy}"))?;
-        let failed = |error: &dyn fmt::Display| format!("https is off: {error}");
+        let ports = ports.map_err(|why| HttpsProblem::PortsUnavailable {
+            label: label.to_owned(),
+            cause: why.to_string(),
+        })?;
+        let failed =
+            |error: &dyn fmt::Display| HttpsProblem::NotServed { cause: error.to_string() };
         let mut config = ServerConfig::builder_with_provider(Arc::new(ring::default_provider()))
             .with_safe_default_protocol_versions()
             .map_err(|error| failed(&error))?
@@ -175,35 +178,32 @@ impl Https {
 }
 
 /// The settings, unless they are for another daemon of this machine.
-fn settings_of(data_dir: &Path) -> Result<Option<Settings>, String> {
+fn settings_of(data_dir: &Path) -> Result<Option<Settings>, HttpsProblem> {
     match Settings::load(Path::new(SETTINGS_FILE)) {
         Ok(settings) => Ok(settings
             .filter(|settings| data_dir.canonicalize().is_ok_and(|own| own == settings.data_dir))),
         // `system https` makes its files readable, so it has not run here.
         Err(error) if error.kind() == io::ErrorKind::PermissionDenied => Ok(None),
-        Err(error) => Err(format!(
-            "https is off, because {SETTINGS_FILE} cannot be read\nCause: {error}\n\
-                 Run `sudo djdns system https LABEL --force`"
-        )),
+        Err(error) => Err(HttpsProblem::SettingsUnreadable {
+            file: SETTINGS_FILE.to_owned(),
+            cause: error.to_string(),
+        }),
     }
 }
 
 /// Reads the key of an authority.
-fn load(authority: &Authority) -> Result<Signer, String> {
+fn load(authority: &Authority) -> Result<Signer, HttpsProblem> {
     let (label, path) = (&authority.label, settings::key_file(authority));
     // ICANN may have delegated the label since the root was made.
-    authority::check_label(label)
-        .map_err(|why| format!("{why}\nRun `sudo djdns system https --off {label}`"))?;
-    let unusable = |cause: &dyn fmt::Display| {
-        format!(
-            "https is off for `{label}`, because its key cannot be used\n{path}: {cause}\n\
-             Run `sudo djdns system https --off {label}`, then `sudo djdns system https {label}`"
-        )
-    };
-    let key =
-        file::read(Path::new(&path), TEXT_FILE_BYTES_MAX).map_err(|error| unusable(&error))?;
-    Signer::new(authority.clone(), &Zeroizing::new(key))
-        .ok_or_else(|| unusable(&"it does not match the certificate"))
+    authority::check_label(label).map_err(|why| HttpsProblem::LabelRefused {
+        label: label.clone(),
+        cause: why.to_string(),
+    })?;
+    let unusable =
+        |cause| HttpsProblem::KeyUnusable { label: label.clone(), file: path.clone(), cause };
+    let key = file::read(Path::new(&path), TEXT_FILE_BYTES_MAX)
+        .map_err(|error| unusable(Some(error.to_string())))?;
+    Signer::new(authority.clone(), &Zeroizing::new(key)).ok_or_else(|| unusable(None))
 }
 
 /// Picks the certificate for the name that a client asks for.

@@ -12,10 +12,7 @@ use crate::{
     control::plain_text::clean,
     features::music::{
         api::{AlbumDetails, AlbumRow, SongDetails, TrackRow, Unlisted},
-        client::{
-            Catalog,
-            catalog::{heading, minutes},
-        },
+        client::catalog::{self, heading, minutes},
     },
 };
 
@@ -79,7 +76,7 @@ fn album_json<'a>((album, details): (&'a AlbumRow, &'a AlbumDetails)) -> AlbumJs
 }
 
 pub(super) fn run(context: &mut Context, page: Option<&str>) -> Result<()> {
-    let Catalog { report, details, .. } = context.music(page)?;
+    let (report, details) = catalog::albums(context, page)?;
     let albums = report.albums.iter().zip(&details);
     if context.json {
         return output::print_json(&CatalogJson {

@@ -25,9 +25,6 @@ pub struct Catalog {
     pub stored_bytes: u64,
     /// The most disk space that content may use.
     pub capacity_bytes: u64,
-    pub(crate) report: Albums,
-    /// The details of each album of the report.
-    pub(crate) details: Vec<AlbumDetails>,
 }
 
 /// An album that a page lists.
@@ -179,8 +176,6 @@ impl Client {
             unlisted: unlisted.collect::<Result<_>>()?,
             stored_bytes: report.held_bytes,
             capacity_bytes: report.max_bytes,
-            report,
-            details,
         })
     }
 

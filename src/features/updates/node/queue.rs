@@ -11,6 +11,7 @@ use tokio::sync::{
 
 use super::{Applied, Job};
 use crate::{
+    api::problem::{Problem, ProblemKind},
     features::updates::{Applying, Update, UpdateRefusal, Updates, limits::UPDATES_WAITING_MAX},
     id::Id,
     node::Node,
@@ -37,7 +38,9 @@ impl UpdateQueue {
         if let Err(failure) = node.credentials()
             && !are_secrets_lost(node)
         {
-            node.notice(failure.message);
+            node.add_problem(Problem::new(ProblemKind::UpdateSecretsUnreadable {
+                cause: failure.message,
+            }));
         }
         let left_out = node.old_machine().unwrap_or_default().left_out;
         let were_secrets_left_out = left_out.iter().any(|name| name == files::UPDATE_SECRETS.name);
@@ -80,6 +83,11 @@ fn are_secrets_lost(node: &Node) -> bool {
 impl Updates for UpdateQueue {
     fn credential(&self, id: &Name) -> Option<Arc<Credential>> {
         self.node.credential(id)
+    }
+
+    fn record_time_error(&self, error: Option<String>) {
+        let failure = error.map(|cause| ProblemKind::UpdateTimeNotStored { cause });
+        crate::features::record_result(&self.node, "update times", failure);
     }
 
     fn is_unavailable(&self) -> bool {

@@ -113,9 +113,12 @@ fn a_page_removed_meanwhile_is_not_shown() {
 fn a_full_disk_is_a_problem_before_a_change_fails() {
     let home = Home::on(FakeDisk::new(), 12, &Arc::new(AtomicU64::new(BEGIN + 100)));
     let is_reported = || {
-        let report = Api::offline(&home.node).status_with_problems();
+        let report = Api::offline(&home.node).node_status();
         let is_listed = report.problems.iter().any(|problem| problem.kind == ProblemKind::DiskFull);
-        assert_eq!(report.status.health.contains("the disk is full"), is_listed);
+        assert_eq!(
+            crate::text::problem::summary(&report.problems).contains("the disk is full"),
+            is_listed
+        );
         is_listed
     };
     assert!(!is_reported());

@@ -9,7 +9,6 @@ use crate::{
     control::{
         report::Chosen,
         request::{Answer, Failure},
-        sync_status,
     },
     daemon::api::{
         Api, attestations, operations,
@@ -19,6 +18,7 @@ use crate::{
     node::verify::verify,
     page::entry::RecordSets,
     sync::Event,
+    text::pages as remarks,
 };
 
 fn is_forked(network: &TestNetwork, at: usize, id: &Id) -> bool {
@@ -257,7 +257,7 @@ fn a_page_waits_for_the_chosen_seal_and_no_other() {
         panic!("no proposals");
     };
     let unsealed = operations.iter().find_map(|operation| operation.unsealed.clone());
-    for said in [freshness, shown.freshness, sync_status::of(&shown.summary), unsealed.unwrap()] {
+    for said in [freshness, shown.freshness, remarks::of(&shown.summary), unsealed.unwrap()] {
         assert!(said.contains(&words), "{said}");
     }
     // A bundle and a snapshot of the rejected history are refused.

@@ -1,19 +1,13 @@
 //! Short remarks about pages, shared by tables and the status page.
 
-use super::{
-    peers::Alongside,
-    report::{Kept, PageSummary},
-};
 use crate::{
+    control::{
+        peers::Alongside,
+        report::{Kept, PageSummary},
+    },
     limits::ASKED_IDLE,
     util::plural::{agree, counted},
 };
-
-/// Formats a number with a noun that has a regular plural.
-#[deprecated(note = "a formatting helper that is not part of the library")]
-pub fn count(n: usize, one: &str) -> String {
-    counted(n, one)
-}
 
 /// Compares a page with the copies of connected peers.
 pub fn beside(page: &PageSummary, beside: &Alongside) -> String {
@@ -61,13 +55,6 @@ fn elsewhere(beside: &Alongside) -> Option<String> {
     (peers > 0).then(|| {
         format!("{} {} another history", counted(peers, "peer"), agree(peers, "has", "have"))
     })
-}
-
-impl Kept {
-    /// Whether a user of this machine chose the page itself, so that it belongs in the user's lists.
-    pub(crate) fn is_users_choice(self) -> bool {
-        matches!(self, Kept::Trusted | Kept::Used | Kept::Wished | Kept::Brought)
-    }
 }
 
 /// Why a page is stored, and how long it stays.

@@ -1,0 +1,111 @@
+//! Problems of the daemon's listeners, certificate and settings.
+
+use std::{io, net::SocketAddr};
+
+use serde::{Deserialize, Serialize};
+
+use crate::{
+    os::port_owner::{self, Holder},
+    page::name::Name,
+};
+
+/// A part of the daemon that does not work.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub enum DaemonProblem {
+    /// The address for the console, `/health` and metrics cannot be bound.
+    NoHttp(BindFailure),
+    /// An address for peers cannot be bound.
+    NoPeerSocket(BindFailure),
+    /// The connections to peers could not be started.
+    NoPeers { cause: String },
+    /// The configuration was refused at this date, so the previous configuration stays in force.
+    NotReloaded { at: u64, cause: String },
+    /// The certificate of encrypted DNS could not be renewed at this date.
+    CertificateNotRenewed { at: u64, cause: String },
+    /// The certificate of encrypted DNS is not valid yet.
+    CertificateEarly { file: String, begins: u64 },
+    /// The certificate of encrypted DNS expires soon, or has expired.
+    CertificateExpiring { file: String, ends: u64, is_expired: bool },
+    /// A secondary does not accept NOTIFY, or its request was refused.
+    Secondary { address: String, cause: String },
+}
+
+/// An address that cannot be bound.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct BindFailure {
+    /// The address.
+    pub address: SocketAddr,
+    /// Whether the socket is for UDP, and not for TCP.
+    pub is_udp: bool,
+    /// Why it cannot be bound.
+    pub reason: BindReason,
+    /// The error of the system.
+    pub cause: String,
+}
+
+/// Why an address cannot be bound.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub enum BindReason {
+    /// A program has it, which is named if the system shows it.
+    Taken(Option<Holder>),
+    /// The port needs a permission.
+    NotAllowed,
+    /// This machine does not have the address.
+    NoAddress,
+    /// Only the error of the system says why.
+    Other,
+}
+
+impl BindFailure {
+    pub(crate) fn of_tcp(address: SocketAddr, error: &io::Error) -> BindFailure {
+        BindFailure::new(address, false, error)
+    }
+
+    pub(crate) fn of_udp(address: SocketAddr, error: &io::Error) -> BindFailure {
+        BindFailure::new(address, true, error)
+    }
+
+    fn new(address: SocketAddr, is_udp: bool, error: &io::Error) -> BindFailure {
+        let transport = if is_udp { "udp" } else { "tcp" };
+        let reason = match error.kind() {
+            io::ErrorKind::AddrInUse => BindReason::Taken(port_owner::of(transport, address)),
+            io::ErrorKind::PermissionDenied => BindReason::NotAllowed,
+            io::ErrorKind::AddrNotAvailable => BindReason::NoAddress,
+            _ => BindReason::Other,
+        };
+        BindFailure { address, is_udp, reason, cause: error.to_string() }
+    }
+}
+
+/// A setting or a file of this machine that has no effect.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub enum SettingProblem {
+    /// The configuration is invalid, or a line of it has no effect. `djdns config check` prints the same error.
+    InFile { error: String },
+    /// The argument `--peer` has no effect.
+    PeerArgument { error: String },
+    /// The data directory, or the key directory if `is_for_keys`, has a `~` or a variable that is taken literally.
+    LiteralDirectory { is_for_keys: bool, error: String },
+    /// These settings have changed, and a reload does not apply them.
+    RestartNeeded { settings: Vec<String> },
+    /// `allow` is set, but djdns listens only on localhost.
+    AllowUnused,
+    /// `tls-cert` is set, but encrypted DNS is off.
+    CertificateUnused,
+    /// A page answers the domain of a rule.
+    RuleUnused { domain: Name },
+    /// No page has a name of the section `[public]`.
+    PublicPageMissing { page: Name },
+    /// A file of this machine would count, and cannot be read.
+    FileUnreadable { file: String, cause: String },
+    /// A user who is not an administrator can change the system's configuration file.
+    FileUntrusted { file: String },
+    /// The configuration file is a link to nothing.
+    BrokenLink { file: String, target: String },
+    /// No configuration exists, but a file with a similar name does.
+    FileMisnamed { file: String, expected: String },
+}

@@ -1,0 +1,29 @@
+//! Problems with connections to other nodes.
+
+use std::net::{Ipv4Addr, SocketAddr};
+
+use serde::{Deserialize, Serialize};
+
+use crate::{key::PublicKey, page::name::Name};
+
+/// Why other nodes are not found or not reached.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub enum PeerProblem {
+    /// Another node has this node's key.
+    OwnKeyUsedTwice { at: Option<SocketAddr> },
+    /// Two other nodes have one key.
+    KeyUsedTwice { key: PublicKey, at: [SocketAddr; 2] },
+    /// The router gives this node, which listens on `port`, another public port for each peer.
+    SymmetricRouter { ip: Ipv4Addr, seen_ports: Vec<u16>, port: u16 },
+    /// A node was found in the DHT, and does not respond although this node can be reached.
+    NodeOff { ip: Ipv4Addr },
+    /// A node was found in the DHT, and neither node reaches the other. This node listens on `port`.
+    NodeUnreached { ip: Ipv4Addr, is_own_router_symmetric: bool, port: u16 },
+    /// This machine has only IPv6, and has found no peer.
+    NoIpv4,
+    /// A way to find nodes on the local network does not work.
+    DiscoveryFailed { cause: String },
+    /// The host name of the setting `public-address` has no usable address.
+    PublicAddressUnresolved { name: Name },
+}

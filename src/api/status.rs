@@ -1,0 +1,87 @@
+//! The state of a node.
+
+use std::net::SocketAddr;
+
+use serde::{Deserialize, Serialize};
+
+use super::{peers::PeerSummary, problem::Problem};
+use crate::{
+    control::{
+        report::{Counted, Waiting},
+        running::{EncryptedDoors, Mirror, Rule, UpstreamReport},
+    },
+    id::Id,
+    page::name::Name,
+};
+
+/// The state of a node, and its problems. All is well if there are none.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub struct NodeStatus {
+    pub version: String,
+    /// The process id of the running daemon.
+    pub daemon: Option<u32>,
+    pub data_dir: String,
+    #[serde(with = "addresses")]
+    pub dns: Vec<SocketAddr>,
+    pub encrypted: Option<Box<EncryptedDoors>>,
+    pub http: Option<SocketAddr>,
+    /// The secondaries that get NOTIFY. `None` if zone transfers are off.
+    pub secondaries: Option<Vec<Mirror>>,
+    /// `None` without a daemon.
+    pub upstreams: Option<Upstreams>,
+    /// `None` without a daemon, or if peers are off.
+    pub peers: Option<PeerSummary>,
+    /// Whether the root page and all trusted pages are available.
+    pub resolves: bool,
+    pub pages: usize,
+    pub entries: usize,
+    pub open_operations: usize,
+    /// The trusted pages, including the root page.
+    pub anchors: Vec<(Name, Id)>,
+    /// Whether the root page is the public demonstration.
+    pub is_demonstration: bool,
+    /// The first operations of each page that wait for votes, and the numbers of the rest.
+    pub waiting: Vec<Waiting>,
+    pub waiting_more: Vec<Counted>,
+    /// The number of waiting petitions of each page.
+    pub petitions: Vec<Counted>,
+    /// Sorted by area.
+    pub problems: Vec<Problem>,
+}
+
+/// The resolvers for names outside the pages.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Upstreams {
+    /// The file or option that names them.
+    pub from: String,
+    pub all: Vec<UpstreamReport>,
+    /// The resolvers for names without a rule.
+    pub defaults: Vec<String>,
+    pub rules: Vec<Rule>,
+    /// The configured resolvers that are not used, as the configuration reports them.
+    pub left_out: Vec<String>,
+}
+
+impl NodeStatus {
+    pub fn root(&self) -> Option<Id> {
+        self.anchors.iter().find(|(name, _)| name.is_root()).map(|(_, page)| *page)
+    }
+}
+
+/// Sends socket addresses as text, because their binary form lacks the scope of an IPv6 address.
+pub(super) mod addresses {
+    use std::net::SocketAddr;
+
+    use serde::{Deserialize, Deserializer, Serializer, de::Error};
+
+    pub fn serialize<S: Serializer>(all: &[SocketAddr], serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.collect_seq(all.iter().map(ToString::to_string))
+    }
+
+    pub fn deserialize<'de, D: Deserializer<'de>>(
+        deserializer: D,
+    ) -> Result<Vec<SocketAddr>, D::Error> {
+        let texts = Vec::<String>::deserialize(deserializer)?;
+        texts.iter().map(|text| text.parse().map_err(D::Error::custom)).collect()
+    }
+}

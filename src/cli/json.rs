@@ -1,0 +1,63 @@
+//! Prints data as the released reports, whose fields scripts read.
+
+use std::net::SocketAddr;
+
+use serde::Serialize;
+
+use super::{output::print_json, retry::WithSetbacks};
+use crate::{
+    api::{
+        lookup::{Explained, Lookup},
+        peers::PeerList,
+    },
+    client::{Result, UserStatus},
+    compat,
+    control::{connections::Connections, light::LightReport, report::Status},
+    features::client::HttpsReport,
+    page::outside_use::OutsideUse,
+};
+
+#[derive(Serialize)]
+struct WithConnections<T> {
+    #[serde(flatten)]
+    report: T,
+    #[serde(flatten)]
+    connections: Option<Connections>,
+}
+
+#[derive(Serialize)]
+struct WholeStatus {
+    #[serde(flatten)]
+    status: WithConnections<Status>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    web: Option<SocketAddr>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    https: Option<HttpsReport>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    light_copies: Vec<LightReport>,
+    /// The public and special names for which pages are trusted.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    replaced_names: Vec<String>,
+}
+
+pub(super) fn status(status: UserStatus, light_copies: Vec<LightReport>) -> Result<()> {
+    let UserStatus { node, superseded, removed, setbacks, connections, web, https } = status;
+    let report = Status { superseded, removed, ..compat::status::report(node) };
+    let anchors = report.anchors.iter().map(|anchor| anchor.name.clone());
+    let replaced_names = anchors.filter(|name| OutsideUse::of_text(name).is_some()).collect();
+    let status = WithConnections { report, connections };
+    let whole = WholeStatus { status, web, https, light_copies, replaced_names };
+    print_json(&WithSetbacks::new(whole, setbacks.as_deref()))
+}
+
+pub(super) fn peers(list: PeerList, connections: Option<Connections>) -> Result<()> {
+    print_json(&WithConnections { report: compat::peers::list(list), connections })
+}
+
+pub(super) fn lookup(lookup: &Lookup) -> Result<()> {
+    print_json(&compat::lookup::resolution(lookup.clone()))
+}
+
+pub(super) fn explained(explained: &Explained) -> Result<()> {
+    print_json(&compat::lookup::explanation(explained.clone()))
+}

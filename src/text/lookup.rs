@@ -1,0 +1,150 @@
+//! The sentences about the answer for a name.
+
+use std::fmt::{self, Display, Formatter};
+
+use crate::{
+    api::lookup::{AnswerStatus, Explained, Lookup, Note, Proof, Reason, ResponseCode, Step},
+    control::{report::OperationReport, shell_word::typed},
+};
+
+/// The mnemonic.
+impl Display for ResponseCode {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        f.pad(match self {
+            ResponseCode::NoError => "NOERROR",
+            ResponseCode::NxDomain => "NXDOMAIN",
+            ResponseCode::ServFail => "SERVFAIL",
+            ResponseCode::Other(mnemonic) => mnemonic,
+        })
+    }
+}
+
+impl AnswerStatus {
+    /// The protocol's word, as JSON has it.
+    pub(crate) fn word(self) -> &'static str {
+        match self {
+            AnswerStatus::Final => "sealed",
+            AnswerStatus::NotFinal => "soft",
+            AnswerStatus::Contested => "contested",
+            AnswerStatus::NotFound => "none",
+            AnswerStatus::OutsidePages => "outside",
+            AnswerStatus::Unknown => "unknown",
+        }
+    }
+}
+
+impl Lookup {
+    /// [`AnswerStatus::word`] for a query, which upstream resolvers have answered already.
+    pub fn status_word(&self) -> &'static str {
+        if self.status == AnswerStatus::OutsidePages { "forwarded" } else { self.status.word() }
+    }
+
+    pub fn note_texts(&self) -> Vec<String> {
+        let text = |note: &Note| {
+            match note {
+                Note::Extended(text) => text.as_str(),
+                Note::NoPage => "no page has this name",
+                Note::Offline => "`--offline` does not query upstream resolvers",
+                Note::NoDaemon => {
+                    "only a running daemon queries upstream resolvers (`djdns serve`)"
+                }
+            }
+            .to_owned()
+        };
+        self.notes.iter().map(text).collect()
+    }
+}
+
+impl Step {
+    /// How the page above, or the anchor, proves this page.
+    pub fn proof_text(&self) -> String {
+        let proof = match &self.proof {
+            Proof::Anchor => "anchor: trusted on this machine".to_owned(),
+            Proof::InBucket { parent } => {
+                format!("linked by {parent}, in a verified bucket of its light copy")
+            }
+            Proof::NotFinal { parent } => format!("linked by {parent}, ratified, not sealed yet"),
+            Proof::Final { parent, state_root } => {
+                format!("linked by {parent}, proved against its state root {}", state_root.short())
+            }
+            Proof::NoParent { parent } => {
+                format!("NOT PROVED: {parent} is not a parent of this page")
+            }
+            Proof::OtherPage { parent } => format!("NOT PROVED: {parent} links to another page"),
+            Proof::Refused { cause } => format!("NOT PROVED: {cause}"),
+        };
+        if self.is_light { format!("light copy, {proof}") } else { proof }
+    }
+}
+
+impl Explained {
+    /// A sentence for each reason. `named` replaces the keys in a text with names.
+    pub fn sentences(&self, named: &dyn Fn(&str) -> String) -> Vec<String> {
+        let sentences =
+            self.reasons.iter().filter_map(|reason| sentence(reason, &self.operations, named));
+        sentences.map(|sentence| named(&sentence)).collect()
+    }
+}
+
+fn sentence(
+    reason: &Reason,
+    operations: &[OperationReport],
+    named: &dyn Fn(&str) -> String,
+) -> Option<String> {
+    Some(match reason {
+        Reason::Unlinked { page, id } => format!(
+            "the page {page} ({0}) is stored here, but no page links to it\n\
+             Use it on this machine with `djdns page join {1} {0}`",
+            id.short(),
+            typed(page)
+        ),
+        Reason::Upstreams { upstreams, from } => format!(
+            "no page has this name, so queries go to the upstream resolvers: {} (from {from})\n\
+             `djdns resolve NAME --trace` queries them",
+            upstreams.join(", ")
+        ),
+        Reason::LightCopy { page, has_records } => format!(
+            "{} in the newest seal of {page}\n\
+             This is a light copy, which has no open proposals. `djdns page follow {} --whole` fetches them",
+            if *has_records { "the answer is final" } else { "there are no records for this name" },
+            typed(page)
+        ),
+        Reason::Extended(text) => text.clone(),
+        Reason::Inherited { page, owner } => {
+            let what = if owner.is_wildcard() { "wildcard" } else { "delegation or DNAME at" };
+            format!("the {what} `{owner}` of {page} provides the answer for this name")
+        }
+        Reason::Final { page, owner, set_by: None } => {
+            format!(
+                "the entry `{owner}` of {page} is final, and unchanged since the page was founded"
+            )
+        }
+        Reason::Final { page, owner, set_by: Some(operation) } => {
+            format!(
+                "the entry `{owner}` of {page} is final. The operation {} set it",
+                operation.short()
+            )
+        }
+        Reason::NotFinal { page, owner, ttl_max } => format!(
+            "the entry `{owner}` of {page} has enough ballots, but is not final yet\n\
+             A change with more power can replace it, so answers are cached for at most {ttl_max} s"
+        ),
+        Reason::Contested { page, owner } => format!(
+            "several changes of the entry `{owner}` of {page} have enough ballots\n\
+             The change with the most approving power is served. In a tie, the smaller id wins"
+        ),
+        Reason::NoEntry { page, owner } => format!("{page} has no entry `{owner}`"),
+        Reason::Operation { index, roster_of } => {
+            let OperationReport { id, change, state, reason, .. } = operations.get(*index)?;
+            let of = roster_of
+                .as_ref()
+                .map(|page| format!("proposed change to the participants of {page}: "));
+            format!("{}{id:.8} ({}): {state}: {reason}", of.unwrap_or_default(), named(change))
+        }
+        Reason::Stale { page, reason } => format!("{page} may be out of date: {reason}"),
+        Reason::LinkNotFinal { page } => {
+            format!("the link from {page} to the next page is not final yet")
+        }
+        Reason::Problem(problem) => problem.to_string(),
+    })
+}

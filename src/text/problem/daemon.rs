@@ -1,0 +1,299 @@
+//! The sentences about the daemon's listeners, certificate and settings.
+
+use std::{
+    fmt::{self, Display, Formatter},
+    net::SocketAddr,
+};
+
+use crate::{
+    api::problem::{BindFailure, BindReason, DaemonProblem, SettingProblem},
+    os::{platform::Platform, port_owner},
+    time::date,
+};
+
+impl Display for DaemonProblem {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        use DaemonProblem::*;
+        match self {
+            NoHttp(failure) => write!(
+                f,
+                "HTTP and its metrics are off: {failure}\n\
+                 Choose another address with --http or `http = \"127.0.0.1:8054\"`, or `off`"
+            ),
+            NoPeerSocket(failure @ BindFailure { address, .. }) => {
+                let port = address.port().checked_add(1).unwrap_or_else(|| address.port() - 1);
+                let other = SocketAddr::new(address.ip(), port);
+                write!(
+                    f,
+                    "peers cannot reach this node at {address}: {failure}\n\
+                     Stop that program, or choose another port with `--listen '{other}'` or `listen = [\"{other}\"]` \
+                     below [peers]. `off` runs this node without peers"
+                )
+            }
+            NoPeers { cause } => write!(
+                f,
+                "this node has no peers, so its pages are not updated: {cause}\nFix this, then restart djdns"
+            ),
+            NotReloaded { at, cause } => write!(
+                f,
+                "the configuration was not reloaded ({}), so the previous configuration stays in force: {cause}",
+                date(*at)
+            ),
+            CertificateNotRenewed { at, cause } => {
+                write!(f, "the certificate was not renewed ({}): {cause}", date(*at))
+            }
+            CertificateEarly { file, begins } => write!(
+                f,
+                "the certificate {file} is not valid before {}\n\
+                 Clients refuse it until then. Check this machine's clock",
+                date(*begins)
+            ),
+            CertificateExpiring { file, ends, is_expired } => {
+                let (verb, then) = if *is_expired { ("expired", "") } else { ("expires", " then") };
+                write!(
+                    f,
+                    "the certificate {file} {verb} at {}, and clients refuse it{then}\n\
+                     Renew it, then run `systemctl reload djdns`",
+                    date(*ends)
+                )
+            }
+            Secondary { cause, .. } => cause.fmt(f),
+        }
+    }
+}
+
+impl Display for SettingProblem {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        use SettingProblem::*;
+        match self {
+            InFile { error } => error.fmt(f),
+            PeerArgument { error } => write!(f, "--peer: {error}"),
+            LiteralDirectory { is_for_keys, error } => {
+                write!(f, "the {} directory {error}", if *is_for_keys { "key" } else { "data" })
+            }
+            RestartNeeded { settings } => write!(f, "changed settings need a restart: {}", settings.join(", ")),
+            AllowUnused => f.write_str(
+                "`allow` has no effect: djdns listens only on localhost. Add an address of this machine to `dns`",
+            ),
+            CertificateUnused => {
+                f.write_str("`tls-cert` has no effect: encrypted DNS is off. Set `dot`, `doh` or `doq`")
+            }
+            RuleUnused { domain } => write!(f, "the rule for {domain} has no effect: a page answers this domain"),
+            PublicPageMissing { page } => {
+                write!(f, "{page} in [public] has no effect: there is no page with this name")
+            }
+            FileUnreadable { file, cause } => write!(f, "{file} cannot be read: {cause}"),
+            FileUntrusted { file } => {
+                write!(f, "{file} is not read: a user who is not an administrator can change it")
+            }
+            BrokenLink { file, target } => {
+                write!(f, "{file} is not read: it is a link to {target}, which does not exist")
+            }
+            FileMisnamed { file, expected } => write!(f, "{file} is not read: the configuration is {expected}"),
+        }
+    }
+}
+
+impl BindFailure {
+    /// The command that shows the program on the port.
+    fn owner_command(&self, platform: Platform) -> String {
+        port_owner::command(platform, if self.is_udp { "udp" } else { "tcp" }, self.address.port())
+    }
+}
+
+impl Display for BindFailure {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        let (address, udp) = (self.address, if self.is_udp { " (udp)" } else { "" });
+        match &self.reason {
+            BindReason::Taken(Some(by)) => write!(f, "{address}{udp} is taken by {by}"),
+            BindReason::Taken(None) if self.is_udp => write!(
+                f,
+                "{address}{udp} is taken. `{}` shows by which program",
+                self.owner_command(Platform::CURRENT)
+            ),
+            BindReason::Taken(None) => write!(f, "{address} is taken"),
+            BindReason::NoAddress if self.is_udp => {
+                write!(f, "this machine has no address {address}")
+            }
+            _ => write!(f, "{address}: {}", self.cause),
+        }
+    }
+}
+
+/// Says why port 53 is not used, where DNS is answered instead, and what to do.
+pub(super) fn fallback_notice(
+    platform: Platform,
+    failure: &BindFailure,
+    second: SocketAddr,
+) -> String {
+    let why = match failure.reason {
+        // The cause repeats the advice below.
+        BindReason::NotAllowed => format!("no permission to listen on {}", failure.address),
+        _ => failure.cause.clone(),
+    };
+    let mut text = format!("{why}, so DNS is answered on {second} instead. What you can do:");
+    let ways = match platform {
+        Platform::Linux => remedies(failure, second),
+        _ => remedies_elsewhere(platform, failure, second),
+    };
+    for way in ways {
+        text += "\n  - ";
+        text += &way;
+    }
+    text
+}
+
+/// The remedies on macOS and Windows.
+fn remedies_elsewhere(
+    platform: Platform,
+    failure: &BindFailure,
+    second: SocketAddr,
+) -> Vec<String> {
+    let free = match &failure.reason {
+        BindReason::Taken(Some(holder)) if holder.name.starts_with("djdns") => {
+            Some("free the port: another djdns is running, see `djdns status`".to_owned())
+        }
+        BindReason::Taken(Some(holder)) if holder.name == "svchost.exe" => Some(format!(
+            "free the port: `tasklist /svc /fi \"pid eq {}\"` names the service. Internet Connection Sharing uses \
+             port 53 for the mobile hotspot and for Hyper-V",
+            holder.pid
+        )),
+        BindReason::Taken(Some(holder)) => Some(format!("stop {}", holder.name)),
+        BindReason::Taken(None) => {
+            Some(format!("find that program: `{}`. Then stop it", failure.owner_command(platform)))
+        }
+        _ => None,
+    };
+    let other = match platform {
+        Platform::Windows => format!(
+            "answer on another address, where port 53 may be free: `--dns 127.0.0.2:53`. Windows itself sends queries \
+             only to port 53, so it cannot use {second}"
+        ),
+        _ => format!(
+            "keep {second}: `sudo djdns system enable` installs a service that this machine uses on any port"
+        ),
+    };
+    free.into_iter().chain([other]).collect()
+}
+
+fn remedies(failure: &BindFailure, second: SocketAddr) -> Vec<String> {
+    let mut ways = Vec::new();
+    match &failure.reason {
+        BindReason::Taken(Some(holder)) => {
+            let name = &holder.name;
+            ways.push(match SERVICES.iter().find(|(comm, ..)| comm == name) {
+                Some((_, how)) => format!("free the port: {how}"),
+                None => format!(
+                    "stop {name}. If it is a service, `systemctl status {}` names it, and `sudo systemctl disable \
+                     --now` with that name stops it permanently",
+                    holder.pid
+                ),
+            });
+        }
+        BindReason::Taken(None) => ways.push(format!(
+            "find that program, as root: `{}`. Then stop it",
+            failure.owner_command(Platform::Linux)
+        )),
+        BindReason::NotAllowed => {
+            ways.push(
+                "run djdns as a service, which may use port 53: systemd/djdns.socket and \
+                 systemd/djdns.service, see docs/reference/platforms.md"
+                    .to_owned(),
+            );
+            ways.push(
+                "allow djdns to use ports below 1024: `sudo setcap cap_net_bind_service=+ep \
+                 \"$(command -v djdns)\"`"
+                    .to_owned(),
+            );
+            ways.push(
+                "allow every program on this machine to use ports from 53 up: `sudo sysctl \
+                 net.ipv4.ip_unprivileged_port_start=53`"
+                    .to_owned(),
+            );
+        }
+        _ => {}
+    }
+    if let BindReason::Taken(_) = failure.reason {
+        ways.push(
+            "answer on another address of this machine, where port 53 may be free: `--dns \
+             127.0.0.2:53`"
+                .to_owned(),
+        );
+    }
+    ways.push(format!(
+        "keep {second}: with systemd-resolved, `sudo djdns system enable --address {second}` \
+         makes this machine use it. A plain /etc/resolv.conf allows only port 53"
+    ));
+    ways
+}
+
+/// Programs that often use port 53, by their process names, and how to free the port from each.
+const SERVICES: [(&str, &str); 8] = [
+    (
+        "systemd-resolve",
+        "`DNSStubListenerExtra=` in /etc/systemd/resolved.conf names this address. Remove it and \
+         run `sudo systemctl restart systemd-resolved`, which keeps 127.0.0.53",
+    ),
+    (
+        "dnsmasq",
+        "`sudo systemctl disable --now dnsmasq`. If libvirt, NetworkManager or lxd started it, \
+         set `bind-interfaces` and `listen-address=` in its configuration, so that it leaves \
+         localhost free",
+    ),
+    ("unbound", "`sudo systemctl disable --now unbound`"),
+    ("named", "`sudo systemctl disable --now named`"),
+    ("pdns_recursor", "`sudo systemctl disable --now pdns-recursor`"),
+    ("kresd", "`sudo systemctl disable --now 'kresd@*'`"),
+    ("coredns", "`sudo systemctl disable --now coredns`"),
+    ("djdns", "another djdns is running, see `djdns status`"),
+];
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::os::port_owner::Holder;
+
+    #[test]
+    fn a_taken_port_53_is_explained_with_remedies() {
+        let address: SocketAddr = "127.0.0.1:53".parse().unwrap();
+        let second = "127.0.0.1:5300".parse().unwrap();
+        let failure = |reason, cause| BindFailure { address, is_udp: true, reason, cause };
+        let taken = |holder: Option<(&str, u32)>| {
+            let holder = holder.map(|(name, pid)| Holder { name: name.to_owned(), pid });
+            failure(BindReason::Taken(holder), format!("{address} (udp) is taken"))
+        };
+        let not_allowed = failure(BindReason::NotAllowed, String::new());
+        let check = |error: &BindFailure, expect: &[&str]| {
+            let text = fallback_notice(Platform::Linux, error, second);
+            assert!(text.contains("DNS is answered on 127.0.0.1:5300 instead"), "{text}");
+            for words in expect {
+                assert!(text.contains(words), "{words}: {text}");
+            }
+        };
+        check(
+            &taken(Some(("systemd-resolve", 812))),
+            &["(udp) is taken", "DNSStubListenerExtra", "--dns 127.0.0.2:53"],
+        );
+        check(&taken(Some(("dnsmasq", 7))), &["systemctl disable --now dnsmasq", "libvirt"]);
+        let errors = [taken(None), taken(Some(("svchost.exe", 7))), not_allowed.clone()];
+        for error in &errors {
+            let [macos, windows] =
+                [Platform::MacOs, Platform::Windows].map(|on| fallback_notice(on, error, second));
+            assert!(!windows.contains("sudo") && windows.contains("127.0.0.2:53"), "{windows}");
+            assert!(macos.contains("`sudo djdns system enable`"), "{macos}");
+            assert!(!macos.contains("systemd") && !macos.contains("127.0.0.2"), "{macos}");
+        }
+        let at_this_port = "djdns system enable --address 127.0.0.1:5300";
+        check(&taken(Some(("nc", 7))), &["stop nc", "systemctl status 7"]);
+        check(&taken(None), &["is taken", "sudo ss -lnpu 'sport = :53'", at_this_port]);
+        check(
+            &not_allowed,
+            &[
+                "no permission",
+                "djdns.socket",
+                "setcap",
+                "sysctl net.ipv4.ip_unprivileged_port_start=53",
+            ],
+        );
+    }
+}

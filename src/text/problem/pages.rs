@@ -1,0 +1,154 @@
+//! Says why a page is not sealed, is stale or is missing, and why a claimed name is not kept current.
+
+use std::fmt::{self, Display, Formatter};
+
+use crate::{
+    api::problem::{FetchProgress, HeldBack, NameProblem, PeerProblem, StaleReason},
+    control::shell_word::typed_page,
+    page::name::Name,
+    time::{date, lasted},
+};
+
+pub(super) fn held_back(page: &Name, reason: &HeldBack) -> String {
+    match reason {
+        HeldBack::KeyUsedTwice => format!(
+            "this node does not vote on {page}: another node has the same key, and votes with it\n\
+             Stop one of the two nodes, or give it its own data directory"
+        ),
+        HeldBack::Restored => format!(
+            "this node does not vote on {page} yet: it was restored from a backup, and may have voted since\n\
+             The node votes again after a seal that is dated after the restore, or once it has been connected to \
+             enough participants' nodes to make a seal"
+        ),
+        HeldBack::LongPause { days } => format!(
+            "{page} is not sealed yet: its newest seal is {days} days old by this machine's clock\n\
+             The next seal would end open operations or lent power. If the clock is wrong, set it\n\
+             The page is sealed once the clock has run for ten minutes without a jump"
+        ),
+        HeldBack::ClockAhead => format!(
+            "{page} is not sealed: this machine's clock is ahead of most peers' clocks\n\
+             The peers would hold back a seal dated in their future. Set the clock"
+        ),
+        HeldBack::SignedAlready { signed, height } => format!(
+            "this node has signed a seal of {page} at height {signed} already, but the page is at height {height} here\n\
+             Import the page's newer history with `djdns page carry FILE`, or let its participants name \
+             another node with `djdns host`"
+        ),
+        HeldBack::VotedAlready { voted, height } => format!(
+            "this node does not vote on {page}: it has voted at height {voted} already, but the page is at height \
+             {height} here\n\
+             The node votes again when a peer has supplied the missing seals\n\
+             If no node has those seals, participants must name another node with `djdns host`"
+        ),
+        HeldBack::JournalDamaged { cause } => {
+            format!("the journal of this node's votes is damaged: {cause}")
+        }
+        HeldBack::JournalUnreadable { cause } => cause.clone(),
+    }
+}
+
+/// A clause that follows "may be out of date:".
+impl Display for StaleReason {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        use StaleReason::*;
+        match self {
+            Forked { height } => write!(f, "two seals of height {height} contradict each other"),
+            InRepair { fault, height } => {
+                write!(f, "its log was damaged {fault}; being repaired up to height {height}")
+            }
+            AwaitsChosenSeal { seal, height } => {
+                write!(
+                    f,
+                    "it waits for the seal {} at height {height}, which you chose",
+                    seal.short()
+                )
+            }
+            Ahead { height, sealed } => write!(
+                f,
+                "its newest seal, at height {height}, is dated {}, and peers will not accept it before then",
+                date(*sealed)
+            ),
+            Unconfirmed { reason, last_seen: None } => reason.fmt(f),
+            Unconfirmed { reason, last_seen: Some((node, ago)) } => write!(
+                f,
+                "{reason}. The peer that has it, {node}, is not connected and was last seen {} ago",
+                lasted(ago.as_secs())
+            ),
+            Light(reason) => reason.fmt(f),
+        }
+    }
+}
+
+impl Display for FetchProgress {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        match self {
+            FetchProgress::Failed { cause, is_retried: false } => cause.fmt(f),
+            FetchProgress::Failed { cause, .. } => write!(f, "{cause}. It is fetched again later"),
+            FetchProgress::Running { bytes, thousandths } => {
+                write!(f, "{bytes} bytes fetched, about {} %", thousandths / 10)
+            }
+            FetchProgress::NoIpv4 => PeerProblem::NoIpv4.fmt(f),
+            FetchProgress::NoSource { connected, is_in_dht } => {
+                match connected {
+                    0 => write!(f, "no peer is connected. ")?,
+                    1 => write!(f, "the connected peer does not have the page. ")?,
+                    many => write!(f, "none of the {many} connected peers has the page. ")?,
+                }
+                f.write_str(if *is_in_dht {
+                    "The search continues in the DHT. Ask a participant who has the page to keep djdns running"
+                } else {
+                    "It is fetched as soon as a connected peer has it. `djdns peers` shows how peers are found"
+                })
+            }
+        }
+    }
+}
+
+impl Display for NameProblem {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        use NameProblem::*;
+        match self {
+            KeysUnreadable { cause } | Refused { cause } => cause.fmt(f),
+            PageMissing { name, page } => write!(
+                f,
+                "the page of the claimed name {0} is missing or damaged\n\
+                 Fetch it with `djdns page join {0} {page}`, or give it up with `djdns name release {0}`",
+                typed_page(name)
+            ),
+            SealedElsewhere { name, is_trusted } => write!(
+                f,
+                "this machine has the key of {0}, but another node seals its page\n\
+                 First let djdns connect to a peer of the page, if there is one: it may have later changes\n\
+                 If that node never runs again, move the name here: `djdns name claim {1}{0}`",
+                typed_page(name),
+                if *is_trusted { "--page " } else { "" }
+            ),
+            AddressUnknown => f.write_str(
+                "this machine's public IPv4 address is not known yet\n\
+                 It comes from the DHT, the router, two peers, or the setting `public-address`",
+            ),
+            NoInternet => f.write_str("this machine has no connection to the internet"),
+            NoNetwork => f.write_str("this machine is in no network"),
+            Alias => f.write_str("it has a CNAME record, so it cannot have addresses"),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use super::*;
+    use crate::{governance::attestations::Stale, key::SecretKey};
+
+    #[test]
+    fn a_lost_peer_is_named_with_its_last_contact() {
+        let gone = SecretKey::from_seed(&[7; 32]).public();
+        let last_seen = Some((gone, Duration::from_secs(3 * 24 * 3600)));
+        let said = StaleReason::Unconfirmed { reason: Stale::Behind(2), last_seen }.to_string();
+        assert!(
+            said.ends_with(&format!("{gone}, is not connected and was last seen 3 days ago")),
+            "{said}"
+        );
+    }
+}
