@@ -111,13 +111,14 @@ class Isolation(lab.Test):
         for browser in self.home.browsers:
             with self.subTest(browser):
                 browser.open(EVIL)
+                # The gateway's error pages have a stricter policy.
+                every = set(attack(browser, f"https://{PUBLIC}/{browser}/tls/", has_policy=False)) - {"errorFrame", "badPathFrame", "longUrlFrame"}
                 # `//host` means http here, which the browser replaces with https.
-                for base in (f"https://{PUBLIC}/{browser}/tls/", f"http://{PUBLIC}/{browser}/upgraded/"):
-                    arrived = lambda: {request.rpartition("/")[2] for request in self.hosts.requests if base.partition("//")[2] in request}
-                    # The gateway's error pages have a stricter policy.
-                    names = set(attack(browser, base, has_policy=False)) - {"errorFrame", "badPathFrame", "longUrlFrame"}
-                    nodes.poll(lambda: names <= arrived(), 10, pause=0.2)
-                    self.assertEqual(names - arrived(), set(), base)
+                attack(browser, f"//{PUBLIC}/{browser}/upgraded/", has_policy=False)
+                expected = {f"{PUBLIC}/{browser}/tls/{name}" for name in every}
+                expected |= {f"{PUBLIC}/{browser}/upgraded/{name}" for name in ("script", "module", "style", "font", "image", "frame")}
+                nodes.poll(lambda: expected <= set(self.hosts.requests), 10, pause=0.2)
+                self.assertEqual(expected - set(self.hosts.requests), set())
 
     def test_https_leads_to_no_other_port_and_no_service(self):
         for browser in self.home.browsers:

@@ -89,6 +89,8 @@ class Paths(lab.Test):
         headers, browser = self.get("game/").headers, self.ann.chromium
         self.assertEqual((headers["cache-control"], "set-cookie" in headers), ("no-cache", False))
         self.assertIn(self.get("guide").headers["content-security-policy"], headers["content-security-policy"].splitlines())
+        unchanged = self.get("game/", "-H", f"If-None-Match: {headers['etag']}")
+        self.assertEqual((unchanged.status, unchanged.headers["content-security-policy"]), (304, headers["content-security-policy"]))
         self.assertEqual(browser.open(WWW + "game/").title, "unpacked")
         self.assertTrue(browser.js("return crossOriginIsolated"))
         publish(self.ann, {**FILES, "_headers": b""}, "www.solo")

@@ -85,6 +85,8 @@ pub(super) async fn serve(
             return Ok(error_page(StatusCode::PRECONDITION_FAILED, "The file has changed", text));
         }
         Selection::NotModified => {
+            // A browser replaces its stored headers with these, so the site's own policy has to be among them.
+            rules.set_headers(&path, &file_path, &mut headers);
             (*response.status_mut(), *response.headers_mut()) = (StatusCode::NOT_MODIFIED, headers);
             return Ok(response);
         }
