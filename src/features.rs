@@ -86,6 +86,7 @@ commands! {
         Share(services::cli::Share) in "Sites and services",
         Unshare(services::cli::Unshare) in "Sites and services",
         Pipe(services::cli::pipe::Pipe) in "Sites and services",
+        Forward(services::cli::forward::Forward) in "Sites and services",
         Agent(agents::cli::Agent) in "Music and agents",
         #[command(hide = true)]
         Confine(agents::cli::confine::Confine),
@@ -232,7 +233,7 @@ pub(crate) mod client {
     pub(crate) use super::gateway::api::https::HttpsReport;
     pub use super::music::client as music;
     pub use super::services::client::{
-        PipeReader, PipeWriter, ShareChange, ShareOptions, SharedService,
+        PipeReader, PipeWriter, ShareChange, ShareOptions, SharedService, forward::Forwarding,
     };
     pub use super::services::{
         share::{Proxy, Share},

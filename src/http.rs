@@ -29,10 +29,12 @@ use hyper_util::rt::{TokioIo, TokioTimer};
 use tokio::{sync::Semaphore, task::AbortHandle, time::timeout};
 
 pub(crate) mod accept;
+pub(crate) mod departure;
 pub mod metrics;
 pub(crate) mod proxy;
 pub(crate) mod range;
 mod status_page;
+pub(crate) mod upload_socket;
 pub(crate) mod upstream;
 
 use crate::{

@@ -13,11 +13,13 @@ pub(crate) mod cli;
 #[warn(missing_docs)]
 pub(crate) mod client;
 pub(crate) mod daemon;
+pub(crate) mod forward;
 pub(crate) mod handlers;
 pub(crate) mod http;
 pub(crate) mod limits;
 pub(crate) mod network;
 pub(crate) mod node;
+pub(crate) mod origins;
 pub(crate) mod peers;
 #[warn(missing_docs)]
 pub(crate) mod share;
@@ -185,7 +187,7 @@ mod tests {
     fn malformed_requests_are_refused() {
         let mut bytes = request().write();
         assert_eq!(read(&bytes[..bytes.len() - 2]), None);
-        bytes[0] = 2;
+        bytes[0] = 4;
         assert_eq!(read(&bytes), None);
     }
 }

@@ -32,6 +32,7 @@ const ELSEWHERE: &[&str] = &[
     "djdns peers",
     "djdns connect",
     "djdns pipe",
+    "djdns forward",
     "djdns track player",
     "beacon publish",
     "| man",

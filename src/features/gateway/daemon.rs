@@ -2,7 +2,7 @@
 
 use std::{
     io,
-    net::{IpAddr, SocketAddr, TcpListener},
+    net::{IpAddr, Ipv6Addr, SocketAddr, TcpListener},
     sync::Arc,
 };
 
@@ -21,7 +21,7 @@ use crate::{
     daemon::{api::Api, handle::DaemonHandle},
     dns::{Access, Fetch, Lacking},
     features::{
-        services::{self, Caller, Target},
+        services::{self, Caller, Target, visitor_address::visitor_address},
         sites::{File, Index, Part, api::SiteError, daemon::OpenSite, rules::Rules},
     },
     http::Serving,
@@ -103,6 +103,19 @@ struct NodeBackend {
     daemon: Arc<DaemonHandle>,
 }
 
+impl NodeBackend {
+    fn caller(&self, visitor: &Visitor) -> Caller {
+        if visitor.is_proxied {
+            return Caller::Proxied;
+        }
+        services::daemon::caller(&self.node, visitor.peer, visitor.local)
+    }
+}
+
+fn target(record: &ServiceRecord, name: &WebName) -> Target {
+    Target { node: record.node, page: name.page, name: name.name.clone() }
+}
+
 #[async_trait]
 impl Backend for NodeBackend {
     fn look_up(&self, name: &Name) -> Lookup {
@@ -149,12 +162,7 @@ impl Backend for NodeBackend {
         name: &WebName,
         visitor: &Visitor,
     ) -> Result<Box<dyn Stream>, Box<Response<Body>>> {
-        let caller = if visitor.is_proxied {
-            Caller::Proxied
-        } else {
-            services::daemon::caller(&self.node, visitor.peer, visitor.local)
-        };
-        let target = Target { node: record.node, page: name.page, name: name.name.clone() };
+        let (target, caller) = (target(record, name), self.caller(visitor));
         let (node, daemon, shared) = (self.node.clone(), self.daemon.clone(), target.clone());
         let find = move || services::handlers::machine::of(Api::new(&node, &daemon), &shared);
         let machine = async { spawn_blocking(find).await.ok().flatten() };
@@ -168,6 +176,21 @@ impl Backend for NodeBackend {
                 Err(Box::new(error_page(status.unwrap_or(StatusCode::BAD_GATEWAY), &title, &text)))
             }
         }
+    }
+
+    async fn allowed_origins(
+        &self,
+        record: &ServiceRecord,
+        name: &WebName,
+        visitor: &Visitor,
+    ) -> Vec<Name> {
+        let (target, caller) = (target(record, name), self.caller(visitor));
+        let names = services::daemon::allowed_origins(&self.node, &self.daemon, target, caller);
+        names.await.unwrap_or_default()
+    }
+
+    fn visitor_address(&self) -> Ipv6Addr {
+        visitor_address(&self.node.key().raw())
     }
 
     fn save_owners(&self, owners: &Owners) {

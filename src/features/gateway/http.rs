@@ -10,6 +10,7 @@ mod cache;
 mod connection;
 mod files;
 mod gateway;
+mod http2;
 mod introduction;
 mod isolation;
 mod media_types;

@@ -15,6 +15,9 @@ pub(crate) const WEB_BACKLOG: i32 = 512;
 pub(crate) const WEB_HEAD_TIME: Duration = Duration::from_secs(30);
 /// The longest time for which a client may read nothing of a response (choice: nginx's `send_timeout`).
 pub(crate) const WEB_STALL_TIME: Duration = Duration::from_secs(60);
+/// How often the gateway checks that the visitor of a server is still there (choice: two checks and the sharing node's
+/// `SERVICE_LINGER` take less than 30 s).
+pub(crate) const WEB_VISITOR_CHECK: Duration = Duration::from_secs(4);
 /// The read buffer of a connection, and so the size of a request's head (choice: long cookies fit, and uploads are quick).
 pub(crate) const WEB_BUFFER_BYTES: usize = 128 * KIB;
 /// The longest wait for a site's index or for a part of a file (choice: a visitor should see an explanation by then).

@@ -32,6 +32,12 @@ pub(crate) enum ShareError {
         name: Name,
         page: Name,
     },
+    /// An allowed origin is a wildcard, or belongs to another page than the share.
+    ForeignOrigin {
+        origin: Name,
+        page: Name,
+    },
+    TooManyOrigins,
     PortZero,
     OwnPort(u16),
     PortAndUrl,

@@ -24,6 +24,7 @@ use crate::{
     text::bare,
 };
 
+pub(crate) mod forward;
 pub(crate) mod pipe;
 
 /// Share a local TCP port, or a web application's URL, under a name.
@@ -66,6 +67,9 @@ pub struct Share {
     /// Never try the service, as for a program that accepts only one connection
     #[arg(long)]
     no_check: bool,
+    /// Let this service and another name of the club use each other in a browser, as for one login. May be repeated
+    #[arg(long, value_name = "NAME", value_parser = args::name)]
+    allow_origin: Vec<Name>,
     /// Do not propose the record, but show the command for it. For a machine without an identity key
     #[arg(long)]
     no_propose: bool,
@@ -129,6 +133,8 @@ struct Row<'a> {
     works: Option<bool>,
     #[serde(skip_serializing_if = "Option::is_none")]
     problem: Option<String>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    allowed_origins: Vec<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     proposal: Option<&'a OperationReport>,
 }
@@ -146,6 +152,7 @@ fn row<'a>(service: &SharedService, proposal: Option<&'a OperationReport>) -> Ro
         proxy: service.share().proxy.clone(),
         works: fault.map(|_| false).or((service.visit() == Some(&Visit::Works)).then_some(true)),
         problem: fault.map(|fault| fault.describe(service.share())),
+        allowed_origins: service.share().allowed_origins.iter().map(Name::to_string).collect(),
         proposal,
     }
 }
@@ -230,7 +237,13 @@ impl Share {
             }
             Place::Port(port) => share::Share::of_port(name, *port),
         };
-        Ok(share::Share { is_public: self.public, is_unchecked: self.no_check, ..share })
+        let allowed_origins = self.allow_origin.clone();
+        Ok(share::Share {
+            is_public: self.public,
+            is_unchecked: self.no_check,
+            allowed_origins,
+            ..share
+        })
     }
 }
 

@@ -1,5 +1,7 @@
 //! Shares ports and URLs under names, and connects to the services that other machines share.
 
+pub(crate) mod forward;
+
 use std::io::{self, Read, Write};
 
 use super::{

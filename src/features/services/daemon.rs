@@ -10,14 +10,18 @@ use tokio::{
     io::{AsyncReadExt, AsyncWriteExt, ReadHalf, WriteHalf},
     runtime::Handle,
     sync::{Notify, Semaphore, mpsc},
-    time::timeout,
+    time::{sleep, timeout},
 };
 
 use super::{
     Caller, ServiceError, StreamRequest, Target,
     api::{PipeEnd, PipeMessage},
-    limits::{SERVICE_AWAY_PATIENCE, SERVICE_BUFFER_BYTES, SERVICE_PIPES_MAX},
+    limits::{
+        SERVICE_AWAY_PATIENCE, SERVICE_BUFFER_BYTES, SERVICE_LINGER, SERVICE_PIPE_CHECK,
+        SERVICE_PIPES_MAX, SERVICE_REQUEST_TIME,
+    },
     network::ServiceStream,
+    origins::{self, Purpose},
     peers::LocalPorts,
 };
 use crate::{
@@ -26,6 +30,7 @@ use crate::{
     daemon::{api::Api, handle::DaemonHandle},
     node::Node,
     os::{control_socket, tcp_owner},
+    page::name::Name,
     text::capitalized,
 };
 
@@ -103,11 +108,29 @@ async fn connect(
     caller: Caller,
 ) -> Result<ServiceStream, ServiceError> {
     if target.node != node.key().raw() {
-        return daemon.peers().ok_or(ServiceError::PeersOff)?.open_service(target, caller).await;
+        let peers = daemon.peers().ok_or(ServiceError::PeersOff)?;
+        return peers.open_service(target, caller, Purpose::Connection).await;
     }
     let ports = daemon.features.streams.ports.get_or_init(|| LocalPorts::new(node)).clone();
     let admitted = Box::pin(ports.open(None, StreamRequest::new(&target, caller))).await;
     admitted.map(ServiceStream::local).map_err(|refusal| refusal.error(caller))
+}
+
+/// The names that a service allows as origins. `None` if its machine does not tell.
+pub(crate) async fn allowed_origins(
+    node: &Node,
+    daemon: &DaemonHandle,
+    target: Target,
+    caller: Caller,
+) -> Option<Vec<Name>> {
+    if target.node == node.key().raw() {
+        let table = node.features.services.watch();
+        return table.borrow().origins(None, &StreamRequest::new(&target, caller)).ok();
+    }
+    let stream = daemon.peers()?.open_service(target, caller, Purpose::Origins).await.ok()?;
+    let (mut stream, mut list) = (stream.take(origins::LIST_BYTES_MAX), Vec::new());
+    timeout(SERVICE_REQUEST_TIME, stream.read_to_end(&mut list)).await.ok()?.ok()?;
+    Some(origins::read(&list))
 }
 
 /// Opens a stream for `djdns pipe`. Blocks. Returns the work that connects it to the command.
@@ -143,16 +166,17 @@ pub(crate) fn open_pipe(
 fn carry(runtime: &Handle, stream: ServiceStream, mut command: PipeEnd) -> io::Result<()> {
     let (mut from_service, mut to_service) = tokio::io::split(stream);
     let (mut from_command, gone) = (command.try_clone()?, Notify::new());
-    let (failed, failures) = mpsc::channel(1);
+    let ((failed, failures), blocked) = (mpsc::channel(1), Notify::new());
     let is_complete = std::thread::scope(|scope| {
         let upload = std::thread::Builder::new().name("pipe".into()).spawn_scoped(scope, || {
-            let is_complete = upload(runtime, &mut from_command, &mut to_service, &failed);
+            let is_complete =
+                upload(runtime, &mut from_command, &mut to_service, &failed, &blocked);
             gone.notify_one();
             is_complete
         })?;
         runtime.block_on(async {
             tokio::select! {
-                _ = download(&mut from_service, &mut command, failures) => {}
+                _ = download(&mut from_service, &mut command, failures, &blocked) => {}
                 () = gone.notified() => {}
             }
         });
@@ -166,12 +190,14 @@ fn carry(runtime: &Handle, stream: ServiceStream, mut command: PipeEnd) -> io::R
 }
 
 /// Copies from the command to the service, until the command disconnects. Returns whether the command's input was complete.
-/// A failed write is reported to `failures`, which closes when the download has ended.
+/// A failed write is reported to `failures`, which closes when the download has ended. A write that takes long notifies
+/// `blocked` again and again.
 fn upload(
     runtime: &Handle,
     command: &mut PipeEnd,
     service: &mut WriteHalf<ServiceStream>,
     failures: &mpsc::Sender<io::Error>,
+    blocked: &Notify,
 ) -> bool {
     let (mut is_complete, mut has_failed) = (false, false);
     while let Ok(Some(message)) = command.receive() {
@@ -183,10 +209,18 @@ fn upload(
                 _ => service.shutdown().await,
             }
         };
+        let remind = async {
+            sleep(SERVICE_LINGER).await;
+            loop {
+                blocked.notify_one();
+                sleep(SERVICE_PIPE_CHECK).await;
+            }
+        };
         let written = runtime.block_on(async {
             tokio::select! {
                 written = write => Some(written),
                 () = failures.closed() => None,
+                () = remind => None,
             }
         });
         match written {
@@ -206,6 +240,7 @@ async fn download(
     service: &mut ReadHalf<ServiceStream>,
     command: &mut PipeEnd,
     mut failures: mpsc::Receiver<io::Error>,
+    blocked: &Notify,
 ) -> io::Result<()> {
     let (mut buffer, mut has_ended) = (vec![0; SERVICE_BUFFER_BYTES], false);
     loop {
@@ -222,6 +257,8 @@ async fn download(
                 }
                 _ => PipeMessage::Stopped,
             },
+            // The end of the connection waits behind the command's unread data, but sending fails once the command is gone.
+            () = blocked.notified() => PipeMessage::Data(Vec::new()),
         };
         // This blocks, but the thread runs nothing else.
         command.send(&message)?;

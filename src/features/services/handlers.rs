@@ -6,6 +6,7 @@ pub(crate) mod trials;
 use super::{
     Target,
     api::{ServiceRequest, ShareError, ShareReport, refuse_own_port},
+    limits::SERVICE_ORIGINS_MAX,
     peers::connector::Connector,
     share::Share,
     visit::{ServiceFault, Visit},
@@ -90,6 +91,17 @@ fn check(api: Api<'_>, share: Share) -> Result<Share, ShareError> {
     };
     if page.page().is_demonstration() && !share.is_public {
         return Err(ShareError::Demonstration { name, page: page.page().name().clone() });
+    }
+    if share.allowed_origins.len() > SERVICE_ORIGINS_MAX {
+        return Err(ShareError::TooManyOrigins);
+    }
+    let is_foreign = |origin: &&Name| {
+        let found = select::locate(node, &node.view().load(), origin);
+        origin.labels().any(|label| label == b"*")
+            || found.is_none_or(|(other, _)| other.page().id() != page.page().id())
+    };
+    if let Some(origin) = share.allowed_origins.iter().find(is_foreign).cloned() {
+        return Err(ShareError::ForeignOrigin { origin, page: page.page().name().clone() });
     }
     match &share.proxy {
         None if share.port == 0 => return Err(ShareError::PortZero),

@@ -6,9 +6,13 @@ use crate::limits::{KIB, MIB};
 
 /// Services that one machine shares (choice).
 pub(crate) const SERVICES_MAX: usize = 256;
+/// Names that one service allows as origins (choice: a login for all applications of a club).
+pub(crate) const SERVICE_ORIGINS_MAX: usize = 32;
 
 /// Open streams on one connection (choice: a browser opens 6 for each name, and its WebSockets).
 pub(crate) const SERVICE_STREAMS_MAX: u32 = 128;
+/// Those of them that lead to one service (choice: a stalled service leaves streams for the machine's other services).
+pub(crate) const SERVICE_STREAMS_OF_ONE_MAX: u32 = 112;
 /// The limit that QUIC enforces. It is higher, since quinn returns the credit of closed streams only after an eighth of it is
 /// due, and a visitor would wait for that.
 pub(crate) const SERVICE_STREAM_CREDIT: u32 = SERVICE_STREAMS_MAX * 5 / 4;
@@ -36,6 +40,10 @@ pub(crate) const SERVICE_UPLOAD_WINDOW_BYTES: u32 = 2 * MIB as u32;
 pub(crate) const SERVICE_WINDOW_BYTES: u32 = 32 * MIB as u32;
 /// The same at a sharing node for a stranger's connection (choice).
 pub(crate) const SERVICE_STRANGER_WINDOW_BYTES: u32 = 4 * MIB as u32;
+/// Stalled uploads for which a sharing node enlarges windows: of participants' nodes, and of all other nodes (choice: all
+/// uploads to one service, and 32 MiB for strangers).
+pub(crate) const SERVICE_PARTICIPANT_STALLS_MAX: usize = SERVICE_STREAMS_OF_ONE_MAX as usize;
+pub(crate) const SERVICE_STRANGER_STALLS_MAX: usize = 16;
 /// Bytes that are copied in one step (choice: what the kernel sends as one segment).
 pub(crate) const SERVICE_BUFFER_BYTES: usize = 64 * KIB;
 
@@ -45,12 +53,18 @@ pub(crate) const SERVICE_OPEN_TIME: Duration = Duration::from_secs(25);
 pub(crate) const SERVICE_REQUEST_TIME: Duration = Duration::from_secs(10);
 /// Time without any packet after a request, after which the node is called again (choice: several retransmissions).
 pub(crate) const SERVICE_STALLED: Duration = Duration::from_secs(4);
-/// Silence after which a connection and its streams count as lost (choice: an ssh session outlasts a restart of the Wi-Fi).
-pub(crate) const SERVICE_SILENCE: Duration = Duration::from_secs(60);
+/// Silence after which a connection and its streams count as lost (choice: with one keep-alive, after which QUIC begins to
+/// count, the streams of a machine that has vanished end within 30 s).
+pub(crate) const SERVICE_SILENCE: Duration = Duration::from_secs(24);
 /// Time without open streams after which the sharing node closes a connection (choice: the pause between two clicks).
 pub(crate) const SERVICE_UNUSED: Duration = Duration::from_secs(60);
-/// Time in which a service may still read the data of a visitor that has closed its stream (choice).
-pub(crate) const SERVICE_LINGER: Duration = Duration::from_secs(60);
+/// Time in which a service may still read the data of a visitor that has gone (choice: with the time to notice that, less
+/// than 30 s).
+pub(crate) const SERVICE_LINGER: Duration = Duration::from_secs(20);
+/// How often a pipe that has been blocked for [`SERVICE_LINGER`] checks that its command still runs (choice).
+pub(crate) const SERVICE_PIPE_CHECK: Duration = Duration::from_secs(2);
+/// Time without progress after which an upload counts as stalled (choice: the longest that it delays other streams).
+pub(crate) const SERVICE_UPLOAD_STALLED: Duration = Duration::from_millis(250);
 /// Time, besides three round trips, for the last data of a service to arrive before its reset does (choice).
 pub(crate) const SERVICE_RESET_DELAY: Duration = Duration::from_millis(100);
 /// How long a visitor waits for a machine that is known to be away (choice: a machine that is back responds in this time).
@@ -84,3 +98,11 @@ pub(crate) const TRIAL_FAILED_AGE: Duration = Duration::from_secs(15);
 pub(crate) const TRIAL_WORKING_AGE: Duration = Duration::from_secs(300);
 /// The longest pause between the trials of a failing share, while the list of problems is not read (choice).
 pub(crate) const TRIAL_RETRY_PAUSE_MAX: Duration = Duration::from_secs(3600);
+
+/// How long `djdns forward` waits for a program's first bytes before it lets the service speak first, and for the rest of
+/// bytes that may be a browser's (choice: a browser sends its request at once, and a person hardly notices the delay).
+pub(crate) const FORWARD_PATIENCE: Duration = Duration::from_millis(200);
+/// Bytes after which it decides on a first line that has not ended (choice: a browser's method or path may be longer).
+pub(crate) const FORWARD_LINE_BYTES_MAX: usize = 4 * KIB;
+/// Its failures that wait to be shown (choice: a web page can cause any number).
+pub(crate) const FORWARD_FAILURES_MAX: usize = 16;

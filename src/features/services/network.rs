@@ -35,12 +35,14 @@ use crate::{
         fault::{Code, close},
         tls,
     },
+    page::name::Name,
 };
 
 mod calls;
 mod socket;
 mod stream;
 pub(crate) mod visitors;
+mod window;
 
 /// The protocol's name in the handshake. A released node refuses the handshake, which does not count as a fault.
 const ALPN: &[u8] = b"djdns-service/1";
@@ -57,6 +59,13 @@ const BROKEN: VarInt = VarInt::from_u32(8);
 pub(crate) trait ServiceHost: Send + Sync + 'static {
     /// Whether a node belongs to a participant of a page on which this node shares a service. Must not block.
     fn is_participant(&self, node: &PublicKey) -> bool;
+
+    /// The names that a service allows as origins, if the visitor is admitted. `visitor` is `None` for this node itself.
+    fn origins(
+        &self,
+        visitor: Option<&PublicKey>,
+        request: &StreamRequest,
+    ) -> Result<Vec<Name>, Refusal>;
 
     /// Admits one stream, and connects to its service.
     fn connect(
@@ -90,8 +99,7 @@ impl Services {
             let mut transport = transport(is_relayed, SERVICE_WINDOW_BYTES);
             transport
                 .max_concurrent_bidi_streams(VarInt::from_u32(0))
-                .stream_receive_window(SERVICE_DOWNLOAD_WINDOW_BYTES.into())
-                .keep_alive_interval(Some(NETWORK_KEEP_ALIVE));
+                .stream_receive_window(SERVICE_DOWNLOAD_WINDOW_BYTES.into());
             let mut config = ClientConfig::new(crypto.client.clone());
             config
                 .transport_config(Arc::new(transport))
@@ -144,6 +152,7 @@ fn transport(is_relayed: bool, window: u32) -> TransportConfig {
         .send_window(window.into())
         // The only datagrams are the empty ones that request another relay (N11).
         .datagram_receive_buffer_size(is_relayed.then_some(RELAY_PACKET_BYTES))
+        .keep_alive_interval(Some(NETWORK_KEEP_ALIVE))
         .max_idle_timeout(Some(IdleTimeout::from(silence)));
     if is_relayed {
         transport.mtu_discovery_config(None);

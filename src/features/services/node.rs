@@ -74,6 +74,15 @@ impl Table {
         }
     }
 
+    /// The names that a service allows as origins, if the visitor is admitted.
+    pub fn origins(
+        &self,
+        visitor: Option<&PublicKey>,
+        request: &StreamRequest,
+    ) -> Result<Vec<Name>, Refusal> {
+        Ok(self.admit(visitor, request)?.share.allowed_origins.clone())
+    }
+
     /// Whether a node belongs to a participant of any page with a share.
     pub fn is_participant(&self, node: &PublicKey) -> bool {
         self.pages.values().any(|page| names(page, node))

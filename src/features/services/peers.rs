@@ -24,6 +24,7 @@ use super::{
     },
     network::{Admitted, ServiceHost, ServiceSocket, ServiceStream},
     node::{Table, visits::Visits},
+    origins::Purpose,
     share::{Identity, Proxy, Share},
     visit::{ServiceFault, Visit},
 };
@@ -148,6 +149,14 @@ impl ServiceHost for LocalPorts {
         self.table.borrow().is_participant(node)
     }
 
+    fn origins(
+        &self,
+        visitor: Option<&PublicKey>,
+        request: &StreamRequest,
+    ) -> Result<Vec<Name>, Refusal> {
+        self.table.borrow().origins(visitor, request)
+    }
+
     fn connect(
         &self,
         visitor: PublicKey,
@@ -163,6 +172,7 @@ impl Peers {
         &self,
         target: Target,
         caller: Caller,
+        purpose: Purpose,
     ) -> Result<ServiceStream, ServiceError> {
         let shared = self.shared.clone();
         // A connection runs on the runtime that opens it.
@@ -171,7 +181,8 @@ impl Peers {
             let reach = |key| -> BoxFuture<'static, Option<Peer>> {
                 Box::pin(shared.clone().reach_sharing_node(key, target.page))
             };
-            let opened = timeout(SERVICE_OPEN_TIME, network.open_service(&target, caller, &reach));
+            let opened =
+                timeout(SERVICE_OPEN_TIME, network.open_service(&target, caller, purpose, &reach));
             opened.await.unwrap_or(Err(ServiceError::Unreachable))
         });
         opening.await.unwrap_or(Err(ServiceError::PeersOff))

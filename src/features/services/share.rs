@@ -33,6 +33,9 @@ pub struct Share {
     /// Whether this node never tries the service.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_unchecked: bool,
+    /// Other names of the page whose web pages may send requests to this service, and which its own web pages may reach.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub allowed_origins: Vec<Name>,
 }
 
 /// How the sharing node passes requests to a URL.
@@ -95,7 +98,15 @@ impl Proxy {
 impl Share {
     /// A TCP port of the loopback address, for the page's participants.
     pub fn of_port(name: Name, port: u16) -> Share {
-        Share { name, page: Id::ZERO, port, is_public: false, proxy: None, is_unchecked: false }
+        Share {
+            name,
+            page: Id::ZERO,
+            port,
+            is_public: false,
+            proxy: None,
+            is_unchecked: false,
+            allowed_origins: Vec::new(),
+        }
     }
 
     /// A web application at a URL, for the page's participants.

@@ -1,10 +1,16 @@
 //! The sentences about shared services, and the commands that they name.
 
+mod forward;
 pub(crate) mod visit;
 
 use std::fmt::{self, Display, Formatter};
 
-use super::{ServiceError, api::ShareError, limits::SERVICES_MAX, share::Share};
+use super::{
+    ServiceError,
+    api::ShareError,
+    limits::{SERVICE_ORIGINS_MAX, SERVICES_MAX},
+    share::Share,
+};
 use crate::control::{
     request::Failure,
     shell_word::{typed, typed_page},
@@ -28,6 +34,9 @@ impl Share {
         }
         if self.is_public {
             command += " --public";
+        }
+        for origin in &self.allowed_origins {
+            command += &format!(" --allow-origin {}", typed_page(origin));
         }
         command
     }
@@ -70,6 +79,14 @@ impl Display for ShareError {
                 "{name} belongs to the demonstration page {page}, whose keys are public\n\
                  Everybody can act as its participant. Choose a name of your own page, or add --public"
             ),
+            ForeignOrigin { origin, page } => write!(
+                f,
+                "{origin} cannot be allowed as an origin\n\
+                 Give a single, whole name of the page {page}, which also has the service"
+            ),
+            TooManyOrigins => {
+                write!(f, "a service can allow at most {SERVICE_ORIGINS_MAX} names as origins")
+            }
             PortZero => write!(f, "0 is not a port. Give the TCP port of the service"),
             OwnPort(port) => f.write_str(&own_port(*port)),
             PortAndUrl => write!(f, "a share has a port or a URL, but not both"),

@@ -1,6 +1,7 @@
 //! Reads sites for the gateway and for voters: from the disk, or else from peers. Every byte is verified (W1).
 
 mod contents;
+mod fetches;
 pub(crate) mod hosting;
 mod verified;
 
@@ -13,12 +14,11 @@ use std::{
 use bytes::Bytes;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use lru::LruCache;
-use tokio::sync::{Semaphore, watch};
 
 use super::{
     File, Index, Manifest, Part, SiteRefusal,
     api::SiteError,
-    limits::{SITE_CACHED_BYTES_MAX, SITE_FETCHES_MAX, SITE_FETCHES_PER_SITE, SITE_OPEN_BYTES_MAX},
+    limits::{SITE_CACHED_BYTES_MAX, SITE_FETCHES_PER_SITE, SITE_OPEN_BYTES_MAX},
 };
 use crate::{
     daemon::handle::DaemonHandle,
@@ -26,7 +26,7 @@ use crate::{
     node::Node,
     page::rdata::SiteRecord,
     peers::handle::PeersHandle,
-    runtime::{self, Spawner, spawn_blocking},
+    runtime::{Spawner, spawn_blocking},
     util::mutex::lock,
 };
 
@@ -63,8 +63,7 @@ impl Sites {
                 peers: peers.clone(),
                 cached: Mutex::new(Cache::new(SITE_CACHED_BYTES_MAX)),
                 verified: verified::VerifiedFiles::new(),
-                fetching: Mutex::default(),
-                permits: Arc::new(Semaphore::new(SITE_FETCHES_MAX)),
+                fetches: fetches::Fetches::new(),
             }),
             open: Mutex::new(Cache::new(SITE_OPEN_BYTES_MAX)),
             proposed: Mutex::default(),
@@ -170,18 +169,13 @@ impl OpenSite {
     }
 }
 
-/// The result of a fetch, once it has ended.
-type Fetched = watch::Receiver<Option<Result<Bytes, SiteError>>>;
-
 /// Gets verified parts from memory, from the disk or from peers.
 struct Parts {
     node: Arc<Node>,
     peers: Arc<PeersHandle>,
     cached: Mutex<Cache<Part, Bytes>>,
     verified: verified::VerifiedFiles,
-    /// Running fetches. Each has one of the permits.
-    fetching: Mutex<HashMap<Part, Fetched>>,
-    permits: Arc<Semaphore>,
+    fetches: Arc<fetches::Fetches>,
 }
 
 impl Parts {
@@ -203,28 +197,10 @@ impl Parts {
         spawn_blocking(move || node.read_site_part(&part)).await.ok().flatten().map(Bytes::from)
     }
 
-    /// Fetches a part and stores it if it fits, or joins the running fetch. A fetch continues if its caller is dropped.
+    /// Fetches a part and stores it if it fits, or joins the running fetch.
     async fn fetch(self: Arc<Self>, site: Id, part: Part) -> Result<Bytes, SiteError> {
-        let running = lock(&self.fetching).get(&part).cloned();
-        let mut fetched = match running {
-            Some(fetched) => fetched,
-            None => {
-                let permit = self.permits.clone().acquire_owned().await;
-                let mut fetching = lock(&self.fetching);
-                let start = || {
-                    let (parts, (result, fetched)) = (self.clone(), watch::channel(None));
-                    runtime::spawn(async move {
-                        result.send_replace(Some(parts.download(site, part).await));
-                        lock(&parts.fetching).remove(&part);
-                        drop(permit);
-                    });
-                    fetched
-                };
-                fetching.entry(part).or_insert_with(start).clone()
-            }
-        };
-        let result = fetched.wait_for(Option::is_some).await.ok().and_then(|result| result.clone());
-        result.unwrap_or_else(|| Err(SiteError::stopping()))
+        let fetches = self.fetches.clone();
+        fetches.join(site, part, Box::pin(async move { self.download(site, part).await })).await
     }
 
     async fn download(&self, site: Id, part: Part) -> Result<Bytes, SiteError> {

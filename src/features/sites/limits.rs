@@ -38,6 +38,10 @@ pub(crate) const SITE_VERSIONS_MAX: usize = 4096;
 pub(crate) const SITE_FETCHES_PER_SITE: usize = 4;
 /// Parts that are fetched at a time for all sites (choice: browsers open six connections to a site).
 pub(crate) const SITE_FETCHES_MAX: usize = 16;
+/// Those of them that belong to one version (choice: an absent site leaves most of them to other sites).
+pub(crate) const SITE_FETCHES_OF_ONE_MAX: usize = 6;
+/// How long a fetch continues without a caller (choice: on a slow line it outlasts the reload of the gateway's error page).
+pub(crate) const SITE_FETCH_LINGER: Duration = Duration::from_secs(20);
 /// How long a visitor waits for a peer that has a part (choice: two rounds of calls to hosts).
 pub(crate) const SITE_SOURCE_PATIENCE: Duration = Duration::from_secs(10);
 /// How long after a part its sender gets the next request without being asked what it has (choice: a few round trips).

@@ -20,7 +20,7 @@ use crate::{
     limits::*,
     page::codec,
     peers::{Peers, Shared, ability::Family},
-    runtime::spawn_blocking,
+    runtime::{OwnedTask, spawn_blocking},
     system,
     util::mutex::lock,
 };
@@ -40,8 +40,9 @@ impl Peers {
     /// # Errors
     /// Why no peer sent it within [`SITE_SOURCE_PATIENCE`].
     pub(crate) async fn fetch_part(&self, site: Id, part: Part) -> Result<Vec<u8>, String> {
-        let fetch = self.shared.runtime.spawn(self.shared.clone().fetch_part(site, part));
-        fetch.await.unwrap_or_else(|_| Err("the daemon is stopping".to_owned()))
+        let mut fetch =
+            OwnedTask(self.shared.runtime.spawn(self.shared.clone().fetch_part(site, part)));
+        (&mut fetch.0).await.unwrap_or_else(|_| Err("the daemon is stopping".to_owned()))
     }
 
     /// Waits until a node connects.

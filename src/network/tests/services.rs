@@ -11,8 +11,9 @@ use super::*;
 use crate::{
     features::services::{
         Caller, Refusal, ServiceError, StreamRequest, Target,
-        limits::{SERVICE_STREAMS_MAX, SERVICE_UPLOAD_WINDOW_BYTES},
+        limits::{SERVICE_STREAMS_OF_ONE_MAX, SERVICE_UPLOAD_WINDOW_BYTES},
         network::{Admitted, ServiceHost, ServiceSocket, ServiceStream},
+        origins::Purpose,
     },
     id::Id,
     page::name::Name,
@@ -28,6 +29,10 @@ struct Host {
 impl ServiceHost for Host {
     fn is_participant(&self, node: &PublicKey) -> bool {
         *node == self.admitted
+    }
+
+    fn origins(&self, _: Option<&PublicKey>, _: &StreamRequest) -> Result<Vec<Name>, Refusal> {
+        Err(Refusal::NotShared)
     }
 
     fn connect(
@@ -70,7 +75,9 @@ async fn open(from: &Node, to: &Node, caller: Caller) -> Result<ServiceStream, S
             }
         })
     };
-    timeout(SURELY, from.network.open_service(&target, caller, &reach)).await.unwrap()
+    timeout(SURELY, from.network.open_service(&target, caller, Purpose::Connection, &reach))
+        .await
+        .unwrap()
 }
 
 /// Sends a request, ends it, and gets the response after that end.
@@ -121,7 +128,7 @@ async fn each_refusal_has_its_own_error() {
     assert_eq!(refusal(&eve, Caller::Participant).await, Some(ServiceError::NotAdmitted));
     assert_eq!(refusal(&alice, Caller::Guest).await, Some(ServiceError::OtherUser));
     let mut streams = Vec::new();
-    for _ in 0..SERVICE_STREAMS_MAX {
+    for _ in 0..SERVICE_STREAMS_OF_ONE_MAX {
         let stream = open(&alice, &bob, Caller::Participant).await.unwrap();
         streams.push((stream, listener.accept().await.unwrap()));
     }

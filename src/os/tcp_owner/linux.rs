@@ -48,6 +48,11 @@ pub(crate) fn connected_user(peer: SocketAddr, local: SocketAddr) -> Option<u32>
     (socket.inode != 0).then_some(socket.user)
 }
 
+/// Whether the kernel still has the socket of a program that has connected from `peer` to `local`, and has closed it.
+pub(crate) fn is_orphan(peer: SocketAddr, local: SocketAddr) -> bool {
+    look_up(canonical(peer), canonical(local)).is_some_and(|socket| socket.inode == 0)
+}
+
 /// The socket that accepts connections to an address.
 ///
 /// # Errors

@@ -36,6 +36,11 @@ pub(crate) fn connected_user(peer: SocketAddr, local: SocketAddr) -> Option<User
     socket_table::tcp().ok()?.iter().find(|socket| (socket.local, socket.remote) == ends)?.user()
 }
 
+/// Always false: the list does not tell a closed socket from the socket of a program that may not be inspected.
+pub(crate) fn is_orphan(_: SocketAddr, _: SocketAddr) -> bool {
+    false
+}
+
 /// The socket that accepts connections to an address.
 ///
 /// # Errors

@@ -163,7 +163,7 @@ impl Https {
             .map_err(|error| failed(&error))?
             .with_no_client_auth()
             .with_cert_resolver(self.certificates.clone());
-        config.alpn_protocols = vec![b"http/1.1".to_vec()];
+        config.alpn_protocols = vec![b"h2".to_vec(), b"http/1.1".to_vec()];
         let runtime = self.gateway.runtime();
         let _within = runtime.enter();
         let mut tasks = JoinSet::new();
@@ -271,6 +271,7 @@ impl Port {
     ) {
         // Without it responses are only slower.
         let _ = stream.set_nodelay(true);
+        let mut is_http2 = false;
         let (stream, scheme, tls_name): (Box<dyn Stream>, _, _) = match self.tls {
             None => (Box::new(stream), Scheme::Http, None),
             Some(tls) => {
@@ -279,12 +280,13 @@ impl Port {
                     return;
                 };
                 let name = stream.get_ref().1.server_name().and_then(|name| Name::parse(name).ok());
+                is_http2 = stream.get_ref().1.alpn_protocol() == Some(&b"h2"[..]);
                 (Box::new(stream), Scheme::Https, name)
             }
         };
         drop(handshake);
         let visitor = Visitor { scheme, peer, local, tls_name, is_proxied: false };
-        self.gateway.serve_connection(stream, visitor).await;
+        self.gateway.serve_connection(stream, visitor, is_http2).await;
     }
 }
 

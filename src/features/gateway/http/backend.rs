@@ -1,6 +1,6 @@
 //! The gateway's interface to the daemon: lookups in the pages, the files of sites, and connections to services.
 
-use std::sync::Arc;
+use std::{net::Ipv6Addr, sync::Arc};
 
 use async_trait::async_trait;
 use bytes::Bytes;
@@ -54,6 +54,17 @@ pub(crate) trait Backend: Send + Sync + 'static {
         name: &WebName,
         visitor: &Visitor,
     ) -> Result<Box<dyn Stream>, Box<Response<Body>>>;
+
+    /// The names that a service allows as origins. Empty if its machine does not tell this visitor.
+    async fn allowed_origins(
+        &self,
+        record: &ServiceRecord,
+        name: &WebName,
+        visitor: &Visitor,
+    ) -> Vec<Name>;
+
+    /// The address by which services know the visitors of this node.
+    fn visitor_address(&self) -> Ipv6Addr;
 
     /// Stores the pages of the visited hosts. May block.
     fn save_owners(&self, owners: &Owners);

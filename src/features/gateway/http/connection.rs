@@ -33,13 +33,15 @@ pub(super) enum Socket {
     /// Unencrypted, so files are sent directly.
     Tcp(TcpStream, FileQueue),
     Other(Box<dyn Stream>),
+    /// Carries HTTP/2, which also writes between requests.
+    Http2(Box<dyn Stream>),
 }
 
 impl Socket {
     fn stream(&mut self) -> Pin<&mut dyn Stream> {
         let stream: &mut dyn Stream = match self {
             Socket::Tcp(stream, _) => stream,
-            Socket::Other(stream) => &mut **stream,
+            Socket::Other(stream) | Socket::Http2(stream) => &mut **stream,
         };
         Pin::new(stream)
     }
@@ -67,7 +69,7 @@ impl Connection {
     pub fn file_queue(&self) -> Option<FileQueue> {
         match &self.io {
             Socket::Tcp(_, files) => Some(files.clone()),
-            Socket::Other(_) => None,
+            Socket::Other(_) | Socket::Http2(_) => None,
         }
     }
 
@@ -121,7 +123,8 @@ impl AsyncWrite for Connection {
         cx: &mut Context<'_>,
         slices: &[IoSlice<'_>],
     ) -> Poll<io::Result<usize>> {
-        if let (true, Some(first)) = (self.slot.activity.is_idle(), slices.first()) {
+        let is_unasked = self.slot.activity.is_idle() && !matches!(self.io, Socket::Http2(_));
+        if let (true, Some(first)) = (is_unasked, slices.first()) {
             return self.write_refusal(cx, first);
         }
         let write = match &mut self.io {
@@ -135,7 +138,7 @@ impl AsyncWrite for Connection {
         match &self.io {
             // A `FileQueue` depends on it.
             Socket::Tcp(..) => true,
-            Socket::Other(stream) => stream.is_write_vectored(),
+            Socket::Other(stream) | Socket::Http2(stream) => stream.is_write_vectored(),
         }
     }
 

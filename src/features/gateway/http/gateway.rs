@@ -7,22 +7,26 @@ use std::{
     sync::Arc,
 };
 
+use futures_util::future::BoxFuture;
 use hyper::{Request, body::Incoming, server::conn::http1, service::service_fn};
 use hyper_util::rt::{TokioIo, TokioTimer};
-use tokio::time::timeout;
+use socket2::{SockRef, TcpKeepalive};
+use tokio::{sync::Semaphore, time::timeout};
 
 use super::{
     backend::Backend,
     connection::{Connection, Socket, TrackedBody},
+    http2,
     owners::Owners,
-    proxy::KeptConnection,
+    proxy::Upstreams,
     router::{Naming, Router},
     send_file::FileQueue,
     visitor::{Scheme, Stream, Visitor},
 };
 use crate::{
     features::gateway::limits::{
-        WEB_BACKLOG, WEB_BUFFER_BYTES, WEB_CONNECTIONS_MAX, WEB_HEAD_TIME,
+        WEB_BACKLOG, WEB_BUFFER_BYTES, WEB_CONNECTIONS_MAX, WEB_HEAD_TIME, WEB_VISITOR_CHECK,
+        https::HTTP2_ALL_STREAMS_MAX,
     },
     http::{
         Admits, Serving,
@@ -50,6 +54,7 @@ pub(crate) struct Gateway {
     runtime: Spawner,
     router: Arc<Router>,
     connections: Arc<Connections>,
+    http2_streams: Arc<Semaphore>,
 }
 
 impl Gateway {
@@ -59,6 +64,7 @@ impl Gateway {
             runtime: runtime.clone(),
             router: Arc::new(Router::new(backend, owners)),
             connections: Connections::new(WEB_CONNECTIONS_MAX),
+            http2_streams: Arc::new(Semaphore::new(HTTP2_ALL_STREAMS_MAX)),
         }
     }
 
@@ -77,6 +83,12 @@ impl Gateway {
             converse: Box::new(move |Client { stream, peer, local, slot }| {
                 // The end of a response must not wait for an acknowledgement.
                 let _ = stream.set_nodelay(true);
+                if !peer.ip().to_canonical().is_loopback() {
+                    // Another machine may vanish without closing the connection.
+                    let probes = TcpKeepalive::new().with_time(WEB_VISITOR_CHECK);
+                    let probes = probes.with_interval(WEB_VISITOR_CHECK / 4);
+                    let _ = SockRef::from(&stream).set_tcp_keepalive(&probes);
+                }
                 let visitor = Visitor {
                     scheme: Scheme::Http,
                     peer,
@@ -92,26 +104,31 @@ impl Gateway {
     }
 
     /// Serves names below the enabled labels on a connection to port 80 or 443, until it is closed or upgraded.
-    pub async fn serve_connection(&self, io: Box<dyn Stream>, visitor: Visitor) {
+    pub async fn serve_connection(&self, io: Box<dyn Stream>, visitor: Visitor, is_http2: bool) {
         let Ok(slot) = timeout(WEB_HEAD_TIME, self.connections.admit()).await else { return };
-        let activity = slot.activity.clone();
-        let connection = Connection::new(Socket::Other(io), slot);
-        let conversation = converse(self.router.clone(), connection, visitor, Naming::Plain);
-        activity.until_evicted(Box::pin(conversation)).await;
+        let (activity, router) = (slot.activity.clone(), self.router.clone());
+        let conversation: BoxFuture<'static, ()> = if is_http2 {
+            let connection = Connection::new(Socket::Http2(io), slot);
+            Box::pin(http2::converse(router, connection, visitor, self.http2_streams.clone()))
+        } else {
+            let connection = Connection::new(Socket::Other(io), slot);
+            Box::pin(converse(router, connection, visitor, Naming::Plain))
+        };
+        activity.until_evicted(conversation).await;
     }
 }
 
-/// Answers the requests of one connection.
+/// Answers the requests of one connection by HTTP/1.1.
 async fn converse(router: Arc<Router>, connection: Connection, visitor: Visitor, naming: Naming) {
     let (activity, files) = (connection.slot.activity.clone(), connection.file_queue());
     let (router, visitor, activity) = (&router, &visitor, &activity);
-    let kept = KeptConnection::default();
+    let upstreams = &Upstreams::default();
     let service = service_fn(move |mut request: Request<Incoming>| {
         activity.begin_request();
         if let Some(files) = &files {
             request.extensions_mut().insert(files.clone());
         }
-        request.extensions_mut().insert(kept.clone());
+        request.extensions_mut().insert(upstreams.clone());
         async move {
             let response = router.answer(request, visitor, naming).await;
             Ok::<_, Infallible>(TrackedBody::wrap(response, activity.clone()))
@@ -123,7 +140,18 @@ async fn converse(router: Arc<Router>, connection: Connection, visitor: Visitor,
         .max_buf_size(WEB_BUFFER_BYTES)
         .serve_connection(TokioIo::new(connection), service)
         .with_upgrades();
-    if let Err(error) = served.await {
-        tracing::debug!(%error, "a connection to the gateway ended");
+    // hyper reads nothing while a server takes no more of an upload, and so does not notice that the visitor has left.
+    let gone = async {
+        upstreams.until_used().await;
+        Box::pin(visitor.until_gone()).await;
+    };
+    tokio::select! {
+        biased;
+        ended = served => {
+            if let Err(error) = ended {
+                tracing::debug!(%error, "a connection to the gateway ended");
+            }
+        }
+        () = gone => {}
     }
 }

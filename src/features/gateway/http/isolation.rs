@@ -87,6 +87,23 @@ pub(super) fn confine(headers: &mut HeaderMap, reach: Reach) {
         Reach::OtherHosts => const { HeaderValue::from_static(POLICY_WITH_HOSTS) },
         Reach::UpgradedHosts => const { HeaderValue::from_static(POLICY_WITH_UPGRADE) },
     };
+    confine_by(headers, policy);
+}
+
+/// [`confine`] for the response of a server, whose forms and scripts may also reach these origins of the gateway.
+pub(super) fn confine_server(headers: &mut HeaderMap, origins: &[String]) {
+    if origins.is_empty() {
+        return confine(headers, Reach::OwnOrigin);
+    }
+    let list = origins.join(" ");
+    let sockets = list.replace("http://", "ws://");
+    let wider =
+        format!("connect-src 'self' data: blob: {list} {sockets}; form-action 'self' {list}");
+    let policy = HeaderValue::try_from(POLICY.replace("form-action 'self'", &wider));
+    confine_by(headers, policy.unwrap_or(HeaderValue::from_static(POLICY)));
+}
+
+fn confine_by(headers: &mut HeaderMap, policy: HeaderValue) {
     // A browser enforces each policy of a response.
     headers.append(header::CONTENT_SECURITY_POLICY, policy);
     let same_origin = const { HeaderValue::from_static("same-origin") };

@@ -1,32 +1,32 @@
 //! The reverse proxy: passes one request to a service or an origin, and streams both bodies (W5).
 //!
-//! Each connection of a visitor keeps at most one connection to a server. That connection is never used for another
-//! visitor, and only while the page still has the records for which it was opened.
+//! Each connection of a visitor keeps a few connections to servers. They are never used for another visitor, and only while
+//! the page still has the records for which they were opened. They end with the visitor's connection.
 
+mod allowed;
 mod guard;
 pub(crate) mod headers;
+mod tunnel;
 
+pub(super) use allowed::AllowedOrigins;
 pub(super) use headers::is_proxied;
 
 use std::{
     pin::Pin,
     sync::{Arc, Mutex},
-    task::{Context, Poll},
+    task::{Context, Poll, ready},
 };
 
 use bytes::Bytes;
 use http_body_util::BodyExt;
 use hyper::{
-    Method, Request, Response, StatusCode,
+    HeaderMap, Method, Request, Response, StatusCode, Uri,
     body::{Body as _, Frame, Incoming, SizeHint},
-    client::conn::http1::{self, SendRequest},
     header::{self, HeaderValue},
-    upgrade::{self, OnUpgrade},
+    upgrade,
 };
-use hyper_util::rt::TokioIo;
 use tokio::{
-    io::copy_bidirectional_with_sizes,
-    sync::watch,
+    sync::{Notify, Semaphore, watch},
     time::{sleep, timeout},
 };
 
@@ -42,8 +42,11 @@ use super::{
 use crate::{
     features::gateway::{
         Destination, Lookup, WebName,
-        limits::origins::{PROXY_RESPONSE_TIMEOUT, PROXY_TUNNEL_BUFFER_BYTES},
+        limits::origins::{
+            PROXY_BURST_MAX, PROXY_BURST_TIME, PROXY_KEPT_MAX, PROXY_RESPONSE_TIMEOUT,
+        },
     },
+    http::upstream::Upstream,
     page::name::Name,
     runtime,
     util::mutex::lock,
@@ -58,14 +61,46 @@ pub(super) struct Route<'a> {
     pub visitor: &'a Visitor,
 }
 
-/// The connection to a server that one connection of a visitor used last. It is an extension of each request.
+/// The connections to servers of one connection of a visitor. It is an extension of each request.
 #[derive(Clone, Default)]
-pub(super) struct KeptConnection(Arc<Mutex<Option<Kept>>>);
+pub(super) struct Upstreams(Arc<Pool>);
+
+struct Pool {
+    idle: Mutex<Vec<Kept>>,
+    /// With HTTP/2 a browser sends a hundred requests at once, and each needs a connection to the server.
+    burst: Semaphore,
+    used: Notify,
+}
 
 struct Kept {
     host: Name,
     name: WebName,
-    sender: SendRequest<Body>,
+    upstream: Upstream,
+}
+
+impl Default for Pool {
+    fn default() -> Pool {
+        Pool { idle: Mutex::default(), burst: Semaphore::new(PROXY_BURST_MAX), used: Notify::new() }
+    }
+}
+
+impl Upstreams {
+    /// Returns once a request has been passed to a server.
+    pub async fn until_used(&self) {
+        self.0.used.notified().await;
+    }
+
+    /// Runs an exchange once fewer than [`PROXY_BURST_MAX`] have just begun.
+    async fn in_turn<T>(&self, mut exchange: impl Future<Output = T> + Unpin) -> T {
+        self.0.used.notify_one();
+        let turn = self.0.burst.acquire().await;
+        let early = timeout(PROXY_BURST_TIME, &mut exchange).await;
+        drop(turn);
+        match early {
+            Ok(exchanged) => exchanged,
+            Err(_) => exchange.await,
+        }
+    }
 }
 
 /// Why a connection gave no response.
@@ -77,86 +112,110 @@ enum ProxyError {
     Unsupported,
 }
 
-/// Passes a request to the server of a route, and returns its response or an error page.
-pub(super) async fn forward(mut request: Request<Incoming>, route: &Route<'_>) -> Response<Body> {
+/// Passes a request to the server of a route, and returns its response or an error page. `is_allowed` is the result of
+/// [`Route::is_allowed`].
+pub(super) async fn forward(
+    request: Request<Incoming>,
+    route: &Route<'_>,
+    is_allowed: bool,
+) -> Response<Body> {
+    let addresses = route.addresses(request.uri(), request.headers());
+    if addresses.is_service
+        && let Some(detour) =
+            guard::detour(&request, &addresses, &route.name.name.to_host(), is_allowed)
+    {
+        return detour;
+    }
+    let is_window = addresses.is_service && allowed::makes_requests(request.headers());
+    let responding = Box::pin(pass_on(request, route, &addresses));
+    if is_window {
+        return route.with_allowed_origins(&addresses, responding).await;
+    }
+    responding.await
+}
+
+async fn pass_on(
+    mut request: Request<Incoming>,
+    route: &Route<'_>,
+    addresses: &Addresses,
+) -> Response<Body> {
     if request.method() == Method::CONNECT || headers::has_other_coding(request.headers()) {
         let text =
             "The gateway supports neither CONNECT nor transfer codings other than `chunked`.";
         return error_page(StatusCode::NOT_IMPLEMENTED, "This request is not supported", text);
     }
-    let addresses = route.addresses(&request);
-    if addresses.is_service
-        && let Some(detour) = guard::detour(&request, &addresses, &route.name.name.to_host())
-    {
-        return detour;
-    }
-    let kept = request.extensions_mut().remove::<KeptConnection>().unwrap_or_default();
+    let upstreams = request.extensions_mut().remove::<Upstreams>().unwrap_or_default();
     let tunnel = headers::is_websocket(request.headers()).then(|| upgrade::on(&mut request));
     let (mut head, body) = request.into_parts();
     addresses.rewrite_request(&mut head, tunnel.is_some());
     if body.size_hint().exact().is_none() {
         head.headers.insert(header::TRANSFER_ENCODING, HeaderValue::from_static("chunked"));
     }
-
-    // A server may close a kept connection at any moment, so only a request that may be sent twice uses it.
-    let is_repeatable = head.method.is_idempotent() && body.is_end_stream();
-    let before = lock(&kept.0).take();
-    let usable =
-        before.filter(|it| is_repeatable && it.host == *route.host && it.name == *route.name);
-    let mut result = None;
-    if let Some(Kept { sender, .. }) = usable {
-        let request = Request::from_parts(head.clone(), full(""));
-        result = Some(exchange(sender, request).await);
-    }
-    let result = match result {
-        None | Some(Err(ProxyError::Http(_))) => match Box::pin(route.connect()).await {
-            Ok(stream) => {
-                let body = body.map_err(BodyError::from).boxed_unsync();
-                exchange_on(stream, Request::from_parts(head, body)).await
-            }
-            Err(page) => return *page,
-        },
-        Some(result) => result,
-    };
-    let (sender, mut response) = match result {
+    let sending = Box::pin(route.send(Request::from_parts(head, body), &upstreams));
+    let Exchanged { upstream, mut response, upload } = match upstreams.in_turn(sending).await {
         Ok(exchanged) => exchanged,
-        Err(error) => return error.page(route.host),
+        Err(page) => return *page,
     };
 
     let switches = response.status() == StatusCode::SWITCHING_PROTOCOLS;
-    match tunnel {
+    let kept = match tunnel {
         _ if headers::has_other_coding(response.headers()) => {
             return ProxyError::Unsupported.page(route.host);
         }
-        Some(visitor) if switches && headers::is_websocket(response.headers()) => {
-            runtime::spawn(join(visitor, upgrade::on(&mut response)));
+        Some(near) if switches && headers::is_websocket(response.headers()) => {
+            let ends = [near, upgrade::on(&mut response)];
+            runtime::spawn(tunnel::join(ends, upstream, route.visitor.clone()));
+            None
         }
         _ if switches => return ProxyError::Unsupported.page(route.host),
-        _ => {
-            let (host, name) = (route.host.clone(), route.name.clone());
-            *lock(&kept.0) = Some(Kept { host, name, sender });
-        }
-    }
+        _ => Some(Kept { host: route.host.clone(), name: route.name.clone(), upstream }),
+    };
     let (mut head, body) = response.into_parts();
     addresses.rewrite_response(&mut head, &|host| route.is_web_name(host));
-    Response::from_parts(head, body.map_err(BodyError::from).boxed_unsync())
+    let download = Download { body, has_ended: false, upload, kept, upstreams };
+    Response::from_parts(head, download.boxed_unsync())
 }
 
 impl Route<'_> {
-    fn addresses(&self, request: &Request<Incoming>) -> Addresses {
+    fn addresses(&self, uri: &Uri, headers: &HeaderMap) -> Addresses {
         let host = self.host.to_host();
         // The router has checked the host, but not that a request with an absolute URL repeats it in `Host`.
-        let named = request.headers().get(header::HOST).and_then(|host| host.to_str().ok());
-        let authority = request.uri().authority().map(http::uri::Authority::as_str).or(named);
+        let named = headers.get(header::HOST).and_then(|host| host.to_str().ok());
+        let authority = uri.authority().map(http::uri::Authority::as_str).or(named);
         let authority = authority.unwrap_or_default().to_ascii_lowercase();
         let suffix = authority.strip_prefix(host.as_str()).unwrap_or_default().to_owned();
         let is_service = matches!(self.name.destination, Destination::Service(_));
-        Addresses { scheme: self.visitor.scheme.as_str(), host, suffix, is_service }
+        let (scheme, client) = (self.visitor.scheme.as_str(), self.backend.visitor_address());
+        Addresses { scheme, host, suffix, is_service, client }
     }
 
     fn is_web_name(&self, host: &str) -> bool {
         Name::from_host(host)
             .is_some_and(|name| matches!(self.backend.look_up(&name), Lookup::Found(_)))
+    }
+
+    /// Sends a request on a kept connection or on a new one. The error is a page for the visitor.
+    async fn send(
+        &self,
+        request: Request<Incoming>,
+        upstreams: &Upstreams,
+    ) -> Result<Exchanged, Box<Response<Body>>> {
+        let page = |error: ProxyError| Box::new(error.page(self.host));
+        let (head, body) = request.into_parts();
+        // A server may close a kept connection at any moment, so only a request that may be sent twice uses it.
+        let is_repeatable = head.method.is_idempotent() && body.is_end_stream();
+        let kept = lock(&upstreams.0.idle).pop();
+        let usable =
+            kept.filter(|it| is_repeatable && it.host == *self.host && it.name == *self.name);
+        if let Some(Kept { upstream, .. }) = usable {
+            match exchange(upstream, Request::from_parts(head.clone(), full(""))).await {
+                Err(ProxyError::Http(_)) => {}
+                result => return result.map_err(page),
+            }
+        }
+        let stream = Box::pin(self.connect()).await?;
+        let body = body.map_err(BodyError::from).boxed_unsync();
+        exchange_on(stream, Request::from_parts(head, body)).await.map_err(page)
     }
 
     async fn connect(&self) -> Result<Box<dyn Stream>, Box<Response<Body>>> {
@@ -173,16 +232,66 @@ impl Route<'_> {
     }
 }
 
-type Exchanged = Result<(SendRequest<Body>, Response<Incoming>), ProxyError>;
+/// A request whose response has begun.
+struct Exchanged {
+    upstream: Upstream,
+    response: Response<Incoming>,
+    /// Closed once the request's body is sent.
+    upload: watch::Receiver<bool>,
+}
 
-async fn exchange_on(stream: Box<dyn Stream>, request: Request<Body>) -> Exchanged {
-    // Small devices often expect the usual spelling of header names.
-    let handshake = http1::Builder::new().title_case_headers(true).handshake(TokioIo::new(stream));
-    let (sender, connection) = handshake.await.map_err(ProxyError::Http)?;
-    // The task ends with its sender and the last body, to which it reports its errors.
-    let task = runtime::spawn(connection.with_upgrades());
-    // After a timeout the task may still be waiting to write.
-    exchange(sender, request).await.inspect_err(|_| task.abort())
+async fn exchange_on(
+    stream: Box<dyn Stream>,
+    request: Request<Body>,
+) -> Result<Exchanged, ProxyError> {
+    exchange(Upstream::new(stream).await.map_err(ProxyError::Http)?, request).await
+}
+
+/// A response body that owns its connection. After a complete exchange the connection is kept, and otherwise it ends.
+struct Download {
+    body: Incoming,
+    has_ended: bool,
+    upload: watch::Receiver<bool>,
+    kept: Option<Kept>,
+    upstreams: Upstreams,
+}
+
+impl Drop for Download {
+    fn drop(&mut self) {
+        let is_complete =
+            (self.has_ended || self.body.is_end_stream()) && self.upload.has_changed().is_err();
+        let mut idle = lock(&self.upstreams.0.idle);
+        if is_complete && idle.len() < PROXY_KEPT_MAX {
+            idle.extend(self.kept.take());
+        }
+    }
+}
+
+impl hyper::body::Body for Download {
+    type Data = Bytes;
+    type Error = BodyError;
+
+    fn poll_frame(
+        mut self: Pin<&mut Self>,
+        cx: &mut Context<'_>,
+    ) -> Poll<Option<Result<Frame<Bytes>, BodyError>>> {
+        loop {
+            let frame = ready!(Pin::new(&mut self.body).poll_frame(cx));
+            self.has_ended = frame.is_none();
+            // HTTP/2 would pass trailers on, whose fields nothing has checked.
+            if !matches!(&frame, Some(Ok(frame)) if frame.is_trailers()) {
+                return Poll::Ready(frame.map(|frame| frame.map_err(BodyError::from)));
+            }
+        }
+    }
+
+    fn is_end_stream(&self) -> bool {
+        self.body.is_end_stream()
+    }
+
+    fn size_hint(&self) -> SizeHint {
+        self.body.size_hint()
+    }
 }
 
 /// A request body that reports its progress. hyper drops it when it is sent.
@@ -214,12 +323,10 @@ impl hyper::body::Body for Upload {
 }
 
 /// Sends a request, and waits for the head of its response. The timeout begins after the upload, or when the server
-/// stops reading it: the gateway then does not notice that the visitor has left.
-async fn exchange(mut sender: SendRequest<Body>, request: Request<Body>) -> Exchanged {
-    sender.ready().await.map_err(ProxyError::Http)?;
+/// stops reading it.
+async fn exchange(mut upstream: Upstream, request: Request<Body>) -> Result<Exchanged, ProxyError> {
     let (awaits_visitor, mut progress) = watch::channel(false);
-    let response =
-        sender.send_request(request.map(|body| Upload { body, awaits_visitor }.boxed_unsync()));
+    let request = request.map(|body| Upload { body, awaits_visitor }.boxed_unsync());
     let deadline = async {
         loop {
             match timeout(PROXY_RESPONSE_TIMEOUT, progress.changed()).await {
@@ -230,20 +337,11 @@ async fn exchange(mut sender: SendRequest<Body>, request: Request<Body>) -> Exch
             }
         }
     };
-    tokio::select! {
-        response = response => Ok((sender, response.map_err(ProxyError::Http)?)),
-        () = deadline => Err(ProxyError::Timeout),
-    }
-}
-
-/// Copies a WebSocket's bytes in both directions until it ends.
-async fn join(visitor: OnUpgrade, server: OnUpgrade) {
-    let Ok((visitor, server)) = tokio::try_join!(visitor, server) else { return };
-    let (mut visitor, mut server) = (TokioIo::new(visitor), TokioIo::new(server));
-    let size = PROXY_TUNNEL_BUFFER_BYTES;
-    if let Err(error) = copy_bidirectional_with_sizes(&mut visitor, &mut server, size, size).await {
-        tracing::debug!(%error, "a WebSocket ended with an error");
-    }
+    let response = tokio::select! {
+        response = upstream.send(request) => response.map_err(ProxyError::Http)?,
+        () = deadline => return Err(ProxyError::Timeout),
+    };
+    Ok(Exchanged { upstream, response, upload: progress })
 }
 
 impl ProxyError {
@@ -294,7 +392,7 @@ mod tests {
             Ok::<_, BodyError>(Frame::data(Bytes::from_static(b"late")))
         });
         let request = Request::post("/").body(StreamBody::new(upload).boxed_unsync()).unwrap();
-        let error = exchange_on(Box::new(gateway), request).await.unwrap_err();
+        let error = exchange_on(Box::new(gateway), request).await.err().unwrap();
         assert_eq!(begun.elapsed(), upload_time + PROXY_RESPONSE_TIMEOUT);
         assert_eq!(error.page(&Name::root()).status(), StatusCode::GATEWAY_TIMEOUT);
     }
@@ -305,7 +403,7 @@ mod tests {
         let upload =
             stream::repeat_with(|| Ok::<_, BodyError>(Frame::data(Bytes::from_static(&[0; 4096]))));
         let request = Request::post("/").body(StreamBody::new(upload).boxed_unsync()).unwrap();
-        let error = exchange_on(Box::new(gateway), request).await.unwrap_err();
+        let error = exchange_on(Box::new(gateway), request).await.err().unwrap();
         assert!(matches!(error, ProxyError::Timeout), "{error:?}");
     }
 }

@@ -13,11 +13,13 @@ use super::{
     backend::{Backend, SiteFailure},
     body::Body,
     cache::{self, Cache},
-    files, introduction,
+    files,
+    http2::SiteTurns,
+    introduction,
     isolation::{self, Reach},
     owners::{self, Owners},
     pages::{error_page, sentence},
-    proxy::{self, Route},
+    proxy::{self, AllowedOrigins, Route},
     visitor::Visitor,
 };
 use crate::{
@@ -107,9 +109,16 @@ impl Router {
         };
         let is_site = matches!(found.destination, Destination::Site(_));
         let is_confined = is_site || is_local;
+        let is_service = matches!(found.destination, Destination::Service(_));
         // An origin can be reached without the gateway, so it decides itself who may use it.
-        let is_guarded = is_confined || matches!(found.destination, Destination::Service(_));
-        if is_guarded && isolation::is_foreign(&request, visitor.scheme) {
+        let is_guarded = is_confined || is_service;
+        let proxied = (is_service && proxy::is_proxied(request.headers()))
+            .then(|| Box::new(Visitor { is_proxied: true, ..visitor.clone() }));
+        let visitor = proxied.as_deref().unwrap_or(visitor);
+        let route = Route { backend: &*self.backend, host: &name, name: &found, visitor };
+        let is_allowed =
+            is_service && Box::pin(route.is_allowed(request.uri(), request.headers())).await;
+        if is_guarded && !is_allowed && isolation::is_foreign(&request, visitor.scheme) {
             return foreign();
         }
         if is_confined && isolation::is_service_worker(request.headers()) {
@@ -123,20 +132,25 @@ impl Router {
                 } else {
                     Reach::OwnOrigin
                 };
-                self.serve_site(record, &host, &request.map(drop), reach).await
+                let request = request.map(drop);
+                match request.extensions().get::<SiteTurns>().cloned() {
+                    Some(turns) => {
+                        Box::pin(turns.serve(self.serve_site(record, &host, &request, reach))).await
+                    }
+                    None => self.serve_site(record, &host, &request, reach).await,
+                }
             }
             _ => {
                 let mut request = request;
                 if must_clear {
                     request.headers_mut().remove(header::COOKIE);
                 }
-                let is_proxied = proxy::is_proxied(request.headers());
-                let visitor = &Visitor { is_proxied, ..visitor.clone() };
-                let route = Route { backend: &*self.backend, host: &name, name: &found, visitor };
-                let mut response = Box::pin(proxy::forward(request, &route)).await;
+                let mut response = Box::pin(proxy::forward(request, &route, is_allowed)).await;
                 if is_confined {
                     isolation::remove_reporting(response.headers_mut());
-                    isolation::confine(response.headers_mut(), Reach::OwnOrigin);
+                    let allowed = response.extensions_mut().remove::<AllowedOrigins>();
+                    let origins = allowed.map(|allowed| allowed.0).unwrap_or_default();
+                    isolation::confine_server(response.headers_mut(), &origins);
                 }
                 response
             }

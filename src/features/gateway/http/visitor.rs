@@ -4,7 +4,7 @@ use std::net::SocketAddr;
 
 use tokio::io::{AsyncRead, AsyncWrite};
 
-use crate::page::name::Name;
+use crate::{features::gateway::limits::WEB_VISITOR_CHECK, http::departure, page::name::Name};
 
 /// A connection of any kind.
 pub(crate) trait Stream: AsyncRead + AsyncWrite + Send + Unpin {}
@@ -39,4 +39,11 @@ pub(crate) struct Visitor {
     pub tls_name: Option<Name>,
     /// Whether a reverse proxy has passed on the current request.
     pub is_proxied: bool,
+}
+
+impl Visitor {
+    /// Returns soon after a program of this machine has closed the connection, also if its data is still unread.
+    pub async fn until_gone(&self) {
+        departure::until_closed(self.peer, self.local, WEB_VISITOR_CHECK).await;
+    }
 }

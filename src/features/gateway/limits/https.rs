@@ -25,3 +25,17 @@ pub const HTTPS_HANDSHAKES_MAX: usize = 256;
 pub const HTTPS_HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
 /// Pause after a failed accept (choice: without a free file descriptor the loop would spin).
 pub const HTTPS_ACCEPT_RETRY: Duration = Duration::from_millis(100);
+
+/// Open streams of one HTTP/2 connection (RFC 9113 section 6.5.2 recommends no fewer).
+pub const HTTP2_STREAMS_MAX: u32 = 100;
+/// Open streams of all HTTP/2 connections (choice: each may hold a connection to a server, or a part of a file).
+pub const HTTP2_ALL_STREAMS_MAX: usize = 1024;
+/// Unread bytes of one upload (choice: the client is on this machine).
+pub const HTTP2_STREAM_WINDOW_BYTES: u32 = 256 * 1024;
+/// Unread bytes of all uploads of a connection (choice: fifteen stalled uploads block no other).
+pub const HTTP2_CONNECTION_WINDOW_BYTES: u32 = 16 * HTTP2_STREAM_WINDOW_BYTES;
+/// The head that the protocol accepts (choice: more than a browser's longest URL and all its cookies). A longer head gets
+/// h2's own response, which has no content security policy. The gateway refuses much shorter heads with an error page.
+pub const HTTP2_HEAD_BYTES_MAX: u32 = 4 * 1024 * 1024;
+/// Files of a site that one HTTP/2 connection reads at a time (choice: as many as a browser with HTTP/1.1).
+pub const HTTP2_SITE_READS_MAX: usize = 6;

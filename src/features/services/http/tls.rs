@@ -11,7 +11,7 @@ use rustls::{
     server::ParsedCertificate,
 };
 use sha2::{Digest, Sha256};
-use tokio::net::TcpStream;
+use tokio::io::{AsyncRead, AsyncWrite};
 use tokio_rustls::{TlsConnector, client::TlsStream};
 
 use crate::{
@@ -24,12 +24,12 @@ use crate::{
 };
 
 /// Connects by TLS. Nothing is sent to a server that fails the check. `now` is for the dates of a certificate without a pin.
-pub(crate) async fn handshake(
-    socket: TcpStream,
+pub(crate) async fn handshake<S: AsyncRead + AsyncWrite + Unpin>(
+    socket: S,
     host: &Host,
     pin: Option<&str>,
     now: UnixTime,
-) -> Result<TlsStream<TcpStream>, ServiceFault> {
+) -> Result<TlsStream<S>, ServiceFault> {
     fn failed(error: impl ToString) -> ServiceFault {
         ServiceFault::Handshake(error.to_string())
     }

@@ -1,19 +1,24 @@
 //! Opens service connections to sharing nodes, and streams on them (W4).
 
-use std::{collections::HashMap, pin::pin, sync::Mutex};
+use std::{
+    collections::HashMap,
+    pin::pin,
+    sync::{Arc, Mutex},
+};
 
 use futures_util::future::BoxFuture;
 use quinn::Connection;
 use tokio::{sync::watch, time::timeout};
 
-use super::{ServiceStream, Usage};
+use super::{InUse, ServiceStream, Usage};
 use crate::{
     features::services::{
         Caller, Refusal, ServiceError, StreamRequest, Target,
         limits::{
             SERVICE_CALLED_MAX, SERVICE_OPEN_TIME, SERVICE_STALLED, SERVICE_STREAMS_MAX,
-            SERVICE_UNUSED,
+            SERVICE_STREAMS_OF_ONE_MAX, SERVICE_UNUSED,
         },
+        origins::Purpose,
     },
     key::PublicKey,
     network::{
@@ -21,6 +26,7 @@ use crate::{
         fault::{Code, close, connect_error, is_closed_for},
         tls,
     },
+    page::name::Name,
     runtime,
     util::mutex::lock,
 };
@@ -30,6 +36,8 @@ use crate::{
 struct Link {
     connection: Connection,
     usage: Usage,
+    /// The open streams to each service.
+    services: Arc<Mutex<HashMap<Name, Usage>>>,
     is_relayed: bool,
 }
 
@@ -49,16 +57,18 @@ impl Network {
         &self,
         target: &Target,
         caller: Caller,
+        purpose: Purpose,
         reach: Reach<'_>,
     ) -> Result<ServiceStream, ServiceError> {
         let key = PublicKey::admit(target.node).map_err(|_| ServiceError::InvalidKey)?;
-        let request = StreamRequest::new(target, caller).write();
+        let mut request = StreamRequest::new(target, caller).write();
+        request[0] |= purpose as u8;
         // A connection that was kept may have ended, or its node may have moved. The second attempt has a new one.
         for _ in 0..2 {
             let mut call = self.call_of(key, reach)?;
             let link = call.wait_for(Option::is_some).await.ok().and_then(|done| done.clone());
             let link = link.unwrap_or(Err(ServiceError::PeersOff))?;
-            if let Some(response) = link.open_while_alive(&request).await {
+            if let Some(response) = link.open_while_alive(&target.name, &request).await {
                 return response.map_err(|refusal| refusal.error(caller));
             }
             let reason = link.connection.close_reason();
@@ -136,15 +146,19 @@ impl Network {
         let usage = Usage::default();
         // Normally the sharing node closes first. It knows when the last data of an upload has arrived.
         runtime::spawn(usage.clone().close_unused(connection.clone(), SERVICE_UNUSED * 2));
-        Some(Ok(Link { connection, usage, is_relayed }))
+        Some(Ok(Link { connection, usage, services: Arc::default(), is_relayed }))
     }
 }
 
 impl Link {
     /// [`Link::open`] for as long as packets of the node arrive. A slow line may delay the response for longer.
-    async fn open_while_alive(&self, request: &[u8]) -> Option<Result<ServiceStream, Refusal>> {
+    async fn open_while_alive(
+        &self,
+        name: &Name,
+        request: &[u8],
+    ) -> Option<Result<ServiceStream, Refusal>> {
         let received = || self.connection.stats().udp_rx.datagrams;
-        let mut opening = pin!(self.open(request));
+        let mut opening = pin!(self.open(name, request));
         loop {
             let before = received();
             match timeout(SERVICE_STALLED + self.connection.rtt() * 3, &mut opening).await {
@@ -155,12 +169,19 @@ impl Link {
         }
     }
 
+    /// Counts a new stream to a service. `None` at a limit.
+    fn begin(&self, name: &Name) -> Option<[InUse; 2]> {
+        let mut services = lock(&self.services);
+        services.retain(|_, usage| usage.count() > 0);
+        let service = services.entry(name.clone()).or_default();
+        let is_free = self.usage.count() < SERVICE_STREAMS_MAX as usize
+            && service.count() < SERVICE_STREAMS_OF_ONE_MAX as usize;
+        is_free.then(|| [self.usage.begin(), service.begin()])
+    }
+
     /// Sends a request on a new stream. `None`: the connection has ended.
-    async fn open(&self, request: &[u8]) -> Option<Result<ServiceStream, Refusal>> {
-        if self.usage.count() >= SERVICE_STREAMS_MAX as usize {
-            return Some(Err(Refusal::Busy));
-        }
-        let in_use = self.usage.begin();
+    async fn open(&self, name: &Name, request: &[u8]) -> Option<Result<ServiceStream, Refusal>> {
+        let Some(in_use) = self.begin(name) else { return Some(Err(Refusal::Busy)) };
         let (mut send, mut recv) = self.connection.open_bi().await.ok()?;
         send.write_all(request).await.ok()?;
         let mut status = [0];

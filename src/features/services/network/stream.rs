@@ -14,13 +14,17 @@ use super::{Admitted, BROKEN, InUse, REVOKED, ServiceSocket};
 use crate::network::fault::why_ended;
 
 /// A byte stream to a service. Like a TCP connection, it can be shut down for writing, and dropping it closes it.
-pub(crate) struct ServiceStream(Kind);
+pub(crate) struct ServiceStream {
+    kind: Kind,
+    /// Whether data is left that was never sent. Dropping the stream then resets it.
+    is_incomplete: bool,
+}
 
 enum Kind {
     Remote {
         send: SendStream,
         recv: RecvStream,
-        _in_use: InUse,
+        _in_use: [InUse; 2],
     },
     /// The service is on this machine. `revoked` is `None` after it has completed.
     Local {
@@ -30,28 +34,36 @@ enum Kind {
 }
 
 impl ServiceStream {
-    pub(super) fn remote(send: SendStream, recv: RecvStream, in_use: InUse) -> ServiceStream {
-        ServiceStream(Kind::Remote { send, recv, _in_use: in_use })
+    pub(super) fn remote(send: SendStream, recv: RecvStream, in_use: [InUse; 2]) -> ServiceStream {
+        ServiceStream { kind: Kind::Remote { send, recv, _in_use: in_use }, is_incomplete: false }
     }
 
     pub(crate) fn local(Admitted { socket, revoked }: Admitted) -> ServiceStream {
-        ServiceStream(Kind::Local { socket, revoked: Some(revoked) })
+        ServiceStream { kind: Kind::Local { socket, revoked: Some(revoked) }, is_incomplete: false }
     }
 
     /// Resets the stream, so that the service does not take what it has received for complete.
     pub(crate) fn abort(mut self) {
-        match &mut self.0 {
-            Kind::Remote { send, .. } => drop(send.reset(BROKEN)),
-            Kind::Local { socket, .. } => socket.reset_on_close(),
-        }
+        self.is_incomplete = true;
     }
 
     fn writer(&mut self, cx: &mut Context<'_>) -> io::Result<Pin<&mut (dyn AsyncWrite + Unpin)>> {
-        let writer: &mut (dyn AsyncWrite + Unpin) = match &mut self.0 {
+        let writer: &mut (dyn AsyncWrite + Unpin) = match &mut self.kind {
             Kind::Remote { send, .. } => send,
             Kind::Local { socket, revoked } => check(revoked, cx).map(|()| socket)?,
         };
         Ok(Pin::new(writer))
+    }
+}
+
+impl Drop for ServiceStream {
+    fn drop(&mut self) {
+        match &mut self.kind {
+            _ if !self.is_incomplete => {}
+            // While its write to the service is blocked, the sharing node notices only the stop.
+            Kind::Remote { send, recv, .. } => _ = (send.reset(BROKEN), recv.stop(BROKEN)),
+            Kind::Local { socket, .. } => socket.reset_on_close(),
+        }
     }
 }
 
@@ -100,7 +112,7 @@ impl AsyncRead for ServiceStream {
         cx: &mut Context<'_>,
         buffer: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
-        match &mut self.0 {
+        match &mut self.kind {
             Kind::Remote { recv, .. } => {
                 AsyncRead::poll_read(Pin::new(recv), cx, buffer).map_err(explain)
             }
@@ -118,7 +130,9 @@ impl AsyncWrite for ServiceStream {
         cx: &mut Context<'_>,
         bytes: &[u8],
     ) -> Poll<io::Result<usize>> {
-        self.writer(cx)?.poll_write(cx, bytes).map_err(explain)
+        let written = self.writer(cx)?.poll_write(cx, bytes);
+        self.is_incomplete = written.is_pending();
+        written.map_err(explain)
     }
 
     fn poll_flush(self: Pin<&mut Self>, _: &mut Context<'_>) -> Poll<io::Result<()>> {

@@ -4,25 +4,32 @@ use std::{
     io,
     net::SocketAddr,
     pin::pin,
-    sync::{Arc, Mutex},
+    sync::{
+        Arc, Mutex,
+        atomic::{AtomicBool, Ordering::Relaxed},
+    },
 };
 
 use bytes::BytesMut;
 use quinn::{Connection, RecvStream, SendStream, VarInt};
 use tokio::{
     io::{AsyncReadExt, AsyncWriteExt, ReadHalf, WriteHalf, split},
+    sync::Semaphore,
     time::{sleep, timeout},
 };
 
-use super::{Admitted, BROKEN, REVOKED, ServiceHost, ServiceSocket, Usage};
+use super::{Admitted, BROKEN, InUse, REVOKED, ServiceHost, ServiceSocket, Usage, window::Window};
 use crate::{
     features::services::{
         OPEN, Refusal, StreamRequest,
         limits::{
             SERVICE_BUFFER_BYTES, SERVICE_CONNECTIONS_OF_ONE_MAX, SERVICE_LINGER,
-            SERVICE_PARTICIPANT_CONNECTIONS_MAX, SERVICE_REQUEST_TIME, SERVICE_RESET_DELAY,
-            SERVICE_STRANGER_CONNECTIONS_MAX, SERVICE_UNUSED, SERVICE_WINDOW_BYTES,
+            SERVICE_PARTICIPANT_CONNECTIONS_MAX, SERVICE_PARTICIPANT_STALLS_MAX,
+            SERVICE_REQUEST_TIME, SERVICE_RESET_DELAY, SERVICE_STRANGER_CONNECTIONS_MAX,
+            SERVICE_STRANGER_STALLS_MAX, SERVICE_STRANGER_WINDOW_BYTES, SERVICE_UNUSED,
+            SERVICE_UPLOAD_STALLED, SERVICE_WINDOW_BYTES,
         },
+        origins::{self, Purpose},
     },
     key::PublicKey,
     network::{
@@ -43,16 +50,27 @@ struct Visitor {
     is_participant: bool,
     connection: Connection,
     usage: Usage,
+    window: Arc<Window>,
 }
 
-/// The accepted connections, oldest first.
-#[derive(Default)]
-pub(super) struct Visitors(Mutex<Vec<Visitor>>);
+pub(super) struct Visitors {
+    /// The accepted connections, oldest first.
+    all: Mutex<Vec<Visitor>>,
+    /// The stalled uploads that get an enlarged window: of participants, and of strangers.
+    stalls: [Arc<Semaphore>; 2],
+}
+
+impl Default for Visitors {
+    fn default() -> Visitors {
+        let stalls = [SERVICE_PARTICIPANT_STALLS_MAX, SERVICE_STRANGER_STALLS_MAX];
+        Visitors { all: Mutex::default(), stalls: stalls.map(|max| Arc::new(Semaphore::new(max))) }
+    }
+}
 
 impl Visitors {
     /// Adds a connection. At a limit it replaces the oldest connection without open streams. False: there is none.
     fn add(&self, new: &Visitor) -> bool {
-        let mut all = lock(&self.0);
+        let mut all = lock(&self.all);
         all.retain(|old| old.connection.close_reason().is_none());
         let total = match new.is_participant {
             true => SERVICE_PARTICIPANT_CONNECTIONS_MAX,
@@ -91,20 +109,21 @@ pub(crate) async fn serve(
     let Some(host) = shared.services.host.get() else {
         return close(&connection, Code::NotAdmitted, "this node shares no services");
     };
+    let is_participant = host.is_participant(&key);
+    let bytes = if is_participant { SERVICE_WINDOW_BYTES } else { SERVICE_STRANGER_WINDOW_BYTES };
+    let stalls = shared.services.visitors.stalls[usize::from(!is_participant)].clone();
     let visitor = Visitor {
         key,
         from: neighbourhood(from.ip()),
-        is_participant: host.is_participant(&key),
+        is_participant,
         connection: connection.clone(),
         usage: Usage::default(),
+        window: Arc::new(Window::new(connection.clone(), bytes, stalls)),
     };
     if !shared.services.visitors.add(&visitor) {
         return close(&connection, Code::NotAdmitted, "it accepts no more connections for now");
     }
-    if visitor.is_participant {
-        connection.set_receive_window(SERVICE_WINDOW_BYTES.into());
-        connection.set_send_window(SERVICE_WINDOW_BYTES.into());
-    }
+    connection.set_send_window(bytes.into());
     if is_relayed(from) {
         Network(shared.clone()).supervise_relayed(connection.clone(), key, false);
     }
@@ -112,7 +131,7 @@ pub(crate) async fn serve(
     while let Ok((send, recv)) = connection.accept_bi().await {
         runtime::spawn(serve_stream(host.clone(), visitor.clone(), send, recv));
     }
-    lock(&shared.services.visitors.0).retain(|old| old.connection.close_reason().is_none());
+    lock(&shared.services.visitors.all).retain(|old| old.connection.close_reason().is_none());
 }
 
 async fn serve_stream(
@@ -122,7 +141,12 @@ async fn serve_stream(
     mut recv: RecvStream,
 ) {
     let admitted = match timeout(SERVICE_REQUEST_TIME, read_request(&mut recv)).await {
-        Ok(Some(request)) => host.connect(visitor.key, request).await,
+        Ok(Some((Purpose::Connection, request))) => host.connect(visitor.key, request).await,
+        Ok(Some((Purpose::Origins, request))) => {
+            let response = origins::write(host.origins(Some(&visitor.key), &request));
+            let _ = timeout(SERVICE_REQUEST_TIME, send.write_all(&response)).await;
+            return;
+        }
         _ => Err(Refusal::NotShared),
     };
     let Admitted { mut socket, revoked } = match admitted {
@@ -136,7 +160,7 @@ async fn serve_stream(
     let code = tokio::select! {
         biased;
         () = revoked => REVOKED,
-        copied = copy(&mut socket, &mut send, &mut recv, &visitor.connection) => match copied {
+        copied = copy(&mut socket, &mut send, &mut recv, &visitor) => match copied {
             Ok(()) => return,
             Err(_) => BROKEN,
         },
@@ -146,20 +170,21 @@ async fn serve_stream(
     socket.reset_on_close();
 }
 
-async fn read_request(recv: &mut RecvStream) -> Option<StreamRequest> {
+async fn read_request(recv: &mut RecvStream) -> Option<(Purpose, StreamRequest)> {
     let mut head = [0; StreamRequest::HEAD_BYTES];
     recv.read_exact(&mut head).await.ok()?;
     let [.., length] = head;
     let mut name = vec![0; usize::from(length)];
     recv.read_exact(&mut name).await.ok()?;
-    StreamRequest::read(&head, &name)
+    let purpose = Purpose::take(&mut head[0]);
+    Some((purpose, StreamRequest::read(&head, &name)?))
 }
 
 /// How the copying to the visitor has ended.
 enum Download {
     Complete,
-    /// The visitor reads no more.
-    Stopped,
+    /// The visitor reads no more, and has given this code.
+    Stopped(VarInt),
 }
 
 /// Copies in both directions, until both have ended.
@@ -167,10 +192,10 @@ async fn copy(
     socket: &mut ServiceSocket,
     send: &mut SendStream,
     recv: &mut RecvStream,
-    connection: &Connection,
+    Visitor { connection, window, .. }: &Visitor,
 ) -> io::Result<()> {
-    let (from_service, to_service) = split(socket);
-    let mut upload = pin!(upload(recv, to_service));
+    let ((from_service, to_service), is_last) = (split(socket), AtomicBool::new(false));
+    let mut upload = pin!(upload(recv, to_service, window, &is_last));
     let mut download = pin!(download(from_service, send, connection));
     let both = async {
         tokio::select! {
@@ -179,8 +204,12 @@ async fn copy(
                 download.await.map(drop)
             }
             downloaded = &mut download => match downloaded? {
-                Download::Complete => upload.await,
-                Download::Stopped => timeout(SERVICE_LINGER, upload).await?,
+                Download::Complete => {
+                    is_last.store(true, Relaxed);
+                    upload.await
+                }
+                Download::Stopped(code) if code == BROKEN => Err(io::ErrorKind::BrokenPipe.into()),
+                Download::Stopped(_) => timeout(SERVICE_LINGER, upload).await?,
             },
         }
     };
@@ -190,13 +219,21 @@ async fn copy(
     }
 }
 
+/// Copies to the service. `is_last` tells that the other direction has ended.
 async fn upload(
     recv: &mut RecvStream,
     mut to_service: WriteHalf<&mut ServiceSocket>,
+    window: &Window,
+    is_last: &AtomicBool,
 ) -> io::Result<()> {
-    let mut buffer = vec![0; SERVICE_BUFFER_BYTES];
+    let (mut buffer, mut stall) = (vec![0; SERVICE_BUFFER_BYTES], None);
     while let Some(count) = recv.read(&mut buffer).await? {
-        if to_service.write_all(&buffer[..count]).await.is_err() {
+        let written = tokio::select! {
+            biased;
+            written = to_service.write_all(&buffer[..count]) => written,
+            error = until_hopeless(window, &mut stall, is_last) => return Err(error),
+        };
+        if written.is_err() {
             // The service may have responded before it closed, and the visitor still gets that response.
             let _ = recv.stop(VarInt::from_u32(0));
             return Ok(());
@@ -205,6 +242,23 @@ async fn upload(
     // This fails if the service has closed already.
     let _ = to_service.shutdown().await;
     Ok(())
+}
+
+/// Runs beside a blocked write. The end of a visitor's data waits behind that write, so once the service has finished
+/// sending, nothing could tell that the visitor has gone. The service then has [`SERVICE_LINGER`] to read on.
+async fn until_hopeless(
+    window: &Window,
+    stall: &mut Option<InUse>,
+    is_last: &AtomicBool,
+) -> io::Error {
+    sleep(SERVICE_UPLOAD_STALLED).await;
+    stall.get_or_insert_with(|| window.stall());
+    loop {
+        sleep(SERVICE_LINGER).await;
+        if is_last.load(Relaxed) {
+            return io::ErrorKind::TimedOut.into();
+        }
+    }
 }
 
 async fn download(
@@ -217,7 +271,7 @@ async fn download(
     let mut buffer = BytesMut::from(&[OPEN][..]);
     while !buffer.is_empty() {
         match send.write_chunk(buffer.split().freeze()).await {
-            Err(quinn::WriteError::Stopped(_)) => return Ok(Download::Stopped),
+            Err(quinn::WriteError::Stopped(code)) => return Ok(Download::Stopped(code)),
             written => written?,
         }
         if buffer.capacity() < SERVICE_BUFFER_BYTES / 4 {
@@ -226,7 +280,7 @@ async fn download(
         let read = tokio::select! {
             biased;
             read = from_service.read_buf(&mut buffer) => read,
-            _ = &mut stopped => return Ok(Download::Stopped),
+            code = &mut stopped => return Ok(Download::Stopped(code?.unwrap_or_default())),
         };
         if let Err(error) = read {
             // A reset discards what the visitor has not read, such as the response that refuses an upload.
@@ -236,5 +290,5 @@ async fn download(
     }
     let _ = send.finish();
     // The connection counts as used until the visitor has everything.
-    Ok(if stopped.await?.is_some() { Download::Stopped } else { Download::Complete })
+    Ok(stopped.await?.map_or(Download::Complete, Download::Stopped))
 }

@@ -28,6 +28,7 @@ use crate::{
             visit::ServiceFault,
         },
     },
+    http::upload_socket::UploadSocket,
     node::Node,
     os::{
         interfaces, sockets,
@@ -73,6 +74,7 @@ impl Connector {
             // Another machine can vanish without closing its connections.
             let keepalive = TcpKeepalive::new().with_time(ORIGIN_KEEPALIVE);
             let _ = SockRef::from(&socket).set_tcp_keepalive(&keepalive);
+            let socket = UploadSocket::from(socket);
             if !proxy.url.is_tls {
                 return Ok::<Box<dyn Stream>, ServiceFault>(Box::new(socket));
             }

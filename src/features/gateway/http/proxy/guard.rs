@@ -16,10 +16,12 @@ use crate::features::gateway::http::{
 };
 
 /// The response to a request that must not reach the service yet. `name` is the name that has the SERVICE record.
+/// `is_allowed` tells that the service allows the origin that has caused the request.
 pub(super) fn detour<B>(
     request: &Request<B>,
     addresses: &Addresses,
     name: &str,
+    is_allowed: bool,
 ) -> Option<Response<Body>> {
     let (headers, host) = (request.headers(), addresses.host.as_str());
     let path = request.uri().path_and_query().map_or("/", |path| path.as_str());
@@ -34,7 +36,7 @@ pub(super) fn detour<B>(
         let is_plain = addresses.scheme == "http" && !addresses.is_below_localhost();
         return (is_browser && is_plain).then(|| redirect(&format!("https://{host}{path}")));
     };
-    let is_foreign = site != "same-origin" && site != "none";
+    let is_foreign = site != "same-origin" && site != "none" && !is_allowed;
     is_foreign.then(|| confirmation(host, &addresses.visitor_origin(host), path))
 }
 

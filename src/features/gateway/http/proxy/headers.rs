@@ -3,6 +3,8 @@
 //! A service sees the address that the visitor used, so its absolute links and its checks of `Origin` work. An origin has
 //! virtual hosts and a certificate for its name, so it sees `https://NAME` whatever the visitor used.
 
+use std::net::Ipv6Addr;
+
 use hyper::{
     HeaderMap, StatusCode, Uri, Version,
     header::{self, HeaderName, HeaderValue},
@@ -43,9 +45,6 @@ pub(crate) const FROM_PROXIES: [&str; 13] = [
 const LASTING: [&str; 5] =
     ["alt-svc", "clear-site-data", "expect-ct", "public-key-pins", "strict-transport-security"];
 
-/// The client address that a service is given (RFC 5737). The real one is a loopback address, which many services trust.
-const REMOTE_CLIENT: &str = "192.0.2.1";
-
 /// The address of one request, as the visitor and as the server know it.
 pub(super) struct Addresses {
     /// `http` or `https`.
@@ -55,6 +54,8 @@ pub(super) struct Addresses {
     /// The suffix after the name there, such as `.localhost:8055`. Often empty.
     pub suffix: String,
     pub is_service: bool,
+    /// The client address that a service is given. The real one is a loopback address, which many services trust.
+    pub client: Ipv6Addr,
 }
 
 impl Addresses {
@@ -81,13 +82,17 @@ impl Addresses {
             headers.remove(name);
         }
         let (scheme, host, client) = match self.is_service {
-            true => (self.scheme, format!("{}{}", self.host, self.suffix), REMOTE_CLIENT),
-            false => ("https", self.host.clone(), "unknown"),
+            true => (
+                self.scheme,
+                format!("{}{}", self.host, self.suffix),
+                format!("\"[{}]\"", self.client),
+            ),
+            false => ("https", self.host.clone(), "unknown".to_owned()),
         };
         set(headers, "host", &host);
         set(headers, "forwarded", &format!("for={client};host=\"{host}\";proto={scheme}"));
         if self.is_service {
-            set(headers, "x-forwarded-for", client);
+            set(headers, "x-forwarded-for", &self.client.to_string());
             set(headers, "x-forwarded-host", &host);
             set(headers, "x-forwarded-proto", scheme);
             return;
@@ -109,6 +114,12 @@ impl Addresses {
         remove_hop_by_hop(headers, head.status == StatusCode::SWITCHING_PROTOCOLS);
         for name in LASTING {
             headers.remove(name);
+        }
+        // Clients of HTTP/2 refuse a repeated length, and the length of a body that cannot exist.
+        let length = items(headers, header::CONTENT_LENGTH).next().map(HeaderValue::from_bytes);
+        headers.remove(header::CONTENT_LENGTH);
+        if let Some(Ok(length)) = length.filter(|_| head.status != StatusCode::NO_CONTENT) {
+            headers.insert(header::CONTENT_LENGTH, length);
         }
         let cookies = headers.get_all(header::SET_COOKIE).iter();
         let cookies: Vec<HeaderValue> = cookies.filter_map(without_domain).collect();
@@ -260,7 +271,8 @@ mod tests {
     use super::*;
 
     fn addresses(scheme: &'static str, suffix: &str, is_service: bool) -> Addresses {
-        Addresses { scheme, host: "www.club".to_owned(), suffix: suffix.to_owned(), is_service }
+        let (host, client) = ("www.club".to_owned(), Ipv6Addr::UNSPECIFIED);
+        Addresses { scheme, host, suffix: suffix.to_owned(), is_service, client }
     }
 
     #[test]

@@ -1,0 +1,136 @@
+//! Lets two names of one page use each other in a browser, where the owner of a service has allowed that (W5).
+//!
+//! The sharing node is asked each time, so a change takes effect at the next request. It is asked only for a window, and for
+//! a request that another name of the same page has caused.
+
+use std::pin::pin;
+
+use hyper::{
+    HeaderMap, Response, Uri,
+    header::{self, HeaderValue},
+};
+use tokio::time::timeout;
+
+use super::{Route, headers::Addresses};
+use crate::{
+    features::gateway::{
+        Destination, Lookup, http::body::Body, limits::origins::PROXY_ORIGINS_PATIENCE,
+    },
+    page::name::Name,
+};
+
+/// The origins that a page of a service may reach besides its own. It is an extension of the response.
+#[derive(Clone)]
+pub(crate) struct AllowedOrigins(pub Vec<String>);
+
+impl Route<'_> {
+    /// Whether another origin has caused a request, and the service allows that origin.
+    pub(crate) async fn is_allowed(&self, uri: &Uri, headers: &HeaderMap) -> bool {
+        let initiator = initiator(&self.addresses(uri, headers), headers);
+        let Some(name) = initiator.filter(|name| self.is_on_same_page(name)) else { return false };
+        let allowed = self.allowed_names().await;
+        // A visit to a login returns by redirects, and the browser still names the page at which it began.
+        allowed.contains(&name) || name == self.name.name && !allowed.is_empty()
+    }
+
+    /// Waits for the response to a window, and prepares it for the names that the service allows.
+    pub(super) async fn with_allowed_origins(
+        &self,
+        addresses: &Addresses,
+        mut responding: impl Future<Output = Response<Body>> + Unpin,
+    ) -> Response<Body> {
+        let mut asking = pin!(self.allowed_names());
+        let (mut response, names) = tokio::select! {
+            names = &mut asking => (responding.await, names),
+            response = &mut responding => {
+                (response, timeout(PROXY_ORIGINS_PATIENCE, asking).await.unwrap_or_default())
+            }
+        };
+        if !names.is_empty() {
+            reveal_origin(response.headers_mut());
+            let origins = names.iter().map(|name| addresses.visitor_origin(&name.to_host()));
+            response.extensions_mut().insert(AllowedOrigins(origins.collect()));
+        }
+        response
+    }
+
+    async fn allowed_names(&self) -> Vec<Name> {
+        let Destination::Service(record) = &self.name.destination else { return Vec::new() };
+        let mut names = self.backend.allowed_origins(record, self.name, self.visitor).await;
+        // The names become part of a header, so each has to be a host.
+        names.retain(|name| {
+            Name::from_host(&name.to_host()).is_some() && self.is_on_same_page(name)
+        });
+        names
+    }
+
+    /// A vote may have given the name to another page, or have made it an alias of a stranger's site.
+    fn is_on_same_page(&self, name: &Name) -> bool {
+        matches!(self.backend.look_up(name), Lookup::Found(it) if it.page == self.name.page && it.name == *name)
+    }
+}
+
+/// Whether a response becomes a document or a worker, whose requests follow the headers of that response.
+pub(super) fn makes_requests(headers: &HeaderMap) -> bool {
+    let kinds = ["document", "frame", "iframe", "sharedworker", "worker"];
+    headers.get("sec-fetch-dest").is_some_and(|kind| kinds.iter().any(|one| kind == one))
+}
+
+/// The name whose page has caused a request to a service, unless the browser vouches that it is the service's own request.
+/// That page has to be open under the same address of the gateway.
+fn initiator(addresses: &Addresses, headers: &HeaderMap) -> Option<Name> {
+    let text = |name: &str| headers.get(name).and_then(|value| value.to_str().ok());
+    let is_secure = addresses.scheme == "https" || addresses.is_below_localhost();
+    let own = addresses.visitor_origin(&addresses.host);
+    let is_own = match text("sec-fetch-site") {
+        Some(site) => site == "same-origin" || site == "none",
+        None => text("origin").is_none_or(|origin| origin == own),
+    };
+    if is_own || !is_secure || !addresses.is_service {
+        return None;
+    }
+    // A link has no `Origin`. A request with the origin `null` has come by way of an unknown site.
+    let url = text("origin").or(text("referer"))?;
+    let authority = url.strip_prefix(addresses.scheme)?.strip_prefix("://")?.split('/').next()?;
+    Name::from_host(authority.strip_suffix(addresses.suffix.as_str())?)
+}
+
+/// Makes the browser name this service's origin to other origins. Its paths stay as secret as the application wants them.
+fn reveal_origin(headers: &mut HeaderMap) {
+    let policy = match headers.get(header::REFERRER_POLICY).map(HeaderValue::as_bytes) {
+        None | Some(b"same-origin") => "strict-origin-when-cross-origin",
+        Some(b"no-referrer") => "strict-origin",
+        Some(_) => return,
+    };
+    headers.insert(header::REFERRER_POLICY, HeaderValue::from_static(policy));
+}
+
+#[cfg(test)]
+mod tests {
+    use std::net::Ipv6Addr;
+
+    use super::*;
+
+    fn initiator_of(fields: &[(&'static str, &'static str)]) -> Option<String> {
+        let (host, suffix) = ("wiki.club".to_owned(), ".localhost:1".to_owned());
+        let client = Ipv6Addr::UNSPECIFIED;
+        let addresses = Addresses { scheme: "http", host, suffix, is_service: true, client };
+        let mut headers = HeaderMap::new();
+        for (name, value) in fields {
+            headers.insert(*name, HeaderValue::from_static(value));
+        }
+        initiator(&addresses, &headers).map(|name| name.to_host())
+    }
+
+    /// W5 refuses: an origin at another port or scheme, and a hidden origin whatever the referrer is.
+    #[test]
+    fn only_a_page_at_the_gateway_is_an_initiator() {
+        let (site, link) =
+            (("sec-fetch-site", "same-site"), ("referer", "http://id.club.localhost:1/"));
+        assert_eq!(initiator_of(&[site, link]).unwrap(), "id.club");
+        assert_eq!(initiator_of(&[("origin", "http://id.club.localhost:1")]).unwrap(), "id.club");
+        for origin in ["null", "http://id.club.localhost:11", "https://id.club.localhost:1"] {
+            assert_eq!(initiator_of(&[site, link, ("origin", origin)]), None, "{origin}");
+        }
+    }
+}

@@ -1,0 +1,47 @@
+//! `djdns forward`: offers a shared service on a loopback port.
+
+use clap::Args;
+use serde_json::json;
+
+use crate::{
+    cli::{args, context::Context, output},
+    client::{Name, Result},
+    control::shell_word::typed_page,
+};
+
+/// Offer a shared service on a local port.
+///
+/// For databases, games and other TCP programs. The command prints the address, and runs until you stop it. Only your own
+/// programs on this machine can connect. Web pages cannot, so a connection that begins with HTTP or TLS is refused. The
+/// command needs a running daemon.
+#[derive(Args)]
+#[command(after_help = "EXAMPLE\n  djdns forward db.ourclub 5432")]
+pub struct Forward {
+    /// The name of the service
+    #[arg(value_parser = args::name)]
+    name: Name,
+    /// The TCP port at 127.0.0.1 and ::1, or 0 for any free port
+    port: u16,
+}
+
+impl Forward {
+    pub fn run(self, context: &mut Context) -> Result<()> {
+        let forwarding = context.forward(&self.name, self.port)?;
+        let (address, name) = (forwarding.address(), typed_page(&self.name));
+        if context.json {
+            output::print_json(&json!({ "name": self.name.to_string(), "address": address }))?;
+        } else {
+            output::print(&format!("{address}\n"))?;
+        }
+        context.note(format!("your programs reach {name} at this address. Press Ctrl-C to stop"));
+        let mut last = String::new();
+        // A web page can cause the same refusal again and again.
+        for failure in forwarding.failures().map(|failure| failure.to_string()) {
+            if failure != last {
+                context.note(format!("note: {failure}"));
+            }
+            last = failure;
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,33 @@
+//! The sentences about a forwarded port.
+
+use std::fmt::{self, Display, Formatter};
+
+use crate::{control::shell_word::typed_page, features::services::forward::ForwardError};
+
+impl Display for ForwardError {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        match self {
+            ForwardError::Bind(address, error) => write!(
+                f,
+                "cannot listen on {address}: {error}\nChoose another port above 1023, or 0 for any free port"
+            ),
+            ForwardError::UsersUnknown(name) => write!(
+                f,
+                "this system does not tell which user opens a connection, so the port would be open to all users\n\
+                 `djdns pipe {}` reaches the service without a port",
+                typed_page(name)
+            ),
+            ForwardError::OtherUser => write!(
+                f,
+                "a connection was refused, because it is not an open connection of this user"
+            ),
+            ForwardError::Browser(name) => write!(
+                f,
+                "a connection was refused, because it began with HTTP, TLS or WebRTC, as a web page's would\n\
+                 `djdns open {}` opens a web application. Turn TLS off in other programs: djdns encrypts the way",
+                typed_page(name)
+            ),
+            ForwardError::Broken(error) => write!(f, "a connection broke: {error}"),
+        }
+    }
+}
