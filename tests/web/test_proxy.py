@@ -2,12 +2,16 @@
 
 import hashlib
 import http.client
+import ipaddress
 import json
 import os
 import socket
+import socketserver
+import threading
 import urllib.parse
 
 import app
+import frames
 import lab
 
 HOST = "films.ourclub.localhost:8055"
@@ -34,15 +38,34 @@ ATTEMPTS = """
 SUBMIT = """const form = Object.assign(document.createElement("form"), {action: args[0], method: "post"});
             document.body.append(form); setTimeout(() => form.submit())"""
 
+OK, WELCOME = b"HTTP/1.1 200 OK\r\n", b"Content-Length: 7\r\n\r\nwelcome"
+# Responses of old devices that Caddy 2.6 takes.
+UNTIDY = {
+    "folded": OK + b"Server: camera\r\n 1.0\r\n" + WELCOME,
+    "space-before-colon": OK + b"Content-Length : 7\r\n\r\nwelcome",
+    "many-lines": OK + b"Set-Cookie: a=; Max-Age=0\r\n" * 500 + WELCOME,
+    "bare-line-feeds": b"HTTP/1.0 200 OK\nServer: camera\n\nwelcome",
+    "no-reason": b"HTTP/1.1 200\r\n" + WELCOME,
+    "two-spaces": b"HTTP/1.1  200  OK\r\n" + WELCOME,
+    "other-version": b"HTTP/1.2 200 OK\r\n" + WELCOME,
+    "invalid-lines": OK + b"A b: c\r\n: d\r\nE: \1\r\nF: \xfc\r\n" + WELCOME,
+    "length-twice": OK + b"Content-Length: 7\r\n" + WELCOME,
+    "empty-length": OK + b"Content-Length: \r\n\r\nwelcome",
+    "length-and-chunks": OK + b"Content-Length: 3\r\nTransfer-Encoding: chunked\r\n\r\n7 \r\nwelcome\r\n0\r\n\r\n",
+    "chunks-in-1.0": b"HTTP/1.0 200 OK\r\nTransfer-Encoding: chunked\r\n\r\nwelcome",
+    "unasked-continue": b"HTTP/1.1 100 Continue\r\n\r\n" + OK + WELCOME,
+    "bytes-after-the-end": OK + WELCOME + b"\r\n\0",
+}
+
 
 def reply(*headers):
     return "/reply?" + urllib.parse.urlencode(headers)
 
 
-def wait_for_title(browser, title):
+def wait_for_title(browser, title, part="title"):
     def has_title():
         try:
-            return browser.page().title == title
+            return getattr(browser.page(), part) == title
         # The page has changed under the script.
         except lab.browsers.BrowserError:
             return False
@@ -86,12 +109,61 @@ class Proxy(lab.Test):
             # The first visit of a host gets no cookies.
             self.ben.curl(base)
             echo = self.ben.curl(f"{base}/echo/a%2Fb?c=%20", *(f"-H{header}" for header in sent)).json()
-            scheme, host = base.split("://")
+            (scheme, host), client = base.split("://"), echo["headers"]["x-forwarded-for"]
+            self.assertTrue(ipaddress.ip_address(client).is_global, client)
             del echo["headers"]["accept"], echo["headers"]["user-agent"]
             self.assertEqual(echo["path"], "/echo/a%2Fb?c=%20")
             self.assertEqual(echo["headers"], {
-                "host": host, "authorization": "Basic YQ==", "cookie": "a=1", "x-forwarded-for": "192.0.2.1", "x-forwarded-host": host,
-                "x-forwarded-proto": scheme, "forwarded": f'for=192.0.2.1;host="{host}";proto={scheme}'})
+                "host": host, "authorization": "Basic YQ==", "cookie": "a=1", "x-forwarded-for": client, "x-forwarded-host": host,
+                "x-forwarded-proto": scheme, "forwarded": f'for="[{client}]";host="{host}";proto={scheme}'})
+
+    def test_each_machine_has_an_address_of_its_own(self):
+        ann, ben, again = (home.curl(f"{LOCAL}/echo").json()["headers"]["x-forwarded-for"] for home in (self.ann, self.ben, self.ben))
+        self.assertTrue(ann != ben == again, (ann, ben, again))
+
+    def test_untidy_responses_pass(self):
+        responses = {**UNTIDY, "two-lengths": OK + b"Content-Length: 8\r\n" + WELCOME}
+        respond = lambda connection, *_: connection.sendall(responses[connection.recv(65536).split()[1][1:].decode()])
+        with self.ann.network():
+            device = socketserver.TCPServer(("127.0.0.1", 8097), respond)
+        threading.Thread(target=device.serve_forever, daemon=True).start()
+        for place in (8097, "http://localhost:8097"):
+            self.ann.run("share", place, "--at", "open.ourclub", "--no-check")
+            for base in (LOCAL.replace("films", "open"), SECURE.replace("films", "open")):
+                got = {name: self.ben.curl(f"{base}/{name}") for name in responses}
+                self.assertEqual(got.pop("two-lengths").status, 502)
+                self.assertEqual({name: it for name, it in got.items() if (it.text, it.error) != ("welcome", "")}, {}, (place, base))
+
+    def test_https_speaks_both_versions(self):
+        for option, version in (("--http2", "2"), ("--http1.1", "1.1")):
+            done = self.ben.execute("curl", "-sS", option, "-HCookie: a=1", "-w", "\n%{http_version}", f"{SECURE}/echo")
+            self.assertEqual(done.stdout.split("\n")[1], version)
+        headers = self.ben.curl(f"{SECURE}/echo", "-HCookie: a=1", "-HCookie: b=2").json()["headers"]
+        self.assertEqual((headers["host"], headers["cookie"]), ("films.ourclub", "a=1; b=2"))
+        # A browser would send this request if it took one connection for two names.
+        for options in ([], ["--head"]):
+            other = self.ben.curl(SECURE, "-HHost: open.ourclub", *options)
+            self.assertEqual((other.status, other.error), (421, ""))
+        self.assertNotEqual(self.ben.curl(f"{SECURE}/cut").error, "")
+
+    def test_http2_has_websockets_and_a_limit_on_streams(self):
+        connection = frames.Connection(self.ben, "films.ourclub")
+        self.addCleanup(connection.close)
+        self.assertEqual(connection.settings[3], 100)
+        websocket = [(":protocol", "websocket"), ("sec-websocket-version", "13")]
+        for stream, path, origin, opens in ((1, "/echo", SECURE, False), (3, "/socket", "https://a.example", False), (5, "/socket", SECURE, True)):
+            connection.request(stream, "CONNECT", path, *websocket, ("origin", origin), flags=0)
+            self.assertEqual(connection.receive(frames.HEADERS, stream).startswith(frames.OK), opens, stream)
+        connection.send(frames.DATA, 0, 5, b"\x81\x82\0\0\0\0hi")
+        self.assertEqual(connection.receive(frames.DATA, 5), b"\x81\2hi")
+        connection.request(7, "GET", "/echo", ("host", "open.ourclub"))
+        self.assertIn(b"exactly one", connection.receive(frames.DATA, 7))
+        self.app.release.clear()
+        for stream in range(9, 209, 2):
+            connection.request(stream, "GET", "/events")
+        self.assertEqual(connection.receive(frames.RESET, 207), b"\0\0\0\7", "the stream is refused")
+        connection.close()
+        self.app.release.set()
 
     def test_response_headers(self):
         path = reply(("Set-Cookie", "a=1; Domain=ourclub.localhost"), ("Set-Cookie", "b=2"), ("Connection", "X-Hop"), ("X-Hop", "1"),
@@ -161,6 +233,10 @@ class Proxy(lab.Test):
         for browser in self.ben.browsers:
             for base in (LOCAL, SECURE):
                 self.assertEqual(browser.open(base).title, "App", (browser, base))
+                protocol = browser.js("return performance.getEntriesByType('navigation')[0].nextHopProtocol")
+                self.assertEqual(protocol, "h2" if base == SECURE else "http/1.1")
+                many = "return Promise.all(Array.from({length: 120}, async (_, n) => (await fetch(`/echo?${n}`)).status))"
+                self.assertEqual(set(browser.js(many)), {200})
                 self.app.release.clear()
                 self.assertEqual(browser.js(f"const source = window.events = new EventSource('/events'); {next_message}"), "first")
                 browser.js("window.second = new Promise(done => events.onmessage = event => done(event.data))")
@@ -204,6 +280,43 @@ class Proxy(lab.Test):
                 browser.js("setTimeout(() => location = args[0])", base)
                 wait_for_title(browser, "App")
                 self.assertEqual(browser.page().url, f"{lands}/", browser)
+
+    def test_one_login_serves_two_applications(self):
+        share = lambda label, *options, **more: self.ann.execute("djdns", "share", 8096, "--at", f"{label}.ourclub", *options, **more)
+        self.assertIn("cannot be allowed", share("films", "--allow-origin", "www.ff.ct", check=False).stderr)
+        share("films", "--allow-origin", "open.ourclub")
+        share("open", "--allow-origin", "films.ourclub")
+        self.assertEqual(self.ann.json("share", "list")[0]["allowed_origins"], ["open.ourclub."])
+        self.club.approve(share("other", "--allow-origin", "open.ourclub", "-q").stdout.strip())
+        put = "return fetch(args[0], {method: 'PUT'}).then(response => response.text(), () => null)"
+        for browser in self.ben.browsers:
+            for films in (LOCAL, SECURE):
+                login = films.replace("films", "open")
+                back = lambda way: login + reply(("status", 302), ("Location", f"{films}/echo?{way}"))
+                # The application sends the visitor to the login, which knows the visitor already.
+                browser.open(films)
+                browser.js("setTimeout(() => location = args[0])", films + reply(("status", 302), ("Location", back("known"))))
+                wait_for_title(browser, f"{films}/echo?known", "url")
+                self.assertIn("x-forwarded-for", browser.page().text, (browser, films))
+                # The login's form ends with a redirect, or is sent to the application.
+                for action, way in ((back("redirect"), "redirect"), (f"{films}/echo?form", "form")):
+                    browser.open(login + reply(("Referrer-Policy", "no-referrer")))
+                    browser.js(SUBMIT, action)
+                    wait_for_title(browser, f"{films}/echo?{way}", "url")
+                    self.assertIn("x-forwarded-for", browser.page().text, (browser, action))
+                # The login's own CORS headers decide, but only about an origin that its owner allows.
+                permit = login + reply(("Access-Control-Allow-Origin", "*"), ("Access-Control-Allow-Methods", "PUT"))
+                self.assertEqual([browser.js(put, url) for url in (permit, f"{login}/reply")], ["the reply", None], (browser, films))
+                browser.open(films.replace("films", "other"))
+                self.app.requests.clear()
+                self.assertEqual(browser.js(put, permit), None)
+                browser.js(SUBMIT, f"{login}/echo")
+                wait_for_title(browser, "Request from another site")
+                self.assertEqual([request for request in self.app.requests if "favicon" not in request], [], (browser, films))
+        from_films = ["-XPUT", f"-HOrigin: {SECURE}", "-HSec-Fetch-Site: cross-site"]
+        self.assertEqual(self.ben.curl("https://open.ourclub/echo", *from_films).status, 200)
+        share("open")
+        self.assertEqual(self.ben.curl("https://open.ourclub/echo", *from_films).status, 403)
 
 
 lab.main()
