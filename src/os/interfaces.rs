@@ -50,7 +50,7 @@ impl NetworkChanges {
     pub async fn next(&mut self) {
         // The sender only ends with its runtime.
         if self.0.changed().await.is_err() {
-            std::future::pending().await
+            std::future::pending::<()>().await;
         }
     }
 }
