@@ -7,12 +7,15 @@
 //! |---|---|
 //! | `limits` | limits, each with its unit and reason |
 //! | `api`, `calls` | requests and replies as plain data, and the table that pairs them |
+//! | `text` | the sentences of failures and notes |
+//! | `config` | settings |
 //! | `store`, `node` | files, and the state that belongs to a [`Node`] |
 //! | `network`, `dns`, `http`, `peers`, `daemon` | what runs in the daemon |
 //! | `handlers` | the daemon's side of the calls |
 //! | `client` | the methods of [`crate::client::Client`] |
 //! | `cli`, `console`, `console_server`, `mcp` | commands, views and tools |
 //!
+//! The functions and tables here are hooks. Each is named for what the core needs, and calls the features that have a part in it.
 //! `docs/internals/development.md` describes how to add a command.
 
 pub(crate) mod agents;

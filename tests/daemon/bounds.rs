@@ -33,7 +33,7 @@ fn wait_for(what: &str, holds: impl Fn() -> bool) {
 }
 
 /// With default settings only these threads last, and a feature gives back what it has used. The daemon has a network of its
-/// own, in which its default ports are free.
+/// own without a route out, in which its default ports are free.
 #[test]
 #[cfg(not(feature = "portable"))]
 fn a_daemon_at_rest_has_few_threads_and_files() {
@@ -48,10 +48,13 @@ fn a_daemon_at_rest_has_few_threads_and_files() {
 
     /// The main thread answers DNS over TCP. sled has `log flusher` and the seven threads `sled-io-N`.
     const THREADS: [&str; 5] = ["djdns", "log", "log flusher", "mDNS_daemon", "sync"];
-    /// Besides the standard streams and what else the daemon inherits.
-    const FILES: usize = 40;
-    /// Two sockets with a duplicate each, and a runtime.
-    const FILES_PER_DNS_WORKER: usize = 8;
+    /// Besides the standard streams and what else the daemon inherits. docs/reference/measured.md lists them.
+    const FILES: usize = 36;
+    /// Two sockets and a runtime.
+    const FILES_PER_DNS_WORKER: usize = 6;
+    /// `$0` is `ip`.
+    const NETWORK: &str = r#"for step in "link set lo up" "link add lan up type veth peer name other" \
+        "link set other up" "address add 192.168.77.2/24 dev lan"; do "$0" $step || exit; done; exec "$@""#;
 
     let processors = std::thread::available_parallelism().map_or(1, usize::from);
     let dns_workers = processors.min(djdns::limits::DNS_WORKERS_MAX);
@@ -68,7 +71,7 @@ fn a_daemon_at_rest_has_few_threads_and_files() {
 
     let mut command = home.program(&tool("unshare"));
     command
-        .args(["--net", "sh", "-c", "\"$0\" link set lo up && exec \"$@\""])
+        .args(["--net", "sh", "-c", NETWORK])
         .arg(tool("ip"))
         .arg(program());
     command.args(["serve", "--upstream", NO_UPSTREAM, "--data-dir"]).arg(home.data_dir());
@@ -153,7 +156,7 @@ fn a_daemon_out_of_descriptors_goes_on_answering() {
     assert_eq!(resolver.addresses("localhost."), [Ipv4Addr::LOCALHOST]);
 }
 
-/// Forwarded queries at their limit need more descriptors than the usual soft limit.
+/// Forwarded queries at their limit need more descriptors than the default soft limit.
 #[test]
 fn the_limit_on_open_files_is_raised_to_the_hard_one() {
     let home = Home::new();
