@@ -33,7 +33,6 @@ pub(crate) mod relay;
 pub mod resolv_conf;
 pub mod resolved_conf;
 pub mod settings;
-pub(crate) mod sites;
 pub mod size;
 pub mod system_dns;
 pub(crate) mod time_servers;
@@ -43,13 +42,13 @@ pub(crate) mod unused;
 pub mod upstream;
 pub mod validate;
 pub mod watch;
-pub(crate) mod web;
 
 #[doc(hidden)]
 pub use {errors as words, validate as reach};
 
 use crate::{
     dns::{Upstream, access::Prefix, transfer::Rules},
+    features,
     os::platform::Platform,
     page::{apex::Nameservers, name::Name},
     text_file,
@@ -144,6 +143,14 @@ pub enum ConfigError {
     NoHome(&'static str, &'static str),
 }
 
+/// A feature's setting, as `djdns config show` lists it.
+pub(crate) struct SettingRow {
+    pub name: String,
+    pub value: Vec<String>,
+    /// Whether the file has the setting. Otherwise the value is the default.
+    pub is_set: bool,
+}
+
 impl Config {
     /// The rules for zone transfers; `None` if they are off. Reads the secret.
     ///
@@ -235,7 +242,9 @@ impl Config {
         let mut table = DeTable::parse(text).map_err(refused)?;
         // These settings are no fields of the released types, and are parsed separately.
         table.get_mut().remove(http_names::NAME);
-        table.get_mut().remove(web::NAME);
+        for name in features::Settings::NAMES {
+            table.get_mut().remove(*name);
+        }
         if let Some(DeValue::Table(peers)) = table.get_mut().get_mut("peers").map(Spanned::get_mut)
         {
             for name in relay::NAMES.into_iter().chain([public_address::NAME, light::NAME]) {
@@ -245,8 +254,8 @@ impl Config {
         if let Some(DeValue::Table(content)) =
             table.get_mut().get_mut("content").map(Spanned::get_mut)
         {
-            for name in sites::NAMES {
-                content.remove(name);
+            for name in features::Settings::CONTENT_NAMES {
+                content.remove(*name);
             }
         }
         for section in ["rules", "overrides"] {
@@ -256,9 +265,8 @@ impl Config {
         PublicAddress::in_text(text).map_err(refused)?;
         relay::RelaySettings::parse(text).map_err(refused)?;
         light::parse(text).map_err(refused)?;
-        sites::SiteSettings::parse(text).map_err(refused)?;
+        features::Settings::parse(text).map_err(refused)?;
         http_names::parse(text).map_err(refused)?;
-        web::parse(text).map_err(refused)?;
         config.contradiction(&places).map_or(Ok(Config { rules, overrides, ..config }), fault)
     }
 

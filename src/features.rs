@@ -48,7 +48,7 @@ use crate::{
     },
     cli::context::{Context, commands},
     client::Result as ClientResult,
-    config::{self, door::HttpListen},
+    config::{self, Config, ConfigError, SettingRow, door::HttpListen},
     control::{
         request::{Answer, Failure, Request},
         running::ContentStats,
@@ -255,6 +255,49 @@ pub(crate) mod client {
     pub use super::updates::api::{NewSecret, UpdateSecret};
 }
 
+/// The settings of features. They are no fields of [`Config`], which is released.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct Settings {
+    sites: sites::config::SiteSettings,
+    web: Option<HttpListen>,
+}
+
+impl Settings {
+    /// Their names at the top of the file, and in `[content]`.
+    pub(crate) const NAMES: &[&str] = &[gateway::config::NAME];
+    pub(crate) const CONTENT_NAMES: &[&str] = &sites::config::NAMES;
+
+    pub(crate) fn parse(text: &str) -> Result<Settings, toml::de::Error> {
+        let sites = sites::config::SiteSettings::parse(text)?;
+        Ok(Settings { sites, web: gateway::config::parse(text)? })
+    }
+
+    /// Reads them from the file of a configuration.
+    pub(crate) fn load(config: &Config) -> Result<Settings, ConfigError> {
+        config::file::load_settings(config, Settings::parse)
+    }
+
+    /// Applies them. Returns the names of the changes, for the message of a reload.
+    pub(crate) fn apply(&self, node: &Node) -> Vec<&'static str> {
+        Vec::from_iter(node.set_site_settings(self.sites).then_some("the limits of sites"))
+    }
+
+    /// The settings that differ from those of the start, and need a restart.
+    pub(crate) fn pending(&self, at_start: &Settings) -> Vec<&'static str> {
+        Vec::from_iter((self.web != at_start.web).then_some(gateway::config::NAME))
+    }
+
+    /// The rows of [`Settings::NAMES`].
+    pub(crate) fn rows(&self, config: &Config) -> Vec<SettingRow> {
+        vec![gateway::config::row(self.web, config.http.unwrap_or_default())]
+    }
+
+    /// The rows of [`Settings::CONTENT_NAMES`].
+    pub(crate) fn content_rows(&self) -> Vec<SettingRow> {
+        self.sites.rows()
+    }
+}
+
 /// The state that features keep in a [`Node`].
 pub(crate) struct State {
     agents: agents::node::AgentState,
@@ -444,7 +487,8 @@ impl Sockets {
         problems: &mut Vec<Problem>,
     ) -> anyhow::Result<Sockets> {
         let players = music::daemon::bind(options.config.content.door(), access, problems);
-        let web = config::web::addresses(web.or(config::web::load(&options.config)?), options.http);
+        let web =
+            gateway::config::addresses(web.or(Settings::load(&options.config)?.web), options.http);
         let web = gateway::daemon::bind(&web, access, problems)?;
         let default_players = players.as_ref().err().cloned();
         Ok(Sockets { players: players.ok().flatten(), default_players, web })

@@ -24,6 +24,7 @@ use crate::{
         transfer::KeyName,
     },
     daemon::certificate,
+    features,
     limits::CONTENT_STORE_BYTES,
     system,
     util::plural::texts,
@@ -151,10 +152,10 @@ fn report(
     row("http", vec![config.http.unwrap_or_default().to_string()], &origin(config.http.is_some()));
     let names = config::http_names::load(config).unwrap_or_default();
     row(config::http_names::NAME, names.clone(), &origin(!names.is_empty()));
-    let web = config::web::load(config).unwrap_or_default();
-    let addresses = config::web::addresses(web, config.http.unwrap_or_default());
-    let addresses = if addresses.is_empty() { vec!["off".to_owned()] } else { texts(&addresses) };
-    row(config::web::NAME, addresses, &origin(web.is_some()));
+    let of_features = features::Settings::load(config).unwrap_or_default();
+    for setting in of_features.rows(config) {
+        row(&setting.name, setting.value, &origin(setting.is_set));
+    }
     row("query-log", vec![config.query_log.to_string()], &origin(config.query_log));
     let peers = &config.peers;
     let listen = peers.listen.clone().unwrap_or_default();
@@ -194,13 +195,9 @@ fn report(
         let size = size.filter(|size| size.0 > 0).map(|size| size_words(size.0));
         row(setting, size.into_iter().collect(), &origin(set.is_some()));
     }
-    let sites = config::sites::SiteSettings::load(config).unwrap_or_default();
-    for (name, bytes, is_set) in sites.sizes() {
-        let size = (bytes > 0).then(|| size_words(bytes));
-        row(&format!("content.{name}"), size.into_iter().collect(), &origin(is_set));
+    for setting in of_features.content_rows() {
+        row(&setting.name, setting.value, &origin(setting.is_set));
     }
-    let other_hosts = vec![sites.allows_other_hosts().to_string()];
-    row("content.sites-other-hosts", other_hosts, &origin(sites.sites_other_hosts.is_some()));
     let transfer = &config.transfer;
     let of_key = |text: Option<String>| text.into_iter().collect::<Vec<_>>();
     let key = of_key(transfer.key.as_ref().map(KeyName::called));

@@ -18,7 +18,7 @@ use crate::{
         calls::{self, Call},
         error::action::ActionError,
     },
-    config::{self, Config, paths, sites::SiteSettings},
+    config::{self, Config, paths},
     control::{
         client::{self, Client as Connection},
         report::Status,
@@ -26,7 +26,7 @@ use crate::{
         server::Session,
         socket_path,
     },
-    daemon,
+    daemon, features,
     limits::{BEACON_RECORD_LETTERS, CONTROL_SILENCE, PEERS_PORT},
     node::{self, Node},
     os::platform::Platform,
@@ -415,7 +415,7 @@ impl Client {
     fn direct(&self, node: &Arc<Node>) -> Link {
         if let Ok(config) = self.config() {
             node.set_content_max(config.content.bytes_max());
-            node.set_site_settings(SiteSettings::load(&config).unwrap_or_default());
+            features::Settings::load(&config).unwrap_or_default().apply(node);
         }
         for notice in node.notices_beside_damage() {
             self.hint(notice);

@@ -191,7 +191,7 @@ pub fn plain(message: &str, text: &str, line: usize) -> String {
             ),
             Some("content") => unknown_among(
                 unknown,
-                &[&CONTENT[..], &super::sites::NAMES].concat(),
+                &[&CONTENT[..], crate::features::Settings::CONTENT_NAMES].concat(),
                 "setting of [content]",
             ),
             Some("transfer") => unknown_among(unknown, &TRANSFER, "setting of [transfer]"),

@@ -11,7 +11,7 @@ use super::{Config, ConfigError, line};
 use crate::{limits::CONFIG_BYTES_MAX, os::file_system, system::path_error, text_file};
 
 /// Reads settings for which the released [`Config`] has no field. Without a configuration file they have their defaults.
-pub(super) fn load_settings<T: Default>(
+pub(crate) fn load_settings<T: Default>(
     config: &Config,
     parse: fn(&str) -> Result<T, toml::de::Error>,
 ) -> Result<T, ConfigError> {

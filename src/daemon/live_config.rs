@@ -31,7 +31,6 @@ use crate::{
         public_address::{PublicAddress, PublicAddressSetting},
         relay::RelaySettings,
         settings::Settings,
-        sites::SiteSettings,
         system_dns, time_servers,
         transfer::TransferError,
         watch::{Change, Watch, Watcher},
@@ -147,7 +146,7 @@ impl LiveConfig {
             node.await_hosts_file();
         }
         node.set_network_zones(&settings.network_zones);
-        node.set_site_settings(SiteSettings::load(&config)?);
+        features::Settings::load(&config)?.apply(node);
         node.allow_light_copies(light::load(&config)?.unwrap_or(true));
         let http_names = ProxyNames::default();
         http_names.set(http_names::load(&config)?);
@@ -198,7 +197,7 @@ impl LiveConfig {
         let config = Config::load(file.as_deref(), &|name| env::var_os(name))?;
         let public_address = PublicAddress::load(&config)?;
         let relay = RelaySettings::load(&config)?;
-        let sites = SiteSettings::load(&config)?;
+        let of_features = features::Settings::load(&config)?;
         let allows_light = light::load(&config)?.unwrap_or(true);
         let http_names = http_names::load(&config)?;
         let mut state = self.state();
@@ -207,7 +206,7 @@ impl LiveConfig {
         // The file of the secret may have new contents.
         let rules = config.transfer_rules()?;
         let mut reloaded = compare(&state.config, &config);
-        reloaded.restart.extend(self.start.changed_web(&config));
+        reloaded.restart.extend(self.start.pending_of_features(&config));
         if self.refresh_certificate(&config)? {
             reloaded.changed.push("the certificate");
         }
@@ -248,9 +247,7 @@ impl LiveConfig {
             }
         }
         self.node.set_content_max(config.content.bytes_max());
-        if self.node.set_site_settings(sites) {
-            reloaded.changed.push("the limits of sites");
-        }
+        reloaded.changed.extend(of_features.apply(&self.node));
         if let Some(peers) = self.running_peers() {
             peers.transfers().set_rates(config.content.rates());
             peers.set_relay_limits(relay.limits());
@@ -393,7 +390,7 @@ impl LiveConfig {
     fn check_unused(&self, config: &Config) {
         let Some(running) = self.daemon.get() else { return };
         let mut pending = compare(&self.start.config, config).restart;
-        pending.extend(self.start.changed_web(config));
+        pending.extend(self.start.pending_of_features(config));
         running.unused.store(Arc::new(self.start.check(config, &pending)));
     }
 

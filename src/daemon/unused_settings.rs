@@ -7,7 +7,8 @@ use std::{env, net::SocketAddr};
 use super::ServeOptions;
 use crate::{
     api::problem::SettingProblem,
-    config::{Config, door::HttpListen, unused, web},
+    config::{Config, door::HttpListen, unused},
+    features,
     node::Node,
     page::name::Name,
 };
@@ -15,8 +16,7 @@ use crate::{
 /// The options with which a daemon was started. A reload changes none of it.
 pub(super) struct Start {
     pub config: Config,
-    /// The setting `web`, which is no field of `config`.
-    web: Option<HttpListen>,
+    features: features::Settings,
     /// Whether other machines can reach a listener for clients.
     is_reachable: bool,
     is_encrypted: bool,
@@ -41,16 +41,16 @@ impl Start {
         let peers = options.peers.iter().filter_map(unused::contact);
         Start {
             config: options.config.clone(),
-            web: web::load(&options.config).unwrap_or_default(),
+            features: features::Settings::load(&options.config).unwrap_or_default(),
             is_reachable: listeners.any(|address| !address.ip().to_canonical().is_loopback()),
             is_encrypted: !options.encrypted.is_empty(),
             problems: peers.map(|error| SettingProblem::PeerArgument { error }).collect(),
         }
     }
 
-    /// The name of the setting `web`, if it has changed since the start.
-    pub fn changed_web(&self, config: &Config) -> Option<&'static str> {
-        web::load(config).is_ok_and(|web| web != self.web).then_some(web::NAME)
+    /// The settings of features that have changed since the start, and need a restart.
+    pub fn pending_of_features(&self, config: &Config) -> Vec<&'static str> {
+        features::Settings::load(config).map(|now| now.pending(&self.features)).unwrap_or_default()
     }
 
     /// Checks a configuration that was just read. `pending` are its changed settings that need a restart.

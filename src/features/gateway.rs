@@ -6,6 +6,7 @@ pub(crate) mod api;
 pub(crate) mod calls;
 #[warn(missing_docs)]
 pub(crate) mod client;
+pub(crate) mod config;
 pub(crate) mod console;
 pub(crate) mod daemon;
 pub(crate) mod dns;

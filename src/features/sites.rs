@@ -14,6 +14,7 @@ pub(crate) mod changes;
 pub(crate) mod cli;
 #[warn(missing_docs)]
 pub(crate) mod client;
+pub(crate) mod config;
 pub(crate) mod console;
 pub(crate) mod console_server;
 pub(crate) mod daemon;

@@ -10,11 +10,11 @@ use tokio::sync::Notify;
 
 use super::{
     Manifest, Part,
+    config::SiteSettings,
     retention::{self, Listed, Priority, Version},
     store::{PartStore, SiteStoreError, decode_versions},
 };
 use crate::{
-    config::sites::SiteSettings,
     control::request::Failure,
     features::music::node::Listing,
     governance::{Governance, State, operation::Register},

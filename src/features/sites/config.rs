@@ -1,11 +1,16 @@
 //! The settings of `[content]` for sites: their disk space (W1), and whether they may load from other hosts (W2).
 //!
-//! They are read separately from [`Config`], whose fields are part of the library's released interface.
+//! They are read separately from `Config`, whose fields are part of the library's released interface.
 
 use serde::Deserialize;
 
-use super::{Config, ConfigError, file, size::Size};
-use crate::limits::MIB;
+use crate::{
+    config::{
+        SettingRow,
+        size::{Size, size_words},
+    },
+    limits::MIB,
+};
 
 /// Disk space for all sites, unless it is configured (choice: two versions of the largest site).
 const SITE_STORE_BYTES: u64 = 4096 * MIB as u64;
@@ -13,7 +18,7 @@ const SITE_STORE_BYTES: u64 = 4096 * MIB as u64;
 const SITE_HOST_BYTES: u64 = 512 * MIB as u64;
 
 /// The names of these settings.
-pub(super) const NAMES: [&str; 3] = ["sites-max-size", "sites-host-size", "sites-other-hosts"];
+pub(crate) const NAMES: [&str; 3] = ["sites-max-size", "sites-host-size", "sites-other-hosts"];
 
 /// The settings, as far as they are written.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize)]
@@ -21,7 +26,7 @@ pub(super) const NAMES: [&str; 3] = ["sites-max-size", "sites-host-size", "sites
 pub(crate) struct SiteSettings {
     sites_max_size: Option<Size>,
     sites_host_size: Option<Size>,
-    pub sites_other_hosts: Option<bool>,
+    sites_other_hosts: Option<bool>,
 }
 
 #[derive(Deserialize)]
@@ -31,17 +36,24 @@ struct File {
 }
 
 impl SiteSettings {
-    /// Reads the settings from the file of a configuration.
-    pub(crate) fn load(config: &Config) -> Result<SiteSettings, ConfigError> {
-        file::load_settings(config, SiteSettings::parse)
-    }
-
-    pub(super) fn parse(text: &str) -> Result<SiteSettings, toml::de::Error> {
+    pub(crate) fn parse(text: &str) -> Result<SiteSettings, toml::de::Error> {
         toml::from_str::<File>(text).map(|file| file.content)
     }
 
+    /// The rows for `djdns config show`.
+    pub(crate) fn rows(&self) -> Vec<SettingRow> {
+        let row =
+            |name, value, is_set| SettingRow { name: format!("content.{name}"), value, is_set };
+        let mut rows = Vec::from(self.sizes().map(|(name, bytes, is_set)| {
+            row(name, Vec::from_iter((bytes > 0).then(|| size_words(bytes))), is_set)
+        }));
+        let other_hosts = vec![self.allows_other_hosts().to_string()];
+        rows.push(row(NAMES[2], other_hosts, self.sites_other_hosts.is_some()));
+        rows
+    }
+
     /// Each limit: its name, its value or 0 for none, and whether it is written.
-    pub(crate) fn sizes(&self) -> [(&'static str, u64, bool); 2] {
+    fn sizes(&self) -> [(&'static str, u64, bool); 2] {
         let row = |at: usize, set: Option<Size>, default| {
             (NAMES[at], set.map_or(default, |size| size.0), set.is_some())
         };
@@ -77,7 +89,7 @@ impl SiteSettings {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::config::EXAMPLE;
+    use crate::config::{Config, EXAMPLE};
 
     #[test]
     fn the_limits_of_sites_are_settings_of_content() {

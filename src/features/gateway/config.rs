@@ -1,12 +1,12 @@
 //! The setting `web`: the address at which the gateway serves `NAME.localhost` (W2).
 //!
-//! It is read separately from [`Config`], whose fields are part of the library's released interface.
+//! It is read separately from `Config`, whose fields are part of the library's released interface.
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 
 use serde::Deserialize;
 
-use super::{Config, ConfigError, door::HttpListen, file};
+use crate::config::{SettingRow, door::HttpListen};
 
 /// The name of the setting.
 pub(crate) const NAME: &str = "web";
@@ -26,12 +26,14 @@ pub(crate) fn addresses(web: Option<HttpListen>, http: HttpListen) -> Vec<Socket
     }
 }
 
-/// Reads the setting from the file of a configuration.
-pub(crate) fn load(config: &Config) -> Result<Option<HttpListen>, ConfigError> {
-    file::load_settings(config, parse)
+/// The row for `djdns config show`.
+pub(crate) fn row(web: Option<HttpListen>, http: HttpListen) -> SettingRow {
+    let addresses: Vec<String> = addresses(web, http).iter().map(ToString::to_string).collect();
+    let value = if addresses.is_empty() { vec![HttpListen::Off.to_string()] } else { addresses };
+    SettingRow { name: NAME.to_owned(), value, is_set: web.is_some() }
 }
 
-pub(super) fn parse(text: &str) -> Result<Option<HttpListen>, toml::de::Error> {
+pub(crate) fn parse(text: &str) -> Result<Option<HttpListen>, toml::de::Error> {
     #[derive(Deserialize)]
     struct File {
         web: Option<HttpListen>,
@@ -42,6 +44,7 @@ pub(super) fn parse(text: &str) -> Result<Option<HttpListen>, toml::de::Error> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::config::Config;
 
     #[test]
     fn http_off_turns_only_the_default_off() {
