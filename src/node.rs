@@ -10,6 +10,7 @@ use std::{
     mem::{self, ManuallyDrop},
     path::{Path, PathBuf},
     sync::{Arc, Mutex, MutexGuard, OnceLock},
+    time::Duration,
 };
 
 use arc_swap::ArcSwap;
@@ -30,8 +31,10 @@ use seal_time::ClockState;
 use state::{PageState, State};
 
 use crate::{
-    api::error::seal::SealError,
-    api::problem::{Problem, StorageProblem},
+    api::{
+        error::seal::SealError,
+        problem::{Problem, StorageProblem},
+    },
     beacon::Verified,
     control::request::Failure,
     dns::{Trouble, View},
@@ -43,7 +46,7 @@ use crate::{
     page::name::Owner,
     store::{Notice, Record, Store, StoreError, files},
     system,
-    time::Timestamp,
+    time::{Tick, Timestamp},
     util::mutex::lock,
 };
 
@@ -177,7 +180,7 @@ pub struct Node {
     /// The results of lookups in the logs. Lock nothing else while this is locked.
     log_lookups: Mutex<log::lookups::Lookups>,
     /// When the node was opened, in milliseconds of the monotonic clock.
-    pub(crate) opened_at: u64,
+    pub(crate) opened_at: Tick,
 }
 
 /// How much is read when a data directory is opened.
@@ -301,7 +304,7 @@ impl Node {
         };
         let (policies, damaged) = FollowPolicies::load(&store)?;
         notices.extend(damaged.map(NodeNotice::from));
-        let opened_at = (env.ticks)();
+        let opened_at = Tick((env.ticks)());
         let (last_queried, damaged) = LastQueried::open(&store, opened_at);
         notices.extend(damaged.map(NodeNotice::from));
         let (seal_clock, damaged) = seal_time::open(&store, &env);
@@ -464,8 +467,13 @@ impl Node {
     }
 
     /// Milliseconds of the monotonic clock.
-    pub(crate) fn ticks(&self) -> u64 {
-        (self.env.ticks)()
+    pub(crate) fn tick(&self) -> Tick {
+        Tick((self.env.ticks)())
+    }
+
+    /// The time since the node was opened.
+    pub(crate) fn uptime(&self) -> Duration {
+        self.tick().since(self.opened_at)
     }
 
     /// Milliseconds since 1970 (UTC), by this node's clock.
@@ -564,7 +572,7 @@ impl Node {
 
     /// Puts a stored page into the state, in place of its older version.
     pub(crate) fn put(&self, state: &mut State, page: Governance) {
-        state.directory.put(page.page().id(), page.page().name(), self.ticks());
+        state.directory.put(page.page().id(), page.page().name(), self.tick());
         self.compare_journal(state, &page);
         state.history.note_change(page.page().id());
         let held = state.of(&page.page().id());

@@ -1,11 +1,14 @@
 //! Stores the proposals and votes of each open height, so that they reach nodes that are met after a restart (S9).
 
+use std::time::Duration;
+
 use super::{Node, State, sentence, state::PageState};
 use crate::{
     governance::height::{OpenHeight, carried::Revision},
     id::Id,
     limits::CARRIED_BYTES_PER_SECOND,
     store::page_files::PageFile,
+    time::Tick,
 };
 
 /// The contents of a page's file `carried`.
@@ -57,10 +60,10 @@ impl Node {
         content.map_or(0, |content| content.len())
     }
 
-    /// Stores what has changed on all pages, unless a large file was written just before `ticks`. Most heights are
+    /// Stores what has changed on all pages, unless a large file was written just before `now`. Most heights are
     /// sealed between two calls, and are not stored here.
-    pub(super) fn store_all_carried(&self, state: &mut State, ticks: u64) {
-        for (id, held) in state.pages.iter_mut().filter(|(_, held)| held.carried_pause <= ticks) {
+    pub(super) fn store_all_carried(&self, state: &mut State, now: Tick) {
+        for (id, held) in state.pages.iter_mut().filter(|(_, held)| held.carried_pause <= now) {
             let Some(page) = &held.governance else { continue };
             let height = held.height.as_ref().filter(|height| height.is_above(page));
             // A height is dropped after a failed write, and then opened again from this file.
@@ -69,7 +72,7 @@ impl Node {
             if height.is_some() || !is_open {
                 let seconds =
                     self.store_carried(&mut held.carried, id, height) / CARRIED_BYTES_PER_SECOND;
-                held.carried_pause = ticks.saturating_add(seconds as u64 * 1000);
+                held.carried_pause = now + Duration::from_secs(seconds as u64);
             }
         }
     }
@@ -77,8 +80,8 @@ impl Node {
     /// Stores what is otherwise stored within a second. For a daemon that stops.
     pub(crate) fn store_pending_carried(&self) {
         let mut state = self.state();
-        state.pages.values_mut().for_each(|held| held.carried_pause = 0);
-        self.store_all_carried(&mut state, self.ticks());
+        state.pages.values_mut().for_each(|held| held.carried_pause = Tick::START);
+        self.store_all_carried(&mut state, self.tick());
         self.store_all_heard(&mut state);
     }
 }

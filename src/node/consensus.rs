@@ -11,8 +11,10 @@ use super::{
     sentence,
 };
 use crate::{
-    api::error::seal::SealError,
-    api::problem::{HeldBack, Problem, ProblemKind},
+    api::{
+        error::seal::SealError,
+        problem::{HeldBack, Problem, ProblemKind},
+    },
     governance::{
         Governance,
         height::{Clocks, News, OpenHeight, OpenRounds, Stepped},
@@ -24,6 +26,7 @@ use crate::{
     key::PublicKey,
     limits::{ANSWER_BYTES_MAX, REQUEST_BYTES_MAX, SEAL_LOOK_INTERVAL},
     store::{Vote, page_files::PageFile},
+    time::Tick,
 };
 
 /// Nodes with contradicting votes that are remembered of each page (choice: a few lines of a report).
@@ -43,7 +46,7 @@ impl Node {
         let Some(page) = state.page(id).cloned() else { return false };
         let Some(mut height) = self.take_height(state, &page) else { return false };
         self.recall_votes(state, &page, &mut height);
-        let clocks = Clocks { unix: self.seal_time(&page, now), ticks: self.ticks() };
+        let clocks = Clocks { unix: self.seal_time(&page, now), ticks: self.tick().0 };
         let held = state.of(id);
         held.online = held.online_now(Clocks { unix: now, ..clocks });
         if held.peers.is_tracked {
@@ -56,7 +59,7 @@ impl Node {
         let behind = is_alone.then(|| self.behind_problem(state, &page)).flatten();
         let is_delayed = || behind.is_some() || self.must_wait_to_seal(id);
         match is_due && power > 0 && !(is_alone && is_delayed()) {
-            true => height.start(self.ticks()),
+            true => height.start(self.tick().0),
             false if page.check_ready(clocks.unix) == Err(Unready::Nothing) => {
                 height.rest();
             }
@@ -250,8 +253,9 @@ impl Node {
         let held = state.pages.get_mut(id)?;
         let open = held.open_rounds(now.unix)?;
         let is_stalled = held.height.as_ref().is_some_and(OpenHeight::is_stalled);
-        let is_signal_due = held.peers.take_signal(is_stalled, now.ticks);
-        let wake_at = open.wake_at.min(held.peers.wake_at(now.ticks).unwrap_or(u64::MAX));
+        let is_signal_due = held.peers.take_signal(is_stalled, Tick(now.ticks));
+        let wake_at =
+            open.wake_at.min(held.peers.wake_at(Tick(now.ticks)).unwrap_or(Tick::NEVER).0);
         if is_signal_due {
             self.signal_online(&mut state, id, now.unix);
         }
@@ -286,7 +290,7 @@ impl Node {
     }
 
     fn round_clocks(&self) -> Clocks {
-        Clocks { unix: self.now(), ticks: self.ticks() }
+        Clocks { unix: self.now(), ticks: self.tick().0 }
     }
 
     /// Whether a peer lacks something about a page's next seal.

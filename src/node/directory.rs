@@ -11,6 +11,7 @@ use crate::{
     key::{PublicKey, RawKey},
     limits::{NODES_SOUGHT_FOR, PEOPLE_TOLD_MAX},
     page::name::Name,
+    time::Tick,
 };
 
 /// The pages by name, the new pages, and the names of participants.
@@ -20,8 +21,8 @@ pub(crate) struct Directory {
     by_name: BTreeSet<(Name, Id)>,
     /// Pages that were added less than [`NODES_SOUGHT_FOR`] ago.
     new_pages: OrdSet<Id>,
-    /// The same pages, oldest first, with the time in milliseconds of the monotonic clock.
-    arrivals: VecDeque<(u64, Id)>,
+    /// The same pages, oldest first, with the time of their arrival.
+    arrivals: VecDeque<(Tick, Id)>,
     /// The names that participants give themselves, and on which page.
     people: BTreeSet<(RawKey, String, Id)>,
     /// Pages that have changed since their participants' names were read.
@@ -36,14 +37,14 @@ struct Listed {
 
 impl Directory {
     /// Notes a new or changed page.
-    pub fn put(&mut self, id: Id, name: &Name, ticks: u64) {
+    pub fn put(&mut self, id: Id, name: &Name, now: Tick) {
         self.changed.insert(id);
-        self.expire(ticks);
+        self.expire(now);
         if let Entry::Vacant(entry) = self.pages.entry(id) {
             entry.insert(Listed { name: name.clone(), people: Vec::new() });
             self.by_name.insert((name.clone(), id));
             self.new_pages.insert(id);
-            self.arrivals.push_back((ticks, id));
+            self.arrivals.push_back((now, id));
         }
     }
 
@@ -64,9 +65,9 @@ impl Directory {
         rest.take_while(move |(other, _)| other == name).map(|(_, id)| id)
     }
 
-    fn expire(&mut self, ticks: u64) {
+    fn expire(&mut self, now: Tick) {
         while let Some((since, id)) = self.arrivals.front()
-            && ticks.saturating_sub(*since) >= NODES_SOUGHT_FOR.as_millis() as u64
+            && now.since(*since) >= NODES_SOUGHT_FOR
         {
             self.new_pages.remove(id);
             self.arrivals.pop_front();
@@ -97,7 +98,7 @@ impl Node {
     /// The nodes of their participants may not be connected yet.
     pub(crate) fn new_pages(&self) -> OrdSet<Id> {
         let directory = &mut self.state().directory;
-        directory.expire(self.ticks());
+        directory.expire(self.tick());
         directory.new_pages.clone()
     }
 
@@ -131,7 +132,7 @@ mod tests {
         let (club, ann) = (Name::parse("club").unwrap(), RawKey([7; 32]));
         let mut directory = Directory::default();
         for (id, name) in [(one, "ann"), (two, "anna")] {
-            directory.put(id, &club, 0);
+            directory.put(id, &club, Tick::START);
             directory.set_people(&id, vec![(ann, name.to_owned())]);
         }
         assert!(directory.named(&club).eq([&one, &two]));
@@ -151,7 +152,7 @@ mod tests {
         let (id, limit) = (Id::ZERO, NODES_SOUGHT_FOR.as_millis() as u64);
         let mut directory = Directory::default();
         for (ticks, is_new) in [(5, true), (4 + limit, true), (5 + limit, false)] {
-            directory.put(id, &Name::root(), ticks);
+            directory.put(id, &Name::root(), Tick(ticks));
             assert_eq!(directory.new_pages.contains(&id), is_new, "{ticks}");
         }
     }

@@ -25,7 +25,7 @@ use crate::{
     control::names::Scope,
     limits::{FOLLOW_ABSENCE, FOLLOW_RETRY, FOLLOW_TTL_SECONDS},
     page::{change::Change, entry::RecordSets, name::Name, record::RecordType},
-    time::millis,
+    time::Tick,
     util::{mutex::lock, octets},
 };
 
@@ -49,22 +49,26 @@ impl Follower {
     }
 }
 
-/// Since when the IPv4 and the IPv6 address of a scope are missing while the other address is not, in ticks.
+/// Since when the IPv4 and the IPv6 address of a scope are missing while the other address is not.
 #[derive(Default)]
-struct Absence([Option<u64>; 2]);
+struct Absence([Option<Tick>; 2]);
 
 impl Absence {
     /// Returns the addresses to publish, in which a short absence counts as unknown, and the time until that changes.
-    fn settle(&mut self, mut readings: [Reading; 2], now: u64) -> ([Reading; 2], Option<Duration>) {
+    fn settle(
+        &mut self,
+        mut readings: [Reading; 2],
+        now: Tick,
+    ) -> ([Reading; 2], Option<Duration>) {
         let has_address = readings.iter().any(|reading| reading.known().is_some());
         let mut left = None;
         for (reading, since) in readings.iter_mut().zip(&mut self.0) {
             let is_absent = *reading == Reading::Absent;
             *since = (is_absent && has_address).then(|| since.unwrap_or(now));
-            let end = since.map(|since| since + millis(FOLLOW_ABSENCE));
+            let end = since.map(|since| since + FOLLOW_ABSENCE);
             if is_absent && end.is_none_or(|end| now < end) {
                 *reading = Reading::Unknown;
-                left = end.map(|end| Duration::from_millis(end - now));
+                left = end.map(|end| end.since(now));
             }
         }
         (readings, left)
@@ -76,7 +80,7 @@ impl Absence {
 /// Returns the time after which it has to be called again, even if no address changes.
 pub(crate) fn follow(node: &Node, gather: &dyn Fn() -> Evidence) -> Option<Duration> {
     let mut absences = lock(&node.follower.absences);
-    let (evidence, now) = (gather(), node.ticks());
+    let (evidence, now) = (gather(), node.tick());
     let present = evidence.addresses();
     let has_lost = addresses::note(node, &present, &evidence.interfaces);
     let public = absences[0].settle(present.public, now);

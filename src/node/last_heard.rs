@@ -8,6 +8,7 @@ use crate::{
     limits::{HEARD_CONNECTED_MIN, HEARD_LISTENED_MIN},
     store::page_files::PageFile,
     sync::last_heard::{LastHeard, Request, read_response},
+    time::Timestamp,
 };
 
 impl Node {
@@ -19,7 +20,8 @@ impl Node {
     /// Whether this node has listened long enough, since it started or woke up, to call other nodes of a page lost.
     pub(crate) fn has_listened(&self, id: &Id) -> bool {
         let (awake, now) = (self.clock_steady_for(), self.now());
-        let connected = self.state().pages.get(id).map(|held| held.peers.connected_for(now));
+        let connected =
+            self.state().pages.get(id).map(|held| held.peers.connected_for(Timestamp(now)));
         awake >= HEARD_LISTENED_MIN
             || awake.min(connected.unwrap_or_default()) >= HEARD_CONNECTED_MIN
     }

@@ -9,21 +9,21 @@ use crate::{
     governance::{attestations::Attestations, height::Clocks, rounds::waiting::Online},
     key::PublicKey,
     limits::*,
-    time::millis,
+    time::{Tick, Timestamp},
 };
 
-/// The connected peers that hold a page. Times are in ticks, unless said otherwise.
+/// The connected peers that hold a page.
 #[derive(Debug, Default)]
 pub(crate) struct PagePeers {
     nodes: BTreeSet<PublicKey>,
     /// Whether the sync engine reports them. A wrapper of the node that was written for an older version does not.
     pub is_tracked: bool,
-    /// Since when there has been a peer without a break, in seconds since 1970 (UTC).
-    connected_since: u64,
+    /// Since when there has been a peer without a break.
+    connected_since: Timestamp,
     /// When the last meeting began. None before the first peer.
-    met_at: Option<u64>,
+    met_at: Option<Tick>,
     /// When the node began to stall, and when it next shows that it is online.
-    stalled: Option<(u64, u64)>,
+    stalled: Option<(Tick, Tick)>,
 }
 
 impl PagePeers {
@@ -40,12 +40,12 @@ impl PagePeers {
         }
         let is_first = self.nodes.is_empty();
         let has_new_voter = nodes.iter().any(|node| !self.nodes.contains(node) && has_seat(node));
-        let is_apart = self.met_at.is_none_or(|at| at + millis(MEETING_MIN_INTERVAL) <= now.ticks);
+        let is_apart = self.met_at.is_none_or(|at| at + MEETING_MIN_INTERVAL <= Tick(now.ticks));
         if is_first || has_new_voter && is_apart {
-            (self.met_at, self.stalled) = (Some(now.ticks), None);
+            (self.met_at, self.stalled) = (Some(Tick(now.ticks)), None);
         }
         if is_first {
-            self.connected_since = now.unix;
+            self.connected_since = Timestamp(now.unix);
         }
         self.nodes = nodes.iter().copied().collect();
     }
@@ -55,11 +55,9 @@ impl PagePeers {
         self.met_at.is_some()
     }
 
-    /// For how long there has been a peer without a break, at this time in seconds since 1970 (UTC).
-    pub fn connected_for(&self, unix: u64) -> Duration {
-        let seconds =
-            if self.nodes.is_empty() { 0 } else { unix.saturating_sub(self.connected_since) };
-        Duration::from_secs(seconds)
+    /// For how long there has been a peer without a break.
+    pub fn connected_for(&self, now: Timestamp) -> Duration {
+        if self.nodes.is_empty() { Duration::ZERO } else { now.since(self.connected_since) }
     }
 
     /// The nodes that are online: peers, and nodes that have signed something while this node had peers.
@@ -67,35 +65,34 @@ impl PagePeers {
         if self.nodes.is_empty() {
             return Online::default();
         }
-        let since = self.connected_since.max(now.unix.saturating_sub(ONLINE_SIGNAL_LIFE.as_secs()));
-        let nodes = self.nodes.iter().chain(attestations.online_since(since));
-        let is_settled = self.settles_at().is_some_and(|at| at <= now.ticks);
+        let since = self.connected_since.max(Timestamp(now.unix) - ONLINE_SIGNAL_LIFE);
+        let nodes = self.nodes.iter().chain(attestations.online_since(since.0));
+        let is_settled = self.settles_at().is_some_and(|at| at <= Tick(now.ticks));
         Online { nodes: nodes.map(PublicKey::raw).collect(), is_settled }
     }
 
     /// Returns whether a node that stalls is to show now that it is online. The pauses grow.
-    pub fn take_signal(&mut self, is_stalled: bool, ticks: u64) -> bool {
+    pub fn take_signal(&mut self, is_stalled: bool, now: Tick) -> bool {
         if !is_stalled || self.nodes.is_empty() {
             self.stalled = None;
             return false;
         }
-        let (since, next) =
-            self.stalled.get_or_insert((ticks, ticks + millis(ONLINE_SIGNAL_FIRST)));
-        let is_due = *next <= ticks;
+        let (since, next) = self.stalled.get_or_insert((now, now + ONLINE_SIGNAL_FIRST));
+        let is_due = *next <= now;
         if is_due {
-            *next = ticks + ((ticks - *since) * 3).min(millis(ONLINE_SIGNAL_INTERVAL_MAX));
+            *next = now + (now.since(*since) * 3).min(ONLINE_SIGNAL_INTERVAL_MAX);
         }
         is_due
     }
 
-    /// When the meeting settles or a signal is due, if that is after `ticks`.
-    pub fn wake_at(&self, ticks: u64) -> Option<u64> {
+    /// When the meeting settles or a signal is due, if that is after `now`.
+    pub fn wake_at(&self, now: Tick) -> Option<Tick> {
         let times = self.settles_at().into_iter().chain(self.stalled.map(|(_, next)| next));
-        times.filter(|at| *at > ticks).min()
+        times.filter(|at| *at > now).min()
     }
 
-    fn settles_at(&self) -> Option<u64> {
-        self.met_at.filter(|_| !self.nodes.is_empty()).map(|at| at + millis(MEETING_SETTLE_TIME))
+    fn settles_at(&self) -> Option<Tick> {
+        self.met_at.filter(|_| !self.nodes.is_empty()).map(|at| at + MEETING_SETTLE_TIME)
     }
 }
 
@@ -130,9 +127,10 @@ mod tests {
     #[test]
     fn signals_slow_down_and_need_a_peer() {
         let mut peers = PagePeers::default();
-        assert!(!(0..10).any(|second| peers.take_signal(true, second * 1000)));
+        assert!(!(0..10).any(|second| peers.take_signal(true, Tick(second * 1000))));
         peers.update(&[key(1)], |_| false, at(0));
-        let signals: Vec<u64> = (0..900).filter(|n| peers.take_signal(true, n * 1000)).collect();
+        let signals: Vec<u64> =
+            (0..900).filter(|n| peers.take_signal(true, Tick(n * 1000))).collect();
         assert_eq!(signals, [1, 4, 16, 64, 256, 556, 856]);
     }
 }

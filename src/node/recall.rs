@@ -169,7 +169,7 @@ impl Node {
         }
         let recall = &mut state.recall;
         let Some(doubt) = recall.pages.get_mut(&id) else { return open.note_waited() };
-        let uptime = Duration::from_millis(self.ticks().saturating_sub(self.opened_at));
+        let uptime = self.uptime();
         if doubt.is_over(&head) || doubt.trusts_one_peer(uptime) {
             open.note_waited();
         }

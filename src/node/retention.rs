@@ -203,7 +203,7 @@ impl Node {
 
     /// Writes the times of the last queries, if that is due or `at_once`.
     pub(crate) fn save_query_times(&self, at_once: bool) {
-        if let Err(error) = self.last_queried().save(&self.store, self.ticks(), at_once) {
+        if let Err(error) = self.last_queried().save(&self.store, self.tick(), at_once) {
             let why = sentence(error).message;
             tracing::warn!("the times of the last queries could not be written: {why}");
         }
@@ -212,8 +212,7 @@ impl Node {
     /// Whether pages may be removed for their age: the node has run long enough to be queried, and
     /// its clock is not ahead.
     fn is_idle_time_known(&self) -> bool {
-        let runs = self.ticks().saturating_sub(self.opened_at);
-        runs >= ASKED_IDLE_REST.as_millis() as u64
+        self.uptime() >= ASKED_IDLE_REST
             && !self.is_clock_ahead()
             && !self.seal_clock().is_unconfirmed()
     }

@@ -29,7 +29,7 @@ impl Node {
         // A jump of the clock counts from when it is noticed.
         node.clock_steady_for();
         let mut state = node.state();
-        let (ticks, checked) = (node.ticks(), state.freshness_checked);
+        let (ticks, checked) = (node.tick(), state.freshness_checked);
         let has_paused = state.pages.values().any(|page| page.carried_pause > ticks);
         node.store_all_carried(&mut state, ticks);
         node.store_all_heard(&mut state);

@@ -7,14 +7,13 @@
 use std::{collections::BTreeSet, sync::MutexGuard};
 
 use super::Node;
-use crate::{id::Id, limits::SEAL_HEARING, util::mutex::lock};
+use crate::{id::Id, limits::SEAL_HEARING, time::Tick, util::mutex::lock};
 
 /// The delay of each page since the start.
 #[derive(Debug, Default)]
 pub(crate) struct StartupDelay {
-    /// When the delay ends at the latest, in milliseconds of the monotonic clock; 0 without a
-    /// delay.
-    until: u64,
+    /// When the delay ends at the latest. Without a delay it is [`Tick::START`].
+    until: Tick,
     /// Pages that are due for a seal, and delayed.
     waiting: BTreeSet<Id>,
     in_sync: BTreeSet<Id>,
@@ -22,8 +21,8 @@ pub(crate) struct StartupDelay {
 
 impl StartupDelay {
     /// Whether to delay the seal of a page that is due.
-    fn delays(&mut self, page: &Id, ticks: u64) -> bool {
-        if ticks >= self.until {
+    fn delays(&mut self, page: &Id, now: Tick) -> bool {
+        if now >= self.until {
             *self = StartupDelay::default();
             return false;
         }
@@ -38,7 +37,7 @@ impl StartupDelay {
 impl Node {
     /// Delays seals from here on, for [`SEAL_HEARING`] at most. For a node that knows peers.
     pub(crate) fn start_seal_delay(&self) {
-        self.startup_delay().until = self.ticks().saturating_add(SEAL_HEARING.as_millis() as u64);
+        self.startup_delay().until = self.tick() + SEAL_HEARING;
     }
 
     /// Notes that a peer is in sync on this page, which ends its delay.
@@ -50,7 +49,7 @@ impl Node {
 
     /// Whether to delay the seal of a page that is due.
     pub(crate) fn must_wait_to_seal(&self, page: &Id) -> bool {
-        self.startup_delay().delays(page, self.ticks())
+        self.startup_delay().delays(page, self.tick())
     }
 
     /// Pages whose seals are delayed until a peer is in sync.

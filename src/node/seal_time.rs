@@ -15,6 +15,7 @@ use crate::{
     governance::Governance,
     limits::SEAL_CLOCK_LEAP,
     store::{Store, files},
+    time::Tick,
     util::mutex::lock,
 };
 
@@ -32,7 +33,7 @@ pub(super) struct ClockState {
 impl ClockState {
     pub(super) fn new(seal_clock: SealClock, env: &Environment) -> ClockState {
         ClockState {
-            run: Mutex::new(ClockRun::since((env.milliseconds)(), (env.ticks)())),
+            run: Mutex::new(ClockRun::since((env.milliseconds)(), Tick((env.ticks)()))),
             ahead_since: AtomicU64::new(0),
             seal_clock: Mutex::new(seal_clock),
         }
@@ -44,28 +45,28 @@ impl ClockState {
 struct ClockRun {
     /// Milliseconds by which the wall clock is ahead of the monotonic one.
     ahead: i64,
-    /// When that difference began, in milliseconds of the monotonic clock.
-    since: u64,
+    /// When that difference began.
+    since: Tick,
 }
 
 impl ClockRun {
-    /// Starts measuring.
-    fn since(wall: u64, ticks: u64) -> ClockRun {
+    /// Starts measuring. `wall` is in milliseconds since 1970.
+    fn since(wall: u64, ticks: Tick) -> ClockRun {
         ClockRun { ahead: ahead(wall, ticks), since: ticks }
     }
 
     /// Compares the clocks again. Returns how long the wall clock has run without a jump.
-    fn measure(&mut self, wall: u64, ticks: u64) -> Duration {
+    fn measure(&mut self, wall: u64, ticks: Tick) -> Duration {
         let moved = ahead(wall, ticks).abs_diff(self.ahead);
         if u128::from(moved) >= SEAL_CLOCK_LEAP.as_millis() {
             *self = ClockRun::since(wall, ticks);
         }
-        Duration::from_millis(ticks.saturating_sub(self.since))
+        ticks.since(self.since)
     }
 }
 
-fn ahead(wall: u64, ticks: u64) -> i64 {
-    wall as i64 - ticks as i64
+fn ahead(wall: u64, ticks: Tick) -> i64 {
+    wall as i64 - ticks.0 as i64
 }
 
 /// Reads the stored seal clock. If it is damaged, a new clock is returned with a message.
@@ -88,7 +89,7 @@ impl Node {
     pub(super) fn seal_clock(&self) -> MutexGuard<'_, SealClock> {
         let mut clock = lock(&self.clock.seal_clock);
         self.alarm.raise();
-        clock.advance(self.now(), self.ticks() / 1000);
+        clock.advance(self.now(), self.tick().0 / 1000);
         clock
     }
 
@@ -96,7 +97,7 @@ impl Node {
     pub(crate) fn expiry_time(&self) -> u64 {
         let mut clock = lock(&self.clock.seal_clock);
         let now = self.now();
-        clock.advance(now, self.ticks() / 1000);
+        clock.advance(now, self.tick().0 / 1000);
         clock.confirmed_time().map_or(now, |confirmed| confirmed.min(now))
     }
 
@@ -160,7 +161,7 @@ impl Node {
     /// How long the wall clock has run without a jump since the node started.
     pub(super) fn clock_steady_for(&self) -> Duration {
         let mut run = lock(&self.clock.run);
-        run.measure(self.milliseconds(), self.ticks())
+        run.measure(self.milliseconds(), self.tick())
     }
 
     /// When this clock was first found ahead of most peers' clocks; 0 if it is not ahead.
@@ -188,9 +189,9 @@ mod tests {
     fn a_clock_is_steady_from_its_last_leap_on() {
         let wall = 1_800_000_000_000;
         let (leap, wait) = (40 * 24 * 3_600_000, SEAL_LEAP_WAIT.as_millis() as u64);
-        let mut steady = ClockRun::since(wall, 1000);
+        let mut steady = ClockRun::since(wall, Tick(1000));
         let mut check = |wall: u64, ticks: u64, expect: u64| {
-            assert_eq!(steady.measure(wall, ticks), Duration::from_millis(expect), "{ticks}");
+            assert_eq!(steady.measure(wall, Tick(ticks)), Duration::from_millis(expect), "{ticks}");
         };
         check(wall + 15_000, 16_000, 15_000);
         check(wall + 15_500 + leap, 16_500, 0);

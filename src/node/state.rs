@@ -28,6 +28,7 @@ use crate::{
     key::{PublicKey, RawKey},
     page::{Page, name::Name, trie::Trie},
     sync::last_heard::LastHeard,
+    time::Tick,
 };
 
 #[derive(Default)]
@@ -79,8 +80,8 @@ pub(crate) struct PageState {
     pub height: Option<OpenHeight>,
     /// The stored part of `height` (S9).
     pub carried: Stored,
-    /// When `height` may be stored again, in ticks.
-    pub carried_pause: u64,
+    /// When `height` may be stored again.
+    pub carried_pause: Tick,
     /// The connected peers that hold it.
     pub peers: PagePeers,
     /// The nodes that were online at the last step of the height.

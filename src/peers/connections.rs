@@ -37,7 +37,7 @@ impl ConnectionHandler for PeerConnections {
         let Peer { key: peer, address, outbound } = *peer;
         self.0.queue.push(Input::Joined { peer, address, outbound });
         let discovery = &self.0.transfers.counts.discovery;
-        let passed = system::ticks().saturating_sub(self.0.node.opened_at).max(1);
+        let passed = system::ticks().saturating_sub(self.0.node.opened_at.0).max(1);
         self.0.transfers.copies.notify_one();
         self.0.peer_joined.notify_one();
         self.0.introductions.note_joined();

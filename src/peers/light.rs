@@ -77,7 +77,7 @@ impl Shared {
         let is_young = is_within(request.first, MISS_HOPE);
         drop(requested);
         let has_peers = self.network().is_some_and(|network| !network.peers().is_empty());
-        is_young && (has_peers || is_within(Tick(self.node.opened_at), MISS_HOPE))
+        is_young && (has_peers || is_within(self.node.opened_at, MISS_HOPE))
     }
 
     /// Waits until the bucket of a name is no longer missing. False if that takes too long, or too many queries wait.

@@ -98,8 +98,8 @@ fn is_fresh(answer: &Answer) -> bool {
 pub(super) fn fetch(api: Api<'_>, path: &QueryName, rtype: RecordType) {
     let node = api.node;
     let Some(peers) = api.peers() else { return };
-    let begun = system::ticks();
-    let is_over = || system::ticks() - begun >= MISS_PATIENCE.as_millis() as u64;
+    let deadline = system::tick() + MISS_PATIENCE;
+    let is_over = || system::tick() >= deadline;
     for _ in 0..MISS_PAGES_ON_THE_WAY_MAX {
         let view = node.view().load_full();
         let lacking = Answer::look_up(&view, path, rtype).lacking;

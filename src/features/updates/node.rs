@@ -154,7 +154,7 @@ impl Node {
             && let Some(message) = self.behind_message(&state, page)
         {
             // A peer that is on is in step within moments of the start.
-            let uptime = Duration::from_millis(self.ticks().saturating_sub(self.opened_at));
+            let uptime = self.uptime();
             return Err(if uptime < UPDATE_PEER_WAIT {
                 WriteError::TooEarly
             } else {

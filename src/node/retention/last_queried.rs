@@ -14,14 +14,15 @@ use crate::{
     id::Id,
     limits::EVICTION_SAVED_EVERY,
     store::{Store, StoreError, files},
+    time::Tick,
 };
 
 /// The time of the last query of each page.
 #[derive(Debug, Default)]
 pub struct LastQueried {
     rows: BTreeMap<Id, u64>,
-    /// When the times were written last, in milliseconds of the monotonic clock.
-    saved: u64,
+    /// When the times were written last.
+    saved: Tick,
     /// Whether a time has changed since.
     is_changed: bool,
 }
@@ -29,10 +30,10 @@ pub struct LastQueried {
 impl LastQueried {
     /// Reads the stored times. If they are damaged, every page counts as queried just now, and a
     /// message is returned.
-    pub fn open(store: &Store, ticks: u64) -> (LastQueried, Option<StorageProblem>) {
+    pub fn open(store: &Store, now: Tick) -> (LastQueried, Option<StorageProblem>) {
         let read = read(&store.load(files::ASKED));
         let warning = read.as_ref().err().map(|&line| StorageProblem::QueryTimesDamaged { line });
-        (LastQueried { rows: read.unwrap_or_default(), saved: ticks, is_changed: false }, warning)
+        (LastQueried { rows: read.unwrap_or_default(), saved: now, is_changed: false }, warning)
     }
 
     /// Notes that the pages in `queried` were queried now. Pages in `here` without a time start with
@@ -65,12 +66,12 @@ impl LastQueried {
     ///
     /// # Errors
     /// [`StoreError`]; the next call tries again.
-    pub fn save(&mut self, store: &Store, ticks: u64, at_once: bool) -> Result<(), StoreError> {
-        let is_due = ticks.saturating_sub(self.saved) >= EVICTION_SAVED_EVERY.as_millis() as u64;
+    pub fn save(&mut self, store: &Store, now: Tick, at_once: bool) -> Result<(), StoreError> {
+        let is_due = now.since(self.saved) >= EVICTION_SAVED_EVERY;
         if !self.is_changed || !is_due && !at_once {
             return Ok(());
         }
-        self.saved = ticks;
+        self.saved = now;
         store.save(files::ASKED, &write(&self.rows))?;
         self.is_changed = false;
         Ok(())

@@ -202,9 +202,9 @@ impl Lab {
 
     /// Lets time pass, with the timers of the node.
     pub fn wait(&mut self, seconds: u64) {
-        let end = self.node.ticks() + seconds * 1000;
-        while self.node.ticks() < end {
-            let next = self.engine.wake_at().unwrap_or(end).clamp(self.node.ticks() + 1, end);
+        let end = self.node.tick().0 + seconds * 1000;
+        while self.node.tick().0 < end {
+            let next = self.engine.wake_at().unwrap_or(end).clamp(self.node.tick().0 + 1, end);
             self.clock.store(next, Ordering::Relaxed);
             self.run(Input::Wake);
         }
@@ -229,7 +229,7 @@ impl Lab {
     }
 
     fn handle(&mut self, input: Input) -> Vec<Output> {
-        let now = Moment { unix: self.node.now(), ticks: self.node.ticks() };
+        let now = Moment { unix: self.node.now(), ticks: self.node.tick().0 };
         self.engine.handle(now, input, &*self.node)
     }
 
@@ -279,7 +279,7 @@ impl Lab {
             }
             fetched.push(missing.to_string());
             let owner = missing.relative_to(&view.page(&page).unwrap().meta().name).unwrap();
-            self.engine.set_now(Moment { unix: self.node.now(), ticks: self.node.ticks() });
+            self.engine.set_now(Moment { unix: self.node.now(), ticks: self.node.tick().0 });
             self.engine.want_bucket(page, entry_key(&owner));
             self.run(Input::Wake);
         }
