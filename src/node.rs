@@ -491,7 +491,7 @@ impl Node {
         (self.env.random)()
     }
 
-    /// Random bytes that tell the records of one log from those of another.
+    /// Random bytes that distinguish the records of one log from those of another.
     pub(crate) fn nonce(&self) -> [u8; 8] {
         let [a, b, c, d, e, f, g, h, ..] = (self.env.random)();
         [a, b, c, d, e, f, g, h]

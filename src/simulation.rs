@@ -277,7 +277,7 @@ impl<'s> World<'s> {
         Ok(())
     }
 
-    /// Tells a node the beacons of the nodes that it knows.
+    /// Gives a node the beacons of the nodes that it knows.
     fn introduce(&mut self, n: usize) {
         let plan = &self.scenario.nodes[&self.members[n].plan];
         let is_known =

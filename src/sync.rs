@@ -492,7 +492,7 @@ pub trait Replica {
         News::None
     }
 
-    /// The messages that a peer is missing about the next seal of a page. It counts as told from now on.
+    /// The messages that a peer is missing about the next seal of a page. The messages count as sent from now on.
     fn round_request(&self, _page: &Id, _peer: &PublicKey) -> Option<RoundMessages> {
         None
     }

@@ -32,7 +32,7 @@ use crate::{
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Problem {
-    /// What is wrong.
+    /// The kind of the problem.
     pub kind: ProblemKind,
     /// How much it matters.
     pub severity: Severity,
@@ -72,7 +72,7 @@ pub enum ProblemArea {
     Daemon,
 }
 
-/// What is wrong, with its data.
+/// The kind of a problem, with its data.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub enum ProblemKind {
@@ -222,7 +222,7 @@ pub enum ProblemKind {
     Foreign { area: ProblemArea, message: String },
 }
 
-/// What is left to do after a restore.
+/// A step that is left after a restore.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub enum RestoreStep {

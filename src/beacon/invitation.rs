@@ -3,7 +3,7 @@
 //! ```text
 //! DJDNS:<name>/<Base32 of 4 octets of SHA-256 of the rest, 32 of page id, and a beacon or nothing>
 //! ```
-//! Capitals take less room in a QR code; readers take small letters as well.
+//! Capitals take less space in a QR code; readers take small letters as well.
 
 use std::{fmt, str::FromStr};
 

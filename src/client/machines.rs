@@ -170,7 +170,7 @@ pub(super) fn own_node(draft: &Draft) -> Result<RawKey> {
     Ok(draft.node.ok_or(ActionError::NoNodeKey)?)
 }
 
-/// Lists this machine, if the list has room. A demonstration key is public, and has no machines of its own.
+/// Lists this machine, if the list has space. A demonstration key is public, and has no machines of its own.
 pub(super) fn list_this_machine(draft: &Draft, presence: &mut Presence) {
     let is_demonstration =
         PublicKey::admit(presence.participant).is_ok_and(|key| signing::is_demonstration(&key));
@@ -199,7 +199,7 @@ fn list_machine(
         let taken: Vec<Lane> = others.map(|other| Lane::of(&draft.page, presence, other)).collect();
         lane = lane.between(&taken);
     }
-    let has_room = list.insert(Machine {
+    let is_inserted = list.insert(Machine {
         node: *node,
         lane,
         added: stamp,
@@ -207,7 +207,7 @@ fn list_machine(
         name: name.to_owned(),
     });
     list.write(presence);
-    has_room
+    is_inserted
 }
 
 /// Removes a machine for good.

@@ -467,7 +467,7 @@ fn sign(
 /// A name that a participant may choose.
 ///
 /// # Errors
-/// What is allowed, as a sentence.
+/// A sentence that says which names are allowed.
 pub fn person_name(text: &str) -> Result<String, String> {
     // Copied text often has spaces around it.
     let text = text.trim();

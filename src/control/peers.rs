@@ -47,7 +47,7 @@ pub struct Peer {
     /// Program and version that the peer reports.
     pub program: String,
     pub round_trip_seconds: f64,
-    /// Seconds without a message or an owed answer, if longer than usual.
+    /// Seconds without a message or an owed answer, if longer than normal.
     pub silent_seconds: Option<u64>,
     pub connected_seconds: u64,
     pub bytes_in: u64,

@@ -110,7 +110,7 @@ pub struct CertificateInfo {
     pub file: PathBuf,
     /// SHA-256 of the public key, in base64 (RFC 7858 section 4.2).
     pub pin: String,
-    /// Whether it is self-signed, so that clients must be told to trust it.
+    /// Whether it is self-signed, so that clients must be configured to trust it.
     pub is_own: bool,
     /// The first and last second of its validity, since 1970 (UTC).
     pub begins: u64,

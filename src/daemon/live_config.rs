@@ -361,7 +361,7 @@ impl LiveConfig {
         log_left_out(&settings);
         let only_names = !slept && only_names_differ(&state.settings, &settings);
         match only_names {
-            // What clients were told of these names before does not count any more.
+            // Earlier answers for these names do not count any more.
             true => self.forward.set_overrides(Overrides::default()),
             false => self.forward.set_rules(rules(&settings)),
         }

@@ -48,7 +48,7 @@ impl Upstream {
         let (unread, mended) = (Vec::new(), Bytes::new());
         let stream = Mending { stream, expects_head: expects_head.clone(), unread, mended };
         let handshake = Builder::new()
-            // Small devices often expect the usual spelling of header names.
+            // Small devices often expect the typical spelling of header names.
             .title_case_headers(true)
             .allow_spaces_after_header_name_in_responses(true)
             .allow_obsolete_multiline_headers_in_responses(true)

@@ -85,7 +85,7 @@ impl FollowPolicies {
         lock(&self.rows)
     }
 
-    /// Stores the settings of a page, and tells the listener.
+    /// Stores the settings of a page, and notifies the listener.
     fn set(&self, store: &Store, page: &Id, policy: Wish) -> Result<(), Failure> {
         let mut rows = self.rows();
         let mut changed = rows.clone();

@@ -91,7 +91,7 @@ impl Node {
         taken == Ok(true)
     }
 
-    /// Applies changed attestations: serves the page accordingly, and tells the listeners.
+    /// Applies changed attestations: serves the page accordingly, and notifies the listeners.
     fn attestations_changed(&self, state: &mut State, id: &Id, now: u64) {
         state.open_set_changed(id);
         self.refresh_page(state, id, now);

@@ -99,7 +99,7 @@ impl Node {
         let growth_max = self.wishes.of(id).bytes_max.map_or(u64::MAX, |max| max / 4);
         let exceeds =
             |base: u64| bytes >= base + HISTORY_GROWTH_BYTES_MIN.max(base / 4).min(growth_max);
-        // What a short log would have, since its size before a restart is not known.
+        // The size of a short log, since its size before a restart is not known.
         let needed = || {
             let (leaves, is_alone) = (page.page().state(), page.page().roster().len() == 1);
             let window = held.window.as_deref().map_or(0, Window::bytes);

@@ -50,7 +50,7 @@ fn read_text(disk: &dyn Disk, path: &Path) -> io::Result<Zeroizing<String>> {
     let file = disk.open(path, Access::Read)?;
     let mut bytes = Zeroizing::new(vec![0; FILE_BYTES_MAX]);
     let count = file.read_at(0, &mut bytes)?;
-    // What is no text is refused as no key.
+    // A file that is not text is refused as an invalid key.
     Ok(Zeroizing::new(text_file::read(&bytes[..count]).unwrap_or_default()))
 }
 

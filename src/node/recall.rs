@@ -160,7 +160,7 @@ impl Node {
         Ok(is_copied)
     }
 
-    /// Tells the open height of a page whose answers this node needs before it votes, and stores
+    /// Sets, in the open height of a page, whose answers this node needs before it votes, and stores
     /// the answers that it has after a restore.
     pub(super) fn recall_votes(&self, state: &mut State, page: &Governance, open: &mut OpenHeight) {
         let (id, head) = (page.page().id(), page.page().head());

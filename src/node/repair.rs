@@ -265,7 +265,7 @@ impl Node {
         Some(StaleReason::InRepair { fault: fault.to_string(), height: *height })
     }
 
-    /// Continues the repair of a page that was just read, and tells the operator about it.
+    /// Continues the repair of a page that was just read, and reports it to the operator.
     pub(super) fn resume_repairs(&self, id: &Id) {
         let Some(fault) = self.state().repair_mut(id).map(|repair| repair.fault.clone()) else {
             return;

@@ -421,7 +421,7 @@ impl Shared {
                     }
                     Ok(Some(Err(error))) => {
                         transfer.set(Progress::Waiting(error.to_string()));
-                        // The disk may have room again later.
+                        // The disk may have space again later.
                         sleep(CONTENT_REST).await;
                         Outcome::Dropped
                     }

@@ -64,7 +64,7 @@ pub struct Costs {
 /// Runs the simulation. Its parts do not depend on each other, so each has a thread.
 ///
 /// # Errors
-/// What went wrong, as a sentence.
+/// The failure, as a sentence.
 pub fn run(nodes: usize, seed: u64) -> Result<Report, String> {
     let (costs, eclipse, sybil) = thread::scope(|scope| {
         let costs = scope.spawn(|| costs(nodes, seed));
@@ -90,7 +90,7 @@ fn ended<T>(joined: thread::Result<T>) -> T {
 /// Measures a network of honest nodes.
 ///
 /// # Errors
-/// What went wrong, as a sentence.
+/// The failure, as a sentence.
 pub fn costs(nodes: usize, seed: u64) -> Result<Costs, String> {
     let mut network = Network::new(nodes, seed)?;
     network.start();

@@ -135,7 +135,7 @@ pub enum Lie {
     Repeats,
     /// The node reports its state, but withholds most statements and pieces of it.
     Withholds,
-    /// The node tells half of the others the contrary of its votes on seals.
+    /// The node sends half of the other nodes the contrary of its votes on seals.
     TwoFaced,
 }
 

@@ -7,7 +7,7 @@
 //! content/ab/abcd….have   its tree, and which pieces are there; beside a whole content: it may not be synced yet
 //! content/new-…           a file that is being added, or its tree
 //! ```
-//! The time of the tree's file is the last use: the least used content that is not pinned goes first when there is no room.
+//! The time of the tree's file is the last use: the least used content that is not pinned goes first when there is no space.
 
 use std::{
     collections::{BTreeMap, BTreeSet, HashMap, HashSet},

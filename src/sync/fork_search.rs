@@ -158,7 +158,7 @@ pub fn on_evidence(
 }
 
 /// Asks for one seal further down, because the received seals cannot be judged. Where no more are to be expected, the
-/// operator is told.
+/// operator is notified.
 fn ask_deeper(
     peer: &PublicKey,
     above: CertificatesRequest,

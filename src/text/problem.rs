@@ -42,7 +42,7 @@ const NO_DAEMON: &str = match Platform::CURRENT {
 /// Maximum names listed in a sentence (choice: the remaining names are similar).
 const NAMES_LISTED: usize = 3;
 
-/// What the summary says if this problem is the worst.
+/// The summary if this problem is the worst.
 pub(crate) struct Headline<'a> {
     /// The lowest rank is the worst problem.
     rank: u8,

@@ -70,10 +70,7 @@ fn a_daemon_at_rest_has_few_threads_and_files() {
     let files_max = inherited + FILES + dns_workers * FILES_PER_DNS_WORKER;
 
     let mut command = home.program(&tool("unshare"));
-    command
-        .args(["--net", "sh", "-c", NETWORK])
-        .arg(tool("ip"))
-        .arg(program());
+    command.args(["--net", "sh", "-c", NETWORK]).arg(tool("ip")).arg(program());
     command.args(["serve", "--upstream", NO_UPSTREAM, "--data-dir"]).arg(home.data_dir());
     let daemon = home.start_as(&mut command);
     let wait_for_rest = || {

@@ -27,7 +27,7 @@ use crate::{
     util::pasted,
 };
 
-/// The largest key file, in bytes (choice: ten times the usual size).
+/// The largest key file, in bytes (choice: ten times the typical size).
 pub(crate) const TEXT_BYTES_MAX: u64 = 4096;
 
 /// Reads the text of a key file, and leaves no copy of it in memory.

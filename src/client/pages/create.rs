@@ -141,7 +141,7 @@ fn taken(name: &Name) -> Option<ActionNote> {
 /// The page's first statement, without the state root, which the node computes.
 ///
 /// # Errors
-/// What is wrong with the participants or parameters.
+/// If the participants or parameters are invalid.
 pub fn genesis(
     name: Name,
     participants: Vec<(PublicKey, u32)>,

@@ -269,7 +269,7 @@ impl Node {
         refreshed.map_err(Failure::refused)
     }
 
-    /// Tells the agents which nodes now host the pages of the other agents that they know (A6).
+    /// Records which nodes now host the pages of the other agents that they know (A6).
     fn note_agent_hosts(&self) -> Result<(), Failure> {
         let mut listed = self.listed_agent();
         let followed = self.with_agents(|agents| agents.followed())?;

@@ -36,7 +36,7 @@ pub enum ContentRequest {
     Verify { content: Id },
     /// Removes a content.
     Forget { content: Id },
-    /// Keeps a content when room is needed, or no longer.
+    /// Keeps a content when space is needed, or no longer.
     Pin { content: Id, pin: bool },
     /// Keeps copies of a page's content: so many on all nodes, and so many bytes here. 0 copies end it.
     Keep { page: PageSelector, copies: usize, bytes_max: u64 },

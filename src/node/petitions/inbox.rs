@@ -63,7 +63,7 @@ pub(crate) fn has(node: &Node, petition: &Petition) -> Result<bool, Failure> {
 }
 
 /// Takes in a petition that a peer delivers from this address. One that is here already is answered
-/// with its fate.
+/// with its outcome.
 pub fn hand_in(node: &Node, from: IpAddr, bytes: &[u8], now: u64) -> PetitionAnswer {
     let taken = judged(node, bytes).and_then(|(page, petition)| {
         check_hosted(node, &page)?;
@@ -84,7 +84,7 @@ pub fn hand_in(node: &Node, from: IpAddr, bytes: &[u8], now: u64) -> PetitionAns
     taken.unwrap_or_else(|failure| PetitionAnswer::NotTaken(failure.message))
 }
 
-/// The fate of a petition, as a peer is answered.
+/// The outcome of a petition, as a peer is answered.
 pub fn fate(node: &Node, page: &Id, petition: &Id, now: u64) -> PetitionAnswer {
     let known = held(node, page).and_then(|held| {
         let answer = with_inbox(node, page, |inbox| Ok(answer_about(inbox, petition, now)))?;
@@ -148,7 +148,7 @@ fn admit(
     now: u64,
 ) -> Result<(), Failure> {
     let mut after = inbox.clone();
-    // What is dropped goes first, so that there are never more files than there may be.
+    // Dropped petitions are removed first, so that the files never exceed their limit.
     for id in after.admit(petition.clone(), source, now).map_err(refused)? {
         node.store.remove_letter(PetitionBox::Inbox, &petition.page(), &id).map_err(sentence)?;
         inbox.remove(&id);
@@ -163,7 +163,7 @@ fn refused(reason: impl std::fmt::Display) -> Failure {
     Failure::refused(format!("the petition is refused: {reason}"))
 }
 
-/// The fate of a petition in an inbox.
+/// The outcome of a petition in an inbox.
 fn answer_about(inbox: &Inbox, petition: &Id, now: u64) -> PetitionAnswer {
     let Some(row) = inbox.row(petition) else { return PetitionAnswer::Unknown(*petition) };
     match row.fate(now) {

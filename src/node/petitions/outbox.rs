@@ -40,14 +40,14 @@ pub struct Outboxes {
     known: Mutex<BTreeMap<Id, Outbox>>,
     /// Pages with other hosts whose inboxes were searched by [`share_earlier`].
     searched: Mutex<BTreeSet<Id>>,
-    /// Notified when something is due earlier than [`next`] told.
+    /// Notified when something is due earlier than [`next`] returned.
     news: Notify,
     /// Guards the file of [`super::early`].
     pub(super) early: Mutex<()>,
 }
 
 impl Outboxes {
-    /// Waits until something may be due earlier than [`next`] told.
+    /// Waits until something may be due earlier than [`next`] returned.
     pub async fn woken(&self) {
         self.news.notified().await;
     }
@@ -67,7 +67,7 @@ impl Outboxes {
     }
 }
 
-/// A question to a host, with the beacon that tells where the host is, if one is known.
+/// A question to a host, with the host's beacon, if one is known.
 #[derive(Clone, Debug)]
 pub struct Delivery {
     pub errand: Errand,
@@ -92,7 +92,7 @@ pub(crate) fn share(node: &Node, petition: &Petition, now: u64) -> Result<(), Fa
 }
 
 /// Shares petitions that were made here while their page had no other host. Each page is searched once, when it has one.
-/// Petitions without room stay in the inbox until the next search.
+/// Petitions without space stay in the inbox until the next search.
 fn share_earlier(node: &Node, page: &Governance, now: u64) -> Result<(), Failure> {
     let id = page.page().id();
     if node.outboxes.searched().contains(&id) {
@@ -161,7 +161,7 @@ pub(crate) fn row(node: &Node, page: &Id, petition: &Id) -> Result<Option<Sent>,
     with_outbox(node, page, |outbox| Ok(outbox.row(petition).cloned()))
 }
 
-/// The decision about a petition in an inbox here, if another host was the first to tell of one.
+/// The decision about a petition in an inbox here, if another host was the first to report one.
 pub(crate) fn fate(row: &Row, sent: Option<&Sent>, now: u64) -> Fate {
     let undecided = match row.fate(now) {
         undecided @ (Fate::Waiting | Fate::Expired) => undecided,
@@ -226,7 +226,7 @@ pub fn next(node: &Node, now: u64) -> Option<u64> {
 /// they are the host's fault.
 ///
 /// # Errors
-/// What is wrong with the answer.
+/// The defect of the answer.
 pub fn told(node: &Node, errand: &Errand, answer: Option<&[u8]>, now: u64) -> Result<(), String> {
     let answer = answer.map(|bytes| errand.request.read_petition(bytes)).transpose();
     let answer = answer.map_err(|refusal| refusal.to_string())?;

@@ -84,7 +84,7 @@ impl Peers {
 }
 
 impl Shared {
-    /// Whether this node may send queries to DHT nodes that it is told of or remembers.
+    /// Whether this node may send queries to DHT nodes that it learns of or remembers.
     pub(super) fn may_use_dht(&self, settings: &DhtSettings) -> bool {
         let memory = self.node.dht_memory();
         let is_configured = settings.address != USUAL

@@ -86,7 +86,7 @@ pub(super) fn damaged_page(page: &Id, name: Option<&Name>, damage: &LogDamage) -
     }
 }
 
-/// What helps against a page that is too large for a 32-bit machine.
+/// The remedy for a page that is too large for a 32-bit machine.
 pub(super) fn memory_advice(others_are_large: bool) -> &'static str {
     if others_are_large {
         "Use a 64-bit system, or remove another page with `djdns page forget`"

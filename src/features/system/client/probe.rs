@@ -118,7 +118,7 @@ fn check_one(address: SocketAddr, desired: &DesiredSetup) -> Result<()> {
 /// Asks for a name as the programs of this machine do, by the C library. Repeats it for a while, since services restart.
 ///
 /// # Errors
-/// What the C library says, if it gets no answer.
+/// The error of the C library, if it gets no answer.
 pub fn by_system(desired: &DesiredSetup) -> Result<(), String> {
     let name =
         if desired.split { desired.domains.first().map_or("", |name| name) } else { ELSEWHERE };

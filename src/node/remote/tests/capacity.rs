@@ -25,7 +25,7 @@ pub fn large(name: &str, entries: u32) -> (Id, RawPage) {
     (page.id(), raw)
 }
 
-/// N5 refuses: to take room from held pages for a page that does not fit.
+/// N5 refuses: to take space from held pages for a page that does not fit.
 #[test]
 fn a_page_that_does_not_fit_waits_for_room() {
     let clock = Arc::new(AtomicU64::new(BEGIN + 100));
