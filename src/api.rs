@@ -16,4 +16,5 @@ pub mod status;
 pub mod trace;
 pub mod undo;
 pub mod uninstall;
+pub mod upstream;
 pub mod user_files;

@@ -60,6 +60,7 @@ pub use image::Mark;
 pub use journal::Vote;
 pub use petition_box::{Letters, PetitionBox};
 use report::failed;
+pub(crate) use report::lossy_path;
 pub use report::{FaultKind, LogFault, Notice, StoreError};
 pub use state_files::StateFile;
 

@@ -16,7 +16,10 @@ use std::{
 use serde::{Deserialize, Serialize};
 
 pub use self::{daemon::*, pages::*, peers::*, storage::*};
-use super::quorum::{Obstacle, SealProgress};
+use super::{
+    quorum::{Obstacle, SealProgress},
+    upstream::LeftOut,
+};
 use crate::{
     features::{
         ServiceFault, Share,
@@ -163,7 +166,7 @@ pub enum ProblemKind {
     /// Something worked on the machine of a restored backup, and does not work here yet.
     AfterRestore { step: RestoreStep, is_last: bool },
     /// No upstream resolver is known. The configured resolvers in `left_out` cannot be used.
-    NoUpstream { left_out: Vec<String> },
+    NoUpstream { left_out: Vec<LeftOut> },
     /// All upstream resolvers were dropped, because they send queries back to djdns.
     UpstreamsDropped,
     /// All upstream resolvers fail. `is_refused` means that at least one responds with an error.

@@ -4,7 +4,7 @@ use std::net::SocketAddr;
 
 use serde::{Deserialize, Serialize};
 
-use super::{peers::PeerSummary, problem::Problem};
+use super::{peers::PeerSummary, problem::Problem, upstream::LeftOut};
 use crate::{
     control::{
         report::{Counted, Waiting},
@@ -58,8 +58,11 @@ pub struct Upstreams {
     /// The resolvers for names without a rule.
     pub defaults: Vec<String>,
     pub rules: Vec<Rule>,
-    /// The configured resolvers that are not used, as the configuration reports them.
-    pub left_out: Vec<String>,
+    /// The configured resolvers that are not used.
+    pub left_out: Vec<LeftOut>,
+    /// The same from a daemon of version 0.3, as sentences.
+    #[serde(skip)]
+    pub older_left_out: Vec<String>,
 }
 
 impl NodeStatus {

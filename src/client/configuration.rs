@@ -75,8 +75,8 @@ impl Client {
             None => self.config()?,
         };
         read.check_reach().map_err(ClientError::refused)?;
-        let mut unused = texts(&read.unused(&environment));
-        unused.extend(read.overlooked_files(&environment).iter().map(ToString::to_string));
+        let mut unused = texts(read.unused(&environment));
+        unused.extend(texts(read.overlooked_files(&environment)));
         // systemd sets this for the check before a reload, which a file that older versions accepted has to pass.
         let is_reload = environment("MAINPID").is_some();
         if !unused.is_empty() && !is_reload {
@@ -217,10 +217,10 @@ fn report(
     if settings.hosts_names > 0 {
         notes.push(format!("{hosts_file} has {} names", settings.hosts_names));
     }
-    notes.extend(settings.files_left_out(root).iter().map(ToString::to_string));
+    notes.extend(texts(settings.files_left_out(root)));
     let errors = settings.hosts_faults.iter().filter(|(line, _)| *line > 0);
     notes.extend(errors.map(|(line, why)| format!("{hosts_file}, line {line}: {why}")));
-    notes.extend(texts(&config.unused(&environment)));
+    notes.extend(texts(config.unused(&environment)));
     EffectiveConfig { settings: rows, notes }
 }
 

@@ -6,7 +6,7 @@
 use std::{
     borrow::Cow,
     collections::{BTreeSet, VecDeque},
-    fmt, fs,
+    fs,
     net::{IpAddr, Ipv4Addr, SocketAddr, SocketAddrV6},
     path::{Component, Path, PathBuf},
 };
@@ -16,6 +16,7 @@ use super::{
     resolv_conf::{Nameserver, ResolvConf},
     resolved_conf::{self, ResolvedConf},
 };
+pub use crate::api::upstream::{LeftOut, Reason};
 use crate::{
     api::problem::SettingProblem,
     dns::Upstream,
@@ -43,41 +44,6 @@ pub struct SystemUpstreams {
 #[doc(hidden)]
 #[deprecated(note = "renamed to `SystemUpstreams`")]
 pub type Found = SystemUpstreams;
-
-/// A server that is not used.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct LeftOut {
-    pub address: SocketAddr,
-    pub reason: Reason,
-    pub file: PathBuf,
-}
-
-/// Why a server is not used.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Reason {
-    /// The address of djdns.
-    Itself,
-    /// The stub of systemd-resolved, which may query djdns. Its servers are read from its own files.
-    Stub,
-    /// The interface in the address does not exist.
-    NoInterface,
-}
-
-impl fmt::Display for Reason {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            Reason::Itself => "it is djdns itself",
-            Reason::Stub => "it is systemd-resolved, which may forward queries back to djdns",
-            Reason::NoInterface => "its network interface does not exist",
-        })
-    }
-}
-
-impl fmt::Display for LeftOut {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} from {} is not used: {}", self.address.ip(), self.file.display(), self.reason)
-    }
-}
 
 /// The failure to find any upstream resolver.
 #[derive(Clone, Debug, Default, PartialEq, Eq, thiserror::Error)]

@@ -4,8 +4,6 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::time::date;
-
 /// Why a running daemon has no peers, and what to do. Every command that needs them says so.
 pub(crate) const ARE_OFF: &str = "peer connections are off\n\
      Restart the daemon without `--listen off` or `listen = \"off\"` below [peers], or with a free port";
@@ -171,23 +169,4 @@ pub struct PostponedSeal {
     pub time: u64,
     /// True if it is the newest seal here and peers hold it back. False if this node holds it back.
     pub here: bool,
-}
-
-impl PostponedSeal {
-    /// Describes the seal as a clause.
-    pub fn words(&self) -> String {
-        let (height, date) = (self.height, date(self.time));
-        match self.here {
-            true => {
-                format!(
-                    "the seal at height {height} is dated {date}, in the future: other nodes accept it only then"
-                )
-            }
-            false => {
-                format!(
-                    "the seal at height {height} is dated {date}, in the future: this node accepts it only then"
-                )
-            }
-        }
-    }
 }

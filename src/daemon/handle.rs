@@ -19,6 +19,7 @@ use super::{
 use crate::{
     api::problem::{DaemonProblem, Outage, Problem, ProblemKind, SettingProblem},
     api::status::Upstreams,
+    api::upstream::LeftOut,
     beacon::Beacon,
     config::settings::Settings,
     control::{
@@ -88,8 +89,8 @@ pub struct UpstreamSettings {
     rules: Vec<(Name, Vec<Upstream>)>,
     from: String,
     /// The resolvers that were left out, if none remains for names without a rule.
-    no_upstream: Option<Vec<String>>,
-    left_out: Vec<String>,
+    no_upstream: Option<Vec<LeftOut>>,
+    left_out: Vec<LeftOut>,
     /// Files of this machine that cannot be read.
     files_left_out: Vec<SettingProblem>,
 }
@@ -307,6 +308,7 @@ impl DaemonHandle {
             defaults: texts(&asked.defaults),
             rules: asked.rules.iter().map(rule).collect(),
             left_out: asked.left_out.clone(),
+            older_left_out: Vec::new(),
         }
     }
 
@@ -341,8 +343,8 @@ impl UpstreamSettings {
             defaults: settings.upstreams.usual().to_vec(),
             rules: settings.rules.clone(),
             from: settings.upstreams_from.to_string(),
-            no_upstream: settings.nobody.as_ref().map(|nothing| texts(&nothing.left_out)),
-            left_out: settings.left_out.iter().map(ToString::to_string).collect(),
+            no_upstream: settings.nobody.as_ref().map(|nothing| nothing.left_out.clone()),
+            left_out: settings.left_out.clone(),
             files_left_out: settings.files_left_out(Path::new("/")),
         }
     }

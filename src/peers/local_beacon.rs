@@ -72,7 +72,7 @@ impl Shared {
             let error = format!("{:#}", anyhow::Error::from(error));
             tracing::warn!("{error}");
             self.update_facts(|facts| {
-                facts.problems.push(PeerProblem::DiscoveryFailed { cause: error })
+                facts.problems.push(PeerProblem::DiscoveryFailed { cause: error });
             });
         }
         *lock(&self.discovery) = Some(discovery);

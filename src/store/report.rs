@@ -73,7 +73,7 @@ pub enum StoreError {
     path.display()
 )]
 pub struct LogFault {
-    #[serde(serialize_with = "lossy")]
+    #[serde(serialize_with = "lossy_path")]
     pub path: PathBuf,
     /// Offset of the first invalid frame.
     pub offset: u64,
@@ -122,13 +122,13 @@ pub enum Notice {
     #[error("the index had page {0}, whose log is missing")]
     PageGone(Id),
     #[error("{} was left by an interrupted change. It was removed", .0.display())]
-    Leftover(#[serde(serialize_with = "lossy")] PathBuf),
+    Leftover(#[serde(serialize_with = "lossy_path")] PathBuf),
     #[error("{} is not a djdns file and was left unchanged", .0.display())]
-    Stray(#[serde(serialize_with = "lossy")] PathBuf),
+    Stray(#[serde(serialize_with = "lossy_path")] PathBuf),
 }
 
 /// Writes a path also if it is not UTF-8.
-fn lossy<S: Serializer>(path: &Path, serializer: S) -> Result<S::Ok, S::Error> {
+pub(crate) fn lossy_path<S: Serializer>(path: &Path, serializer: S) -> Result<S::Ok, S::Error> {
     serializer.collect_str(&path.display())
 }
 

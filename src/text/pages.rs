@@ -1,13 +1,46 @@
-//! Short remarks about pages, shared by tables and the status page.
+//! Short remarks about pages: why each is stored, how fresh it is, and how it compares with peers.
 
 use crate::{
+    api::problem::StaleReason,
     control::{
-        peers::Alongside,
+        peers::{Alongside, PostponedSeal},
         report::{Kept, PageSummary},
     },
+    governance::attestations::Freshness,
     limits::ASKED_IDLE,
+    time::date,
     util::plural::{agree, counted},
 };
+
+impl PostponedSeal {
+    /// Describes the seal as a clause.
+    pub fn words(&self) -> String {
+        let who = if self.here { "other nodes accept" } else { "this node accepts" };
+        format!(
+            "the seal at height {} is dated {}, in the future: {who} it only then",
+            self.height,
+            date(self.time)
+        )
+    }
+}
+
+/// Why a page is fresh or stale (T6).
+pub(crate) fn freshness(
+    stale: Option<StaleReason>,
+    freshness: Freshness,
+    postponed: Option<PostponedSeal>,
+) -> String {
+    let reason = match (stale, freshness) {
+        (Some(reason), _) => reason.to_string(),
+        (_, Freshness::Demonstration) => "demonstration pages are always up to date".to_owned(),
+        (_, Freshness::Unsealable) => {
+            "no node can seal the page yet, so there is no newer seal".to_owned()
+        }
+        _ => "nodes with enough voting power confirm that this machine has the newest seal"
+            .to_owned(),
+    };
+    reason + &postponed.map(|seal| format!("; {}", seal.words())).unwrap_or_default()
+}
 
 /// Compares a page with the copies of connected peers.
 pub fn beside(page: &PageSummary, beside: &Alongside) -> String {

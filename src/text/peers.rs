@@ -85,15 +85,15 @@ impl Display for Router {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
         match (&self.ipv4, self.pinhole) {
             (PortMapping::At(address), None) => {
-                write!(f, "the router forwards {address} to this node")?
+                write!(f, "the router forwards {address} to this node")?;
             }
             (PortMapping::At(address), _) => {
-                write!(f, "the router forwards {address} to this node, and ")?
+                write!(f, "the router forwards {address} to this node, and ")?;
             }
             (_, Some(_)) => write!(f, "the router forwards no IPv4 port, but ")?,
             (PortMapping::Asking, _) => write!(f, "asking the router to open a port")?,
             (PortMapping::Failed { cause }, _) => {
-                write!(f, "no port was opened on the router: {cause}")?
+                write!(f, "no port was opened on the router: {cause}")?;
             }
         }
         self.pinhole.map_or(Ok(()), |address| write!(f, "its IPv6 firewall is open for {address}"))

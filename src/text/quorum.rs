@@ -129,7 +129,7 @@ impl fmt::Display for SealProgress {
         match self.percent {
             None => write!(f, "the next seal of {} has not begun: ", self.page)?,
             Some(percent) => {
-                write!(f, "the next seal of {} has {percent} % of its signatures: ", self.page)?
+                write!(f, "the next seal of {} has {percent} % of its signatures: ", self.page)?;
             }
         }
         let passes = |until: &Option<u64>| {

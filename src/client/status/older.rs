@@ -40,7 +40,14 @@ pub(crate) fn read(status: Status) -> Result<NodeStatus> {
 }
 
 fn upstreams(Forwarding { from, upstreams, usual, rules, left_out, .. }: Forwarding) -> Upstreams {
-    Upstreams { from, all: upstreams, defaults: usual, rules, left_out }
+    Upstreams {
+        from,
+        all: upstreams,
+        defaults: usual,
+        rules,
+        left_out: Vec::new(),
+        older_left_out: left_out,
+    }
 }
 
 fn peers(older: Neighbourhood) -> PeerSummary {

@@ -15,6 +15,7 @@ use crate::{
     limits::{BASIS_POINTS, FIELD_ROWS_MAX, FIELD_SEATS_NAMED_MAX, SEAL_AHEAD},
     node::Node,
     page::Head,
+    text,
 };
 
 /// The answer to `djdns attestations`.
@@ -96,21 +97,10 @@ fn last_seen(api: Api<'_>, picture: &Picture) -> Option<(PublicKey, Duration)> {
 
 /// Why the page is fresh or stale, as a sentence.
 pub fn in_words(api: Api<'_>, page: &Governance, picture: &Picture) -> String {
-    let node = api.node;
-    let peers = api.peers();
-    let postponed = peers.and_then(|peers| peers.postponed(&page.page().id()));
-    let postponed = postponed.map(|seal| format!("; {}", seal.words())).unwrap_or_default();
     // The text about a stale page already names its own seal.
-    let postponed = if is_ahead(node, page) { String::new() } else { postponed };
-    let words = stale(api, page, picture).map(|reason| reason.to_string()).unwrap_or_else(|| {
-        match picture.freshness {
-            Freshness::Demonstration => "demonstration pages are always up to date",
-            Freshness::Unsealable => "no node can seal the page yet, so there is no newer seal",
-            _ => "nodes with enough voting power confirm that this machine has the newest seal",
-        }
-        .to_owned()
-    });
-    words + &postponed
+    let peers = api.peers().filter(|_| !is_ahead(api.node, page));
+    let postponed = peers.and_then(|peers| peers.postponed(&page.page().id()));
+    text::pages::freshness(stale(api, page, picture), picture.freshness, postponed)
 }
 
 /// The participants that each node seals for.

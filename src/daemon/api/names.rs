@@ -255,7 +255,7 @@ pub(super) fn problems(node: &Node) -> Vec<Problem> {
         // The list of lost files has this problem.
         Err(_) if node.store.is_lost(files::NAME_KEYS) => {}
         Err(failure) => {
-            problems.push(NameProblem::KeysUnreadable { cause: failure.message }.into())
+            problems.push(NameProblem::KeysUnreadable { cause: failure.message }.into());
         }
         Ok(keys) => {
             for key in keys.iter().filter(|key| !node.loading.has(&key.page())) {

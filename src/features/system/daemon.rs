@@ -126,7 +126,7 @@ impl Publisher {
                     match &failure {
                         None => (seen, written) = (Some(view), Some(list)),
                         Some(kind) if !has_failed => {
-                            tracing::warn!("{}", Problem::new(kind.clone()))
+                            tracing::warn!("{}", Problem::new(kind.clone()));
                         }
                         Some(_) => {}
                     }

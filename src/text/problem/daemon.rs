@@ -6,7 +6,10 @@ use std::{
 };
 
 use crate::{
-    api::problem::{BindFailure, BindReason, DaemonProblem, SettingProblem},
+    api::{
+        problem::{BindFailure, BindReason, DaemonProblem, SettingProblem},
+        upstream::{LeftOut, Reason},
+    },
     os::{platform::Platform, port_owner},
     time::date,
 };
@@ -91,6 +94,22 @@ impl Display for SettingProblem {
             }
             FileMisnamed { file, expected } => write!(f, "{file} is not read: the configuration is {expected}"),
         }
+    }
+}
+
+impl Display for LeftOut {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        write!(f, "{} from {} is not used: {}", self.address.ip(), self.file.display(), self.reason)
+    }
+}
+
+impl Display for Reason {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Reason::Itself => "it is djdns itself",
+            Reason::Stub => "it is systemd-resolved, which may forward queries back to djdns",
+            Reason::NoInterface => "its network interface does not exist",
+        })
     }
 }
 

@@ -1,0 +1,25 @@
+//! Upstream resolvers that are configured, and not used.
+
+use std::{net::SocketAddr, path::PathBuf};
+
+use serde::{Deserialize, Serialize};
+
+/// A server that is not used.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct LeftOut {
+    pub address: SocketAddr,
+    pub reason: Reason,
+    #[serde(serialize_with = "crate::store::lossy_path")]
+    pub file: PathBuf,
+}
+
+/// Why a server is not used.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Reason {
+    /// The address of djdns.
+    Itself,
+    /// The stub of systemd-resolved, which may query djdns. Its servers are read from its own files.
+    Stub,
+    /// The interface in the address does not exist.
+    NoInterface,
+}
