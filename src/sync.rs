@@ -463,6 +463,12 @@ pub trait Replica {
         self.stash(page, None, &leaves.collect::<Vec<_>>())
     }
 
+    /// Whether the last parts or snapshot of this page were refused because the page does not fit in this machine's memory.
+    #[doc(hidden)]
+    fn exceeds_memory(&self, _page: &Id) -> bool {
+        false
+    }
+
     /// The parts stored by [`Replica::stash`].
     fn stashed(&self, page: &Id) -> Stashed;
 

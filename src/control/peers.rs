@@ -103,6 +103,26 @@ pub struct Joining {
     pub words: String,
 }
 
+super::states::states! {
+    /// The state of a page that is being joined, in [`Joining::state`].
+    JoinState {
+        Fetched = "fetched",
+        Fetching = "fetching",
+        Wanted = "wanted",
+    }
+}
+
+impl Joining {
+    pub(crate) fn new(state: JoinState, words: String) -> Joining {
+        Joining { state: state.into(), words }
+    }
+
+    /// The state. A word of a newer version counts as wanted.
+    pub(crate) fn state(&self) -> JoinState {
+        JoinState::parse(&self.state).unwrap_or(JoinState::Wanted)
+    }
+}
+
 /// A page that peers have and this node lacks, and in which a key takes part (N10).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct OfferedPage {

@@ -11,7 +11,10 @@ use anyhow::{Context, anyhow};
 
 use super::{ServeOptions, http, log_output};
 use crate::{
-    api::problem::{BindFailure, BindReason, Problem, ProblemKind},
+    api::{
+        error::daemon::DaemonError,
+        problem::{BindFailure, BindReason, Problem, ProblemKind},
+    },
     config::door::HttpListen,
     dns::{Access, Encrypted, ListenError, Listeners, is_present},
     features,
@@ -82,11 +85,7 @@ pub fn about_rights(error: anyhow::Error) -> anyhow::Error {
     if !privileges::LIMITS_ROOT || !privileges::is_root() || !error.chain().any(is_denied) {
         return error;
     }
-    error.context(
-        "djdns drops root's privileges, so it can only use files that root owns\n\
-         Run djdns as the owner of the data directory, as in `sudo -u djdns djdns serve`, or choose another \
-         directory with --data-dir",
-    )
+    error.context(DaemonError::DeniedAsRoot)
 }
 
 impl BoundSockets {

@@ -106,9 +106,6 @@ impl<'v> Answer<'v> {
 /// Text of the extended error for aliases that lead back to one of them.
 pub(super) const CIRCLE: &str = "the aliases form a loop";
 
-/// Text of the extended error for names that the hosts file may have.
-pub(super) const HOSTS_LOADING: &str = "the hosts file is still being loaded";
-
 /// The extended error for a name that a page has, but that is resolved in the public DNS.
 fn hidden_words(view: &View, name: &QueryName) -> Option<String> {
     view.hides(name).then(|| {
@@ -223,7 +220,8 @@ impl<'v> Search<'v> {
         } else if let Some((rtype, rdata)) = own.records(name.wire(), self.qtype) {
             self.own(name, rtype, &rdata);
         } else if self.view.awaits_hosts() {
-            self.answer = Answer::failed(Rcode::SERVFAIL, EDE_NOT_READY, HOSTS_LOADING);
+            let text = "the hosts file is still being loaded";
+            self.answer = Answer::failed(Rcode::SERVFAIL, EDE_NOT_READY, text);
             self.stale = None;
         } else if let Some(local) = self.view.special().look_up(name, self.qtype)
             && !self.view.is_of_network(name)

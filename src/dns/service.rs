@@ -21,7 +21,7 @@ use super::{
     cookie::Moment,
     fast_path::{self, FastPathOutcome, SimpleQuery, Written},
     follow,
-    lookup::{CIRCLE, HOSTS_LOADING},
+    lookup::CIRCLE,
     options::{self, Client},
     query::{Fault, Keepalive},
     query_name::QueryName,
@@ -467,6 +467,7 @@ impl Service {
     /// Fails where aliases go in a circle: an authoritative server sends them, a resolver has nothing to say.
     fn without_circle<'v>(&self, answer: Answer<'v>, query: &Query<'_>) -> Answer<'v> {
         let is_resolved = query.recursion_desired && self.0.outside.is_some();
+        // RFC 8914 has no code for a loop, and the released `Answer` has no field for it, so the constant is its mark.
         if !is_resolved || !answer.errors.iter().any(|error| error.text == CIRCLE) {
             return answer;
         }
@@ -621,7 +622,8 @@ impl Answer<'_> {
 
     /// Whether the answer depends on the hosts file, which is still being loaded.
     fn needs_hosts(&self) -> bool {
-        self.errors.iter().any(|error| error.text == HOSTS_LOADING)
+        // An answer that waits for a page has the same code.
+        self.lacking.is_none() && self.errors.iter().any(|error| error.code == EDE_NOT_READY)
     }
 }
 

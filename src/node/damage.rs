@@ -29,6 +29,8 @@ pub struct Damage {
     pub name: Option<Name>,
     demonstration: bool,
     is_repairable: bool,
+    /// Whether the page is sound, but does not fit in memory.
+    is_too_large: bool,
     /// The fault and its place, in a few words.
     what: String,
     /// The fault, its place, and what to do.
@@ -121,7 +123,15 @@ impl Node {
             damage,
         });
         let demonstration = genesis.is_some_and(|genesis| genesis.raw().demonstration);
-        let damage = Damage { page: *id, name, demonstration, is_repairable, what, sentence };
+        let damage = Damage {
+            page: *id,
+            name,
+            demonstration,
+            is_repairable,
+            is_too_large: false,
+            what,
+            sentence,
+        };
         self.store_damage(id, damage, notice);
     }
 
@@ -136,14 +146,22 @@ impl Node {
         let (what, sentence) = (TOO_LARGE.to_owned(), notice.to_string());
         self.store_damage(
             id,
-            Damage { page: *id, name, demonstration: false, is_repairable: false, what, sentence },
+            Damage {
+                page: *id,
+                name,
+                demonstration: false,
+                is_repairable: false,
+                is_too_large: true,
+                what,
+                sentence,
+            },
             notice,
         );
     }
 
     /// The stored pages that are too large for this machine, each with the message about it.
     pub(crate) fn too_large_pages(&self) -> BTreeMap<Id, String> {
-        let too_large = self.damaged().into_iter().filter(|damage| damage.what == TOO_LARGE);
+        let too_large = self.damaged().into_iter().filter(|damage| damage.is_too_large);
         too_large.map(|damage| (damage.page, damage.sentence)).collect()
     }
 

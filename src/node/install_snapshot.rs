@@ -209,7 +209,7 @@ impl Node {
         let certificates = certificates.jumped(page.page(), &snapshot.proofs, next.page());
         let certificates =
             certificates.map_err(|why| Box::new(JumpRefusal::Chain(Box::new(why))))?;
-        self.end_jump(&state, &next, landing)?;
+        self.end_jump(&mut state, &next, landing)?;
         self.snapshot_installed(&mut state, id, certificates, snapshot);
         match snapshot.proofs.last() {
             Some(ChainProof { seal, certificate, .. }) => {
@@ -236,7 +236,7 @@ impl Node {
             if state.page(&id).is_some() {
                 return Err(AdoptRefusal::Overtaken(id));
             }
-            self.end_jump(&state, &page, landing)?;
+            self.end_jump(&mut state, &page, landing)?;
             self.snapshot_installed(&mut state, id, certificates, snapshot);
             let held = state.of(&id);
             held.is_fetched = true;
@@ -251,13 +251,14 @@ impl Node {
     /// Writes the record that ends the jump to this page.
     fn end_jump(
         &self,
-        state: &State,
+        state: &mut State,
         page: &Governance,
         landing: &Landing,
     ) -> Result<(), AdoptRefusal> {
         let note = Note::new(self.now(), Cause::Fetched);
         let records = [note.record(), snapshot::landing_record(landing)];
         let fits = self.check_memory_for_change(state, page.page(), &records);
+        state.oversized_download = fits.is_err().then(|| page.page().id());
         fits.map_err(|refusal| AdoptRefusal::Here(refusal.into()))?;
         self.store.append(&page.page().id(), &records).map_err(store_failure)
     }
@@ -297,7 +298,7 @@ impl Node {
         }
         let more =
             || memory::for_leaves(leaves.len(), leaves.iter().map(|(_, value)| value.len()).sum());
-        self.check_memory_for_part(&self.state(), id, more)?;
+        self.check_memory_for_part(&mut self.state(), id, more)?;
         let rows = leaves.iter().map(|(key, value)| (key, &value[..]));
         self.append_parts(id, snapshot::leaves_records(rows))?;
         let mut state = self.state();
@@ -318,7 +319,7 @@ impl Node {
         }
         let ready = {
             let mut state = self.state();
-            self.check_memory_for_part(&state, id, || memory::for_fetched(&fetched.leaves))?;
+            self.check_memory_for_part(&mut state, id, || memory::for_fetched(&fetched.leaves))?;
             let kept = state.of(id).download.get_or_insert_default();
             kept.unwritten.extend(fetched);
             let written = kept.leaves.bytes() + kept.fetched.bytes();
@@ -345,7 +346,7 @@ impl Node {
         if let Some(refusal) = self.too_large_pages().remove(id) {
             return Err(Failure::refused(refusal));
         }
-        self.check_memory_for_part(&self.state(), id, || memory::for_genesis(genesis))?;
+        self.check_memory_for_part(&mut self.state(), id, || memory::for_genesis(genesis))?;
         if Genesis::decode(genesis).map(|genesis| genesis.id()).ok() != Some(*id) {
             return Err(Failure::refused(format!("that is not the genesis of the page {id}")));
         }

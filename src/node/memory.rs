@@ -215,12 +215,15 @@ impl Node {
     /// Checks a page whose download gets a part that needs `more` bytes.
     pub(super) fn check_memory_for_part(
         &self,
-        state: &State,
+        state: &mut State,
         id: &Id,
         more: impl FnOnce() -> u64,
     ) -> Result<(), TooLarge> {
         let Some(budget) = self.memory_budget(state, Some(id)) else { return Ok(()) };
-        budget.check(state.pages.get(id).map_or(0, |page| self.memory_needed(id, page)) + more())
+        let needed = state.pages.get(id).map_or(0, |page| self.memory_needed(id, page)) + more();
+        let checked = budget.check(needed);
+        state.oversized_download = checked.is_err().then_some(*id);
+        checked
     }
 
     /// The chosen pages that will soon take no more changes.

@@ -173,6 +173,11 @@ impl Replica for Node {
         stashed.map_err(|failure| self.abandon_download(Some(page), failure))
     }
 
+    fn exceeds_memory(&self, page: &Id) -> bool {
+        let is_oversized = self.state().oversized_download == Some(*page);
+        is_oversized || self.too_large_pages().contains_key(page)
+    }
+
     fn stashed(&self, page: &Id) -> Stashed {
         self.stashed(page)
     }

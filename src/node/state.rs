@@ -49,6 +49,8 @@ pub(crate) struct State {
     pub behind: super::behind::Uncompared,
     /// Which pages keep their whole history (N13).
     pub history: super::history::settings::Settings,
+    /// The page of the last download that was checked, if it does not fit in memory.
+    pub oversized_download: Option<Id>,
 }
 
 /// State of one page. A page is removed from memory by dropping it.

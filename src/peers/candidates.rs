@@ -7,8 +7,14 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Peers, Shared, lock};
 use crate::{
-    control::peers::Joining, dns::Lacking, id::Id, limits::CANDIDATE_KEPT, node::Progress,
-    sync::Input, system, time::Tick,
+    control::peers::{JoinState, Joining},
+    dns::Lacking,
+    id::Id,
+    limits::CANDIDATE_KEPT,
+    node::Progress,
+    sync::Input,
+    system,
+    time::Tick,
 };
 
 /// The candidates, each with the tick at which it expires.
@@ -38,7 +44,7 @@ impl Peers {
         lock(&self.shared.candidates).add(page.page, system::tick());
         let joining = self.join(page, progress)?;
         // After a delay, `join` explains how to withdraw a trust that a candidate does not have.
-        let delay = self.fetch_delay(&page.page).filter(|_| joining.state == "wanted");
+        let delay = self.fetch_delay(&page.page).filter(|_| joining.state() == JoinState::Wanted);
         Ok(Joining { words: delay.map_or(joining.words, |delay| delay.to_string()), ..joining })
     }
 

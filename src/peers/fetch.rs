@@ -4,9 +4,8 @@ use std::{sync::Arc, time::Duration};
 
 use super::{Peers, Shared, lock};
 use crate::{
-    api::error::peer::PeerError,
-    api::problem::FetchProgress,
-    control::peers::Joining,
+    api::{error::peer::PeerError, problem::FetchProgress},
+    control::peers::{JoinState, Joining},
     dns::{Fetch, Lacking, fetch::Waiting},
     id::Id,
     limits::{JOIN_LOOKED_EVERY, JOIN_PATIENCE, MISS_PATIENCE, PEERS_LOOK_PATIENCE},
@@ -86,14 +85,17 @@ impl Peers {
                 && shared.node.light_choice(&lacking.page) == Some(true)
             {
                 let words = "a light copy is here. Peers send its names when queries need them";
-                return Ok(joining("fetched", words.to_owned()));
+                return Ok(Joining::new(JoinState::Fetched, words.to_owned()));
             }
             if let Some(why) = shared.facts().given_up.get(&lacking.page) {
                 return Err(why.clone());
             }
             if let Some(cause) = self.fetch_delay(&lacking.page) {
                 let name = lacking.name.clone();
-                return Ok(joining("wanted", PeerError::FetchDelayed { name, cause }.to_string()));
+                return Ok(Joining::new(
+                    JoinState::Wanted,
+                    PeerError::FetchDelayed { name, cause }.to_string(),
+                ));
             }
             let fetched = self.progress(&lacking.page).filter(|progress| progress.is_snapshot);
             let (done, total) = fetched.map_or((0, 0), |one| (one.fetched_thousandths, 1000));
@@ -102,11 +104,14 @@ impl Peers {
         }
         Ok(match self.arrival(&lacking.page) {
             running @ FetchProgress::Running { .. } => {
-                joining("fetching", still_fetching(&running))
+                Joining::new(JoinState::Fetching, still_fetching(&running))
             }
             waiting => {
                 let unreached = shared.unreached().map(|problem| format!("; {problem}"));
-                joining("wanted", format!("{waiting}{}", unreached.unwrap_or_default()))
+                Joining::new(
+                    JoinState::Wanted,
+                    format!("{waiting}{}", unreached.unwrap_or_default()),
+                )
             }
         })
     }
@@ -119,11 +124,11 @@ impl Peers {
         while !is_in_step() {
             if system::tick().since(begun) >= JOIN_PATIENCE {
                 let words = "the page is here. Its open proposals are still being fetched";
-                return joining("fetched", words.to_owned());
+                return Joining::new(JoinState::Fetched, words.to_owned());
             }
             self.shared.wait_for_change(JOIN_LOOKED_EVERY);
         }
-        joining("fetched", "the page is here, and is kept in sync".to_owned())
+        Joining::new(JoinState::Fetched, "the page is here, and is kept in sync".to_owned())
     }
 
     /// Stops fetching a page. No fetch is running when this returns.
@@ -199,8 +204,4 @@ impl Shared {
         let facts = lock(&self.reported.facts);
         drop(self.reported.changed.wait_timeout(facts, patience));
     }
-}
-
-fn joining(state: &str, words: String) -> Joining {
-    Joining { state: state.to_owned(), words }
 }

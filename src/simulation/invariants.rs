@@ -4,9 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::member::Member;
 use crate::{
+    api::problem::{ProblemKind, StorageProblem},
     dns::{Transport, View, respond},
-    governance::statement::Statement,
-    governance::{Governance, seal::SealRecord},
+    governance::{Governance, seal::SealRecord, statement::Statement},
     id::{Id, Kind},
     limits::OPEN_OPERATIONS_MAX,
     node::{
@@ -16,6 +16,7 @@ use crate::{
         verify::verify,
     },
     page::name::Owner,
+    store::Notice,
     sync::Replica,
 };
 
@@ -193,9 +194,16 @@ pub fn invariant_logs_are_whole(name: &str, node: &Node) -> Result<(), String> {
     let gaps = Replica::pages(node).into_iter().filter(has_gaps);
     let gaps =
         gaps.map(|id| format!("the log of page {id} is missing statements that its seals list"));
-    let repaired = node.notices().into_iter().filter(|notice| notice.contains("damaged"));
-    let repairs = node.repair_problems().into_iter().map(|problem| problem.to_string());
-    let mut faults = damaged.chain(repairs).chain(repaired).chain(gaps);
+    // A crash may leave a torn end, a leftover or an outdated index. The store mends these, and nothing is lost.
+    let is_damage = |kind: &ProblemKind| match kind {
+        ProblemKind::Storage(StorageProblem::Logs(notice)) => {
+            matches!(notice, Notice::Damaged { .. })
+        }
+        _ => true,
+    };
+    let repaired = node.damage_problems().into_iter().filter(|problem| is_damage(&problem.kind));
+    let repairs = node.repair_problems().into_iter().chain(repaired).map(|it| it.to_string());
+    let mut faults = damaged.chain(repairs).chain(gaps);
     faults.next().map_or(Ok(()), |fault| Err(format!("{name} starts with damage: {fault}")))
 }
 

@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 
 use super::{
-    Event, Moment, Pace, Postponed, Refused, Want, Wish,
+    Event, Moment, Pace, Postponed, Refused, Replica, Want, Wish,
     error::SyncError,
     message::{Request, Standing},
     page_lookup::PageLookup,
@@ -204,8 +204,8 @@ impl PageContext {
 
     /// Ends a download that this node cannot store. A page that a person wants is fetched again later, with
     /// longer pauses each time, unless it is too large for this machine.
-    pub fn out_of_disk_space(&mut self, why: String, manager: &mut PeerManager) {
-        let may_fit = !why.contains(TOO_LARGE);
+    pub fn not_stored(&mut self, why: String, manager: &mut PeerManager, replica: &dyn Replica) {
+        let may_fit = !replica.exceeds_memory(&self.id);
         let lookup = self.lookup.as_mut().filter(|lookup| may_fit && lookup.why != Want::Resolve);
         let Some(lookup) = lookup else { return self.fail(why, manager) };
         let until = lookup.rest(manager);

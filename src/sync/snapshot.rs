@@ -222,7 +222,7 @@ impl SnapshotSync {
         }
         if let Err(why) = replica.stash(&page.id, Some(&bytes), &[]) {
             self.download = None;
-            return page.out_of_disk_space(why, manager);
+            return page.not_stored(why, manager, replica);
         }
         download.genesis = Some(genesis);
         page.reward(peer, manager);
@@ -448,7 +448,7 @@ impl SnapshotSync {
         }
         if let Err(why) = stored {
             self.download = None;
-            return page.out_of_disk_space(why, manager);
+            return page.not_stored(why, manager, replica);
         }
         if let Some(max) = page.bytes_max().filter(|max| done > *max) {
             self.download = None;
@@ -533,7 +533,7 @@ impl SnapshotSync {
             }
             Err(Refused::Here(why)) => {
                 self.download = None;
-                page.out_of_disk_space(why, manager);
+                page.not_stored(why, manager, replica);
             }
         }
         None

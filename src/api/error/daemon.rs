@@ -9,6 +9,8 @@ pub(crate) enum DaemonError {
     NotRunning,
     /// The connection ended before the reply.
     ConnectionLost { cause: String },
+    /// A file belongs to another user, and root has dropped its privileges.
+    DeniedAsRoot,
     /// A file to reset is not lost.
     FileNotLost { name: String },
 }
@@ -17,6 +19,7 @@ impl From<DaemonError> for Failure {
     fn from(error: DaemonError) -> Failure {
         use DaemonError::*;
         match error {
+            DeniedAsRoot => Failure::refused(error),
             FileNotLost { .. } => Failure::not_found(error),
             NotRunning | ConnectionLost { .. } => Failure::unreachable(error),
         }

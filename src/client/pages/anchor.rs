@@ -6,7 +6,7 @@ use crate::{
     api::calls,
     client::{Client, ClientError, Result, dht_entry, participant, signing::Acquaintances},
     control::{
-        peers::Joining,
+        peers::{JoinState, Joining},
         replacement::{Comparison, NameSource},
     },
     id::Id,
@@ -56,11 +56,11 @@ pub enum FetchState {
 impl TrustedPage {
     /// The state of the download when the action ended.
     pub fn state(&self) -> FetchState {
-        match self.joining.as_ref().map(|joining| joining.state.as_str()) {
+        match self.joining.as_ref().map(Joining::state) {
             None => FetchState::Stored,
-            Some("fetched") => FetchState::Fetched,
-            Some("fetching") => FetchState::Fetching,
-            Some(_) => FetchState::Wanted,
+            Some(JoinState::Fetched) => FetchState::Fetched,
+            Some(JoinState::Fetching) => FetchState::Fetching,
+            Some(JoinState::Wanted) => FetchState::Wanted,
         }
     }
 
@@ -160,7 +160,7 @@ impl NewAnchor<'_> {
             let comparison = client
                 .call_or_explain(call, "did not compare the pages, so nothing was trusted")?;
             let fetch = comparison.as_ref().and_then(|comparison| comparison.fetch.clone());
-            let progress = fetch.filter(|fetch| fetch.state == "fetching");
+            let progress = fetch.filter(|fetch| fetch.state() == JoinState::Fetching);
             if progress.is_none() || progress == last_progress {
                 return Ok(comparison);
             }
@@ -174,7 +174,7 @@ impl NewAnchor<'_> {
     /// When the user has not agreed.
     pub fn get_consent(&self, client: &mut Client, comparison: &Comparison) -> Result<()> {
         let facts = self.describe(client, comparison);
-        let missing = comparison.fetch.as_ref().filter(|fetch| fetch.state != "fetched");
+        let missing = comparison.fetch.as_ref().filter(|fetch| fetch.state() != JoinState::Fetched);
         if self.replaces {
             client.note(facts);
             if missing.is_some() {

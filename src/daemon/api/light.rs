@@ -2,11 +2,14 @@
 
 use super::{Api, survey::Survey};
 use crate::{
-    api::error::page::{PageError, WholeReason},
-    api::lookup::{Proof, Step},
-    api::problem::{Problem, ProblemKind, Remedy, StaleReason},
+    api::{
+        error::page::{PageError, WholeReason},
+        lookup::{Proof, Step},
+        problem::{Problem, ProblemKind, Remedy, StaleReason},
+    },
     control::{
         light::{LightAnswer, LightFacts, LightReport, LightRequest},
+        peers::JoinState,
         report::PageSummary,
         request::Failure,
     },
@@ -147,7 +150,7 @@ fn make_whole(
         return Ok("the whole page, once it is fetched".to_owned());
     };
     match peers.join(&Lacking { page: *id, name }, progress) {
-        Ok(joining) if joining.state == "fetched" => Ok("the whole page".to_owned()),
+        Ok(joining) if joining.state() == JoinState::Fetched => Ok("the whole page".to_owned()),
         Ok(joining) => Ok(format!(
             "the whole page, once it is fetched: {}\nThe light copy answers until then",
             joining.words

@@ -20,6 +20,12 @@ impl Display for DaemonError {
                 "the daemon stopped responding ({cause})\n\
                  The request may or may not have been executed. Check with `djdns status`"
             ),
+            DeniedAsRoot => write!(
+                f,
+                "djdns drops root's privileges, so it can only use files that root owns\n\
+                 Run djdns as the owner of the data directory, as in `sudo -u djdns djdns serve`, or choose another \
+                 directory with --data-dir"
+            ),
             FileNotLost { name } => {
                 write!(f, "no file named `{name}` is lost\n`djdns repair` lists the lost files")
             }

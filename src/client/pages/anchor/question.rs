@@ -3,7 +3,10 @@
 use super::NewAnchor;
 use crate::{
     client::signing::Acquaintances,
-    control::replacement::{Comparison, NameSource, Rosters, SomeKeys},
+    control::{
+        peers::JoinState,
+        replacement::{Comparison, NameSource, Rosters, SomeKeys},
+    },
     util::{plural::counted, sort::Order as _},
 };
 
@@ -26,7 +29,8 @@ pub fn describe(
         format!("page in use: {}{role}", comparison.current),
         format!("new page:    {}", anchor.page),
     ];
-    let is_missing = comparison.fetch.as_ref().is_some_and(|fetch| fetch.state != "fetched");
+    let is_missing =
+        comparison.fetch.as_ref().is_some_and(|fetch| fetch.state() != JoinState::Fetched);
     match &comparison.rosters {
         Some(rosters) => lines.extend(signatures(rosters, people)),
         None if is_missing => {
