@@ -14,6 +14,7 @@ pub(crate) mod handlers;
 pub(crate) mod host;
 pub(crate) mod http;
 pub(crate) mod limits;
+mod notice;
 pub(crate) mod origin;
 mod text;
 

@@ -5,6 +5,7 @@ use std::net::SocketAddr;
 use super::{
     api::{WebLink, https::HttpsReport},
     host,
+    notice::OpenError,
 };
 use crate::{
     client::{
@@ -25,13 +26,7 @@ impl Client {
         let report =
             self.call_daemon(super::calls::gateway((!is_introduction).then(|| name.clone())));
         let report = report.map_err(|error| self.explain_old_daemon(error, "opens no sites"))?;
-        let Some(address) = report.address else {
-            return Err(ClientError::refused(
-                "the daemon has no port for sites\n\
-                 It runs with `--web off` or `--http off`, or its port is taken: see `djdns status`\n\
-                 Restart it with a free address, as in `djdns serve --web 127.0.0.1:8056`",
-            ));
-        };
+        let address = report.address.ok_or_else(|| ClientError::refused(OpenError::NoPort))?;
         if is_introduction {
             return Ok(host::introduction_url(address.port()));
         }

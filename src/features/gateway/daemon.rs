@@ -15,6 +15,7 @@ use hyper::{Response, StatusCode};
 use super::{
     Lookup, WebName,
     http::{Backend, Body, Gateway, Owners, SiteFailure, SiteFiles, Stream, Visitor, error_page},
+    notice::Notice,
 };
 use crate::{
     api::problem::{BindFailure, Problem, ProblemKind},
@@ -149,7 +150,7 @@ impl Backend for NodeBackend {
             return Err(SiteFailure {
                 status: StatusCode::SERVICE_UNAVAILABLE,
                 reason: "djdns is still starting".to_owned(),
-                advice: "`djdns status` shows its state.".to_owned(),
+                advice: Notice::Starting.to_string(),
             });
         };
         let site: Arc<dyn SiteFiles> = sites.open(record).await.map_err(failure)?;

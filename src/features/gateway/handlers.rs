@@ -4,6 +4,7 @@ use super::{
     Destination, Lookup, WebName,
     api::{GatewayReport, WebLink},
     host,
+    notice::OpenError,
 };
 use crate::{
     api::trace::{Web, WebKind},
@@ -19,19 +20,13 @@ use crate::{
 /// Fails if the gateway has nothing to show for `name`. A missing page is fetched when the browser asks.
 pub(crate) fn report(api: Api<'_>, name: Option<&Name>) -> Result<GatewayReport, Failure> {
     if let Some(name) = name {
-        let host = name.to_host();
         match super::dns::look_up(&api.node.view().load(), name) {
             Lookup::Found(_) | Lookup::PageMissing { .. } => {}
             Lookup::NoSuchName => {
-                return Err(Failure::not_found(format!(
-                    "no page has the name {host}\n`djdns site list` and `djdns share list` show names that can be opened"
-                )));
+                return Err(Failure::not_found(OpenError::NoSuchName(name.clone())));
             }
             Lookup::NotAWebName => {
-                return Err(Failure::not_found(format!(
-                    "{host} does not lead to a site or a service\n\
-                     A participant of its page can run `djdns site publish FOLDER {host}`"
-                )));
+                return Err(Failure::not_found(OpenError::NotAWebName(name.clone())));
             }
         }
     }

@@ -2,7 +2,10 @@
 
 use std::fmt::{self, Display, Formatter};
 
-use super::api::https::HttpsProblem;
+use super::{
+    api::https::HttpsProblem,
+    notice::{Notice, OpenError},
+};
 use crate::time::date;
 
 impl Display for HttpsProblem {
@@ -37,6 +40,80 @@ impl Display for HttpsProblem {
                 "the https root for `{label}` needs renewal; it is valid for ten years until {}\n\
                  Check the clock, then run `sudo djdns system https {label}`",
                 date(*expires)
+            ),
+        }
+    }
+}
+
+impl Display for OpenError {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        match self {
+            OpenError::NoSuchName(name) => write!(
+                f,
+                "no page has the name {}\n`djdns site list` and `djdns share list` show names that can be opened",
+                name.to_host()
+            ),
+            OpenError::NotAWebName(name) => write!(
+                f,
+                "{0} does not lead to a site or a service\n\
+                 A participant of its page can run `djdns site publish FOLDER {0}`",
+                name.to_host()
+            ),
+            OpenError::NoPort => f.write_str(
+                "the daemon has no port for sites\n\
+                 It runs with `--web off` or `--http off`, or its port is taken: see `djdns status`\n\
+                 Restart it with a free address, as in `djdns serve --web 127.0.0.1:8056`",
+            ),
+        }
+    }
+}
+
+impl Display for Notice<'_> {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        use Notice::*;
+        match self {
+            FirstSteps => f.write_str(
+                "`djdns found ourclub --friends 4` founds a page for you and four friends.\n\
+                 `djdns site publish FOLDER www.ourclub` proposes a folder as a site.\n\
+                 `djdns share 8096 --at films.ourclub` shares a service that runs on this machine.\n\
+                 `sudo djdns system https ourclub` opens these names by https, without .localhost and the port.\n\
+                 `djdns open` opens the console, where you vote.",
+            ),
+            NoSuchName => f.write_str(
+                "No page that this node trusts has this name. Check its spelling.\n\
+                 If it is a club's name, join with the line that a participant sent you: `djdns join LINE`.",
+            ),
+            NotAWebName(name) => write!(
+                f,
+                "The name exists, but does not lead to a site or a service. `djdns resolve {0}` shows its addresses.\n\
+                 A participant of its page can run `djdns site publish FOLDER {0}`.",
+                name.to_host()
+            ),
+            PageMissing(page) => write!(
+                f,
+                "The name is in the page `{page}`, and no peer has sent that page yet.\n\
+                 A node that has the page must be online. `djdns status` shows this node's peers."
+            ),
+            NoPreview => f.write_str(
+                "No open proposal on this node has this version of a site.\n\
+                 The proposal may have ended, or not have arrived yet. `djdns inbox` lists open proposals.",
+            ),
+            Misdirected => f.write_str(
+                "The name is not below a label that `djdns system https` has enabled, or this connection \
+                 was made for another name.",
+            ),
+            Starting => f.write_str("`djdns status` shows its state."),
+            SiteAbsent => f.write_str(
+                "A node that has the site must be online. `djdns status` shows who is online.",
+            ),
+            ShowTlsa(name) => {
+                write!(f, "`djdns resolve _443._tcp.{} TLSA` shows the record.", name.to_host())
+            }
+            OwnAddress(name, address) => write!(
+                f,
+                "{} has the address {address}, which is local to this machine or its network link.\n\
+                 djdns does not let a page lead there. To offer a service of this machine, use `djdns share`.",
+                name.to_host()
             ),
         }
     }

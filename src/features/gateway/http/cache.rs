@@ -10,7 +10,10 @@ use tokio::time::timeout;
 use super::backend::{SiteFailure, SiteFiles};
 use crate::{
     features::{
-        gateway::limits::{WEB_CACHE_BYTES, WEB_FETCH_TIME},
+        gateway::{
+            limits::{WEB_CACHE_BYTES, WEB_FETCH_TIME},
+            notice::Notice,
+        },
         sites::File,
     },
     id::Id,
@@ -99,7 +102,6 @@ pub(super) fn timed_out() -> SiteFailure {
     SiteFailure {
         status: StatusCode::GATEWAY_TIMEOUT,
         reason: "no peer has sent these files yet".to_owned(),
-        advice: "A node that has the site must be online. `djdns status` shows who is online."
-            .to_owned(),
+        advice: Notice::SiteAbsent.to_string(),
     }
 }

@@ -296,7 +296,7 @@ mod tests {
         streams.execute(pending());
         streams.execute(async {
             Watched(full("a")).frame().await;
-            pending().await
+            pending::<()>().await;
         });
         sleep(WEB_STALL_TIME / 2).await;
         assert_eq!((*streams.open.borrow(), streams.all.available_permits()), (2, 0));

@@ -8,7 +8,7 @@ use super::{
     pages::{own_page, paragraph},
 };
 use crate::{
-    features::gateway::{Destination, WebName, host},
+    features::gateway::{Destination, WebName, host, notice::Notice},
     page::name::Name,
 };
 
@@ -35,6 +35,7 @@ pub(super) fn page(
         })
     };
     let rows: Vec<Markup> = names.iter().filter_map(row).collect();
+    let steps = Notice::FirstSteps.to_string();
     let content = html! {
         h1 { "djdns runs on this machine" }
         p {
@@ -51,15 +52,7 @@ pub(super) fn page(
             }
         }
         h2 { "Add your own" }
-        @for line in STEPS { (paragraph(line)) }
+        @for line in steps.lines() { (paragraph(line)) }
     };
     own_page(StatusCode::OK, "djdns", &content)
 }
-
-const STEPS: [&str; 5] = [
-    "`djdns found ourclub --friends 4` founds a page for you and four friends.",
-    "`djdns site publish FOLDER www.ourclub` proposes a folder as a site.",
-    "`djdns share 8096 --at films.ourclub` shares a service that runs on this machine.",
-    "`sudo djdns system https ourclub` opens these names by https, without .localhost and the port.",
-    "`djdns open` opens the console, where you vote.",
-];

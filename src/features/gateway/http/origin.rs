@@ -24,6 +24,7 @@ use crate::{
         limits::origins::{
             ORIGIN_ADDRESSES_MAX, ORIGIN_ATTEMPT_DELAY, ORIGIN_CONNECT_TIMEOUT, ORIGIN_KEEPALIVE,
         },
+        notice::Notice,
         origin::is_never_remote,
     },
     http::upload_socket::UploadSocket,
@@ -149,8 +150,7 @@ impl OriginError {
 
     /// The error page, with the status that RFC 9209 section 2.3 recommends.
     fn page(&self, host: &Name, base: &Name) -> Response<Body> {
-        let [host, base] = [host, base].map(Name::to_host);
-        let show = format!("`djdns resolve _443._tcp.{base} TLSA` shows the record.");
+        let (name, host, show) = (host, host.to_host(), Notice::ShowTlsa(base));
         let (title, text) = match self {
             OriginError::NoUsableRecord => (
                 "The server cannot be checked",
@@ -166,10 +166,7 @@ impl OriginError {
             ),
             OriginError::OwnAddress(address) => (
                 "This name points at your own machine",
-                format!(
-                    "{host} has the address {address}, which is local to this machine or its network link.\n\
-                     djdns does not let a page lead there. To offer a service of this machine, use `djdns share`."
-                ),
+                Notice::OwnAddress(name, *address).to_string(),
             ),
             OriginError::Unreachable(address, error) => (
                 "The server cannot be reached",

@@ -27,6 +27,7 @@ use crate::{
         Destination, Lookup,
         host::{self, Target},
         limits::WEB_FETCH_TIME,
+        notice::Notice,
     },
     http::proxy::host_of,
     id::Id,
@@ -187,11 +188,11 @@ impl Router {
             Target::Preview(label) => match self.backend.proposed(&label) {
                 // This version is not accepted yet, so it must not tell other hosts who looks at it.
                 Some(record) => self.serve_site(&record, host, request, Reach::OwnOrigin).await,
-                None => {
-                    let text = "No open proposal on this node has this version of a site.\n\
-                        The proposal may have ended, or not have arrived yet. `djdns inbox` lists open proposals.";
-                    error_page(StatusCode::NOT_FOUND, "No such preview", text)
-                }
+                None => error_page(
+                    StatusCode::NOT_FOUND,
+                    "No such preview",
+                    &Notice::NoPreview.to_string(),
+                ),
             },
             Target::Introduction if request.uri().path() == "/" => {
                 static LISTING: Semaphore = Semaphore::const_new(1);
@@ -307,9 +308,7 @@ fn misdirected(naming: Naming, port: u16) -> Response<Body> {
              `{}` lists the sites on this machine.",
             host::introduction_url(port)
         ),
-        Naming::Plain => "The name is not below a label that `djdns system https` has enabled, or this connection \
-            was made for another name."
-            .to_owned(),
+        Naming::Plain => Notice::Misdirected.to_string(),
     };
     error_page(StatusCode::MISDIRECTED_REQUEST, "Wrong host name", &text)
 }
@@ -326,33 +325,14 @@ fn no_service_worker() -> Response<Body> {
 
 /// The page for a name that leads nowhere.
 fn not_served(name: &Name, lookup: &Lookup) -> Response<Body> {
-    let name = name.to_host();
-    let (status, title, text) = match lookup {
-        Lookup::PageMissing { name: page, .. } => (
-            StatusCode::GATEWAY_TIMEOUT,
-            format!("{name} is not here yet"),
-            format!(
-                "The name is in the page `{page}`, and no peer has sent that page yet.\n\
-                 A node that has the page must be online. `djdns status` shows this node's peers."
-            ),
-        ),
-        Lookup::NotAWebName => (
-            StatusCode::NOT_FOUND,
-            format!("{name} has no site"),
-            format!(
-                "The name exists, but does not lead to a site or a service. `djdns resolve {name}` shows its addresses.\n\
-                 A participant of its page can run `djdns site publish FOLDER {name}`."
-            ),
-        ),
-        _ => (
-            StatusCode::NOT_FOUND,
-            format!("{name} does not exist"),
-            "No page that this node trusts has this name. Check its spelling.\n\
-             If it is a club's name, join with the line that a participant sent you: `djdns join LINE`."
-                .to_owned(),
-        ),
+    let (status, state, notice) = match lookup {
+        Lookup::PageMissing { name: page, .. } => {
+            (StatusCode::GATEWAY_TIMEOUT, "is not here yet", Notice::PageMissing(page))
+        }
+        Lookup::NotAWebName => (StatusCode::NOT_FOUND, "has no site", Notice::NotAWebName(name)),
+        _ => (StatusCode::NOT_FOUND, "does not exist", Notice::NoSuchName),
     };
-    error_page(status, &title, &text)
+    error_page(status, &format!("{} {state}", name.to_host()), &notice.to_string())
 }
 
 fn site_failure(SiteFailure { status, reason, advice }: &SiteFailure) -> Response<Body> {

@@ -1,0 +1,34 @@
+//! The gateway's failures and hints that name a command, as plain data. `text` has their sentences.
+
+use std::net::IpAddr;
+
+use crate::page::name::Name;
+
+/// Why a name has no address for a browser.
+#[derive(Debug)]
+pub(crate) enum OpenError {
+    NoSuchName(Name),
+    NotAWebName(Name),
+    NoPort,
+}
+
+/// Paragraphs of the gateway's own pages, one on each line.
+#[derive(Debug)]
+pub(crate) enum Notice<'a> {
+    FirstSteps,
+    NoSuchName,
+    NotAWebName(&'a Name),
+    /// This page is on the way to the name.
+    PageMissing(&'a Name),
+    NoPreview,
+    /// On the ports 80 and 443, for a name that is not enabled, or is not the name of the connection.
+    Misdirected,
+    /// The advice while the daemon starts.
+    Starting,
+    /// The advice while no peer has sent a site.
+    SiteAbsent,
+    /// How to see the TLSA record of this name.
+    ShowTlsa(&'a Name),
+    /// A name has an address of this machine or of its link.
+    OwnAddress(&'a Name, IpAddr),
+}
