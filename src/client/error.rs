@@ -3,7 +3,7 @@
 use std::{io, path::Path};
 
 pub use crate::api::error::client::{ClientError, ErrorKind};
-use crate::{store::StoreError, system::path_error};
+use crate::{api::error::action::ActionError, store::StoreError, system::path_error};
 
 /// The result of an action.
 pub type Result<T, E = ClientError> = std::result::Result<T, E>;
@@ -38,5 +38,5 @@ fn about_data_dir(error: &anyhow::Error) -> Option<String> {
         Some(client) => client.to_string(),
         None => advice.to_owned(),
     };
-    Some(format!("the data directory cannot be used\n{cause}\n{advice}"))
+    Some(ActionError::DataDirUnusable { cause, advice: Some(advice) }.to_string())
 }

@@ -70,8 +70,10 @@ fn unreachable(dir: &Path, error: &io::Error) -> Failure {
                  It may be stuck. Restart it",
             CONTROL_SILENCE.as_secs()
         ),
-        Some(cause) if is_denied => format!("the data directory cannot be used\n{cause}\n{remedy}"),
-        Some(cause) => format!("the data directory cannot be used\n{cause}"),
+        Some(cause) => {
+            ActionError::DataDirUnusable { cause, advice: is_denied.then(|| remedy.to_owned()) }
+                .to_string()
+        }
         None if is_denied => {
             format!(
                 "the daemon for {dir} does not accept this user ({error})\n\
@@ -97,7 +99,7 @@ pub(crate) const DEFAULT: &str = "the default";
 /// The refusal of a command that only reads, where there is no data yet.
 fn nothing_in(dir: &Path) -> ClientError {
     if let Some(cause) = path_error::obstacle(dir) {
-        return ClientError::not_found(format!("the data directory cannot be used\n{cause}"));
+        return ClientError::not_found(ActionError::DataDirUnusable { cause, advice: None });
     }
     let exists = dir.try_exists().unwrap_or(true);
     ActionError::NoData { dir: dir.to_owned(), exists }.into()
@@ -227,12 +229,7 @@ impl Client {
         match node::is_new(&dir) {
             false => Ok(dir),
             true if from == DEFAULT && service_dir().is_some_and(Path::exists) => {
-                Err(ClientError::not_found(format!(
-                    "your data directory {} has no pages\n\
-                         The system service keeps its pages in {SERVICE}\n\
-                         Run the command with sudo and `--data-dir {SERVICE}`",
-                    dir.display()
-                )))
+                Err(ActionError::PagesInService { dir, service: SERVICE, is_readable: true }.into())
             }
             true => Err(nothing_in(&dir)),
         }
@@ -347,12 +344,10 @@ impl Client {
             // To read from a directory that does not exist is a typing error, or comes too early.
             None if !self.may_create && node::is_new(&dir) => match self.service(from) {
                 Some(Ok(client)) => Ok(Link::Daemon(client)),
-                Some(Err(_)) => Err(ClientError::not_found(format!(
-                    "your data directory {} has no pages\n\
-                         The system service keeps its pages in {SERVICE}, which you cannot read\n\
-                         Run the command with sudo",
-                    dir.display()
-                ))),
+                Some(Err(_)) => {
+                    Err(ActionError::PagesInService { dir, service: SERVICE, is_readable: false }
+                        .into())
+                }
                 None => Err(nothing_in(&dir)),
             },
             None => self.open(&dir, on_progress),

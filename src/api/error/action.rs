@@ -23,6 +23,16 @@ pub(crate) enum ActionError {
         dir: PathBuf,
         exists: bool,
     },
+    DataDirUnusable {
+        cause: String,
+        advice: Option<String>,
+    },
+    /// The user's data directory is new, and the system service has the pages.
+    PagesInService {
+        dir: PathBuf,
+        service: &'static str,
+        is_readable: bool,
+    },
     DaemonNotStarted {
         cause: String,
     },
@@ -209,6 +219,7 @@ impl From<ActionError> for ClientError {
             | BeaconAsInvitation { .. }
             | NotAnAcceptance { .. } => ClientError::invalid(error),
             NoData { .. }
+            | PagesInService { .. }
             | UnknownKeyPrefix { .. }
             | UnknownPagePrefix { .. }
             | NotClaimed { .. }

@@ -95,16 +95,8 @@ mod tests {
         let ann = SecretKey::from_seed(&[77; 32]).public();
         let participant = |key: PublicKey, node: &str| Participant {
             key: key.to_string(),
-            name: None,
-            power: 1,
-            share_bp: 10_000,
             node: Some(node.to_owned()),
-            voting_node: None,
-            there: None,
-            last_met: None,
-            away: Vec::new(),
-            until: None,
-            contradiction: None,
+            ..crate::client::signing::tests::report(0).roster.remove(0)
         };
         assert!(is_hosted_without_key(&participant(ann, "here"), "here", &[]));
         assert!(!is_hosted_without_key(&participant(ann, "here"), "here", &[ann]));

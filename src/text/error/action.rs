@@ -31,6 +31,22 @@ impl Display for ActionError {
                 let dir = dir.display();
                 format!("the data directory {dir} {state}\n`djdns serve` or `djdns page create` {does}")
             }
+            DataDirUnusable { cause, advice } => {
+                let advice = advice.iter().flat_map(|advice| ["\n", advice.as_str()]).collect::<String>();
+                format!("the data directory cannot be used\n{cause}{advice}")
+            }
+            PagesInService { dir, service, is_readable } => {
+                let remedy = if *is_readable {
+                    format!("\nRun the command with sudo and `--data-dir {service}`")
+                } else {
+                    ", which you cannot read\nRun the command with sudo".into()
+                };
+                format!(
+                    "your data directory {} has no pages\n\
+                     The system service keeps its pages in {service}{remedy}",
+                    dir.display()
+                )
+            }
             DaemonNotStarted { cause } => format!("cannot start the daemon: {cause}\nRun `djdns serve` in another terminal"),
             DaemonNotEnded => "the daemon was asked to stop, but has not ended yet\nCheck with `djdns status`".into(),
             NoDaemonForLog => "the daemon has stopped. Run `djdns logs -f` again after it restarts".into(),
