@@ -149,6 +149,8 @@ pub enum ProblemKind {
     Setting(SettingProblem),
     /// A key file of the user cannot be used.
     KeyUnusable { cause: String },
+    /// A file beside the keys is damaged. `name` is its name in the key directory, and `path` may be a copy that was kept.
+    UserFileDamaged { name: String, path: String },
     /// A name has an address that this machine has lost.
     AddressLost { name: Name, address: IpAddr, ago: Duration, can_be_claimed: bool },
     /// Pages take precedence over the configured addresses of these names.

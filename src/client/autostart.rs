@@ -7,6 +7,7 @@ use std::{
 
 use super::{Client, ClientError, Result, session::service_dir};
 use crate::{
+    api::error::action::ActionError,
     features, node,
     os::autostart::{self, Program},
     system,
@@ -36,9 +37,7 @@ impl Client {
     /// If another daemon is already set up to start in this way, or the daemon does not start.
     pub fn start_daemon(&mut self, program: &Path) -> Result<StartedDaemon> {
         let failed = |why: &dyn std::fmt::Display| {
-            ClientError::refused(format!(
-                "cannot start the daemon: {why}\nRun `djdns serve` in another terminal"
-            ))
+            ClientError::from(ActionError::DaemonNotStarted { cause: why.to_string() })
         };
         features::check_may_serve(&self.data_dir()?)?;
         let command = self.login_command(program, "serve", true).map_err(|error| failed(&error))?;

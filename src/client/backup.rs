@@ -350,7 +350,8 @@ impl Saving<'_> {
             self.left_out.extend(file.path(&dir).exists().then(|| holds(file).to_owned()));
             Vec::new()
         } else if file.is_damaged(&dir) {
-            self.damage.extend((!file.is_cache()).then(|| damaged(&file.path(&dir), file)));
+            let path = file.path(&dir).display().to_string();
+            self.damage.extend((!file.is_cache()).then(|| damaged(Some(file), &path)));
             Vec::new()
         } else {
             file.try_read(&dir)

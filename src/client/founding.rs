@@ -9,7 +9,7 @@ use super::{
     report_fields as field, signing::Acquaintances,
 };
 use crate::{
-    api::calls,
+    api::{calls, error::action::ActionError},
     control::{
         admissions::{self, Admissions},
         excerpt::{ExcerptOf, Subject},
@@ -74,10 +74,7 @@ impl Client {
         options: &FoundOptions,
     ) -> Result<FoundedPage> {
         if !(1..=FRIENDS_MAX).contains(&friends) {
-            return Err(ClientError::invalid(format!(
-                "a page is founded with 1 to {FRIENDS_MAX} friends, not {friends}\n\
-                 `djdns page create` founds a page with any list of participants"
-            )));
+            return Err(ActionError::FriendsOutOfRange { friends }.into());
         }
         if name.is_root() {
             return Err(ClientError::invalid("the page needs a name, such as `ourclub`"));

@@ -52,3 +52,48 @@ impl Client {
         NamedNode::Unknown(node)
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{
+        client::{AddMachineOptions, ExportFormat, ExportOptions, Name, NewPage, Options},
+        key::SecretKey,
+    };
+
+    #[test]
+    fn a_node_is_named_by_its_owner() {
+        let home = tempfile::tempdir().unwrap();
+        let on = |machine: &str| {
+            let options = Options::default().key_dir(home.path().join("keys"));
+            Client::new(options.data_dir(home.path().join(machine)))
+        };
+        let (mut laptop, mut other) = (on("laptop"), on("other"));
+        let [ann, ben] = ["ann", "ben"].map(|name| laptop.new_key(name, None).unwrap().key);
+        let page =
+            NewPage::new(Name::parse("club").unwrap()).participant(ann, 1).participant(ben, 1);
+        laptop.create_page(&page).unwrap();
+        let options = AddMachineOptions { key: Some("ann".into()), name: Some("laptop".into()) };
+        let node = laptop.add_this_machine("club", &options).unwrap().machines[0].node;
+        let report = laptop.page_report("club").unwrap();
+        assert_eq!(laptop.name_of_node(&report, ann, node), NamedNode::This);
+
+        let mut bundle = Vec::new();
+        let export = ExportOptions { format: ExportFormat::Bundle, height: None };
+        laptop.export_page("club", &export, &mut bundle).unwrap();
+        other.import_bundle(&bundle, None).unwrap();
+        assert_eq!(other.name_of_node(&report, ann, node), NamedNode::Own("laptop".into()));
+        let old = other.name_of_node(&report, ben, node);
+        let new = SecretKey::from_seed(&[1; 32]).public();
+        assert_eq!(other.name_of_node(&report, ben, new), NamedNode::Unknown(new));
+
+        let known = Acquaintances::of(&mut other);
+        let note = ActionNote::Handover { page: "club".into(), old, new };
+        let text = describe(&note, &|key| known.short(&key.to_string()));
+        assert!(text.starts_with("ann's machine signs for you until"), "{text}");
+        assert!(
+            text.ends_with(&format!("`djdns host club --node {new} --old-node-lost`")),
+            "{text}"
+        );
+    }
+}

@@ -11,7 +11,10 @@ use std::{
 
 use super::{Client, ClientError, Result};
 use crate::{
-    api::user_files::{DAMAGED_SUFFIX, NOTICES, UserFile},
+    api::{
+        problem::{Problem, ProblemKind},
+        user_files::{DAMAGED_SUFFIX, NOTICES, UserFile},
+    },
     id::Id,
     os::{file_system, permissions},
     store::atomic_file::NEW_SUFFIX,
@@ -74,12 +77,6 @@ impl UserFile {
         }
     }
 
-    /// The damaged file, and the damaged copy that an earlier replacement has kept, as far as they exist.
-    pub(crate) fn damaged_paths(self, dir: &Path) -> impl Iterator<Item = PathBuf> + use<> {
-        let kept = Some(self.damaged_path(dir)).filter(|path| path.exists());
-        self.is_damaged(dir).then(|| self.path(dir)).into_iter().chain(kept)
-    }
-
     /// Replaces the file in one step. Only its owner can read it. A damaged file is kept, so that `status` still reports it.
     pub(crate) fn replace(self, dir: &Path, bytes: &[u8]) -> io::Result<()> {
         let path = self.path(dir);
@@ -105,6 +102,21 @@ impl UserFile {
 }
 
 impl Client {
+    /// A problem for each damaged file, and for each damaged copy that was kept.
+    pub(crate) fn user_file_problems(&self) -> Vec<Problem> {
+        let Ok(dir) = self.key_dir() else { return Vec::new() };
+        let mut problems = Vec::new();
+        for file in UserFile::all(&dir) {
+            let damaged = file.is_damaged(&dir).then(|| file.path(&dir));
+            let kept = Some(file.damaged_path(&dir)).filter(|path| path.exists());
+            for path in damaged.into_iter().chain(kept) {
+                let (name, path) = (file.name(), path.display().to_string());
+                problems.push(Problem::new(ProblemKind::UserFileDamaged { name, path }));
+            }
+        }
+        problems
+    }
+
     /// [`UserFile::read`] in this client's key directory.
     pub(crate) fn read_user_file(&self, file: UserFile) -> Vec<u8> {
         self.key_dir().map(|dir| file.read(&dir)).unwrap_or_default()
@@ -134,3 +146,6 @@ pub(crate) fn ids(bytes: &[u8]) -> Vec<Id> {
 pub(crate) fn id_lines(ids: &[Id]) -> Vec<u8> {
     ids.iter().flat_map(|id| format!("{id}\n").into_bytes()).collect()
 }
+
+#[cfg(test)]
+mod tests;

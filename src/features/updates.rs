@@ -27,6 +27,7 @@ pub(crate) mod http;
 pub(crate) mod limits;
 pub(crate) mod node;
 pub(crate) mod store;
+mod text;
 
 /// DNS classes (RFC 1035 section 3.2.4, RFC 2136 section 1.3).
 const CLASS_IN: u16 = 1;
@@ -77,43 +78,60 @@ pub(crate) enum Outcome {
 /// Why an update was not applied. Nothing has changed.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum UpdateRefusal {
-    #[error("the update is malformed: {0}")]
     Malformed(&'static str),
-    #[error("{0} is not a page on this node")]
     NoSuchZone(Name),
-    #[error(
-        "{0} does not lead to the page of this secret: the claim is not granted, or was taken back"
-    )]
     NotServed(Name),
-    #[error("{name} is not in the zone {zone}")]
-    NotInZone { name: Name, zone: Name },
-    #[error("{0} changes only by vote: this node has no name key that is its only participant")]
+    NotInZone {
+        name: Name,
+        zone: Name,
+    },
     ChangesByVote(Name),
-    #[error("the secret is for {granted} and the names below it, not for {name}")]
-    OutsideGrant { name: Name, granted: Name },
-    #[error("the secret does not allow {0} records")]
+    OutsideGrant {
+        name: Name,
+        granted: Name,
+    },
     TypeNotGranted(RecordType),
-    #[error("the secret was revoked, or its name was released")]
     Revoked,
-    #[error("{0} is in a subpage, which has its own participants")]
     InSubpage(Name),
-    #[error("prerequisite failed: {0} has no records")]
     NameMissing(Name),
-    #[error("prerequisite failed: {0} has records")]
     NameInUse(Name),
-    #[error("prerequisite failed: the {1} records of {0} are missing or different")]
     SetMissing(Name, RecordType),
-    #[error("prerequisite failed: {0} has {1} records")]
     SetInUse(Name, RecordType),
-    #[error("`{0}` cannot have these records: {1}")]
     Entry(Owner, EntryRefusal),
-    #[error("the update changes {names} names. The limit of this page is {max}")]
-    TooManyNames { names: usize, max: usize },
-    #[error("too many updates are waiting: try again")]
+    TooManyNames {
+        names: usize,
+        max: usize,
+    },
     Busy,
+    SealedElsewhere(Name),
+    SecretsLost,
     /// The disk failed, or the page cannot be changed now.
-    #[error("{0}")]
     Failed(String),
+}
+
+/// Why an update, or another message with a credential, is rejected.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Rejection {
+    NotAllowed,
+    Unsigned,
+    Malformed,
+    EdnsVersion,
+    Class,
+    UnknownKey(String),
+    Algorithm(String),
+    WrongSecret(String),
+    /// The seconds by which the signature is ahead of the clock.
+    Clock(i64),
+    TruncatedMac,
+    Replayed,
+    TransferKey,
+    Update(UpdateRefusal),
+}
+
+impl From<UpdateRefusal> for Rejection {
+    fn from(refusal: UpdateRefusal) -> Rejection {
+        Rejection::Update(refusal)
+    }
 }
 
 /// The result of [`Updates::apply`], once it is known.
@@ -233,7 +251,10 @@ impl UpdateRefusal {
             UpdateRefusal::Malformed(_) | UpdateRefusal::Entry(_, EntryRefusal::Rdata { .. }) => {
                 FORMERR
             }
-            UpdateRefusal::Busy | UpdateRefusal::Failed(_) => SERVFAIL,
+            UpdateRefusal::Busy
+            | UpdateRefusal::SealedElsewhere(_)
+            | UpdateRefusal::SecretsLost
+            | UpdateRefusal::Failed(_) => SERVFAIL,
             UpdateRefusal::NameMissing(_) => NXDOMAIN,
             UpdateRefusal::NameInUse(_) => YXDOMAIN,
             UpdateRefusal::SetInUse(..) => YXRRSET,

@@ -8,8 +8,11 @@ mod storage;
 use std::fmt::{self, Display, Formatter};
 
 use crate::{
-    api::problem::{
-        FetchProgress, Outage, Problem, ProblemArea, ProblemKind, Remedy, RestoreStep, Severity,
+    api::{
+        problem::{
+            FetchProgress, Outage, Problem, ProblemArea, ProblemKind, Remedy, RestoreStep, Severity,
+        },
+        user_files::UserFile,
     },
     control::shell_word::{typed, typed_page},
     limits::TOO_LARGE,
@@ -105,6 +108,7 @@ pub(crate) fn headline(problem: &Problem) -> Headline<'_> {
         | Setting(_)
         | Claim(_)
         | KeyUnusable { .. }
+        | UserFileDamaged { .. }
         | UpdateSecretsUnreadable { .. }
         | AgentsUnconfined { .. }
         | Foreign { area: ProblemArea::Storage | ProblemArea::General, .. } => {
@@ -212,6 +216,7 @@ fn sentence(kind: &ProblemKind, command: &str) -> String {
         KeyUnusable { cause } | UpdateSecretsUnreadable { cause } | AgentsUnconfined { cause } => {
             cause.clone()
         }
+        UserFileDamaged { name, path } => super::user_files::damaged(UserFile::named(name), path),
         Storage(problem) => problem.to_string(),
         Setting(problem) => problem.to_string(),
         Claim(problem) => problem.to_string(),

@@ -1,7 +1,5 @@
 //! Describes the user's files in the key directory, and their loss.
 
-use std::path::Path;
-
 use crate::api::user_files::UserFile;
 
 /// The contents of a file, as a noun.
@@ -18,7 +16,8 @@ pub(crate) fn holds(file: UserFile) -> &'static str {
 }
 
 /// The problem of a damaged file, or of the copy that was kept of it.
-pub(crate) fn damaged(path: &Path, file: UserFile) -> String {
+pub(crate) fn damaged(file: Option<UserFile>, path: &str) -> String {
+    let Some(file) = file else { return format!("the file {path} is damaged") };
     let effect = match file {
         UserFile::People => "Name the missing people again with `djdns key name`",
         UserFile::Joining => "If a club admits you, run `djdns host CLUB` yourself",
@@ -32,8 +31,7 @@ pub(crate) fn damaged(path: &Path, file: UserFile) -> String {
         UserFile::NoticeSettings => "Give the options again with `djdns autostart`",
     };
     format!(
-        "the file with {} is damaged: {}\n{effect}\nDelete the file to end this warning",
-        holds(file),
-        path.display()
+        "the file with {} is damaged: {path}\n{effect}\nDelete the file to end this warning",
+        holds(file)
     )
 }

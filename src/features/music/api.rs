@@ -1,9 +1,11 @@
 //! Requests about content, and their answers: plain data with stable field names.
 
+mod error;
 mod problem;
 
 use serde::{Deserialize, Serialize};
 
+pub(crate) use self::error::{MusicError, MusicNote};
 pub use self::problem::MusicProblem;
 use super::details::Place;
 use crate::{

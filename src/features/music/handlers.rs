@@ -4,8 +4,8 @@ use std::{collections::BTreeSet, time::Duration};
 
 use super::{
     api::{
-        AlbumDetails, AlbumRow, Albums, ContentAnswer, ContentRequest, Fetched, MusicProblem,
-        Player, Stored, TrackRow, Unlisted,
+        AlbumDetails, AlbumRow, Albums, ContentAnswer, ContentRequest, Fetched, MusicError,
+        MusicProblem, Player, Stored, TrackRow, Unlisted,
     },
     http::subsonic::USER,
     library::{Listed, Release, is_audio},
@@ -159,19 +159,16 @@ fn no_file() -> Failure {
 }
 
 fn peers(api: Api<'_>) -> Result<&Peers, Failure> {
-    let running = api.daemon.ok_or_else(|| {
-        Failure::unreachable("no daemon is running, so nothing can be fetched: start `djdns serve`")
-    })?;
+    let running = api.daemon.ok_or(MusicError::NoDaemon)?;
     running.peers().ok_or_else(|| Failure::unreachable(ARE_OFF))
 }
 
 /// The record of a content, from any page.
 fn listed(node: &Node, content: &Id) -> Result<Listed, Failure> {
-    node.shelf().track(content).cloned().ok_or_else(|| {
-        Failure::not_found(format!(
-            "no page here lists the content {content}. See `djdns track list`"
-        ))
-    })
+    node.shelf()
+        .track(content)
+        .cloned()
+        .ok_or_else(|| MusicError::NotListed { content: *content }.into())
 }
 
 /// Fetches a content, and returns when it is here.

@@ -12,6 +12,7 @@ use std::{
 use data_encoding::BASE32_NOPAD;
 
 use super::{
+    api::MusicError,
     library::{Listed, Shelf},
     listening::PlayerFile,
 };
@@ -276,10 +277,7 @@ impl Node {
             None => changed.remove(page),
         };
         if changed.len() > WISHES_MAX {
-            return Err(Failure::refused(format!(
-                "content of {WISHES_MAX} pages is kept already, which is the limit\n\
-                 Stop keeping the content of a page with `djdns track keep PAGE --copies 0`"
-            )));
+            return Err(MusicError::TooManyKeptPages.into());
         }
         self.store.save(files::KEEPS, &write_keeps(&changed)).map_err(sentence)?;
         *lock(&self.features.music.keeps) = Some(changed);

@@ -1,11 +1,15 @@
 //! Describes problems of music, and changes of music records as albums. Records that belong to no album are counted.
 
-use std::fmt;
+use std::fmt::{self, Display, Formatter};
 
-use super::api::MusicProblem;
+use super::api::{MusicError, MusicNote, MusicProblem};
 use crate::{
-    api::change::{AlbumAction, AlbumChange, MusicChange, Totals},
-    api::problem::BindFailure,
+    api::{
+        change::{AlbumAction, AlbumChange, MusicChange, Totals},
+        problem::BindFailure,
+    },
+    control::shell_word::typed,
+    limits::WISHES_MAX,
     page::name::Name,
     text::{
         change::{name, quoted},
@@ -87,8 +91,8 @@ fn titled(AlbumChange { title, artist, .. }: &AlbumChange) -> Text {
     }
 }
 
-impl fmt::Display for MusicProblem {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+impl Display for MusicProblem {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
         match self {
             MusicProblem::PlayersExposed { address } => write!(
                 f,
@@ -115,5 +119,52 @@ impl fmt::Display for MusicProblem {
                 first.short()
             ),
         }
+    }
+}
+
+impl Display for MusicError {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        f.write_str(&match self {
+            MusicError::TooManyKeptPages => format!(
+                "content of {WISHES_MAX} pages is kept already, which is the limit\n\
+                 Stop keeping the content of a page with `djdns track keep PAGE --copies 0`"
+            ),
+            MusicError::NoDaemon => {
+                "no daemon is running, so nothing can be fetched: start `djdns serve`".into()
+            }
+            MusicError::NotListed { content } => {
+                format!("no page here lists the content {content}. See `djdns track list`")
+            }
+            MusicError::UnknownTitle { name } => {
+                format!("{}. `djdns track list` shows all", unknown_title(name))
+            }
+        })
+    }
+}
+
+pub(crate) fn unknown_title(name: &str) -> String {
+    format!("no track or album on this machine is called `{name}`")
+}
+
+impl Display for MusicNote {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        let (fact, page, proposals) = match self {
+            MusicNote::ListedApart { titles } => {
+                return write!(
+                    f,
+                    "listed apart from an album of the same title, because the date or the tracks differ: {titles}\n\
+                     To keep only one of them, remove the other with `djdns track unlist`"
+                );
+            }
+            MusicNote::PartlyProposed { page, proposals } => {
+                ("some of this music is already proposed, with other tracks", page, proposals)
+            }
+            MusicNote::BuildsOnProposals { page, proposals } => (
+                "this adds to another participant's proposal, which has to be accepted too",
+                page,
+                proposals,
+            ),
+        };
+        write!(f, "{fact}: {proposals}\n`djdns proposals {}` shows it", typed(page))
     }
 }

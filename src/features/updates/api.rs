@@ -1,9 +1,12 @@
 //! Requests and responses about the secrets for dynamic updates (U2).
 
+mod error;
+
 use std::net::SocketAddr;
 
 use serde::{Deserialize, Serialize};
 
+pub(crate) use self::error::SecretError;
 use crate::{
     id::Id,
     page::{name::Name, record::RecordType},

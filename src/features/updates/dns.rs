@@ -13,7 +13,7 @@ use hickory_server::server::Request;
 use tokio::{sync::Notify, task::spawn_blocking, time::timeout};
 
 use super::{
-    Outcome, Update, UpdateRefusal, Updates, WireRecord, limits::UPDATE_RETRANSMISSION,
+    Outcome, Rejection, Update, UpdateRefusal, Updates, WireRecord, limits::UPDATE_RETRANSMISSION,
     store::SignatureTimes,
 };
 use crate::{
@@ -35,7 +35,6 @@ mod rejection;
 mod replays;
 pub(crate) mod route;
 
-use rejection::Rejection;
 use replays::{Admission, Origin, Replays, Signature};
 
 /// Takes the messages of clients that have a credential.

@@ -2,9 +2,9 @@
 
 use std::sync::Arc;
 
-use super::api::{NewSecret, SecretAnswer, SecretRequest, UpdateSecret};
+use super::api::{NewSecret, SecretAnswer, SecretError, SecretRequest, UpdateSecret};
 use crate::{
-    control::{request::Failure, shell_word::typed},
+    control::request::Failure,
     daemon::{api::Api, handle::DaemonHandle},
     page::{credential::Credential, name::Name, record::RecordType},
 };
@@ -25,11 +25,7 @@ pub(crate) fn handle(api: Api<'_>, request: SecretRequest) -> Result<SecretAnswe
 
 fn create(api: Api<'_>, name: Name, types: Vec<RecordType>) -> Result<NewSecret, Failure> {
     let Some(key) = api.node.name_key_covering(&name)? else {
-        return Err(Failure::refused(format!(
-            "this machine has not claimed {name}\n\
-             Other names change only by vote. Claim the name first: `djdns name claim {}`",
-            typed(&name)
-        )));
+        return Err(SecretError::NotClaimed { name }.into());
     };
     let credential = api.node.create_credential(&key, name, types)?;
     let page = api.node.page(&key.page());

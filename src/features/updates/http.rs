@@ -140,10 +140,7 @@ impl Dyndns {
         };
         proved().ok_or_else(|| match self.updates.is_unavailable() {
             // Clients stop for good after `badauth`.
-            true => {
-                let why = "the secrets are lost, so no password can be checked. See `djdns status`";
-                Refusal::Update(1, UpdateRefusal::Failed(why.to_owned()))
-            }
+            true => Refusal::Update(1, UpdateRefusal::SecretsLost),
             false => Refusal::WrongPassword,
         })
     }
@@ -223,9 +220,13 @@ impl Refusal {
             Refusal::Hostname => (StatusCode::OK, "notfqdn", 1),
             Refusal::TooManyHosts => (StatusCode::OK, "numhost", 1),
             Refusal::Address => (StatusCode::OK, "badagent", 1),
-            Refusal::Update(hosts, UpdateRefusal::Busy | UpdateRefusal::Failed(_)) => {
-                (StatusCode::OK, "911", *hosts)
-            }
+            Refusal::Update(
+                hosts,
+                UpdateRefusal::Busy
+                | UpdateRefusal::SealedElsewhere(_)
+                | UpdateRefusal::SecretsLost
+                | UpdateRefusal::Failed(_),
+            ) => (StatusCode::OK, "911", *hosts),
             Refusal::Update(hosts, _) => (StatusCode::OK, "nohost", *hosts),
         };
         let mut response = plain(status, format!("{word}\n").repeat(lines));

@@ -192,7 +192,7 @@ impl Node {
         // After a restore two machines may have the key, and would sign conflicting statements (G11).
         match named_node(page, key) == Some(self.key()) {
             true => Ok(page),
-            false => Err(format!("another node seals {name}: see `djdns name list`").into()),
+            false => Err(WriteError::Refused(UpdateRefusal::SealedElsewhere(name.clone()))),
         }
     }
 

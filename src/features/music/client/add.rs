@@ -15,10 +15,10 @@ use crate::{
         propose::apply::{self, first_names},
         signing,
     },
-    control::shell_word::typed,
     demo,
     features::music::{
         album::{Item, ListedAlbum},
+        api::MusicNote,
         entries::{self, Entries},
         grouping::{File, title_key},
         layout,
@@ -205,11 +205,8 @@ fn note_relations(client: &Client, page: &str, albums: &[Merged], changes: &Chan
     let apart = albums.iter().filter(|merged| merged.has_namesake);
     let apart: Vec<String> = apart.map(|merged| format!("`{}`", merged.album.title)).collect();
     if !apart.is_empty() {
-        client.hint(format!(
-            "listed apart from an album of the same title, because the date or the tracks differ: {}\n\
-             To keep only one of them, remove the other with `djdns track unlist`",
-            first_names(apart.iter().map(String::as_str))
-        ));
+        client
+            .hint(MusicNote::ListedApart { titles: first_names(apart.iter().map(String::as_str)) });
     }
     let joined = albums.iter().filter(|merged| merged.joined > 0);
     let joined: Vec<String> = joined.map(|merged| format!("`{}`", merged.album.title)).collect();
@@ -219,27 +216,18 @@ fn note_relations(client: &Client, page: &str, albums: &[Merged], changes: &Chan
             first_names(joined.iter().map(String::as_str))
         ));
     }
-    for (ids, kind, text) in [
-        (
-            &changes.including,
-            NoteKind::Detail,
-            "some of this music is already proposed, with other tracks",
-        ),
-        (
-            &changes.awaited,
-            NoteKind::Result,
-            "this adds to another participant's proposal, which has to be accepted too",
-        ),
-    ] {
-        if !ids.is_empty() {
-            let ids: Vec<String> = ids.iter().map(Id::short).collect();
-            let ids = first_names(ids.iter().map(String::as_str));
-            client.note_of_kind(
-                kind,
-                format!("{text}: {ids}\n`djdns proposals {}` shows it", typed(page)),
-            );
-        }
+    if let Some(proposals) = first_ids(&changes.including) {
+        client.note(MusicNote::PartlyProposed { page: page.to_owned(), proposals });
     }
+    if let Some(proposals) = first_ids(&changes.awaited) {
+        let note = MusicNote::BuildsOnProposals { page: page.to_owned(), proposals };
+        client.note_of_kind(NoteKind::Result, note);
+    }
+}
+
+fn first_ids<'i>(ids: impl IntoIterator<Item = &'i Id>) -> Option<String> {
+    let ids: Vec<String> = ids.into_iter().map(Id::short).collect();
+    (!ids.is_empty()).then(|| first_names(ids.iter().map(String::as_str)))
 }
 
 /// Names the tracks that are replaced, and asks for consent if the user can reply.

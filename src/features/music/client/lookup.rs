@@ -12,8 +12,9 @@ use crate::{
     },
     control::plain_text::clean,
     features::music::{
-        api::{AlbumRow, Albums, TrackRow},
+        api::{AlbumRow, Albums, MusicError, TrackRow},
         search::Query,
+        text::unknown_title,
     },
     util::folding::fold,
 };
@@ -86,14 +87,13 @@ pub fn find(all: &Albums, name: &str) -> Result<Match> {
     let found = rules.iter().map(|rule| matching(albums(), *rule)).find(|found| !found.is_empty());
     let Some(found) = found else {
         let similar = matching(albums(), &is_similar);
-        let advice = match similar.is_empty() {
-            true => ". `djdns track list` shows all".to_owned(),
-            false => {
-                format!("\nGive a whole title, or the first digits of an id:{}", lines(&similar))
-            }
-        };
+        if similar.is_empty() {
+            return Err(ClientError::not_found(MusicError::UnknownTitle { name: name.to_owned() }));
+        }
         return Err(ClientError::not_found(format!(
-            "no track or album on this machine is called `{name}`{advice}"
+            "{}\nGive a whole title, or the first digits of an id:{}",
+            unknown_title(name),
+            lines(&similar)
         )));
     };
     // One file may be in several albums.

@@ -14,6 +14,7 @@ use zeroize::Zeroizing;
 use crate::{
     control::request::Failure,
     features::updates::{
+        api::SecretError,
         credential,
         limits::{CREDENTIAL_TYPES_MAX, CREDENTIALS_MAX},
     },
@@ -93,10 +94,7 @@ impl Node {
         let _file = lock(&self.features.credentials.file);
         let mut all = self.valid_credentials()?;
         if all.len() >= CREDENTIALS_MAX {
-            return Err(Failure::refused(format!(
-                "this node has {CREDENTIALS_MAX} secrets, which is the limit\n\
-                 `djdns name secrets` lists them, and `djdns name revoke ID` removes a secret"
-            )));
+            return Err(SecretError::TooMany.into());
         }
         let random = Zeroizing::new(self.random());
         let (id, secret) = credential::generate(&name, &random, &|id| all.contains_key(id));
@@ -115,9 +113,7 @@ impl Node {
         let _file = lock(&self.features.credentials.file);
         let mut all = self.valid_credentials()?;
         let Some(revoked) = Name::parse(id).ok().and_then(|id| all.remove(&id)) else {
-            return Err(Failure::not_found(format!(
-                "there is no secret with the id `{id}`\n`djdns name secrets` lists the ids"
-            )));
+            return Err(SecretError::Unknown { id: id.to_owned() }.into());
         };
         let stored = self.save_closing(files::UPDATE_SECRETS, &encode(&all));
         self.features.credentials.all.store(Some(Arc::new(all)));
@@ -143,12 +139,7 @@ impl Node {
     }
 
     fn read_credentials(&self) -> Result<ById, Failure> {
-        let damaged = || {
-            Failure::refused(
-                "the file `update-secrets` is damaged, so all dynamic updates are refused\n\
-                 Take the file from a backup that was made with `--keys`. Or remove it, and run `djdns name secret` again",
-            )
-        };
+        let damaged = || Failure::from(SecretError::FileDamaged);
         let bytes = self.store.load_secret(files::UPDATE_SECRETS).map_err(Failure::refused)?;
         if bytes.is_empty() {
             return Ok(ById::new());

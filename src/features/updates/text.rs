@@ -1,0 +1,86 @@
+//! The sentences of refused updates and secrets.
+
+use std::fmt::{self, Display, Formatter};
+
+use super::{Rejection, UpdateRefusal, api::SecretError, limits::CREDENTIALS_MAX};
+use crate::control::shell_word::typed;
+
+impl Display for UpdateRefusal {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        use UpdateRefusal::*;
+        f.write_str(&match self {
+            Malformed(why) => format!("the update is malformed: {why}"),
+            NoSuchZone(zone) => format!("{zone} is not a page on this node"),
+            NotServed(zone) => format!(
+                "{zone} does not lead to the page of this secret: the claim is not granted, or was taken back"
+            ),
+            NotInZone { name, zone } => format!("{name} is not in the zone {zone}"),
+            ChangesByVote(zone) => format!(
+                "{zone} changes only by vote: this node has no name key that is its only participant"
+            ),
+            OutsideGrant { name, granted } => format!("the secret is for {granted} and the names below it, not for {name}"),
+            TypeNotGranted(rtype) => format!("the secret does not allow {rtype} records"),
+            Revoked => "the secret was revoked, or its name was released".into(),
+            InSubpage(name) => format!("{name} is in a subpage, which has its own participants"),
+            NameMissing(name) => format!("prerequisite failed: {name} has no records"),
+            NameInUse(name) => format!("prerequisite failed: {name} has records"),
+            SetMissing(name, rtype) => format!(
+                "prerequisite failed: the {rtype} records of {name} are missing or different"
+            ),
+            SetInUse(name, rtype) => format!("prerequisite failed: {name} has {rtype} records"),
+            Entry(owner, why) => format!("`{owner}` cannot have these records: {why}"),
+            TooManyNames { names, max } => format!("the update changes {names} names. The limit of this page is {max}"),
+            Busy => "too many updates are waiting: try again".into(),
+            SealedElsewhere(zone) => format!("another node seals {zone}: see `djdns name list`"),
+            SecretsLost => "the secrets are lost, so no password can be checked. See `djdns status`".into(),
+            Failed(why) => why.clone(),
+        })
+    }
+}
+
+impl Display for Rejection {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        use Rejection::*;
+        f.write_str(&match self {
+            NotAllowed => "the client's address is not in the server's `allow` setting".into(),
+            Unsigned => "an update needs a TSIG signature. `djdns name secret` creates a key".into(),
+            Malformed => "the message or its TSIG record is malformed".into(),
+            EdnsVersion => "only EDNS version 0 is supported".into(),
+            Class => "only class IN is served".into(),
+            UnknownKey(key) => format!("the TSIG key {key} is unknown or was revoked (BADKEY)"),
+            Algorithm(name) => format!("the TSIG algorithm {name} is not supported (BADKEY). Use hmac-sha256"),
+            WrongSecret(key) => format!("the signature does not match the secret of the key {key} (BADSIG)"),
+            Clock(seconds) => format!(
+                "the signature's time is {} s {} the server's clock (BADTIME). Correct the clock that is wrong",
+                seconds.unsigned_abs(),
+                if *seconds < 0 { "behind" } else { "ahead of" }
+            ),
+            TruncatedMac => "the MAC is truncated (BADTRUNC). Send the full MAC".into(),
+            Replayed => "the update is a replay, or is older than another update with this key (BADTIME). \
+                         Sign it again".into(),
+            TransferKey => "the transfer key cannot sign updates. `djdns name secret` creates a key that can".into(),
+            Update(refusal) => refusal.to_string(),
+        })
+    }
+}
+
+impl Display for SecretError {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        f.write_str(&match self {
+            SecretError::NotClaimed { name } => format!(
+                "this machine has not claimed {name}\n\
+                 Other names change only by vote. Claim the name first: `djdns name claim {}`",
+                typed(name)
+            ),
+            SecretError::TooMany => format!(
+                "this node has {CREDENTIALS_MAX} secrets, which is the limit\n\
+                 `djdns name secrets` lists them, and `djdns name revoke ID` removes a secret"
+            ),
+            SecretError::Unknown { id } => format!(
+                "there is no secret with the id `{id}`\n`djdns name secrets` lists the ids"
+            ),
+            SecretError::FileDamaged => "the file `update-secrets` is damaged, so all dynamic updates are refused\n\
+                 Take the file from a backup that was made with `--keys`. Or remove it, and run `djdns name secret` again".into(),
+        })
+    }
+}
