@@ -36,10 +36,7 @@ use std::{
 
 use anyhow::Context as _;
 
-pub(crate) use {
-    gateway::host::introduction_url,
-    services::{share::Share, visit::ServiceFault},
-};
+pub(crate) use gateway::host::introduction_url;
 
 use crate::{
     api::{
@@ -69,8 +66,9 @@ use crate::{
     governance::Governance,
     http::{Endpoint, Http},
     id::Id,
+    key::SecretKey,
     mcp::tools::Tool,
-    network::{Network, Peer},
+    network::{FeatureProtocol, Network, Peer, tls::CryptoError},
     node::{Node, Progress},
     page::{name::Name, record::RecordType},
     peers::{Shared, handle::PeersHandle},
@@ -220,6 +218,7 @@ pub(crate) mod review {
 
 /// The plain data that features add to the core's replies.
 pub(crate) mod data {
+    pub(crate) use super::services::{share::Share, visit::ServiceFault};
     pub(crate) use super::sites::hosts::{Excerpt, Hosts};
     pub use super::{gateway::api::https::HttpsProblem, music::api::MusicProblem};
 }
@@ -349,8 +348,8 @@ pub(crate) fn restore_steps(api: Api<'_>) -> Vec<(RestoreStep, Remedy)> {
     services::handlers::restore_steps(api).collect()
 }
 
-/// The site or the service that a name leads to.
-pub(crate) fn web_of(api: Api<'_>, name: &Name) -> Option<Web> {
+/// The destination that a name opens in a browser.
+pub(crate) fn destination(api: Api<'_>, name: &Name) -> Option<Web> {
     gateway::handlers::web_of(api, name)
 }
 
@@ -555,6 +554,31 @@ pub(crate) fn setting_problems(api: Api<'_>) -> Vec<Problem> {
 #[derive(Default)]
 pub(crate) struct PeerState {
     part_sources: sites::peers::PartSources,
+}
+
+/// The state that features keep in a [`Network`].
+pub(crate) struct NetworkState {
+    services: services::network::Services,
+}
+
+impl NetworkState {
+    pub(crate) fn new(key: &SecretKey) -> Result<NetworkState, CryptoError> {
+        Ok(NetworkState { services: services::network::Services::new(key)? })
+    }
+
+    /// The protocol of a handshake, if it is a feature's.
+    pub(crate) fn protocol_for(
+        &self,
+        incoming: &quinn::Incoming,
+        is_relayed: bool,
+    ) -> Option<FeatureProtocol> {
+        Some(FeatureProtocol {
+            config: self.services.config_for(incoming, is_relayed)?,
+            serve: |shared, connection, key, from| {
+                Box::pin(services::network::visitors::serve(shared, connection, key, from))
+            },
+        })
+    }
 }
 
 /// Lets the features accept streams from peers.

@@ -16,6 +16,7 @@ use std::{
     time::Duration,
 };
 
+use futures_util::future::BoxFuture;
 use quinn::{Endpoint, IdleTimeout, TokioRuntime, TransportConfig, VarInt};
 use tokio::{sync::Semaphore, time::timeout};
 
@@ -30,7 +31,7 @@ use self::{
     connection_limits::ConnectionLimits, fault::Code, shared_socket::SharedSocket, table::Table,
 };
 use crate::{
-    features::services::network::Services,
+    features,
     key::{PublicKey, SecretKey},
     limits::{
         NETWORK_FAREWELL, NETWORK_KEEP_ALIVE, NETWORK_LONG_ANSWERS_MAX,
@@ -170,6 +171,16 @@ impl PeerLook {
 #[derive(Clone)]
 pub struct Network(pub(crate) Arc<Shared>);
 
+/// A feature's protocol, whose connections share the sockets of peers.
+pub(crate) struct FeatureProtocol {
+    pub config: Arc<quinn::ServerConfig>,
+    pub serve: ServeConnection,
+}
+
+/// Serves a connection after its handshake has proved the other node's key.
+type ServeConnection =
+    fn(Arc<Shared>, quinn::Connection, PublicKey, SocketAddr) -> BoxFuture<'static, ()>;
+
 /// The state that all connections share.
 pub(crate) struct Shared {
     me: PublicKey,
@@ -181,7 +192,7 @@ pub(crate) struct Shared {
     places: ConnectionLimits,
     pub(crate) table: Table,
     relaying: relay::Relaying,
-    pub(crate) services: Services,
+    pub(crate) features: features::NetworkState,
     /// Requests being handled.
     worked_on: Arc<Semaphore>,
     /// Bytes of answers being sent.
@@ -226,7 +237,7 @@ impl Network {
             places: ConnectionLimits::new(&bounds, clock.now()),
             answers: Arc::new(Semaphore::new(bounds.answers_bytes)),
             relaying: relay::Relaying::new(&key, &bounds, clock)?,
-            services: Services::new(&key)?,
+            features: features::NetworkState::new(&key)?,
             bounds,
             clock,
             client,

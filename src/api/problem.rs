@@ -21,10 +21,7 @@ use super::{
     upstream::LeftOut,
 };
 use crate::{
-    features::{
-        ServiceFault, Share,
-        data::{HttpsProblem, MusicProblem},
-    },
+    features::data::{HttpsProblem, MusicProblem, ServiceFault, Share},
     id::Id,
     key::PublicKey,
     page::name::Name,

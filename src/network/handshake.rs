@@ -22,7 +22,6 @@ use super::{
     tls, wire,
 };
 use crate::{
-    features::services::network::visitors,
     key::PublicKey,
     limits::{NETWORK_ADDRESSES_TRIED_MAX, NETWORK_NEXT_ADDRESS},
     runtime,
@@ -84,10 +83,9 @@ pub(super) async fn welcome(
     relayed: Option<Relayed>,
 ) {
     let begun = shared.clock.now();
-    let service_config = shared.services.config_for(&incoming, relayed.is_some());
-    let is_for_services = service_config.is_some();
-    let accepted = match service_config {
-        Some(config) => incoming.accept_with(config),
+    let of_feature = shared.features.protocol_for(&incoming, relayed.is_some());
+    let accepted = match &of_feature {
+        Some(protocol) => incoming.accept_with(protocol.config.clone()),
         None => incoming.accept(),
     };
     let Ok(connecting) = accepted else { return };
@@ -110,8 +108,8 @@ pub(super) async fn welcome(
             "this node does not accept connections from your node",
         );
     }
-    if is_for_services {
-        return drop(runtime::spawn(visitors::serve(shared, connection, key, from)));
+    if let Some(protocol) = of_feature {
+        return drop(runtime::spawn((protocol.serve)(shared, connection, key, from)));
     }
     let Some(place) = take_place(&shared, Some(&key), from, false) else {
         return close(&connection, Code::NotAdmitted, "it accepts no more connections for now");

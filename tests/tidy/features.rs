@@ -5,10 +5,8 @@ use super::{
     source::{Named, Source, named, outside_tests},
 };
 
-/// Files of the core that name a feature. `control/request` lists the released requests. `dns` and `network` share their
-/// sockets with updates, web names and services. The system service is another way to start the daemon.
-pub const EXCEPTIONS: &str = "\
-    control/request network network/handshake";
+/// Files of the core that name a feature, with spaces between them. `control/request` lists the released requests.
+pub const EXCEPTIONS: &str = "control/request";
 
 /// Refuses a file of the core that names a feature, and an exception that is no longer needed.
 pub fn check(sources: &[Source], exceptions: &str) -> Vec<String> {

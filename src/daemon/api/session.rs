@@ -197,7 +197,7 @@ impl Session for NodeSession {
             }
             Request::Machines(of) => Answer::Machines(super::machines::report(api, &of)?),
             Request::Light(request) => Answer::Light(super::light::handle(api, request, progress)?),
-            Request::Trace { name } => Answer::Trace(features::web_of(api, &name)),
+            Request::Trace { name } => Answer::Trace(features::destination(api, &name)),
             Request::Undo { page, authors } => {
                 Answer::Undo(super::undo::latest(api, page.as_deref(), &authors, progress)?)
             }

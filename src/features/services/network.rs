@@ -139,7 +139,7 @@ impl Services {
 impl Network {
     /// Sets who decides on the streams of visitors. Until then their connections are refused.
     pub(crate) fn set_service_host(&self, host: Arc<dyn ServiceHost>) {
-        let _ = self.0.services.host.set(host);
+        let _ = self.0.features.services.host.set(host);
     }
 }
 
