@@ -66,14 +66,14 @@ use crate::{
     governance::Governance,
     http::{Endpoint, Http},
     id::Id,
-    key::SecretKey,
+    key::{PublicKey, SecretKey},
     mcp::tools::Tool,
     network::{FeatureProtocol, Network, Peer, tls::CryptoError},
     node::{Node, Progress},
     page::{name::Name, record::RecordType},
     peers::{Shared, handle::PeersHandle},
     runtime::Spawner,
-    store::Store,
+    store::{Store, StoreError},
     util::mutex::lock,
 };
 
@@ -327,6 +327,11 @@ pub(crate) fn page_stored(node: &Node, id: &Id, page: Option<&Governance>) {
     node.features.services.note_page(id, page);
 }
 
+/// Notifies the features that a page was installed from a peer, or that the choice to hold it has changed. The node may be locked.
+pub(crate) fn page_touched(node: &Node, id: Id) {
+    node.note_site_change(id);
+}
+
 /// Notifies the features that the node's beacon has changed.
 pub(crate) fn beacon_changed(node: &Node) {
     // The cards of agents name the beacon.
@@ -341,6 +346,11 @@ pub(crate) fn clock_jumped(node: &Node) {
 /// The paths in a data directory that a backup saves besides the declared files. A daemon may be running.
 pub(crate) fn backup_paths(data_dir: &Path) -> Vec<String> {
     sites::store::backup_paths(data_dir)
+}
+
+/// Checks every byte of the file whose format is `Format::Mail`. Returns its length without a change that is being written.
+pub(crate) fn verify_log(store: &Store) -> Result<u64, StoreError> {
+    store.verify_mail()
 }
 
 /// The steps that are left after a restore.
@@ -594,7 +604,33 @@ pub(crate) fn answer_peer(node: &Node, peer: &Peer, request: &[u8]) -> Option<Op
 
 /// Starts the tasks of the features that talk to peers.
 pub(crate) fn start_peer_tasks(peers: &Arc<Shared>) {
+    peers.runtime.spawn(peers.clone().keep_copies());
     peers.runtime.spawn(peers.clone().exchange_mail());
+}
+
+/// Notifies the features that a peer has connected. It may wait for the disk.
+pub(crate) fn peer_connected(peers: &Shared, peer: &PublicKey) {
+    peers.met_for_agents(peer);
+}
+
+/// The pages that list a content, so that their hosts may have it.
+pub(crate) fn pages_listing(node: &Node, content: &Id) -> Vec<Governance> {
+    let (names, sites) = (node.pages_with_music(content), node.listed_sites());
+    let has_site =
+        |page: Id| sites.iter().any(|site| site.record.root == *content && site.page == page);
+    let mut pages = node.pages();
+    pages.retain(|held| names.contains(held.page().name()) || has_site(held.page().id()));
+    pages
+}
+
+/// The size of a content of one piece that a feature stores outside the content store.
+pub(crate) fn piece_size(node: &Node, root: &Id) -> Option<u32> {
+    Some(node.site_store().find(root)?.size)
+}
+
+/// The bytes of such a content.
+pub(crate) fn read_piece(node: &Node, root: Id, size: u32) -> Option<Vec<u8>> {
+    node.read_site_part(&sites::Part { root, size })
 }
 
 /// The state that features keep for one client of the control socket.

@@ -105,7 +105,7 @@
 //! | D8 | `discovery::dht::doorbell`, `peers::doorbell`, `peers::calling`, `network::punch`, `beacon::hints` | built |
 //! | D9 | `peers::reachability`, `network::shared_socket` | built |
 //! | C1 | `content::tree`, `features::music::library`, `page::rdata::album` | built |
-//! | C2 | `store::content`, `content::replicas`, `peers::copies` | built |
+//! | C2 | `store::content`, `content::replicas`, `features::music::peers` | built |
 //! | C3 | `content::fetch`, `content::message`, `store::content`, `peers::content` | built |
 //! | C4 | `page::rdata::tags`, `features::music::details`, `features::music::album`, `features::music::layout`, `features::music::merge` | built |
 //! | A1 | `features::agents::card`, `features::agents::own`, `page::rdata::agent` | built |

@@ -60,6 +60,7 @@ pub(crate) mod behind;
 mod carrying;
 mod changes;
 mod consensus;
+mod content_store;
 pub(crate) mod damage;
 pub(crate) mod dht_memory;
 pub(crate) mod directory;
@@ -163,6 +164,7 @@ pub struct Node {
     /// The files of light copies (N12).
     pub(crate) light: light::LightFiles,
     pub(crate) features: features::State,
+    content_store: content_store::LazyContentStore,
     announced: announced::Announced,
     name_keys: name_keys::Cached,
     pub(crate) follower: follower::Follower,
@@ -362,6 +364,7 @@ impl Node {
             subpages: retention::subpages::Subpages::default(),
             dht_memory: dht_memory::Cached::default(),
             features,
+            content_store: Default::default(),
             loading,
             checkpoints: Mutex::new(read_ahead.map(ReadAhead::finish).unwrap_or_default()),
             last_queried: Mutex::new(last_queried),

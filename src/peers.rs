@@ -41,7 +41,6 @@ mod candidates;
 mod connections;
 mod contacts;
 pub mod content;
-mod copies;
 pub mod dht;
 mod doorbell;
 mod driver;
@@ -285,8 +284,6 @@ impl Shared {
         self.clone().discover(options.lan, &network);
         self.ask_router(options.port_mapping);
         let (renewing, calling, evicting) = (self.clone(), self.clone(), self.clone());
-        let keeping = self.clone();
-        self.runtime.spawn(async move { keeping.keep_copies().await });
         self.runtime.spawn(self.clone().test_reachability());
         self.runtime.spawn(async move { renewing.maintain_beacon(network, options.lan).await });
         self.runtime.spawn(self.clone().resolve_public_address());

@@ -35,5 +35,6 @@ pub(crate) mod limits;
 pub(crate) mod listening;
 pub(crate) mod merge;
 pub mod node;
+mod peers;
 pub(crate) mod search;
 pub(crate) mod text;

@@ -1,11 +1,10 @@
 //! Limits of `djdns mcp`.
 
-use super::{KIB, MIB};
+use super::MIB;
 
 /// Bytes of one message from an assistant (choice: more than a model writes).
 pub(crate) const MCP_LINE_BYTES_MAX: usize = 4 * MIB;
 /// Calls of tools that run at a time (choice).
 pub(crate) const MCP_CALLS_MAX: usize = 16;
-/// Rows of a list, and bytes of a task's result, in one response to an assistant (choice: a model reads all of it).
+/// Rows of a list in one response to an assistant (choice: a model reads all of it).
 pub(crate) const MCP_ROWS_MAX: usize = 100;
-pub(crate) const MCP_RESULT_BYTES_MAX: usize = 48 * KIB;

@@ -22,6 +22,7 @@ use super::{
 };
 use crate::{
     beacon::{Beacon, beacons_of},
+    features,
     governance::{
         Governance, Refusal,
         attest::{Attestation, AttestationRefusal},
@@ -397,7 +398,7 @@ impl Node {
         held.attestations = attestations;
         held.governance = Some(page);
         self.keep_fresh(state, &id, self.now());
-        self.note_site_change(id);
+        features::page_touched(self, id);
         self.notify_change(&id);
     }
 

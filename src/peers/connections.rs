@@ -52,7 +52,7 @@ impl ConnectionHandler for PeerConnections {
         // Reading an outbox may wait for the disk.
         self.0.runtime.spawn_blocking(move || {
             outbox::met(&shared.node, &peer);
-            shared.met_for_agents(&peer);
+            features::peer_connected(&shared, &peer);
         });
     }
 

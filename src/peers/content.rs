@@ -30,6 +30,7 @@ use crate::{
         tree::{Tree, count, length},
         uploads::Uploads,
     },
+    features,
     id::Id,
     key::PublicKey,
     limits::*,
@@ -50,7 +51,7 @@ pub struct Transfers {
     /// When the next piece may be requested, in milliseconds of the monotonic clock.
     next_download: Mutex<Tick>,
     /// Wakes the task that looks whether enough copies exist.
-    pub copies: Notify,
+    pub(crate) copies: Notify,
     pub counts: Counts,
 }
 
@@ -206,7 +207,7 @@ impl Peers {
 }
 
 impl Shared {
-    pub(super) fn fetch_content(&self, track: &Track, pin: Pin) -> Arc<Transfer> {
+    pub(crate) fn fetch_content(&self, track: &Track, pin: Pin) -> Arc<Transfer> {
         let mut running = lock(&self.transfers.running);
         if let Some(transfer) = running.get(&track.content) {
             return transfer.clone();
@@ -478,8 +479,8 @@ impl Shared {
         if let Some((_, held)) = self.node.content().ok()?.by_root(root) {
             return Some(Holding::of(&held.tree, &Pieces::all(count(held.tree.size())), hashes));
         }
-        if let Some(part) = self.node.site_store().find(root) {
-            let tree = Tree::new(part.size.into(), vec![part.root])?;
+        if let Some(size) = features::piece_size(&self.node, root) {
+            let tree = Tree::new(size.into(), vec![*root])?;
             return Some(Holding::of(&tree, &Pieces::all(1), hashes));
         }
         let transfer = self.arriving(root)?;
@@ -489,13 +490,13 @@ impl Shared {
 
     fn pieces(&self, peer: &PublicKey, wanted: PieceOf) -> PieceAnswer {
         let PieceOf { root, piece, count } = wanted;
-        let part = self.node.site_store().find(&root).filter(|_| piece == 0);
-        let bytes = part.map_or(CONTENT_PIECE_BYTES * count as usize, |part| part.size as usize);
+        let size = features::piece_size(&self.node, &root).filter(|_| piece == 0);
+        let bytes = size.map_or(CONTENT_PIECE_BYTES * count as usize, |size| size as usize);
         if let Err(wait) = lock(&self.transfers.uploads).take(peer, bytes, system::ticks()) {
             return PieceAnswer::Later(wait);
         }
         let whole = self.node.content().ok().and_then(|store| store.pieces(&root, piece, count));
-        let bytes = whole.or_else(|| self.node.read_site_part(&part?)).or_else(|| {
+        let bytes = whole.or_else(|| features::read_piece(&self.node, root, size?)).or_else(|| {
             let arriving = self.arriving(&root)?;
             let partial = arriving.partial.get()?;
             let parts = (piece..piece + count).map_while(|piece| partial.piece(piece));

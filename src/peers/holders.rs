@@ -14,6 +14,7 @@ use tokio::{task::JoinSet, time::sleep};
 use super::{Shared, lock};
 use crate::{
     beacon::Beacon,
+    features,
     id::Id,
     key::PublicKey,
     limits::*,
@@ -79,17 +80,7 @@ impl Shared {
 
     /// The hosts of the pages that list a content or the manifest of a site, and some peers that follow each of these pages.
     fn hosts_of(&self, content: &Id) -> (Holders, Vec<(PublicKey, Id)>) {
-        let shelf = self.node.shelf();
-        let listed = shelf.all().iter().filter(|listed| listed.track.content == *content);
-        let proposed = self.node.proposed_music(content);
-        let names: BTreeSet<_> = listed.chain(&proposed).map(|listed| &listed.page).collect();
-        let mut pages = self.node.pages();
-        let mut sites = self.node.listed_sites();
-        sites.retain(|site| site.record.root == *content);
-        pages.retain(|held| {
-            names.contains(held.page().name())
-                || sites.iter().any(|site| site.page == held.page().id())
-        });
+        let pages = features::pages_listing(&self.node, content);
         let reports = self.query_engine(PEERS_LOOK_PATIENCE, |engine| engine.peers());
         let (mut holders, mut sources) = (Vec::new(), Vec::new());
         for held in pages.iter().take(HOLDERS_SOURCES) {

@@ -15,11 +15,11 @@ use super::{
         messages::DeliveryState,
         tasks::{Task, TaskInput, TaskOptions, TaskStatus},
     },
-    limits::{MCP_WAIT, MCP_WAIT_MAX, MESSAGE_LIFE},
+    limits::{MCP_RESULT_BYTES_MAX, MCP_WAIT, MCP_WAIT_MAX, MESSAGE_LIFE},
 };
 use crate::{
     client::{ClientError, Result},
-    limits::{MCP_RESULT_BYTES_MAX, MCP_ROWS_MAX},
+    limits::MCP_ROWS_MAX,
     mcp::tools::{Call, Effect, Kind, Parameter, Tool, optional, required},
     system,
     time::date,

@@ -1,12 +1,9 @@
 //! The content that pages list, and the part of it that this node has (C1, C2).
 
 use std::{
-    collections::BTreeMap,
+    collections::{BTreeMap, BTreeSet},
     io::{self, Write},
-    sync::{
-        Arc, Mutex, MutexGuard, OnceLock,
-        atomic::{AtomicU64, Ordering},
-    },
+    sync::{Arc, Mutex, MutexGuard},
 };
 
 use data_encoding::BASE32_NOPAD;
@@ -21,7 +18,7 @@ use crate::{
     control::request::Failure,
     governance::{Governance, operation::Register},
     id::Id,
-    limits::{CONTENT_STORE_BYTES, WISHES_MAX},
+    limits::WISHES_MAX,
     node::{Node, sentence},
     os::permissions,
     page::{
@@ -34,7 +31,6 @@ use crate::{
     },
     store::{
         StoreError,
-        content::ContentStore,
         files::{self, Declared},
     },
     util::mutex::lock,
@@ -44,13 +40,9 @@ use crate::{
 const LISTED: [RecordType; 4] =
     [RecordType::TRACK, RecordType::ALBUM, RecordType::TAGS, RecordType::AGENT];
 
-/// The content of a node: what pages list, what is stored, and what is kept for others.
+/// The music of a node: the records that pages list, and the pages whose files are kept for other nodes.
 #[derive(Default)]
 pub struct Library {
-    /// Opened at the first use: most commands never need it.
-    store: OnceLock<ContentStore>,
-    /// Bytes that it may have; 0 before that is known.
-    max: AtomicU64,
     /// Lock it before the node's state.
     listings: Mutex<Listings>,
     keeps: Mutex<Option<BTreeMap<Id, Keep>>>,
@@ -132,32 +124,16 @@ impl Listing {
 }
 
 impl Node {
-    /// The stored content.
-    ///
-    /// # Errors
-    /// When its directory cannot be read.
-    pub fn content(&self) -> Result<&ContentStore, Failure> {
-        if let Some(store) = self.features.music.store.get() {
-            return Ok(store);
-        }
-        let max = match self.features.music.max.load(Ordering::Relaxed) {
-            0 => CONTENT_STORE_BYTES,
-            max => max,
-        };
-        let store =
-            ContentStore::open(&self.data_dir, max, self.now()).map_err(Failure::refused)?;
-        Ok(self.features.music.store.get_or_init(|| store))
-    }
-
-    /// Sets how many bytes all content may take.
-    pub fn set_content_max(&self, max: u64) {
-        self.features.music.max.store(max, Ordering::Relaxed);
-        self.features.music.store.get().inspect(|store| store.set_max(max));
-    }
-
     /// Albums and tracks of all pages, as they are now.
     pub fn shelf(&self) -> Arc<Shelf> {
         self.music_listings().shelf.clone()
+    }
+
+    /// The names of the pages that list a file, or in which it is proposed.
+    pub(crate) fn pages_with_music(&self, content: &Id) -> BTreeSet<Name> {
+        let (shelf, proposed) = (self.shelf(), self.proposed_music(content));
+        let listed = shelf.all().iter().filter(|listed| listed.track.content == *content);
+        listed.chain(&proposed).map(|listed| listed.page.clone()).collect()
     }
 
     /// A file that an open proposal would list.

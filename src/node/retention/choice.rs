@@ -5,6 +5,7 @@
 
 use crate::{
     control::report::Kept,
+    features,
     governance::Governance,
     id::Id,
     node::{Node, State, pages_towards},
@@ -80,7 +81,7 @@ impl Node {
 
     /// Wakes the tasks that act on the choice of a page. The node may be locked.
     pub(crate) fn choice_changed(&self, id: &Id) {
-        self.note_site_change(*id);
+        features::page_touched(self, *id);
         self.notify_change(id);
     }
 

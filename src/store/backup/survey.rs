@@ -11,6 +11,7 @@ use zeroize::Zeroizing;
 use super::{Part, SavedFile, expected};
 use crate::{
     content::tree::single_root,
+    features,
     id::Id,
     os::file_system,
     store::{
@@ -86,7 +87,7 @@ impl Survey {
         if let Some(declared) = declared {
             let loss = match Found::at(&RealDisk, &path, declared) {
                 Found::Sound(_) if declared.format == Format::Mail => {
-                    match self.store.verify_mail() {
+                    match features::verify_log(&self.store) {
                         Ok(length) => return Ok(Verdict::Prefix(length)),
                         Err(_) => fs::File::open(&path).map(|_| Loss::Damaged)?,
                     }

@@ -11,7 +11,6 @@ use tokio::{
     time::{sleep, timeout},
 };
 
-use super::{Peers, Shared, ability::Family};
 use crate::{
     content::{
         message::{Inventory, InventoryOf, Request},
@@ -23,6 +22,7 @@ use crate::{
     limits::*,
     network::PeerLook,
     page::{codec, entry::Rdata, rdata::Track},
+    peers::{Peers, Shared, ability::Family},
     runtime::spawn_blocking,
     store::content::Pin,
     system,
@@ -37,7 +37,6 @@ struct Known {
 }
 
 struct Had {
-    /// In milliseconds of the monotonic clock.
     at: Tick,
     keeps: bool,
     roots: BTreeSet<Id>,
@@ -71,7 +70,7 @@ impl Peers {
 
 impl Shared {
     /// Looks at intervals whether enough copies exist, and fetches those that this node should have.
-    pub(super) async fn keep_copies(self: Arc<Self>) {
+    pub(crate) async fn keep_copies(self: Arc<Self>) {
         let mut known: BTreeMap<Id, Known> = BTreeMap::new();
         loop {
             let keeps = self.node.keeps();
