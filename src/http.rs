@@ -539,7 +539,7 @@ mod tests {
     }
 
     #[test]
-    fn silent_clients_make_room_for_requests() {
+    fn silent_clients_make_way_for_requests() {
         use std::io::{Read, Write};
         let http = Http::bind("127.0.0.1:0".parse().unwrap()).unwrap();
         let serving = http.serve(Arc::new(Sample(true)), Arc::new(|_| true)).unwrap();

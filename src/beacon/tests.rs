@@ -190,7 +190,7 @@ fn a_beacon_is_valid_for_90_days_at_most() {
 }
 
 #[test]
-fn as_many_addresses_are_signed_as_there_is_room_for() {
+fn as_many_addresses_are_signed_as_fit() {
     let within = |addresses: &[SocketAddr], letters: usize| {
         let beacon = Beacon::sign_within(&key(1), addresses, EXPIRES, letters)?;
         assert!(beacon.to_string().len() <= letters);

@@ -64,7 +64,7 @@ mod tests {
     }
 
     #[test]
-    fn colours_take_no_room() {
+    fn colours_take_no_space() {
         assert_eq!(seen("\x1b[33mone\x1b[0m two"), 7);
         assert_eq!(wrap("\x1b[33mone\x1b[0m two", 7), "\x1b[33mone\x1b[0m two");
     }

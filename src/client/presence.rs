@@ -312,7 +312,7 @@ fn shares(report: &PageReport) -> Shares {
     Shares::of(report.roster.iter().map(|seat| seat.power))
 }
 
-/// What the participants can do so that changes of a page become final. `None` if all is well.
+/// The remedy by which changes of a page become final. `None` if all is well.
 fn next_step(report: &PageReport, own: &Participant) -> Option<HostingStep> {
     let with_node = report.roster.iter().filter(|seat| seat.node.is_some());
     let power: u64 = with_node.clone().map(|seat| u64::from(seat.power)).sum();

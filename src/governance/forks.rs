@@ -205,7 +205,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_decided_on_leaves_room_for_what_was_not() {
+    fn decided_forks_leave_space_for_open_forks() {
         let mut forks = Forks::default();
         let mut fill = |height: u64| {
             (0..20).filter(|n| forks.keep(&seal(height, *n))).count() == FORKS_KEPT_MAX

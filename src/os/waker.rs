@@ -28,7 +28,7 @@ mod tests {
     }
 
     #[test]
-    fn a_set_tells_which_sockets_have_datagrams() {
+    fn a_set_reports_which_sockets_have_datagrams() {
         let sockets = [(); 2].map(|()| UdpSocket::bind("127.0.0.1:0").unwrap());
         let (waker, waiter) = pair().unwrap();
         let mut set = waiter.with(&mut sockets.iter());

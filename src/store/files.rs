@@ -146,7 +146,7 @@ impl fmt::Display for Loss {
     }
 }
 
-/// What a check has done about a file, by its name.
+/// The action of a check on a file, by its name.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum FileNotice {
     Rewritten(String, Loss),

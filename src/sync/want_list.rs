@@ -335,7 +335,7 @@ mod tests {
     /// N4 accepts: the announcements of a new peer, while others have filled the list.
     /// N4 refuses: more rows for one peer than its share.
     #[test]
-    fn invented_ids_take_no_room_from_others() {
+    fn invented_ids_take_no_space_from_others() {
         let peer = |n: u8| SecretKey::from_seed(&[n; 32]).public();
         let mut want_list = WantList::default();
         let mut next = 0u32;

@@ -91,7 +91,7 @@ pub(crate) enum NamedNode {
     Unknown(PublicKey),
 }
 
-/// What the participants can do so that changes become final.
+/// A remedy by which changes become final.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum HostingStep {
     /// More demonstration keys choose this node. `chosen` participants have a node.

@@ -80,12 +80,12 @@ impl SharedService {
         })
     }
 
-    /// What is shared, and how.
+    /// The shared service, with its options.
     pub fn share(&self) -> &Share {
         &self.share
     }
 
-    /// What [`Client::try_services`] has found. `None` if the service was not tried, or nothing listens on its port.
+    /// The result of [`Client::try_services`]. `None` if the service was not tried, or nothing listens on its port.
     pub fn visit(&self) -> Option<&Visit> {
         self.visit.as_ref()
     }
@@ -269,7 +269,7 @@ impl Read for PipeReader {
 pub struct PipeWriter(PipeEnd);
 
 impl PipeWriter {
-    /// Tells the service that no more data follows. The service can still send.
+    /// Notifies the service that no more data follows. The service can still send.
     ///
     /// # Errors
     /// If the stream has failed.

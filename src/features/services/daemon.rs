@@ -63,7 +63,7 @@ pub(crate) struct OpenError {
 }
 
 impl OpenError {
-    /// What happened, and the cause with its remedy.
+    /// The failure, and the cause with its remedy.
     pub(crate) fn lines(&self) -> (String, String) {
         let (error, advice) = (self.error, self.error.advice());
         let Some(machine) = &self.machine else { return (error.to_string(), advice.to_owned()) };

@@ -1,4 +1,4 @@
-//! What a machine shares under one name, and the file that stores it (W4).
+//! A service that a machine shares under one name, and the file that stores it (W4).
 //!
 //! [`Share`] is the only declaration of a share. Requests, the file, remedies and the client all carry it. A new option is a
 //! field with `#[serde(default, skip_serializing_if = …)]`, so that a share without it keeps the bytes of version 0.3.
@@ -53,7 +53,7 @@ pub struct Proxy {
     pub pin: Option<String>,
 }
 
-/// What a sharing node knows about the visitor of a stream.
+/// The sharing node's facts about the visitor of a stream.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Identity {
     /// The key that the handshake has proved.

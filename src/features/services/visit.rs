@@ -9,7 +9,7 @@ use super::{
     url::ServiceUrl,
 };
 
-/// What happened when the sharing node tried a service.
+/// The result when the sharing node tried a service.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub enum Visit {

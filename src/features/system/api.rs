@@ -163,7 +163,7 @@ pub(crate) enum Advice {
     },
 }
 
-/// What ends a pause on Linux.
+/// The event that ends a pause on Linux.
 pub(crate) enum PauseEnd {
     /// Nothing, because the root is the directory of a test.
     User,

@@ -137,7 +137,7 @@ mod tests {
     }
 
     #[test]
-    fn the_pages_queried_last_stay_while_there_is_room() {
+    fn the_pages_queried_last_stay_while_they_fit() {
         let rows = [row(0, 5), row(1, 3), row(2, 9), Row { bytes: 25, ..row(3, 7) }];
         let check = |pages, bytes, idle_since, expect: &[usize]| {
             assert_eq!(removed(&rows, pages, bytes, idle_since), expect);

@@ -30,7 +30,7 @@ fn is_same_program(name: &str, own: &str) -> bool {
 }
 
 /// The user whose program has connected from `peer` to `local`. `None` if the peer is another machine or has closed its
-/// socket, or if the system does not tell.
+/// socket, or if the system does not report it.
 pub(crate) fn connected_user(peer: SocketAddr, local: SocketAddr) -> Option<UserId> {
     let ends = (canonical(peer), Some(canonical(local)));
     socket_table::tcp().ok()?.iter().find(|socket| (socket.local, socket.remote) == ends)?.user()

@@ -10,7 +10,7 @@ use crate::{
     },
 };
 
-/// What happens when a file is lost. The test below checks that every file has a sentence.
+/// The consequence of a lost file. The test below checks that every file has a sentence.
 pub(crate) fn consequence(file: &Declared) -> &'static str {
     let row = CONSEQUENCES.iter().find(|(names, _)| names.contains(&file.name));
     row.map_or("", |(_, consequence)| consequence)

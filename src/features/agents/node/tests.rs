@@ -350,7 +350,7 @@ fn a_changed_message_does_not_open() {
 
 /// A3 refuses: a flood, before it takes the places of others.
 #[test]
-fn a_flood_leaves_room_for_others() {
+fn a_flood_leaves_space_for_others() {
     let mut world = World::new([1, 2, 3, 4]);
     let [eve, ann] = [1, 3].map(|n| world.agent(n, &[], None));
     let ben = world.agent(2, &[4], None);
@@ -480,7 +480,7 @@ fn a_removed_agent_gives_its_tasks_back() {
 
 /// A4 accepts: more tasks for an agent of the same node than wait there. A2 refuses: a text to one that was removed.
 #[test]
-fn agents_of_one_node_wait_for_room() {
+fn agents_of_one_node_wait_for_space() {
     let mut world = World::new([1]);
     let ben = world.agent(1, &[], Some("double"));
     let mut ann = OwnAgent::new("ann".to_owned(), 0, [9; 32], world.now);

@@ -156,7 +156,7 @@ impl AsyncWrite for Connection {
     }
 }
 
-/// A response body that tells its connection when it has ended.
+/// A response body that notifies its connection when it has ended.
 pub(super) struct TrackedBody {
     body: Body,
     /// `None` for an upgrade, after which the connection stays busy.

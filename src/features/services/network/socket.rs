@@ -14,7 +14,7 @@ use tokio::{
 
 use crate::runtime::OwnedTask;
 
-/// What an admitted stream is connected to.
+/// The local end of an admitted stream.
 pub(crate) enum ServiceSocket {
     Port(TcpStream),
     /// The task serves the other end.

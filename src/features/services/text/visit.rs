@@ -7,7 +7,7 @@ use crate::features::services::{
     visit::{KnownApplication, ProxyError, Rejection, ServiceFault, Visit},
 };
 
-/// What an owner has to know about a share whose options hide that visitors are remote.
+/// The warning for the owner of a share whose options hide that visitors are remote.
 pub(crate) const TAKEN_FOR_LOCAL: &str = "with --host or --no-forwarded-headers, the application may take every visitor \
     for a local user. Make sure that it asks for a password";
 
@@ -43,7 +43,7 @@ impl Visit {
 }
 
 impl ServiceFault {
-    /// What is wrong, and what helps. If [`ServiceFault::mended`] has a share, the text leads up to its command.
+    /// The fault and its remedy. If [`ServiceFault::mended`] has a share, the text leads up to its command.
     pub(crate) fn explain(&self, share: &Share) -> String {
         use ServiceFault::*;
         let (name, url) = (share.name.to_host(), share.url());

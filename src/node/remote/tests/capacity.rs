@@ -27,7 +27,7 @@ pub fn large(name: &str, entries: u32) -> (Id, RawPage) {
 
 /// N5 refuses: to take space from held pages for a page that does not fit.
 #[test]
-fn a_page_that_does_not_fit_waits_for_room() {
+fn a_page_that_does_not_fit_waits_for_space() {
     let clock = Arc::new(AtomicU64::new(BEGIN + 100));
     let (small, small_raw) = found("duo.ct");
     let (big, big_raw) = large("club.ct", 3000);
@@ -129,7 +129,7 @@ fn a_full_disk_is_a_problem_before_a_change_fails() {
 }
 
 #[test]
-fn a_full_disk_is_known_until_something_finds_room() {
+fn a_full_disk_is_known_until_a_write_succeeds() {
     let clock = Arc::new(AtomicU64::new(BEGIN + 100));
     let home = Home::on(FakeDisk::new(), 12, &clock);
     let trust = |name: &str| {
