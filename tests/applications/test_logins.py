@@ -78,8 +78,9 @@ class Logins(lab.Test):
             for origin in (f"http://{name}.localhost:8055", f"https://{name}"):
                 with self.subTest(browser=browser, origin=origin):
                     use(browser, origin)
-                    self.assertTrue(browser.page().url.startswith(origin))
-            browser.open("about:blank")
+                    lab.wait_for(lambda: script(browser, "return location.origin") == origin, origin)
+                # A page of Vite would reload itself in place of the next page.
+                lab.wait_for(lambda: browser.open("about:blank").url == "about:blank", "an empty page")
 
     def sees(self, browser, text):
         lab.wait_for(lambda: text in (script(browser, "return document.body.textContent") or ""), f"`{text}` in {browser}", SLOW)

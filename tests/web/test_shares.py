@@ -249,6 +249,11 @@ class Shares(lab.Test):
             self.assertIn("for a local user", self.follow(advice))
             self.assertEqual((self.state(), self.ben.curl(APP, "-L").text), ("ready", "welcome"))
 
+    def test_a_login_that_localhost_skips_is_named(self):
+        stand_in(self.ann, 9008, lambda request: (200 if host_of(request).endswith("localhost") else 401, ""))
+        self.assertIn(f"takes visitors of {NAME}.localhost for local users", self.share(9008))
+        self.assertEqual(self.state(), "ready, no login below .localhost")
+
     def test_logins_and_other_protocols_raise_no_alarm(self):
         received = []
         stand_in(self.ann, 9004, lambda _: (401, ""))

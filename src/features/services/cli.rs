@@ -7,7 +7,7 @@ use super::{
     api::refuse_own_port,
     client::{ShareChange, ShareOptions, SharedService},
     share::{self, Proxy},
-    text::visit::TAKEN_FOR_LOCAL,
+    text::visit::{TAKEN_FOR_LOCAL, skips_login},
     url::ServiceUrl,
     visit::Visit,
 };
@@ -150,7 +150,7 @@ fn row<'a>(service: &SharedService, proposal: Option<&'a OperationReport>) -> Ro
         named: service.is_named,
         listening: service.is_listening,
         proxy: service.share().proxy.clone(),
-        works: fault.map(|_| false).or((service.visit() == Some(&Visit::Works)).then_some(true)),
+        works: service.visit().and_then(Visit::works),
         problem: fault.map(|fault| fault.describe(service.share())),
         allowed_origins: service.share().allowed_origins.iter().map(Name::to_string).collect(),
         proposal,
@@ -255,6 +255,9 @@ fn try_services(context: &mut Context, name: Option<&Name>) -> Option<Vec<Shared
 
 /// Says why visitors do not get a service, and what mends that.
 fn advise(context: &Context, service: &SharedService) {
+    if service.visit() == Some(&Visit::SkipsLogin) {
+        context.note(format!("warning: {}", skips_login(service.share())));
+    }
     let Some(fault) = service.visit().and_then(Visit::fault) else { return };
     context.note(format!("warning: {}", fault.explain(service.share())));
     if let Some(mended) = fault.mended(service.share()) {

@@ -1,4 +1,4 @@
-//! The fuzz target for the first bytes of a service's stream.
+//! The fuzz target for the first bytes of a service's stream, and for the `Host` that a visitor sends to a shared URL.
 
 use super::*;
 
@@ -6,6 +6,9 @@ use super::*;
 pub(crate) fn run(bytes: &[u8]) {
     if let Some(status) = bytes.first() {
         assert_eq!(Refusal::read(*status).is_none(), *status == OPEN);
+    }
+    if let Ok((host, _)) = url::Host::with_port(&String::from_utf8_lossy(bytes)) {
+        assert_eq!(url::Host::with_port(&host.to_string()), Ok((host, None)));
     }
     let read = |bytes: &[u8]| {
         let (head, rest) = bytes.split_first_chunk::<{ StreamRequest::HEAD_BYTES }>()?;
@@ -22,5 +25,10 @@ pub(crate) fn run(bytes: &[u8]) {
 pub(crate) fn seeds() -> Vec<Vec<u8>> {
     let name = Name::parse("films.ourclub").unwrap();
     let request = |is_guest| StreamRequest { page: Id::ZERO, name: name.clone(), is_guest }.write();
-    vec![request(false), request(true)]
+    vec![
+        request(false),
+        request(true),
+        b"films.ourclub.localhost:8055".to_vec(),
+        b"[::1]:80".to_vec(),
+    ]
 }

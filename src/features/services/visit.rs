@@ -15,6 +15,8 @@ use super::{
 pub enum Visit {
     /// The front page opens under both of the gateway's addresses.
     Works,
+    /// As [`Visit::Works`], but only https asks for a login. The application takes a name below `.localhost` for a local user's.
+    SkipsLogin,
     /// A shared port speaks another protocol than HTTP.
     OtherProtocol,
     /// A shared port accepts connections, and sends no response to HTTP. It may wait for another protocol.
@@ -132,6 +134,15 @@ impl Reception {
 }
 
 impl Visit {
+    /// Whether the front page opens. `None` if the service does not speak HTTP.
+    pub fn works(&self) -> Option<bool> {
+        match self {
+            Visit::Works | Visit::SkipsLogin => Some(true),
+            Visit::OtherProtocol | Visit::Silent => None,
+            Visit::Fails(_) => Some(false),
+        }
+    }
+
     /// The fault, if visitors do not get the front page.
     pub fn fault(&self) -> Option<&ServiceFault> {
         match self {

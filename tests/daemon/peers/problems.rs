@@ -99,7 +99,7 @@ fn a_service_without_its_program_is_a_problem() {
     node.hosts_club();
     let program = TcpListener::bind("127.0.0.1:0").expect("a port is free");
     let port = program.local_addr().expect("it is bound").port();
-    node.agrees_on(&["share", &port.to_string(), "--at", "films.club"]);
+    node.agrees_on(&["share", &port.to_string(), "--at", "films.club", "--no-check"]);
     node.says(&["status"], WELL);
     drop(program);
     let problem = node.reports("but no program listens there");

@@ -69,7 +69,7 @@ impl Visits {
     pub fn is_due(&self, share: &Share, now: Tick) -> bool {
         let last = lock(&self.last);
         let is_old = |last: &Last| match last.visit {
-            Visit::Works => now.since(last.at) >= TRIAL_WORKING_AGE,
+            Visit::Works | Visit::SkipsLogin => now.since(last.at) >= TRIAL_WORKING_AGE,
             Visit::Fails(_) => now.since(last.at) >= TRIAL_FAILED_AGE,
             Visit::OtherProtocol | Visit::Silent => false,
         };

@@ -33,6 +33,8 @@ type Address = (&'static str, &'static str);
 /// The last response of a visit.
 struct Page {
     status: u16,
+    /// Whether it asks for a password, by its status or its path.
+    is_login: bool,
     application: Option<KnownApplication>,
 }
 
@@ -63,8 +65,8 @@ impl Trial {
     async fn judge(&self) -> Visit {
         let proxy = self.share.proxy.clone().unwrap_or_else(|| Proxy::to(self.share.url()));
         let visit = match self.visit_both(&proxy).await {
-            Ok(None) => return Visit::Works,
-            Ok(Some(rejection)) => Visit::Fails(ServiceFault::Rejected(rejection)),
+            Ok(visit) if visit.fault().is_none() => return visit,
+            Ok(rejected) => rejected,
             Err(Failure::Greeting) => return self.without_response(Visit::OtherProtocol),
             Err(Failure::Timeout) => return self.without_response(Visit::Silent),
             Err(Failure::NotHttp) => self.without_response(Visit::OtherProtocol),
@@ -97,7 +99,7 @@ impl Trial {
         self.visit(&proxy, ADDRESSES[1]).await.is_ok()
     }
 
-    async fn visit_both(&self, proxy: &Proxy) -> Result<Option<Rejection>, Failure> {
+    async fn visit_both(&self, proxy: &Proxy) -> Result<Visit, Failure> {
         if self.share.proxy.is_none() {
             self.await_greeting().await?;
         }
@@ -107,7 +109,8 @@ impl Trial {
         let worse = usize::from(receptions[1] < receptions[0]);
         let reception = receptions[worse];
         if reception == Reception::Page {
-            return Ok(None);
+            let skips_login = pages[1].is_login && !pages[0].is_login;
+            return Ok(if skips_login { Visit::SkipsLogin } else { Visit::Works });
         }
         let mut rejection = Rejection {
             status: pages[worse].status,
@@ -125,10 +128,13 @@ impl Trial {
             {
                 (rejection.checks_host, rejection.refuses_forwarding) = (own_host, no_forwarding);
                 rejection.application = rejection.application.or(page.application);
-                return Ok(Some(rejection));
+                return Ok(Visit::Fails(ServiceFault::Rejected(rejection)));
             }
         }
-        Ok((reception == Reception::Error).then_some(rejection))
+        if reception == Reception::NoPage {
+            return Ok(Visit::Works);
+        }
+        Ok(Visit::Fails(ServiceFault::Rejected(rejection)))
     }
 
     /// Fails if the server speaks first, as ssh and mail servers do. They would log a request as an attack.
@@ -187,7 +193,9 @@ impl Trial {
                     // The page may be a stream without an end.
                     let _ = timeout(TRIAL_PAUSE * 4, read).await;
                     let application = KnownApplication::of(&begin);
-                    return Ok(Page { status: head.status.as_u16(), application });
+                    let status = head.status.as_u16();
+                    let is_login = status == 401 || path.to_ascii_lowercase().contains("login");
+                    return Ok(Page { status, is_login, application });
                 }
             }
         }

@@ -11,12 +11,22 @@ use crate::features::services::{
 pub(crate) const TAKEN_FOR_LOCAL: &str = "with --host or --no-forwarded-headers, the application may take every visitor \
     for a local user. Make sure that it asks for a password";
 
+/// The warning for [`Visit::SkipsLogin`].
+pub(crate) fn skips_login(share: &Share) -> String {
+    let name = share.name.to_host();
+    format!(
+        "the application asks visitors of https://{name} to log in, but takes visitors of {name}.localhost for local users\n\
+         Turn off the setting that lets local users in without a password"
+    )
+}
+
 impl Visit {
     /// The state in the list of shares.
     pub(crate) fn state(&self) -> String {
         use ServiceFault::*;
         let state = match self {
             Visit::Works => "ready",
+            Visit::SkipsLogin => "ready, no login below .localhost",
             Visit::OtherProtocol => "ready, not HTTP",
             Visit::Silent => "listens, no HTTP response",
             Visit::Fails(NotListening) => "nothing listens",
