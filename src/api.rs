@@ -5,12 +5,15 @@
 pub mod calls;
 pub mod change;
 pub mod error;
+pub mod inbox;
 pub mod lookup;
 pub mod machines;
 pub mod news;
 pub mod peers;
 pub mod people;
+pub mod petition;
 pub mod problem;
+pub mod proposal;
 pub mod quorum;
 pub mod status;
 pub mod trace;

@@ -143,10 +143,8 @@ pub use pages::{
 pub use restore::{HostingChange, RestoreOptions, Restored};
 
 pub use bundle::{ImportOutcome, ImportedBundle};
-pub use inbox::{Inbox, PageInbox};
-pub use petition::{Petition, PetitionList, PetitionState, RequestOptions};
+pub use petition::RequestOptions;
 pub use presence::{DelegateOptions, HostOptions, PresenceUpdate};
-pub use proposal::{Batch, Proposal, ProposalList, ProposalState, Vote};
 pub use propose::{
     apply::{ApplyOptions, NameChange, ProposedBatch},
     change::{Change, NewRecord},
@@ -154,6 +152,13 @@ pub use propose::{
 };
 pub use sign_options::{KeyRef, ProposeOptions, SignOptions};
 pub use vote::Tally;
+
+#[doc(inline)]
+pub use crate::api::{
+    inbox::{Inbox, PageInbox},
+    petition::{Petition, PetitionList, PetitionState},
+    proposal::{Batch, Proposal, ProposalList, ProposalState, Vote},
+};
 
 #[doc(inline)]
 pub use crate::{control::report::Power, governance::ballot::Choice};

@@ -4,6 +4,8 @@ pub mod lookup;
 mod node;
 pub(crate) mod paths;
 pub mod peers;
+mod petitions;
+pub mod proposals;
 pub mod review;
 mod serve;
 pub mod status;

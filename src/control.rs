@@ -19,6 +19,7 @@ pub(crate) mod names;
 pub mod peers;
 pub(crate) mod people;
 pub(crate) mod plain_text;
+pub(crate) mod proposals;
 pub(crate) mod replacement;
 pub mod report;
 pub mod request;

@@ -170,10 +170,12 @@ pub(crate) mod console {
 
 /// The hooks with which features complete the review of a change.
 pub(crate) mod review {
-    use super::{Answer, Api, Governance, Name, music, sites};
+    use super::{Api, Governance, Name, music, sites};
     use crate::{
-        api::change::{Change, EntryChange, Operations},
-        control::report::OperationReport,
+        api::{
+            change::{Change, EntryChange, Operations},
+            proposal::Proposal,
+        },
         text::sentence::Description,
     };
 
@@ -197,22 +199,9 @@ pub(crate) mod review {
         sites::handlers::compare_sites(api, page, changes);
     }
 
-    /// Does the same for the reports of operations.
-    pub(crate) fn complete_reports(
-        api: Api<'_>,
-        page: &Governance,
-        reports: &mut [OperationReport],
-    ) {
-        sites::handlers::add_changed_files(api, page, reports);
-    }
-
-    /// Does the same for the released reports in an answer. `page` is the page of a list of proposals.
-    pub(crate) fn complete_answer(
-        api: Api<'_>,
-        page: Option<&Governance>,
-        answer: Answer,
-    ) -> Answer {
-        sites::handlers::with_changed_files(api, page, answer)
+    /// Does the same for the lines of open proposals, each with its page.
+    pub(crate) fn complete_lines(api: Api<'_>, proposals: Vec<(&Governance, &mut Proposal)>) {
+        sites::handlers::add_changed_files(api, proposals);
     }
 }
 

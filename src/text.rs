@@ -10,6 +10,7 @@ pub mod pages;
 pub mod peers;
 pub mod people;
 pub mod problem;
+pub mod proposal;
 pub mod quorum;
 pub mod recovery;
 pub mod review;

@@ -4,12 +4,14 @@
 //! The calls of a feature are in that feature's module. `daemon::api::session` handles the requests.
 
 use super::{
+    inbox::Inbox,
     lookup::{Explained, Lookup},
     peers::PeerList,
+    petition::{Petition, PetitionList},
+    proposal::{ProposalList, Voted},
     status::NodeStatus,
 };
 use crate::{
-    api::quorum::Obstacle,
     control::{
         admissions::Admissions,
         connections::Connections,
@@ -22,10 +24,11 @@ use crate::{
         machines::{Machines, MachinesOf},
         names::{ClaimReport, NameRequest, Scope},
         peers::{Connected, Joining, OfferedPage},
+        proposals::{ProposalAnswer, ProposalRequest},
         replacement::Comparison,
         report::*,
         request::{Answer, Draft, Failure, Request, WishChange},
-        review::{ReviewAnswer, ReviewRequest, Timeline, VotedPage},
+        review::{ReviewAnswer, ReviewRequest, Timeline},
         running::{LogPart, Stats},
     },
     governance::petition::edit::Edit,
@@ -106,17 +109,6 @@ pub struct ContentsPart {
     pub entries: Vec<(Owner, Vec<RecordSet>)>,
     /// Records that only other entries make useless: number of the entry, type, and number of the record.
     pub refused: Vec<(usize, RecordType, usize)>,
-}
-
-/// Proposals of a page. Operations in `batches` are not repeated in `operations`.
-pub struct Proposals {
-    pub page: String,
-    pub batches: Vec<BatchReport>,
-    pub operations: Vec<OperationReport>,
-    /// The number of operations that are left out.
-    pub more: usize,
-    /// Set if the requested id was that of a batch.
-    pub batch: Option<BatchReport>,
 }
 
 // The node and its peers.
@@ -210,15 +202,6 @@ declare_calls! {
         = Request::Draft { page: page.into(), author, owners, slots }, Answer::Draft(draft) => draft;
     submit(statements: Vec<Rdata>) -> () = Request::Submit { statements }, Answer::Submitted { .. } => ();
     take_up(petition: Id, statements: Vec<Rdata>) -> () = Request::TakeUp { petition, statements }, Answer::Submitted { .. } => ();
-    proposals(page: &str, all: bool, after: usize) -> Proposals
-        = Request::Proposals { page: page.into(), all, after },
-        Answer::Proposals { page, batches, operations, more, batch } => Proposals { page, batches, operations, more, batch };
-    proposal(page: &str, prefix: &str) -> Proposals
-        = Request::Proposal { page: page.into(), prefix: prefix.into() },
-        Answer::Proposals { page, batches, operations, more, batch } => Proposals { page, batches, operations, more, batch };
-    batch(page: &str, prefix: &str) -> Proposals
-        = Request::Batch { page: page.into(), prefix: prefix.into() },
-        Answer::Proposals { page, batches, operations, more, batch } => Proposals { page, batches, operations, more, batch };
     effect(page: &str, prefix: &str, after: usize) -> Effect
         = Request::Effect { page: page.into(), prefix: prefix.into(), after }, Answer::Effect(effect) => effect;
     /// Replies with `None` if these keys have no proposal to undo.
@@ -227,17 +210,26 @@ declare_calls! {
     open_already(page: &str, changes: Vec<Id>) -> OpenAlready
         = Request::OpenAlready { page: page.into(), changes }, Answer::OpenAlready(open) => open;
     admissions(page: &str) -> Admissions = Request::Admissions { page: page.into() }, Answer::Admissions(open) => open;
-    inbox(key: RawKey) -> InboxReport = Request::Inbox { key }, Answer::Inbox(inbox) => inbox;
-    send_petition(petition: Rdata) -> PetitionReport = Request::Ask { petition }, Answer::Petition { petition, .. } => petition;
     send_petition_on_arrival(petition: Rdata) -> () = Request::AskOnArrival { petition }, Answer::Staged => ();
-    refuse_petition(refusal: Rdata) -> PetitionReport = Request::Refuse { refusal }, Answer::Petition { petition, .. } => petition;
-    /// Replies with the outcome, and the statement of the author.
-    petition(prefix: &str) -> (PetitionReport, Rdata)
-        = Request::Petition { prefix: prefix.into() }, Answer::Petition { petition, signed } => (petition, signed);
-    /// Replies with the page's name and its petitions.
-    petitions(page: &str, all: bool) -> (String, Vec<PetitionReport>)
-        = Request::Petitions { page: page.into(), all }, Answer::Petitions { page, petitions } => (page, petitions);
-    own_petitions() -> Vec<PetitionReport> = Request::OwnPetitions, Answer::Petitions { petitions, .. } => petitions;
+}
+
+declare_calls! {
+    within Request::Decisions, Answer::Decisions;
+    proposals(page: &str, all: bool, after: usize) -> ProposalList
+        = ProposalRequest::List { page: page.into(), all, after }, ProposalAnswer::List(list) => list.described();
+    proposal(page: &str, prefix: &str) -> ProposalList
+        = ProposalRequest::Find { page: page.into(), prefix: prefix.into() }, ProposalAnswer::Found(list) => list.described();
+    batch(page: &str, prefix: &str) -> ProposalList
+        = ProposalRequest::Batch { page: page.into(), prefix: prefix.into() }, ProposalAnswer::Found(list) => list.described();
+    inbox(key: RawKey) -> Inbox = ProposalRequest::Inbox { key }, ProposalAnswer::Inbox(inbox) => inbox.described();
+    send_petition(petition: Rdata) -> Petition = ProposalRequest::Ask { petition }, ProposalAnswer::Petition(one, _) => one.described();
+    refuse_petition(refusal: Rdata) -> Petition = ProposalRequest::Refuse { refusal }, ProposalAnswer::Petition(one, _) => one.described();
+    /// Replies with the petition, and the statement of its author.
+    petition(prefix: &str) -> (Petition, Rdata)
+        = ProposalRequest::Petition { prefix: prefix.into() }, ProposalAnswer::Petition(one, signed) => (one.described(), signed);
+    petitions(page: &str, all: bool) -> PetitionList
+        = ProposalRequest::Petitions { page: page.into(), all }, ProposalAnswer::Petitions(list) => list.described();
+    own_petitions() -> Vec<Petition> = ProposalRequest::OwnPetitions, ProposalAnswer::Petitions(list) => list.described().petitions;
 }
 
 // News for members. Version 0.3 does not know these calls.
@@ -264,9 +256,9 @@ declare_calls! {
         = Request::Review(ReviewRequest::Members { page: page.into(), batch, from, count, accepts_data: true }),
         Answer::Changes(ReviewAnswer::Members { reviews, total }) => (Review::all(reviews), total),
         Answer::Review(ReviewAnswer::Members { reviews, total }) => (reviews, total);
-    voted(viewers: Vec<RawKey>) -> Vec<VotedPage<Review>> = Request::Review(ReviewRequest::Voted { viewers, accepts_data: true }),
-        Answer::Changes(ReviewAnswer::Voted(pages)) => pages.into_iter().map(VotedPage::described).collect(),
-        Answer::Review(ReviewAnswer::Voted(pages)) => pages;
+    voted(viewers: Vec<RawKey>) -> Vec<Voted> = Request::Review(ReviewRequest::Voted { viewers, accepts_data: true }),
+        Answer::Changes(ReviewAnswer::Voted(pages)) => pages,
+        Answer::Review(ReviewAnswer::Voted(_)) => Vec::new();
     timeline(page: &str, below: Option<u64>, count: usize, is_recent: bool) -> Timeline<Review>
         = Request::Review(ReviewRequest::Timeline { page: page.into(), below, count, is_recent, accepts_data: true }),
         Answer::Changes(ReviewAnswer::Timeline(timeline)) => timeline.described(),
@@ -276,7 +268,6 @@ declare_calls! {
 declare_calls! {
     within Request::Review, Answer::Review;
     count_waiting(viewers: Vec<RawKey>) -> usize = ReviewRequest::Waiting { viewers }, ReviewAnswer::Waiting(count) => count;
-    obstacles(viewer: RawKey) -> Vec<Obstacle> = ReviewRequest::Obstacles { viewer }, ReviewAnswer::Obstacles(all) => all;
     requested_edit(page: Id, petition: Id) -> Result<Edit, String>
         = ReviewRequest::Requested { page, petition }, ReviewAnswer::Requested(edit) => edit;
 }

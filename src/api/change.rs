@@ -6,13 +6,12 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
-use super::quorum::QuorumWarning;
 use crate::{
     control::review::{ProposedAlbum, Votes},
     features::data::Hosts,
     governance::{
         ballot::Choice,
-        operation::{RosterChange, SetLink},
+        operation::{self, RosterChange, SetLink},
         presence::Presence,
     },
     id::Id,
@@ -40,7 +39,6 @@ pub struct Change {
     pub votes: Option<Votes>,
     /// The records of an operation, of a petition, or of the first operations of a batch.
     pub diffs: Vec<Diff>,
-    pub quorum_warning: Option<QuorumWarning>,
     /// In a timeline, the number of further changes in the same seal that are not listed.
     pub more_in_seal: usize,
 }
@@ -117,6 +115,60 @@ pub enum Effect {
     Entry(EntryEffect),
     Link(SetLink),
     Roster(Box<RosterEffect>),
+}
+
+/// What an operation changes, without the data of records.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Subject {
+    /// The types that it sets and removes are empty if the previous records are not known.
+    Entry {
+        owner: Owner,
+        is_deletion: bool,
+        set: Vec<RecordType>,
+        removed: Vec<RecordType>,
+    },
+    Link {
+        owner: Owner,
+        page: Option<Id>,
+    },
+    Roster(Box<RosterChange>),
+}
+
+impl Subject {
+    /// `before` has the records that a change of an entry replaces.
+    pub fn of(change: &operation::Change, before: Option<&RecordSets>) -> Subject {
+        match change {
+            operation::Change::SetEntry(set) => Subject::of_sets(&set.owner, before, &set.sets),
+            operation::Change::SetLink(link) => {
+                Subject::Link { owner: link.owner.clone(), page: link.page.first().copied() }
+            }
+            operation::Change::SetRoster(set) => Subject::Roster(Box::new(set.change.clone())),
+        }
+    }
+
+    pub fn of_entry(change: &EntryChange) -> Subject {
+        Subject::of_sets(&change.owner, change.before.as_ref(), change.after.as_slice())
+    }
+
+    fn of_sets(owner: &Owner, before: Option<&RecordSets>, sets: &[RecordSet]) -> Subject {
+        let new =
+            sets.iter().filter(|new| before.is_some_and(|old| old.get(new.rtype) != Some(*new)));
+        let old = before.into_iter().flat_map(|old| old.iter()).map(|old| old.rtype);
+        Subject::Entry {
+            owner: owner.clone(),
+            is_deletion: sets.is_empty(),
+            set: new.map(|new| new.rtype).collect(),
+            removed: old.filter(|old| sets.iter().all(|new| new.rtype != *old)).collect(),
+        }
+    }
+
+    /// `None` for a change of participants or parameters.
+    pub fn owner(&self) -> Option<&Owner> {
+        match self {
+            Subject::Entry { owner, .. } | Subject::Link { owner, .. } => Some(owner),
+            Subject::Roster(_) => None,
+        }
+    }
 }
 
 /// The records of one name before and after a change.

@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use super::problem::{Problem, StaleReason};
 use crate::{
-    control::report::OperationReport,
+    api::proposal::Proposal,
     id::Id,
     page::{
         name::{Name, Owner},
@@ -172,7 +172,7 @@ pub struct Explained {
     pub code: Option<ResponseCode>,
     pub reasons: Vec<Reason>,
     /// Operations on the entry, and those that change who may decide about the page.
-    pub operations: Vec<OperationReport>,
+    pub operations: Vec<Proposal>,
 }
 
 /// One step of an explanation.

@@ -152,5 +152,5 @@ fn publish(
     casting: &Casting,
 ) -> Result<()> {
     let proposal = context.publish_beacon(&page, owner, &casting.options())?;
-    propose::show(context, &page, &proposal.report)
+    propose::show(context, &page, &proposal)
 }

@@ -9,8 +9,9 @@ use clap_complete::{ArgValueCandidates, CompletionCandidate};
 
 use super::output::clean;
 use crate::{
-    client::{Client, Options, pages::lookup, text::short},
+    client::{Client, Options, pages::lookup},
     config::paths,
+    id::Id,
 };
 
 /// The environment variable by which the script requests completions. Its value is the name of the shell.
@@ -80,12 +81,10 @@ fn proposals(words: &[String]) -> Vec<CompletionCandidate> {
     };
     let Some(page) = words.iter().find(is_page).cloned() else { return Vec::new() };
     let Ok(open) = client.proposals_after(&page, false, 0) else { return Vec::new() };
-    let batches =
-        open.batches.iter().map(|batch| (&batch.report.id, "a batch of changes".to_owned()));
-    let operations =
-        open.proposals.iter().map(|proposal| (&proposal.report.id, clean(&proposal.report.change)));
-    let candidate = |(id, summary): (&String, String)| {
-        CompletionCandidate::new(short(id)).help(Some(summary.into()))
+    let batches = open.batches.iter().map(|batch| (batch.id, "a batch of changes".to_owned()));
+    let operations = open.proposals.iter().map(|proposal| (proposal.id, clean(&proposal.summary)));
+    let candidate = |(id, summary): (Id, String)| {
+        CompletionCandidate::new(id.short()).help(Some(summary.into()))
     };
     batches.chain(operations).map(candidate).collect()
 }

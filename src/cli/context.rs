@@ -8,8 +8,7 @@ use super::{
     terminal::Terminal,
 };
 use crate::{
-    client::{Client, Options, Result, signing::Acquaintances},
-    control::report::OperationReport,
+    client::{Client, Options, Proposal, Result, signing::Acquaintances},
     daemon::log_buffer::LogBuffer,
 };
 
@@ -45,7 +44,7 @@ impl Context {
     }
 
     /// [`Context::people`] for these operations of a page, at a cost that other pages do not raise.
-    pub fn people_of(&mut self, page: &str, operations: &[OperationReport]) -> Acquaintances {
+    pub fn people_of(&mut self, page: &str, operations: &[Proposal]) -> Acquaintances {
         if self.details {
             self.people()
         } else {

@@ -15,17 +15,18 @@ use super::{
     requests, retry, terminal,
 };
 use crate::{
+    api::proposal::ids,
     client::{
-        self, ClientError, Result, inbox::is_empty_here, inbox::unhosted, review::Reviews,
+        self, ClientError, PageInbox, Result, inbox::unhosted, review::Reviews,
         signing::Acquaintances, text::short,
     },
-    control::plain_text::list_item,
     control::{
         peers::OfferedPage,
-        report::{InboxPage, InboxReport, Removed, Superseded},
+        plain_text::list_item,
+        report::{InboxReport, Removed, Superseded},
         shell_word::typed,
     },
-    text::{bare, review::standing},
+    text::{bare, quorum, review::standing},
     time::date,
 };
 
@@ -55,24 +56,22 @@ pub struct Inbox {
 impl Inbox {
     pub fn run(self, context: &mut Context) -> Result<()> {
         let mut inboxes = context.inbox(self.author.key.as_deref())?;
-        // An older daemon lists only superseded proposals, in the inbox itself.
-        let setbacks = context.setbacks(self.author.key.as_deref()).ok();
+        let setbacks = context.setbacks(self.author.key.as_deref()).unwrap_or_default();
         if context.json {
             // What peers offer to one key does not keep a script from the inbox of another.
-            let mut waiting: Vec<&InboxReport> = inboxes
-                .iter()
-                .map(|inbox| &inbox.report)
-                .filter(|inbox| !is_empty_here(inbox))
-                .collect();
+            let mut waiting: Vec<_> =
+                inboxes.iter().filter(|inbox| !inbox.is_empty_here()).collect();
             if waiting.is_empty() {
-                waiting.extend(inboxes.first().map(|inbox| &inbox.report));
+                waiting.extend(inboxes.first());
             }
-            return match &waiting[..] {
-                [inbox] => {
-                    output::print_json(&retry::WithSetbacks::new(inbox, setbacks.as_deref()))
-                }
+            return match waiting[..] {
+                [inbox] => output::print_json(&retry::WithSetbacks::new(
+                    InboxReport::from(inbox),
+                    Some(&setbacks[..]),
+                )),
                 _ => {
-                    let keys: Vec<&str> = waiting.iter().map(|inbox| &*inbox.key).collect();
+                    let keys: Vec<String> =
+                        waiting.iter().map(|inbox| inbox.key.to_string()).collect();
                     Err(ClientError::refused(format!(
                         "several of your keys have items in their inbox: {}\nChoose one with --as",
                         keys.join(", ")
@@ -82,23 +81,16 @@ impl Inbox {
         }
         let known = context.people();
         let mut reviews = Reviews::default();
-        for page in inboxes.iter().flat_map(|inbox| &inbox.report.pages) {
-            let batches = page.batches.iter().map(|batch| &batch.id);
-            let ids = batches.chain(page.operations.iter().map(|operation| &operation.id));
-            let ids = ids.chain(page.petitions.iter().map(|petition| &petition.id));
-            reviews.extend(context.reviews(&page.page_id, ids));
-        }
-        if setbacks.is_some() {
-            for pages in inboxes.iter_mut().map(|inbox| &mut inbox.report.pages) {
-                pages.iter_mut().for_each(|page| page.superseded.clear());
-                pages.retain(|page| {
-                    page.batches.len() + page.operations.len() + page.petitions.len() > 0
-                });
+        for inbox in &mut inboxes {
+            // The setbacks include the superseded proposals.
+            inbox.pages.retain(|page| page.ids().next().is_some());
+            for page in &inbox.pages {
+                reviews.extend(context.reviews(&page.page_id.to_string(), page.ids()));
             }
         }
-        let mut text = retry::notices(context, &setbacks.unwrap_or_default(), &known);
+        let mut text = retry::notices(context, &setbacks, &known);
         for inbox in &inboxes {
-            let name = known.short(&inbox.report.key);
+            let name = known.person(&inbox.key);
             if inbox.is_empty() {
                 if text.is_empty() {
                     context.note(format!("nothing waits for {name}"));
@@ -108,8 +100,7 @@ impl Inbox {
             if inboxes.len() > 1 {
                 text += &format!("for {name}:\n");
             }
-            let unsealed = unsealed(context, inbox, &known);
-            text += &render(context, &inbox.report, &unsealed, &known, &reviews);
+            text += &render(context, inbox, &known, &reviews);
         }
         if text.is_empty() {
             return Ok(());
@@ -122,60 +113,43 @@ impl Inbox {
     }
 }
 
-/// Why changes do not become final on the pages that wait for this key's `djdns host`.
-fn unsealed(context: &mut Context, inbox: &client::Inbox, known: &Acquaintances) -> Vec<String> {
-    let sentences = &inbox.report.unsealed;
-    if !context.details
-        && !sentences.is_empty()
-        && let Some(obstacles) = context.obstacles(&inbox.key)
-    {
-        let advice = |one| cards::with_reader(known, |reader| standing::obstacle(one, reader));
-        return obstacles.iter().map(|one| advice(one).to_string()).collect();
-    }
-    sentences.iter().map(|sentence| known.named(sentence)).collect()
-}
-
 fn render(
     context: &Context,
-    inbox: &InboxReport,
-    unsealed: &[String],
+    inbox: &client::Inbox,
     known: &Acquaintances,
     reviews: &Reviews,
 ) -> String {
+    let obstacles = inbox.obstacles.iter().map(|one| {
+        if context.details {
+            known.named(&quorum::obstacle(one).to_string())
+        } else {
+            cards::with_reader(known, |reader| standing::obstacle(one, reader).to_string())
+        }
+    });
+    let notices = (inbox.removed.iter().map(|one| removed(one, known)))
+        .chain(obstacles)
+        .chain(inbox.unhosted.iter().map(|page| unhosted(page).to_string()))
+        .chain(inbox.offered.iter().map(offered));
+    let mut notices: String =
+        notices.map(|text| context.style.paint(Paint::Notice, &list_item(&text))).collect();
+    if !inbox.offered.is_empty() {
+        notices += &(context.style.paint(Paint::Dim, COMPARE) + "\n");
+    }
     let pages = inbox.pages.iter().map(|page| of_page(context, page, known, reviews));
-    let unsealed = unsealed.iter().map(|why| context.style.paint(Paint::Notice, &list_item(why)));
-    let removed = inbox
-        .removed
-        .iter()
-        .map(|one| context.style.paint(Paint::Notice, &list_item(&removed(one, known))));
-    let unhosted = inbox
-        .unhosted
-        .iter()
-        .map(|page| context.style.paint(Paint::Notice, &list_item(&unhosted(page).to_string())));
-    let offered = inbox
-        .offered
-        .iter()
-        .map(|page| context.style.paint(Paint::Notice, &list_item(&offered(page))));
-    let advice =
-        (!inbox.offered.is_empty()).then(|| context.style.paint(Paint::Dim, COMPARE) + "\n");
-    let lines = removed.chain(unsealed).chain(unhosted).chain(offered).chain(advice);
-    let unsealed = lines.collect::<String>();
-    let unsealed = Some(unsealed).filter(|lines| !lines.is_empty());
-    pages.chain(unsealed).collect::<Vec<_>>().join("\n")
+    pages.chain(Some(notices).filter(|lines| !lines.is_empty())).collect::<Vec<_>>().join("\n")
 }
 
 fn of_page(
     context: &Context,
-    page: &InboxPage,
+    page: &PageInbox,
     known: &Acquaintances,
     reviews: &Reviews,
 ) -> String {
-    let style = context.style;
-    let called = page.selector.as_ref().unwrap_or(&page.page);
-    let name = if context.details { page.page.clone() } else { bare(&page.page) };
-    let title = if *called == page.page { name } else { format!("{name} ({called})") };
+    let (style, called, full_name) = (context.style, &page.page, page.name.to_string());
+    let name = if context.details { full_name.clone() } else { bare(&full_name) };
+    let title = if *called == full_name { name } else { format!("{name} ({called})") };
     let mut out = style.paint(Paint::Bold, &output::clean(&title)) + "\n";
-    let InboxPage { batches, operations, petitions, .. } = page;
+    let PageInbox { batches, proposals: operations, petitions, .. } = page;
     match (Cards { known, reviews, style }).all(called, batches, operations, petitions) {
         Some(cards) if !context.details => out += &cards,
         _ => {
@@ -188,25 +162,21 @@ fn of_page(
             }
         }
     }
-    if page.more_operations > 0 {
-        out += &format!("and {} more proposals\n", page.more_operations);
+    if page.more > 0 {
+        out += &format!("and {} more proposals\n", page.more);
     }
-    out += &next_steps(page, called, style);
-    out.extend(page.superseded.iter().map(|one| superseded(one, known) + "\n"));
-    out
+    out + &next_steps(page, called, style)
 }
 
 /// The commands that decide what waits on a page, for the first of each kind.
-fn next_steps(page: &InboxPage, called: &str, style: Style) -> String {
+fn next_steps(page: &PageInbox, called: &str, style: Style) -> String {
     let name = typed(called.trim_end_matches('.'));
-    let voted = page.batches.first().map(|batch| &batch.id);
-    let voted = voted.or(page.operations.first().map(|operation| &operation.id));
     let mut steps = Vec::new();
-    if let Some(id) = voted {
-        steps.push(format!("approve: djdns vote {name} {0}; reject: add --reject", short(id)));
+    if let Some(id) = ids(&page.batches, &page.proposals).next() {
+        steps.push(format!("approve: djdns vote {name} {0}; reject: add --reject", id.short()));
     }
     if let Some(petition) = page.petitions.first() {
-        let id = short(&petition.id);
+        let id = petition.id.short();
         steps.push(format!(
             "propose the requested change: djdns propose {name} --from-request {id}"
         ));

@@ -118,6 +118,11 @@ pub fn print_json<T: Serialize>(value: &T) -> Result<()> {
     print(&(text + "\n"))
 }
 
+/// The released reports of these values, for JSON.
+pub fn reports<'a, T, R: From<&'a T>>(values: &'a [T]) -> Vec<R> {
+    values.iter().map(R::from).collect()
+}
+
 /// Prints text, through `$PAGER` when it is longer than the terminal is high.
 pub fn print_paged(text: &str) -> Result<()> {
     let stdout = io::stdout();

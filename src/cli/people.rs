@@ -100,7 +100,7 @@ impl People {
                 let options =
                     ProposeOptions { key: author.key, reason, ..ProposeOptions::default() };
                 let proposal = context.remove_member(&club, &name, &options)?;
-                propose::show(context, &club, &proposal.report)
+                propose::show(context, &club, &proposal)
             }
             Action::Leave { signing: Signing { reason, author } } => {
                 Leave { page: club, reason, author }.run(context)
@@ -116,7 +116,7 @@ struct Report<'a> {
     page_id: String,
     members: Vec<Person<'a>>,
     /// The proposals that change members or rules.
-    proposals: &'a [OperationReport],
+    proposals: Vec<OperationReport>,
     requests: Vec<Person<'a>>,
 }
 
@@ -133,9 +133,8 @@ fn list(context: &mut Context, club: &str) -> Result<()> {
     let open = open.filter(|one| {
         one.name.is_none() && matches!(one.state, ProposalState::Open | ProposalState::Passed)
     });
-    let proposals: Vec<OperationReport> = open.map(|one| one.report).collect();
-    let mut requests: Vec<_> =
-        context.petitions(club, false)?.petitions.into_iter().map(|one| one.report).collect();
+    let proposals: Vec<_> = open.collect();
+    let mut requests = context.petitions(club, false)?.petitions;
     requests.retain(|request| request.joins_as.is_some());
     if context.json {
         let members = page.participants.iter();
@@ -146,14 +145,14 @@ fn list(context: &mut Context, club: &str) -> Result<()> {
         });
         let requests = requests.iter().map(|one| Person {
             name: one.joins_as.as_deref().unwrap_or_default(),
-            key: one.author.clone(),
+            key: one.author.to_string(),
             is_own: false,
         });
         return output::print_json(&Report {
             page: page.name.to_string(),
             page_id: page.id.to_string(),
             members: members.collect(),
-            proposals: &proposals,
+            proposals: output::reports(&proposals),
             requests: requests.collect(),
         });
     }
@@ -170,9 +169,9 @@ fn list(context: &mut Context, club: &str) -> Result<()> {
         table.row([text(""), text(name), status::contact(one.contact, system::now()), text(key)]);
     }
     out += &table.render(style);
-    let reviews = context.reviews(club, proposals.iter().map(|proposal| &proposal.id));
+    let reviews = context.reviews(club, proposals.iter().map(|proposal| proposal.id));
     let reader = Reader { name: &|key| known.short(key), own: None };
-    for review in proposals.iter().filter_map(|proposal| reviews.get(&proposal.id)) {
+    for review in proposals.iter().filter_map(|proposal| reviews.get(proposal.id)) {
         let votes = review.votes.as_ref().map(|votes| {
             if votes.is_accepted {
                 "It has its votes, and is not final yet.".to_owned()
@@ -185,7 +184,7 @@ fn list(context: &mut Context, club: &str) -> Result<()> {
         out += &list_item(format!("{sentence}\n{}", votes.unwrap_or_default()).trim_end());
     }
     for request in &requests {
-        let name = known.short(&request.author);
+        let name = known.person(&request.author);
         let wish =
             if request.replaces_key() { "asks to replace a lost key" } else { "asks to join" };
         out += &list_item(&format!("{name} {wish}\nTo decide: `djdns admit {}`", typed_page(club)));

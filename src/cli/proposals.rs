@@ -1,5 +1,7 @@
 //! `djdns proposals`: open operations with their votes, and tables of operations and batches.
 
+use std::time::Duration;
+
 use clap::Args;
 use serde::Serialize;
 
@@ -11,18 +13,24 @@ use super::{
     table::{Table, number, text},
 };
 use crate::{
-    client::{ProposalList, Result, review::Reviews, signing::Acquaintances, text::short},
+    api::{
+        change::Subject,
+        proposal::{Rival, ids},
+    },
+    client::{
+        Batch, Proposal, ProposalList, ProposalState, Result, review::Reviews,
+        signing::Acquaintances,
+    },
     control::{
-        report::{Away, BatchReport, OperationReport, Power, ROSTER, Rival},
+        report::{Away, BatchReport, OperationReport, Power},
         request::PageSelector,
         review::Votes,
         shell_word::typed,
-        states::{OperationState, state_text},
     },
-    page::change::ChangeKind,
+    page::{change::ChangeKind, name::Owner},
     system,
-    text::{bare, change::diff::Line, review::Review},
-    time::{date, left as time_left},
+    text::{bare, change::diff::Line, proposal as words, review::Review},
+    time::{date, left},
     util::plural::{counted, whole_or_padded_percent},
 };
 
@@ -100,21 +108,19 @@ impl Proposals {
             // The table has only the first part.
             None => context.proposals_after(&self.page, self.all, 0)?,
         };
-        let batches = batches.into_iter().map(|batch| batch.report).collect();
-        let operations = proposals.into_iter().map(|proposal| proposal.report).collect();
-        let listing = Listing { page, batches, operations, more };
         if context.json {
-            return output::print_json(&listing);
+            let (batches, operations) = (output::reports(&batches), output::reports(&proposals));
+            return output::print_json(&Listing { page, batches, operations, more });
         }
         context.note_founding(&self.page);
-        if listing.operations.is_empty() && listing.batches.is_empty() {
-            context.note(format!("{} has no proposals", bare(&listing.page)));
+        if proposals.is_empty() && batches.is_empty() {
+            context.note(format!("{} has no proposals", bare(&page)));
             return Ok(());
         }
         let known = context.people();
-        let mut text = list(context, &self.page, &listing.batches, &listing.operations, &known);
-        if listing.more > 0 {
-            text += &format!("and {} more: --json lists all\n", listing.more);
+        let mut text = list(context, &self.page, &batches, &proposals, &known);
+        if more > 0 {
+            text += &format!("and {more} more: --json lists all\n");
         }
         context.print_paged(&text)
     }
@@ -124,12 +130,11 @@ impl Proposals {
 pub fn list(
     context: &mut Context,
     page: &str,
-    batches: &[BatchReport],
-    operations: &[OperationReport],
+    batches: &[Batch],
+    operations: &[Proposal],
     known: &Acquaintances,
 ) -> String {
-    let ids = batches.iter().map(|batch| &batch.id).chain(operations.iter().map(|one| &one.id));
-    let (reviews, style) = (&context.reviews(page, ids), context.style);
+    let (reviews, style) = (&context.reviews(page, ids(batches, operations)), context.style);
     if !context.details
         && let Some(cards) = (Cards { known, reviews, style }).all(page, batches, operations, &[])
     {
@@ -146,23 +151,21 @@ pub fn list(
 /// A table of batches, each with its first changes and the command to vote on it.
 pub fn render_batches(
     page: &str,
-    batches: &[BatchReport],
+    batches: &[Batch],
     known: &Acquaintances,
     style: Style,
     reviews: &Reviews,
 ) -> String {
     let mut table = Table::new(["BATCH", "YES", "NO", "MISSING", "EXPIRES", "BY", "OPERATIONS"]);
     for batch in batches {
-        let states =
-            batch.states.iter().map(|(word, count)| format!("{count} {}", state_text(word)));
         table.row([
-            text(short(&batch.id)).painted(Paint::Bold),
-            number(between(batch.approve_least, batch.approve_most)),
-            number(between(batch.reject_least, batch.reject_most)),
+            text(batch.id.short()).painted(Paint::Bold),
+            number(between(batch.approving)),
+            number(between(batch.rejecting)),
             text(missing(batch.votes_needed)),
-            text(batch.seconds_left.map_or(String::new(), time_left)),
-            text(known.short(&batch.author)),
-            text(states.collect::<Vec<_>>().join(", ")),
+            text(time_left(batch.expires_in)),
+            text(known.person(&batch.author)),
+            text(words::states(batch)),
         ]);
     }
     let (head, rows) = table.lines(style);
@@ -172,7 +175,7 @@ pub fn render_batches(
     }
     for (row, batch) in rows.into_iter().zip(batches) {
         out += &(row + "\n");
-        let review = reviews.get(&batch.id);
+        let review = reviews.get(batch.id);
         out += &sentences::block(review, known, style);
         if let Some(votes) = review.and_then(|review| review.votes.as_ref()) {
             let summary = votes.cast().into_iter().chain(votes.outlook());
@@ -185,23 +188,23 @@ pub fn render_batches(
 }
 
 /// The first changes of a batch, and the command that shows the others.
-fn first_changes(page: &str, batch: &BatchReport, style: Style, review: Option<&Review>) -> String {
+fn first_changes(page: &str, batch: &Batch, style: Style, review: Option<&Review>) -> String {
     let mut out = String::new();
-    let (page, id) = (typed(page), short(&batch.id));
+    let (page, id) = (typed(page), batch.id.short());
     for change in &batch.first {
-        let records = sentences::records(&change.id, &change.diff, review);
+        let records = sentences::records(change.id, &change.lines, review);
         if review.is_none() || !records.is_empty() {
-            out += &format!("    {}\n", clean(&change.change));
+            out += &format!("    {}\n", clean(&change.subject.to_string()));
         }
         for line in records {
             out += &format!("      {}\n", diff_line(&line, style));
         }
     }
-    let more = batch.operations - batch.first.len();
+    let more = batch.size() - batch.first.len();
     if more > 0 {
         out += &format!("    and {more} more: `djdns proposals {page} --batch {id}`\n");
     }
-    if batch.seconds_left.is_some() {
+    if batch.expires_in.is_some() {
         let vote = format!("to vote on all of them: `djdns vote {page} {id}`");
         out += &format!("    {}\n", style.paint(Paint::Dim, &vote));
     }
@@ -209,13 +212,13 @@ fn first_changes(page: &str, batch: &BatchReport, style: Style, review: Option<&
 }
 
 /// A range of power, or one number if both ends are equal.
-fn between(least: Power, most: Power) -> String {
+fn between([least, most]: [Power; 2]) -> String {
     if least == most { least.to_string() } else { format!("{least}–{most}") }
 }
 
 /// A table of operations. Each has its sentence, its changed records and its votes below.
 pub fn render(
-    operations: &[OperationReport],
+    operations: &[Proposal],
     known: &Acquaintances,
     style: Style,
     reviews: &Reviews,
@@ -224,60 +227,62 @@ pub fn render(
         Table::new(["ID", "TRACK", "STATE", "YES", "NO", "MISSING", "EXPIRES", "BY", "CHANGE"]);
     for operation in operations {
         table.row([
-            text(short(&operation.id)).painted(Paint::Bold),
+            text(operation.id.short()).painted(Paint::Bold),
             number(operation.track),
-            text(state_text(&operation.state)).painted(state_paint(&operation.state)),
-            number(operation.approve),
-            number(operation.reject),
+            text(words::state(operation.state)).painted(state_paint(operation.state)),
+            number(operation.approving),
+            number(operation.rejecting),
             text(missing(operation.votes_needed)),
-            text(operation.seconds_left.map_or(String::new(), time_left)),
-            text(known.short(&operation.author)),
-            text(known.named(&operation.change)),
+            text(time_left(operation.expires_in)),
+            text(known.person(&operation.author)),
+            text(operation.subject.named(known.people())),
         ]);
     }
     let (head, rows) = table.lines(style);
     let mut out: String = head.into_iter().map(|head| head + "\n").collect();
     for (row, operation) in rows.into_iter().zip(operations) {
         out += &(row + "\n");
-        out += &details(operation, reviews.get(&operation.id), known, style);
+        out += &details(operation, reviews.get(operation.id), known, style);
     }
     // What keeps a page from being sealed is the same for all of its operations.
-    let mut missing: Vec<&String> = Vec::new();
+    let mut missing: Vec<String> = Vec::new();
     for operation in operations.iter().filter(|one| one.seal_due.is_none()) {
-        missing.extend(operation.unsealed.as_ref().filter(|why| !missing.contains(why)));
+        missing.extend(
+            operation.delay.as_ref().map(ToString::to_string).filter(|why| !missing.contains(why)),
+        );
     }
     for why in missing {
-        out += &(style.paint(Paint::Notice, &clean(&known.named(why))) + "\n");
+        out += &(style.paint(Paint::Notice, &clean(&known.named(&why))) + "\n");
     }
     out
 }
 
 /// The changed records, the votes, and what an operation still needs.
 fn details(
-    operation: &OperationReport,
+    operation: &Proposal,
     review: Option<&Review>,
     known: &Acquaintances,
     style: Style,
 ) -> String {
     let mut out = sentences::block(review, known, style);
-    for line in sentences::records(&operation.id, &operation.diff, review) {
+    for line in sentences::records(operation.id, &operation.lines, review) {
         out += &format!("    {}\n", diff_line(&line, style));
     }
-    for ballot in &operation.ballots {
+    for ballot in &operation.votes {
         let reason = match ballot.reason.as_str() {
             "" => String::new(),
             reason => format!(": {reason}"),
         };
-        let voter = known.short(&ballot.voter);
+        let voter = known.person(&ballot.voter);
         let lent = match ballot.lent.0 {
             0 => String::new(),
             _ => format!(" + {} lent", ballot.lent),
         };
-        let (choice, power) = (&ballot.choice, ballot.power);
+        let (choice, power) = (words::choice(ballot.choice), ballot.power);
         let line = format!("    {voter}: {choice} (power {power}{lent}){reason}");
         out += &(clean(&line).replace('\n', " ") + "\n");
     }
-    for rival in &operation.excludes {
+    for rival in &operation.rivals {
         let line = format!(
             "    conflicts with {}: only one of them becomes final",
             rivalling(rival, known)
@@ -286,7 +291,7 @@ fn details(
     }
     // The report has no number of missing votes if votes are lent or the page is large.
     let outlook = review.and_then(|review| review.votes.as_ref()).map(Votes::outlook);
-    let is_open = OperationState::parse(&operation.state) == Some(OperationState::Open);
+    let is_open = operation.state == ProposalState::Open;
     let standing = match outlook.filter(|_| is_open && operation.votes_needed.is_none()) {
         Some(texts) => {
             texts.iter().map(|text| sentences::line(text, known)).collect::<Vec<_>>().join(" ")
@@ -302,16 +307,13 @@ fn details(
 }
 
 /// The reason for an operation's state, and when it can become final.
-pub fn standing(operation: &OperationReport) -> String {
-    let now = system::now();
-    let unsealed = operation.unsealed.as_ref().filter(|_| operation.seal_due.is_some());
-    if let Some(why) = unsealed {
-        return format!("{}; {why}", operation.reason);
-    }
-    match operation.seal_due {
-        None => operation.reason.clone(),
-        Some(at) if at > now => format!("{}; final from {} on", operation.reason, date(at)),
-        Some(_) => format!("{}; final as soon as `djdns serve` runs", operation.reason),
+pub fn standing(operation: &Proposal) -> String {
+    let Proposal { cause, delay, seal_due, .. } = operation;
+    match (*seal_due, delay) {
+        (None, _) => cause.to_string(),
+        (Some(_), Some(delay)) => format!("{cause}; {delay}"),
+        (Some(at), None) if at > system::now() => format!("{cause}; final from {} on", date(at)),
+        (Some(_), None) => format!("{cause}; final as soon as `djdns serve` runs"),
     }
 }
 
@@ -319,28 +321,25 @@ pub fn standing(operation: &OperationReport) -> String {
 fn rivalling(rival: &Rival, known: &Acquaintances) -> String {
     format!(
         "{} ({}, by {})",
-        short(&rival.id),
-        known.named(&rival.change),
-        known.short(&rival.author)
+        rival.id.short(),
+        rival.subject.named(known.people()),
+        known.person(&rival.author)
     )
 }
 
 /// Warns that a new operation competes with open ones, and says how to have both changes.
-pub fn warn_of_rivals(
-    context: &Context,
-    page: &str,
-    operation: &OperationReport,
-    known: &Acquaintances,
-) {
+pub fn warn_of_rivals(context: &Context, page: &str, operation: &Proposal, known: &Acquaintances) {
     // An equal operation on track 2 has a warning of its own.
-    let others =
-        operation.excludes.iter().filter(|o| operation.track == 1 || o.change != operation.change);
+    let others = operation
+        .rivals
+        .iter()
+        .filter(|o| operation.changes_records() || o.subject != operation.subject);
     let rivals: Vec<String> = others.map(|rival| rivalling(rival, known)).collect();
     if rivals.is_empty() {
         return;
     }
-    let both = match operation.track {
-        1 => format!(
+    let both = match operation.subject {
+        Subject::Entry { .. } => format!(
             "propose your change again when the other change is served, or propose a zone file with all changes: \
              `djdns propose {} apply FILE`",
             typed(page)
@@ -349,30 +348,30 @@ pub fn warn_of_rivals(
     };
     let line = format!(
         "warning: {} an open change already: {}\nOnly one of the changes can become final\nTo have both, {both}",
-        has(&operation.owner, page),
+        has(operation.subject.owner(), page),
         rivals.join(", "),
     );
     context.note(clean(&line));
 }
 
 /// The subject of [`warn_of_rivals`], with its verb.
-fn has(owner: &str, page: &str) -> String {
+fn has(owner: Option<&Owner>, page: &str) -> String {
     match owner {
-        ROSTER => format!("the participants and parameters of {page} have"),
-        name => format!("`{name}` has"),
+        None => format!("the participants and parameters of {page} have"),
+        Some(name) => format!("`{name}` has"),
     }
 }
 
 /// Prints the node's warning about what a change would cause.
-pub fn warn(context: &Context, operation: &OperationReport, known: &Acquaintances) {
-    if !operation.warning.is_empty() {
-        context.note(format!("warning: {}", clean(&known.named(&operation.warning))));
+pub fn warn(context: &Context, operation: &Proposal, known: &Acquaintances) {
+    if let Some(warning) = operation.warning_text() {
+        context.note(format!("warning: {}", clean(&known.named(&warning))));
     }
 }
 
 /// The participants who have not voted yet.
-fn awaited(operation: &OperationReport, known: &Acquaintances) -> String {
-    let OperationReport { awaited, awaited_more: more, awaited_away: away, .. } = operation;
+fn awaited(operation: &Proposal, known: &Acquaintances) -> String {
+    let Proposal { awaited, awaited_more: more, awaited_away: away, .. } = operation;
     match (awaited.is_empty(), more) {
         (true, 0) => String::new(),
         (true, more) => format!("{more} participants have not voted"),
@@ -381,8 +380,14 @@ fn awaited(operation: &OperationReport, known: &Acquaintances) -> String {
 }
 
 /// Names of participants who have not voted; with each who is away, the delegates.
-pub fn silent(awaited: &[String], more: usize, away: &[Away], known: &Acquaintances) -> String {
-    let name = |key: &String| {
+pub fn silent<K: ToString>(
+    awaited: &[K],
+    more: usize,
+    away: &[Away],
+    known: &Acquaintances,
+) -> String {
+    let name = |key: &K| {
+        let key = &key.to_string();
         let lends = away.iter().find(|away| away.participant == *key);
         known.short(key) + &lends.map_or(String::new(), |away| lent(away, known))
     };
@@ -406,23 +411,30 @@ fn missing(votes: Option<usize>) -> String {
     votes.map_or_else(String::new, |votes| counted(votes, "vote"))
 }
 
+fn time_left(expires_in: Option<Duration>) -> String {
+    expires_in.map_or_else(String::new, |time| left(time.as_secs()))
+}
+
 /// A line of a diff, in its colour.
-pub fn diff_line(line: &str, style: Style) -> String {
-    let paint = match Line::of_report(line).kind {
+pub fn diff_line(line: &Line, style: Style) -> String {
+    style.paint(diff_paint(line), &clean(&line.to_string()))
+}
+
+fn diff_paint(line: &Line) -> Paint {
+    match line.kind {
         Some(ChangeKind::Removed) => Paint::Bad,
         Some(ChangeKind::Added) => Paint::Good,
         Some(ChangeKind::Changed) => Paint::Notice,
         None => Paint::Plain,
-    };
-    style.paint(paint, &clean(line))
+    }
 }
 
-fn state_paint(state: &str) -> Paint {
-    use OperationState::{Defeated, Faulty, Open, Passed, Ratified, Sealed};
-    match OperationState::parse(state) {
-        Some(Ratified | Passed | Sealed) => Paint::Good,
-        Some(Open) => Paint::Plain,
-        Some(Defeated | Faulty) => Paint::Bad,
+fn state_paint(state: ProposalState) -> Paint {
+    use ProposalState::{Defeated, Faulty, Open, Passed, Ratified, Sealed};
+    match state {
+        Ratified | Passed | Sealed => Paint::Good,
+        Open => Paint::Plain,
+        Defeated | Faulty => Paint::Bad,
         _ => Paint::Notice,
     }
 }
@@ -430,58 +442,71 @@ fn state_paint(state: &str) -> Paint {
 #[cfg(test)]
 pub mod tests {
     use super::*;
-    use crate::{control::report::BallotReport, limits::POWER_UNITS};
+    use crate::{
+        api::proposal::{Cause, Delay, Vote, VotesNeeded},
+        client::{Choice, Id, Name, RecordType},
+        key::SecretKey,
+        limits::POWER_UNITS,
+    };
+
+    fn owner(name: &str) -> Owner {
+        Owner::parse(name, &Name::root()).unwrap()
+    }
 
     #[test]
     fn a_warning_names_what_competing_operations_change() {
-        assert_eq!(has("www", "club."), "`www` has");
-        assert_eq!(has(ROSTER, "club."), "the participants and parameters of club. have");
+        assert_eq!(has(Some(&owner("www")), "club."), "`www` has");
+        assert_eq!(has(None, "club."), "the participants and parameters of club. have");
     }
 
-    /// An operation of alice's that bob has yet to vote on.
-    pub fn operation() -> OperationReport {
-        let alice = crate::demo::key("alice").unwrap().public().to_string();
+    /// An operation of alice's that another participant has yet to vote on.
+    pub fn operation() -> Proposal {
+        let (alice, away) =
+            (crate::demo::key("alice").unwrap().public(), SecretKey::from_seed(&[9; 32]).public());
         let power = |n: u128| Power(n * POWER_UNITS);
-        OperationReport {
-            id: "0123456789abcdef".repeat(4),
+        let (set, removed) = (vec![RecordType::A], Vec::new());
+        let reason = "moved\nhouse".to_owned();
+        Proposal {
+            id: Id::from_bytes([1; 32]),
             track: 1,
-            author: alice.clone(),
-            owner: "brickwindows".into(),
-            change: "set A".into(),
-            diff: vec![
-                "- brickwindows 300 A 192.0.2.42".into(),
-                "+ brickwindows 300 A 203.0.113.5".into(),
-            ],
-            excludes: Vec::new(),
-            approve: power(1),
-            reject: power(0),
-            abstain: power(4),
+            author: alice,
+            subject: Subject::Entry { owner: owner("a"), is_deletion: false, set, removed },
+            lines: ["- a 300 A 192.0.2.42", "+ a 300 A 203.0.113.5"].map(Line::of_report).to_vec(),
+            state: ProposalState::Open,
+            cause: Cause::NeedsVotes(VotesNeeded::Any(1)),
+            approving: power(1),
+            rejecting: power(0),
+            abstaining: power(4),
             total: power(5),
-            needed: Power(1_500_500),
-            voters: 1,
-            voters_needed: 2,
-            state: "open".into(),
-            reason: "1 more vote is needed".into(),
+            required: Power(1_500_500),
+            approvers: 1,
+            approvers_needed: 2,
             votes_needed: Some(1),
-            height: None,
-            expires: Some(0),
-            seconds_left: Some(0),
-            awaited: vec!["did:key:x".into()],
-            awaited_more: 2,
-            awaited_away: vec![Away {
-                participant: "did:key:x".into(),
-                to: vec![(alice.clone(), 6000)],
-            }],
-            seal_due: None,
-            unsealed: None,
-            warning: String::new(),
-            ballots: vec![BallotReport {
+            votes: vec![Vote {
                 voter: alice,
-                choice: "approve".into(),
+                choice: Choice::Approve,
                 power: power(1),
                 lent: power(2),
-                reason: "moved\nhouse".into(),
+                reason,
             }],
+            rivals: Vec::new(),
+            expires_at: Some(0),
+            expires_in: Some(Duration::ZERO),
+            awaited: vec![away],
+            awaited_more: 2,
+            awaited_away: vec![Away {
+                participant: away.to_string(),
+                to: vec![(alice.to_string(), 6000)],
+            }],
+            seal_due: None,
+            delay: None,
+            quorum_warning: None,
+            name: None,
+            summary: String::new(),
+            diff: Vec::new(),
+            reason: String::new(),
+            conflicts: Vec::new(),
+            warning: None,
         }
     }
 
@@ -491,37 +516,28 @@ pub mod tests {
         let known = Acquaintances::just(demo, "demo:alice");
         let expect = "\
 ID        TRACK  STATE  YES  NO  MISSING  EXPIRES  BY          CHANGE
-01234567      1  open     1   0  1 vote   0 min    demo:alice  set A
-    - brickwindows 300 A 192.0.2.42
-    + brickwindows 300 A 203.0.113.5
+01010101      1  open     1   0  1 vote   0 min    demo:alice  set a A
+    - a 300 A 192.0.2.42
+    + a 300 A 203.0.113.5
     demo:alice: approve (power 1 + 2 lent): moved house
     1 more vote is needed
-    not voted yet: did:key:x (away, lends 60 % to demo:alice), 2 more
+    not voted yet: KEY (away, lends 60 % to demo:alice), 2 more
 ";
+        let expect = expect.replace("KEY", &operation().awaited[0].stub());
         assert_eq!(render(&[operation()], &known, Style::plain(), &Reviews::default()), expect);
     }
 
-    fn batch() -> BatchReport {
-        let alice = crate::demo::key("alice").unwrap().public().to_string();
-        let one = crate::control::report::BatchChange {
-            id: "01".repeat(32),
-            change: "set a A".into(),
-            diff: vec!["+ a 300 A 192.0.2.1".into()],
-        };
-        BatchReport {
-            id: "24269cee".repeat(8),
-            author: alice,
-            operations: 2000,
-            states: vec![("open".into(), 1999), ("ratified".into(), 1)],
-            approve_least: Power(POWER_UNITS),
-            approve_most: Power(2 * POWER_UNITS),
-            reject_least: Power(0),
-            reject_most: Power(0),
-            needed: Power(1_500_500),
+    fn batch() -> Batch {
+        Batch {
+            id: Id::from_bytes([0x24; 32]),
+            author: operation().author,
+            states: vec![(ProposalState::Open, 1999), (ProposalState::Ratified, 1)],
+            approving: [Power(POWER_UNITS), Power(2 * POWER_UNITS)],
+            rejecting: [Power(0); 2],
             votes_needed: Some(1),
-            expires: Some(0),
-            seconds_left: Some(30 * 86_400),
-            first: vec![one],
+            expires_at: Some(0),
+            expires_in: Some(Duration::from_secs(30 * 86_400)),
+            first: vec![operation()],
         }
     }
 
@@ -531,40 +547,44 @@ ID        TRACK  STATE  YES  NO  MISSING  EXPIRES  BY          CHANGE
         let known = Acquaintances::just(demo, "demo:alice");
         let expect = "\
 BATCH     YES  NO  MISSING  EXPIRES  BY          OPERATIONS
-24269cee  1–2   0  1 vote   30 days  demo:alice  1999 open, 1 ratified
+24242424  1–2   0  1 vote   30 days  demo:alice  1999 open, 1 ratified
     set a A
-      + a 300 A 192.0.2.1
-    and 1999 more: `djdns proposals ct. --batch 24269cee`
-    to vote on all of them: `djdns vote ct. 24269cee`
+      - a 300 A 192.0.2.42
+      + a 300 A 203.0.113.5
+    and 1999 more: `djdns proposals ct. --batch 24242424`
+    to vote on all of them: `djdns vote ct. 24242424`
 ";
         assert_eq!(
             render_batches("ct.", &[batch()], &known, Style::plain(), &Reviews::default()),
             expect
         );
         assert_eq!(render_batches("ct.", &[], &known, Style::plain(), &Reviews::default()), "");
-        let rejected = BatchReport { reject_most: Power(POWER_UNITS), ..batch() };
+        let rejected = Batch { rejecting: [Power(0), Power(POWER_UNITS)], ..batch() };
         let shown = render_batches("ct.", &[rejected], &known, Style::plain(), &Reviews::default());
         assert!(shown.contains("1–2  0–1"), "{shown}");
     }
 
     #[test]
     fn states_are_words_for_people() {
-        assert_eq!(["sealed", "ratified", "new"].map(state_text), ["final", "ratified", "new"]);
+        assert_eq!(
+            [ProposalState::Sealed, ProposalState::Ratified].map(words::state),
+            ["final", "ratified"]
+        );
         assert_eq!([Some(2), Some(1), None].map(missing), ["2 votes", "1 vote", ""]);
     }
 
     #[test]
     fn a_ratified_operation_says_when_it_is_final() {
         let check = |seal_due: Option<u64>, expect: &str| {
-            let found = standing(&OperationReport { seal_due, ..operation() });
+            let found = standing(&Proposal { seal_due, ..operation() });
             assert_eq!(found, format!("1 more vote is needed{expect}"));
         };
         check(None, "");
         check(Some(4_107_542_399), "; final from 2100-02-28T23:59:59Z on");
         check(Some(1), "; final as soon as `djdns serve` runs");
-        let held = OperationReport {
+        let held = Proposal {
             seal_due: Some(1),
-            unsealed: Some("the clock leapt".to_owned()),
+            delay: Some(Delay::Sealing("the clock leapt".to_owned())),
             ..operation()
         };
         assert_eq!(standing(&held), "1 more vote is needed; the clock leapt");

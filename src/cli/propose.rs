@@ -20,12 +20,17 @@ use super::{
 };
 use crate::{
     api::change::SiteChange,
-    client::{ApplyOptions, Change, ClientError, NewRecord, ProposeOptions, Result, Reverted},
-    control::{report::OperationReport, request::PageSelector, states::state_text},
+    client::{
+        ApplyOptions, Change, ClientError, NewRecord, Proposal, ProposeOptions, Result, Reverted,
+    },
+    control::{report::OperationReport, request::PageSelector},
     governance::operation::write_acceptance,
     key::Signature,
     page::{rdata, record::RecordType},
-    text::change::diff::{self, Line},
+    text::{
+        self,
+        change::diff::{self, Line},
+    },
 };
 
 pub mod batch;
@@ -274,17 +279,17 @@ impl Propose {
             }
             (Some(Action::Revert { operation }), None) => {
                 match context.revert(&page, &operation, &options)? {
-                    Reverted::Proposal(proposal) => show(context, &page, &proposal.report),
+                    Reverted::Proposal(proposal) => show(context, &page, &proposal),
                     Reverted::Batch(proposed) => batch::show(context, &proposed, false),
                 }
             }
             (Some(Action::One(what)), None) => {
                 let proposal = context.propose(&page, &what.change()?, &options)?;
-                show(context, &page, &proposal.report)
+                show(context, &page, &proposal)
             }
             (None, Some(petition)) => {
                 let proposal = context.propose_petition(&page, &petition, &options)?;
-                show(context, &page, &proposal.report)
+                show(context, &page, &proposal)
             }
             (Some(_), Some(_)) => Err(ClientError::invalid(
                 "--from-request proposes exactly what the petition asks for. Do not name another change",
@@ -376,9 +381,9 @@ pub fn apply(
 }
 
 /// Prints only the id to standard output, for scripts, and the proposal to standard error.
-pub fn show(context: &mut Context, page: &str, operation: &OperationReport) -> Result<()> {
+pub fn show(context: &mut Context, page: &str, operation: &Proposal) -> Result<()> {
     if context.json {
-        return output::print_json(operation);
+        return output::print_json(&OperationReport::from(operation));
     }
     // A person at a terminal finds the short id in the card.
     if context.details || context.quiet || !io::stdout().is_terminal() {
@@ -390,7 +395,7 @@ pub fn show(context: &mut Context, page: &str, operation: &OperationReport) -> R
     let operations = std::slice::from_ref(operation);
     let known = context.people_of(page, operations);
     if !context.details {
-        let reviews = &context.reviews(page, [&operation.id]);
+        let reviews = &context.reviews(page, [operation.id]);
         let cards = Cards { known: &known, reviews, style: Style::plain() };
         if let Some(card) = cards.operation(operation) {
             context.note(card.trim_end());
@@ -405,9 +410,9 @@ pub fn show(context: &mut Context, page: &str, operation: &OperationReport) -> R
     }
     context.note(known.named(&tally(operation)));
     // If too few nodes can sign, the operation's reason already says what is missing.
-    let progress = operation.unsealed.as_ref().filter(|_| operation.seal_due.is_none());
+    let progress = operation.delay.as_ref().filter(|_| operation.seal_due.is_none());
     if let Some(progress) = progress.filter(|_| context.can_be_sealed(page)) {
-        context.note(known.named(progress));
+        context.note(known.named(&progress.to_string()));
     }
     proposals::warn(context, operation, &known);
     proposals::warn_of_rivals(context, page, operation, &known);
@@ -415,23 +420,20 @@ pub fn show(context: &mut Context, page: &str, operation: &OperationReport) -> R
 }
 
 /// The size, the changed files and the preview of a proposed site.
-fn site_lines(context: &mut Context, page: &str, operation: &OperationReport) -> Vec<Line> {
+fn site_lines(context: &mut Context, page: &str, operation: &Proposal) -> Vec<Line> {
     // An ended operation has no changed files, and its review would read the log.
-    if operation.height.is_some() || operation.track != 1 {
+    if operation.ended_at().is_some() || !operation.changes_records() {
         return Vec::new();
     }
-    let reviews = context.reviews(page, [&operation.id]);
-    let site = reviews.get(&operation.id).and_then(|review| review.diffs.first()?.site.as_ref());
+    let reviews = context.reviews(page, [operation.id]);
+    let site = reviews.get(operation.id).and_then(|review| review.diffs.first()?.site.as_ref());
     site.filter(|site| !matches!(site, SiteChange::Removed)).map(diff::site).unwrap_or_default()
 }
 
 /// The change, its state and what is missing, in a sentence.
-pub fn tally(operation: &OperationReport) -> String {
-    let (change, state) = (&operation.change, state_text(&operation.state));
-    match proposals::standing(operation).as_str() {
-        "" => format!("{change} ({state})"),
-        reason => format!("{change} ({state}): {reason}"),
-    }
+pub fn tally(operation: &Proposal) -> String {
+    let (change, state) = (&operation.subject, text::proposal::state(operation.state));
+    format!("{change} ({state}): {}", proposals::standing(operation))
 }
 
 #[cfg(test)]
@@ -441,6 +443,6 @@ mod tests {
 
     #[test]
     fn the_state_of_an_operation_is_one_sentence() {
-        assert_eq!(tally(&operation()), "set A (open): 1 more vote is needed");
+        assert_eq!(tally(&operation()), "set a A (open): 1 more vote is needed");
     }
 }

@@ -14,13 +14,12 @@ use super::{
     requests,
 };
 use crate::{
+    api::petition::Origin,
     client::{
-        Change, ClientError, RequestOptions, Result, petition::page_id, signing::Acquaintances,
+        Change, ClientError, Petition, RequestOptions, Result, petition::page_id,
+        signing::Acquaintances,
     },
-    control::{
-        report::{PetitionReport, SENT},
-        request::PageSelector,
-    },
+    control::{report::PetitionReport, request::PageSelector},
     id::Id,
     page::record::RecordType,
     text::bare,
@@ -140,11 +139,11 @@ impl Request {
             (None, Action::Status { id: None }) => own(context),
             (None, Action::Status { id: Some(id) }) => {
                 let petition = context.petition(&id)?;
-                show(context, &petition.report)
+                show(context, &petition)
             }
             (None, Action::Refuse { id, reason }) => {
                 let petition = context.refuse_petition(&id, &reason, author.key.as_deref())?;
-                show(context, &petition.report)
+                show(context, &petition)
             }
             (Some(page), Action::Set { record, message }) => {
                 send(context, &page, &Change::Set(record.record()?), author, message)
@@ -178,14 +177,14 @@ fn send(
     message: Message,
 ) -> Result<()> {
     let options = RequestOptions { key: author.key, message: message.words };
-    let report = context.request(page, change, &options)?.report;
+    let report = context.request(page, change, &options)?;
     if context.json {
-        return output::print_json(&report);
+        return output::print_json(&PetitionReport::from(&report));
     }
     output::print(&format!("{}\n", report.id))?;
-    let (change, page, id) = (&report.change, &report.page, &report.id[..8]);
-    let awaits = match report.source.as_str() {
-        SENT => format!("The daemon sends it to the nodes that host {page}"),
+    let (change, page, id) = (&report.wish, &report.page, report.id.short());
+    let awaits = match report.origin {
+        Origin::Sent => format!("The daemon sends it to the nodes that host {page}"),
         _ => format!("It waits for the participants of {page}"),
     };
     context.note(format!(
@@ -196,10 +195,9 @@ fn send(
 
 /// Shows all petitions that were made on this machine.
 fn own(context: &mut Context) -> Result<()> {
-    let own: Vec<_> =
-        context.own_petitions()?.into_iter().map(|petition| petition.report).collect();
+    let own = context.own_petitions()?;
     if context.json {
-        return output::print_json(&own);
+        return output::print_json(&output::reports::<_, PetitionReport>(&own));
     }
     if own.is_empty() {
         context.note(
@@ -208,10 +206,10 @@ fn own(context: &mut Context) -> Result<()> {
         return Ok(());
     }
     let known = Acquaintances::of(context);
-    let pages: BTreeSet<&str> = own.iter().map(|one| one.page.as_str()).collect();
-    let of = |page: &str| -> String {
-        let asked: Vec<PetitionReport> =
-            own.iter().filter(|one| one.page == page).cloned().collect();
+    let pages: BTreeSet<String> = own.iter().map(|one| one.page.to_string()).collect();
+    let of = |page: String| -> String {
+        let asked: Vec<Petition> =
+            own.iter().filter(|one| one.page.to_string() == page).cloned().collect();
         let head = context.style.paint(Paint::Bold, &output::clean(&bare(page)));
         head + "\n" + &requests::render(&asked, &known, context.style, true)
     };
@@ -219,9 +217,9 @@ fn own(context: &mut Context) -> Result<()> {
     context.print_paged(&text)
 }
 
-fn show(context: &mut Context, report: &PetitionReport) -> Result<()> {
+fn show(context: &mut Context, report: &Petition) -> Result<()> {
     if context.json {
-        return output::print_json(report);
+        return output::print_json(&PetitionReport::from(report));
     }
     let known = Acquaintances::of(context);
     output::print(&requests::render(std::slice::from_ref(report), &known, context.style, true))

@@ -14,13 +14,11 @@ use super::{
     table::{Table, text},
 };
 use crate::{
-    client::{Result, review::Reviews, signing::Acquaintances, text::short},
-    control::{
-        report::{HostWord, PetitionReport},
-        request::PageSelector,
-        shell_word::typed_page,
-        states::{PetitionState, state_text},
+    api::petition::HostResponse,
+    client::{
+        Id, Petition, PetitionState, ProposalState, Result, review::Reviews, signing::Acquaintances,
     },
+    control::{report::PetitionReport, request::PageSelector, shell_word::typed_page},
     system,
     text::review::Review,
     time::{self, left as time_left},
@@ -60,9 +58,10 @@ impl Requests {
         if self.follow {
             return self.follow(context);
         }
-        let listing = self.listing(context)?;
+        let listing = context.petitions(&self.page, self.all)?;
         if context.json {
-            return output::print_json(&listing);
+            let petitions = output::reports(&listing.petitions);
+            return output::print_json(&Listing { page: listing.page, petitions });
         }
         if listing.petitions.is_empty() {
             context.note(format!("{} has no petitions", listing.page));
@@ -73,23 +72,15 @@ impl Requests {
         context.print_paged(&text)
     }
 
-    fn listing(&self, context: &mut Context) -> Result<Listing> {
-        let list = context.petitions(&self.page, self.all)?;
-        Ok(Listing {
-            page: list.page,
-            petitions: list.petitions.into_iter().map(|petition| petition.report).collect(),
-        })
-    }
-
     /// Shows present petitions, then new ones, until interrupted.
     fn follow(self, context: &mut Context) -> Result<()> {
         let known = Acquaintances::with_keys(context);
         let mut seen = BTreeMap::new();
         loop {
             let is_first = seen.is_empty();
-            let new = news(&mut seen, self.listing(context)?.petitions);
+            let new = news(&mut seen, context.petitions(&self.page, self.all)?.petitions);
             if context.json {
-                new.iter().try_for_each(output::print_json)?;
+                new.iter().try_for_each(|one| output::print_json(&PetitionReport::from(one)))?;
             } else if !new.is_empty() {
                 output::print(&render(&new, &known, context.style, is_first))?;
             }
@@ -100,32 +91,22 @@ impl Requests {
 }
 
 /// The petitions that are new or have changed their state.
-fn news(
-    seen: &mut BTreeMap<String, String>,
-    petitions: Vec<PetitionReport>,
-) -> Vec<PetitionReport> {
-    let is_new = |petition: &PetitionReport| {
-        let before = seen.insert(petition.id.clone(), petition.state.clone());
-        before.as_ref() != Some(&petition.state)
-    };
+fn news(seen: &mut BTreeMap<Id, PetitionState>, petitions: Vec<Petition>) -> Vec<Petition> {
+    let is_new =
+        |petition: &Petition| seen.insert(petition.id, petition.state) != Some(petition.state);
     let mut new = petitions;
     new.retain(is_new);
     new
 }
 
 /// A table of petitions, each with its records, message and responses below.
-pub fn render(
-    petitions: &[PetitionReport],
-    known: &Acquaintances,
-    style: Style,
-    heads: bool,
-) -> String {
+pub fn render(petitions: &[Petition], known: &Acquaintances, style: Style, heads: bool) -> String {
     render_reviewed(petitions, known, style, heads, &Reviews::default())
 }
 
 /// [`render`] with the sentence of each petition.
 pub fn render_reviewed(
-    petitions: &[PetitionReport],
+    petitions: &[Petition],
     known: &Acquaintances,
     style: Style,
     heads: bool,
@@ -133,17 +114,16 @@ pub fn render_reviewed(
 ) -> String {
     let mut table = Table::new(["REQUEST", "STATE", "EXPIRES", "BY", "ASKS TO"]);
     for petition in petitions {
-        let state = PetitionState::parse(&petition.state);
-        let left = match state {
-            Some(PetitionState::Waiting) => time_left(petition.seconds_left),
+        let left = match petition.state {
+            PetitionState::Waiting => time_left(petition.expires_in.as_secs()),
             _ => String::new(),
         };
         table.row([
-            text(short(&petition.id)).painted(Paint::Bold),
-            text(&petition.state).painted(state_paint(state)),
+            text(petition.id.short()).painted(Paint::Bold),
+            text(petition.state.word()).painted(state_paint(petition.state)),
             text(left),
-            text(known.short(&petition.author)),
-            text(&petition.change),
+            text(known.person(&petition.author)),
+            text(petition.wish.to_string()),
         ]);
     }
     let (head, rows) = table.lines(style);
@@ -151,27 +131,32 @@ pub fn render_reviewed(
     let mut out: String = head.into_iter().map(|head| head + "\n").collect();
     for (row, petition) in rows.into_iter().zip(petitions) {
         out += &(row + "\n");
-        out += &details(petition, reviews.get(&petition.id), known, style);
+        out += &details(petition, reviews.get(petition.id), known, style);
     }
     out
 }
 
 fn details(
-    petition: &PetitionReport,
+    petition: &Petition,
     review: Option<&Review>,
     known: &Acquaintances,
     style: Style,
 ) -> String {
     let mut out = sentences::block(review, known, style);
-    for line in sentences::records(&petition.id, &petition.diff, review) {
+    for line in sentences::records(petition.id, &petition.lines, review) {
         out += &format!("    {}\n", diff_line(&line, style));
     }
-    if !petition.words.is_empty() {
-        out += &format!("    {}: {}\n", known.short(&petition.author), one_line(&petition.words));
+    if !petition.message.is_empty() {
+        out +=
+            &format!("    {}: {}\n", known.person(&petition.author), one_line(&petition.message));
     }
     // Nodes that still wait have not heard of the decision yet.
-    let is_answered = PetitionState::parse(&petition.state) == Some(PetitionState::TakenUp);
-    for word in petition.hosts.iter().filter(|word| !is_answered || word.said != "waiting") {
+    let is_answered = petition.state == PetitionState::TakenUp;
+    for word in petition
+        .responses
+        .iter()
+        .filter(|word| !is_answered || word.state != PetitionState::Waiting)
+    {
         let said = host_word(word, petition, known, system::now());
         out += &format!("    {}\n", style.paint(Paint::Dim, &one_line(&said)));
     }
@@ -182,58 +167,57 @@ fn details(
 }
 
 /// The response of a node that hosts the page.
-fn host_word(
-    word: &HostWord,
-    petition: &PetitionReport,
-    known: &Acquaintances,
-    now: u64,
-) -> String {
-    let (host, when) = (known.short(&word.host), time::since(word.at, now));
-    let why = if word.words.is_empty() { String::new() } else { format!(": {}", word.words) };
+fn host_word(word: &HostResponse, petition: &Petition, known: &Acquaintances, now: u64) -> String {
+    let (host, when) = (known.person(&word.host), time::since(word.at, now));
+    let why = if word.reason.is_empty() { String::new() } else { format!(": {}", word.reason) };
     // A newcomer has no use for the key.
     let from = if petition.joins_as.is_some() {
         "a member's machine".to_owned()
     } else {
         format!("the node {host}")
     };
-    format!("response of {from}: {}{why} ({when})", word.said)
+    format!("response of {from}: {}{why} ({when})", word.state.word())
 }
 
 /// The result of a petition, in a sentence.
-fn fate(petition: &PetitionReport, known: &Acquaintances) -> Option<String> {
-    match (PetitionState::parse(&petition.state), &petition.operation, &petition.refused_by) {
-        (Some(PetitionState::OnItsWay), ..) => {
+fn fate(petition: &Petition, known: &Acquaintances) -> Option<String> {
+    match (petition.state, petition.proposal, &petition.refused_by) {
+        (PetitionState::OnItsWay, ..) => {
             Some("no node of the page has responded yet. The daemon keeps trying".to_owned())
         }
-        (Some(PetitionState::Expired), ..) => {
+        (PetitionState::Expired, ..) => {
             Some("no participant decided in time. Send the request again".to_owned())
         }
-        (Some(PetitionState::TakenUp), operation, _)
+        (PetitionState::TakenUp, operation, _)
             if petition.joins_as.is_some()
                 && (operation.is_none()
-                    || petition.operation_state.as_deref() == Some("sealed")) =>
+                    || petition.proposal_state == Some(ProposalState::Sealed)) =>
         {
-            let (who, page) = (known.short(&petition.author), typed_page(&petition.page));
+            let (who, page) = (known.person(&petition.author), typed_page(&petition.page));
             Some(format!(
                 "{who} is a member now. Next, they run `djdns host {page}` on their own machine"
             ))
         }
-        (_, Some(operation), _) => Some(match &petition.operation_state {
+        (_, Some(operation), _) => Some(match petition.proposal_state {
             Some(_) if petition.final_from.is_some() => {
                 let due = petition.final_from.filter(|due| *due > system::now());
                 let when = due.map_or("with the next seal".to_owned(), |due| {
                     format!("at {} at the earliest", time::date(due))
                 });
-                format!("accepted as operation {}, final {when}", short(operation))
+                format!("accepted as operation {}, final {when}", operation.short())
             }
             Some(state) => {
-                format!("proposed as operation {}: {}", short(operation), state_text(state))
+                format!(
+                    "proposed as operation {}: {}",
+                    operation.short(),
+                    crate::text::proposal::state(state)
+                )
             }
-            None => format!("proposed as operation {}", short(operation)),
+            None => format!("proposed as operation {}", operation.short()),
         }),
         (_, _, Some(participant)) => Some(match petition.reason.as_str() {
-            "" => format!("refused by {}", known.short(participant)),
-            reason => format!("refused by {}: {reason}", known.short(participant)),
+            "" => format!("refused by {}", known.person(participant)),
+            reason => format!("refused by {}: {reason}", known.person(participant)),
         }),
         _ => None,
     }
@@ -243,11 +227,11 @@ fn one_line(words: &str) -> String {
     clean(words).replace('\n', " ")
 }
 
-fn state_paint(state: Option<PetitionState>) -> Paint {
+fn state_paint(state: PetitionState) -> Paint {
     match state {
-        Some(PetitionState::TakenUp) => Paint::Good,
-        Some(PetitionState::Refused) => Paint::Bad,
-        Some(PetitionState::Waiting) => Paint::Plain,
+        PetitionState::TakenUp => Paint::Good,
+        PetitionState::Refused => Paint::Bad,
+        PetitionState::Waiting => Paint::Plain,
         _ => Paint::Notice,
     }
 }
@@ -255,13 +239,13 @@ fn state_paint(state: Option<PetitionState>) -> Paint {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{client::petition::tests::petition, key::PublicKey};
+    use crate::{client::PetitionState::*, key::SecretKey};
 
     #[test]
     fn a_petition_is_a_row_with_its_result_below() {
-        let demo = crate::demo::key("alice").unwrap().public();
+        let demo = SecretKey::from_seed(&[1; 32]).public();
         let known = Acquaintances::just(demo, "demo:alice");
-        let petitions = ["waiting", "taken up", "refused", "expired"].map(|s| petition(1, s));
+        let petitions = [Waiting, TakenUp, Refused, Expired].map(|s| Petition::example(1, s));
         let expect = "\
 REQUEST   STATE     EXPIRES  BY             ASKS TO
 01010101  waiting   14 days  z6MkwZ5Kq26W…  set friend A
@@ -280,7 +264,7 @@ REQUEST   STATE     EXPIRES  BY             ASKS TO
     z6MkwZ5Kq26W…: for our club
     no participant decided in time. Send the request again
 ";
-        let short = known.short(&petitions[0].author);
+        let short = petitions[0].author.stub();
         let expect = expect.replace("z6MkwZ5Kq26W…", &short);
         assert_eq!(render(&petitions, &known, Style::plain(), true), expect);
         assert!(!render(&petitions, &known, Style::plain(), false).contains("REQUEST"));
@@ -288,17 +272,17 @@ REQUEST   STATE     EXPIRES  BY             ASKS TO
 
     #[test]
     fn answers_of_hosting_nodes_have_their_time() {
-        let host = crate::key::SecretKey::from_seed(&[8; 32]).public().to_string();
-        let known = Acquaintances::just(PublicKey::parse(&host).unwrap(), "home");
-        let word = HostWord { host, said: "waiting".into(), at: 1_800_000_000, words: "".into() };
-        let request = petition(1, "on its way");
+        let host = SecretKey::from_seed(&[8; 32]).public();
+        let known = Acquaintances::just(host, "home");
+        let word = HostResponse { host, state: Waiting, at: 1_800_000_000, reason: "".into() };
+        let request = Petition::example(1, OnItsWay);
         let said = host_word(&word, &request, &known, 1_800_000_120);
         assert_eq!(said, "response of the node home: waiting (08:00 UTC, 2 minutes ago)");
-        let why = HostWord { said: "not taken".into(), words: "full".into(), ..word };
+        let why = HostResponse { state: NotTaken, reason: "full".into(), ..word };
         assert!(
             host_word(&why, &request, &known, 1_800_000_120).contains("home: not taken: full (")
         );
-        let sent = PetitionReport { hosts: vec![why], ..petition(1, "on its way") };
+        let sent = Petition { responses: vec![why], ..Petition::example(1, OnItsWay) };
         let shown = render(&[sent], &known, Style::plain(), false);
         assert!(shown.contains("\n    response of the node home"), "{shown}");
         assert!(shown.contains("The daemon keeps trying"), "{shown}");
@@ -307,16 +291,15 @@ REQUEST   STATE     EXPIRES  BY             ASKS TO
     #[test]
     fn following_shows_new_and_changed_petitions() {
         let mut seen = BTreeMap::new();
-        let mut check = |now: &[(u8, &str)], expect: &[u8]| {
-            let petitions = now.iter().map(|(id, state)| petition(*id, state)).collect();
-            let ids: Vec<String> = news(&mut seen, petitions).into_iter().map(|p| p.id).collect();
-            let expect: Vec<String> =
-                expect.iter().map(|id| format!("{id:02x}").repeat(32)).collect();
+        let mut check = |now: &[(u8, PetitionState)], expect: &[u8]| {
+            let petitions = now.iter().map(|(id, state)| Petition::example(*id, *state)).collect();
+            let ids: Vec<Id> = news(&mut seen, petitions).into_iter().map(|p| p.id).collect();
+            let expect: Vec<Id> = expect.iter().map(|id| Id::from_bytes([*id; 32])).collect();
             assert_eq!(ids, expect);
         };
-        check(&[(1, "waiting")], &[1]);
-        check(&[(1, "waiting"), (2, "waiting")], &[2]);
-        check(&[(1, "refused"), (2, "waiting")], &[1]);
-        check(&[(1, "refused"), (2, "waiting")], &[]);
+        check(&[(1, Waiting)], &[1]);
+        check(&[(1, Waiting), (2, Waiting)], &[2]);
+        check(&[(1, Refused), (2, Waiting)], &[1]);
+        check(&[(1, Refused), (2, Waiting)], &[]);
     }
 }

@@ -4,8 +4,9 @@ use super::output::{Paint, Style};
 use crate::{
     api::change::Tense,
     client::signing::Acquaintances,
+    id::Id,
     text::{
-        change::diff,
+        change::diff::{self, Line},
         review::Review,
         sentence::{Reader, Text, Word, words},
     },
@@ -48,10 +49,7 @@ pub fn paragraph(review: &Review, known: &Acquaintances, style: Style) -> String
     out
 }
 
-/// The lines of a diff that add something to its review. Without the diff as data, all lines of the report.
-pub fn records(id: &str, report: &[String], review: Option<&Review>) -> Vec<String> {
-    match review.and_then(|review| review.diff(id)) {
-        Some(diff) => diff::strings(diff::below_sentence(diff)),
-        None => report.to_vec(),
-    }
+/// The lines of a diff that add something to its review. Without the diff as data, all lines.
+pub fn records(id: Id, all: &[Line], review: Option<&Review>) -> Vec<Line> {
+    review.and_then(|review| review.diff(id)).map_or_else(|| all.to_vec(), diff::below_sentence)
 }

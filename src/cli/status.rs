@@ -29,6 +29,7 @@ use crate::{
         shell_word::typed_page,
     },
     features::{client::HttpsReport, introduction_url},
+    id::Id,
     page::outside_use::OutsideUse,
     system,
     text::{
@@ -381,7 +382,8 @@ fn listed(upstreams: &[String]) -> String {
 /// The line about an operation that waits for votes.
 fn waiting_for(context: &mut Context, waiting: &report::Waiting, known: &Acquaintances) -> String {
     if !context.details
-        && let Some(review) = context.reviews(&waiting.page, [&waiting.id]).get(&waiting.id)
+        && let Some(id) = Id::from_hex(&waiting.id)
+        && let Some(review) = context.reviews(&waiting.page, [id]).get(id)
     {
         let sentence = cards::with_reader(known, |reader| review.sentence(reader).line(reader));
         let outlook = review.votes.iter().flat_map(Votes::outlook);

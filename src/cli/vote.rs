@@ -86,13 +86,16 @@ struct Several {
 
 /// Prints the vote counts. In JSON, a single operation or batch is one object.
 fn show(context: &mut Context, page: &str, tally: Tally) -> Result<()> {
-    let operations: Vec<_> = tally.proposals.into_iter().map(|proposal| proposal.report).collect();
-    let batches: Vec<_> = tally.batches.into_iter().map(|batch| batch.report).collect();
+    let Tally { proposals: operations, batches } = tally;
     if context.json {
-        return match (&operations[..], &batches[..]) {
+        let all = Several {
+            operations: output::reports(&operations),
+            batches: output::reports(&batches),
+        };
+        return match (&all.operations[..], &all.batches[..]) {
             ([one], []) => output::print_json(one),
             ([], [one]) => output::print_json(one),
-            _ => output::print_json(&Several { operations, batches }),
+            _ => output::print_json(&all),
         };
     }
     let known = context.people_of(page, &operations);

@@ -2,7 +2,6 @@
 
 use super::{
     error::{ClientError, Result},
-    report_fields as field,
     session::Client,
 };
 use crate::{
@@ -118,12 +117,12 @@ impl Client {
     /// If the node cannot be reached.
     pub fn explain(&mut self, name: &Name) -> Result<Explanation> {
         let explained = self.explained(name)?;
-        let proposals = explained.operations.iter().map(|operation| field::id(&operation.id));
+        let proposals = explained.operations.iter().map(|operation| operation.id);
         Ok(Explanation {
             status: explained.status,
             page: explained.page.as_ref().map(proven_page),
             reasons: explained.sentences(&str::to_owned),
-            proposals: proposals.collect::<Result<_>>()?,
+            proposals: proposals.collect(),
             code: explained.code,
         })
     }

@@ -239,7 +239,7 @@ impl Client {
             return Ok((Some(proposal), None));
         }
         let mut earlier = self.own_petitions()?.into_iter();
-        if let Some(open) = earlier.find(|petition| petition.report.awaits_link_to(&page)) {
+        if let Some(open) = earlier.find(|petition| petition.awaits_link_to(&page)) {
             return Ok((None, Some(open)));
         }
         let owner = name.relative_to(&draft.name).map_err(ClientError::invalid)?;

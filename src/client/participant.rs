@@ -1,17 +1,13 @@
 //! The identity that signs for a page.
 
 use super::{
-    Client, ClientError, Result,
+    Client, ClientError, Petition, PetitionState, ProposalState, Result,
     keys::ring::{Keyring, StoredKey},
     signing,
 };
 use crate::{
-    api::calls,
-    control::{
-        report::PetitionReport,
-        states::{OperationState, PetitionState},
-    },
-    key::SecretKey,
+    id::Id,
+    key::{PublicKey, SecretKey},
 };
 
 /// The secret key that `--as` names, or the user's only key that is a participant of the page.
@@ -42,28 +38,22 @@ pub(crate) fn members(client: &mut Client, page: &str) -> Result<Vec<StoredKey>>
     Ok(members)
 }
 
-/// A request to join a page that its participants have not decided yet.
+/// A request to join a page that its participants have not decided yet, by `author` or by any of this machine's keys.
 ///
 /// # Errors
 /// When petitions cannot be read.
 pub(crate) fn waiting(
     client: &mut Client,
-    page_id: &str,
-    is_author: impl Fn(&str) -> bool,
-) -> Result<Option<PetitionReport>> {
-    let own = client.call(calls::own_petitions())?;
-    let waits = |one: &PetitionReport| {
-        let operation = one.operation_state.as_deref().and_then(OperationState::parse);
-        let is_open = match PetitionState::parse(&one.state) {
-            Some(PetitionState::Waiting | PetitionState::OnItsWay) => true,
-            Some(PetitionState::TakenUp) => {
-                matches!(operation, Some(OperationState::Open | OperationState::Passed))
-            }
-            _ => false,
-        };
-        one.page_id == page_id && one.joins_as.is_some() && is_open && is_author(&one.author)
+    page: Id,
+    author: Option<PublicKey>,
+) -> Result<Option<Petition>> {
+    let waits = |one: &Petition| {
+        let is_voted_on = one.state == PetitionState::TakenUp
+            && matches!(one.proposal_state, Some(ProposalState::Open | ProposalState::Passed));
+        let is_meant = one.page_id == page && author.is_none_or(|author| author == one.author);
+        is_meant && one.joins_as.is_some() && (one.is_pending() || is_voted_on)
     };
-    Ok(own.into_iter().find(waits))
+    Ok(client.own_petitions()?.into_iter().find(waits))
 }
 
 /// The name of the one participant among several keys. `None`: the user has no choice.

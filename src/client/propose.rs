@@ -20,7 +20,7 @@ use super::{
     Client, ClientError, Proposal, ProposeOptions, Result, SignOptions, parse, participant,
 };
 use crate::{
-    control::{report::OperationReport, shell_word::typed},
+    control::shell_word::typed,
     governance::operation::{NewParticipant, Power, Replacement, RosterChange},
     id::Id,
     key::SecretKey,
@@ -40,7 +40,7 @@ impl Client {
         options: &ProposeOptions,
     ) -> Result<Proposal> {
         let proposer = Proposer::open(self, page, options)?;
-        Proposal::of(submit(self, &proposer, change)?)
+        submit(self, &proposer, change)
     }
 
     /// [`Client::propose`] with an unlocked key. It signs no vote, also if an equal proposal is open.
@@ -51,7 +51,7 @@ impl Client {
         key: &SecretKey,
     ) -> Result<Proposal> {
         let proposer = Proposer::of(self, page, key.clone(), None)?;
-        Proposal::of(submit(self, &proposer, change)?)
+        submit(self, &proposer, change)
     }
 
     /// Proposes exactly what a petition requests. `id` is the petition's id, or its first six or more digits.
@@ -77,7 +77,7 @@ impl Client {
         key: &SecretKey,
     ) -> Result<Proposal> {
         let proposer = Proposer::of(self, page, key.clone(), options.approval())?;
-        let proposal = Proposal::of(from_petition::propose(self, proposer, id)?)?;
+        let proposal = from_petition::propose(self, proposer, id)?;
         if proposal.track == 2 {
             self.close_founding_if_full(page, key)?;
         }
@@ -102,7 +102,7 @@ impl Client {
             )));
         }
         let gone = RosterChange::Remove(proposer.key.public().raw());
-        Proposal::of(proposer.change_roster(self, &gone)?)
+        proposer.change_roster(self, &gone)
     }
 
     /// Proposes and approves a link from `owner` to a subpage, without checking the subpage's name.
@@ -114,7 +114,7 @@ impl Client {
         key: &SecretKey,
     ) -> Result<Proposal> {
         let proposer = Proposer::of(self, page, key.clone(), Some(String::new()))?;
-        Proposal::of(proposer.change_entry(self, owner, |sets| entry::link(sets, subpage))?)
+        proposer.change_entry(self, owner, |sets| entry::link(sets, subpage))
     }
 
     /// Proposes any edit of the records at `name`. `edit` also gets the page's name.
@@ -128,12 +128,12 @@ impl Client {
     ) -> Result<Proposal> {
         let proposer = Proposer::of(self, page, key.clone(), options.approval())?;
         let owner = proposer.owner(self, name)?;
-        Proposal::of(proposer.change_entry(self, owner, |sets| edit(sets, &proposer.name))?)
+        proposer.change_entry(self, owner, |sets| edit(sets, &proposer.name))
     }
 }
 
 /// Turns a change into an operation, and submits it.
-fn submit(client: &mut Client, proposer: &Proposer, change: &Change) -> Result<OperationReport> {
+fn submit(client: &mut Client, proposer: &Proposer, change: &Change) -> Result<Proposal> {
     let digits = |subpage: &str| parse::prefix(subpage).map_err(ClientError::invalid);
     match change {
         Change::Set(record) | Change::Add(record) => {

@@ -4,13 +4,13 @@ use std::collections::HashMap;
 
 use super::{Client, Result};
 use crate::{
-    api::{calls, quorum::Obstacle},
+    api::{calls, proposal::Voted},
     control::{
         machines::{Machines, MachinesOf, PageMachines},
-        review::{Timeline, VotedPage},
+        review::Timeline,
     },
     id::Id,
-    key::{PublicKey, RawKey},
+    key::RawKey,
     limits::REVIEWS_MAX,
     text::review::Review,
 };
@@ -20,9 +20,8 @@ use crate::{
 pub(crate) struct Reviews(HashMap<Id, Review>);
 
 impl Reviews {
-    /// The review for an id as reports have it.
-    pub(crate) fn get(&self, id: &str) -> Option<&Review> {
-        self.0.get(&Id::from_hex(id)?)
+    pub(crate) fn get(&self, id: Id) -> Option<&Review> {
+        self.0.get(&id)
     }
 
     pub(crate) fn extend(&mut self, more: Reviews) {
@@ -57,21 +56,9 @@ impl Client {
         self.call_optional(calls::machines(of)).unwrap_or_default()
     }
 
-    /// Why changes do not become final on the pages for which this key has named no node. `None` if the daemon is too old.
-    pub(crate) fn obstacles(&mut self, key: &PublicKey) -> Option<Vec<Obstacle>> {
-        self.call_optional(calls::obstacles(key.raw()))
-    }
-
-    /// Describes proposals, batches and petitions of a page, by their ids as reports have them.
-    ///
-    /// The result is empty if the daemon is too old for that. Callers then show the summary and the records of the report.
-    pub(crate) fn reviews<'i>(
-        &mut self,
-        page: &str,
-        ids: impl IntoIterator<Item = &'i String>,
-    ) -> Reviews {
-        let ids: Vec<Id> = ids.into_iter().filter_map(|id| Id::from_hex(id)).collect();
-        self.reviews_for(page, &ids, &[])
+    /// Describes proposals, batches and petitions of a page. The result is empty if the daemon is too old for that.
+    pub(crate) fn reviews(&mut self, page: &str, ids: impl IntoIterator<Item = Id>) -> Reviews {
+        self.reviews_for(page, &Vec::from_iter(ids), &[])
     }
 
     /// [`Client::reviews`] with the votes of `viewers`.
@@ -96,7 +83,7 @@ impl Client {
     }
 
     /// The proposals that these keys have voted on lately. Empty if the daemon is too old for that.
-    pub(crate) fn voted(&mut self, keys: Vec<RawKey>) -> Vec<VotedPage<Review>> {
+    pub(crate) fn voted(&mut self, keys: Vec<RawKey>) -> Vec<Voted> {
         self.call_optional(calls::voted(keys)).unwrap_or_default()
     }
 

@@ -3,19 +3,18 @@
 //! Identity keys are used only here: the node sees signed statements, never keys (P4).
 
 use super::{
-    Client, ClientError, Result, key_prefix,
+    Client, ClientError, Proposal, Result, key_prefix,
     keys::{file::KeyFileRefusal, people::People, ring::Keyring},
     participant,
 };
 use crate::{
-    api::calls,
+    api::{calls, proposal::ProposalState},
     control::{
         excerpt::{ExcerptOf, Subject},
-        report::{BatchReport, OperationReport, PageReport},
+        report::PageReport,
         request::{Draft, Failure, FailureKind},
         shares::Shares,
         shell_word::typed,
-        states::OperationState,
     },
     demo,
     governance::{
@@ -220,10 +219,10 @@ impl Acquaintances {
     pub fn for_operations(
         client: &mut Client,
         page: &str,
-        operations: &[OperationReport],
+        operations: &[Proposal],
     ) -> Acquaintances {
         // A change of participants may name a person who is known only from another page.
-        if operations.iter().all(|operation| operation.track == 1)
+        if operations.iter().all(Proposal::changes_records)
             && let Ok(excerpt) = client.call(calls::excerpt(ExcerptOf::only(page, Subject::People)))
             && let Some(names) = excerpt.people
         {
@@ -269,6 +268,11 @@ impl Acquaintances {
         self.name(key).map_or_else(|| Acquaintances::stub(key), str::to_owned)
     }
 
+    /// [`Acquaintances::short`] of a checked key.
+    pub fn person(&self, key: &PublicKey) -> String {
+        self.0.person(key)
+    }
+
     /// The first letters of a key.
     pub fn stub(key: &str) -> String {
         crate::control::connections::stub(key)
@@ -298,9 +302,9 @@ pub(crate) fn draft(
 ) -> Result<Draft> {
     let draft = drafted(client, page, author, owners, slots)?;
     if !draft.takes_part {
-        let (id, key) = (draft.page.to_string(), author.to_string());
-        if let Some(waiting) = participant::waiting(client, &id, |one| one == key)? {
-            let petition = Id::from_hex(&waiting.id).ok_or(ClientError::UnexpectedResponse)?;
+        let key = author.to_string();
+        if let Some(waiting) = participant::waiting(client, draft.page, Some(*author))? {
+            let petition = waiting.id;
             return Err(ClientError::AdmissionPending { page: draft.name.to_string(), petition });
         }
         return Err(ClientError::NotParticipant {
@@ -387,12 +391,11 @@ fn no_slot(page: &str, draft: &Draft, report: &PageReport) -> String {
     let max = parameter(draft, "open_operations_max");
     let states: Vec<String> =
         draft.occupied.iter().map(|(word, count)| format!("{count} {word}")).collect();
-    let holds = |states: &[OperationState]| {
-        let mut held = draft.occupied.iter().filter_map(|(word, _)| OperationState::parse(word));
-        held.any(|state| states.contains(&state))
+    let holds = |states: &[ProposalState]| {
+        draft.occupied.iter().any(|(word, _)| states.iter().any(|state| state.word() == word))
     };
     let mut ways = Vec::new();
-    if holds(&[OperationState::Ratified, OperationState::Passed]) {
+    if holds(&[ProposalState::Ratified, ProposalState::Passed]) {
         let interval = parameter(draft, "seal_interval");
         let nodes = Shares::of(report.roster.iter().map(|seat| seat.power)).members(report.quorum);
         ways.push(match (report.own_seats, report.quorum) {
@@ -408,7 +411,7 @@ fn no_slot(page: &str, draft: &Draft, report: &PageReport) -> String {
             ),
         });
     }
-    if holds(&[OperationState::Open]) {
+    if holds(&[ProposalState::Open]) {
         ways.push(format!("Open changes wait for votes: see `djdns proposals {}`", typed(page)));
     }
     let all = match draft.slots.len() {
@@ -572,21 +575,6 @@ pub(crate) fn submit_made_for(
     }
     let statements = make(client)?;
     submit_for(client, petition, &statements).map(|()| statements)
-}
-
-/// The operation that an id prefix names, or the batch with some of its operations.
-pub(crate) struct PrefixMatch {
-    pub operations: Vec<OperationReport>,
-    pub batch: Option<BatchReport>,
-}
-
-/// The operation or batch whose id begins with these digits.
-///
-/// # Errors
-/// The node's refusal.
-pub(crate) fn named(client: &mut Client, page: &str, prefix: &str) -> Result<PrefixMatch> {
-    let calls::Proposals { operations, batch, .. } = client.call(calls::proposal(page, prefix))?;
-    Ok(PrefixMatch { operations, batch })
 }
 
 #[cfg(test)]

@@ -154,7 +154,7 @@ impl Client {
             errors.iter().map(|error| ProblemKind::KeyUnusable { cause: error.to_string() });
         node.problems.extend(unusable.map(Problem::new));
         for key in keys.iter().take(KEYS_MAX) {
-            if let Ok(own) = self.call(calls::inbox(key.file.public().raw())) {
+            if let Ok(own) = self.inbox_of(key.file.public().raw()) {
                 superseded.extend(own.pages.into_iter().flat_map(|page| page.superseded));
                 node.problems.extend(own.unhosted.iter().map(|page| super::inbox::unhosted(page)));
                 removed.extend(own.removed);

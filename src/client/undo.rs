@@ -96,10 +96,9 @@ impl Client {
         };
         let (people, own) = (Acquaintances::of(self), author.to_string());
         let reader = Reader { name: &|key| people.short(key), own: Some(&own) };
-        let ids: Vec<String> = proposals.iter().map(Id::to_string).collect();
-        let reviews = self.reviews(page, &ids);
+        let reviews = self.reviews(page, proposals.clone());
         let mut lines = Vec::new();
-        for review in ids.iter().filter_map(|id| reviews.get(id)) {
+        for review in proposals.iter().filter_map(|id| reviews.get(*id)) {
             lines.push(format!("You proposed {}.", review.description.aim().line(reader)));
             let outlook = review.votes.as_ref().map(Votes::outlook).unwrap_or_default();
             lines.extend(outlook.iter().map(|text| text.line(reader)));

@@ -3,21 +3,16 @@
 use std::collections::HashSet;
 
 use super::{
-    Batch, Client, ClientError, Proposal, Result, SignOptions, parse, participant, signing,
-    text::short,
+    Batch, Client, ClientError, Petition, PetitionState, Proposal, ProposalState, Result,
+    SignOptions, parse, participant, signing,
 };
 use crate::{
-    api::calls,
-    control::{
-        report::PetitionReport,
-        request::FailureKind,
-        shell_word::typed,
-        states::{OperationState, PetitionState, state_text},
-    },
+    api::{calls, proposal::ids},
+    control::{request::FailureKind, shell_word::typed},
     governance::ballot::Choice,
     id::Id,
     key::SecretKey,
-    text::review::standing,
+    text::{self, review::standing},
 };
 
 /// The proposals and batches of a vote, with their new vote counts.
@@ -70,15 +65,11 @@ impl Client {
         signing::cast(self, page, key, &targets, choice, reason)?;
         let (mut tally, mut seen) = (Tally::default(), HashSet::new());
         for (prefix, _) in prefixes.iter().zip(targets).filter(|(_, id)| seen.insert(*id)) {
-            let named = signing::named(self, page, prefix)?;
-            match named.batch {
-                Some(batch) => tally.batches.push(Batch::of(batch)?),
-                None => {
-                    for operation in named.operations {
-                        tally.proposals.push(Proposal::of(operation)?);
-                    }
-                }
+            let found = self.find_proposal(page, prefix)?;
+            if found.batches.is_empty() {
+                tally.proposals.extend(found.proposals);
             }
+            tally.batches.extend(found.batches);
         }
         Ok(tally)
     }
@@ -88,7 +79,7 @@ impl Client {
 ///
 /// If it `is_only` in the ballot, an operation that has ended is refused here, in plainer words than the node's.
 fn find(client: &mut Client, page: &str, prefix: &str, is_only: bool) -> Result<Id> {
-    let named = match signing::named(client, page, prefix) {
+    let named = match client.find_proposal(page, prefix) {
         Err(ClientError::Failed(failure)) if failure.kind == FailureKind::NotFound => {
             return Err(match client.call(calls::petition(prefix)) {
                 Ok((petition, _)) => ClientError::not_found(instead_of(&petition)),
@@ -97,67 +88,65 @@ fn find(client: &mut Client, page: &str, prefix: &str, is_only: bool) -> Result<
         }
         named => named?,
     };
-    if let (None, [ended]) = (&named.batch, &named.operations[..])
+    if let ([], [ended]) = (&named.batches[..], &named.proposals[..])
         && is_only
-        && ended.height.is_some()
-        && let Some(state) = OperationState::parse(&ended.state)
+        && ended.ended_at().is_some()
     {
-        let (id, state) = (short(&ended.id), standing::state(state, None));
+        let (id, state) = (ended.id.short(), standing::state(ended.state, None));
         return Err(ClientError::refused(format!("the proposal {id} is closed: it {state}")));
     }
-    let batch = named.batch.as_ref().map(|batch| &batch.id);
-    let id = batch.or(named.operations.first().map(|operation| &operation.id));
-    id.and_then(|id| Id::from_hex(id))
-        .ok_or_else(|| ClientError::not_found(format!("no operation has the id `{prefix}`")))
+    let id = ids(&named.batches, &named.proposals).next();
+    id.ok_or_else(|| ClientError::not_found(format!("no operation has the id `{prefix}`")))
 }
 
 /// Names the operation to vote on instead of this petition, or says why there is none.
-fn instead_of(petition: &PetitionReport) -> String {
-    use OperationState::{Dropped, Expired, Sealed, Superseded};
-    let (id, page) = (short(&petition.id), typed(&petition.page));
-    let Some(operation) = petition.operation.as_deref().map(short) else {
-        return match PetitionState::parse(&petition.state) {
-            Some(PetitionState::Waiting) => format!(
+fn instead_of(petition: &Petition) -> String {
+    let (id, page) = (petition.id.short(), typed(&petition.page));
+    let Some(operation) = petition.proposal.map(|id| id.short()) else {
+        return match petition.state {
+            PetitionState::Waiting => format!(
                 "`{id}` is a petition, which no participant has proposed yet\nTo propose it: `djdns propose \
                  {page} --from-request {id}`"
             ),
-            _ => format!("`{id}` is a petition, not a proposal. Its state is: {}", petition.state),
+            state => {
+                format!("`{id}` is a petition, not a proposal. Its state is: {}", state.word())
+            }
         };
     };
     let proposed = format!("`{id}` is a petition, proposed as operation {operation}");
-    match petition.operation_state.as_deref() {
+    match petition.proposal_state {
         None => proposed,
-        Some(state) => match OperationState::parse(state) {
-            Some(Sealed | Superseded | Expired | Dropped) => {
-                format!("{proposed}, which is {}", state_text(state))
-            }
-            _ => format!("{proposed}\nVote on the operation: `djdns vote {page} {operation}`"),
-        },
+        Some(state) if state == ProposalState::Sealed || state.has_lapsed() => {
+            format!("{proposed}, which is {}", text::proposal::state(state))
+        }
+        Some(_) => format!("{proposed}\nVote on the operation: `djdns vote {page} {operation}`"),
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::client::petition::tests::petition;
 
     #[test]
     fn a_petition_leads_to_its_operation() {
-        let check = |state: &str, operation: Option<&str>, expect: &str| {
-            let operation_state = operation.map(str::to_owned);
-            let said = instead_of(&PetitionReport { operation_state, ..petition(1, state) });
+        let check = |state, proposal_state, expect: &str| {
+            let said = instead_of(&Petition { proposal_state, ..Petition::example(1, state) });
             assert!(said.starts_with("`01010101` is a petition, "), "{said}");
             assert!(said.ends_with(expect), "{said}");
         };
         let proposed = "proposed as operation abababab";
         check(
-            "taken up",
-            Some("open"),
+            PetitionState::TakenUp,
+            Some(ProposalState::Open),
             &format!("{proposed}\nVote on the operation: `djdns vote ff.ct. abababab`"),
         );
-        check("taken up", Some("sealed"), &format!("{proposed}, which is final"));
-        check("taken up", None, proposed);
-        check("waiting", None, "`djdns propose ff.ct. --from-request 01010101`");
-        check("refused", None, "not a proposal. Its state is: refused");
+        check(
+            PetitionState::TakenUp,
+            Some(ProposalState::Sealed),
+            &format!("{proposed}, which is final"),
+        );
+        check(PetitionState::TakenUp, None, proposed);
+        check(PetitionState::Waiting, None, "`djdns propose ff.ct. --from-request 01010101`");
+        check(PetitionState::Refused, None, "not a proposal. Its state is: refused");
     }
 }

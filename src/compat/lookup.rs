@@ -29,7 +29,7 @@ pub fn explanation(explained: Explained) -> Explanation {
         owner: explained.owner.map(|owner| owner.to_string()),
         status: explained.status.word().to_owned(),
         rcode: explained.code.map(|code| code.to_string()).unwrap_or_default(),
-        operations: explained.operations,
+        operations: super::proposals::reports(&explained.operations),
     }
 }
 

@@ -100,6 +100,10 @@ pub mod node {
     pub use crate::features::{agents::node as agents, music::node as content};
 }
 
+pub mod petitions {
+    pub use crate::compat::petitions::*;
+}
+
 pub mod status {
     #[expect(deprecated, reason = "released paths")]
     pub use crate::compat::status::{in_words, page, page_with, pages, status, summary};

@@ -1,10 +1,9 @@
 //! The released response to a review request, which has sentences in place of data.
 
 use crate::{
-    api::change::Change,
     control::{
         request::Answer,
-        review::{ReviewAnswer, VotedPage},
+        review::{Changes, ReviewAnswer, VotedPage},
     },
     limits::CONTROL_MESSAGE_BYTES_MAX,
     text::review::Review,
@@ -13,7 +12,7 @@ use crate::{
 /// Responds with data if the caller accepts it, and otherwise with sentences as version 0.3 did.
 ///
 /// Sentences have a bounded size, so they also replace data that would not fit into a message.
-pub fn answer(answer: ReviewAnswer<Change>, accepts_data: bool) -> Answer {
+pub fn answer(answer: Changes, accepts_data: bool) -> Answer {
     let fits = |bytes: Vec<u8>| bytes.len() < CONTROL_MESSAGE_BYTES_MAX / 2;
     if accepts_data && rmp_serde::to_vec_named(&answer).is_ok_and(fits) {
         return Answer::Changes(answer);
@@ -25,10 +24,9 @@ pub fn answer(answer: ReviewAnswer<Change>, accepts_data: bool) -> Answer {
         }
         ReviewAnswer::Waiting(count) => ReviewAnswer::Waiting(count),
         ReviewAnswer::Voted(pages) => {
-            ReviewAnswer::Voted(pages.into_iter().map(VotedPage::described).collect())
+            ReviewAnswer::Voted(pages.into_iter().map(VotedPage::from).collect())
         }
         ReviewAnswer::Timeline(timeline) => ReviewAnswer::Timeline(timeline.described()),
         ReviewAnswer::Requested(edit) => ReviewAnswer::Requested(edit),
-        ReviewAnswer::Obstacles(obstacles) => ReviewAnswer::Obstacles(obstacles),
     })
 }

@@ -4,15 +4,16 @@ use maud::{Markup, html};
 
 use super::{
     Console, OwnKey, founding,
-    markup::{Tone, badge, bare, command, counted, link, plain, short},
+    markup::{Tone, badge, bare, command, counted, link, plain},
     proposals::{hidden, signature},
     ui::{self, Icon},
 };
 use crate::{
-    client::Result,
+    api::petition::Origin,
+    client::{Petition, Result},
     control::{
         admissions,
-        report::{PageSummary, Participant, PetitionReport, SENT},
+        report::{PageSummary, Participant},
     },
     governance::petition::is_namesake,
     key::PublicKey,
@@ -25,8 +26,7 @@ const REQUESTS_SHOWN: usize = 30;
 /// The card next to the invitation.
 pub fn card(console: &mut Console<'_>, page: &PageSummary) -> Result<Markup> {
     let id = &page.page_id;
-    let petitions = console.client.petitions(id, false)?.petitions;
-    let mut asking: Vec<_> = petitions.into_iter().map(|one| one.report).collect();
+    let mut asking = console.client.petitions(id, false)?.petitions;
     let open = console.client.admissions(id)?;
     let report = founding::small_page(console, page);
     let seats = console.seats(id);
@@ -36,10 +36,11 @@ pub fn card(console: &mut Console<'_>, page: &PageSummary) -> Result<Markup> {
     let coming = open.additions.iter().filter_map(|addition| PublicKey::admit(addition.key).ok());
     let coming: Vec<String> = coming.map(|key| key.to_string()).filter(|key| is_new(key)).collect();
     asking.retain(|one| {
+        let author = one.author.to_string();
         one.joins_as.is_some()
-            && one.source != SENT
-            && is_new(&one.author)
-            && !coming.contains(&one.author)
+            && one.origin != Origin::Sent
+            && is_new(&author)
+            && !coming.contains(&author)
     });
     // During a founding, only the founder admits people, and only until its end is proposed.
     let is_closing = founder.is_some() && open.handover.is_some();
@@ -95,11 +96,11 @@ pub fn card(console: &mut Console<'_>, page: &PageSummary) -> Result<Markup> {
 }
 
 /// A request with its buttons. The name is the person's own choice, so the beginning of the key is always shown.
-fn asks(request: &PetitionReport, deciders: &[OwnKey], roster: &[Participant]) -> Markup {
+fn asks(request: &Petition, deciders: &[OwnKey], roster: &[Participant]) -> Markup {
     let name = request.joins_as.as_deref().unwrap_or_default();
     if request.replaces_key() {
         // Its card has the warning that a voter must read.
-        let card = html! { a .button .secondary .small href={ "inbox#p" (short(&request.id)) } { "Show the request" } };
+        let card = html! { a .button .secondary .small href={ "inbox#p" (request.id.short()) } { "Show the request" } };
         return ui::row(
             ui::avatar(name),
             html! { (plain(name)) " asks to replace a lost key" },
@@ -115,12 +116,12 @@ fn asks(request: &PetitionReport, deciders: &[OwnKey], roster: &[Participant]) -
             (ui::avatar(name))
             div .row-text {
                 div .row-title { (plain(name)) " asks to join" }
-                div .row-details { "Key begins with " (founding::code(&request.author)) }
+                div .row-details { "Key begins with " (founding::code(&request.author.to_string())) }
                 @if is_taken { (ui::notice(Tone::Notice, "", html! { p { (plain(&second_member(name))) } })) }
             }
             @if !deciders.is_empty() {
                 form .row-end .decide-request method="post" action="do" {
-                    (hidden("page", &request.page_id)) (hidden("id", &request.id)) (hidden("person", &request.author))
+                    (hidden("page", &request.page_id.to_string())) (hidden("id", &request.id.to_string())) (hidden("person", &request.author.to_string()))
                     (signature(deciders))
                     button .small name="act" value="admit" { "Admit" (who) }
                     button .small .quiet name="act" value="decline" { "Refuse" (who) }

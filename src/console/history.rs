@@ -5,7 +5,7 @@ use maud::{Markup, html};
 use super::{
     Console, Fields, OwnKey,
     markup::{Tone, bare, command, counted, link, number, plain, short, time},
-    proposals::{self, Reviews, Voice, details, hidden},
+    proposals::{Reviews, Voice, details, hidden},
     ui::{Icon, avatar, card, icon, notice, row, tile},
 };
 use crate::{
@@ -17,6 +17,7 @@ use crate::{
         report::PageSummary,
         review::{FinalChange, Timeline, Votes},
     },
+    id::Id,
     text::review::Review,
 };
 
@@ -49,7 +50,7 @@ pub fn recent(console: &mut Console<'_>, page: &PageSummary, most: usize) -> Mar
 const ORIGINS_SEARCHED: usize = 50;
 
 /// The recent final change that has this operation, as an item of a `ul.rows`. Empty if there is none.
-pub fn cited(console: &mut Console<'_>, page: &str, operation: crate::id::Id) -> Markup {
+pub fn cited(console: &mut Console<'_>, page: &str, operation: Id) -> Markup {
     let changes = console
         .client
         .timeline(page, None, ORIGINS_SEARCHED, true)
@@ -163,15 +164,14 @@ fn events(console: &mut Console<'_>, page: &PageSummary, query: &Fields) -> Resu
     if part.next.is_none() {
         part.events.truncate(SHOWN);
     }
-    let ids: Vec<&str> = part
+    let ids = part
         .events
         .iter()
         .flat_map(|event| {
             event.described(APPLIED_SHOWN).chain(is_ballot(event).then_some(&event.id))
         })
-        .map(String::as_str)
-        .collect();
-    let reviews = proposals::reviews(console, &page.page_id, &ids, &[]);
+        .filter_map(|id| Id::from_hex(id));
+    let reviews = console.client.reviews(&page.page_id, ids);
     let body = html! {
         ul .rows .history { @for event in &part.events { (event_row(console, event, &reviews)) } }
         @if let Some(Position { log, end, sent }) = part.next {
@@ -190,7 +190,8 @@ fn is_ballot(event: &Event) -> bool {
 
 fn event_row(console: &Console<'_>, event: &Event, reviews: &Reviews) -> Markup {
     let (voice, people) = (Voice::of(console), console.people);
-    let describe = |id: &str, tense: Tense, summary: &str| match reviews.get(id) {
+    let review = |id: &str| reviews.get(Id::from_hex(id)?);
+    let describe = |id: &str, tense: Tense, summary: &str| match review(id) {
         Some(review) => voice.sentence(&Review { tense, ..review.clone() }),
         None => plain(&people.named(summary)),
     };
@@ -201,7 +202,7 @@ fn event_row(console: &Console<'_>, event: &Event, reviews: &Reviews) -> Markup 
             @if let Some(author) = &event.author { " by " (plain(&people.name(author))) }
             @if let Some(at) = event.time { " · " (time(at, console.now)) }
         }
-        @if let Some(review) = reviews.get(&event.id) { (details(voice, &Review { tense: Tense::Wanted, ..review.clone() })) }
+        @if let Some(review) = review(&event.id) { (details(voice, &Review { tense: Tense::Wanted, ..review.clone() })) }
         @if !applied.is_empty() {
             ul {
                 @for (id, summary) in applied.iter().take(APPLIED_SHOWN) { li { (describe(id, Tense::Done, summary)) } }

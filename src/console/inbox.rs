@@ -6,19 +6,18 @@ use maud::{Markup, html};
 
 use super::{
     Console, Fields, KEYS_ASKED, OwnKey, View,
-    markup::{Tone, badge, bare, command, counted, link, number, plain, short},
+    markup::{Tone, badge, bare, command, counted, link, number, plain},
     proposals::{self, Item, Place, Reviews, Voice, advice, details, hidden, signature, viewers},
     ui::{Icon, avatar, card, copy_box, empty, fold, icon, notice, page_header, row},
 };
 use crate::{
-    client::Result,
-    control::{
-        report::{InboxPage, InboxReport, PetitionReport},
-        review::VotedPage,
-        states::{OperationState, PetitionState},
+    api::proposal::Voted,
+    client::{Id, Inbox, PageInbox, Petition, PetitionState, ProposalState, Result},
+    text::{
+        quorum::Advice,
+        review::{Review, standing},
+        sentence::Reader,
     },
-    key::PublicKey,
-    text::{quorum::Advice, review::standing, sentence::Reader},
 };
 
 /// The user's requests that are listed (choice: a screen).
@@ -30,7 +29,7 @@ fn own_keys<'s>(console: &Console<'s>) -> &'s [OwnKey] {
 }
 
 /// The inboxes of the user's keys.
-fn all(console: &mut Console<'_>) -> Result<Vec<InboxReport>> {
+fn all(console: &mut Console<'_>) -> Result<Vec<Inbox>> {
     let mut inboxes = Vec::new();
     for key in viewers(own_keys(console)) {
         inboxes.push(console.client.inbox_of(key)?);
@@ -46,18 +45,18 @@ pub fn waiting(console: &mut Console<'_>) -> usize {
 
 /// The items that wait on one page for any of the user's keys.
 struct Waiting<'i> {
-    page: &'i InboxPage,
+    page: &'i PageInbox,
     items: Vec<Item<'i>>,
     /// The number of items that are left out.
     more: usize,
 }
 
-fn by_page(inboxes: &[InboxReport]) -> Vec<Waiting<'_>> {
+fn by_page(inboxes: &[Inbox]) -> Vec<Waiting<'_>> {
     let mut pages: Vec<Waiting<'_>> = Vec::new();
     for page in inboxes.iter().flat_map(|inbox| &inbox.pages) {
-        let mut items = Item::first(&page.batches, &page.operations, &page.petitions);
-        let all = page.batches.len() + page.operations.len() + page.petitions.len();
-        let more = all + page.more_operations - items.len();
+        let mut items = Item::first(&page.batches, &page.proposals, &page.petitions);
+        let all = page.batches.len() + page.proposals.len() + page.petitions.len();
+        let more = all + page.more - items.len();
         match pages.iter_mut().find(|known| known.page.page_id == page.page_id) {
             Some(known) => {
                 items.retain(|item| known.items.iter().all(|other| other.id() != item.id()));
@@ -76,14 +75,14 @@ pub fn waiting_rows(console: &mut Console<'_>, most: usize) -> Markup {
     let inboxes = all(console).unwrap_or_default();
     let mut rows = Vec::new();
     for Waiting { page, items, .. } in by_page(&inboxes) {
-        let ids: Vec<&str> = items.iter().take(most - rows.len()).map(|item| item.id()).collect();
+        let ids: Vec<Id> = items.iter().take(most - rows.len()).map(|item| item.id()).collect();
         let (reviews, voice) =
-            (proposals::reviews(console, &page.page_id, &ids, &[]), Voice::of(console));
-        for (id, review) in ids.iter().filter_map(|id| Some((id, reviews.get(id)?))) {
-            let title = html! { a href={ "inbox#p" (short(id)) } { (voice.sentence(review)) } };
+            (console.client.reviews_for(&page.page_id.to_string(), &ids, &[]), Voice::of(console));
+        for (id, review) in ids.iter().filter_map(|id| Some((id, reviews.get(*id)?))) {
+            let title = html! { a href={ "inbox#p" (id.short()) } { (voice.sentence(review)) } };
             let outlook = review.votes.as_ref().map(|votes| voice.texts(&votes.outlook()));
-            let outlook =
-                outlook.unwrap_or_else(|| html! { "A request to " (plain(bare(&page.page))) });
+            let outlook = outlook
+                .unwrap_or_else(|| html! { "A request to " (plain(bare(&page.name.to_string()))) });
             rows.push(row(
                 avatar(&voice.name(&review.author)),
                 title,
@@ -108,11 +107,10 @@ pub fn view(console: &mut Console<'_>, query: &Fields) -> Result<View> {
         return Ok(View::new("Votes", main));
     }
     let inboxes = all(console)?;
-    let requests: Vec<_> =
-        console.client.own_petitions()?.into_iter().map(|one| one.report).collect();
+    let requests = console.client.own_petitions()?;
     let pages = by_page(&inboxes);
     let count: usize = pages.iter().map(|page| page.items.len() + page.more).sum();
-    let shown: HashSet<&str> =
+    let shown: HashSet<Id> =
         pages.iter().flat_map(|page| &page.items).map(|item| item.id()).collect();
     let lead = html! { @if count > 0 { (counted(count, "vote")) @if count == 1 { " waits" } @else { " wait" } " for you." } };
     let main = html! {
@@ -141,11 +139,12 @@ pub fn view(console: &mut Console<'_>, query: &Fields) -> Result<View> {
 
 fn of_page(console: &mut Console<'_>, waiting: &Waiting<'_>) -> Markup {
     let Waiting { page, items, more } = waiting;
-    let seats = console.seats(&page.page_id);
-    let place = Place { page: &page.page, id: &page.page_id, back: "inbox", seats: &seats };
+    let (name, id) = (page.name.to_string(), page.page_id.to_string());
+    let seats = console.seats(&id);
+    let place = Place { page: &name, id: &id, back: "inbox", seats: &seats };
     html! {
-        section .stack id={ "waiting-" (short(&page.page_id)) } {
-            h2 { a .page-name href=(link("page", &[("id", &page.page_id)])) { (plain(bare(&page.page))) } }
+        section .stack id={ "waiting-" (page.page_id.short()) } {
+            h2 { a .page-name href=(link("page", &[("id", &id)])) { (plain(bare(&page.name.to_string()))) } }
             (proposals::cards(console, place, items))
             @if *more > 0 { p .dim { (number(*more)) " more will appear as you decide." } }
         }
@@ -153,18 +152,13 @@ fn of_page(console: &mut Console<'_>, waiting: &Waiting<'_>) -> Markup {
 }
 
 /// Notices for a key, besides proposals: hosting and removals.
-fn notices(console: &mut Console<'_>, inbox: &InboxReport) -> Markup {
+fn notices(console: &mut Console<'_>, inbox: &Inbox) -> Markup {
     let own: Vec<OwnKey> =
-        own_keys(console).iter().filter(|own| own.key == inbox.key).cloned().collect();
+        own_keys(console).iter().filter(|own| own.key == inbox.key.to_string()).cloned().collect();
     let people = console.people;
-    let viewer = PublicKey::parse(&inbox.key).ok().filter(|_| !inbox.unsealed.is_empty());
-    let unsealed: Vec<Advice> = match viewer.and_then(|key| console.client.obstacles(&key)) {
-        Some(obstacles) => {
-            let reader = Reader { name: &|key| people.name(key), own: None };
-            obstacles.iter().map(|data| standing::obstacle(data, reader)).collect()
-        }
-        _ => inbox.unsealed.iter().map(|message| Advice::of_lines(message)).collect(),
-    };
+    let reader = Reader { name: &|key| people.name(key), own: None };
+    let unsealed: Vec<Advice> =
+        inbox.obstacles.iter().map(|data| standing::obstacle(data, reader)).collect();
     html! {
         @for page in &inbox.unhosted {
             (console.dismissible(&format!("no machine {page} {}", inbox.key), notice(Tone::Notice, &format!("You have no machine in {} yet", bare(page)), html! {
@@ -188,22 +182,19 @@ fn notices(console: &mut Console<'_>, inbox: &InboxReport) -> Markup {
 
 /// The proposals that the user has voted on, unless they are `shown` already: cards while the vote can be
 /// changed, and then rows.
-fn voted(console: &mut Console<'_>, shown: &HashSet<&str>) -> Markup {
+fn voted(console: &mut Console<'_>, shown: &HashSet<Id>) -> Markup {
     let keys = viewers(own_keys(console));
     let pages = console.client.voted(keys);
     let (mut cards, mut rows) = (Vec::new(), Vec::new());
-    for VotedPage { page, page_id, reviews, batches, operations } in pages {
-        let mut items = Item::first(&batches, &operations, &[]);
-        items.retain(|item| !shown.contains(item.id()));
-        items.sort_by_key(|item| reviews.iter().position(|one| one.id.to_string() == item.id()));
+    for Voted { page_id, changes, list } in pages {
+        let mut items = Item::first(&list.batches, &list.proposals, &[]);
+        items.retain(|item| !shown.contains(&item.id()));
+        items.sort_by_key(|item| changes.iter().position(|one| one.id == item.id()));
         let (open, ended): (Vec<Item<'_>>, Vec<Item<'_>>) =
-            items.into_iter().partition(|item| match item {
-                Item::Batch(batch) => batch.seconds_left.is_some(),
-                Item::Operation(operation) => operation.seconds_left.is_some(),
-                Item::Petition(_) => false,
-            });
-        let (reviews, seats) = (Reviews::from(reviews), console.seats(&page_id));
-        let place = Place { page: &page, id: &page_id, back: "inbox", seats: &seats };
+            items.into_iter().partition(|item| item.expires_in().is_some());
+        let page_id = page_id.to_string();
+        let (reviews, seats) = (Reviews::from(Review::all(changes)), console.seats(&page_id));
+        let place = Place { page: &list.page, id: &page_id, back: "inbox", seats: &seats };
         cards.extend(
             (!open.is_empty()).then(|| proposals::reviewed_cards(console, place, &open, &reviews)),
         );
@@ -230,7 +221,7 @@ fn ended_row(voice: Voice<'_>, item: Item<'_>, reviews: &Reviews) -> Option<Mark
     Some(row(picture, voice.sentence(review), about, proposals::state_badge(item)))
 }
 
-fn own_requests(console: &mut Console<'_>, requests: &[PetitionReport]) -> Markup {
+fn own_requests(console: &mut Console<'_>, requests: &[Petition]) -> Markup {
     let rows = html! {
         @for one in requests.iter().take(REQUESTS_SHOWN) { (own_request(console, one)) }
     };
@@ -239,30 +230,29 @@ fn own_requests(console: &mut Console<'_>, requests: &[PetitionReport]) -> Marku
 }
 
 /// The outcome of a request that this user made.
-fn own_request(console: &mut Console<'_>, one: &PetitionReport) -> Markup {
-    use OperationState::{Open, Passed, Ratified, Sealed};
-    let (reviews, voice) =
-        (proposals::reviews(console, &one.page_id, &[&one.id], &[]), Voice::of(console));
-    let proposal = one.operation_state.as_deref().and_then(OperationState::parse);
-    let (tone, state) = match (PetitionState::parse(&one.state), proposal) {
-        (Some(PetitionState::TakenUp), Some(Open)) => (Tone::Dim, "being voted on"),
-        (Some(PetitionState::TakenUp), None | Some(Ratified | Passed | Sealed)) => {
+fn own_request(console: &mut Console<'_>, one: &Petition) -> Markup {
+    use ProposalState::{Open, Passed, Ratified, Sealed};
+    let page = one.page_id.to_string();
+    let (reviews, voice) = (console.client.reviews(&page, [one.id]), Voice::of(console));
+    let (tone, state) = match (one.state, one.proposal_state) {
+        (PetitionState::TakenUp, Some(Open)) => (Tone::Dim, "being voted on"),
+        (PetitionState::TakenUp, None | Some(Ratified | Passed | Sealed)) => {
             (Tone::Good, "granted")
         }
-        (Some(PetitionState::TakenUp), _) => (Tone::Bad, "not accepted"),
-        (Some(PetitionState::Refused), _) => (Tone::Bad, "refused"),
-        (Some(PetitionState::NotTaken), _) => (Tone::Bad, "not delivered"),
-        _ => (Tone::Dim, &*one.state),
+        (PetitionState::TakenUp, _) => (Tone::Bad, "not accepted"),
+        (PetitionState::Refused, _) => (Tone::Bad, "refused"),
+        (PetitionState::NotTaken, _) => (Tone::Bad, "not delivered"),
+        _ => (Tone::Dim, one.state.word()),
     };
     let title = html! {
-        @match reviews.get(&one.id) {
+        @match reviews.get(one.id) {
             Some(review) => { "You asked " (voice.aim(review)) }
-            None => { (plain(&console.people.named(&one.change))) }
+            None => { (plain(&one.wish.to_string())) }
         }
     };
     let about = html! {
-        a href=(link("page", &[("id", &one.page_id)])) { (plain(bare(&one.page))) }
-        @if let Some(by) = &one.refused_by { " · refused by " (plain(&voice.name(by))) }
+        a href=(link("page", &[("id", &page)])) { (plain(bare(&one.page.to_string()))) }
+        @if let Some(by) = &one.refused_by { " · refused by " (plain(&voice.person(by))) }
         @if !one.reason.is_empty() { ": " (plain(&one.reason)) }
     };
     row(html! {}, title, about, badge(tone, state))

@@ -11,12 +11,11 @@ use super::{
 };
 use crate::{
     beacon::Invitation,
-    client::{ClientError, Result, signing::drafted},
+    client::{ClientError, Petition, PetitionState, ProposalState, Result, signing::drafted},
     control::{
         admissions,
         excerpt::{ExcerptOf, Subject},
-        report::{PageReport, PetitionReport},
-        states::{OperationState, PetitionState},
+        report::PageReport,
     },
     key::PublicKey,
 };
@@ -99,36 +98,35 @@ impl Progress {
     }
 
     /// The progress of a request whose page is here, and whose key is no participant yet.
-    fn of_petition(petition: Option<&PetitionReport>) -> Progress {
-        use OperationState::{Defeated, Dropped, Expired, Open, Superseded};
+    fn of_petition(petition: Option<&Petition>) -> Progress {
+        use ProposalState::{Defeated, Dropped, Expired, Open, Superseded};
         let sending = || {
             let words = "Your request is delivered when a member's machine is on.";
             Progress::waits(Step::Send, words)
         };
         let Some(petition) = petition else { return sending() };
-        let operation = petition.operation_state.as_deref().and_then(OperationState::parse);
-        match (PetitionState::parse(&petition.state), operation) {
-            (Some(PetitionState::Refused), _) => Progress::failed(
+        match (petition.state, petition.proposal_state) {
+            (PetitionState::Refused, _) => Progress::failed(
                 Step::Decide,
                 format!("Your request was refused: {}", petition.reason),
             ),
-            (Some(PetitionState::Expired), _) => {
+            (PetitionState::Expired, _) => {
                 Progress::failed(Step::Decide, "Your request has expired without a decision.")
             }
             (_, Some(Defeated | Dropped | Expired | Superseded)) => {
                 Progress::failed(Step::Decide, "The proposal to admit you has failed.")
             }
             (_, Some(Open)) => Progress::waits(Step::Decide, "The members are voting."),
-            (_, Some(_)) | (Some(PetitionState::TakenUp), None) => Progress::waits(
+            (_, Some(_)) | (PetitionState::TakenUp, None) => Progress::waits(
                 Step::Decide,
                 "You are accepted. This becomes final when the members' machines have signed it.",
             ),
-            (Some(PetitionState::Waiting), None) => {
+            (PetitionState::Waiting, None) => {
                 Progress::waits(Step::Decide, "Your request has arrived.")
             }
-            (Some(PetitionState::NotTaken), None) => {
+            (PetitionState::NotTaken, None) => {
                 let why =
-                    petition.hosts.iter().map(|host| &*host.words).find(|why| !why.is_empty());
+                    petition.responses.iter().map(|host| &*host.reason).find(|why| !why.is_empty());
                 let why = why.unwrap_or("it gave no reason");
                 Progress::waits(
                     Step::Send,
@@ -165,10 +163,9 @@ impl Joining {
                 format!("A member is called {name} too. Say whether that is you."),
             )
         } else if !draft.takes_part {
-            let own: Vec<_> =
-                console.client.own_petitions()?.into_iter().map(|one| one.report).collect();
-            let is_meant = |one: &&PetitionReport| {
-                one.page_id == join.page && one.author == join.key && one.joins_as.is_some()
+            let own = console.client.own_petitions()?;
+            let is_meant = |one: &&Petition| {
+                one.page_id == draft.page && one.author == author && one.joins_as.is_some()
             };
             match (Progress::of_petition(own.iter().find(is_meant)), &join.failure) {
                 (progress, Some(why)) if !progress.has_failed => {

@@ -9,6 +9,8 @@ mod words;
 pub use card::state_badge;
 pub use contents::details;
 pub use forms::{hidden, signature};
+use std::time::Duration;
+
 use maud::{Markup, html};
 pub use words::{Voice, advice};
 
@@ -20,8 +22,8 @@ use super::{
     ui::{Icon, back_link, icon, page_header},
 };
 use crate::{
-    client::{ClientError, ProposalList, Result},
-    control::report::{BatchReport, OperationReport, PageSummary, PetitionReport},
+    client::{Batch, ClientError, Petition, Proposal, ProposalList, Result},
+    control::report::PageSummary,
     id::Id,
     key::{PublicKey, RawKey},
 };
@@ -45,36 +47,39 @@ pub struct Place<'p> {
 /// Something that participants decide on.
 #[derive(Clone, Copy)]
 pub enum Item<'r> {
-    Batch(&'r BatchReport),
-    Operation(&'r OperationReport),
-    Petition(&'r PetitionReport),
+    Batch(&'r Batch),
+    Operation(&'r Proposal),
+    Petition(&'r Petition),
 }
 
 impl<'r> Item<'r> {
     /// The first [`SHOWN`] proposals and batches, and the first [`SHOWN`] requests.
     pub fn first(
-        batches: &'r [BatchReport],
-        operations: &'r [OperationReport],
-        petitions: &'r [PetitionReport],
+        batches: &'r [Batch],
+        operations: &'r [Proposal],
+        petitions: &'r [Petition],
     ) -> Vec<Item<'r>> {
         let proposals =
             batches.iter().map(Item::Batch).chain(operations.iter().map(Item::Operation));
         proposals.take(SHOWN).chain(petitions.iter().take(SHOWN).map(Item::Petition)).collect()
     }
 
-    pub fn id(self) -> &'r str {
+    pub fn id(self) -> Id {
         match self {
-            Item::Batch(batch) => &batch.id,
-            Item::Operation(operation) => &operation.id,
-            Item::Petition(petition) => &petition.id,
+            Item::Batch(batch) => batch.id,
+            Item::Operation(operation) => operation.id,
+            Item::Petition(petition) => petition.id,
         }
     }
-}
 
-/// The reviews of proposals, batches and requests of a page.
-pub fn reviews(console: &mut Console<'_>, page: &str, ids: &[&str], seats: &[OwnKey]) -> Reviews {
-    let ids: Vec<Id> = ids.iter().filter_map(|id| Id::from_hex(id)).collect();
-    console.client.reviews_for(page, &ids, &viewers(seats))
+    /// `None` once it has ended.
+    pub fn expires_in(self) -> Option<Duration> {
+        match self {
+            Item::Batch(batch) => batch.expires_in,
+            Item::Operation(operation) => operation.expires_in,
+            Item::Petition(petition) => Some(petition.expires_in),
+        }
+    }
 }
 
 /// Keys as requests have them.
@@ -85,12 +90,12 @@ pub fn viewers(keys: &[OwnKey]) -> Vec<RawKey> {
 /// A card for each item.
 pub fn cards(console: &mut Console<'_>, place: Place<'_>, items: &[Item<'_>]) -> Markup {
     let rivals = items.iter().flat_map(|item| match item {
-        Item::Operation(operation) => &operation.excludes[..],
+        Item::Operation(operation) => &operation.rivals[..],
         _ => &[],
     });
-    let ids: Vec<&str> =
-        items.iter().map(|item| item.id()).chain(rivals.map(|rival| &*rival.id)).collect();
-    let reviews = reviews(console, place.id, &ids, place.seats);
+    let ids: Vec<Id> =
+        items.iter().map(|item| item.id()).chain(rivals.map(|rival| rival.id)).collect();
+    let reviews = console.client.reviews_for(place.id, &ids, &viewers(place.seats));
     reviewed_cards(console, place, items, &reviews)
 }
 
@@ -108,12 +113,9 @@ pub fn reviewed_cards(
 
 /// The open proposals and requests of a page. Empty if there are none.
 pub fn section(console: &mut Console<'_>, page: &PageSummary, seats: &[OwnKey]) -> Result<Markup> {
-    let ProposalList { batches, proposals, more, .. } =
+    let ProposalList { batches, proposals: operations, more, .. } =
         console.client.proposals_after(&page.page_id, false, 0)?;
-    let batches: Vec<_> = batches.into_iter().map(|one| one.report).collect();
-    let operations: Vec<_> = proposals.into_iter().map(|one| one.report).collect();
     let petitions = console.client.petitions(&page.page_id, false)?.petitions;
-    let petitions: Vec<_> = petitions.into_iter().map(|one| one.report).collect();
     let items = Item::first(&batches, &operations, &petitions);
     let unlisted = batches.len() + operations.len() + more + petitions.len() - items.len();
     let place = Place { page: &page.name, id: &page.page_id, back: "", seats };

@@ -66,9 +66,8 @@ fn describe(
     plain: &str,
     headline: &dyn Fn(&Review) -> Text,
 ) -> String {
-    let id = id.to_string();
-    let reviews = client.reviews(page, [&id]);
-    let Some(review) = reviews.get(&id) else { return plain.to_owned() };
+    let reviews = client.reviews(page, [id]);
+    let Some(review) = reviews.get(id) else { return plain.to_owned() };
     let people = People::new(Acquaintances::of(client).rows()).shortened();
     let keys = client.keys().unwrap_or_default();
     let own = keys.first().filter(|_| keys.len() == 1).map(|own| own.key.to_string());

@@ -4,23 +4,7 @@ use std::net::IpAddr;
 
 use serde::{Deserialize, Serialize};
 
-use super::{report::PetitionReport, states::PetitionState};
-use crate::{governance::petition::rejoining_owner, id::Id, key::RawKey, page::name::Name};
-
-impl PetitionReport {
-    /// Whether this is a request to take the place of a member's lost key (G13).
-    pub(crate) fn replaces_key(&self) -> bool {
-        self.joins_as.is_some() && self.owner == rejoining_owner().to_string()
-    }
-
-    /// Whether the petition requests a link to this page, and no participant has decided yet.
-    pub(crate) fn awaits_link_to(&self, page: &Id) -> bool {
-        let state = PetitionState::parse(&self.state);
-        let link = format!(" PAGE {page}");
-        matches!(state, Some(PetitionState::OnItsWay | PetitionState::Waiting))
-            && self.diff.iter().any(|line| line.starts_with('+') && line.contains(&link))
-    }
-}
+use crate::{id::Id, key::RawKey, page::name::Name};
 
 /// Which addresses of this machine a name follows.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -456,7 +456,7 @@ pub struct PetitionReport {
     pub created: u64,
     /// When this node received it.
     pub received: u64,
-    /// `local`, the address it came from, or `SENT` if other nodes host the page.
+    /// `local`, the address it came from, or `sent` if other nodes host the page.
     pub source: String,
     /// `waiting`, `taken up`, `refused` or `expired`. A petition that was sent can also be `on its way` or
     /// `not taken`.
@@ -478,9 +478,6 @@ pub struct PetitionReport {
     /// Answers of the page's hosts, if it was sent to them.
     pub hosts: Vec<HostWord>,
 }
-
-/// [`PetitionReport::source`] of petitions that were sent from here.
-pub(crate) const SENT: &str = "sent";
 
 /// The answer of a page's host to a petition.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -215,6 +215,8 @@ pub enum Request {
     News { keys: Vec<crate::key::PublicKey> },
     /// A request about changes of people, or about the proposals of some keys.
     People(crate::api::people::PeopleRequest),
+    /// Proposals, petitions and the inbox as data.
+    Decisions(super::proposals::ProposalRequest),
 }
 
 /// The answer to a request.
@@ -332,7 +334,7 @@ pub enum Answer {
     Https(HttpsReport),
     Services(Vec<ShareReport>),
     Site(SiteAnswer),
-    Review(super::review::ReviewAnswer<crate::text::review::Review>),
+    Review(super::review::ReviewAnswer<crate::text::review::Review, super::review::VotedPage>),
     Machines(super::machines::Machines),
     WebNames(Vec<WebLink>),
     Day(Vec<super::day::HourReport>),
@@ -349,10 +351,11 @@ pub enum Answer {
     Lookup(Box<Lookup>),
     Reasons(Box<Explained>),
     /// The response to a [`Request::Review`] that accepts data.
-    Changes(super::review::ReviewAnswer<crate::api::change::Change>),
+    Changes(super::review::Changes),
     ChangeCount(u64),
     News(Vec<crate::api::news::ClubNews>),
     People(crate::api::people::PeopleAnswer),
+    Decisions(super::proposals::ProposalAnswer),
 }
 
 /// The settings to change (see [`Request::Follow`]). `None` keeps a setting.

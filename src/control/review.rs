@@ -4,10 +4,11 @@ use serde::{Deserialize, Serialize};
 
 use super::report::{BatchReport, OperationReport};
 use crate::{
-    api::quorum::Obstacle,
+    api::{change::Change, proposal::Voted},
     governance::{ballot::Choice, petition::edit::Edit},
     id::Id,
     key::RawKey,
+    text::review::Review,
 };
 
 /// A request about proposals as people read them. `page` is a page's name or id, and `viewers` are the reader's keys.
@@ -49,25 +50,25 @@ pub enum ReviewRequest {
     },
     /// The change that a petition in a page's inbox requests (G13).
     Requested { page: Id, petition: Id },
-    /// Why changes do not become final on the pages for which this key has named no node.
-    Obstacles { viewer: RawKey },
 }
 
-/// The response to a [`ReviewRequest`]. `R` is a change as data, or in sentences.
+/// The response to a [`ReviewRequest`]. `R` is a change and `V` the votes on a page, as data or in sentences.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub enum ReviewAnswer<R> {
+pub enum ReviewAnswer<R, V> {
     Reviews(Vec<R>),
     Members {
         reviews: Vec<R>,
         total: usize,
     },
     Waiting(usize),
-    Voted(Vec<VotedPage<R>>),
+    Voted(Vec<V>),
     Timeline(Timeline<R>),
     /// The change, or why it is unknown.
     Requested(Result<Edit, String>),
-    Obstacles(Vec<Obstacle>),
 }
+
+/// A [`ReviewAnswer`] with data.
+pub type Changes = ReviewAnswer<Change, Voted>;
 
 /// An album in a proposal.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -136,12 +137,12 @@ pub enum Needed {
     Blocked,
 }
 
-/// The proposals of one page that a user has voted on, newest vote first.
+/// [`Voted`] as version 0.3 sends it.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct VotedPage<R> {
+pub struct VotedPage {
     pub page: String,
     pub page_id: String,
-    pub reviews: Vec<R>,
+    pub reviews: Vec<Review>,
     pub batches: Vec<BatchReport>,
     pub operations: Vec<OperationReport>,
 }
@@ -169,7 +170,7 @@ pub struct FinalChange<R> {
 }
 
 impl ReviewRequest {
-    /// Whether the response may have each [`Change`](crate::api::change::Change) as data, in place of its sentences.
+    /// Whether the response may have each [`Change`] as data, in place of its sentences.
     pub fn accepts_data(&self) -> bool {
         match self {
             ReviewRequest::Describe { accepts_data, .. }

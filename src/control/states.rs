@@ -40,63 +40,12 @@ states! {
     }
 }
 
-states! {
-    /// The state of an operation, in [`OperationReport::state`](super::report::OperationReport).
-    OperationState {
-        Open = "open",
-        /// Open, but its author took the own approval back, and it has no other.
-        Withdrawn = "withdrawn",
-        Ratified = "ratified",
-        Passed = "passed",
-        Outvoted = "outvoted",
-        Defeated = "defeated",
-        Waiting = "waiting",
-        Displaced = "displaced",
-        Faulty = "faulty",
-        Sealed = "sealed",
-        Superseded = "superseded",
-        Expired = "expired",
-        Dropped = "dropped",
-    }
-}
-
-/// The state of an operation in messages. People read `final` for what the protocol calls sealed.
-pub fn state_text(state: &str) -> &str {
-    match OperationState::parse(state) {
-        Some(OperationState::Sealed) => "final",
-        _ => state,
-    }
-}
-
-states! {
-    /// The state of a petition (G13), in [`PetitionReport::state`](super::report::PetitionReport).
-    PetitionState {
-        OnItsWay = "on its way",
-        NotTaken = "not taken",
-        Waiting = "waiting",
-        TakenUp = "taken up",
-        Refused = "refused",
-        Expired = "expired",
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{governance::State, id::Id, sync::outbox::SentFate};
 
     #[test]
-    fn every_reported_word_is_a_state() {
-        let id = Id::ZERO;
-        let open = [State::Open, State::Ratified, State::Passed, State::Outvoted(id)];
-        let lost = [State::Defeated, State::Waiting, State::Displaced(id)];
-        for state in open.iter().chain(&lost) {
-            assert!(OperationState::parse(state.word()).is_some(), "{state:?}");
-        }
-        let sent = [SentFate::OnItsWay, SentFate::NotTaken(String::new()), SentFate::Waiting];
-        for fate in sent.iter().chain(&[SentFate::TakenUp(id), SentFate::Expired]) {
-            assert!(PetitionState::parse(fate.word()).is_some(), "{fate:?}");
-        }
+    fn a_state_has_one_word() {
         assert_eq!(String::from(CarryOutcome::Newer), "newer");
         assert_eq!(CarryOutcome::parse("from the future"), None);
     }

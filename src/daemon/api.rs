@@ -32,6 +32,7 @@ mod people;
 mod petition_changes;
 pub mod petitions;
 mod problems;
+mod proposals;
 pub(crate) mod quorum;
 pub(crate) mod reading;
 pub(crate) mod removed;

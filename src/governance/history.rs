@@ -6,6 +6,7 @@
 use std::ops::RangeInclusive;
 
 use imbl::{OrdMap, OrdSet, Vector};
+use serde::{Deserialize, Serialize};
 
 use super::tally::Tally;
 use crate::{
@@ -19,7 +20,7 @@ use crate::{
 };
 
 /// How an operation ended (G10).
-#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
 pub enum Outcome {
     #[error("it was sealed at height {0}")]
     Sealed(u64),

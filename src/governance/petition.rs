@@ -27,7 +27,7 @@ pub mod inbox;
 mod joining;
 
 pub use joining::Joining;
-pub(crate) use joining::{is_namesake, rejoining_owner};
+pub(crate) use joining::is_namesake;
 
 /// A petition as its author signs it: the whole value of one entry, as a `SetEntry` would replace
 /// it.

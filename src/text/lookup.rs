@@ -3,8 +3,11 @@
 use std::fmt::{self, Display, Formatter};
 
 use crate::{
-    api::lookup::{AnswerStatus, Explained, Lookup, Note, Proof, Reason, ResponseCode, Step},
-    control::{report::OperationReport, shell_word::typed},
+    api::{
+        lookup::{AnswerStatus, Explained, Lookup, Note, Proof, Reason, ResponseCode, Step},
+        proposal::Proposal,
+    },
+    control::shell_word::typed,
 };
 
 /// The mnemonic.
@@ -88,7 +91,7 @@ impl Explained {
 
 fn sentence(
     reason: &Reason,
-    operations: &[OperationReport],
+    operations: &[Proposal],
     named: &dyn Fn(&str) -> String,
 ) -> Option<String> {
     Some(match reason {
@@ -135,11 +138,17 @@ fn sentence(
         ),
         Reason::NoEntry { page, owner } => format!("{page} has no entry `{owner}`"),
         Reason::Operation { index, roster_of } => {
-            let OperationReport { id, change, state, reason, .. } = operations.get(*index)?;
+            let Proposal { id, subject, state, cause, .. } = operations.get(*index)?;
             let of = roster_of
                 .as_ref()
                 .map(|page| format!("proposed change to the participants of {page}: "));
-            format!("{}{id:.8} ({}): {state}: {reason}", of.unwrap_or_default(), named(change))
+            format!(
+                "{}{} ({}): {}: {cause}",
+                of.unwrap_or_default(),
+                id.short(),
+                named(&subject.to_string()),
+                state.word()
+            )
         }
         Reason::Stale { page, reason } => format!("{page} may be out of date: {reason}"),
         Reason::LinkNotFinal { page } => {

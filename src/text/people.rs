@@ -4,6 +4,7 @@ use std::collections::HashMap;
 
 use crate::{
     control::{connections::stub, people},
+    key::PublicKey,
     limits::PEOPLE_TOLD_MAX,
     util::folding::lookalike,
 };
@@ -71,6 +72,11 @@ impl People {
     /// The name of a key, or its first letters.
     pub fn name(&self, key: &str) -> String {
         self.names.get(key).cloned().unwrap_or_else(|| stub(key))
+    }
+
+    /// [`People::name`] of a checked key.
+    pub fn person(&self, key: &PublicKey) -> String {
+        self.name(&key.to_string())
     }
 
     /// The name of a key, if it has one.

@@ -9,11 +9,8 @@ use super::{
     sentence::{Description, Reader, Text, Word, count, number, words},
 };
 use crate::{
-    api::{
-        change::{Change, Content, Diff, Tense},
-        quorum::QuorumWarning,
-    },
-    control::review::{FinalChange, Group, Needed, ProposedAlbum, Timeline, VotedPage, Votes},
+    api::change::{Change, Content, Diff, Tense},
+    control::review::{FinalChange, Group, Needed, ProposedAlbum, Timeline, Votes},
     id::Id,
 };
 
@@ -33,16 +30,12 @@ pub struct Review {
     /// Empty if the daemon sent sentences. The lines of its report are then all that can be shown.
     #[serde(skip)]
     pub diffs: Vec<Diff>,
-    #[serde(skip)]
-    pub quorum_warning: Option<QuorumWarning>,
 }
 
 impl Review {
     pub fn of(change: Change) -> Review {
         let description = describe(&change);
-        let Change {
-            id, author, page, tense, content, previews, votes, diffs, quorum_warning, ..
-        } = change;
+        let Change { id, author, page, tense, content, previews, votes, diffs, .. } = change;
         let albums = match content {
             Content::Operations(operations) => operations.music.playable,
             _ => Vec::new(),
@@ -50,7 +43,7 @@ impl Review {
         let previews =
             previews.into_iter().map(|(owner, url)| (full_name(&page.name, &owner), url));
         let (author, previews) = (key_text(author), previews.collect());
-        Review { id, author, tense, description, albums, previews, votes, diffs, quorum_warning }
+        Review { id, author, tense, description, albums, previews, votes, diffs }
     }
 
     pub fn all(changes: Vec<Change>) -> Vec<Review> {
@@ -58,8 +51,7 @@ impl Review {
     }
 
     /// The diff of this operation or petition, or of one of the first operations of this batch.
-    pub fn diff(&self, id: &str) -> Option<&Diff> {
-        let id = Id::from_hex(id)?;
+    pub fn diff(&self, id: Id) -> Option<&Diff> {
         self.diffs.iter().find(|diff| diff.id == id)
     }
 
@@ -74,13 +66,6 @@ impl Review {
         lines.extend(parts.iter().map(|part| words!["* ", part.clone()].line(reader)));
         lines.extend(self.description.notes.iter().map(|note| note.line(reader)));
         lines
-    }
-}
-
-impl VotedPage<Change> {
-    pub fn described(self) -> VotedPage<Review> {
-        let VotedPage { page, page_id, reviews, batches, operations } = self;
-        VotedPage { page, page_id, reviews: Review::all(reviews), batches, operations }
     }
 }
 

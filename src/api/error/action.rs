@@ -6,6 +6,7 @@ use std::path::PathBuf;
 
 use super::client::ClientError;
 use crate::{
+    api::proposal::ProposalState,
     control::{request::Failure, shares::Shares},
     id::Id,
     key::PublicKey,
@@ -204,7 +205,7 @@ pub(crate) enum ActionError {
         page: String,
         petition: String,
         proposal: String,
-        state: Option<String>,
+        state: Option<ProposalState>,
     },
 }
 

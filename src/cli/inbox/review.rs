@@ -97,20 +97,21 @@ fn items(
     known: &Acquaintances,
     reviews: &Reviews,
 ) -> Vec<Item> {
-    let name = |key: &PublicKey| known.short(&key.to_string());
     let line = |text: &str| clean(text).replace('\n', " ");
-    let role =
-        if names_key { format!(" (you decide as {})", name(&inbox.key)) } else { String::new() };
-    let review = |id: Id| reviews.get(&id.to_string());
+    let role = if names_key {
+        format!(" (you decide as {})", known.person(&inbox.key))
+    } else {
+        String::new()
+    };
     let mut items = Vec::new();
     for page in &inbox.pages {
         let item = |noun: &str, id: Id, author: &PublicKey, summary: &str| {
             let mut lines =
-                review(id).map_or_else(Vec::new, |it| sentences::lines(it, it.tense, known));
+                reviews.get(id).map_or_else(Vec::new, |it| sentences::lines(it, it.tense, known));
             match lines.first_mut() {
                 Some(sentence) if !details => *sentence += &role,
                 _ => {
-                    let (id, author) = (id.short(), name(author));
+                    let (id, author) = (id.short(), known.person(author));
                     lines.insert(
                         0,
                         line(&format!("{} {noun} {id} by {author}{role}: {summary}", page.page)),
@@ -121,20 +122,16 @@ fn items(
             Item { key: inbox.key, page, id, is_petition: false, description }
         };
         for batch in &page.batches {
-            items.push(item(
-                "batch",
-                batch.id,
-                &batch.author,
-                &counted(batch.report.operations, "change"),
-            ));
+            items.push(item("batch", batch.id, &batch.author, &counted(batch.size(), "change")));
         }
         for proposal in &page.proposals {
-            let mut item =
-                item("proposal", proposal.id, &proposal.author, &known.named(&proposal.summary));
-            let warning = match review(proposal.id) {
-                Some(review) => cards::warning(&proposal.report, review, known),
-                None => proposal.warning.as_ref().map(|warning| known.named(warning)),
-            };
+            let mut item = item(
+                "proposal",
+                proposal.id,
+                &proposal.author,
+                &proposal.subject.named(known.people()),
+            );
+            let warning = cards::warning(proposal, known);
             item.description
                 .extend(warning.map(|warning| format!("\nwarning: {}", clean(&warning))));
             items.push(item);
@@ -220,7 +217,7 @@ fn submit(
         (Decision::Approve, true) => {
             let proposal =
                 context.propose_petition_with(&item.page, &id, &ProposeOptions::default(), key)?;
-            return propose::show(context, &item.page, &proposal.report);
+            return propose::show(context, &item.page, &proposal);
         }
         (Decision::Reject { reason }, true) => {
             context.refuse_petition_with(&id, reason, key)?;
@@ -233,9 +230,9 @@ fn submit(
     let tally = context.vote_with(&item.page, &[id], choice, reason, key)?;
     context.note(match tally.proposals.first() {
         Some(proposal) if !context.details => {
-            format!("you {verb} the proposal. {}", cards::state(&proposal.report))
+            format!("you {verb} the proposal. {}", cards::state(proposal))
         }
-        Some(proposal) => format!("you {verb} {}", known.named(&propose::tally(&proposal.report))),
+        Some(proposal) => format!("you {verb} {}", known.named(&propose::tally(proposal))),
         None => format!("you {verb} the batch {}", item.id.short()),
     });
     Ok(())

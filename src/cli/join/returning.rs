@@ -114,10 +114,7 @@ impl Returning {
             .as_deref()
             .map(|name| signing::identity(context, Some(name)))
             .transpose()?;
-        let is_meant = |key: &str| named.is_none_or(|named| named.to_string() == key);
-        if participant::waiting(context, &page.to_string(), is_meant)?
-            .is_some_and(|own| own.replaces_key())
-        {
+        if participant::waiting(context, page, named)?.is_some_and(|own| own.replaces_key()) {
             return context
                 .request_to_join(trusted, &JoinOptions { name: None, ..options.clone() });
         }

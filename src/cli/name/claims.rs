@@ -157,7 +157,7 @@ impl Claim {
         }
         let parent = typed_page(self.name.parent().unwrap_or(Name::root()));
         if let Some(proposal) = &claim.proposal {
-            propose::show(context, &parent, &proposal.report)?;
+            propose::show(context, &parent, proposal)?;
         }
         if let Some(id) = petition {
             output::print(&format!("{id}\n"))?;
@@ -257,10 +257,10 @@ impl Release {
             return output::print_json(&Row { proposal, ..Row::of(&release.released) });
         }
         output::print(&format!("released {}\n", self.name))?;
-        if let Some(Proposal { id, report, .. }) = &release.proposal {
+        if let Some(proposal @ Proposal { id, .. }) = &release.proposal {
             let parent = typed_page(self.name.parent().unwrap_or(Name::root()));
-            context.note(format!("proposed {}: {}", id.short(), propose::tally(report)));
-            if report.votes_needed.is_some() {
+            context.note(format!("proposed {}: {}", id.short(), propose::tally(proposal)));
+            if proposal.votes_needed.is_some() {
                 context.note(format!(
                     "Participants approve with `djdns vote {parent} {}`",
                     id.short()

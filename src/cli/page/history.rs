@@ -21,6 +21,8 @@ use crate::{
         plain_text::one_line,
         request::PageSelector,
     },
+    id::Id,
+    text::{change::diff::Line, review::Review},
     time::date,
     util::plural::{agree, counted},
 };
@@ -61,7 +63,10 @@ impl History {
         let reviews = |context: &mut Context, events: &[Event]| {
             let changes = events.iter().flat_map(|event| event.described(APPLIED_SHOWN));
             let votes = events.iter().filter(|event| !details && event.kind == "ballot");
-            context.reviews(&self.page, changes.chain(votes.map(|event| &event.id)))
+            context.reviews(
+                &self.page,
+                changes.chain(votes.map(|event| &event.id)).filter_map(|id| Id::from_hex(id)),
+            )
         };
         let first = listing.render(&events, &reviews(context, &events));
         if !parts.has_more() {
@@ -100,14 +105,14 @@ impl Listing<'_> {
     fn sentences(&self, event: &Event, reviews: &Reviews) -> String {
         let known = self.known;
         let change = |id: &str, tense| {
-            let mut lines = sentences::lines(reviews.get(id)?, tense, known);
+            let mut lines = sentences::lines(review(reviews, id)?, tense, known);
             lines[0] += &format!(" (proposal {})", short(id));
             Some(lines)
         };
         let lines = match (&*event.kind, &event.author, &event.seal) {
             ("operation" | "batch", ..) => change(&event.id, Tense::Wanted),
             ("ballot", ..) => {
-                reviews.get(&event.id).map(|vote| sentences::lines(vote, Tense::Done, known))
+                review(reviews, &event.id).map(|vote| sentences::lines(vote, Tense::Done, known))
             }
             ("presence", Some(key), _) => Some(vec![format!(
                 "{} updated their name, machines or lent vote",
@@ -143,7 +148,12 @@ impl Listing<'_> {
             .time
             .map_or(String::new(), |time| self.style.paint(Paint::Dim, &date(time)) + "  ");
         let mut out = format!("{when}{}\n", lines.join("\n    "));
-        out.extend(event.diff.iter().map(|line| format!("    {}\n", diff_line(line, self.style))));
+        out.extend(
+            event
+                .diff
+                .iter()
+                .map(|line| format!("    {}\n", diff_line(&Line::of_report(line), self.style))),
+        );
         out + &evidence(event, known)
     }
 
@@ -161,7 +171,7 @@ impl Listing<'_> {
             ]);
         };
         add(widest.clone());
-        let describe = |event: &Event| match reviews.get(&event.id) {
+        let describe = |event: &Event| match review(reviews, &event.id) {
             Some(review) => sentences::lines(review, Tense::Wanted, known),
             None => vec![known.named(&event.what)],
         };
@@ -188,7 +198,7 @@ impl Listing<'_> {
             out += &(row + "\n");
             out.extend(lines.iter().flat_map(|line| ["    ", line, "\n"]));
             for line in &event.diff {
-                out += &format!("    {}\n", diff_line(line, style));
+                out += &format!("    {}\n", diff_line(&Line::of_report(line), style));
             }
             if let Some(seal) = &event.seal {
                 out += &sealed(seal, known, reviews);
@@ -214,7 +224,7 @@ fn sealed(seal: &SealEvent, known: &Acquaintances, reviews: &Reviews) -> String 
         out += &format!("    {}\n", voted_twice(node, known));
     }
     for (id, what) in seal.applied.iter().take(APPLIED_SHOWN) {
-        let description = match reviews.get(id) {
+        let description = match review(reviews, id) {
             Some(review) => sentences::lines(review, Tense::Done, known).join("\n      "),
             None => clean(&known.named(what)),
         };
@@ -255,4 +265,8 @@ fn evidence(event: &Event, known: &Acquaintances) -> String {
         );
     }
     out
+}
+
+fn review<'r>(reviews: &'r Reviews, id: &str) -> Option<&'r Review> {
+    reviews.get(Id::from_hex(id)?)
 }

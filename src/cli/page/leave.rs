@@ -33,7 +33,7 @@ impl Leave {
     pub fn run(self, context: &mut Context) -> Result<()> {
         let options = SignOptions { key: self.author.key, reason: self.reason };
         let proposal = context.leave(&self.page, &options)?;
-        propose::show(context, &self.page, &proposal.report)?;
+        propose::show(context, &self.page, &proposal)?;
         context.note(format!(
             "you remain a member until this change is final\n\
              If this machine hosts {}, keep it on until then. The page stays on this machine",

@@ -2,23 +2,20 @@
 //!
 //! With `--details`, and for a daemon that is too old to describe changes, commands print tables instead.
 
-use super::diff_line;
+use super::diff_paint;
 use crate::{
     cli::{
         context::Context,
         output::{Paint, Style, clean},
         sentences,
     },
-    client::{review::Reviews, signing::Acquaintances, text::short},
-    control::{
-        report::{BatchReport, OperationReport, PetitionReport},
-        shell_word::typed_page,
-        states::{OperationState, state_text},
-    },
+    client::{Batch, Petition, Proposal, ProposalState, review::Reviews, signing::Acquaintances},
+    control::shell_word::typed_page,
     limits::REVIEW_PARTS_MAX,
     system,
     text::{
         change::{diff, quoted},
+        proposal::states,
         review::{Review, standing},
         sentence::{Reader, Word, words},
     },
@@ -36,9 +33,9 @@ impl Cards<'_> {
     pub fn all(
         &self,
         page: &str,
-        batches: &[BatchReport],
-        operations: &[OperationReport],
-        petitions: &[PetitionReport],
+        batches: &[Batch],
+        operations: &[Proposal],
+        petitions: &[Petition],
     ) -> Option<String> {
         let batches = batches.iter().map(|batch| self.batch(page, batch));
         let operations = operations.iter().map(|operation| self.operation(operation));
@@ -46,14 +43,14 @@ impl Cards<'_> {
         batches.chain(operations).chain(petitions).collect()
     }
 
-    pub fn operation(&self, operation: &OperationReport) -> Option<String> {
-        let review = self.reviews.get(&operation.id)?;
+    pub fn operation(&self, operation: &Proposal) -> Option<String> {
+        let review = self.reviews.get(operation.id)?;
         let mut out = self.change(review);
-        if let Some(warning) = warning(operation, review, self.known) {
+        if let Some(warning) = warning(operation, self.known) {
             out += &self.lines(Paint::Notice, &format!("Warning: {warning}"));
         }
-        for rival in &operation.excludes {
-            let (author, id) = (self.known.short(&rival.author), short(&rival.id));
+        for rival in &operation.rivals {
+            let (author, id) = (self.known.person(&rival.author), rival.id.short());
             let conflict = format!(
                 "This conflicts with {author}'s proposal {id}. Only one of them can become final."
             );
@@ -62,32 +59,30 @@ impl Cards<'_> {
         Some(out + &self.lines(Paint::Dim, &state(operation)))
     }
 
-    fn batch(&self, page: &str, batch: &BatchReport) -> Option<String> {
-        let (mut out, id) = (self.change(self.reviews.get(&batch.id)?), short(&batch.id));
-        if batch.operations > REVIEW_PARTS_MAX {
+    fn batch(&self, page: &str, batch: &Batch) -> Option<String> {
+        let (mut out, id) = (self.change(self.reviews.get(batch.id)?), batch.id.short());
+        if batch.size() > REVIEW_PARTS_MAX {
             let all = format!(
                 "To list every change: `djdns proposals {} --batch {id}`",
                 typed_page(page)
             );
             out += &self.lines(Paint::Dim, &all);
         }
-        let state = if let [(only, _)] = &batch.states[..]
-            && let Some(state) = OperationState::parse(only)
-        {
-            standing::state(state, batch.seconds_left)
-        } else {
-            let states = batch.states.iter().map(|(word, n)| format!("{n} {}", state_text(word)));
-            format!("has changes in several states: {}", states.collect::<Vec<_>>().join(", "))
+        let state = match batch.states[..] {
+            [(only, _)] if only != ProposalState::Unknown => {
+                standing::state(only, batch.expires_in)
+            }
+            _ => format!("has changes in several states: {}", states(batch)),
         };
         Some(out + &self.lines(Paint::Dim, &format!("{id} {state}")))
     }
 
-    fn petition(&self, petition: &PetitionReport) -> Option<String> {
-        let mut out = self.change(self.reviews.get(&petition.id)?);
-        if !petition.words.is_empty() {
-            out += &self.remark(&petition.author, &petition.words);
+    fn petition(&self, petition: &Petition) -> Option<String> {
+        let mut out = self.change(self.reviews.get(petition.id)?);
+        if !petition.message.is_empty() {
+            out += &self.remark(&petition.author.to_string(), &petition.message);
         }
-        let (id, left) = (short(&petition.id), left(petition.seconds_left));
+        let (id, left) = (petition.id.short(), left(petition.expires_in.as_secs()));
         Some(out + &self.lines(Paint::Dim, &format!("{id} is a request, and expires in {left}")))
     }
 
@@ -95,7 +90,7 @@ impl Cards<'_> {
     fn change(&self, review: &Review) -> String {
         let mut out = sentences::paragraph(review, self.known, self.style);
         for line in review.diffs.iter().flat_map(|diff| &diff.site).flat_map(diff::site_files) {
-            let line = diff_line(line.to_string().trim_start(), self.style);
+            let line = self.style.paint(diff_paint(&line), &clean(line.to_string().trim_start()));
             out += &format!("  {line}\n");
         }
         let Some(votes) = &review.votes else { return out };
@@ -124,44 +119,35 @@ pub fn with_reader<T>(known: &Acquaintances, make: impl FnOnce(Reader<'_>) -> T)
 }
 
 /// The id of a proposal and its state.
-pub fn state(operation: &OperationReport) -> String {
-    let words = match OperationState::parse(&operation.state) {
-        Some(state @ OperationState::Faulty) => {
-            format!("{}: {}", standing::state(state, None), operation.reason)
+pub fn state(operation: &Proposal) -> String {
+    let (id, state) =
+        (operation.id.short(), standing::state(operation.state, operation.expires_in));
+    match operation.state {
+        ProposalState::Faulty | ProposalState::Unknown => {
+            format!("{id} {state}: {}", operation.cause)
         }
-        Some(state) => standing::state(state, operation.seconds_left),
-        None => format!("is {}: {}", operation.state, operation.reason),
-    };
-    format!("{} {words}", short(&operation.id))
+        _ => format!("{id} {state}"),
+    }
 }
 
 /// How a proposal would make it harder for changes to become final.
-pub fn warning(
-    operation: &OperationReport,
-    review: &Review,
-    known: &Acquaintances,
-) -> Option<String> {
-    match &review.quorum_warning {
-        Some(warning) => {
-            Some(with_reader(known, |reader| standing::warning(warning, reader).to_string()))
-        }
-        None => (!operation.warning.is_empty()).then(|| known.named(&operation.warning)),
-    }
+pub fn warning(operation: &Proposal, known: &Acquaintances) -> Option<String> {
+    let warning = operation.quorum_warning.as_ref()?;
+    Some(with_reader(known, |reader| standing::warning(warning, reader).to_string()))
 }
 
 /// Why the accepted changes among these are not final yet, if there is a known reason.
 pub fn delay(
     context: &mut Context,
     page: &str,
-    batches: &[BatchReport],
-    operations: &[OperationReport],
+    batches: &[Batch],
+    operations: &[Proposal],
     known: &Acquaintances,
 ) -> Option<String> {
-    let states = batches.iter().flat_map(|batch| &batch.states).map(|(state, _)| state);
-    let states = states.chain(operations.iter().map(|operation| &operation.state));
+    let states = batches.iter().flat_map(|batch| &batch.states).map(|(state, _)| *state);
     states
-        .filter_map(|state| OperationState::parse(state))
-        .find(|state| matches!(state, OperationState::Ratified | OperationState::Passed))?;
+        .chain(operations.iter().map(|operation| operation.state))
+        .find(|state| state.awaits_seal())?;
     let machines = context.machines_of(page)?;
     let seal = &machines.seal;
     let why = with_reader(known, |reader| {

@@ -12,8 +12,8 @@ use crate::{
     control::shell_word::typed_page,
     id::Id,
     limits::OPEN_OPERATIONS_MAX,
-    util::plural::texts,
-    util::plural::{agree, joined},
+    text::change::diff::Line,
+    util::plural::{agree, joined, texts},
 };
 
 /// The JSON output. See [`ProposedBatch`].
@@ -57,7 +57,9 @@ pub fn show_differences(context: &mut Context, applied: &ProposedBatch) -> Resul
             let left = format!("; no slot is free for the {} changes below", applied.left_out);
             text += &(context.style.paint(Paint::Notice, &left) + "\n");
         }
-        text.extend(change.diff.iter().map(|line| diff_line(line, context.style) + "\n"));
+        text.extend(
+            change.diff.iter().map(|line| diff_line(&Line::of_report(line), context.style) + "\n"),
+        );
     }
     context.print_paged(&text)
 }

@@ -1,9 +1,9 @@
 //! Admits people who requested to join a page, and ends its founding (G14).
 
 use crate::{
+    api::petition::Origin,
     client::{
-        Client, ClientError, Petition, PetitionState, Proposal, ProposalState, ProposeOptions,
-        Result,
+        Client, ClientError, Petition, PetitionState, ProposalState, ProposeOptions, Result,
         keys::{
             people::People,
             ring::{Keyring, StoredKey},
@@ -12,7 +12,7 @@ use crate::{
     },
     control::{
         admissions::{self, Admissions},
-        report::{PageReport, SENT},
+        report::PageReport,
         shell_word::typed_page,
     },
     governance::{
@@ -112,7 +112,7 @@ impl Client {
     pub fn applicants_and_returning(&mut self, page: &str) -> Result<Vec<Applicant>> {
         let additions = self.admissions(page)?.additions;
         let mut petitions = self.petitions(page, true)?.petitions;
-        petitions.retain(|petition| petition.joins_as.is_some() && petition.report.source != SENT);
+        petitions.retain(|petition| petition.joins_as.is_some() && petition.origin != Origin::Sent);
         if petitions.is_empty() {
             return Ok(Vec::new());
         }
@@ -122,7 +122,7 @@ impl Client {
         for petition in petitions {
             let key = petition.author;
             let mut lost_key = None;
-            if petition.report.replaces_key() {
+            if petition.replaces_key() {
                 lost_key = self.signed_petition(&petition.id.to_string())?.1.lost_key();
             }
             let is_member = |key: PublicKey| roster.iter().any(|seat| seat.key == key.to_string());
@@ -143,7 +143,7 @@ impl Client {
                     }
                     (Some(open), _) => JoinStep::Operation(open.operation),
                     (None, PetitionState::Waiting) => JoinStep::Petition(petition.id),
-                    (None, _) if has_failed(&petition) && petition.report.seconds_left > 0 => {
+                    (None, _) if petition.has_lapsed() && !petition.expires_in.is_zero() => {
                         JoinStep::Petition(petition.id)
                     }
                     (None, _) if lost_key.is_some() => {
@@ -174,13 +174,8 @@ impl Client {
         else {
             return Ok(None);
         };
-        let report = signing::named(self, page, &id.to_string())?.operations.pop();
-        let votes = Proposal::of(report.ok_or(ClientError::UnexpectedResponse)?)?.votes;
-        let has_approved = |key: &StoredKey| {
-            votes
-                .iter()
-                .any(|vote| vote.voter == key.file.public() && vote.choice == Choice::Approve)
-        };
+        let proposal = self.proposal(page, id)?;
+        let has_approved = |key: &StoredKey| proposal.is_approved_by(key.file.public());
         Ok((!own.iter().all(has_approved)).then_some(id))
     }
 
@@ -355,12 +350,6 @@ fn founding_state(page: &PageReport, admissions: &Admissions) -> FoundingState {
     let coming = admissions.additions.iter().filter(|addition| is_new(&addition.key));
     let admitted = page.roster.len() - 1 + coming.count();
     FoundingState::Open { places: friends.saturating_sub(admitted as u32) }
-}
-
-/// Whether the proposal that took up a petition has ended without effect.
-pub(super) fn has_failed(petition: &Petition) -> bool {
-    use ProposalState::{Dropped, Expired, Superseded};
-    matches!(petition.proposal_state, Some(Dropped | Expired | Superseded))
 }
 
 fn only_the_founder(page: &str) -> String {

@@ -94,7 +94,7 @@ impl Client {
             Err(error) if error.kind() == ErrorKind::NotFound => return Ok(()),
             petition => petition?,
         };
-        let page = &petition.report.page;
+        let page = &petition.page;
         match petition.state {
             PetitionState::Refused => Err(ClientError::refused(format!(
                 "your request to join {page} was refused: {}",
@@ -103,7 +103,7 @@ impl Client {
             PetitionState::Expired => Err(ClientError::refused(format!(
                 "your request to join {page} has expired\nRun `djdns join` again to send a new request"
             ))),
-            _ if super::admit::has_failed(&petition)
+            _ if petition.has_lapsed()
                 || petition.proposal_state == Some(ProposalState::Defeated) =>
             {
                 Err(ClientError::refused(format!(

@@ -7,9 +7,9 @@ use crate::{
         Client, ClientError, HostOptions, NoteKind, Result, Silent, TrustedPage, dht_entry,
         keys::{copies, file::KeyFile, people::People, ring::Keyring},
         pages::anchor::{NewAnchor, check_name},
-        participant, report_fields as field, signing,
+        participant, signing,
     },
-    control::{report::PetitionReport, shell_word::typed},
+    control::shell_word::typed,
     governance::{
         operation,
         petition::{Joining, Petition, is_namesake},
@@ -132,10 +132,10 @@ impl Client {
                 .as_deref()
                 .map(|name| signing::identity(self, Some(name)))
                 .transpose()?;
-            let is_meant = |key: &str| named.is_none_or(|named| named.to_string() == key);
             let members = participant::members(self, &page)?;
-            if let Some(member) =
-                members.iter().find(|member| is_meant(&member.file.public().to_string()))
+            if let Some(member) = members
+                .iter()
+                .find(|member| named.is_none_or(|named| named == member.file.public()))
             {
                 self.note(format!("you are already a member of {}", bare(&trusted.name)));
                 // A second `join` completes the first.
@@ -148,16 +148,14 @@ impl Client {
                 return Ok(None);
             }
             // A request under another name takes the place of the waiting request.
-            let has_name = |waiting: &PetitionReport| {
+            let has_name = |waiting: &crate::client::Petition| {
                 let names = options.name.as_deref().zip(waiting.joins_as.as_deref());
-                names.is_none_or(|(new, old)| is_namesake(new, old)) || waiting.operation.is_some()
+                names.is_none_or(|(new, old)| is_namesake(new, old)) || waiting.proposal.is_some()
             };
-            if let Some(waiting) = participant::waiting(self, &page, is_meant)?.filter(has_name) {
+            if let Some(waiting) = participant::waiting(self, trusted.page, named)?.filter(has_name)
+            {
                 self.note("you have already sent a request, and the members have not decided yet");
-                return Ok(Some(JoinRequest {
-                    key: field::key(&waiting.author)?,
-                    petition: field::id(&waiting.id)?,
-                }));
+                return Ok(Some(JoinRequest { key: waiting.author, petition: waiting.id }));
             }
         }
         self.send_request(&trusted.name, trusted.page, is_here, options, None).map(Some)
@@ -205,8 +203,7 @@ impl Client {
         let (author, joining) =
             (key.public(), Joining { acceptance: operation::accept(&page, &key), name });
         // Only the newest request of a key counts (G13).
-        let waiting =
-            participant::waiting(self, &page.to_string(), |own| own == author.to_string())?;
+        let waiting = participant::waiting(self, page, Some(author))?;
         let created = system::now().max(waiting.map_or(0, |waiting| waiting.created + 1));
         let asking = match lost {
             Some(lost) => joining.asking_to_replace(&lost, author.raw(), created),

@@ -7,11 +7,8 @@ use std::{collections::BTreeMap, ops::ControlFlow, time::Duration};
 
 use crate::{
     api::calls,
-    client::{Client, Result, report_fields as field},
-    control::{
-        excerpt::{ExcerptOf, HistoryOf, Subject},
-        states::OperationState,
-    },
+    client::{Client, Proposal, ProposalState, Result, report_fields as field},
+    control::excerpt::{ExcerptOf, HistoryOf, Subject},
     id::Id,
     key::PublicKey,
     system,
@@ -83,26 +80,26 @@ pub enum Decision {
 }
 
 impl Decision {
-    /// The decision that a state word of a report stands for. `None` while the proposal is undecided.
-    fn of(state: &str) -> Option<Decision> {
-        Some(match OperationState::parse(state)? {
-            OperationState::Open | OperationState::Waiting => return None,
-            OperationState::Ratified | OperationState::Passed => Decision::Approved,
-            OperationState::Sealed => Decision::Final,
-            OperationState::Defeated => Decision::Rejected,
-            OperationState::Outvoted | OperationState::Displaced | OperationState::Superseded => {
+    /// `None` while the proposal is undecided.
+    fn of(state: ProposalState) -> Option<Decision> {
+        Some(match state {
+            ProposalState::Unknown | ProposalState::Open | ProposalState::Waiting => return None,
+            ProposalState::Ratified | ProposalState::Passed => Decision::Approved,
+            ProposalState::Sealed => Decision::Final,
+            ProposalState::Defeated => Decision::Rejected,
+            ProposalState::Outvoted | ProposalState::Displaced | ProposalState::Superseded => {
                 Decision::Superseded
             }
-            OperationState::Withdrawn => Decision::Withdrawn,
-            OperationState::Expired => Decision::Expired,
-            OperationState::Faulty | OperationState::Dropped => Decision::Dropped,
+            ProposalState::Withdrawn => Decision::Withdrawn,
+            ProposalState::Expired => Decision::Expired,
+            ProposalState::Faulty | ProposalState::Dropped => Decision::Dropped,
         })
     }
 
     /// A batch is decided when all its operations are.
-    fn of_batch(states: &[(String, usize)]) -> Option<Decision> {
+    fn of_batch(states: &[(ProposalState, usize)]) -> Option<Decision> {
         let all: Vec<Decision> =
-            states.iter().map(|(state, _)| Decision::of(state)).collect::<Option<_>>()?;
+            states.iter().map(|(state, _)| Decision::of(*state)).collect::<Option<_>>()?;
         all.into_iter().reduce(|one, other| if one == other { one } else { Decision::Mixed })
     }
 }
@@ -168,7 +165,7 @@ struct Snapshot {
 
 #[derive(Clone)]
 struct ProposalStatus {
-    author: String,
+    author: Option<PublicKey>,
     summary: String,
     decision: Option<Decision>,
 }
@@ -179,25 +176,17 @@ impl Snapshot {
         let (mut proposals, mut after) = (BTreeMap::new(), 0);
         loop {
             // With ended proposals, so that a proposal that is made and sealed between two polls is not missed.
-            let calls::Proposals { batches, operations, more, .. } =
-                client.call(calls::proposals(page, true, after))?;
-            let is_last = more == 0 || operations.is_empty();
-            after += operations.len();
-            for batch in batches {
-                let summary = format!("a batch of {}", counted(batch.operations, "change"));
-                let decision = Decision::of_batch(&batch.states);
-                proposals.insert(
-                    field::id(&batch.id)?,
-                    ProposalStatus { author: batch.author, summary, decision },
-                );
+            let list = client.proposals_after(page, true, after)?;
+            let is_last = list.more == 0 || list.proposals.is_empty();
+            after += list.proposals.len();
+            for batch in list.batches {
+                let summary = format!("a batch of {}", counted(batch.size(), "change"));
+                let (author, decision) = (Some(batch.author), Decision::of_batch(&batch.states));
+                proposals.insert(batch.id, ProposalStatus { author, summary, decision });
             }
-            for operation in operations {
-                let (author, summary, decision) =
-                    (operation.author, operation.change, Decision::of(&operation.state));
-                proposals.insert(
-                    field::id(&operation.id)?,
-                    ProposalStatus { author, summary, decision },
-                );
+            for Proposal { id, author, summary, state, .. } in list.proposals {
+                let (author, decision) = (Some(author), Decision::of(state));
+                proposals.insert(id, ProposalStatus { author, summary, decision });
             }
             if is_last {
                 return Ok(Snapshot {
@@ -214,7 +203,7 @@ impl Snapshot {
         for (&id, now) in &self.proposals {
             let earlier = before.proposals.get(&id);
             if earlier.is_none() {
-                let (author, summary) = (field::key(&now.author).ok(), now.summary.clone());
+                let (author, summary) = (now.author, now.summary.clone());
                 changes.push(PageChange::Proposed { id, author, summary });
             }
             if let Some(decision) = now.decision
@@ -234,9 +223,9 @@ impl Snapshot {
 mod tests {
     use super::*;
 
-    fn with_proposal(state: &str) -> Snapshot {
+    fn with_proposal(state: ProposalState) -> Snapshot {
         let status = ProposalStatus {
-            author: String::new(),
+            author: None,
             summary: "set www".to_owned(),
             decision: Decision::of(state),
         };
@@ -248,10 +237,13 @@ mod tests {
         let (id, summary) = (Id::ZERO, || "set www".to_owned());
         let proposed = PageChange::Proposed { id, author: None, summary: summary() };
         let decided = |decision| PageChange::Decided { id, decision, summary: summary() };
-        let (empty, open, approved) =
-            (Snapshot::default(), with_proposal("open"), with_proposal("ratified"));
+        let (empty, open, approved) = (
+            Snapshot::default(),
+            with_proposal(ProposalState::Open),
+            with_proposal(ProposalState::Ratified),
+        );
         let seal = Id::from_bytes([1; 32]);
-        let sealed = Snapshot { seal, height: 1, ..with_proposal("sealed") };
+        let sealed = Snapshot { seal, height: 1, ..with_proposal(ProposalState::Sealed) };
         let all = [proposed, decided(Decision::Final), PageChange::Sealed { seal, height: 1 }];
         assert_eq!(open.changes_since(&empty), all[..1]);
         assert_eq!(approved.changes_since(&open), [decided(Decision::Approved)]);
@@ -263,12 +255,12 @@ mod tests {
 
     #[test]
     fn a_batch_is_decided_with_its_last_operation() {
-        let of = |states: &[&str]| {
-            let states: Vec<_> = states.iter().map(|state| ((*state).to_owned(), 1)).collect();
+        let of = |states: &[ProposalState]| {
+            let states: Vec<_> = states.iter().map(|state| (*state, 1)).collect();
             Decision::of_batch(&states)
         };
-        assert_eq!(of(&["ratified", "open"]), None);
-        assert_eq!(of(&["ratified", "passed"]), Some(Decision::Approved));
-        assert_eq!(of(&["sealed", "expired"]), Some(Decision::Mixed));
+        assert_eq!(of(&[ProposalState::Ratified, ProposalState::Open]), None);
+        assert_eq!(of(&[ProposalState::Ratified, ProposalState::Passed]), Some(Decision::Approved));
+        assert_eq!(of(&[ProposalState::Sealed, ProposalState::Expired]), Some(Decision::Mixed));
     }
 }

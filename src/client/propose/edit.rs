@@ -3,7 +3,7 @@
 use super::{entry::Sets, proposer::Proposer};
 use crate::{
     api::calls,
-    client::{Client, ClientError, Proposal, ProposeOptions, Result, participant, signing},
+    client::{Client, ClientError, ProposeOptions, Result, participant, signing},
     control::excerpt::{ExcerptOf, Subject},
     id::Id,
     page::name::{Name, Owner},
@@ -40,7 +40,7 @@ impl Client {
             ));
         }
         let proposer = Proposer::of(self, page, key, options.approval())?;
-        let proposal = Proposal::of(proposer.change_entry(self, owner.clone(), edit)?)?;
+        let proposal = proposer.change_entry(self, owner.clone(), edit)?;
         Ok(Submitted::Proposal(proposal.id))
     }
 }

@@ -3,12 +3,8 @@
 use super::{entry, proposer::Proposer};
 use crate::{
     api::calls,
-    client::{Client, ClientError, Result, signing, text::short},
-    control::{
-        report::OperationReport,
-        shell_word::typed,
-        states::{OperationState, PetitionState},
-    },
+    client::{Client, ClientError, PetitionState, Proposal, ProposalState, Result, signing},
+    control::shell_word::typed,
     governance::{
         operation::{NewParticipant, Replacement, RosterChange},
         petition::{Joining, Petition, edit::Edit},
@@ -19,40 +15,35 @@ use crate::{
 ///
 /// # Errors
 /// When there is no such petition, it is decided, or it is for another page; or the node's refusal.
-pub fn propose(client: &mut Client, proposer: Proposer, prefix: &str) -> Result<OperationReport> {
+pub fn propose(client: &mut Client, proposer: Proposer, prefix: &str) -> Result<Proposal> {
     let (report, petition) = client.signed_petition(prefix)?;
     let draft = signing::draft(client, &proposer.page, &proposer.key.public(), Vec::new(), 0)?;
     if petition.page() != draft.page {
-        let (asked, meant) = (short(&report.page_id), draft.page.short());
+        let (asked, meant) = (report.page_id.short(), draft.page.short());
         return Err(ClientError::refused(format!(
             "the petition {0} is for the page {1} ({asked}), not for {2} ({meant})\n\
              To propose it there: `djdns propose \
              {asked} --from-request {0}`",
-            short(&report.id),
+            report.id.short(),
             report.page,
             draft.name
         )));
     }
     // The node refuses it, too, but only after the operation was signed.
-    let ended = report.operation_state.as_deref().and_then(OperationState::parse);
-    let has_failed = matches!(
-        ended,
-        Some(OperationState::Superseded | OperationState::Expired | OperationState::Dropped)
-    );
-    if PetitionState::parse(&report.state) != Some(PetitionState::Waiting) && !has_failed {
-        let vote = match (&report.operation, ended) {
-            (Some(operation), Some(OperationState::Open)) => {
+    if report.state != PetitionState::Waiting && !report.has_lapsed() {
+        let vote = match (report.proposal, report.proposal_state) {
+            (Some(operation), Some(ProposalState::Open)) => {
                 format!(
                     ". To vote on it: `djdns vote {} {}`",
                     typed(&proposer.page),
-                    short(operation)
+                    operation.short()
                 )
             }
             _ => String::new(),
         };
         return Err(ClientError::refused(format!(
             "the petition is already {}{vote}",
-            report.state
+            report.state.word()
         )));
     }
     let proposer = Proposer { petition: Some(petition.id()), ..proposer };

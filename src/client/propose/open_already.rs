@@ -4,13 +4,11 @@ use super::{diff::Differing, proposer::Proposer};
 use crate::{
     api::calls,
     client::{
-        Client, ProposeOptions, Result,
+        Client, Proposal, ProposeOptions, Result,
         signing::{self, Acquaintances},
-        text::short,
     },
     control::{
         effect::{OpenAlready, fingerprint},
-        report::OperationReport,
         shell_word::typed,
     },
     governance::{
@@ -38,16 +36,14 @@ impl Proposer {
         &self,
         client: &mut Client,
         change: Change,
-    ) -> Result<Option<OperationReport>> {
+    ) -> Result<Option<Proposal>> {
         let open = find(client, &self.page, &[change]).operations;
         let Some(id) = open.into_iter().flatten().next() else { return Ok(None) };
-        let operation = self.operation(client, &id)?;
-        let own = self.key.public().to_string();
-        let mut own = operation.ballots.iter().filter(|ballot| ballot.voter == own);
-        let has_approved = own.any(|ballot| ballot.choice == "approve");
+        let operation = client.proposal(&self.page, id)?;
+        let has_approved = operation.is_approved_by(self.key.public());
         let vote = match &self.approval {
             None => {
-                let id = short(&operation.id);
+                let id = id.short();
                 format!("To vote for it, run `djdns vote {} {id}`", typed(&self.page))
             }
             Some(reason) if has_approved && reason.is_empty() => {
@@ -58,12 +54,9 @@ impl Proposer {
                 "You approved that proposal instead".to_owned()
             }
         };
-        let author = Acquaintances::of(client).short(&operation.author);
-        client.note(format!(
-            "{} by {author} already proposes exactly this. {vote}",
-            short(&operation.id)
-        ));
-        self.operation(client, &id).map(Some)
+        let author = Acquaintances::of(client).person(&operation.author);
+        client.note(format!("{} by {author} already proposes exactly this. {vote}", id.short()));
+        client.proposal(&self.page, id).map(Some)
     }
 }
 

@@ -4,12 +4,11 @@ use super::{entry, track2};
 use crate::{
     api::people::calls,
     client::{
-        Client, ClientError, ProposeOptions, Result,
+        Client, ClientError, Proposal, ProposeOptions, Result,
         pages::lookup::{self, Meant},
         participant, signing,
     },
     control::{
-        report::OperationReport,
         request::{Draft, PageSelector},
         shell_word::typed,
     },
@@ -106,19 +105,14 @@ impl Proposer {
         client: &mut Client,
         owner: Owner,
         edit: impl Fn(&mut entry::Sets) -> Result<()>,
-    ) -> Result<OperationReport> {
+    ) -> Result<Proposal> {
         let owners = vec![owner.clone()];
         let draft = signing::draft_names;
         self.propose(client, draft, &owners, |draft| entry::change(draft, owner.clone(), &edit))
     }
 
     /// Proposes another subpage, or none, for a linked name.
-    pub fn relink(
-        &self,
-        client: &mut Client,
-        owner: Owner,
-        subpage: Vec<Id>,
-    ) -> Result<OperationReport> {
+    pub fn relink(&self, client: &mut Client, owner: Owner, subpage: Vec<Id>) -> Result<Proposal> {
         let owners = vec![owner.clone()];
         self.propose_track2(client, &owners, |draft| {
             track2::relink(draft, owner.clone(), subpage.clone())
@@ -126,11 +120,7 @@ impl Proposer {
     }
 
     /// Proposes a change of participants, on top of the changes that are expected to become final before it.
-    pub fn change_roster(
-        &self,
-        client: &mut Client,
-        change: &RosterChange,
-    ) -> Result<OperationReport> {
+    pub fn change_roster(&self, client: &mut Client, change: &RosterChange) -> Result<Proposal> {
         self.propose_track2(client, &[], |draft| Ok(track2::roster(draft, change.clone())))
     }
 
@@ -140,7 +130,7 @@ impl Proposer {
         client: &mut Client,
         owners: &[Owner],
         build: impl Fn(&Draft) -> Result<Change>,
-    ) -> Result<OperationReport> {
+    ) -> Result<Proposal> {
         self.propose(client, signing::draft, owners, build)
     }
 
@@ -151,7 +141,7 @@ impl Proposer {
         drafting: Drafting,
         owners: &[Owner],
         build: impl Fn(&Draft) -> Result<Change>,
-    ) -> Result<OperationReport> {
+    ) -> Result<Proposal> {
         // A petition needs an operation of its own, so that its author can follow the result.
         if self.petition.is_none() && !self.is_independent {
             let draft = signing::draft(client, &self.page, &self.key.public(), owners.to_vec(), 0)?;
@@ -183,13 +173,7 @@ impl Proposer {
             }
             Ok(statements)
         })?;
-        self.operation(client, &made.first().map(Statement::id).unwrap_or_default())
-    }
-
-    /// The report about an operation.
-    pub fn operation(&self, client: &mut Client, id: &Id) -> Result<OperationReport> {
-        let found = signing::named(client, &self.page, &id.to_string())?;
-        found.operations.into_iter().next().ok_or(ClientError::UnexpectedResponse)
+        client.proposal(&self.page, made.first().map(Statement::id).unwrap_or_default())
     }
 }
 

@@ -13,8 +13,7 @@ use crate::{
         change::EntryChange,
         people::{OwnProposal, ProposedChange, Setback, calls},
     },
-    client::{Client, ClientError, ProposeOptions, Result, keys::ring::Keyring, signing},
-    control::report::OperationReport,
+    client::{Client, ClientError, Proposal, ProposeOptions, Result, keys::ring::Keyring, signing},
     governance::{operation::RosterChange, petition::Joining},
     page::{entry::RecordSets, name::Owner},
     text::change::key_text,
@@ -22,7 +21,7 @@ use crate::{
 
 /// The new proposal.
 pub(crate) enum Retried {
-    Operation(Box<OperationReport>),
+    Operation(Box<Proposal>),
     Batch(Box<ProposedBatch>),
 }
 

@@ -111,7 +111,7 @@ fn revert(
         }
         Ok(())
     })?;
-    Ok(Reverted::Proposal(Box::new(Proposal::of(operation)?)))
+    Ok(Reverted::Proposal(Box::new(operation)))
 }
 
 /// The whole effect of an operation or a batch.

@@ -118,8 +118,10 @@ fn proposed_names(console: &mut Console<'_>, page: &OpenPage) -> BTreeSet<String
     let Ok(list) = console.client.proposals_after(page.id(), false, 0) else {
         return BTreeSet::new();
     };
-    let open =
-        list.proposals.into_iter().filter(|one| one.track == 1 && one.state == ProposalState::Open);
+    let open = list
+        .proposals
+        .into_iter()
+        .filter(|one| one.changes_records() && one.state == ProposalState::Open);
     open.filter_map(|one| one.name).collect()
 }
 

@@ -4,18 +4,14 @@ use maud::{Markup, html};
 
 use super::{Item, Place, Reviews, Voice, advice, contents, forms, tally::tally};
 use crate::{
+    client::{Petition, Proposal, ProposalState},
     console::{
         Console,
-        markup::{Tone, badge, bare, command, link, number, plain, sentence, short, time},
+        markup::{Tone, badge, bare, command, link, number, plain, sentence, time},
         ui::{avatar, fold, notice},
-    },
-    control::{
-        report::{OperationReport, PetitionReport},
-        states::OperationState,
     },
     features,
     text::{
-        quorum::Advice,
         review::{Review, standing},
         sentence::{Reader, Word, words},
     },
@@ -35,25 +31,23 @@ impl Cards<'_, '_> {
     pub fn card(&self, item: Item<'_>) -> Markup {
         let (voice, people) = (Voice::of(self.console), self.console.people);
         let (id, review) = (item.id(), self.reviews.get(item.id()));
-        let (author, summary, seconds_left, diffs) = match item {
+        let (author, summary, diffs) = match item {
             Item::Operation(one) => {
-                (&one.author, one.change.clone(), one.seconds_left, vec![(&one.id, &one.diff)])
+                (one.author, one.subject.named(people), vec![(one.id, &one.lines[..])])
             }
-            Item::Petition(one) => (
-                &one.author,
-                one.change.clone(),
-                Some(one.seconds_left),
-                vec![(&one.id, &one.diff)],
-            ),
+            Item::Petition(one) => {
+                (one.author, one.wish.to_string(), vec![(one.id, &one.lines[..])])
+            }
             Item::Batch(batch) => {
-                let diffs = batch.first.iter().map(|one| (&one.id, &one.diff)).collect();
-                (&batch.author, format!("{} changes", batch.operations), batch.seconds_left, diffs)
+                let diffs = batch.first.iter().map(|one| (one.id, &one.lines[..])).collect();
+                (batch.author, format!("{} changes", batch.size()), diffs)
             }
         };
+        let (author, expires_in) = (&author.to_string(), item.expires_in());
         let votes = review.and_then(|review| review.votes.as_ref());
         let own = votes.map_or(&[][..], |votes| &votes.own);
         let reason = match item {
-            Item::Petition(petition) => Some(&petition.words),
+            Item::Petition(petition) => Some(&petition.message),
             _ => votes.and_then(|votes| {
                 let mut voters = votes.agreed.named.iter().chain(&votes.against.named);
                 voters.find(|voter| voter.key == *author).map(|voter| &voter.reason)
@@ -62,19 +56,19 @@ impl Cards<'_, '_> {
         let needs_votes = votes.is_none_or(|votes| votes.needed.is_some());
         let records = contents::records(review, &diffs);
         html! {
-            article .card .proposal id={ "p" (short(id)) } {
+            article .card .proposal id={ "p" (id.short()) } {
                 header {
                     (avatar(&voice.name(author)))
                     div {
                         h3 {
                             @match review {
                                 Some(review) => { (voice.sentence(review)) }
-                                None => { (plain(&voice.name(author))) ": " (plain(&people.named(&summary))) }
+                                None => { (plain(&voice.name(author))) ": " (plain(&summary)) }
                             }
                         }
                         p .dim .small {
                             (state_badge(item))
-                            @if let Some(seconds) = seconds_left.filter(|_| needs_votes) { " Expires in " (left(seconds)) }
+                            @if let Some(time) = expires_in.filter(|_| needs_votes) { " Expires in " (left(time.as_secs())) }
                         }
                     }
                 }
@@ -89,7 +83,7 @@ impl Cards<'_, '_> {
                 (forms::own_votes(voice, own))
                 @match item {
                     Item::Petition(petition) => { (forms::decide(self.console, self.place, petition)) }
-                    _ => { @if seconds_left.is_some() { (forms::vote(self.console, self.place, id, own)) } }
+                    _ => { @if expires_in.is_some() { (forms::vote(self.console, self.place, &id.to_string(), own)) } }
                 }
                 footer {
                     @if review.is_some() && !records.0.is_empty() { (fold(records_title(item), records)) }
@@ -103,8 +97,8 @@ impl Cards<'_, '_> {
         html! {
             (contents::details(Voice::of(self.console), review))
             @if let Item::Batch(batch) = item {
-                @if batch.operations > 2 {
-                    p { a href=(link("inbox", &[("page", self.place.id), ("batch", &batch.id)])) { "Read all " (number(batch.operations)) " changes" } }
+                @if batch.size() > 2 {
+                    p { a href=(link("inbox", &[("page", self.place.id), ("batch", &batch.id.to_string())])) { "Read all " (number(batch.size())) " changes" } }
                 }
             }
             @if !review.albums.is_empty() {
@@ -115,47 +109,42 @@ impl Cards<'_, '_> {
     }
 
     /// Warnings, conflicts, and what an operation waits for besides votes.
-    fn remarks(&self, operation: &OperationReport) -> Markup {
-        use OperationState::{Faulty, Outvoted, Passed, Ratified, Waiting, Withdrawn};
+    fn remarks(&self, operation: &Proposal) -> Markup {
+        use ProposalState::{Faulty, Outvoted, Passed, Ratified, Waiting, Withdrawn};
         let (voice, people) = (Voice::of(self.console), self.console.people);
-        let state = OperationState::parse(&operation.state);
-        let warning = self.reviews.get(&operation.id).and_then(|it| it.quorum_warning.as_ref());
+        let state = operation.state;
         let reader = Reader { name: &|key| people.name(key), own: None };
-        let warning = warning.map_or_else(
-            || Advice::of_lines(&operation.warning),
-            |data| standing::warning(data, reader),
-        );
         let due = operation.seal_due.filter(|due| *due > self.console.now);
         html! {
-            @if !operation.warning.is_empty() { (advice(Tone::Notice, people, &warning)) }
-            @for rival in &operation.excludes {
+            @if let Some(warning) = &operation.quorum_warning { (advice(Tone::Notice, people, &standing::warning(warning, reader))) }
+            @for rival in &operation.rivals {
                 (notice(Tone::Dim, "", html! { p {
-                    (voice.text(&words!["This conflicts with ", Word::Possessive(rival.author.clone()), " "]))
-                    a href={ "#p" (short(&rival.id)) } {
+                    (voice.text(&words!["This conflicts with ", Word::Possessive(rival.author.to_string()), " "]))
+                    a href={ "#p" (rival.id.short()) } {
                         "proposal "
-                        @match self.reviews.get(&rival.id) {
+                        @match self.reviews.get(rival.id) {
                             Some(other) => { (voice.aim(other)) }
-                            None => { (plain(&people.named(&rival.change))) }
+                            None => { (plain(&rival.subject.named(people))) }
                         }
                     }
                     ". Only one of the two can take effect."
                 } }))
             }
             @match state {
-                Some(Ratified | Passed) => {
+                Ratified | Passed => {
                     p .dim .small {
-                        @if state == Some(Ratified) { "This is in effect. It becomes final " } @else { "This has enough votes. It takes effect " }
+                        @if state == Ratified { "This is in effect. It becomes final " } @else { "This has enough votes. It takes effect " }
                         @match due {
                             Some(due) => { (time(due, self.console.now)) "." }
                             None => { "when enough machines have signed it. " a href=(link("page", &[("id", self.place.id), ("show", "people")])) { "See how far that is" } }
                         }
                     }
                 }
-                Some(Outvoted) => { p .dim .small { "Another change of the same name takes precedence. To apply this change as well, propose it again." } }
-                Some(Withdrawn) => { p .dim .small { "The author withdrew this. An approval opens it again." } }
-                Some(Waiting | Faulty) => {
-                    @let title = if state == Some(Waiting) { "This waits for another change" } else { "This change is not possible" };
-                    (notice(Tone::Dim, title, fold("Details", html! { p { (sentence(&people.named(&operation.reason))) } })))
+                Outvoted => { p .dim .small { "Another change of the same name takes precedence. To apply this change as well, propose it again." } }
+                Withdrawn => { p .dim .small { "The author withdrew this. An approval opens it again." } }
+                Waiting | Faulty => {
+                    @let title = if state == Waiting { "This waits for another change" } else { "This change is not possible" };
+                    (notice(Tone::Dim, title, fold("Details", html! { p { (sentence(&people.named(&operation.cause.to_string()))) } })))
                 }
                 _ => {}
             }
@@ -164,11 +153,11 @@ impl Cards<'_, '_> {
 
     /// The command that decides the item, for users who can run it.
     fn command(&self, item: Item<'_>) -> Markup {
-        let (page, id) = (bare(self.place.page), short(item.id()));
+        let (page, id) = (bare(self.place.page), item.id().short());
         match item {
             _ if self.console.keys.is_some() && self.place.seats.is_empty() => html! {},
-            Item::Petition(PetitionReport { joins_as: Some(_), author, .. }) => {
-                command(&["admit", page, author])
+            Item::Petition(Petition { joins_as: Some(_), author, .. }) => {
+                command(&["admit", page, &author.to_string()])
             }
             Item::Petition(_) => command(&["propose", page, "--from-request", &id]),
             _ => command(&["vote", page, &id]),
@@ -178,35 +167,33 @@ impl Cards<'_, '_> {
 
 fn records_title(item: Item<'_>) -> &'static str {
     match item {
-        Item::Batch(batch) if batch.first.len() < batch.operations => {
-            "Details of the first changes"
-        }
+        Item::Batch(batch) if batch.first.len() < batch.size() => "Details of the first changes",
         _ => "Details",
     }
 }
 
 /// How far an item is, in a word or two. A batch has a badge for each state of its operations.
 pub fn state_badge(item: Item<'_>) -> Markup {
-    let of = |state: &str| match OperationState::parse(state) {
-        Some(OperationState::Open) => (Tone::Dim, "needs votes"),
-        Some(OperationState::Ratified) => (Tone::Good, "in effect"),
-        Some(OperationState::Passed) => (Tone::Good, "accepted"),
-        Some(OperationState::Sealed) => (Tone::Good, "final"),
-        Some(OperationState::Defeated) => (Tone::Bad, "rejected"),
-        Some(OperationState::Faulty | OperationState::Dropped) => (Tone::Bad, "not possible"),
-        Some(OperationState::Outvoted) => (Tone::Notice, "outvoted"),
-        Some(OperationState::Displaced | OperationState::Superseded) => (Tone::Notice, "replaced"),
-        Some(OperationState::Withdrawn) => (Tone::Dim, "withdrawn"),
-        Some(OperationState::Expired) => (Tone::Dim, "expired"),
-        Some(OperationState::Waiting) | None => (Tone::Notice, "waiting"),
+    let of = |state: ProposalState| match state {
+        ProposalState::Open => (Tone::Dim, "needs votes"),
+        ProposalState::Ratified => (Tone::Good, "in effect"),
+        ProposalState::Passed => (Tone::Good, "accepted"),
+        ProposalState::Sealed => (Tone::Good, "final"),
+        ProposalState::Defeated => (Tone::Bad, "rejected"),
+        ProposalState::Faulty | ProposalState::Dropped => (Tone::Bad, "not possible"),
+        ProposalState::Outvoted => (Tone::Notice, "outvoted"),
+        ProposalState::Displaced | ProposalState::Superseded => (Tone::Notice, "replaced"),
+        ProposalState::Withdrawn => (Tone::Dim, "withdrawn"),
+        ProposalState::Expired => (Tone::Dim, "expired"),
+        ProposalState::Waiting | ProposalState::Unknown => (Tone::Notice, "waiting"),
     };
     html! {
         @match item {
             Item::Petition(_) => { (badge(Tone::Notice, "request")) }
-            Item::Operation(operation) => { @let (tone, words) = of(&operation.state); (badge(tone, words)) }
+            Item::Operation(operation) => { @let (tone, words) = of(operation.state); (badge(tone, words)) }
             Item::Batch(batch) => {
                 @for (state, count) in &batch.states {
-                    @let (tone, words) = of(state);
+                    @let (tone, words) = of(*state);
                     @if batch.states.len() == 1 { (badge(tone, words)) } @else { (badge(tone, &format!("{words}: {}", number(*count)))) " " }
                 }
             }

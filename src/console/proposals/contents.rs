@@ -9,6 +9,7 @@ use crate::{
         markup::{Tone, plain, sentence},
         ui::{Icon, fold, icon, notice},
     },
+    id::Id,
     page::change::ChangeKind,
     text::{
         change::diff::{self, Line},
@@ -70,13 +71,13 @@ pub fn sites(review: &Review) -> Markup {
     }
 }
 
-/// The removed and added records of operations or a petition, given their ids and the lines of their reports.
+/// The removed and added records of operations or a petition, given their ids and all their lines.
 /// Empty if there are none.
-pub fn records(review: Option<&Review>, reports: &[(&String, &Vec<String>)]) -> Markup {
+pub fn records(review: Option<&Review>, reports: &[(Id, &[Line])]) -> Markup {
     let mut lines = Vec::new();
     for (id, report) in reports {
-        let Some(data) = review.and_then(|review| review.diff(id)) else {
-            lines.extend(report.iter().map(|line| Line::of_report(line)));
+        let Some(data) = review.and_then(|review| review.diff(*id)) else {
+            lines.extend_from_slice(report);
             continue;
         };
         lines.extend(diff::records(&data.entry, data.lists_unchanged, true));

@@ -4,13 +4,13 @@ use maud::{Markup, html};
 
 use super::{Place, Voice};
 use crate::{
+    client::Petition,
     console::{
         Console, OwnKey,
         form::Form,
         markup::{Tone, plain},
         ui::{Icon, field, icon},
     },
-    control::report::PetitionReport,
     governance::ballot::Choice,
 };
 
@@ -83,7 +83,7 @@ pub fn vote(console: &Console<'_>, place: Place<'_>, id: &str, own: &[(String, C
 }
 
 /// The form that grants or refuses a request.
-pub fn decide(console: &Console<'_>, place: Place<'_>, petition: &PetitionReport) -> Markup {
+pub fn decide(console: &Console<'_>, place: Place<'_>, petition: &Petition) -> Markup {
     let form = console.form(&format!("request-{}", petition.id));
     let error = form.error("reason").unwrap_or_default();
     let reason = html! {
@@ -92,7 +92,7 @@ pub fn decide(console: &Console<'_>, place: Place<'_>, petition: &PetitionReport
     html! {
         @if !place.seats.is_empty() {
             form .vote method="post" action="do" {
-                (target(place, &petition.id)) (form.marker()) (form.signature(place.seats))
+                (target(place, &petition.id.to_string())) (form.marker()) (form.signature(place.seats))
                 details .fold open[form.is_refused()] {
                     summary { "Add a reason" }
                     div { (field("Reason", reason, "Needed to refuse. The sender of the request can read it.", error)) }

@@ -8,6 +8,7 @@ use crate::{
         markup::{Tone, sentence},
         ui::{fold, notice},
     },
+    key::PublicKey,
     text::{
         quorum::Advice,
         review::Review,
@@ -38,6 +39,10 @@ impl<'v> Voice<'v> {
     /// A person's name, also the user's.
     pub fn name(self, key: &str) -> String {
         self.people.name(key)
+    }
+
+    pub fn person(self, key: &PublicKey) -> String {
+        self.people.person(key)
     }
 
     /// Users' text has its own direction, so that it cannot reorder the sentence around it.

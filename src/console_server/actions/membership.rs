@@ -1,7 +1,7 @@
 //! Actions that remove a member, leave a club, and make a failed proposal again.
 
 use crate::{
-    client::{Id, propose::retry::Retried, report_fields as field},
+    client::{Id, propose::retry::Retried},
     console::link,
     console_server::{
         outcome,
@@ -43,7 +43,7 @@ pub fn parse(form: &mut Submission<'_>) -> Parsed {
                     Refusal::new("this proposal does not have to be made again any more")
                 })?;
                 let new = match client.retry(&failed, None)? {
-                    Retried::Operation(operation) => field::id(&operation.id)?,
+                    Retried::Operation(operation) => operation.id,
                     Retried::Batch(batch) => batch.vote_on.first().copied().unwrap_or_default(),
                 };
                 Ok(outcome::proposed(client, &failed.page.to_string(), new))

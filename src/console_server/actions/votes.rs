@@ -70,7 +70,7 @@ fn take_up(client: &mut Client, page: &str, id: &str, form: &mut Submission<'_>)
     let petition = client.petition(id)?;
     // An admission carries no reason. After the founding, a proposal does the same and keeps the reason.
     let admits = petition.joins_as.is_some()
-        && !petition.report.replaces_key()
+        && !petition.replaces_key()
         && (options.reason.is_none() || client.founding_state(page)? != FoundingState::Ended);
     let applicants = if admits { client.applicants_and_returning(page)? } else { Vec::new() };
     let Some(applicant) = applicants.into_iter().find(|person| person.key == petition.author)

@@ -8,7 +8,6 @@
 
 use std::collections::{BTreeMap, HashMap};
 
-use super::operations::word;
 use super::sealed_nodes::SealedNodes;
 use crate::{
     control::request::Failure,
@@ -38,6 +37,7 @@ use crate::{
     },
     store::Cursor,
     text::{
+        self,
         change::{diff::data_text, summary},
         shortened,
     },
@@ -340,7 +340,10 @@ fn compare_with(signed: &Signed, held: Option<&(Id, Signed)>) -> String {
 }
 
 fn describe_ballot(ballot: &Ballot) -> String {
-    let votes = ballot.rows.iter().map(|(id, choice)| format!("{} {}", word(*choice), id.short()));
+    let votes = ballot
+        .rows
+        .iter()
+        .map(|(id, choice)| format!("{} {}", text::proposal::choice(*choice), id.short()));
     let mut text = votes.collect::<Vec<_>>().join(", ");
     if !ballot.reason.is_empty() {
         text.push_str(&format!(": {:?}", ballot.reason));

@@ -1,10 +1,14 @@
 //! Reports batches, each as one entry with the state of its operations (G5b).
 
-use std::collections::{BTreeMap, HashSet};
+use std::{
+    collections::{BTreeMap, HashSet},
+    time::Duration,
+};
 
 use super::{operations, quorum::Seats};
 use crate::{
-    control::report::{BatchChange, BatchReport, OperationReport, Power},
+    api::proposal::{Batch, ProposalState},
+    control::report::Power,
     governance::{Governance, Proposal, statement::Statement, tally::Tally},
     id::Id,
     limits::OPERATION_LIFE,
@@ -16,12 +20,7 @@ pub(super) const FIRST: usize = 3;
 
 /// The open batches of a page, and with `all` the closed ones. The set contains their ids and those
 /// of their operations.
-pub fn of(
-    node: &Node,
-    page: &Governance,
-    seats: &Seats,
-    all: bool,
-) -> (Vec<BatchReport>, HashSet<Id>) {
+pub fn of(node: &Node, page: &Governance, seats: &Seats, all: bool) -> (Vec<Batch>, HashSet<Id>) {
     let mut reports = Vec::new();
     let mut batched = HashSet::new();
     let closed = page.closed().filter(|(_, ended)| all && ended.tally.is_none());
@@ -44,7 +43,7 @@ pub fn awaiting(
     page: &Governance,
     seats: &Seats,
     awaits: impl Fn(&Proposal) -> bool,
-) -> (Vec<BatchReport>, HashSet<Id>) {
+) -> (Vec<Batch>, HashSet<Id>) {
     let mut reports = Vec::new();
     let mut batched = HashSet::new();
     for batch in open(page) {
@@ -75,36 +74,35 @@ pub fn report(
     seats: &Seats,
     batch: &Statement,
     ids: &[Id],
-) -> BatchReport {
-    let mut states: BTreeMap<String, usize> = BTreeMap::new();
+) -> Batch {
+    let mut states: BTreeMap<&str, (ProposalState, usize)> = BTreeMap::new();
     for id in ids {
-        let word = operations::state_word(page, id).unwrap_or_else(|| "unknown".to_owned());
-        *states.entry(word).or_default() += 1;
+        let state = operations::state(page, id).unwrap_or(ProposalState::Unknown);
+        states.entry(state.word()).or_insert((state, 0)).1 += 1;
     }
     let tallies: Vec<Tally> = ids.iter().filter_map(|id| tally(page, id)).collect();
-    let least = |of: fn(&Tally) -> u128| Power(tallies.iter().map(of).min().unwrap_or(0));
-    let most = |of: fn(&Tally) -> u128| Power(tallies.iter().map(of).max().unwrap_or(0));
+    let range = |of: fn(&Tally) -> u128| {
+        [tallies.iter().map(of).min(), tallies.iter().map(of).max()]
+            .map(|end| Power(end.unwrap_or(0)))
+    };
     let open = || ids.iter().filter_map(|id| page.proposal(id));
     let expires = open().map(|p| p.base_time() + OPERATION_LIFE.as_secs()).min();
-    let first: Vec<OperationReport> =
-        ids.iter().take(FIRST).filter_map(|id| one(node, page, seats, id)).collect();
-    BatchReport {
-        id: batch.id().to_string(),
-        author: batch.author().to_string(),
-        operations: ids.len(),
-        states: states.into_iter().collect(),
-        approve_least: least(|tally| tally.approve),
-        approve_most: most(|tally| tally.approve),
-        reject_least: least(|tally| tally.reject),
-        reject_most: most(|tally| tally.reject),
-        needed: first.iter().map(|one| one.needed).max().unwrap_or(Power(0)),
+    let first =
+        ids.iter().take(FIRST).filter_map(|id| operations::open_or_ended(node, page, seats, id));
+    Batch {
+        id: batch.id(),
+        author: batch.author(),
+        states: states.into_values().collect(),
+        approving: range(|tally| tally.approve),
+        rejecting: range(|tally| tally.reject),
         // The one with the least power needs most votes, and each vote on the batch counts for all.
         votes_needed: open()
             .min_by_key(|proposal| proposal.tally().approve)
             .and_then(|proposal| operations::least_votes(page, proposal)),
-        expires,
-        seconds_left: expires.map(|at| at.saturating_sub(page.page().head().time)),
-        first: first.into_iter().map(change).collect(),
+        expires_at: expires,
+        expires_in: expires
+            .map(|at| Duration::from_secs(at.saturating_sub(page.page().head().time))),
+        first: first.collect(),
     }
 }
 
@@ -113,16 +111,4 @@ fn tally(page: &Governance, id: &Id) -> Option<Tally> {
         Some(proposal) => Some(proposal.tally()),
         None => page.ended(id)?.tally,
     }
-}
-
-fn one(node: &Node, page: &Governance, seats: &Seats, id: &Id) -> Option<OperationReport> {
-    match page.proposal(id) {
-        Some(proposal) => Some(operations::operation(page, seats, proposal)),
-        None => operations::ended(node, page, id),
-    }
-}
-
-fn change(operation: OperationReport) -> BatchChange {
-    let OperationReport { id, change, diff, .. } = operation;
-    BatchChange { id, change, diff }
 }

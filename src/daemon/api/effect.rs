@@ -8,7 +8,6 @@ use crate::{
         report::Rival,
         request::Failure,
         shell_word::typed,
-        states::OperationState,
     },
     governance::{
         Governance,
@@ -175,8 +174,7 @@ fn without_effect(page: &Governance, versions: &Versions, id: &Id) -> String {
             "{short} ({change}) never took effect: {outcome}. There is nothing to undo"
         );
     }
-    let state = operations::state_word(page, id);
-    match state.as_deref().and_then(OperationState::parse) {
+    match operations::state(page, id) {
         Some(_) => {
             ProposalError::NotInEffect { page: page.page().name().clone(), operation: *id, change }
                 .to_string()

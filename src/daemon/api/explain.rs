@@ -9,8 +9,8 @@ use crate::{
     api::{
         lookup::{AnswerStatus, Explained, Reason, Step},
         problem::{Problem, ProblemKind},
+        proposal::{Proposal as Reported, ProposalState},
     },
-    control::{report::OperationReport, states::OperationState},
     dns::{Answer, Rcode, query_name::QueryName},
     features,
     governance::{Governance, Proposal, State, operation::Register},
@@ -72,15 +72,10 @@ fn explain_entry(api: Api<'_>, page: &Governance, owner: Owner, explained: &mut 
     let attendance = Attendance::of(api);
     let seats = Seats::of(page, &attendance);
     let report = |proposal: &Proposal| operations::operation(page, &seats, proposal);
-    let mut operations: Vec<OperationReport> = entry().map(report).collect();
+    let mut operations: Vec<Reported> = entry().map(report).collect();
     let is_contested = entry().any(|proposal| matches!(page.state(proposal), State::Outvoted(_)));
     let (status, reason) = entry_state(page, owner.clone(), is_contested);
-    let is_live = |report: &OperationReport| {
-        matches!(
-            OperationState::parse(&report.state),
-            Some(OperationState::Open | OperationState::Passed)
-        )
-    };
+    let is_live = |one: &Reported| matches!(one.state, ProposalState::Open | ProposalState::Passed);
     let of_entry = operations.len();
     operations.extend(on(Register::Roster).map(report).filter(is_live));
     let reasons = &mut explained.reasons;
@@ -89,7 +84,7 @@ fn explain_entry(api: Api<'_>, page: &Governance, owner: Owner, explained: &mut 
         index,
         roster_of: (index >= of_entry).then(|| page.page().name().clone()),
     }));
-    if operations.iter().any(operations::is_waiting) {
+    if operations.iter().any(|one| one.state.awaits_seal()) {
         let (node, id) = (api.node, page.page().id());
         let seal = if seats.are_enough() {
             seats.progress(page).map(ProblemKind::SealPending)
@@ -100,7 +95,7 @@ fn explain_entry(api: Api<'_>, page: &Governance, owner: Owner, explained: &mut 
             forks::missing_seal(page, &node.decisions(&id)).or_else(|| node.held_back_problem(&id));
         reasons.extend(seal.map(Problem::new).into_iter().chain(here).map(Reason::Problem));
     }
-    features::review::complete_reports(api, page, &mut operations);
+    features::review::complete_lines(api, operations.iter_mut().map(|one| (page, one)).collect());
     (explained.status, explained.owner, explained.operations) = (status, Some(owner), operations);
 }
 

@@ -9,7 +9,6 @@ use crate::{
         history::{AuditRow, Contradicted, Decided, Event, SealEvent},
         request::{Answer, Failure},
     },
-    features,
     governance::{Governance, forks::Decision},
     id::Id,
     key::PublicKey,
@@ -139,46 +138,6 @@ fn size(event: &Event) -> usize {
         applied.chain(&seal.signers).chain(&seal.nodes)
     });
     EVENT_BYTES + seal.chain(&event.diff).chain([&event.what]).map(String::len).sum::<usize>()
-}
-
-/// Completes a list of proposals with the records that ended proposals replaced, and with the files of sites.
-pub(super) fn with_changes(
-    api: super::Api<'_>,
-    page: &Governance,
-    found: Answer,
-) -> Result<Answer, Failure> {
-    let found = with_replaced(api.node, page, found)?;
-    Ok(features::review::complete_answer(api, Some(page), found))
-}
-
-/// Adds to an answer about operations what the ended ones replaced.
-///
-/// # Errors
-/// [`Failure`] when the log cannot be read.
-pub fn with_replaced(
-    node: &Node,
-    page: &Governance,
-    mut answer: Answer,
-) -> Result<Answer, Failure> {
-    let Answer::Proposals { operations, batches, batch, .. } = &mut answer else {
-        return Ok(answer);
-    };
-    let alone = operations.iter_mut().map(|one| (&one.id, &mut one.change, &mut one.diff));
-    let first = batches.iter_mut().chain(batch).flat_map(|batch| &mut batch.first);
-    let first = first.map(|one| (&one.id, &mut one.change, &mut one.diff));
-    let ended = alone.chain(first).filter_map(|(id, change, diff)| {
-        let id = Id::from_hex(id).filter(|id| page.proposal(id).is_none())?;
-        Some((id, (change, diff)))
-    });
-    let (ids, places): (Vec<Id>, Vec<_>) = ended.unzip();
-    for (changed, (change, lines)) in node.page_changes(page.page(), &ids)?.into_iter().zip(places)
-    {
-        if let Some(changed) = changed {
-            (*change, *lines) =
-                (summary::entry(&changed), diff::strings(diff::records(&changed, false, true)));
-        }
-    }
-    Ok(answer)
 }
 
 /// Bytes of an event in a message, excluding its texts (choice: a slight overestimate).

@@ -242,10 +242,8 @@ fn report(node: &Node, key: &NameKey) -> ClaimReport {
 
 /// Whether an undecided petition of this machine requests a link to the page.
 fn is_petitioned(node: &Node, page: &Id) -> bool {
-    let Ok(Answer::Petitions { petitions, .. }) = super::petitions::own(node, node.now()) else {
-        return false;
-    };
-    petitions.iter().any(|petition| petition.awaits_link_to(page))
+    let own = super::petitions::list_own(node, node.now());
+    own.is_ok_and(|own| own.petitions.iter().any(|petition| petition.awaits_link_to(page)))
 }
 
 /// The claimed names that cannot be kept current, and the names that have a lost address.

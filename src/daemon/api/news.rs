@@ -71,7 +71,7 @@ pub(super) fn of(api: Api<'_>, keys: &[PublicKey]) -> Result<Vec<ClubNews>, Fail
                 Some(name) if !request.replaces_key() => NewsKind::Join { name },
                 _ => NewsKind::Request,
             };
-            items.extend(Id::from_hex(&request.id).map(|id| NewsItem { id, kind }));
+            items.push(NewsItem { id: request.id, kind });
         }
         let seal = page.page().head().seal;
         items.extend(needed_machine(api, &page, &own).map(|kind| NewsItem { id: seal, kind }));

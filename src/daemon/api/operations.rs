@@ -1,5 +1,7 @@
 //! Reports operations: what they change, how the votes stand, and what is missing.
 
+use std::time::Duration;
+
 use super::{
     Api, batch,
     quorum::{Attendance, Seats},
@@ -7,20 +9,20 @@ use super::{
 };
 use crate::{
     api::{
-        change::{Diff, EntryChange, PageContext},
+        change::{Diff, EntryChange, PageContext, Subject},
         error::proposal::ProposalError,
+        proposal::{Cause, Delay, Proposal, ProposalList, ProposalState, Rival, Vote, VotesNeeded},
         quorum::QuorumWarning,
     },
     control::{
-        report::{Away, BallotReport, OperationReport, Power, ROSTER, Rival},
-        request::{Answer, Failure},
-        states::OperationState,
+        report::{Away, Power},
+        request::Failure,
     },
     governance::{
-        Cast, Governance, Proposal, State,
+        Cast, Governance, Proposal as Open, State,
         ballot::Choice,
         history::Outcome,
-        operation::{Change, Operation, Register},
+        operation::{Change, Operation},
         statement::Statement,
         tally::{self, Tally},
     },
@@ -29,15 +31,7 @@ use crate::{
     limits::{OPERATION_LIFE, POWER_UNITS},
     node::{Node, forks},
     page::{entry::RecordSets, name::Owner},
-    text::{
-        self,
-        change::{
-            diff::{full, strings},
-            summary,
-        },
-    },
-    time::lasted,
-    util::plural::agree,
+    text::change::diff::full,
 };
 
 /// The response to `djdns proposals`: open operations (G10), and with `all` also closed operations.
@@ -45,22 +39,22 @@ use crate::{
 ///
 /// Batches appear as one entry each. A response has at most [`REPORTED_MAX`] operations, starting
 /// after the first `after`. Batches come with the first answer.
-pub fn proposals(api: Api<'_>, page: &Governance, all: bool, after: usize) -> Answer {
+pub fn proposals(api: Api<'_>, page: &Governance, all: bool, after: usize) -> ProposalList {
     let attendance = Attendance::of(api);
     let seats = Seats::of(page, &attendance);
     let (batches, batched) = batch::of(api.node, page, &seats, all);
     let batches = if after == 0 { batches } else { Vec::new() };
-    let concerns = |proposal: &&Proposal| {
+    let concerns = |proposal: &&Open| {
         let state = page.state(proposal);
         matches!(state, State::Open | State::Ratified | State::Passed | State::Waiting)
     };
     let alone = page.proposals().filter(|p| !batched.contains(&p.statement().id()));
     let alone = alone.filter(|proposal| all || !proposal.is_taken_back());
-    let (mut open, lost): (Vec<&Proposal>, Vec<&Proposal>) = alone.partition(concerns);
+    let (mut open, lost): (Vec<&Open>, Vec<&Open>) = alone.partition(concerns);
     open.extend(lost);
     let closed = page.closed().filter(|(id, _)| all && !batched.contains(*id));
     let ended_ids: Vec<&Id> = closed.map(|(id, _)| id).collect();
-    let mut operations: Vec<OperationReport> =
+    let mut operations: Vec<Proposal> =
         open.iter().skip(after).take(REPORTED_MAX).map(|p| operation(page, &seats, p)).collect();
     let remaining = REPORTED_MAX - operations.len();
     let ended_ones = ended_ids.iter().skip(after.saturating_sub(open.len())).take(remaining);
@@ -68,7 +62,7 @@ pub fn proposals(api: Api<'_>, page: &Governance, all: bool, after: usize) -> An
     add_seal_delay(api, page, &seats, &mut operations);
     let more = (open.len() + ended_ids.len()).saturating_sub(after.saturating_add(REPORTED_MAX));
     let page = page.page().name().to_string();
-    Answer::Proposals { page, batches, operations, more, batch: None }
+    ProposalList { page, batches, proposals: operations, more }
 }
 
 /// Operations in one response (choice: a few megabytes), and in the response for a batch that is not
@@ -80,7 +74,7 @@ const REPORTED_OF_BATCH_MAX: usize = 20;
 ///
 /// # Errors
 /// [`Failure`] when none or several match.
-pub fn proposal(api: Api<'_>, page: &Governance, prefix: &str) -> Result<Answer, Failure> {
+pub fn proposal(api: Api<'_>, page: &Governance, prefix: &str) -> Result<ProposalList, Failure> {
     named(api, page, prefix, REPORTED_OF_BATCH_MAX)
 }
 
@@ -88,9 +82,9 @@ pub fn proposal(api: Api<'_>, page: &Governance, prefix: &str) -> Result<Answer,
 ///
 /// # Errors
 /// [`Failure`] when no batch or several match.
-pub fn whole_batch(api: Api<'_>, page: &Governance, prefix: &str) -> Result<Answer, Failure> {
+pub fn whole_batch(api: Api<'_>, page: &Governance, prefix: &str) -> Result<ProposalList, Failure> {
     match named(api, page, prefix, REPORTED_MAX)? {
-        Answer::Proposals { batch: None, .. } => Err(ProposalError::NoBatch {
+        list if list.batches.is_empty() => Err(ProposalError::NoBatch {
             page: page.page().name().clone(),
             prefix: prefix.to_owned(),
         }
@@ -104,7 +98,7 @@ fn named(
     page: &Governance,
     prefix: &str,
     reported_max: usize,
-) -> Result<Answer, Failure> {
+) -> Result<ProposalList, Failure> {
     let node = api.node;
     let found = page.with_prefix(prefix);
     let id = match found.as_slice() {
@@ -128,53 +122,59 @@ fn named(
     let statement = batch::statement(node, page, &id);
     let attendance = Attendance::of(api);
     let seats = Seats::of(page, &attendance);
-    let report = |id: &Id| match page.proposal(id) {
-        Some(proposal) => Some(operation(page, &seats, proposal)),
+    let members =
+        statement.as_ref().and_then(|said| Some((said, &said.as_batch()?.operations[..])));
+    let batches =
+        Vec::from_iter(members.map(|(said, ids)| batch::report(node, page, &seats, said, ids)));
+    let ids = members.map_or(std::slice::from_ref(&id), |(_, ids)| ids);
+    let mut proposals: Vec<Proposal> = ids
+        .iter()
+        .take(reported_max)
+        .filter_map(|id| open_or_ended(node, page, &seats, id))
+        .collect();
+    add_seal_delay(api, page, &seats, &mut proposals);
+    let more = members.map_or(0, |_| ids.len() - proposals.len());
+    Ok(ProposalList { page: page.page().name().to_string(), batches, proposals, more })
+}
+
+pub(super) fn open_or_ended(
+    node: &Node,
+    page: &Governance,
+    seats: &Seats,
+    id: &Id,
+) -> Option<Proposal> {
+    match page.proposal(id) {
+        Some(proposal) => Some(operation(page, seats, proposal)),
         None => ended(node, page, id),
-    };
-    let name = page.page().name().to_string();
-    let Some((statement, ids)) = statement
-        .as_ref()
-        .and_then(|statement| Some((statement, &statement.as_batch()?.operations)))
-    else {
-        let mut operations: Vec<OperationReport> = report(&id).into_iter().collect();
-        add_seal_delay(api, page, &seats, &mut operations);
-        let batches = Vec::new();
-        return Ok(Answer::Proposals { page: name, batches, operations, more: 0, batch: None });
-    };
-    let mut operations: Vec<OperationReport> =
-        ids.iter().take(reported_max).filter_map(report).collect();
-    add_seal_delay(api, page, &seats, &mut operations);
-    let more = ids.len() - operations.len();
-    let batch = Some(batch::report(node, page, &seats, statement, ids));
-    Ok(Answer::Proposals { page: name, batches: Vec::new(), operations, more, batch })
-}
-
-/// The state of an open or closed operation, as one word.
-pub fn state_word(page: &Governance, id: &Id) -> Option<String> {
-    let word = match (page.proposal(id), page.outcome(id)) {
-        (Some(proposal), _) => open_word(proposal, &page.state(proposal)),
-        (None, Some(outcome)) => closed_word(&outcome),
-        (None, None) => return None,
-    };
-    Some(word.to_owned())
-}
-
-/// The state of an operation that has not ended, as one word.
-fn open_word(proposal: &Proposal, state: &State) -> &'static str {
-    match state {
-        State::Open if proposal.is_taken_back() => "withdrawn",
-        state => state.word(),
     }
 }
 
-/// How an operation was closed, as one word.
-fn closed_word(outcome: &Outcome) -> &'static str {
+/// The state of an open or closed operation.
+pub fn state(page: &Governance, id: &Id) -> Option<ProposalState> {
+    let Some(proposal) = page.proposal(id) else { return page.outcome(id).map(closed_state) };
+    Some(open_state(proposal, &page.state(proposal)))
+}
+
+fn open_state(proposal: &Open, state: &State) -> ProposalState {
+    match state {
+        State::Open if proposal.is_taken_back() => ProposalState::Withdrawn,
+        State::Open => ProposalState::Open,
+        State::Ratified => ProposalState::Ratified,
+        State::Passed => ProposalState::Passed,
+        State::Outvoted(_) => ProposalState::Outvoted,
+        State::Defeated => ProposalState::Defeated,
+        State::Waiting => ProposalState::Waiting,
+        State::Displaced(_) => ProposalState::Displaced,
+        State::Faulty(_) => ProposalState::Faulty,
+    }
+}
+
+fn closed_state(outcome: Outcome) -> ProposalState {
     match outcome {
-        Outcome::Sealed(_) => "sealed",
-        Outcome::Superseded { .. } => "superseded",
-        Outcome::Expired(_) => "expired",
-        Outcome::AuthorGone(_) | Outcome::Impossible(_) => "dropped",
+        Outcome::Sealed(_) => ProposalState::Sealed,
+        Outcome::Superseded { .. } => ProposalState::Superseded,
+        Outcome::Expired(_) => ProposalState::Expired,
+        Outcome::AuthorGone(_) | Outcome::Impossible(_) => ProposalState::Dropped,
     }
 }
 
@@ -188,41 +188,36 @@ pub(super) fn add_seal_delay(
     api: Api<'_>,
     page: &Governance,
     seats: &Seats,
-    operations: &mut [OperationReport],
+    operations: &mut [Proposal],
 ) {
     let node = api.node;
     let mut waiting = operations
         .iter_mut()
-        .filter(|operation| is_waiting(operation) && operation.unsealed.is_none())
+        .filter(|operation| operation.state.awaits_seal() && operation.delay.is_none())
         .peekable();
     let Some(first) = waiting.peek() else { return };
     let lag = node.clock_lag(page);
     let now = node.now().saturating_sub(lag);
     let is_due = first.seal_due.is_some_and(|due| due <= now);
-    let why = match seats.are_enough() {
-        false => Some(seats.missing(page)),
-        true => unsealed(node, page).or_else(|| Some(seats.progress(page)?.to_string())).or_else(|| {
-            // A client would compare the due time with the machine's clock (S6).
-            if let Some(due) = first.seal_due.filter(|_| lag > 0 && !is_due) {
-                return api.daemon.map(|_| format!("final in {}", lasted(due - now)));
-            }
-            let why = match seats.own > 0 && node.is_recalling(&page.page().id()) {
-                true => {
-                    "this node has just started, and is recovering its earlier votes from peers before it signs"
-                }
-                false => "final within seconds",
-            };
-            (is_due && api.daemon.is_some()).then(|| why.to_owned())
-        }),
+    let delay = if !seats.are_enough() {
+        Delay::Obstacle(Box::new(seats.obstacle(page)))
+    } else if let Some(message) =
+        unsealed(node, page).or_else(|| Some(seats.progress(page)?.to_string()))
+    {
+        Delay::Sealing(message)
+    } else if api.daemon.is_none() {
+        return;
+    } else if let Some(due) = first.seal_due.filter(|_| lag > 0 && !is_due) {
+        // A client would compare the due time with the machine's clock (S6).
+        Delay::NotDue(due - now)
+    } else if !is_due {
+        return;
+    } else if seats.own > 0 && node.is_recalling(&page.page().id()) {
+        Delay::Recalling
+    } else {
+        Delay::Imminent
     };
-    let Some(why) = why else { return };
-    waiting.for_each(|operation| operation.unsealed = Some(why.clone()));
-}
-
-/// Whether an operation has enough votes and waits for a seal.
-pub fn is_waiting(report: &OperationReport) -> bool {
-    let state = OperationState::parse(&report.state);
-    matches!(state, Some(OperationState::Ratified | OperationState::Passed))
+    waiting.for_each(|operation| operation.delay = Some(delay.clone()));
 }
 
 /// Why this node does not seal a page although it could.
@@ -233,7 +228,7 @@ pub fn unsealed(node: &Node, page: &Governance) -> Option<String> {
 }
 
 /// The report about an open operation.
-pub fn operation(page: &Governance, seats: &Seats, proposal: &Proposal) -> OperationReport {
+pub fn operation(page: &Governance, seats: &Seats, proposal: &Open) -> Proposal {
     let state = page.state(proposal);
     let Awaited { named, more } = match state {
         State::Open if !proposal.is_taken_back() => awaited(page, proposal),
@@ -244,60 +239,61 @@ pub fn operation(page: &Governance, seats: &Seats, proposal: &Proposal) -> Opera
     let due = page.page().head().time.saturating_add(interval);
     let ballot = |(voter, cast): (&PublicKey, &Cast)| {
         let absorbed = page.absorbed(proposal, voter);
-        BallotReport {
-            voter: voter.to_string(),
-            choice: word(cast.choice).to_owned(),
+        Vote {
+            voter: *voter,
+            choice: cast.choice,
             power: Power(absorbed.map_or(0, |absorbed| absorbed.own.into())),
             lent: Power(absorbed.map_or(0, |absorbed| absorbed.lent.into())),
             reason: cast.ballot.as_ballot().map_or("", |ballot| &ballot.reason).to_owned(),
         }
     };
     let expires = proposal.base_time() + OPERATION_LIFE.as_secs();
-    let counts = proposal.cast().filter(|(_, cast)| cast.choice != Choice::Withdraw);
-    let outline = outline(page, proposal.statement(), proposal.operation(), proposal.tally());
-    OperationReport {
-        excludes: rivals_of(page, proposal, &state),
-        state: open_word(proposal, &state).to_owned(),
+    let (state_now, cause) = (open_state(proposal, &state), cause(page, seats, proposal, &state));
+    let awaits_nodes = waits_for_a_seal && page.awaits_nodes(proposal);
+    Proposal {
+        rivals: rivals_of(page, proposal, &state),
         votes_needed: least_votes(page, proposal),
-        reason: reason(page, seats, proposal, &state),
-        expires: Some(expires),
-        seconds_left: Some(expires.saturating_sub(page.page().head().time)),
+        expires_at: Some(expires),
+        expires_in: Some(Duration::from_secs(expires.saturating_sub(page.page().head().time))),
         awaited_away: named.iter().filter_map(|key| away(page, key)).collect(),
-        awaited: named.iter().map(ToString::to_string).collect(),
+        awaited: named,
         awaited_more: more,
-        seal_due: (waits_for_a_seal && seats.has_quorum_online && !page.awaits_nodes(proposal))
-            .then_some(due),
-        unsealed: (waits_for_a_seal && page.awaits_nodes(proposal))
-            .then(|| text::error::proposal::AWAITS_NODES.to_owned()),
-        warning: quorum_warning(page, seats, proposal)
-            .map_or_else(String::new, |warning| text::quorum::warning(&warning).to_string()),
-        ballots: counts.map(ballot).collect(),
-        ..outline
+        seal_due: (waits_for_a_seal && seats.has_quorum_online && !awaits_nodes).then_some(due),
+        delay: awaits_nodes.then_some(Delay::Unhosted),
+        quorum_warning: quorum_warning(page, seats, proposal),
+        votes: votes(proposal).map(ballot).collect(),
+        ..outline(
+            page,
+            proposal.statement(),
+            proposal.operation(),
+            proposal.tally(),
+            state_now,
+            cause,
+        )
     }
 }
 
 /// How an operation that can still take effect would make seals harder.
-pub(super) fn quorum_warning(
-    page: &Governance,
-    seats: &Seats,
-    proposal: &Proposal,
-) -> Option<QuorumWarning> {
+fn quorum_warning(page: &Governance, seats: &Seats, proposal: &Open) -> Option<QuorumWarning> {
     let Change::SetRoster(set) = &proposal.operation().change else { return None };
     let is_pending = matches!(page.state(proposal), State::Open | State::Passed | State::Waiting);
     is_pending.then(|| seats.quorum_warning(page, &set.change)).flatten()
 }
 
 /// The report about a closed operation, with its last tally.
-pub fn ended(node: &Node, page: &Governance, id: &Id) -> Option<OperationReport> {
+pub fn ended(node: &Node, page: &Governance, id: &Id) -> Option<Proposal> {
     let ended = page.ended(id)?;
     let statement = read_statement(node, id)?;
     let operation = statement.as_operation()?;
-    let height = Some(ended.outcome.height());
-    let state = closed_word(&ended.outcome);
     let tally = ended.tally.unwrap_or(Tally::empty(page.page().roster()));
-    let outline = outline(page, &statement, operation, tally);
-    let reason = ended.outcome.to_string();
-    Some(OperationReport { state: state.to_owned(), reason, height, ..outline })
+    Some(outline(
+        page,
+        &statement,
+        operation,
+        tally,
+        closed_state(ended.outcome),
+        Cause::Ended(ended.outcome),
+    ))
 }
 
 /// The part of the report that open and closed operations share.
@@ -306,28 +302,42 @@ fn outline(
     statement: &Statement,
     operation: &Operation,
     tally: Tally,
-) -> OperationReport {
-    let change = &operation.change;
-    let parameters = page.page().parameters();
-    OperationReport {
-        id: statement.id().to_string(),
-        track: change.track() as u8,
-        author: statement.author().to_string(),
-        owner: match change.register() {
-            Register::Entry(owner) => owner.to_string(),
-            Register::Roster => ROSTER.to_owned(),
-        },
-        change: summary_in(page, operation),
-        diff: diff(page, statement.id(), operation)
-            .map_or_else(Vec::new, |diff| strings(full(&diff))),
-        approve: Power(tally.approve),
-        reject: Power(tally.reject),
-        abstain: Power(tally.abstain()),
+    state: ProposalState,
+    cause: Cause,
+) -> Proposal {
+    let (track, parameters) = (operation.change.track(), page.page().parameters());
+    Proposal {
+        id: statement.id(),
+        track: track as u8,
+        author: statement.author(),
+        subject: subject(page, operation),
+        lines: diff(page, statement.id(), operation).map_or_else(Vec::new, |diff| full(&diff)),
+        state,
+        cause,
+        approving: Power(tally.approve),
+        rejecting: Power(tally.reject),
+        abstaining: Power(tally.abstain()),
         total: Power(tally.total),
-        needed: Power(tally.needed(change.track(), parameters)),
-        voters: tally.approvers,
-        voters_needed: tally::voters_needed(parameters, page.page().roster().len()),
-        ..OperationReport::default()
+        required: Power(tally.needed(track, parameters)),
+        approvers: tally.approvers,
+        approvers_needed: tally::voters_needed(parameters, page.page().roster().len()),
+        votes_needed: None,
+        votes: Vec::new(),
+        rivals: Vec::new(),
+        expires_at: None,
+        expires_in: None,
+        awaited: Vec::new(),
+        awaited_more: 0,
+        awaited_away: Vec::new(),
+        seal_due: None,
+        delay: None,
+        quorum_warning: None,
+        name: None,
+        summary: String::new(),
+        diff: Vec::new(),
+        reason: String::new(),
+        conflicts: Vec::new(),
+        warning: None,
     }
 }
 
@@ -337,20 +347,20 @@ const RIVALS_MAX: usize = 3;
 const RIVALS_SOUGHT_MAX: usize = 100;
 
 /// The operations that an operation competes with.
-fn rivals_of(page: &Governance, proposal: &Proposal, state: &State) -> Vec<Rival> {
+fn rivals_of(page: &Governance, proposal: &Open, state: &State) -> Vec<Rival> {
     if !matches!(state, State::Open | State::Ratified | State::Passed) {
         return Vec::new();
     }
-    let may_count = |other: &&Proposal| {
+    let may_count = |other: &&Open| {
         let state = page.state(other);
         matches!(state, State::Open | State::Ratified | State::Passed | State::Outvoted(_))
             && !other.is_taken_back()
             && !page.has_failed_parent(other)
     };
-    let rival = |other: &Proposal| Rival {
-        id: other.statement().id().to_string(),
-        author: other.statement().author().to_string(),
-        change: summary_in(page, other.operation()),
+    let rival = |other: &Open| Rival {
+        id: other.statement().id(),
+        author: other.statement().author(),
+        subject: subject(page, other.operation()),
     };
     let rivals = page.rivals(proposal).take(RIVALS_SOUGHT_MAX).filter(may_count);
     rivals.take(RIVALS_MAX).map(rival).collect()
@@ -366,7 +376,7 @@ struct Awaited {
     more: usize,
 }
 
-fn awaited(page: &Governance, proposal: &Proposal) -> Awaited {
+fn awaited(page: &Governance, proposal: &Open) -> Awaited {
     let Some(silent) = missing_voters(page, proposal) else {
         let spoken = votes(proposal).count();
         return Awaited { named: Vec::new(), more: page.page().roster().len() - spoken };
@@ -376,7 +386,7 @@ fn awaited(page: &Governance, proposal: &Proposal) -> Awaited {
 }
 
 /// Participants that have not voted, the strongest first. `None` if the page has too many to list.
-fn missing_voters(page: &Governance, proposal: &Proposal) -> Option<Vec<(PublicKey, u32)>> {
+fn missing_voters(page: &Governance, proposal: &Open) -> Option<Vec<(PublicKey, u32)>> {
     let roster = page.page().roster();
     if roster.len() > AWAITED_NAMED_MAX {
         return None;
@@ -388,7 +398,7 @@ fn missing_voters(page: &Governance, proposal: &Proposal) -> Option<Vec<(PublicK
     Some(silent)
 }
 
-fn votes(proposal: &Proposal) -> impl Iterator<Item = (&PublicKey, &Cast)> {
+fn votes(proposal: &Open) -> impl Iterator<Item = (&PublicKey, &Cast)> {
     proposal.cast().filter(|(_, cast)| cast.choice != Choice::Withdraw)
 }
 
@@ -404,102 +414,25 @@ fn away(page: &Governance, key: &PublicKey) -> Option<Away> {
 /// The largest page whose missing voters are listed by name (choice: a longer list is not read).
 const AWAITED_NAMED_MAX: usize = 200;
 
-/// A choice, as it is typed and shown.
-pub fn word(choice: Choice) -> &'static str {
-    match choice {
-        Choice::Approve => "approve",
-        Choice::Reject => "reject",
-        Choice::Withdraw => "withdraw",
-    }
-}
-
-/// Why an operation has its state, as a sentence.
-fn reason(page: &Governance, seats: &Seats, proposal: &Proposal, state: &State) -> String {
-    let is_sealable = seats.are_enough();
+fn cause(page: &Governance, seats: &Seats, proposal: &Open, state: &State) -> Cause {
+    let shortfall = seats.shortfall;
     match state {
-        State::Open if proposal.is_taken_back() => {
-            "its author withdrew it. It reopens as soon as a participant approves it".to_owned()
+        State::Open if proposal.is_taken_back() => Cause::Withdrawn,
+        State::Open => Cause::NeedsVotes(votes_needed(page, proposal)),
+        State::Ratified => Cause::Ratified { undone_by: undone::by(page, proposal), shortfall },
+        State::Passed => Cause::Passed { shortfall },
+        State::Outvoted(by) => {
+            let rival = page.proposal(by).map_or(0, |other| other.tally().approve);
+            Cause::Outvoted { by: *by, is_tie: rival <= proposal.tally().approve }
         }
-        State::Open => missing(page, proposal),
-        State::Ratified => {
-            let end = match is_sealable {
-                true => "final yet".to_owned(),
-                false => format!("final until {}", seats.condition),
-            };
-            match undone::by(page, proposal) {
-                None => format!("served, not {end}"),
-                Some(by) => format!("{} is served in its place; neither is {end}", by.short()),
-            }
-        }
-        State::Passed if is_sealable => "accepted, takes effect when it is final".to_owned(),
-        State::Passed => format!("accepted, does not take effect until {}", seats.condition),
-        State::Outvoted(other) => outvoted(page, proposal, other),
-        State::Defeated => "it can no longer get enough approval".to_owned(),
-        State::Waiting => {
-            "this proposal builds on an earlier change that has not arrived here yet".to_owned()
-        }
-        State::Displaced(other) => {
-            format!("its author replaced it with {}", other.short())
-        }
-        State::Faulty(fault) => fault.to_string(),
+        State::Defeated => Cause::Defeated,
+        State::Waiting => Cause::Waiting,
+        State::Displaced(by) => Cause::Displaced(*by),
+        State::Faulty(fault) => Cause::Faulty(fault.to_string()),
     }
 }
 
-fn outvoted(page: &Governance, proposal: &Proposal, other: &Id) -> String {
-    let rival = page.proposal(other).map_or(0, |other| other.tally().approve);
-    let why = match rival > proposal.tally().approve {
-        true => "has more power",
-        false => "has as much power and the smaller id",
-    };
-    format!(
-        "{} changes the same name and {why}. Propose this change again to apply it on top of that change",
-        other.short()
-    )
-}
-
-/// The votes that an open operation still needs, in a sentence.
-fn missing(page: &Governance, proposal: &Proposal) -> String {
-    let votes = |n: usize| format!("{n} more {} needed", agree(n, "vote is", "votes are"));
-    match votes_needed(page, proposal) {
-        VotesNeeded::Any(n) => votes(n),
-        VotesNeeded::Strongest(n) => format!("at least {}", votes(n)),
-        VotesNeeded::Unknown => "more votes are needed".to_owned(),
-        VotesNeeded::Lent => {
-            "more votes are needed; how many depends on who votes, since some votes are lent"
-                .to_owned()
-        }
-        VotesNeeded::Rejected => {
-            "too few votes remain; a participant who rejected it must approve it instead".to_owned()
-        }
-    }
-}
-
-/// The further votes that an open operation needs to be ratified or passed (G8).
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum VotesNeeded {
-    /// This many suffice, whichever participants vote.
-    Any(usize),
-    /// This many suffice if the participants with the most power vote.
-    Strongest(usize),
-    /// The participants are too many to look at each.
-    Unknown,
-    /// A silent participant is away. A ballot then also moves power that others lent.
-    Lent,
-    /// Too many participants have rejected: the remaining votes are not enough.
-    Rejected,
-}
-
-impl VotesNeeded {
-    /// The least number of votes that suffices.
-    fn least(self) -> Option<usize> {
-        match self {
-            VotesNeeded::Any(n) | VotesNeeded::Strongest(n) => Some(n),
-            _ => None,
-        }
-    }
-}
-
-fn votes_needed(page: &Governance, proposal: &Proposal) -> VotesNeeded {
+fn votes_needed(page: &Governance, proposal: &Open) -> VotesNeeded {
     let Some(silent) = missing_voters(page, proposal) else { return VotesNeeded::Unknown };
     if silent.iter().any(|(key, _)| page.is_away(key)) {
         return VotesNeeded::Lent;
@@ -529,15 +462,20 @@ fn fewest(powers: &[u32], tally: Tally, suffices: impl Fn(&Tally) -> bool) -> Vo
 }
 
 /// The least number of further votes for an open operation, if it is known.
-pub(super) fn least_votes(page: &Governance, proposal: &Proposal) -> Option<usize> {
+pub(super) fn least_votes(page: &Governance, proposal: &Open) -> Option<usize> {
     let is_open = matches!(page.state(proposal), State::Open) && !proposal.is_taken_back();
-    is_open.then(|| votes_needed(page, proposal).least()).flatten()
+    match is_open.then(|| votes_needed(page, proposal))? {
+        VotesNeeded::Any(n) | VotesNeeded::Strongest(n) => Some(n),
+        _ => None,
+    }
 }
 
-/// The operation in one line, with the record types that it changes.
-pub(crate) fn summary_in(page: &Governance, operation: &Operation) -> String {
-    let Change::SetEntry(set) = &operation.change else { return summary::operation(operation) };
-    summary::of_sets(&set.owner, Some(&at_version(page, &set.owner, set.parent)), &set.sets)
+/// What an operation changes, with the record types.
+pub(crate) fn subject(page: &Governance, operation: &Operation) -> Subject {
+    let Change::SetEntry(set) = &operation.change else {
+        return Subject::of(&operation.change, None);
+    };
+    Subject::of(&operation.change, Some(&at_version(page, &set.owner, set.parent)))
 }
 
 /// The records that an operation removes, adds and keeps. `None` for an operation on track 2.
@@ -546,7 +484,7 @@ pub(super) fn diff(page: &Governance, id: Id, operation: &Operation) -> Option<D
     let before = Some(at_version(page, &set.owner, set.parent));
     let after = RecordSets::admit(set.sets.clone(), &set.owner, page.page().name());
     let entry = EntryChange { owner: set.owner.clone(), before, after: after.unwrap_or_default() };
-    let grant = page.proposal(&id).and_then(Proposal::sets).and_then(|_| grant(page, &entry));
+    let grant = page.proposal(&id).and_then(Open::sets).and_then(|_| grant(page, &entry));
     Some(Diff { id, entry, lists_unchanged: true, grant, site: None })
 }
 
@@ -566,7 +504,7 @@ pub fn at_version(page: &Governance, owner: &Owner, version: Id) -> RecordSets {
     if version == page.page().version(owner) {
         return page.page().entry(owner).map(|entry| entry.sets).unwrap_or_default();
     }
-    page.proposal(&version).and_then(Proposal::sets).cloned().unwrap_or_default()
+    page.proposal(&version).and_then(Open::sets).cloned().unwrap_or_default()
 }
 
 #[cfg(test)]

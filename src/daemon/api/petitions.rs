@@ -2,7 +2,7 @@
 //!
 //! A petition is in the inbox of a host or the outbox of a sender.
 
-use std::cmp::Reverse;
+use std::{cmp::Reverse, time::Duration};
 
 use super::{
     Api, batch, operations, petition_changes,
@@ -10,13 +10,14 @@ use super::{
     removed, superseded, survey,
 };
 use crate::{
-    api::error::proposal::ProposalError,
-    control::{
-        report::{HostWord, InboxPage, InboxReport, PetitionReport, SENT},
-        request::{Answer, Failure},
-        states::PetitionState,
+    api::{
+        change::{EntryChange, Subject},
+        error::proposal::ProposalError,
+        inbox::{Inbox, PageInbox},
+        petition::{HostResponse, Origin, Petition as Reported, PetitionList, PetitionState, Wish},
+        proposal::ProposalState,
     },
-    daemon::attached,
+    control::{proposals::ProposalAnswer, request::Failure},
     governance::{
         Governance, Proposal, State,
         history::Outcome,
@@ -38,27 +39,24 @@ use crate::{
             inbox, outbox, requested,
         },
     },
-    page::entry::Rdata,
+    page::{entry::Rdata, record::RecordType},
     sync::{
         message::PetitionAnswer,
         outbox::{Sent, SentFate},
     },
-    text::change::{
-        diff::{full, strings},
-        summary,
-    },
+    text::change::diff::full,
 };
+
+#[doc(hidden)]
+pub use crate::compat::paths::petitions::*;
 
 /// Accepts a petition made on this machine. It waits here if this node hosts the page or none does, and is sent to all others
 /// that do, now or later.
-///
-/// # Errors
-/// [`Failure`]. Nothing is stored then.
-pub fn ask(node: &Node, petition: &Rdata, now: u64) -> Result<Answer, Failure> {
+pub(crate) fn submit(node: &Node, petition: &Rdata, now: u64) -> Result<ProposalAnswer, Failure> {
     let (page, petition) = inbox::judged(node, &petition.0)?;
     node.note_used(&petition.page());
     if is_elsewhere(node, &page) {
-        return keep(node, &page, &petition, now);
+        return send(node, &page, &petition, now);
     }
     let row = inbox::put(node, &petition, now)?;
     // A host may have been named meanwhile, and the inbox searched before this petition was in it.
@@ -73,30 +71,24 @@ pub fn ask(node: &Node, petition: &Rdata, now: u64) -> Result<Answer, Failure> {
 }
 
 /// Puts a petition into the outbox, for the hosts of its page.
-///
-/// # Errors
-/// [`Failure`]. Nothing is stored then.
-pub fn keep(
+pub(crate) fn send(
     node: &Node,
     page: &Governance,
     petition: &Petition,
     now: u64,
-) -> Result<Answer, Failure> {
+) -> Result<ProposalAnswer, Failure> {
     Ok(answer_of_sent(page, &outbox::put(node, petition, now)?, now))
 }
 
 /// The petition whose id starts with `prefix`, on any page.
-///
-/// # Errors
-/// [`Failure`] when none or several match.
-pub fn one(node: &Node, prefix: &str, now: u64) -> Result<Answer, Failure> {
+pub(crate) fn find(node: &Node, prefix: &str, now: u64) -> Result<ProposalAnswer, Failure> {
     let mut found = Vec::new();
     for page in node.pages() {
         let rows = inbox::with_prefix(node, &page.page().id(), prefix)?;
         for row in &rows {
             found.push(answer(node, &page, row, now)?);
         }
-        found.extend(with_prefix(node, &page, prefix, now)?);
+        found.extend(find_sent(node, &page, prefix, now)?);
     }
     match (found.len(), found.pop()) {
         (1, Some(only)) => Ok(only),
@@ -111,23 +103,20 @@ pub fn one(node: &Node, prefix: &str, now: u64) -> Result<Answer, Failure> {
     }
 }
 
-fn id_of(answer: &Answer) -> Option<String> {
+fn id_of(answer: &ProposalAnswer) -> Option<String> {
     match answer {
-        Answer::Petition { petition, .. } => Some(petition.id.clone()),
+        ProposalAnswer::Petition(petition, _) => Some(petition.id.to_string()),
         _ => None,
     }
 }
 
 /// The sent petitions to a page whose ids start with `prefix`, except petitions in the local inbox.
-///
-/// # Errors
-/// [`Failure`] when an outbox cannot be read.
-pub fn with_prefix(
+pub(crate) fn find_sent(
     node: &Node,
     page: &Governance,
     prefix: &str,
     now: u64,
-) -> Result<Vec<Answer>, Failure> {
+) -> Result<Vec<ProposalAnswer>, Failure> {
     let rows = sent_only(node, outbox::hurried(node, &page.page().id(), prefix)?)?;
     Ok(rows.iter().map(|row| answer_of_sent(page, row, now)).collect())
 }
@@ -140,50 +129,43 @@ fn sent_only(node: &Node, rows: Vec<Sent>) -> Result<Vec<Sent>, Failure> {
 }
 
 /// The petitions to a page in order of arrival, then those sent from here to its hosts.
-///
-/// # Errors
-/// [`Failure`] when the inbox cannot be read.
-pub fn of(node: &Node, page: &Governance, all: bool, now: u64) -> Result<Answer, Failure> {
-    let mut petitions = petitions(node, page, all, now)?;
-    petitions.extend(sent(node, page, all, now)?);
-    Ok(Answer::Petitions { page: page.page().name().to_string(), petitions })
-}
-
-/// The sent petitions to a page, except petitions in the local inbox: undecided only, or `all`.
-///
-/// # Errors
-/// [`Failure`] when an outbox cannot be read.
-pub fn sent(
+pub(crate) fn list(
     node: &Node,
     page: &Governance,
     all: bool,
     now: u64,
-) -> Result<Vec<PetitionReport>, Failure> {
+) -> Result<PetitionList, Failure> {
+    let mut petitions = petitions(node, page, all, now)?;
+    petitions.extend(list_sent(node, page, all, now)?);
+    Ok(PetitionList { page: page.page().name().to_string(), petitions })
+}
+
+/// The sent petitions to a page, except petitions in the local inbox: undecided only, or `all`.
+pub(crate) fn list_sent(
+    node: &Node,
+    page: &Governance,
+    all: bool,
+    now: u64,
+) -> Result<Vec<Reported>, Failure> {
     let mut rows = sent_only(node, outbox::rows(node, &page.page().id(), all, now)?)?;
     rows.retain(|row| all || !inbox::has_joined(page, &row.petition));
     Ok(rows.iter().map(|row| report_of_sent(page, row, now)).collect())
 }
 
 /// The petitions made on this machine, to any page, newest first.
-///
-/// # Errors
-/// [`Failure`] when an inbox cannot be read.
-pub fn own(node: &Node, now: u64) -> Result<Answer, Failure> {
+pub(crate) fn list_own(node: &Node, now: u64) -> Result<PetitionList, Failure> {
     let mut own = Vec::new();
     for page in survey::in_order(node) {
-        let local = |one: &PetitionReport| one.source == Source::Local.to_string();
+        let local = |one: &Reported| one.origin == Origin::Local;
         own.extend(petitions(node, &page, true, now)?.into_iter().filter(local));
-        own.extend(sent(node, &page, true, now)?);
+        own.extend(list_sent(node, &page, true, now)?);
     }
-    own.sort_by_key(|petition| (Reverse(petition.received), petition.id.clone()));
-    Ok(Answer::Petitions { page: String::new(), petitions: own })
+    own.sort_by_key(|petition| (Reverse(petition.received), petition.id));
+    Ok(PetitionList { page: String::new(), petitions: own })
 }
 
 /// Records a participant's refusal of a petition.
-///
-/// # Errors
-/// [`Failure`]. Nothing is changed then.
-pub fn refuse(node: &Node, refusal: &Rdata, now: u64) -> Result<Answer, Failure> {
+pub(crate) fn decline(node: &Node, refusal: &Rdata, now: u64) -> Result<ProposalAnswer, Failure> {
     let (page, row) = inbox::decline(node, &refusal.0, now)?;
     answer(node, &page, &row, now)
 }
@@ -193,7 +175,7 @@ impl Api<'_> {
     ///
     /// # Errors
     /// [`Failure`] when the key is invalid, or an inbox cannot be read.
-    pub(crate) fn awaiting(self, key: RawKey, now: u64) -> Result<Answer, Failure> {
+    pub(crate) fn awaiting(self, key: RawKey, now: u64) -> Result<Inbox, Failure> {
         let node = self.node;
         let key = PublicKey::admit(key).map_err(Failure::refused)?;
         let (mut pages, mut unsealed, mut unhosted, mut gone) =
@@ -214,37 +196,28 @@ impl Api<'_> {
             let open: Vec<&Proposal> =
                 alone.filter(|proposal| awaits(&page, proposal, &key)).collect();
             let listed = open.iter().take(INBOX_OPERATIONS_MAX);
-            let missing = survey::unsealed_page(&page, &attendance);
+            let missing = survey::obstacle(&page, &attendance);
             let is_sealed = missing.is_none() && page.seating().power() > 0;
             unsealed.extend(missing.filter(|_| page.speaker(&key).is_none()));
             let waits_for_host = is_sealed && page.presence(&key).is_none();
             unhosted.extend(waits_for_host.then(|| node.name_selector(page.page())));
-            let awaiting = InboxPage {
-                page: page.page().name().to_string(),
-                page_id: page.page().id().to_string(),
-                selector: Some(node.name_selector(page.page())),
+            let awaiting = PageInbox {
+                page: node.name_selector(page.page()),
+                page_id: page.page().id(),
+                name: page.page().name().clone(),
                 batches,
-                operations: listed
+                proposals: listed
                     .map(|proposal| operations::operation(&page, &seats, proposal))
                     .collect(),
-                more_operations: open.len().saturating_sub(INBOX_OPERATIONS_MAX),
+                more: open.len().saturating_sub(INBOX_OPERATIONS_MAX),
                 petitions: petitions(node, &page, false, now)?,
                 superseded: superseded::of(node, &page, &key, now),
             };
-            let InboxPage { batches, operations, petitions, superseded, .. } = &awaiting;
-            let is_nothing = batches.is_empty() && operations.is_empty() && petitions.is_empty();
-            if !is_nothing || !superseded.is_empty() {
+            if awaiting.ids().next().is_some() || !awaiting.superseded.is_empty() {
                 pages.push(awaiting);
             }
         }
-        Ok(Answer::Inbox(InboxReport {
-            key: key.to_string(),
-            pages,
-            unsealed,
-            unhosted,
-            removed: gone,
-            offered: Vec::new(),
-        }))
+        Ok(Inbox { key, pages, obstacles: unsealed, unhosted, removed: gone, offered: Vec::new() })
     }
 }
 
@@ -263,131 +236,108 @@ pub(super) fn petitions(
     page: &Governance,
     all: bool,
     now: u64,
-) -> Result<Vec<PetitionReport>, Failure> {
+) -> Result<Vec<Reported>, Failure> {
     let mut rows = inbox::rows(node, &page.page().id(), all, now)?;
     rows.retain(|row| all || !inbox::is_answered(node, page, row));
     let reports = rows.iter().map(|row| row_report(node, page, row, now));
-    let mut reports = reports.collect::<Result<Vec<PetitionReport>, Failure>>()?;
+    let mut reports = reports.collect::<Result<Vec<Reported>, Failure>>()?;
     // Another host may have told of a decision.
-    reports.retain(|report| all || report.state == Fate::Waiting.word());
+    reports.retain(|report| all || report.state == PetitionState::Waiting);
     Ok(reports)
 }
 
-fn answer(node: &Node, page: &Governance, row: &Row, now: u64) -> Result<Answer, Failure> {
+fn answer(node: &Node, page: &Governance, row: &Row, now: u64) -> Result<ProposalAnswer, Failure> {
     let signed = Rdata(row.petition.bytes().into());
-    Ok(Answer::Petition { petition: row_report(node, page, row, now)?, signed })
+    Ok(ProposalAnswer::Petition(Box::new(row_report(node, page, row, now)?), signed))
 }
 
-fn answer_of_sent(page: &Governance, row: &Sent, now: u64) -> Answer {
+fn answer_of_sent(page: &Governance, row: &Sent, now: u64) -> ProposalAnswer {
     let signed = Rdata(row.petition.bytes().into());
-    Answer::Petition { petition: report_of_sent(page, row, now), signed }
+    ProposalAnswer::Petition(Box::new(report_of_sent(page, row, now)), signed)
 }
 
 /// Reports a petition in an inbox. One that was made here may have been decided at another host of the page.
-fn row_report(
-    node: &Node,
-    page: &Governance,
-    row: &Row,
-    now: u64,
-) -> Result<PetitionReport, Failure> {
-    let sent = match row.source {
-        Source::Local => outbox::row(node, &row.petition.page(), &row.petition.id())?,
-        Source::Address(_) => None,
+fn row_report(node: &Node, page: &Governance, row: &Row, now: u64) -> Result<Reported, Failure> {
+    let (origin, sent) = match row.source {
+        Source::Local => {
+            (Origin::Local, outbox::row(node, &row.petition.page(), &row.petition.id())?)
+        }
+        Source::Address(address) => (Origin::Peer(address), None),
     };
     let fate = outbox::fate(row, sent.as_ref(), now);
-    let (operation, refusal) = match &fate {
-        Fate::TakenUp(operation) => (Some(*operation), None),
-        Fate::Refused(refusal) => (None, Some(refusal)),
-        Fate::Waiting | Fate::Expired => (None, None),
+    let (state, operation, refusal) = match &fate {
+        Fate::Waiting => (PetitionState::Waiting, None, None),
+        Fate::TakenUp(operation) => (PetitionState::TakenUp, Some(*operation), None),
+        Fate::Refused(refusal) => (PetitionState::Refused, None, Some(refusal)),
+        Fate::Expired => (PetitionState::Expired, None, None),
     };
-    let status = PetitionStatus {
-        source: row.source.to_string(),
-        state: fate.word(),
-        received: row.received,
-        operation,
-        refusal,
-        expires: row.expires(),
-        hosts: sent.iter().flat_map(words_of).collect(),
-    };
+    let (received, expires) = (row.received, row.expires());
+    let responses = sent.iter().flat_map(responses).collect();
+    let progress = Progress { origin, state, received, operation, refusal, expires, responses };
     let edit = requested::edit(node, page, row);
-    let mut report = report_with_edit(page, &row.petition, edit.as_ref(), status, now);
+    let mut report = with_progress(page, &row.petition, edit.as_ref(), progress, now);
     let is_undecided =
         inbox::proposed(page, &row.petition).is_none() && !inbox::has_joined(page, &row.petition);
     // A rejected proposal ends as superseded or expired, which would offer the request again.
     if let Some(rejected) =
         is_undecided.then(|| decided::rejection(node, page, &row.petition)).flatten()
     {
-        report.state = PetitionState::TakenUp.into();
-        report.operation = Some(rejected.to_string());
-        report.operation_state = Some(State::Defeated.word().to_owned());
+        report.state = PetitionState::TakenUp;
+        (report.proposal, report.proposal_state) = (Some(rejected), Some(ProposalState::Defeated));
     }
     Ok(report)
 }
 
-fn words_of(sent: &Sent) -> impl Iterator<Item = HostWord> {
-    sent.words().map(|(host, word)| said(host, word.at, &word.answer))
-}
-
-fn report_of_sent(page: &Governance, row: &Sent, now: u64) -> PetitionReport {
+fn report_of_sent(page: &Governance, row: &Sent, now: u64) -> Reported {
     let fate = row.fate(now);
-    let (operation, refusal) = match &fate {
-        SentFate::TakenUp(operation) => (Some(*operation), None),
-        SentFate::Refused(refusal) => (None, Some(refusal)),
-        _ => (None, None),
+    let (state, operation, refusal) = match &fate {
+        SentFate::OnItsWay => (PetitionState::OnItsWay, None, None),
+        SentFate::NotTaken(_) => (PetitionState::NotTaken, None, None),
+        SentFate::Waiting => (PetitionState::Waiting, None, None),
+        SentFate::TakenUp(operation) => (PetitionState::TakenUp, Some(*operation), None),
+        SentFate::Refused(refusal) => (PetitionState::Refused, None, Some(refusal)),
+        SentFate::Expired => (PetitionState::Expired, None, None),
     };
-    let status = PetitionStatus {
-        source: SENT.to_owned(),
-        state: fate.word(),
-        received: row.kept,
-        operation,
-        refusal,
-        expires: row.expires(),
-        hosts: words_of(row).collect(),
-    };
-    petition_report(page, &row.petition, status, now)
+    let (received, expires, responses) = (row.kept, row.expires(), responses(row).collect());
+    let progress =
+        Progress { origin: Origin::Sent, state, received, operation, refusal, expires, responses };
+    with_progress(page, &row.petition, Edit::read(row.petition.asking()).1.as_ref(), progress, now)
 }
 
-fn said(host: &PublicKey, at: u64, answer: &PetitionAnswer) -> HostWord {
-    let (said, words) = match answer {
-        PetitionAnswer::Waiting(_) => ("waiting", ""),
-        PetitionAnswer::TakenUp(_) => ("taken up", ""),
-        PetitionAnswer::Refused(_) => ("refused", ""),
-        PetitionAnswer::Expired(_) => ("expired", ""),
-        PetitionAnswer::Unknown(_) => ("unknown", ""),
-        PetitionAnswer::NotTaken(why) => ("not taken", why.as_str()),
-    };
-    HostWord { host: host.to_string(), said: said.to_owned(), at, words: words.to_owned() }
+fn responses(sent: &Sent) -> impl Iterator<Item = HostResponse> {
+    sent.words().map(|(host, word)| {
+        let (state, reason) = match &word.answer {
+            PetitionAnswer::Waiting(_) => (PetitionState::Waiting, ""),
+            PetitionAnswer::TakenUp(_) => (PetitionState::TakenUp, ""),
+            PetitionAnswer::Refused(_) => (PetitionState::Refused, ""),
+            PetitionAnswer::Expired(_) => (PetitionState::Expired, ""),
+            PetitionAnswer::Unknown(_) => (PetitionState::Unknown, ""),
+            PetitionAnswer::NotTaken(why) => (PetitionState::NotTaken, why.as_str()),
+        };
+        HostResponse { host: *host, state, at: word.at, reason: reason.to_owned() }
+    })
 }
 
-/// The state of a petition in an inbox or outbox.
-pub struct PetitionStatus<'a> {
-    pub source: String,
-    pub state: &'static str,
+/// How far a petition is, according to an inbox or an outbox.
+pub(crate) struct Progress<'a> {
+    pub origin: Origin,
+    pub state: PetitionState,
     pub received: u64,
     pub operation: Option<Id>,
     pub refusal: Option<&'a Refusal>,
     pub expires: u64,
-    pub hosts: Vec<HostWord>,
+    pub responses: Vec<HostResponse>,
 }
 
-/// The report about a petition.
-pub fn petition_report(
-    page: &Governance,
-    petition: &Petition,
-    status: PetitionStatus<'_>,
-    now: u64,
-) -> PetitionReport {
-    report_with_edit(page, petition, Edit::read(petition.asking()).1.as_ref(), status, now)
-}
-
-fn report_with_edit(
+/// Reports a petition. What the page shows takes precedence over `status`.
+pub(crate) fn with_progress(
     page: &Governance,
     petition: &Petition,
     edit: Option<&Edit>,
-    status: PetitionStatus<'_>,
+    status: Progress<'_>,
     now: u64,
-) -> PetitionReport {
-    let (asking, PetitionStatus { refusal, .. }) = (petition.asking(), &status);
+) -> Reported {
+    let (asking, refusal) = (petition.asking(), status.refusal);
     // Another participant may have proposed it, also on another node.
     let proposed = inbox::proposed(page, petition);
     // After a failed proposal, a second proposal may have admitted the author.
@@ -397,42 +347,44 @@ fn report_with_edit(
     };
     let operation = proposed.or(status.operation.filter(is_current));
     let joins_as = inbox::applicant_name(page, petition);
-    let (change, diff, words) = match &joins_as {
-        Some(_) if petition.lost_key().is_some() => {
-            ("replace a lost key".to_owned(), Vec::new(), "")
-        }
-        Some(name) if name.is_empty() => ("join".to_owned(), Vec::new(), ""),
-        Some(name) => (format!("join as {name}"), Vec::new(), ""),
+    let (wish, lines, link, message) = match &joins_as {
+        Some(_) if petition.lost_key().is_some() => (Wish::ReplaceKey, Vec::new(), None, ""),
+        Some(name) => (Wish::Join(name.clone()), Vec::new(), None, ""),
         None => {
             let diff = petition_changes::diff(page, petition, edit, operation);
-            (summary::entry(&diff.entry), strings(full(&diff)), Edit::read(asking).0)
+            let EntryChange { before, after, .. } = &diff.entry;
+            let is_new = before.as_ref().and_then(|old| old.get(RecordType::PAGE))
+                != after.get(RecordType::PAGE);
+            let link = after.page_link().filter(|_| is_new).map(|link| link.page);
+            (Wish::Records(Subject::of_entry(&diff.entry)), full(&diff), link, Edit::read(asking).0)
         }
     };
-    PetitionReport {
-        id: petition.id().to_string(),
-        page: page.page().name().to_string(),
-        page_id: page.page().id().to_string(),
-        author: petition.author().to_string(),
-        owner: asking.owner.to_string(),
-        change,
-        diff,
-        words: words.to_owned(),
+    let is_taken_up = proposed.is_some() || inbox::has_joined(page, petition);
+    Reported {
+        id: petition.id(),
+        page: page.page().name().clone(),
+        page_id: page.page().id(),
+        author: petition.author(),
+        owner: asking.owner.clone(),
+        wish,
+        lines,
+        link,
+        message: message.to_owned(),
         joins_as,
         created: asking.created,
         received: status.received,
-        state: match proposed.is_some() || inbox::has_joined(page, petition) {
-            true => PetitionState::TakenUp.into(),
-            false => status.state.to_owned(),
-        },
-        operation: operation.map(|operation| operation.to_string()),
-        operation_state: operation.and_then(|id| operations::state_word(page, &id)),
+        state: if is_taken_up { PetitionState::TakenUp } else { status.state },
+        proposal: operation,
+        proposal_state: operation.and_then(|id| operations::state(page, &id)),
         final_from: operation.and_then(|id| final_from(page, &id)),
-        refused_by: refusal.map(|refusal| refusal.author().to_string()),
+        refused_by: refusal.map(|refusal| refusal.author()),
         reason: refusal.map_or("", |refusal| refusal.words()).to_owned(),
-        expires: status.expires,
-        seconds_left: status.expires.saturating_sub(now),
-        source: status.source,
-        hosts: status.hosts,
+        expires_at: status.expires,
+        expires_in: Duration::from_secs(status.expires.saturating_sub(now)),
+        origin: status.origin,
+        responses: status.responses,
+        summary: String::new(),
+        diff: Vec::new(),
     }
 }
 
@@ -448,18 +400,13 @@ fn final_from(page: &Governance, operation: &Id) -> Option<u64> {
     is_due.then_some(due)
 }
 
-#[doc(hidden)]
-#[deprecated(note = "use `djdns::client`")]
-pub fn awaiting(node: &Node, key: RawKey, now: u64) -> Result<Answer, Failure> {
-    attached::api(node).awaiting(key, now)
-}
-
 #[cfg(test)]
 mod tests {
     use std::{net::IpAddr, path::Path, sync::Arc};
 
     use super::*;
     use crate::{
+        control::request::Answer,
         governance::{
             ballot::{Ballot, Choice},
             operation::{Change, NewParticipant, Operation, RosterChange, SetRoster, accept},

@@ -20,7 +20,6 @@ use crate::{
     peers::Peers,
     store::Cursor,
     sync::last_heard::LastHeard,
-    text,
 };
 
 /// How long after its last connection a node still counts as there (choice: a restart, or a laptop that is carried to
@@ -224,8 +223,8 @@ pub struct Seats<'a> {
     pub held: u64,
     /// The power that a seal needs.
     pub quorum: u64,
-    /// The unmet condition for changes to become final, or empty.
-    pub condition: String,
+    /// `None` if enough nodes can sign.
+    pub shortfall: Option<Shortfall>,
     /// The power of the seats whose nodes can sign, now or when they are next online.
     able: u64,
     /// The nodes that are online. None if no peer of the page has been seen.
@@ -257,11 +256,8 @@ impl Seats<'_> {
             able = attendance.able(page, roster);
             has_quorum_online = attendance.power(page, roster, is_online) >= quorum;
         }
-        let condition = match able >= quorum {
-            true => String::new(),
-            false => text::quorum::condition(&attendance.shortfall(page, roster, quorum)),
-        };
-        Seats { attendance, own, held, quorum, condition, able, online, has_quorum_online }
+        let shortfall = (able < quorum).then(|| attendance.shortfall(page, roster, quorum));
+        Seats { attendance, own, held, quorum, shortfall, able, online, has_quorum_online }
     }
 
     /// Whether changes become final, if need be by passing the seal from node to node.
@@ -281,11 +277,6 @@ impl Seats<'_> {
             SealStatus { progress, own, online, has_quorum_online: self.has_quorum_online }
                 .report(page),
         )
-    }
-
-    /// Why changes do not become final, whose nodes are missing, and what helps.
-    pub fn missing(&self, page: &Governance) -> String {
-        text::quorum::obstacle(&self.obstacle(page)).to_string()
     }
 
     /// The participants whose nodes cannot sign the next seal.
@@ -433,7 +424,8 @@ pub(super) mod tests {
             let attendance = attendance(page, met);
             let seats = Seats::of(page, &attendance);
             assert_eq!((seats.own, seats.held), (1, held));
-            let said = (!seats.are_enough()).then(|| seats.missing(page));
+            let said = (!seats.are_enough())
+                .then(|| crate::text::quorum::obstacle(&seats.obstacle(page)).to_string());
             let names = |said: String| {
                 (0..5).fold(said, |said, n| {
                     said.replace(&key(n).public().to_string(), &n.to_string())
@@ -496,7 +488,8 @@ pub(super) mod tests {
         let presence = Body::Presence(presence);
         page.admit(&Statement::sign(&page.page().id(), presence, &key(0)).unwrap()).unwrap();
         let attendance = Attendance { own: here, ..attendance(&page, Some(&[])) };
-        let said = Seats::of(&page, &attendance).missing(&page);
+        let obstacle = Seats::of(&page, &attendance).obstacle(&page);
+        let said = crate::text::quorum::obstacle(&obstacle).to_string();
         assert!(
             said.contains("--old-node-lost` here") && !said.contains("another machine"),
             "{said}"
@@ -511,7 +504,7 @@ pub(super) mod tests {
         let check = |page: &Governance, met: &[(u8, u64)], change, expect: Option<&str>| {
             let attendance = attendance(page, Some(met));
             let said = Seats::of(page, &attendance).quorum_warning(page, &change);
-            let said = said.map(|warning| text::quorum::warning(&warning).to_string());
+            let said = said.map(|warning| crate::text::quorum::warning(&warning).to_string());
             assert_eq!(said.is_some(), expect.is_some(), "{said:?}");
             assert!(said.is_none_or(|said| said.contains(expect.unwrap_or_default())));
         };

@@ -17,21 +17,19 @@ use super::{
     operations,
     petition_changes::{self, Stored},
     petitions,
-    quorum::{Attendance, Seats},
-    survey,
 };
 use crate::{
     api::change::{Change, Content, Diff, EntryChange, Tense},
     control::{
         request::Failure,
-        review::{Needed, ReviewAnswer, ReviewRequest},
+        review::{Changes, Needed, ReviewAnswer, ReviewRequest},
     },
     features,
     governance::{
         Governance, Proposal, State,
         ballot::{Ballot, Choice},
         history::Outcome,
-        operation::{self, Track},
+        operation,
         statement::Statement,
     },
     id::Id,
@@ -46,10 +44,7 @@ use crate::{
 use power::Powers;
 
 /// Responds to a request.
-pub(super) fn handle(
-    api: Api<'_>,
-    request: ReviewRequest,
-) -> Result<ReviewAnswer<Change>, Failure> {
+pub(super) fn handle(api: Api<'_>, request: ReviewRequest) -> Result<Changes, Failure> {
     let keys = |keys: Vec<RawKey>| -> Result<Vec<PublicKey>, Failure> {
         keys.into_iter().map(|key| PublicKey::admit(key).map_err(Failure::refused)).collect()
     };
@@ -79,16 +74,6 @@ pub(super) fn handle(
         ReviewRequest::Timeline { page, below, count, is_recent, .. } => {
             let page = api.node.select(&page)?;
             ReviewAnswer::Timeline(past::timeline(api, &page, below, count, is_recent)?)
-        }
-        ReviewRequest::Obstacles { viewer } => {
-            let attendance = Attendance::of(api);
-            let pages = pages_of(api.node, &keys(vec![viewer])?).into_iter();
-            let held_up = pages.filter(|(page, keys)| {
-                keys.iter().all(|key| page.speaker(key).is_none())
-                    && survey::unsealed_page(page, &attendance).is_some()
-            });
-            let obstacles = held_up.map(|(page, _)| Seats::of(&page, &attendance).obstacle(&page));
-            ReviewAnswer::Obstacles(obstacles.collect())
         }
         ReviewRequest::Requested { page, petition } => {
             let page = api.node.select(&page.to_string())?;
@@ -162,19 +147,8 @@ impl<'a> Reviewer<'a> {
 
     fn change(&self, id: Id, author: PublicKey, tense: Tense, content: Content) -> Change {
         let (author, page) = (author.raw(), operations::context(self.page));
-        let (previews, votes, diffs, quorum_warning) = Default::default();
-        Change {
-            id,
-            author,
-            page,
-            tense,
-            content,
-            previews,
-            votes,
-            diffs,
-            quorum_warning,
-            more_in_seal: 0,
-        }
+        let (previews, votes, diffs) = Default::default();
+        Change { id, author, page, tense, content, previews, votes, diffs, more_in_seal: 0 }
     }
 
     fn all(&mut self, ids: &[Id], viewers: &[PublicKey]) -> Result<Vec<Change>, Failure> {
@@ -198,20 +172,10 @@ impl<'a> Reviewer<'a> {
         Ok(changes)
     }
 
-    /// [`Reviewer::all`] with the changed files of sites, and with warnings about the quorum.
+    /// [`Reviewer::all`] with the changed files of sites.
     fn complete(&mut self, ids: &[Id], viewers: &[PublicKey]) -> Result<Vec<Change>, Failure> {
         let mut changes = self.all(ids, viewers)?;
         features::review::complete(self.api, self.page, &mut changes);
-        let (attendance, seats) = (Attendance::of(self.api), OnceCell::new());
-        for change in &mut changes {
-            let proposal = self.page.proposal(&change.id);
-            if let Some(proposal) =
-                proposal.filter(|it| it.operation().change.track() == Track::Two)
-            {
-                let seats = seats.get_or_init(|| Seats::of(self.page, &attendance));
-                change.quorum_warning = operations::quorum_warning(self.page, seats, proposal);
-            }
-        }
         Ok(changes)
     }
 

@@ -4,7 +4,7 @@ use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use super::{
     Api, attestations, effect, excerpt, explain, forget, history, invitations, keys, open_already,
-    operations, petitions, quorum, reading::Reading, resolve, stats, trust,
+    operations, proposals, quorum, reading::Reading, resolve, stats, trust,
 };
 use crate::{
     api::error::daemon::DaemonError,
@@ -12,6 +12,7 @@ use crate::{
     config::peers::Contact,
     control::{
         peers::{ARE_OFF, OfferedPage},
+        proposals::ProposalRequest,
         report::{Carried, Chosen},
         request::{Answer, Draft, Failure, PageSelector, Request},
         server::{Session, Takeover},
@@ -74,6 +75,7 @@ impl Session for NodeSession {
         let api = Api { node: &node, daemon: daemon.as_deref() };
         // Answers must cover whole pages, so the session waits for their logs.
         node.wait_until_loaded();
+        let released = |request| proposals::handle(api, request).map(compat::proposals::answer);
         Ok(match request {
             Request::Status => {
                 node.check_files();
@@ -144,21 +146,18 @@ impl Session for NodeSession {
             Request::Draft { page, author, owners, slots } => {
                 Answer::Draft(draft(&node, &node.select(&page)?, author, &owners, slots)?)
             }
+            Request::Decisions(request) => Answer::Decisions(proposals::handle(api, request)?),
             Request::Proposals { page, all, after } => {
-                let page = node.select(&page)?;
-                let found = operations::proposals(api, &page, all, after);
-                history::with_changes(api, &page, found)?
+                released(ProposalRequest::List { page, all, after })?
             }
-            Request::Proposal { page, prefix } => {
-                let page = node.select(&page)?;
-                let found = operations::proposal(api, &page, &prefix)?;
-                history::with_changes(api, &page, found)?
-            }
-            Request::Batch { page, prefix } => {
-                let page = node.select(&page)?;
-                let found = operations::whole_batch(api, &page, &prefix)?;
-                history::with_changes(api, &page, found)?
-            }
+            Request::Proposal { page, prefix } => released(ProposalRequest::Find { page, prefix })?,
+            Request::Batch { page, prefix } => released(ProposalRequest::Batch { page, prefix })?,
+            Request::Inbox { key } => released(ProposalRequest::Inbox { key })?,
+            Request::Ask { petition } => released(ProposalRequest::Ask { petition })?,
+            Request::Refuse { refusal } => released(ProposalRequest::Refuse { refusal })?,
+            Request::Petition { prefix } => released(ProposalRequest::Petition { prefix })?,
+            Request::Petitions { page, all } => released(ProposalRequest::Petitions { page, all })?,
+            Request::OwnPetitions => released(ProposalRequest::OwnPetitions)?,
             Request::Effect { page, prefix, after } => {
                 Answer::Effect(effect::of(&node, &node.select(&page)?, &prefix, after, progress)?)
             }
@@ -178,11 +177,6 @@ impl Session for NodeSession {
             Request::Beacon { port, letters } => Answer::Beacon(api.beacon_report(port, letters)?),
             Request::Keys { prefix } => Answer::Keys(keys::with_prefix(api, &prefix)),
             Request::Names => Answer::Names(keys::names(&node)),
-            Request::Ask { petition } => petitions::ask(&node, &petition, node.now())?,
-            Request::Petition { prefix } => petitions::one(&node, &prefix, node.now())?,
-            Request::Petitions { page, all } => {
-                petitions::of(&node, &node.select(&page)?, all, node.now())?
-            }
             Request::Admissions { page } => {
                 Answer::Admissions(super::admissions::of(&node.select(&page)?))
             }
@@ -206,11 +200,6 @@ impl Session for NodeSession {
             }
             Request::News { keys } => Answer::News(super::news::of(api, &keys)?),
             Request::People(request) => Answer::People(super::people::handle(api, request)?),
-            Request::OwnPetitions => petitions::own(&node, node.now())?,
-            Request::Refuse { refusal } => petitions::refuse(&node, &refusal, node.now())?,
-            Request::Inbox { key } => {
-                features::review::complete_answer(api, None, api.awaiting(key, node.now())?)
-            }
             Request::OfferedPages { keys } => Answer::OfferedPages(offered_pages(api, keys)?),
             Request::Stage { genesis, entries, said } => self.stage(genesis, entries, said)?,
             Request::Commit => {

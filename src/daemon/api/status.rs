@@ -12,7 +12,10 @@ use super::{
 use crate::{
     api::{problem::ProblemKind, status::NodeStatus},
     control::{
-        report::{Counted, Following, Kept, PageReport, PageSummary, Participant, Waiting},
+        report::{
+            Counted, Following, Kept, OperationReport, PageReport, PageSummary, Participant,
+            Waiting,
+        },
         running::EncryptedDoors,
     },
     daemon::handle::DaemonHandle,
@@ -221,7 +224,7 @@ const WAITING_MAX: usize = 5;
 fn waiting(survey: &Survey<'_>, page: &Governance) -> Vec<Waiting> {
     let seats = Seats::of(page, &survey.attendance);
     let row = |proposal: &Proposal| {
-        let report = operations::operation(page, &seats, proposal);
+        let report = OperationReport::from(&operations::operation(page, &seats, proposal));
         Waiting {
             page: survey.node.name_selector(page.page()),
             id: report.id,

@@ -194,7 +194,8 @@ fn row(
     by: &Id,
     sealed: Option<(u64, u64)>,
 ) -> Option<Superseded> {
-    let change = |said: &Statement| Some(operations::summary_in(page, said.as_operation()?));
+    let change =
+        |said: &Statement| Some(operations::subject(page, said.as_operation()?).to_string());
     let other = operations::read_statement(node, by);
     Some(Superseded {
         page: page.page().name().to_string(),

@@ -373,18 +373,19 @@ fn create(context: &mut Context, name: &str, new: &AgentOptions, casting: &Casti
     };
     let agent = context.new_agent(name, new)?;
     let operation = match (&new.page, signer) {
-        (Some(page), Some(key)) => context
-            .list_agent_with(page, name, &agent, &casting.options(), &key)?
-            .map(|proposal| proposal.report),
+        (Some(page), Some(key)) => {
+            context.list_agent_with(page, name, &agent, &casting.options(), &key)?
+        }
         _ => None,
     };
     if context.json {
+        let operation = operation.as_ref().map(Into::into);
         return output::print_json(&Created { agent: json::agent(agent), operation });
     }
     output::print(&format!("{}\n", agent.key))?;
     match operation {
         Some(operation) => {
-            context.note(format!("{} {}", &operation.id[..8], propose::tally(&operation)));
+            context.note(format!("{} {}", operation.id.short(), propose::tally(&operation)));
         }
         None if agent.program.is_some() => context.note(
             "no page lists the agent, so it can be reached only by this key\n\

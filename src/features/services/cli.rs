@@ -116,7 +116,7 @@ pub struct Unshare {
 
 /// The JSON output for one service.
 #[derive(Serialize)]
-struct Row<'a> {
+struct Row {
     name: String,
     page: String,
     port: u16,
@@ -136,10 +136,10 @@ struct Row<'a> {
     #[serde(skip_serializing_if = "Vec::is_empty")]
     allowed_origins: Vec<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
-    proposal: Option<&'a OperationReport>,
+    proposal: Option<OperationReport>,
 }
 
-fn row<'a>(service: &SharedService, proposal: Option<&'a OperationReport>) -> Row<'a> {
+fn row(service: &SharedService, proposal: Option<OperationReport>) -> Row {
     let fault = service.visit().and_then(Visit::fault);
     Row {
         name: service.name.to_string(),
@@ -278,9 +278,8 @@ impl Unshare {
 }
 
 fn show(context: &mut Context, ShareChange { service, proposal }: &ShareChange) -> Result<()> {
-    let proposal = proposal.as_ref().map(|proposal| &proposal.report);
     match proposal {
-        _ if context.json => output::print_json(&row(service, proposal)),
+        _ if context.json => output::print_json(&row(service, proposal.as_ref().map(Into::into))),
         Some(proposal) => propose::show(context, &page_of(service), proposal),
         None => Ok(()),
     }

@@ -95,7 +95,7 @@ struct PublishedJson<'a> {
     bytes: u64,
     new_bytes: u64,
     left_out: Vec<LeftOutJson<'a>>,
-    operation: Option<&'a OperationReport>,
+    operation: Option<OperationReport>,
     findings: &'a Findings,
 }
 
@@ -137,7 +137,7 @@ impl SiteCommand {
                     return if context.json { output::print_json(&()) } else { Ok(()) };
                 };
                 let page = context.site_place(&name)?.selector;
-                propose::show(context, &page, &proposal.report)
+                propose::show(context, &page, &proposal)
             }
         }
     }
@@ -160,7 +160,7 @@ fn json<'a>(name: &Name, published: &'a PublishedSite) -> PublishedJson<'a> {
         bytes: published.bytes,
         new_bytes: published.new_bytes,
         left_out: left_out.collect(),
-        operation: published.proposal.as_ref().map(|proposal| &proposal.report),
+        operation: published.proposal.as_ref().map(Into::into),
         findings: &published.findings,
     }
 }
@@ -183,7 +183,7 @@ fn show(
     }
     let Some(proposal) = &published.proposal else { return Ok(()) };
     let page = context.site_place(name)?.selector;
-    propose::show(context, &page, &proposal.report)?;
+    propose::show(context, &page, proposal)?;
     if proposal.votes_needed.is_some() {
         let (page, id) = (typed_page(&page), proposal.id.short());
         context.note(format!("other members approve it with `djdns vote {page} {id}`"));

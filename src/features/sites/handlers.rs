@@ -25,10 +25,7 @@ use super::{
 };
 use crate::{
     api::change::{FileChanges, SiteChange, SiteHosts, Totals},
-    control::{
-        report::{BatchReport, OperationReport},
-        request::{Answer, Failure},
-    },
+    control::request::Failure,
     daemon::{
         api::{Api, operations::at_version},
         handle::DaemonHandle,
@@ -180,64 +177,18 @@ struct Proposed {
     is_open: bool,
 }
 
-/// Adds the changed files and the address of the preview to each proposal of a site in a response.
-///
-/// `page` is the page of a list of proposals.
-pub(crate) fn with_changed_files(
-    api: Api<'_>,
-    page: Option<&Governance>,
-    mut answer: Answer,
-) -> Answer {
-    let mut reviews = Vec::new();
-    match &mut answer {
-        Answer::Proposals { operations, batches, batch, .. } => {
-            let diffs = diffs(operations, batches.iter_mut().chain(batch));
-            reviews.extend(diffs.filter_map(|diff| review(page?, diff)));
-        }
-        Answer::Inbox(inbox) => {
-            for one in &mut inbox.pages {
-                let page = Id::from_hex(&one.page_id).and_then(|id| api.node.page(&id));
-                let diffs = diffs(&mut one.operations, one.batches.iter_mut());
-                reviews.extend(diffs.filter_map(|diff| review(page.as_ref()?, diff)));
-            }
-        }
-        _ => {}
-    }
-    extend_diffs(api, reviews);
-    answer
-}
-
-/// [`with_changed_files`] for operations of one page.
+/// Adds the changed files and the address of the preview to each of these proposals that changes a site of its page.
 pub(crate) fn add_changed_files(
     api: Api<'_>,
-    page: &Governance,
-    operations: &mut [OperationReport],
+    proposals: Vec<(&Governance, &mut crate::api::proposal::Proposal)>,
 ) {
-    let diffs = diffs(operations, std::iter::empty());
-    extend_diffs(api, diffs.filter_map(|diff| review(page, diff)).collect());
-}
-
-fn extend_diffs(api: Api<'_>, reviews: Vec<(Proposed, &mut Vec<String>)>) {
-    let (proposed, diffs): (Vec<_>, Vec<_>) = reviews.into_iter().unzip();
-    for (lines, site) in diffs.into_iter().zip(compare(api, &proposed, SITE_REVIEW_PATIENCE)) {
-        lines.extend(diff::strings(diff::site(&site)));
+    let (sites, proposals): (Vec<_>, Vec<_>) = proposals
+        .into_iter()
+        .filter_map(|(page, one)| Some((proposed(page, &one.id)?, one)))
+        .unzip();
+    for (one, site) in proposals.into_iter().zip(compare(api, &sites, SITE_REVIEW_PATIENCE)) {
+        one.lines.extend(diff::site(&site));
     }
-}
-
-/// The id and the diff of each proposal in a report.
-fn diffs<'a>(
-    operations: &'a mut [OperationReport],
-    batches: impl Iterator<Item = &'a mut BatchReport>,
-) -> impl Iterator<Item = (&'a String, &'a mut Vec<String>)> {
-    let first = batches.flat_map(|batch| &mut batch.first).map(|one| (&one.id, &mut one.diff));
-    operations.iter_mut().map(|one| (&one.id, &mut one.diff)).chain(first)
-}
-
-fn review<'a>(
-    page: &Governance,
-    (id, diff): (&String, &'a mut Vec<String>),
-) -> Option<(Proposed, &'a mut Vec<String>)> {
-    Some((proposed(page, &Id::from_hex(id)?)?, diff))
 }
 
 /// `None` unless the operation is open or ratified, and changes a site.

@@ -4,15 +4,18 @@ use serde_json::{Value, json};
 
 use super::{Call, Effect, Kind, Parameter, Tool, optional, required};
 use crate::{
-    api::change::{SiteChange, SiteHosts},
-    api::lookup::AnswerRecord,
+    api::{
+        change::{SiteChange, SiteHosts},
+        lookup::AnswerRecord,
+        proposal::ids,
+    },
     client::{
         Change, ClientError, Id, Name, NewRecord, Page, Proposal, RecordType, Result,
         pages::export, parse, review::Reviews, signing::Acquaintances,
     },
     control::light::LightReport,
     limits::MCP_ROWS_MAX,
-    text::sentence::Reader,
+    text::{proposal::choice, sentence::Reader},
 };
 
 const NAME: Parameter = required("name", Kind::Text, "A domain name, such as www.ourclub");
@@ -134,7 +137,7 @@ fn explain(call: &mut Call) -> Result<Value> {
     let explanation = call.client.explained(&name)?;
     let people = Acquaintances::with_keys(&mut call.client);
     let reasons = explanation.sentences(&|text| people.named(text));
-    let proposals = explanation.operations.iter().take(MCP_ROWS_MAX).map(|one| &one.id);
+    let proposals = explanation.operations.iter().take(MCP_ROWS_MAX).map(|one| one.id.to_string());
     Ok(json!({
         "status": explanation.status.word(),
         "page": explanation.page.map(|page| page.name.to_string()),
@@ -196,12 +199,12 @@ fn read_page(call: &mut Call) -> Result<Value> {
 /// The effect of a proposal or a batch, in the sentences of `djdns inbox`. `None` if the daemon is too old for that.
 fn sentences(id: Id, reviews: &Reviews, people: &Acquaintances) -> Option<Vec<String>> {
     let reader = Reader { name: &|key| people.short(key), own: None };
-    reviews.get(&id.to_string()).map(|review| review.lines(reader))
+    reviews.get(id).map(|review| review.lines(reader))
 }
 
 /// The other hosts that this node has found in the files of each proposed site.
 fn other_hosts(id: Id, reviews: &Reviews) -> Vec<Value> {
-    let diffs = reviews.get(&id.to_string()).into_iter().flat_map(|review| &review.diffs);
+    let diffs = reviews.get(id).into_iter().flat_map(|review| &review.diffs);
     let sites = diffs.filter_map(|diff| match diff.site.as_ref()? {
         SiteChange::Published { hosts: SiteHosts::Found(hosts), .. } => Some(json!(hosts)),
         SiteChange::Published { .. } => Some(json!("not known")),
@@ -212,16 +215,16 @@ fn other_hosts(id: Id, reviews: &Reviews) -> Vec<Value> {
 
 fn proposal(proposal: &Proposal, reviews: &Reviews, people: &Acquaintances) -> Value {
     let summary = sentences(proposal.id, reviews, people);
-    let votes = proposal.report.ballots.iter().take(MCP_ROWS_MAX).map(|ballot| {
-        json!({ "voter": people.short(&ballot.voter), "choice": ballot.choice, "reason": ballot.reason })
+    let votes = proposal.votes.iter().take(MCP_ROWS_MAX).map(|ballot| {
+        json!({ "voter": people.person(&ballot.voter), "choice": choice(ballot.choice), "reason": ballot.reason })
     });
     json!({
         "id": proposal.id.to_string(),
-        "state": proposal.report.state,
+        "state": proposal.state.word(),
         "votes_needed": proposal.votes_needed,
         "untrusted": {
-            "author": people.short(&proposal.report.author),
-            "summary": summary.unwrap_or_else(|| vec![people.named(&proposal.summary)]),
+            "author": people.person(&proposal.author),
+            "summary": summary.unwrap_or_else(|| vec![proposal.subject.named(people.people())]),
             "records": proposal.diff.iter().take(MCP_ROWS_MAX).collect::<Vec<_>>(),
             "other_hosts": other_hosts(proposal.id, reviews),
             "warning": proposal.warning,
@@ -244,16 +247,14 @@ fn list_proposals(call: &mut Call) -> Result<Value> {
     list.proposals.truncate(MCP_ROWS_MAX);
     let people = Acquaintances::with_keys(&mut call.client);
     list.batches.truncate(MCP_ROWS_MAX);
-    let ids = list.batches.iter().map(|batch| &batch.report.id);
-    let reviews =
-        call.client.reviews(&page, ids.chain(list.proposals.iter().map(|it| &it.report.id)));
+    let reviews = call.client.reviews(&page, ids(&list.batches, &list.proposals));
     let batches = list.batches.iter().map(|batch| {
         json!({
             "id": batch.id.to_string(),
-            "proposals": batch.states.iter().map(|(_, count)| count).sum::<usize>(),
+            "proposals": batch.size(),
             "votes_needed": batch.votes_needed,
             "untrusted": {
-                "author": people.short(&batch.author.to_string()),
+                "author": people.person(&batch.author),
                 "summary": sentences(batch.id, &reviews, &people),
                 "other_hosts": other_hosts(batch.id, &reviews),
             },
@@ -286,7 +287,7 @@ fn propose(call: &mut Call) -> Result<Value> {
         _ => return Err(ClientError::invalid("set and add need a `type` and `data`")),
     };
     let proposed = call.client.propose_without_vote(&page, &change, key)?;
-    let reviews = call.client.reviews(&page, [&proposed.report.id]);
+    let reviews = call.client.reviews(&page, [proposed.id]);
     let mut result = proposal(&proposed, &reviews, &Acquaintances::with_keys(&mut call.client));
     result["next_step"] = "People vote on it in the console, or with `djdns inbox`.".into();
     Ok(result)

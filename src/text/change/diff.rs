@@ -2,6 +2,8 @@
 
 use std::fmt;
 
+use serde::{Deserialize, Serialize};
+
 use crate::{
     api::change::{Diff, EntryChange, FileChanges, SiteChange, SiteHosts, Totals},
     control::shell_word::{typed, typed_page},
@@ -27,7 +29,7 @@ const LINE_CHARS_MAX: usize = 400;
 const UNCHANGED_MAX: usize = 2;
 
 /// A line of a diff. It is displayed after `+`, `-`, `~` or a space.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Line {
     /// `None` for an unchanged record and for a remark.
     pub kind: Option<ChangeKind>,

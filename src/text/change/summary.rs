@@ -1,56 +1,64 @@
 //! Summarizes an operation in one line: `set www A -TXT`.
 
-use super::key_stub;
+use std::fmt;
+
+use super::{key_stub, key_text};
 use crate::{
-    api::change::EntryChange,
-    governance::operation::{Change, Operation, RosterChange},
-    page::{
-        entry::{RecordSet, RecordSets},
-        name::Owner,
-    },
+    api::change::{EntryChange, Subject},
+    governance::operation::{Operation, RosterChange},
+    key::RawKey,
+    text::people::People,
 };
 
 /// A change of an entry, with the record types that it changes if they are known.
 pub fn entry(change: &EntryChange) -> String {
-    of_sets(&change.owner, change.before.as_ref(), change.after.as_slice())
-}
-
-/// [`entry`] for record sets that may be invalid.
-pub fn of_sets(owner: &Owner, before: Option<&RecordSets>, sets: &[RecordSet]) -> String {
-    if sets.is_empty() {
-        return format!("delete {owner}");
-    }
-    let mut text = format!("set {owner}");
-    if let Some(before) = before {
-        let new = sets.iter().filter(|new| before.get(new.rtype) != Some(new));
-        let gone = before.iter().filter(|old| sets.iter().all(|new| new.rtype != old.rtype));
-        new.for_each(|set| text.push_str(&format!(" {}", set.rtype)));
-        gone.for_each(|set| text.push_str(&format!(" -{}", set.rtype)));
-    }
-    text
+    Subject::of_entry(change).to_string()
 }
 
 /// An operation without its page. The audit log hashes this text, so it must not change.
 pub fn operation(operation: &Operation) -> String {
-    match &operation.change {
-        Change::SetEntry(set) => of_sets(&set.owner, None, &set.sets),
-        Change::SetLink(link) => match link.page.first() {
-            Some(page) => format!("relink {} to page {}", link.owner, page.short()),
-            None => format!("unlink {}", link.owner),
-        },
-        Change::SetRoster(set) => match &set.change {
-            RosterChange::Add(new) => format!("add {} with power {}", key_stub(new.key), new.power),
-            RosterChange::Remove(key) => format!("remove {}", key_stub(*key)),
-            RosterChange::SetPower(power) => {
-                format!("set the power of {} to {}", key_stub(power.key), power.power)
+    Subject::of(&operation.change, None).to_string()
+}
+
+impl Subject {
+    /// The summary with the names of people in place of their keys.
+    pub fn named(&self, people: &People) -> String {
+        self.line(&|key| people.name(&key_text(key)))
+    }
+
+    fn line(&self, name: &dyn Fn(RawKey) -> String) -> String {
+        match self {
+            Subject::Entry { owner, is_deletion: true, .. } => format!("delete {owner}"),
+            Subject::Entry { owner, set, removed, .. } => {
+                let set = set.iter().map(|rtype| format!(" {rtype}"));
+                let types: String =
+                    set.chain(removed.iter().map(|rtype| format!(" -{rtype}"))).collect();
+                format!("set {owner}{types}")
             }
-            RosterChange::Replace(keys) => {
-                format!("replace {} by {}", key_stub(keys.old), key_stub(keys.new))
+            Subject::Link { owner, page: Some(page) } => {
+                format!("relink {owner} to page {}", page.short())
             }
-            RosterChange::SetParameters(parameters) => {
-                let rows = parameters.rows().map(|(name, value)| format!("{name}={value}"));
-                format!("parameters {}", rows.join(" "))
-            }
-        },
+            Subject::Link { owner, page: None } => format!("unlink {owner}"),
+            Subject::Roster(change) => match &**change {
+                RosterChange::Add(new) => format!("add {} with power {}", name(new.key), new.power),
+                RosterChange::Remove(key) => format!("remove {}", name(*key)),
+                RosterChange::SetPower(power) => {
+                    format!("set the power of {} to {}", name(power.key), power.power)
+                }
+                RosterChange::Replace(keys) => {
+                    format!("replace {} by {}", name(keys.old), name(keys.new))
+                }
+                RosterChange::SetParameters(parameters) => {
+                    let rows = parameters.rows().map(|(name, value)| format!("{name}={value}"));
+                    format!("parameters {}", rows.join(" "))
+                }
+            },
+        }
+    }
+}
+
+impl fmt::Display for Subject {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.line(&key_stub))
     }
 }

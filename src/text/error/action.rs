@@ -3,15 +3,18 @@
 use std::fmt::{self, Display, Formatter};
 
 use crate::{
-    api::error::action::{ActionError, FullSlots, MoreSlots, Sealing},
+    api::{
+        error::action::{ActionError, FullSlots, MoreSlots, Sealing},
+        proposal::ProposalState,
+    },
     control::{
         peers::ARE_OFF,
         shell_word::{typed, typed_page},
-        states::{OperationState, state_text},
     },
     governance::founding::FRIENDS_MAX,
     os::service_manager::OR_START_SERVICE,
     page::{entry::EntryRefusal, name::Name},
+    text,
     util::plural::{counted, whole_or_padded_percent},
 };
 
@@ -241,9 +244,8 @@ impl Display for ActionError {
             ),
             VoteOnEndedPetition { petition, state } => format!("`{petition}` is a petition, not a proposal. Its state is: {state}"),
             VoteOnProposedPetition { page, petition, proposal, state } => {
-                use OperationState::{Dropped, Expired, Sealed, Superseded};
-                let rest = state.as_deref().map(|state| match OperationState::parse(state) {
-                    Some(Sealed | Superseded | Expired | Dropped) => format!(", which is {}", state_text(state)),
+                let rest = state.map(|state| match state {
+                    _ if state == ProposalState::Sealed || state.has_lapsed() => format!(", which is {}", text::proposal::state(state)),
                     _ => format!("\nVote on the operation: `djdns vote {} {proposal}`", typed(page)),
                 });
                 let rest = rest.unwrap_or_default();

@@ -66,6 +66,3 @@ impl Display for ProposalError {
         }
     }
 }
-
-/// When a passed change becomes final, if it needs a node of every participant.
-pub(crate) const AWAITS_NODES: &str = "final once every participant has run `djdns host`";

@@ -2,9 +2,14 @@
 //!
 //! Reports carry the same facts in the protocol's terms, from [`crate::text::quorum`] and the daemon. `--details` and JSON show those.
 
+use std::time::Duration;
+
 use crate::{
-    api::quorum::{Obstacle, Participants, QuorumWarning},
-    control::{machines::NextSeal, shell_word::typed_page, states::OperationState},
+    api::{
+        proposal::ProposalState,
+        quorum::{Obstacle, Participants, QuorumWarning},
+    },
+    control::{machines::NextSeal, shell_word::typed_page},
     text::{
         bare,
         change::key_text,
@@ -16,10 +21,10 @@ use crate::{
 };
 
 /// The state of a proposal, as the words after its id.
-pub fn state(state: OperationState, seconds_left: Option<u64>) -> String {
-    use OperationState::*;
-    let words = match (state, seconds_left) {
-        (Open, Some(seconds)) => return format!("is open for {}", left(seconds)),
+pub fn state(state: ProposalState, expires_in: Option<Duration>) -> String {
+    use ProposalState::*;
+    let words = match (state, expires_in) {
+        (Open, Some(time)) => return format!("is open for {}", left(time.as_secs())),
         (Open, None) => "is open",
         (Withdrawn, _) => "was withdrawn. It reopens as soon as a member approves it",
         (Ratified, _) => "has taken effect, but is not final yet",
@@ -33,6 +38,7 @@ pub fn state(state: OperationState, seconds_left: Option<u64>) -> String {
         (Superseded, _) => "was replaced by another change, which is final",
         (Expired, _) => "has expired",
         (Dropped, _) => "was dropped, because the members or the rules have changed",
+        (Unknown, _) => "is in an unknown state",
     };
     words.to_owned()
 }

@@ -9,15 +9,17 @@ use std::{
 
 use super::{Found, Reviewer, pages_of};
 use crate::{
-    api::change::{Change, Content, Tense},
+    api::{
+        change::{Change, Content, Tense},
+        proposal::{ProposalList, Voted},
+    },
     control::{
-        request::{Answer, Failure},
-        review::{FinalChange, Group, Timeline, VotedPage, Voter, Votes},
+        request::Failure,
+        review::{FinalChange, Group, Timeline, Voter, Votes},
     },
     daemon::api::{
-        Api, batch as batch_report,
-        history::with_changes,
-        operations,
+        Api, batch as batch_report, operations,
+        proposals::with_changes,
         quorum::{Attendance, Seats},
     },
     governance::{
@@ -175,10 +177,7 @@ impl Tail {
 }
 
 /// The proposals that the viewers have voted on, by page.
-pub(super) fn voted(
-    api: Api<'_>,
-    viewers: &[PublicKey],
-) -> Result<Vec<VotedPage<Change>>, Failure> {
+pub(super) fn voted(api: Api<'_>, viewers: &[PublicKey]) -> Result<Vec<Voted>, Failure> {
     let (node, attendance) = (api.node, Attendance::of(api));
     let mut pages = Vec::new();
     for (page, keys) in pages_of(node, viewers) {
@@ -196,28 +195,26 @@ pub(super) fn voted(
                 review.votes = Some(tail.votes(&page, &review.id, &keys));
             }
             let Some(statement) = reviewer.statement(&review.id) else { continue };
-            match (statement.as_batch(), page.proposal(&review.id)) {
-                (Some(batch), _) => batches.push(batch_report::report(
+            match statement.as_batch() {
+                Some(batch) => batches.push(batch_report::report(
                     node,
                     &page,
                     &seats,
                     &statement,
                     &batch.operations,
                 )),
-                (None, Some(open)) => reports.push(operations::operation(&page, &seats, open)),
-                (None, None) => reports.extend(operations::ended(node, &page, &review.id)),
+                None => reports.extend(operations::open_or_ended(node, &page, &seats, &review.id)),
             }
         }
         operations::add_seal_delay(api, &page, &seats, &mut reports);
-        let name = page.page().name().to_string();
-        let list =
-            Answer::Proposals { page: name, batches, operations: reports, more: 0, batch: None };
-        if let Answer::Proposals { page: name, batches, operations, .. } =
-            with_changes(api, &page, list)?
-        {
-            let page_id = page.page().id().to_string();
-            pages.push(VotedPage { page: name, page_id, reviews, batches, operations });
-        }
+        let list = ProposalList {
+            page: page.page().name().to_string(),
+            batches,
+            proposals: reports,
+            more: 0,
+        };
+        let list = with_changes(api, &page, list)?;
+        pages.push(Voted { page_id: page.page().id(), changes: reviews, list });
     }
     Ok(pages)
 }

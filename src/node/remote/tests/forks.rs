@@ -6,10 +6,7 @@ use super::{
     *,
 };
 use crate::{
-    control::{
-        report::Chosen,
-        request::{Answer, Failure},
-    },
+    control::{report::Chosen, request::Failure},
     daemon::api::{
         Api, attestations, operations,
         session::{carry, choose},
@@ -251,12 +248,9 @@ fn a_page_waits_for_the_chosen_seal_and_no_other() {
     let words = format!("waits for the seal {} at height 3", theirs.short());
     let freshness = attestations::report(Api::offline(&home.node), &page).freshness;
     let shown = Api::offline(&home.node).page_report(&page);
-    let Answer::Proposals { operations, .. } =
-        operations::proposals(Api::offline(&home.node), &page, false, 0)
-    else {
-        panic!("no proposals");
-    };
-    let unsealed = operations.iter().find_map(|operation| operation.unsealed.clone());
+    let list = operations::proposals(Api::offline(&home.node), &page, false, 0);
+    let unsealed =
+        list.proposals.iter().find_map(|one| one.delay.as_ref().map(ToString::to_string));
     for said in [freshness, shown.freshness, remarks::of(&shown.summary), unsealed.unwrap()] {
         assert!(said.contains(&words), "{said}");
     }

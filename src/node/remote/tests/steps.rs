@@ -2,7 +2,7 @@
 
 use super::{network::TestNetwork, *};
 use crate::{
-    control::{report::Superseded, request::Answer},
+    control::report::Superseded,
     daemon::api::{Api, attestations, operations, session::carry},
     governance::chain::certificate_chain::{Standpoint, climb},
     limits::SUPERSEDED_TOLD,
@@ -322,10 +322,7 @@ fn authors_see_that_an_operation_was_superseded() {
     let home = sealer(11, &clock, &raw, &id, 2);
     let inbox_of = |home: &Home, who: u8| {
         let raw = key(who).public().raw();
-        let Ok(Answer::Inbox(inbox)) = Api::offline(&home.node).awaiting(raw, home.node.now())
-        else {
-            panic!("no inbox")
-        };
+        let inbox = Api::offline(&home.node).awaiting(raw, home.node.now()).unwrap();
         let pages = inbox.pages.into_iter();
         pages.flat_map(|page| page.superseded).collect::<Vec<Superseded>>()
     };
@@ -384,12 +381,8 @@ fn a_shifting_clock_difference_stops_seals_once() {
     assert_eq!((home.page(&id).page().height(), home.node.held().len()), (2, 1));
     let page = home.page(&id);
     let passed = page.proposals().next().unwrap().statement().id().to_string();
-    let Ok(Answer::Proposals { operations, .. }) =
-        operations::proposal(Api::offline(&home.node), &page, &passed)
-    else {
-        panic!("it is there");
-    };
-    let why = operations[0].unsealed.as_ref().unwrap();
+    let found = operations::proposal(Api::offline(&home.node), &page, &passed).unwrap();
+    let why = found.proposals[0].delay.as_ref().unwrap().to_string();
     assert!(why.contains("clock is ahead"), "{why}");
     clock.fetch_add(1800, Ordering::Relaxed);
     home.node.note_peer_offset(-7300);

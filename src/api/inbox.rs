@@ -1,0 +1,79 @@
+//! Everything that waits for a participant, on all pages.
+
+use serde::{Deserialize, Serialize};
+
+use super::{
+    petition::Petition,
+    proposal::{self, Batch, Proposal},
+    quorum::Obstacle,
+};
+use crate::{
+    control::{
+        peers::OfferedPage,
+        report::{Removed, Superseded},
+    },
+    id::Id,
+    key::PublicKey,
+    page::name::Name,
+};
+
+/// Everything that waits for one key.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Inbox {
+    /// The key.
+    pub key: PublicKey,
+    /// The pages with something to decide, or with a replaced proposal of the key.
+    pub pages: Vec<PageInbox>,
+    /// The pages that wait for [`Client::host`](crate::client::Client::host) by this key.
+    pub unhosted: Vec<String>,
+    /// Why changes do not become final, on the pages for which the key has named no node.
+    pub(crate) obstacles: Vec<Obstacle>,
+    pub(crate) removed: Vec<Removed>,
+    /// Pages of peers that the key takes part in and this node lacks. The client adds them.
+    pub(crate) offered: Vec<OfferedPage>,
+}
+
+/// Everything that waits for one key on one page.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct PageInbox {
+    /// The page's name. If that name leads to another page, the first digits of the page id.
+    pub page: String,
+    /// The page's id.
+    pub page_id: Id,
+    /// The batches with proposals that the key has not voted on.
+    pub batches: Vec<Batch>,
+    /// The other open proposals that the key has not voted on.
+    pub proposals: Vec<Proposal>,
+    /// The number of proposals that are not listed.
+    pub more: usize,
+    /// The waiting petitions.
+    pub petitions: Vec<Petition>,
+    pub(crate) name: Name,
+    /// Only for JSON. People read the setbacks of [`super::people::OwnProposal`].
+    pub(crate) superseded: Vec<Superseded>,
+}
+
+impl Inbox {
+    /// Whether nothing waits for the key.
+    pub fn is_empty(&self) -> bool {
+        self.is_empty_here() && self.offered.is_empty()
+    }
+
+    /// Whether nothing waits on the pages of this machine.
+    pub(crate) fn is_empty_here(&self) -> bool {
+        self.pages.is_empty()
+            && self.obstacles.is_empty()
+            && self.unhosted.is_empty()
+            && self.removed.is_empty()
+    }
+}
+
+impl PageInbox {
+    /// The ids of its batches, proposals and petitions.
+    pub(crate) fn ids(&self) -> impl Iterator<Item = Id> {
+        proposal::ids(&self.batches, &self.proposals)
+            .chain(self.petitions.iter().map(|petition| petition.id))
+    }
+}

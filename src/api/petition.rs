@@ -1,0 +1,206 @@
+//! Petitions: requests to a page by people who are not its participants (G13).
+//!
+//! The fields that serde skips repeat other fields for the library's users. [`crate::text::proposal`] fills them in.
+
+use std::{net::IpAddr, time::Duration};
+
+use serde::{Deserialize, Serialize};
+
+use super::{change::Subject, proposal::ProposalState};
+use crate::{
+    id::Id,
+    key::PublicKey,
+    page::name::{Name, Owner},
+    text::change::diff::Line,
+};
+
+/// A request for records, or to become a participant.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Petition {
+    /// The petition's id.
+    pub id: Id,
+    /// The page that it is addressed to.
+    pub page_id: Id,
+    /// The key that signed it.
+    pub author: PublicKey,
+    /// The request in one line.
+    #[serde(skip)]
+    pub summary: String,
+    /// The requested records. A line starts with `-` (removed) or `+` (added).
+    #[serde(skip)]
+    pub diff: Vec<String>,
+    /// The author's message to the participants.
+    pub message: String,
+    /// The name under which the author wants to become a participant. `None` in a request for records.
+    pub joins_as: Option<String>,
+    /// How far the petition is.
+    pub state: PetitionState,
+    /// The proposal that a participant made from it.
+    pub proposal: Option<Id>,
+    /// The state of that proposal, if this node knows it.
+    pub proposal_state: Option<ProposalState>,
+    /// The participant who refused it.
+    pub refused_by: Option<PublicKey>,
+    /// The reason for the refusal, or empty.
+    pub reason: String,
+    /// The time until it expires without a decision.
+    pub expires_in: Duration,
+    pub(crate) page: Name,
+    pub(crate) owner: Owner,
+    pub(crate) wish: Wish,
+    pub(crate) lines: Vec<Line>,
+    /// The subpage that it asks to link.
+    pub(crate) link: Option<Id>,
+    pub(crate) origin: Origin,
+    /// When it was made, by its author's clock. The other times are this node's.
+    pub(crate) created: u64,
+    pub(crate) received: u64,
+    pub(crate) expires_at: u64,
+    /// When the seal is due that makes an accepted participant final.
+    pub(crate) final_from: Option<u64>,
+    pub(crate) responses: Vec<HostResponse>,
+}
+
+/// The petitions to one page.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct PetitionList {
+    /// The page's name.
+    pub page: String,
+    /// The petitions.
+    pub petitions: Vec<Petition>,
+}
+
+/// The state of a [`Petition`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub enum PetitionState {
+    /// No node of the page has responded yet. The daemon keeps sending it.
+    OnItsWay,
+    /// The page's nodes did not accept it.
+    NotTaken,
+    /// It waits for a participant.
+    Waiting,
+    /// A participant has proposed it.
+    TakenUp,
+    /// A participant has refused it.
+    Refused,
+    /// No participant decided in time.
+    Expired,
+    /// A state that only a newer daemon knows.
+    #[serde(other)]
+    Unknown,
+}
+
+/// What a petition asks for.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Wish {
+    Records(Subject),
+    /// To become a participant under this name.
+    Join(String),
+    /// To take the place of a member's lost key.
+    ReplaceKey,
+}
+
+/// How a petition came to this node.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Origin {
+    /// It was made here, and waits here.
+    Local,
+    /// It was made here, and only other nodes host its page.
+    Sent,
+    Peer(IpAddr),
+}
+
+/// The response of a page's host to a petition.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct HostResponse {
+    pub host: PublicKey,
+    /// `Unknown` if the host does not know the petition.
+    pub state: PetitionState,
+    /// When it responded, by this node's clock.
+    pub at: u64,
+    /// Why it does not accept the petition, in its own words.
+    pub reason: String,
+}
+
+impl PetitionState {
+    /// The state in JSON and in tables.
+    pub(crate) fn word(self) -> &'static str {
+        match self {
+            PetitionState::OnItsWay => "on its way",
+            PetitionState::NotTaken => "not taken",
+            PetitionState::Waiting => "waiting",
+            PetitionState::TakenUp => "taken up",
+            PetitionState::Refused => "refused",
+            PetitionState::Expired => "expired",
+            PetitionState::Unknown => "unknown",
+        }
+    }
+}
+
+impl Petition {
+    pub(crate) fn replaces_key(&self) -> bool {
+        self.wish == Wish::ReplaceKey
+    }
+
+    /// Whether no participant has decided yet.
+    pub(crate) fn is_pending(&self) -> bool {
+        matches!(self.state, PetitionState::OnItsWay | PetitionState::Waiting)
+    }
+
+    /// Whether it requests a link to this page, and is pending.
+    pub(crate) fn awaits_link_to(&self, page: &Id) -> bool {
+        self.is_pending() && self.link == Some(*page)
+    }
+
+    /// Whether its proposal has ended without a decision against it.
+    pub(crate) fn has_lapsed(&self) -> bool {
+        self.proposal_state.is_some_and(ProposalState::has_lapsed)
+    }
+}
+
+#[cfg(test)]
+impl Petition {
+    /// A stranger's petition to ff.ct.
+    pub(crate) fn example(id: u8, state: PetitionState) -> Petition {
+        use crate::page::record::RecordType;
+        let page = Name::parse("ff.ct").unwrap();
+        let owner = Owner::parse("friend", &page).unwrap();
+        let (is_taken, is_refused) =
+            (state == PetitionState::TakenUp, state == PetitionState::Refused);
+        let (set, removed) = (vec![RecordType::A], Vec::new());
+        Petition {
+            id: Id::from_bytes([id; 32]),
+            page_id: Id::ZERO,
+            author: crate::key::SecretKey::from_seed(&[9; 32]).public(),
+            summary: String::new(),
+            diff: Vec::new(),
+            message: "for our\nclub".to_owned(),
+            joins_as: None,
+            state,
+            proposal: is_taken.then_some(Id::from_bytes([0xab; 32])),
+            proposal_state: is_taken.then_some(ProposalState::Open),
+            refused_by: is_refused.then(|| crate::key::SecretKey::from_seed(&[1; 32]).public()),
+            reason: if is_refused { "that is ours".to_owned() } else { String::new() },
+            expires_in: Duration::from_secs(14 * 86_400),
+            page,
+            wish: Wish::Records(Subject::Entry {
+                owner: owner.clone(),
+                is_deletion: false,
+                set,
+                removed,
+            }),
+            owner,
+            lines: vec![Line::of_report("+ friend 3600 A 192.0.2.7")],
+            link: None,
+            origin: Origin::Local,
+            created: 0,
+            received: 0,
+            expires_at: 14 * 86_400,
+            final_from: None,
+            responses: Vec::new(),
+        }
+    }
+}

@@ -1,0 +1,313 @@
+//! Proposals and batches with their votes.
+//!
+//! The fields that serde skips repeat other fields for the library's users. [`crate::text::proposal`] fills them in.
+
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use super::{
+    change::{Change, Subject},
+    quorum::{Obstacle, QuorumWarning, Shortfall},
+};
+use crate::{
+    control::report::{Away, Power},
+    governance::{ballot::Choice, history::Outcome, operation::Track},
+    id::Id,
+    key::PublicKey,
+    text::change::diff::Line,
+};
+
+/// A proposed change of a page. The protocol calls it an operation.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Proposal {
+    /// The id to vote on.
+    pub id: Id,
+    /// 1 for a change of names; 2 for a change of participants, parameters or a link, which needs more votes.
+    pub track: u8,
+    /// The proposer.
+    pub author: PublicKey,
+    /// The changed name, relative to the page. `None` for a change of participants or parameters.
+    #[serde(skip)]
+    pub name: Option<String>,
+    /// The change in one line.
+    #[serde(skip)]
+    pub summary: String,
+    /// The records. A line starts with `-` (removed), `+` (added) or two spaces (unchanged, or a note).
+    /// The files of a site follow, where `~` marks a changed file.
+    #[serde(skip)]
+    pub diff: Vec<String>,
+    /// How far the proposal is.
+    pub state: ProposalState,
+    /// Why it has this state, as a sentence.
+    #[serde(skip)]
+    pub reason: String,
+    /// The power that approves.
+    pub approving: Power,
+    /// The power that rejects.
+    pub rejecting: Power,
+    /// The approving power that it needs.
+    pub required: Power,
+    /// The fewest additional votes that would be enough, if that is known.
+    pub votes_needed: Option<usize>,
+    /// The time until an open proposal expires. This time passes only while the page is sealed.
+    pub expires_in: Option<Duration>,
+    /// The votes so far.
+    pub votes: Vec<Vote>,
+    /// Some of the proposals that cannot become final together with this one.
+    #[serde(skip)]
+    pub conflicts: Vec<Id>,
+    /// A warning for the participants, before the change takes effect.
+    #[serde(skip)]
+    pub warning: Option<String>,
+    pub(crate) subject: Subject,
+    /// The changed records and files. The records themselves could be too large for a list of proposals.
+    pub(crate) lines: Vec<Line>,
+    pub(crate) cause: Cause,
+    pub(crate) rivals: Vec<Rival>,
+    pub(crate) abstaining: Power,
+    pub(crate) total: Power,
+    /// The number of keys that approve, and the required number.
+    pub(crate) approvers: u32,
+    pub(crate) approvers_needed: usize,
+    /// When an open proposal expires, in the page's seal time (G10).
+    pub(crate) expires_at: Option<u64>,
+    /// The first participants without a vote, the most powerful first, and the number of the rest.
+    pub(crate) awaited: Vec<PublicKey>,
+    pub(crate) awaited_more: usize,
+    pub(crate) awaited_away: Vec<Away>,
+    /// When the next seal is due, if the proposal waits for it and the page can be sealed.
+    pub(crate) seal_due: Option<u64>,
+    pub(crate) delay: Option<Delay>,
+    pub(crate) quorum_warning: Option<QuorumWarning>,
+}
+
+/// One participant's vote on a proposal.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Vote {
+    /// The participant.
+    pub voter: PublicKey,
+    /// The participant's choice.
+    pub choice: Choice,
+    /// The participant's own power.
+    pub power: Power,
+    /// The power that other participants lent to the voter.
+    pub lent: Power,
+    /// The voter's reason, which may be empty.
+    pub reason: String,
+}
+
+/// Proposals of one author that are voted on together.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Batch {
+    /// The id that votes on all its proposals.
+    pub id: Id,
+    /// The proposer.
+    pub author: PublicKey,
+    /// The number of its proposals in each state.
+    pub states: Vec<(ProposalState, usize)>,
+    /// The fewest additional votes that would be enough for all its proposals, if that is known.
+    pub votes_needed: Option<usize>,
+    /// The time until its first open proposal expires.
+    pub expires_in: Option<Duration>,
+    /// The lowest and the highest approving and rejecting power among its proposals.
+    pub(crate) approving: [Power; 2],
+    pub(crate) rejecting: [Power; 2],
+    /// When its first open proposal expires, in the page's seal time.
+    pub(crate) expires_at: Option<u64>,
+    /// Its first proposals.
+    pub(crate) first: Vec<Proposal>,
+}
+
+/// Proposals and batches of one page.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct ProposalList {
+    /// The page's name.
+    pub page: String,
+    /// The batches.
+    pub batches: Vec<Batch>,
+    /// The proposals outside batches. From [`Client::batch`](crate::client::Client::batch), the proposals of that batch.
+    pub proposals: Vec<Proposal>,
+    /// The number of proposals that are not listed.
+    pub more: usize,
+}
+
+/// The state of a [`Proposal`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub enum ProposalState {
+    /// It needs more votes.
+    Open,
+    /// Its author withdrew the approval, and no other participant approves.
+    Withdrawn,
+    /// A change of names with enough votes. It is served, but not final yet.
+    Ratified,
+    /// Any other change with enough votes. It takes effect when it is final.
+    Passed,
+    /// It has enough votes, but a conflicting proposal has more.
+    Outvoted,
+    /// It can no longer get enough votes.
+    Defeated,
+    /// It builds on a change that this node does not have.
+    Waiting,
+    /// Its author used its slot for another proposal.
+    Displaced,
+    /// It can never take effect.
+    Faulty,
+    /// It took effect and is final.
+    Sealed,
+    /// A conflicting proposal became final.
+    Superseded,
+    /// It did not get enough votes in time.
+    Expired,
+    /// A change of participants or parameters made it impossible.
+    Dropped,
+    /// A state that only a newer daemon knows.
+    #[serde(other)]
+    Unknown,
+}
+
+/// Why a proposal has its state.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub enum Cause {
+    NeedsVotes(VotesNeeded),
+    Withdrawn,
+    /// `undone_by` is served in its place. With a shortfall, too few nodes can sign.
+    Ratified {
+        undone_by: Option<Id>,
+        shortfall: Option<Shortfall>,
+    },
+    Passed {
+        shortfall: Option<Shortfall>,
+    },
+    /// In a tie, the smaller id wins.
+    Outvoted {
+        by: Id,
+        is_tie: bool,
+    },
+    Defeated,
+    Waiting,
+    Displaced(Id),
+    /// The error of the invalid change.
+    Faulty(String),
+    Ended(Outcome),
+}
+
+/// The further votes that an open operation needs to be ratified or passed (G8).
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum VotesNeeded {
+    /// This many suffice, whichever participants vote.
+    Any(usize),
+    /// This many suffice if the participants with the most power vote.
+    Strongest(usize),
+    /// The participants are too many to look at each.
+    Unknown,
+    /// A silent participant is away. A ballot then also moves power that others lent.
+    Lent,
+    /// Too many participants have rejected: the remaining votes are not enough.
+    Rejected,
+}
+
+/// Why an accepted proposal is not final yet.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub enum Delay {
+    /// Not every founding participant has named a node.
+    Unhosted,
+    Obstacle(Box<Obstacle>),
+    /// The seal is due in this many seconds, by the page's clock (S6).
+    NotDue(u64),
+    /// This node recovers its earlier votes before it signs.
+    Recalling,
+    Imminent,
+    /// The node's message about the progress of the seal, or about why it holds the seal back.
+    Sealing(String),
+}
+
+/// A proposal that cannot become final together with another proposal.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Rival {
+    pub id: Id,
+    pub author: PublicKey,
+    pub subject: Subject,
+}
+
+/// The proposals of one page that a user has voted on. `changes` has the newest vote first.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Voted {
+    pub page_id: Id,
+    pub changes: Vec<Change>,
+    pub list: ProposalList,
+}
+
+impl ProposalState {
+    /// The state in JSON.
+    pub(crate) fn word(self) -> &'static str {
+        match self {
+            ProposalState::Open => "open",
+            ProposalState::Withdrawn => "withdrawn",
+            ProposalState::Ratified => "ratified",
+            ProposalState::Passed => "passed",
+            ProposalState::Outvoted => "outvoted",
+            ProposalState::Defeated => "defeated",
+            ProposalState::Waiting => "waiting",
+            ProposalState::Displaced => "displaced",
+            ProposalState::Faulty => "faulty",
+            ProposalState::Sealed => "sealed",
+            ProposalState::Superseded => "superseded",
+            ProposalState::Expired => "expired",
+            ProposalState::Dropped => "dropped",
+            ProposalState::Unknown => "unknown",
+        }
+    }
+
+    /// Whether the proposal has enough votes, and waits for a seal.
+    pub(crate) fn awaits_seal(self) -> bool {
+        matches!(self, ProposalState::Ratified | ProposalState::Passed)
+    }
+
+    /// Whether the proposal has ended without a decision against it, so that it can be made again.
+    pub(crate) fn has_lapsed(self) -> bool {
+        matches!(self, ProposalState::Superseded | ProposalState::Expired | ProposalState::Dropped)
+    }
+}
+
+impl Proposal {
+    /// Whether it is on track 1.
+    pub(crate) fn changes_records(&self) -> bool {
+        self.track == Track::One as u8
+    }
+
+    /// The height of the seal at which it ended.
+    pub(crate) fn ended_at(&self) -> Option<u64> {
+        let Cause::Ended(outcome) = self.cause else { return None };
+        Some(outcome.height())
+    }
+
+    pub(crate) fn is_approved_by(&self, key: PublicKey) -> bool {
+        self.votes.iter().any(|vote| vote.voter == key && vote.choice == Choice::Approve)
+    }
+}
+
+impl Batch {
+    /// The number of its proposals.
+    pub(crate) fn size(&self) -> usize {
+        self.states.iter().map(|(_, count)| count).sum()
+    }
+}
+
+/// The proposals of a list, and the first proposals of its batches.
+pub fn all_mut<'a>(
+    batches: &'a mut [Batch],
+    proposals: &'a mut [Proposal],
+) -> impl Iterator<Item = &'a mut Proposal> {
+    proposals.iter_mut().chain(batches.iter_mut().flat_map(|batch| &mut batch.first))
+}
+
+/// The ids to vote on: first of the batches, and then of the proposals.
+pub fn ids<'a>(batches: &'a [Batch], proposals: &'a [Proposal]) -> impl Iterator<Item = Id> + 'a {
+    batches.iter().map(|batch| batch.id).chain(proposals.iter().map(|proposal| proposal.id))
+}

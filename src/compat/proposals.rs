@@ -1,0 +1,193 @@
+//! The released reports of proposals, batches, petitions and the inbox.
+
+use crate::{
+    api::{
+        inbox::{Inbox, PageInbox},
+        petition::{Origin, Petition},
+        proposal::{Batch, Proposal, ProposalList, Voted},
+    },
+    control::{
+        proposals::ProposalAnswer,
+        report::{
+            BallotReport, BatchChange, BatchReport, HostWord, InboxPage, InboxReport,
+            OperationReport, PetitionReport, ROSTER, Rival,
+        },
+        request::Answer,
+        review::VotedPage,
+    },
+    text::{self, change::diff::strings, review::Review},
+};
+
+/// The response to a released request.
+pub fn answer(answer: ProposalAnswer) -> Answer {
+    let proposals = |list: ProposalList, batches, batch| {
+        let ProposalList { page, proposals, more, .. } = list;
+        Answer::Proposals { page, batches, operations: reports(&proposals), more, batch }
+    };
+    match answer {
+        ProposalAnswer::List(list) => {
+            let batches = reports(&list.batches);
+            proposals(list, batches, None)
+        }
+        ProposalAnswer::Found(list) => {
+            let batch = list.batches.first().map(BatchReport::from);
+            proposals(list, Vec::new(), batch)
+        }
+        ProposalAnswer::Inbox(inbox) => Answer::Inbox((&inbox).into()),
+        ProposalAnswer::Petition(petition, signed) => {
+            Answer::Petition { petition: (&*petition).into(), signed }
+        }
+        ProposalAnswer::Petitions(list) => {
+            Answer::Petitions { petitions: reports(&list.petitions), page: list.page }
+        }
+    }
+}
+
+pub(super) fn reports<'a, T, R: From<&'a T>>(all: &'a [T]) -> Vec<R> {
+    all.iter().map(R::from).collect()
+}
+
+impl From<&Proposal> for OperationReport {
+    fn from(proposal: &Proposal) -> OperationReport {
+        let rivals = proposal.rivals.iter().map(|rival| Rival {
+            id: rival.id.to_string(),
+            author: rival.author.to_string(),
+            change: rival.subject.to_string(),
+        });
+        let ballots = proposal.votes.iter().map(|vote| BallotReport {
+            voter: vote.voter.to_string(),
+            choice: text::proposal::choice(vote.choice).to_owned(),
+            power: vote.power,
+            lent: vote.lent,
+            reason: vote.reason.clone(),
+        });
+        OperationReport {
+            id: proposal.id.to_string(),
+            track: proposal.track,
+            author: proposal.author.to_string(),
+            owner: proposal.subject.owner().map_or_else(|| ROSTER.to_owned(), ToString::to_string),
+            change: proposal.subject.to_string(),
+            diff: strings(proposal.lines.clone()),
+            excludes: rivals.collect(),
+            approve: proposal.approving,
+            reject: proposal.rejecting,
+            abstain: proposal.abstaining,
+            total: proposal.total,
+            needed: proposal.required,
+            voters: proposal.approvers,
+            voters_needed: proposal.approvers_needed,
+            votes_needed: proposal.votes_needed,
+            state: proposal.state.word().to_owned(),
+            reason: proposal.cause.to_string(),
+            height: proposal.ended_at(),
+            expires: proposal.expires_at,
+            seconds_left: proposal.expires_in.map(|left| left.as_secs()),
+            awaited: proposal.awaited.iter().map(ToString::to_string).collect(),
+            awaited_more: proposal.awaited_more,
+            awaited_away: proposal.awaited_away.clone(),
+            seal_due: proposal.seal_due,
+            unsealed: proposal.delay.as_ref().map(ToString::to_string),
+            warning: proposal.warning_text().unwrap_or_default(),
+            ballots: ballots.collect(),
+        }
+    }
+}
+
+impl From<&Batch> for BatchReport {
+    fn from(batch: &Batch) -> BatchReport {
+        let first = batch.first.iter().map(|one| BatchChange {
+            id: one.id.to_string(),
+            change: one.subject.to_string(),
+            diff: strings(one.lines.clone()),
+        });
+        BatchReport {
+            id: batch.id.to_string(),
+            author: batch.author.to_string(),
+            operations: batch.size(),
+            states: batch.states.iter().map(|(state, n)| (state.word().to_owned(), *n)).collect(),
+            approve_least: batch.approving[0],
+            approve_most: batch.approving[1],
+            reject_least: batch.rejecting[0],
+            reject_most: batch.rejecting[1],
+            needed: batch.first.iter().map(|one| one.required).max().unwrap_or_default(),
+            votes_needed: batch.votes_needed,
+            expires: batch.expires_at,
+            seconds_left: batch.expires_in.map(|left| left.as_secs()),
+            first: first.collect(),
+        }
+    }
+}
+
+impl From<&Petition> for PetitionReport {
+    fn from(petition: &Petition) -> PetitionReport {
+        let hosts = petition.responses.iter().map(|response| HostWord {
+            host: response.host.to_string(),
+            said: response.state.word().to_owned(),
+            at: response.at,
+            words: response.reason.clone(),
+        });
+        PetitionReport {
+            id: petition.id.to_string(),
+            page: petition.page.to_string(),
+            page_id: petition.page_id.to_string(),
+            author: petition.author.to_string(),
+            owner: petition.owner.to_string(),
+            change: petition.wish.to_string(),
+            diff: strings(petition.lines.clone()),
+            words: petition.message.clone(),
+            joins_as: petition.joins_as.clone(),
+            created: petition.created,
+            received: petition.received,
+            source: match petition.origin {
+                Origin::Local => "local".to_owned(),
+                Origin::Sent => "sent".to_owned(),
+                Origin::Peer(address) => address.to_string(),
+            },
+            state: petition.state.word().to_owned(),
+            operation: petition.proposal.map(|id| id.to_string()),
+            operation_state: petition.proposal_state.map(|state| state.word().to_owned()),
+            final_from: petition.final_from,
+            refused_by: petition.refused_by.map(|key| key.to_string()),
+            reason: petition.reason.clone(),
+            expires: petition.expires_at,
+            seconds_left: petition.expires_in.as_secs(),
+            hosts: hosts.collect(),
+        }
+    }
+}
+
+impl From<&Inbox> for InboxReport {
+    fn from(inbox: &Inbox) -> InboxReport {
+        let page = |page: &PageInbox| InboxPage {
+            page: page.name.to_string(),
+            page_id: page.page_id.to_string(),
+            selector: Some(page.page.clone()),
+            batches: reports(&page.batches),
+            operations: reports(&page.proposals),
+            more_operations: page.more,
+            petitions: reports(&page.petitions),
+            superseded: page.superseded.clone(),
+        };
+        let unsealed = inbox.obstacles.iter().map(|one| text::quorum::obstacle(one).to_string());
+        InboxReport {
+            key: inbox.key.to_string(),
+            pages: inbox.pages.iter().map(page).collect(),
+            unsealed: unsealed.collect(),
+            unhosted: inbox.unhosted.clone(),
+            removed: inbox.removed.clone(),
+            offered: inbox.offered.clone(),
+        }
+    }
+}
+
+impl From<Voted> for VotedPage {
+    fn from(Voted { page_id, changes, list }: Voted) -> VotedPage {
+        VotedPage {
+            page_id: page_id.to_string(),
+            reviews: Review::all(changes),
+            batches: reports(&list.batches),
+            operations: reports(&list.proposals),
+            page: list.page,
+        }
+    }
+}

@@ -1,0 +1,179 @@
+//! Describes proposals and petitions in the protocol's terms, for tables, JSON and the library.
+//!
+//! [`super::review`] has the everyday sentences.
+
+use std::fmt;
+
+use super::{change::diff::strings, quorum};
+use crate::{
+    api::{
+        inbox::Inbox,
+        petition::{Petition, PetitionList, Wish},
+        proposal::{Batch, Cause, Delay, Proposal, ProposalList, ProposalState, VotesNeeded},
+    },
+    governance::ballot::Choice,
+    time::lasted,
+    util::plural::agree,
+};
+
+/// A choice, as it is typed and shown.
+pub fn choice(choice: Choice) -> &'static str {
+    match choice {
+        Choice::Approve => "approve",
+        Choice::Reject => "reject",
+        Choice::Withdraw => "withdraw",
+    }
+}
+
+/// The state of a proposal in messages. People read `final` for what the protocol calls sealed.
+pub fn state(state: ProposalState) -> &'static str {
+    if state == ProposalState::Sealed { "final" } else { state.word() }
+}
+
+/// "1999 open, 1 ratified".
+pub fn states(batch: &Batch) -> String {
+    let counts = batch.states.iter().map(|(one, count)| format!("{count} {}", state(*one)));
+    counts.collect::<Vec<_>>().join(", ")
+}
+
+impl fmt::Display for Cause {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Cause::NeedsVotes(needed) => write!(f, "{needed}"),
+            Cause::Withdrawn => {
+                write!(f, "its author withdrew it. It reopens as soon as a participant approves it")
+            }
+            Cause::Ratified { undone_by, shortfall } => {
+                match undone_by {
+                    None => write!(f, "served, not final ")?,
+                    Some(by) => {
+                        write!(f, "{} is served in its place; neither is final ", by.short())?
+                    }
+                }
+                match shortfall {
+                    None => write!(f, "yet"),
+                    Some(shortfall) => write!(f, "until {}", quorum::condition(shortfall)),
+                }
+            }
+            Cause::Passed { shortfall: None } => {
+                write!(f, "accepted, takes effect when it is final")
+            }
+            Cause::Passed { shortfall: Some(shortfall) } => {
+                write!(f, "accepted, does not take effect until {}", quorum::condition(shortfall))
+            }
+            Cause::Outvoted { by, is_tie } => write!(
+                f,
+                "{} changes the same name and {}. Propose this change again to apply it on top of that change",
+                by.short(),
+                if *is_tie { "has as much power and the smaller id" } else { "has more power" }
+            ),
+            Cause::Defeated => write!(f, "it can no longer get enough approval"),
+            Cause::Waiting => {
+                write!(f, "this proposal builds on an earlier change that has not arrived here yet")
+            }
+            Cause::Displaced(by) => write!(f, "its author replaced it with {}", by.short()),
+            Cause::Faulty(error) => write!(f, "{error}"),
+            Cause::Ended(outcome) => write!(f, "{outcome}"),
+        }
+    }
+}
+
+impl fmt::Display for VotesNeeded {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match *self {
+            VotesNeeded::Any(n) => {
+                write!(f, "{n} more {} needed", agree(n, "vote is", "votes are"))
+            }
+            VotesNeeded::Strongest(n) => write!(f, "at least {}", VotesNeeded::Any(n)),
+            VotesNeeded::Unknown => write!(f, "more votes are needed"),
+            VotesNeeded::Lent => write!(
+                f,
+                "more votes are needed; how many depends on who votes, since some votes are lent"
+            ),
+            VotesNeeded::Rejected => write!(
+                f,
+                "too few votes remain; a participant who rejected it must approve it instead"
+            ),
+        }
+    }
+}
+
+impl fmt::Display for Delay {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Delay::Unhosted => write!(f, "final once every participant has run `djdns host`"),
+            Delay::Obstacle(obstacle) => write!(f, "{}", quorum::obstacle(obstacle)),
+            Delay::NotDue(seconds) => write!(f, "final in {}", lasted(*seconds)),
+            Delay::Recalling => write!(
+                f,
+                "this node has just started, and is recovering its earlier votes from peers before it signs"
+            ),
+            Delay::Imminent => write!(f, "final within seconds"),
+            Delay::Sealing(message) => write!(f, "{message}"),
+        }
+    }
+}
+
+impl fmt::Display for Wish {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Wish::Records(subject) => write!(f, "{subject}"),
+            Wish::Join(name) if name.is_empty() => write!(f, "join"),
+            Wish::Join(name) => write!(f, "join as {name}"),
+            Wish::ReplaceKey => write!(f, "replace a lost key"),
+        }
+    }
+}
+
+impl Proposal {
+    /// How the change would make seals harder.
+    pub(crate) fn warning_text(&self) -> Option<String> {
+        self.quorum_warning.as_ref().map(|warning| quorum::warning(warning).to_string())
+    }
+
+    /// Fills in the fields that are not sent.
+    fn describe(&mut self) {
+        self.name = self.subject.owner().map(ToString::to_string);
+        self.summary = self.subject.to_string();
+        self.diff = strings(self.lines.clone());
+        self.reason = self.cause.to_string();
+        self.conflicts = self.rivals.iter().map(|rival| rival.id).collect();
+        self.warning = self.warning_text();
+    }
+}
+
+impl Petition {
+    /// Fills in the fields that are not sent.
+    fn describe(&mut self) {
+        (self.summary, self.diff) = (self.wish.to_string(), strings(self.lines.clone()));
+    }
+
+    pub(crate) fn described(mut self) -> Petition {
+        self.describe();
+        self
+    }
+}
+
+impl ProposalList {
+    pub(crate) fn described(mut self) -> ProposalList {
+        self.proposals.iter_mut().for_each(Proposal::describe);
+        self
+    }
+}
+
+impl PetitionList {
+    pub(crate) fn described(mut self) -> PetitionList {
+        self.petitions.iter_mut().for_each(Petition::describe);
+        self
+    }
+}
+
+impl Inbox {
+    pub(crate) fn described(mut self) -> Inbox {
+        for page in &mut self.pages {
+            page.proposals.iter_mut().for_each(Proposal::describe);
+            page.petitions.iter_mut().for_each(Petition::describe);
+        }
+        self
+    }
+}
