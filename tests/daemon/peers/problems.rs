@@ -121,8 +121,10 @@ fn a_lost_music_file_is_a_problem() {
     let (song, file) =
         ([&head[..], &[128; 8000]].concat(), node.home.data_dir().with_file_name("Quiet.wav"));
     fs::write(&file, &song).expect("a file");
-    let add = ["track", "add", file.to_str().expect("a plain path")];
-    node.agrees_on(&[&add[..], &["--page", "club"]].concat());
+    let file = file.to_str().expect("a plain path");
+    let add = ["track", "add", file, "--page", "club", "--as", "demo:alice", "-q"];
+    let proposal = node.types(&add);
+    node.types(&["vote", "club", proposal.trim(), "--as", "demo:bob"]);
     let (first, words) = (Id::hash(&[&song]), "music file that you added or pinned is missing");
     let hash = first.to_string();
     let stored = node.home.data_dir().join("content").join(&hash[..2]).join(&hash);
