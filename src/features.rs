@@ -512,7 +512,7 @@ pub(crate) fn serve(
     let (gateway, web) = gateway::daemon::start(node, daemon, web, config.access.clone())
         .context("serving sites")?;
     let _ = daemon.features.https.set(gateway::daemon::https::Https::start(node, gateway));
-    services::handlers::trials::start(runtime, node);
+    services::handlers::trials::start(runtime, node, daemon);
     let launcher = agents::daemon::launch::Launcher { config: config.clone(), dns };
     runtime.spawn(agents::daemon::run(node.clone(), peers.clone(), launcher));
     Ok((players, web))

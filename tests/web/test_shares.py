@@ -6,8 +6,10 @@ import json
 import os
 import re
 import shlex
+import socket
 import socketserver
 import ssl
+import struct
 import subprocess
 import threading
 
@@ -43,6 +45,24 @@ def stand_in(home, port, respond):
     listen(home, port, Handler)
 
 
+def serve_dns(home):
+    """A resolver. Each name that begins with `alias` leads to www.ourclub, and every other name has this machine's address."""
+
+    def respond(request, client, _):
+        query, udp = request
+        end = query.index(b"\0", 12) + 5
+        kind, data = query[end - 4:end - 2], socket.inet_aton(home.ipv4)
+        has_record = kind == b"\0\1"
+        if query[13:].lower().startswith(b"alias"):
+            kind, data, has_record = b"\0\5", b"\3www\7ourclub\0", True
+        record = b"\xc0\x0c" + kind + struct.pack("!HIH", 1, 60, len(data)) + data
+        udp.sendto(query[:2] + struct.pack("!5H", 0x8180, 1, has_record, 0, 0) + query[12:end] + record * has_record, client)
+
+    with home.network():
+        server = socketserver.UDPServer((home.ipv4, 53), respond)
+    threading.Thread(target=server.serve_forever, daemon=True).start()
+
+
 def host_of(request):
     return request.headers["Host"].rsplit(":", 1)[0]
 
@@ -69,6 +89,9 @@ class Shares(lab.Test):
         # Ann's machine has this link-local address itself.
         ann.execute("ip", "address", "add", "169.254.7.7/32", "dev", "lo")
         cls.name_hosts(nas.ipv4)
+        serve_dns(nas)
+        (ann.folder / "config.toml").write_text(f'upstreams = ["{nas.ipv4}"]')
+        ann.serve = ("--config", "config.toml")
         ann.start()
         cls.club = lab.Club("ourclub", ann, cls.ben)
         cls.app, cls.url = app.App(nas, 8080, nas.ipv4), f"http://{nas.ipv4}:8080"
@@ -184,6 +207,12 @@ class Shares(lab.Test):
         self.assertRefused("no key of an https URL", self.url, "--pin", "ab" * 32)
         self.assertRefused("certificate could not be read", self.url.replace("http", "https"))
         self.assertEqual(self.ann.json("share", "list")[0]["url"], "http://localhost:9000")
+
+    def test_no_vote_can_repoint_a_host_name(self):
+        self.club.change("set", "www", "A", self.nas.ipv4)
+        self.assertRefused("a page answers for alias.example.org", "http://alias.example.org:8080")
+        self.share("http://nas.example.org:8080")
+        self.assertEqual((self.state(), self.ben.curl(APP).status), ("ready", 200))
 
     def test_each_connection_checks_the_address(self):
         app.App(self.nas, 8055, self.nas.ipv4)

@@ -76,6 +76,8 @@ pub(crate) const SERVICE_AWAY_AFTER: Duration = Duration::from_secs(3600);
 
 /// Addresses of a URL that are tried (choice: what fits into [`SERVICE_REQUEST_TIME`]).
 pub(crate) const SERVICE_ADDRESSES_MAX: usize = 3;
+/// Host names of URLs that are resolved at a time (choice: each occupies a thread).
+pub(crate) const SERVICE_LOOKUPS_MAX: usize = 8;
 /// The longest time for one address of a URL to accept (choice: one lost packet, and the system's search for an absent neighbour).
 pub(crate) const SERVICE_CONNECT_TIME: Duration = Duration::from_secs(4);
 /// The longest wait of a URL's proxy for the head of a request (choice: longer than the visitor's gateway keeps a connection).

@@ -7,7 +7,7 @@ pub(crate) mod visits;
 
 use std::{
     collections::BTreeMap,
-    sync::{Arc, Mutex},
+    sync::{Arc, Mutex, OnceLock},
 };
 
 use tokio::sync::watch;
@@ -22,6 +22,7 @@ use super::{
 };
 use crate::{
     control::request::Failure,
+    dns::{Answer, View, Wanted},
     governance::{Governance, machines::MachineList, presence::Presence, statement::Statement},
     id::Id,
     key::{PublicKey, RawKey},
@@ -39,7 +40,13 @@ pub(crate) struct SharedServices {
     /// Held while the file is written.
     writing: Mutex<()>,
     pub visits: Arc<Visits>,
+    /// For the host names of URLs. A daemon sets it.
+    pub resolver: Arc<OnceLock<Resolver>>,
 }
+
+/// Completes an answer of the pages with the upstream resolvers. Blocks.
+pub(crate) type Resolver =
+    Box<dyn for<'v> Fn(&'v View, Answer<'v>, Wanted) -> Answer<'v> + Send + Sync>;
 
 /// Everything that admission depends on. Reading it never waits for the node.
 #[derive(Default)]
@@ -121,7 +128,12 @@ impl SharedServices {
     pub(crate) fn open(store: &Store) -> SharedServices {
         let shares = parse(&store.load(files::SERVICES));
         let table = watch::Sender::new(Table { shares, pages: BTreeMap::new() });
-        SharedServices { table, writing: Mutex::default(), visits: Arc::default() }
+        SharedServices {
+            table,
+            writing: Mutex::default(),
+            visits: Arc::default(),
+            resolver: Arc::default(),
+        }
     }
 
     /// The table, with notification of its changes.

@@ -35,7 +35,7 @@ pub enum ServiceFault {
     Unreachable(String),
     /// The URL's host name has no address.
     NoAddress,
-    /// A page answers for the URL's host name.
+    /// A page answers for the URL's host name, or for the target of its alias.
     NameInPage,
     /// The URL leads to a link-local, multicast or unspecified address.
     ForbiddenAddress(IpAddr),

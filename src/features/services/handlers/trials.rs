@@ -7,7 +7,7 @@ use tokio::{runtime::Builder, time::sleep};
 
 use crate::{
     control::request::Failure,
-    daemon::api::Api,
+    daemon::{api::Api, handle::DaemonHandle},
     features::services::{
         api::ShareError,
         limits::{TRIAL_FAILED_AGE, TRIAL_RETRY_PAUSE_MAX, TRIALS_AT_ONCE_MAX},
@@ -35,7 +35,14 @@ pub(super) async fn try_shares(node: &Node, connector: &Connector, shares: Vec<S
 
 /// Tries each share at the daemon's start, and again when the list of problems is read. It repeats failed visits by itself, so
 /// that a problem goes away once it is mended.
-pub(crate) fn start(runtime: &Spawner, node: &Arc<Node>) {
+pub(crate) fn start(runtime: &Spawner, node: &Arc<Node>, daemon: &Arc<DaemonHandle>) {
+    let daemon = Arc::downgrade(daemon);
+    let _ = node.features.services.resolver.set(Box::new(move |view, begun, wanted| match daemon
+        .upgrade()
+    {
+        Some(daemon) => daemon.follow(view, begun, wanted),
+        None => begun,
+    }));
     runtime.spawn(repeat(node.clone(), Connector::new(node)));
 }
 

@@ -4,7 +4,7 @@ use std::{
     io,
     net::{IpAddr, SocketAddr, ToSocketAddrs},
     num::NonZeroUsize,
-    sync::{Arc, Mutex},
+    sync::{Arc, Mutex, OnceLock},
     time::Duration,
 };
 
@@ -12,17 +12,19 @@ use arc_swap::ArcSwap;
 use lru::LruCache;
 use rustls::pki_types::UnixTime;
 use socket2::{SockRef, TcpKeepalive};
-use tokio::{net::TcpStream, time::timeout};
+use tokio::{net::TcpStream, sync::Semaphore, time::timeout};
 
 use crate::{
-    dns::{Answer, Source, View, answer::Part, query_name::QueryName},
+    dns::{Answer, Source, View, Wanted, query_name::QueryName},
     features::{
         gateway::{http::Stream, limits::origins::ORIGIN_KEEPALIVE},
         services::{
             http::tls,
             limits::{
-                SERVICE_ADDRESSES_MAX, SERVICE_CONNECT_TIME, SERVICE_REQUEST_TIME, SERVICES_MAX,
+                SERVICE_ADDRESSES_MAX, SERVICE_CONNECT_TIME, SERVICE_LOOKUPS_MAX,
+                SERVICE_REQUEST_TIME, SERVICES_MAX,
             },
+            node::Resolver,
             share::Proxy,
             url::{Host, ServiceUrl, may_lead_to},
             visit::ServiceFault,
@@ -35,7 +37,7 @@ use crate::{
         tcp_owner::{self, ListenerId},
     },
     page::{name::Name, record::RecordType},
-    runtime::spawn_blocking,
+    runtime::{run_limited, spawn_blocking},
     system,
     util::{mutex::lock, octets},
 };
@@ -44,6 +46,7 @@ use crate::{
 #[derive(Clone)]
 pub(crate) struct Connector {
     view: Arc<ArcSwap<View>>,
+    resolver: Arc<OnceLock<Resolver>>,
     /// The listener that was checked last at each address, and whether it is one of djdns.
     checked: Arc<Mutex<LruCache<SocketAddr, (ListenerId, bool)>>>,
 }
@@ -53,6 +56,7 @@ impl Connector {
         let addresses = NonZeroUsize::new(SERVICES_MAX).unwrap_or(NonZeroUsize::MIN);
         Connector {
             view: node.view().clone(),
+            resolver: node.features.services.resolver.clone(),
             checked: Arc::new(Mutex::new(LruCache::new(addresses))),
         }
     }
@@ -130,16 +134,11 @@ impl Connector {
         Ok(permitted.into_iter().map(|address| SocketAddr::new(address, url.port)).collect())
     }
 
-    /// The addresses of a name outside the pages: from the configuration and the hosts file, or else from the system.
     async fn resolve(&self, name: &Name) -> Result<Vec<IpAddr>, ServiceFault> {
-        let own = own_addresses(&self.view.load(), name)?;
-        if !own.is_empty() {
-            return Ok(own);
-        }
-        // The final dot turns off the search list, which could lead into a page.
-        let absolute = format!("{}.", name.to_host());
-        let found = spawn_blocking(move || (absolute, 0).to_socket_addrs()).await;
-        Ok(found.ok().and_then(Result::ok).into_iter().flatten().map(|it| it.ip()).collect())
+        static LOOKUPS: Semaphore = Semaphore::const_new(SERVICE_LOOKUPS_MAX);
+        let (view, resolver, name) = (self.view.load_full(), self.resolver.clone(), name.clone());
+        let found = run_limited(&LOOKUPS, move || addresses_of(&name, &view, resolver.get())).await;
+        found.unwrap_or(Err(ServiceFault::NoAddress))
     }
 
     /// Checks a new connection, before anything is sent.
@@ -179,16 +178,40 @@ impl Connector {
     }
 }
 
-/// The addresses that this machine gives a name itself. Fails for a name of a page, since a vote could repoint it.
-fn own_addresses(view: &View, name: &Name) -> Result<Vec<IpAddr>, ServiceFault> {
-    let mut addresses = Vec::new();
-    for rtype in [RecordType::A, RecordType::AAAA] {
-        let answer = Answer::look_up(view, &QueryName::from(name), rtype);
-        if answer.source == Source::Page {
-            return Err(ServiceFault::NameInPage);
+/// The addresses of a host name. Blocks. Fails if a page answers for the name or for an alias on its way, since a vote could
+/// repoint it. Only the daemon's resolver shows those aliases, so the system's resolver gets only the names that are left.
+fn addresses_of(
+    name: &Name,
+    view: &View,
+    resolver: Option<&Resolver>,
+) -> Result<Vec<IpAddr>, ServiceFault> {
+    let is_in_page =
+        |name: &QueryName| Answer::look_up(view, name, RecordType::A).source == Source::Page;
+    let (asked, mut addresses, mut is_left) = (QueryName::from(name), Vec::new(), true);
+    if is_in_page(&asked) {
+        return Err(ServiceFault::NameInPage);
+    }
+    for qtype in [RecordType::A, RecordType::AAAA] {
+        let mut answer = Answer::look_up(view, &asked, qtype);
+        if let Some(follow) = resolver.filter(|_| answer.outside.is_some()) {
+            let wanted = Wanted { name: asked, qtype, dnssec_ok: false, checking_disabled: false };
+            (answer, is_left) = (follow(view, answer, wanted), false);
         }
-        let records = answer.answer.iter().filter(|part| part.rtype == rtype).flat_map(Part::iter);
-        addresses.extend(records.filter_map(|record| octets::to_ip(record.rdata)));
+        for part in &answer.answer {
+            let data = || part.iter().map(|record| record.rdata);
+            if part.rtype == qtype {
+                addresses.extend(data().filter_map(octets::to_ip));
+            } else if part.rtype == RecordType::CNAME
+                && data().filter_map(QueryName::read).any(|it| is_in_page(&it))
+            {
+                return Err(ServiceFault::NameInPage);
+            }
+        }
+    }
+    if is_left && addresses.is_empty() {
+        // Such as a name below `.local`. The final dot turns off the search list, which could lead into a page.
+        let found = (format!("{}.", name.to_host()), 0).to_socket_addrs();
+        addresses.extend(found.into_iter().flatten().map(|address| address.ip()));
     }
     Ok(addresses)
 }

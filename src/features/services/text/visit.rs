@@ -69,7 +69,7 @@ impl ServiceFault {
                  Give the whole host name, since no search domain is added, or give the IP address"
             ),
             NameInPage => format!(
-                "{name} cannot lead to {url}, because a page answers for {host}\n\
+                "{name} cannot lead to {url}, because a page answers for {host}, or for the target of its alias\n\
                  A vote could point that name at any machine in your network. Give the IP address"
             ),
             ForbiddenAddress(address) => format!(
