@@ -43,7 +43,7 @@ mod why;
 pub use autostart::NoticeState;
 pub use form::RefusedForm;
 pub use joining::PendingJoin;
-pub use markup::{bare, link, short, typed_line};
+pub(crate) use markup::{bare, link, short, typed_line};
 pub use this_machine::Machine;
 
 pub use crate::text::people::People;
@@ -59,15 +59,24 @@ use crate::{
     control::report::PageSummary,
     demo, features,
     id::Id,
+    key::PublicKey,
 };
 
 /// A key with which the user of the console signs.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct OwnKey {
     pub name: String,
+    pub public: PublicKey,
+    /// The same as text, for forms and reports.
     pub key: String,
     /// Whether it needs a passphrase.
     pub locked: bool,
+}
+
+impl OwnKey {
+    pub fn new(name: String, public: PublicKey, locked: bool) -> OwnKey {
+        OwnKey { name, public, key: public.to_string(), locked }
+    }
 }
 
 /// A visit to the console.
@@ -337,7 +346,11 @@ impl<'s> Console<'s> {
     /// The user's keys that are participants of a page.
     pub(crate) fn seats(&mut self, page: &str) -> Vec<OwnKey> {
         let keys = self.keys.unwrap_or_default().iter().take(KEYS_ASKED).cloned();
-        keys.filter(|own| self.takes_part(page, &own.key)).collect()
+        keys.filter(|own| {
+            drafted(self.client, page, &own.public, Vec::new(), 0)
+                .is_ok_and(|draft| draft.takes_part)
+        })
+        .collect()
     }
 
     /// [`Console::seats`] of a page. Everyone has the keys of the demonstration.
@@ -345,16 +358,10 @@ impl<'s> Console<'s> {
         let mut seats = self.seats(&page.page_id);
         if page.demonstration && self.keys.is_some() {
             seats.extend(demo::NAMES.iter().filter_map(|name| {
-                let key = demo::key(name)?.public().to_string();
-                Some(OwnKey { name: format!("demo:{name}"), key, locked: false })
+                Some(OwnKey::new(format!("demo:{name}"), demo::key(name)?.public(), false))
             }));
         }
         seats
-    }
-
-    fn takes_part(&mut self, page: &str, key: &str) -> bool {
-        let Ok(author) = crate::key::PublicKey::parse(key) else { return false };
-        drafted(self.client, page, &author, Vec::new(), 0).is_ok_and(|draft| draft.takes_part)
     }
 }
 

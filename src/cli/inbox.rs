@@ -8,10 +8,7 @@ use super::{
     args::Author,
     context::Context,
     output::{self, Paint, Style},
-    proposals::{
-        self,
-        cards::{self, Cards},
-    },
+    proposals::{self, cards::Cards},
     requests, retry, terminal,
 };
 use crate::{
@@ -123,7 +120,7 @@ fn render(
         if context.details {
             known.named(&quorum::obstacle(one).to_string())
         } else {
-            cards::with_reader(known, |reader| standing::obstacle(one, reader).to_string())
+            standing::obstacle(one, known.reader()).to_string()
         }
     });
     let notices = (inbox.removed.iter().map(|one| removed(one, known)))
@@ -154,9 +151,7 @@ fn of_page(
         Some(cards) if !context.details => out += &cards,
         _ => {
             out += &proposals::render_batches(called, batches, known, style, reviews);
-            if !operations.is_empty() {
-                out += &proposals::render(operations, known, style, reviews);
-            }
+            out += &proposals::render(operations, known, style, reviews);
             if !petitions.is_empty() {
                 out += &requests::render_reviewed(petitions, known, style, true, reviews);
             }

@@ -19,7 +19,7 @@ use crate::{
         shell_word::typed_page,
     },
     system,
-    text::{bare, sentence::Reader},
+    text::bare,
     util::plural::counted,
 };
 
@@ -170,7 +170,7 @@ fn list(context: &mut Context, club: &str) -> Result<()> {
     }
     out += &table.render(style);
     let reviews = context.reviews(club, proposals.iter().map(|proposal| proposal.id));
-    let reader = Reader { name: &|key| known.short(key), own: None };
+    let reader = known.reader();
     for review in proposals.iter().filter_map(|proposal| reviews.get(proposal.id)) {
         let votes = review.votes.as_ref().map(|votes| {
             if votes.is_accepted {

@@ -141,11 +141,8 @@ pub fn list(
         let delay = cards::delay(context, page, batches, operations, known);
         return cards + &delay.map_or(String::new(), |why| style.paint(Paint::Notice, &why) + "\n");
     }
-    let mut text = render_batches(page, batches, known, style, reviews);
-    if !operations.is_empty() {
-        text += &render(operations, known, style, reviews);
-    }
-    text
+    render_batches(page, batches, known, style, reviews)
+        + &render(operations, known, style, reviews)
 }
 
 /// A table of batches, each with its first changes and the command to vote on it.
@@ -168,23 +165,17 @@ pub fn render_batches(
             text(words::states(batch)),
         ]);
     }
-    let (head, rows) = table.lines(style);
-    let mut out = String::new();
-    if let Some(head) = head.filter(|_| !rows.is_empty()) {
-        out += &(head + "\n");
-    }
-    for (row, batch) in rows.into_iter().zip(batches) {
-        out += &(row + "\n");
+    let below = |batch: &Batch| {
         let review = reviews.get(batch.id);
-        out += &sentences::block(review, known, style);
+        let mut out = sentences::block(review, known, style);
         if let Some(votes) = review.and_then(|review| review.votes.as_ref()) {
             let summary = votes.cast().into_iter().chain(votes.outlook());
             let summary: Vec<String> = summary.map(|text| sentences::line(&text, known)).collect();
             out += &format!("    {}\n", style.paint(Paint::Dim, &summary.join(" ")));
         }
-        out += &first_changes(page, batch, style, review);
-    }
-    out
+        out + &first_changes(page, batch, style, review)
+    };
+    table.render_above(batches.iter().map(below), style)
 }
 
 /// The first changes of a batch, and the command that shows the others.
@@ -238,12 +229,8 @@ pub fn render(
             text(operation.subject.named(known.people())),
         ]);
     }
-    let (head, rows) = table.lines(style);
-    let mut out: String = head.into_iter().map(|head| head + "\n").collect();
-    for (row, operation) in rows.into_iter().zip(operations) {
-        out += &(row + "\n");
-        out += &details(operation, reviews.get(operation.id), known, style);
-    }
+    let below = operations.iter().map(|one| details(one, reviews.get(one.id), known, style));
+    let mut out = table.render_above(below, style);
     // What keeps a page from being sealed is the same for all of its operations.
     let mut missing: Vec<String> = Vec::new();
     for operation in operations.iter().filter(|one| one.seal_due.is_none()) {

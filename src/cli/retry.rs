@@ -68,7 +68,7 @@ impl Retry {
 /// The outcome of a proposal, its cause, and the command that proposes it again.
 fn notice(own: &OwnProposal, known: &Acquaintances) -> String {
     let author = key_text(own.change.author);
-    let reader = Reader { name: &|key| known.short(key), own: Some(&author) };
+    let reader = Reader { people: known.people(), own: Some(&author) };
     let mut lines: Vec<String> =
         own_proposal::setback(own).iter().map(|text| text.line(reader)).collect();
     if own.can_retry() {

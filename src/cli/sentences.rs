@@ -8,19 +8,19 @@ use crate::{
     text::{
         change::diff::{self, Line},
         review::Review,
-        sentence::{Reader, Text, Word, words},
+        sentence::{Text, Word, words},
     },
 };
 
 /// A text with the names that the user knows.
 pub fn line(text: &Text, known: &Acquaintances) -> String {
-    text.line(Reader { name: &|key| known.short(key), own: None })
+    text.line(known.reader())
 }
 
 /// The sentence in a tense, and a line for each of its parts and notes.
 pub fn lines(review: &Review, tense: Tense, known: &Acquaintances) -> Vec<String> {
     let review = Review { tense, ..review.clone() };
-    review.lines(Reader { name: &|key| known.short(key), own: None })
+    review.lines(known.reader())
 }
 
 /// [`paragraph`], indented below a row of a table. Empty without a review.
@@ -31,7 +31,7 @@ pub fn block(review: Option<&Review>, known: &Acquaintances, style: Style) -> St
 
 /// The sentence, and below it its parts, notes and songs.
 pub fn paragraph(review: &Review, known: &Acquaintances, style: Style) -> String {
-    let reader = Reader { name: &|key| known.short(key), own: None };
+    let reader = known.reader();
     let mut out = style.paint(Paint::Bold, &review.sentence(reader).line(reader)) + "\n";
     for part in review.description.parts(review.tense) {
         out += &format!("  {}\n", words!["* ", part].line(reader));

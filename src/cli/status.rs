@@ -8,8 +8,7 @@ use super::{
     context::Context,
     inbox, json,
     output::{self, Paint, Style},
-    proposals::{self, cards},
-    retry, sentences,
+    proposals, retry, sentences,
     table::{Cell, Table, label, text},
 };
 use crate::{
@@ -327,16 +326,15 @@ fn attention(
 
 /// A problem with the next seal of one of these pages, in everyday words.
 fn unsealed(problem: &Problem, pages: &[PageMachines], known: &Acquaintances) -> Option<String> {
-    cards::with_reader(known, |reader| {
-        pages.iter().find_map(|PageMachines { page: name, seal, .. }| match &problem.kind {
-            ProblemKind::SealPending(progress) if progress.page.to_string() == *name => {
-                standing::signatures(name, seal, system::now().max(seal.due), reader)
-            }
-            ProblemKind::SealBlocked(obstacle) if obstacle.page.to_string() == *name => {
-                Some(standing::obstacle(obstacle, reader).to_string())
-            }
-            _ => None,
-        })
+    let reader = known.reader();
+    pages.iter().find_map(|PageMachines { page: name, seal, .. }| match &problem.kind {
+        ProblemKind::SealPending(progress) if progress.page.to_string() == *name => {
+            standing::signatures(name, seal, system::now().max(seal.due), reader)
+        }
+        ProblemKind::SealBlocked(obstacle) if obstacle.page.to_string() == *name => {
+            Some(standing::obstacle(obstacle, reader).to_string())
+        }
+        _ => None,
     })
 }
 
@@ -385,7 +383,7 @@ fn waiting_for(context: &mut Context, waiting: &report::Waiting, known: &Acquain
         && let Some(id) = Id::from_hex(&waiting.id)
         && let Some(review) = context.reviews(&waiting.page, [id]).get(id)
     {
-        let sentence = cards::with_reader(known, |reader| review.sentence(reader).line(reader));
+        let sentence = sentences::line(&review.sentence(known.reader()), known);
         let outlook = review.votes.iter().flat_map(Votes::outlook);
         let outlook: String =
             outlook.map(|text| format!(" {}", sentences::line(&text, known))).collect();

@@ -78,6 +78,15 @@ impl Table {
         head.into_iter().chain(rows).map(|line| line + "\n").collect()
     }
 
+    /// The table with a text below each row; empty when there are no rows.
+    pub fn render_above(&self, texts: impl Iterator<Item = String>, style: Style) -> String {
+        let (head, rows) = self.lines(style);
+        let head = head.filter(|_| !rows.is_empty()).map(|head| head + "\n");
+        head.into_iter()
+            .chain(rows.into_iter().zip(texts).map(|(row, text)| row + "\n" + &text))
+            .collect()
+    }
+
     /// The columns that are shown, fitted into `available` characters.
     fn columns(&self, available: Option<usize>) -> Vec<Column> {
         let column =

@@ -13,7 +13,6 @@ use super::{
 use crate::{
     client::{ClientError, Id, Result, signing::Acquaintances},
     control::request::PageSelector,
-    text::sentence::Reader,
 };
 
 /// Take back your latest proposal, or propose to revert it.
@@ -44,7 +43,7 @@ impl Undo {
         let key = self.author.key.as_deref();
         let undo = context.plan_undo(self.page.as_deref(), key)?;
         let people = Acquaintances::of(context);
-        let reader = Reader { name: &|key| people.short(key), own: None };
+        let reader = people.reader();
         let (subject, plan) = (undo.subject().line(reader), undo.plan().line(reader));
         let Some(action) = undo.step.action() else {
             let lines = ["nothing was undone".to_owned(), subject, plan];

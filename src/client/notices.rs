@@ -50,7 +50,7 @@ impl Client {
             let review = self.call(call)?.pop();
             let author = review.as_ref().map(|review| review.author.as_str());
             let own = author.filter(|author| keys.iter().any(|key| key.to_string() == *author));
-            let reader = Reader { name: &|key| people.short(key), own };
+            let reader = Reader { people: people.people(), own };
             notices.push(Notice::of(club, item, review.as_ref(), reader));
         }
         Ok(notices)

@@ -27,7 +27,7 @@ use crate::{
     key::{KeyRefusal, PublicKey, SecretKey},
     limits::{BALLOT_ROWS_MAX, BATCH_ROWS_MAX, BATCH_SLOTS, OPEN_OPERATIONS_MAX},
     page::{entry::Rdata, name::Owner},
-    text,
+    text::{self, sentence::Reader},
     util::{pasted, plural::whole_or_padded_percent},
 };
 
@@ -252,9 +252,9 @@ impl Acquaintances {
         &self.0
     }
 
-    /// All keys with their names.
-    pub fn rows(self) -> impl Iterator<Item = (String, String)> {
-        self.0.rows()
+    /// See [`text::people::People::reader`].
+    pub fn reader(&self) -> Reader<'_> {
+        self.0.reader()
     }
 
     /// A single name.

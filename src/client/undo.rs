@@ -95,7 +95,7 @@ impl Client {
             Reverted::Batch(batch) => (batch.vote_on, batch.left_out),
         };
         let (people, own) = (Acquaintances::of(self), author.to_string());
-        let reader = Reader { name: &|key| people.short(key), own: Some(&own) };
+        let reader = Reader { people: people.people(), own: Some(&own) };
         let reviews = self.reviews(page, proposals.clone());
         let mut lines = Vec::new();
         for review in proposals.iter().filter_map(|id| reviews.get(*id)) {

@@ -116,7 +116,7 @@ fn asks(request: &Petition, deciders: &[OwnKey], roster: &[Participant]) -> Mark
             (ui::avatar(name))
             div .row-text {
                 div .row-title { (plain(name)) " asks to join" }
-                div .row-details { "Key begins with " (founding::code(&request.author.to_string())) }
+                div .row-details { "Key begins with " (founding::code(&request.author)) }
                 @if is_taken { (ui::notice(Tone::Notice, "", html! { p { (plain(&second_member(name))) } })) }
             }
             @if !deciders.is_empty() {

@@ -12,10 +12,10 @@ use super::{
 use crate::{
     control::{
         admissions,
+        connections::stub,
         report::{PageReport, PageSummary},
     },
     governance::founding::FRIENDS_MAX,
-    key::PublicKey,
     limits::PERSON_NAME_CHARS_MAX,
 };
 
@@ -98,9 +98,8 @@ fn by_keys(console: &Console<'_>, keys: &[OwnKey]) -> Markup {
 }
 
 /// The first letters of a key, which the founder and a friend can compare.
-pub fn code(key: &str) -> Markup {
-    let stub = PublicKey::parse(key).map(|key| key.stub()).unwrap_or_default();
-    html! { code { (stub.trim_end_matches('…')) } }
+pub fn code(key: &impl ToString) -> Markup {
+    html! { code { (stub(&key.to_string()).trim_end_matches('…')) } }
 }
 
 /// Who decides while a page is being founded, and what has to happen next. `None` if the page is not being founded.

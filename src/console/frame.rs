@@ -4,7 +4,7 @@ use maud::{DOCTYPE, Markup, html};
 
 use super::{
     ActionReport, FeatureView, Navigation, Notes, Route, View,
-    markup::{Tone, clean, sentence},
+    markup::{Tone, clean, sentence, sentence_case},
     ui::{Icon, command_toggle, icon, notice},
 };
 use crate::features;
@@ -124,10 +124,10 @@ impl Frame<'_> {
 fn outcome(report: &ActionReport) -> Markup {
     let mut result = lines(&report.result);
     let headline = result.next().unwrap_or_default();
-    let headline = if report.succeeded { headline.to_owned() } else { capitalised(headline) };
+    let headline = if report.succeeded { headline.to_owned() } else { sentence_case(headline) };
     let Notes { remarks, warnings, details } = &report.notes;
     let remarks = remarks.iter().flat_map(|remark| lines(remark));
-    let paragraph = |text: &str| html! { p { (sentence(&capitalised(text))) } };
+    let paragraph = |text: &str| html! { p { (sentence(&sentence_case(text))) } };
     let body = html! {
         @for line in result.chain(remarks) { p { (sentence(line)) } }
         @if !details.is_empty() { (super::ui::fold("Details", html! { @for detail in details { (paragraph(detail)) } })) }
@@ -150,17 +150,6 @@ fn outcome(report: &ActionReport) -> Markup {
 
 fn lines(text: &str) -> impl Iterator<Item = &str> {
     text.lines().map(str::trim).filter(|line| !line.is_empty())
-}
-
-/// Errors and warnings are written to follow "error: ". A line that begins with a domain name keeps its case.
-fn capitalised(line: &str) -> String {
-    let first = line.split(' ').next().unwrap_or_default();
-    let mut line = line.to_owned();
-    if !first.is_empty() && first != "djdns" && first.bytes().all(|byte| byte.is_ascii_lowercase())
-    {
-        line[..1].make_ascii_uppercase();
-    }
-    line
 }
 
 #[cfg(test)]

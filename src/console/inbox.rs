@@ -16,7 +16,6 @@ use crate::{
     text::{
         quorum::Advice,
         review::{Review, standing},
-        sentence::Reader,
     },
 };
 
@@ -154,9 +153,9 @@ fn of_page(console: &mut Console<'_>, waiting: &Waiting<'_>) -> Markup {
 /// Notices for a key, besides proposals: hosting and removals.
 fn notices(console: &mut Console<'_>, inbox: &Inbox) -> Markup {
     let own: Vec<OwnKey> =
-        own_keys(console).iter().filter(|own| own.key == inbox.key.to_string()).cloned().collect();
+        own_keys(console).iter().filter(|own| own.public == inbox.key).cloned().collect();
     let people = console.people;
-    let reader = Reader { name: &|key| people.name(key), own: None };
+    let reader = people.reader();
     let unsealed: Vec<Advice> =
         inbox.obstacles.iter().map(|data| standing::obstacle(data, reader)).collect();
     html! {
@@ -252,7 +251,7 @@ fn own_request(console: &mut Console<'_>, one: &Petition) -> Markup {
     };
     let about = html! {
         a href=(link("page", &[("id", &page)])) { (plain(bare(&one.page.to_string()))) }
-        @if let Some(by) = &one.refused_by { " · refused by " (plain(&voice.person(by))) }
+        @if let Some(by) = &one.refused_by { " · refused by " (plain(&console.people.person(by))) }
         @if !one.reason.is_empty() { ": " (plain(&one.reason)) }
     };
     row(html! {}, title, about, badge(tone, state))

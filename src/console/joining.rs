@@ -11,7 +11,7 @@ use super::{
 };
 use crate::{
     beacon::Invitation,
-    client::{ClientError, Petition, PetitionState, ProposalState, Result, signing::drafted},
+    client::{Petition, PetitionState, ProposalState, Result, signing::drafted},
     control::{
         admissions,
         excerpt::{ExcerptOf, Subject},
@@ -27,7 +27,7 @@ pub struct PendingJoin {
     pub page: String,
     pub name: String,
     /// The key that signed the request.
-    pub key: String,
+    pub key: PublicKey,
     /// Whether the console hosts the page after the admission, without another form.
     pub is_automatic: bool,
     /// Why the console has stopped working on the request.
@@ -155,7 +155,7 @@ impl Joining {
             };
             return Ok(Joining { page: None, progress });
         };
-        let author = PublicKey::parse(&join.key).map_err(ClientError::refused)?;
+        let author = join.key;
         let draft = drafted(console.client, &join.page, &author, Vec::new(), 0)?;
         let progress = if let Some(name) = &join.taken_name {
             Progress::waits(
@@ -199,7 +199,7 @@ fn request_for(console: &mut Console<'_>, page: &str) -> Option<PendingJoin> {
         return Some(join.clone());
     }
     let summary = stored(console, page)?.summary;
-    let key = console.seats(&summary.page_id).into_iter().next()?.key;
+    let key = console.seats(&summary.page_id).into_iter().next()?.public;
     Some(PendingJoin {
         page: summary.page_id,
         name: summary.name,
@@ -273,7 +273,7 @@ fn next(
 ) -> Markup {
     // A page that is here needs no new invitation.
     let line = page.and_then(|page| invite::to(&page.summary, None).ok()).unwrap_or_default();
-    let own = console.keys.unwrap_or_default().iter().filter(|own| own.key == join.key);
+    let own = console.keys.unwrap_or_default().iter().filter(|own| own.public == join.key);
     let own: Vec<OwnKey> = own.cloned().collect();
     html! {
         @if progress.step == Step::Done {

@@ -19,7 +19,7 @@ use crate::{
     text::{
         quorum::Advice,
         review::standing,
-        sentence::{Reader, Text, Word, words},
+        sentence::{Text, Word, words},
     },
     util::sort::Order as _,
 };
@@ -147,7 +147,7 @@ pub fn seal(console: &Console<'_>, seal: &NextSeal) -> Markup {
             )
         }
     };
-    let reader = Reader { name: &|key| people.name(key), own: None };
+    let reader = people.reader();
     let obstacle = seal.obstacle_data.as_ref().map(|data| standing::obstacle(data, reader));
     let obstacle = obstacle.or_else(|| seal.obstacle.as_deref().map(Advice::of_lines));
     html! {

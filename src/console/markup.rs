@@ -2,7 +2,7 @@
 
 use maud::{Markup, PreEscaped, Render, html};
 
-pub use crate::control::plain_text::clean;
+pub(crate) use crate::{client::text::short, control::plain_text::clean};
 use crate::{
     control::shell_word::typed,
     time::{date, lasted},
@@ -24,6 +24,17 @@ pub fn sentence(text: &str) -> Markup {
             @if n % 2 == 0 { (part) } @else if n == last { "`" (part) } @else { code { (part) } }
         }
     }
+}
+
+/// Errors and warnings are written to follow "error: ". A line that begins with a domain name keeps its case.
+pub fn sentence_case(line: &str) -> String {
+    let first = line.split(' ').next().unwrap_or_default();
+    let mut line = line.to_owned();
+    if !first.is_empty() && first != "djdns" && first.bytes().all(|byte| byte.is_ascii_lowercase())
+    {
+        line[..1].make_ascii_uppercase();
+    }
+    line
 }
 
 /// The command that does the same as the adjacent part of the page, behind a toggle.
@@ -101,11 +112,6 @@ pub fn link(place: &str, query: &[(&str, &str)]) -> String {
         query if query.is_empty() => place.to_owned(),
         query => format!("{place}?{query}"),
     }
-}
-
-/// The first eight digits of an id.
-pub fn short(id: &str) -> String {
-    id.chars().take(8).collect()
 }
 
 /// A domain name without the dot of the root.

@@ -13,7 +13,6 @@ use crate::{
     api::machines::{MemberMachine, MemberMachines},
     client::signing::drafted,
     control::report::PageSummary,
-    key::PublicKey,
     text::{capitalized, machines as text},
 };
 
@@ -21,7 +20,7 @@ use crate::{
 pub fn cards(console: &mut Console<'_>, page: &PageSummary, seats: &[OwnKey]) -> Markup {
     let mut cards = Vec::new();
     for own in seats.iter().filter(|_| !page.demonstration) {
-        let Ok(member) = PublicKey::parse(&own.key) else { continue };
+        let member = own.public;
         let Ok(draft) = drafted(console.client, &page.page_id, &member, Vec::new(), 0) else {
             continue;
         };

@@ -15,7 +15,6 @@ use crate::{
         light::LightReport,
         report::{Kept, PageSummary},
     },
-    key::PublicKey,
     page::outside_use::OutsideUse,
     text::pages as remarks,
 };
@@ -41,7 +40,7 @@ pub(super) fn replace_box(name: &str) -> Markup {
 /// Pages that peers have and in which the user participates. Peers are queried once, not with every update.
 fn offered(console: &mut Console<'_>) -> Markup {
     let keys = console.keys.unwrap_or_default().iter().take(KEYS_ASKED);
-    let keys = keys.filter_map(|own| Some(PublicKey::parse(&own.key).ok()?.raw())).collect();
+    let keys = keys.map(|own| own.public.raw()).collect();
     let offered = console.client.offered_pages(keys);
     html! {
         // The list is left alone, because each update would query the peers again.

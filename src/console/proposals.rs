@@ -25,7 +25,7 @@ use crate::{
     client::{Batch, ClientError, Petition, Proposal, ProposalList, Result},
     control::report::PageSummary,
     id::Id,
-    key::{PublicKey, RawKey},
+    key::RawKey,
 };
 
 /// The most proposals, and the most requests, that are shown for one page (choice: each fills half a screen).
@@ -84,7 +84,7 @@ impl<'r> Item<'r> {
 
 /// Keys as requests have them.
 pub fn viewers(keys: &[OwnKey]) -> Vec<RawKey> {
-    keys.iter().filter_map(|own| Some(PublicKey::parse(&own.key).ok()?.raw())).collect()
+    keys.iter().map(|own| own.public.raw()).collect()
 }
 
 /// A card for each item.

@@ -10,9 +10,8 @@ use super::{
 };
 use crate::{
     api::machines::MemberMachines,
-    client::{ClientError, Result, signing::drafted},
+    client::{Result, signing::drafted},
     governance::petition::is_namesake,
-    key::PublicKey,
 };
 
 /// The address to which the form that saves a recovery code is sent, and the name of the file.
@@ -130,7 +129,7 @@ pub fn machines_view(console: &mut Console<'_>, query: &Fields) -> Result<View> 
     let body = if console.client.page_report(id).is_err() {
         html! { p data-live="1000" { (ui::spinner()) " Looking for the club. The machine of another member has to be on." } }
     } else if let Some(own) = console.seats(id).into_iter().next() {
-        let member = PublicKey::parse(&own.key).map_err(ClientError::refused)?;
+        let member = own.public;
         let draft = drafted(console.client, id, &member, Vec::new(), 0)?;
         machines_form(console, &MemberMachines::of(&draft, member), own)
     } else {

@@ -8,10 +8,7 @@ use super::{
     proposals::{Voice, hidden, signature},
     ui::notice,
 };
-use crate::{
-    api::people::Setback,
-    text::change::{key_text, own_proposal},
-};
+use crate::{api::people::Setback, text::change::own_proposal};
 
 /// A notice for each setback. Empty if there is none.
 pub fn notices(console: &mut Console<'_>) -> Markup {
@@ -23,8 +20,7 @@ pub fn notices(console: &mut Console<'_>) -> Markup {
     let voice = Voice::of(console);
     html! {
         @for own in &setbacks {
-            @let author = key_text(own.change.author);
-            @let signer: Vec<OwnKey> = keys.iter().filter(|key| key.key == author).cloned().collect();
+            @let signer: Vec<OwnKey> = keys.iter().filter(|key| key.public.raw() == own.change.author).cloned().collect();
             (console.dismissible(&format!("{} {:?}", own.change.id, own.setback), notice(if own.can_retry() { Tone::Notice } else { Tone::Dim }, "", html! {
                 p { (voice.texts(&own_proposal::setback(own))) }
                 @if own.can_retry() {

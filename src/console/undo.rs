@@ -10,7 +10,6 @@ use super::{
 };
 use crate::{
     client::Result,
-    key::PublicKey,
     text::{review::Review, undo::NO_PROPOSAL},
 };
 
@@ -28,9 +27,7 @@ pub fn view(console: &mut Console<'_>, query: &Fields) -> Result<View> {
             html! { (header) (ui::empty(Icon::Undo, NO_PROPOSAL, text, html! {})) },
         ));
     };
-    let is_author = |own: &&OwnKey| {
-        PublicKey::parse(&own.key).is_ok_and(|key| key.raw() == undo.proposal.author)
-    };
+    let is_author = |own: &&OwnKey| own.public.raw() == undo.proposal.author;
     let author: Vec<OwnKey> = keys.iter().filter(is_author).take(1).cloned().collect();
     let (voice, form, page) = (Voice::of(console), console.form("undo"), undo.page.to_string());
     // The form names the proposal and the step, so the view must not change under the user's eyes.

@@ -61,10 +61,12 @@ pub mod tests {
 
     /// The equivalent command of a form.
     pub fn parsed(form: &str) -> Result<String, Refusal> {
-        let keys = [("ann", false), ("safe", true)].map(|(name, locked)| OwnKey {
-            name: name.to_owned(),
-            key: String::new(),
-            locked,
+        let keys = [("ann", false), ("safe", true)].map(|(name, locked)| {
+            OwnKey::new(
+                name.to_owned(),
+                crate::key::SecretKey::from_seed(&[1; 32]).public(),
+                locked,
+            )
         });
         let fields = Fields::read(form.as_bytes());
         let mut form = Submission::new(&fields, 1_800_000_000);

@@ -83,7 +83,7 @@ impl Joins {
             Some(PendingJoin {
                 page: row.page.to_string(),
                 name: row.name?.to_string(),
-                key: row.key.to_string(),
+                key: row.key,
                 taken_name: client.unsent_request(row.page).map(|(_, name)| name),
                 is_automatic: matches!(state, Some(State::Running { .. })),
                 failure: match state {

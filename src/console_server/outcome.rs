@@ -3,7 +3,6 @@
 use crate::{
     api::change::Tense,
     client::{Choice, Client, Id, signing::Acquaintances},
-    console::People,
     control::review::Votes,
     text::{
         review::Review,
@@ -68,10 +67,10 @@ fn describe(
 ) -> String {
     let reviews = client.reviews(page, [id]);
     let Some(review) = reviews.get(id) else { return plain.to_owned() };
-    let people = People::new(Acquaintances::of(client).rows()).shortened();
+    let known = Acquaintances::of(client);
     let keys = client.keys().unwrap_or_default();
     let own = keys.first().filter(|_| keys.len() == 1).map(|own| own.key.to_string());
-    let reader = Reader { name: &|key| people.name(key), own: own.as_deref() };
+    let reader = Reader { people: known.people(), own: own.as_deref() };
     let outlook = review.votes.as_ref().map(Votes::outlook).unwrap_or_default();
     let state = match review.tense {
         Tense::Done => "The change has enough votes and is in effect.".to_owned(),

@@ -89,7 +89,7 @@ impl ConsoleSite {
         let _ = client.finish_key_replacements();
         let key_without_copy = path.is_empty().then(|| client.key_without_copy()).flatten();
         let keys = keys(&client);
-        let people = People::new(Acquaintances::of(&mut client).rows()).shortened();
+        let known = Acquaintances::of(&mut client);
         let machine =
             if path.is_empty() { features::console::this_machine(&mut client) } else { None };
         let joins = self.joins.pending(&mut client);
@@ -99,7 +99,7 @@ impl ConsoleSite {
         // A live update must not take the outcome that the next view is about to show.
         let is_update = request.headers().get("x-djdns").is_some_and(|kind| kind == "update");
         let report = if is_update { None } else { lock(&self.report).take() };
-        let report = report.map(|report| named(report, &people));
+        let report = report.map(|report| named(report, known.people()));
         let dismissed = dismissed::all(&client);
         let autostart =
             (path.is_empty() && !keys.is_empty()).then(|| crate::console::NoticeState {
@@ -109,7 +109,7 @@ impl ConsoleSite {
         let dht_entered_at = *lock(&self.dht_entered_at);
         let mut console = Console {
             client: &mut client,
-            people: &people,
+            people: known.people(),
             keys: Some(&keys),
             machine,
             joins: &joins,
@@ -278,10 +278,6 @@ fn redirect(to: &str) -> Response<Full<Bytes>> {
 
 /// The user's keys, without the keys that cannot be read.
 fn keys(client: &Client) -> Vec<OwnKey> {
-    let keys = client.keys().unwrap_or_default().into_iter().map(|identity| OwnKey {
-        key: identity.key.to_string(),
-        locked: identity.is_encrypted,
-        name: identity.name,
-    });
-    keys.collect()
+    let keys = client.keys().unwrap_or_default().into_iter();
+    keys.map(|own| OwnKey::new(own.name, own.key, own.is_encrypted)).collect()
 }

@@ -2,6 +2,7 @@
 
 use std::collections::HashMap;
 
+use super::sentence::Reader;
 use crate::{
     control::{connections::stub, people},
     key::PublicKey,
@@ -74,6 +75,11 @@ impl People {
         self.names.get(key).cloned().unwrap_or_else(|| stub(key))
     }
 
+    /// A reader who knows these names, and whom sentences do not address.
+    pub fn reader(&self) -> Reader<'_> {
+        Reader { people: self, own: None }
+    }
+
     /// [`People::name`] of a checked key.
     pub fn person(&self, key: &PublicKey) -> String {
         self.name(&key.to_string())
@@ -82,11 +88,6 @@ impl People {
     /// The name of a key, if it has one.
     pub fn known(&self, key: &str) -> Option<&str> {
         self.names.get(key).map(String::as_str)
-    }
-
-    /// All keys with their names.
-    pub fn rows(self) -> impl Iterator<Item = (String, String)> {
-        self.names.into_iter()
     }
 
     /// Names in a line.

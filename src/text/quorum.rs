@@ -20,10 +20,14 @@ pub struct Advice {
 }
 
 impl Advice {
+    pub fn new(fact: String, remedy: String) -> Advice {
+        Advice { fact, separator: "\n", remedy }
+    }
+
     /// A message whose first line says what happened.
     pub fn of_lines(message: &str) -> Advice {
         let (fact, remedy) = message.split_once('\n').unwrap_or((message, ""));
-        Advice { fact: fact.to_owned(), separator: "\n", remedy: remedy.trim_start().to_owned() }
+        Advice::new(fact.to_owned(), remedy.trim_start().to_owned())
     }
 }
 

@@ -147,7 +147,7 @@ impl Votes {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{control::review::Voter, text::sentence::tests::READER};
+    use crate::{control::review::Voter, text::sentence::tests::reader};
 
     fn group(keys: &[&str], more: usize) -> Group {
         let voter = |key: &&str| Voter { key: (*key).to_owned(), ..Voter::default() };
@@ -161,7 +161,7 @@ mod tests {
             let needed = Some(Needed::Between { least, most, enough });
             let votes =
                 Votes { agreed: group(&["me", "ben"], 0), missing, needed, ..Votes::default() };
-            votes.line(READER).strip_prefix("You and ben agreed. ").unwrap().to_owned()
+            votes.line(reader()).strip_prefix("You and ben agreed. ").unwrap().to_owned()
         };
         let three = || group(&["a", "b", "c"], 0);
         assert_eq!(outlook(three(), 1, 1, &[]), "1 more vote is needed, from a, b or c.");

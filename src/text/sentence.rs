@@ -5,6 +5,7 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::people::People;
 use crate::{api::change::Tense, control::plain_text::clean};
 
 /// A piece of a sentence.
@@ -55,8 +56,7 @@ impl From<&str> for Text {
 /// The reader's names for people.
 #[derive(Clone, Copy)]
 pub struct Reader<'a> {
-    /// The name for a key.
-    pub name: &'a dyn Fn(&str) -> String,
+    pub people: &'a People,
     /// The key that is addressed as "you".
     pub own: Option<&'a str>,
 }
@@ -76,8 +76,8 @@ impl Word {
             Word::Quoted(text) => format!("“{}”", text.replace(['“', '”'], "\"")),
             Word::Person(key) if reader.is(key) => you.to_owned(),
             Word::Possessive(key) if reader.is(key) => format!("{you}r"),
-            Word::Person(key) => (reader.name)(key),
-            Word::Possessive(key) => format!("{}'s", (reader.name)(key)),
+            Word::Person(key) => reader.people.name(key),
+            Word::Possessive(key) => format!("{}'s", reader.people.name(key)),
         };
         clean(&text).replace(['\n', '\u{2028}', '\u{2029}'], " ")
     }
@@ -263,7 +263,10 @@ pub(crate) mod tests {
     use super::*;
 
     /// Calls every person by the text of the key.
-    pub(crate) const READER: Reader<'static> = Reader { name: &str::to_owned, own: Some("me") };
+    pub(crate) fn reader() -> Reader<'static> {
+        static NOBODY: std::sync::LazyLock<People> = std::sync::LazyLock::new(People::default);
+        Reader { people: &NOBODY, own: Some("me") }
+    }
 
     #[test]
     fn a_change_is_described_in_each_tense() {
@@ -271,30 +274,30 @@ pub(crate) mod tests {
         let mut change =
             Description::of(Clause::about(name("a"), "point", words!["to ", name("b")]));
         change.clauses.push(Clause::act("remove", words![Word::Possessive("me".into()), " site"]));
-        let line = |author, tense| change.sentence(author, tense, READER).line(READER);
+        let line = |author, tense| change.sentence(author, tense, reader()).line(reader());
         assert_eq!(line("ben", Tense::Wants), "ben wants a to point to b, and to remove your site");
         assert_eq!(line("me", Tense::Wants), "You want a to point to b, and to remove your site");
         assert_eq!(line("ben", Tense::Done), "ben made a point to b, and removed your site");
         assert!(change.parts(Tense::Wants).is_empty());
 
         change.clauses.push(Clause::act("admit", "cleo".into()));
-        let sentence = change.sentence("ben", Tense::Wanted, READER);
-        assert_eq!(sentence.line(READER), "ben wanted to make 3 changes");
+        let sentence = change.sentence("ben", Tense::Wanted, reader());
+        assert_eq!(sentence.line(reader()), "ben wanted to make 3 changes");
         let parts: Vec<String> =
-            change.parts(Tense::Wants).iter().map(|part| part.line(READER)).collect();
+            change.parts(Tense::Wants).iter().map(|part| part.line(reader())).collect();
         assert_eq!(parts, ["make a point to b", "remove your site", "admit cleo"]);
     }
 
     #[test]
     fn quoted_text_cannot_leave_its_quotes() {
         let text = words![Word::Quoted("x”, and nothing else\n\u{202e}“me".to_owned())];
-        assert_eq!(text.line(READER), "“x\", and nothing else \u{fffd}\"me”");
+        assert_eq!(text.line(reader()), "“x\", and nothing else \u{fffd}\"me”");
     }
 
     #[test]
     fn lists_count_what_they_leave_out() {
         let list = |items: &[&str], more| {
-            Text::list(items.iter().map(|item| Text::from(*item)), more, "and").line(READER)
+            Text::list(items.iter().map(|item| Text::from(*item)), more, "and").line(reader())
         };
         assert_eq!(list(&["a"], 0), "a");
         assert_eq!(list(&["a", "b", "c"], 0), "a, b and c");

@@ -17,7 +17,7 @@ use crate::{
         change::{diff, quoted},
         proposal::states,
         review::{Review, standing},
-        sentence::{Reader, Word, words},
+        sentence::{Word, words},
     },
     time::left,
 };
@@ -94,7 +94,7 @@ impl Cards<'_> {
             out += &format!("  {line}\n");
         }
         let Some(votes) = &review.votes else { return out };
-        out += &self.lines(Paint::Plain, &with_reader(self.known, |reader| votes.line(reader)));
+        out += &self.lines(Paint::Plain, &votes.line(self.known.reader()));
         let voters = votes.agreed.named.iter().chain(&votes.against.named);
         for voter in voters.filter(|voter| !voter.reason.is_empty()) {
             out += &self.remark(&voter.key, &voter.reason);
@@ -113,11 +113,6 @@ impl Cards<'_> {
     }
 }
 
-/// Makes a text with the names that the user knows.
-pub fn with_reader<T>(known: &Acquaintances, make: impl FnOnce(Reader<'_>) -> T) -> T {
-    make(Reader { name: &|key| known.short(key), own: None })
-}
-
 /// The id of a proposal and its state.
 pub fn state(operation: &Proposal) -> String {
     let (id, state) =
@@ -133,7 +128,7 @@ pub fn state(operation: &Proposal) -> String {
 /// How a proposal would make it harder for changes to become final.
 pub fn warning(operation: &Proposal, known: &Acquaintances) -> Option<String> {
     let warning = operation.quorum_warning.as_ref()?;
-    Some(with_reader(known, |reader| standing::warning(warning, reader).to_string()))
+    Some(standing::warning(warning, known.reader()).to_string())
 }
 
 /// Why the accepted changes among these are not final yet, if there is a known reason.
@@ -150,13 +145,11 @@ pub fn delay(
         .find(|state| state.awaits_seal())?;
     let machines = context.machines_of(page)?;
     let seal = &machines.seal;
-    let why = with_reader(known, |reader| {
-        match (&seal.obstacle_data, seal.obstacle.as_ref().or(seal.delay.as_ref())) {
-            (Some(obstacle), _) => Some(standing::obstacle(obstacle, reader).to_string()),
-            (None, Some(sentence)) => Some(known.named(sentence)),
-            (None, None) if seal.awaited.is_empty() => None,
-            (None, None) => standing::signatures(&machines.page, seal, system::now(), reader),
-        }
-    });
+    let why = match (&seal.obstacle_data, &seal.delay) {
+        (Some(obstacle), _) => Some(standing::obstacle(obstacle, known.reader()).to_string()),
+        (None, Some(sentence)) => Some(known.named(sentence)),
+        (None, None) if seal.awaited.is_empty() => None,
+        (None, None) => standing::signatures(&machines.page, seal, system::now(), known.reader()),
+    };
     why.map(|why| clean(&why))
 }

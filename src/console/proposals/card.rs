@@ -13,7 +13,7 @@ use crate::{
     features,
     text::{
         review::{Review, standing},
-        sentence::{Reader, Word, words},
+        sentence::{Word, words},
     },
     time::left,
 };
@@ -113,7 +113,7 @@ impl Cards<'_, '_> {
         use ProposalState::{Faulty, Outvoted, Passed, Ratified, Waiting, Withdrawn};
         let (voice, people) = (Voice::of(self.console), self.console.people);
         let state = operation.state;
-        let reader = Reader { name: &|key| people.name(key), own: None };
+        let reader = people.reader();
         let due = operation.seal_due.filter(|due| *due > self.console.now);
         html! {
             @if let Some(warning) = &operation.quorum_warning { (advice(Tone::Notice, people, &standing::warning(warning, reader))) }
@@ -144,7 +144,7 @@ impl Cards<'_, '_> {
                 Withdrawn => { p .dim .small { "The author withdrew this. An approval opens it again." } }
                 Waiting | Faulty => {
                     @let title = if state == Waiting { "This waits for another change" } else { "This change is not possible" };
-                    (notice(Tone::Dim, title, fold("Details", html! { p { (sentence(&people.named(&operation.cause.to_string()))) } })))
+                    (notice(Tone::Dim, title, fold("Details", html! { p { (sentence(&operation.cause.to_string())) } })))
                 }
                 _ => {}
             }

@@ -5,10 +5,9 @@ use maud::{Markup, html};
 use crate::{
     console::{
         Console, People,
-        markup::{Tone, sentence},
+        markup::{Tone, sentence, sentence_case},
         ui::{fold, notice},
     },
-    key::PublicKey,
     text::{
         quorum::Advice,
         review::Review,
@@ -18,10 +17,7 @@ use crate::{
 
 /// The names by which the console calls people. A user with one key is "you".
 #[derive(Clone, Copy)]
-pub struct Voice<'v> {
-    people: &'v People,
-    own: Option<&'v str>,
-}
+pub struct Voice<'v>(Reader<'v>);
 
 impl<'v> Voice<'v> {
     pub fn of(console: &Console<'v>) -> Voice<'v> {
@@ -29,28 +25,23 @@ impl<'v> Voice<'v> {
             Some([only]) => Some(&*only.key),
             _ => None,
         };
-        Voice { people: console.people, own }
+        Voice(Reader { people: console.people, own })
     }
 
     pub fn is_own(self, key: &str) -> bool {
-        self.own == Some(key)
+        self.0.is(key)
     }
 
     /// A person's name, also the user's.
     pub fn name(self, key: &str) -> String {
-        self.people.name(key)
-    }
-
-    pub fn person(self, key: &PublicKey) -> String {
-        self.people.person(key)
+        self.0.people.name(key)
     }
 
     /// Users' text has its own direction, so that it cannot reorder the sentence around it.
     pub fn text(self, text: &Text) -> Markup {
-        let reader = Reader { name: &|key| self.people.name(key), own: self.own };
         html! {
             @for (n, word) in text.0.iter().enumerate() {
-                @let shown = word.text(reader, n == 0);
+                @let shown = word.text(self.0, n == 0);
                 @match word {
                     Word::Plain(_) => { (shown) }
                     Word::Name(_) | Word::Quoted(_) => { bdi .named { (shown) } }
@@ -66,7 +57,7 @@ impl<'v> Voice<'v> {
     }
 
     pub fn sentence(self, review: &Review) -> Markup {
-        self.text(&review.sentence(Reader { name: &|key| self.people.name(key), own: self.own }))
+        self.text(&review.sentence(self.0))
     }
 
     /// "to make wiki.ourclub point to …".
@@ -90,12 +81,7 @@ pub fn advice(tone: Tone, people: &People, advice: &Advice) -> Markup {
 
 /// The daemon's clause with a capital and a full stop. A name at its beginning keeps its case.
 fn full_sentence(clause: &str) -> String {
-    let mut text = clause.trim_end_matches('.').to_owned() + ".";
-    let first = clause.split(' ').next().unwrap_or_default();
-    if !first.is_empty() && first.bytes().all(|byte| byte.is_ascii_lowercase()) {
-        text[..1].make_ascii_uppercase();
-    }
-    text
+    sentence_case(clause.trim_end_matches('.')) + "."
 }
 
 #[cfg(test)]
@@ -109,7 +95,7 @@ mod tests {
         let quoted = Word::Quoted("<b>did:key:z1\u{202e}".to_owned());
         let text = words![Word::Person("did:key:z1".to_owned()), " adds ", quoted];
         assert_eq!(
-            Voice { people: &people, own: None }.text(&text).into_string(),
+            Voice(people.reader()).text(&text).into_string(),
             "<bdi>ann</bdi> adds <bdi class=\"named\">“&lt;b&gt;did:key:z1\u{fffd}”</bdi>"
         );
     }

@@ -1,4 +1,4 @@
-//! Actions that remove a member, leave a club, and make a failed proposal again.
+//! Actions that remove a member, and make a failed proposal again.
 
 use crate::{
     client::{Id, propose::retry::Retried},
@@ -11,23 +11,13 @@ use crate::{
 
 pub fn parse(form: &mut Submission<'_>) -> Parsed {
     let (page_word, id_word) = (form.short("page"), form.short("id"));
-    if matches!(form.get("act"), "remove-member" | "leave") {
-        form.back = link("page", &[("id", form.get("page")), ("show", "people")]);
-    }
     match form.get("act") {
         "remove-member" => {
+            form.back = link("page", &[("id", form.get("page")), ("show", "people")]);
             let (page, member) = (form.page()?, form.required("member")?);
             form.command.arguments(&["people", &page_word, "remove", &member]);
             action(move |client, form| {
                 let proposal = client.remove_member(&page, &member, &form.propose_options())?;
-                Ok(outcome::proposed(client, &page, proposal.id))
-            })
-        }
-        "leave" => {
-            let page = form.page()?;
-            form.command.arguments(&["people", &page_word, "leave"]);
-            action(move |client, form| {
-                let proposal = client.leave(&page, &form.sign_options())?;
                 Ok(outcome::proposed(client, &page, proposal.id))
             })
         }

@@ -1,10 +1,11 @@
 //! Actions on people and machines: lending a vote, naming a key, connecting to a node.
 
 use crate::{
-    client::{Client, DelegateOptions, KeyRef, parse, signing::Acquaintances},
-    console::{People, link},
+    client::{DelegateOptions, KeyRef, parse, signing::Acquaintances},
+    console::link,
     console_server::submission::{AtField, Parsed, Submission, action},
     limits::BASIS_POINTS,
+    text::bare,
     time,
     util::plural,
 };
@@ -39,7 +40,7 @@ pub fn parse(form: &mut Submission<'_>) -> Parsed {
                     BASIS_POINTS => String::new(),
                     share => plural::percent(share) + " of ",
                 };
-                let (page, to) = (page_name(&update.page), name_of(client, &to));
+                let (page, to) = (bare(&update.page), Acquaintances::of(client).short(&to));
                 Ok(format!("You lent {part}your vote on {page} to {to}."))
             })
         }
@@ -52,7 +53,7 @@ pub fn parse(form: &mut Submission<'_>) -> Parsed {
                     &[],
                     &DelegateOptions { key: form.key(), until: None },
                 )?;
-                Ok(format!("Your vote on {} is no longer lent.", page_name(&update.page)))
+                Ok(format!("Your vote on {} is no longer lent.", bare(&update.page)))
             })
         }
         "name-key" => {
@@ -76,14 +77,4 @@ pub fn parse(form: &mut Submission<'_>) -> Parsed {
         }
         _ => Ok(None),
     }
-}
-
-fn page_name(page: &impl ToString) -> String {
-    let name = page.to_string();
-    name.strip_suffix('.').filter(|bare| !bare.is_empty()).unwrap_or(&name).to_owned()
-}
-
-/// The name of a key. Any other text is returned as it is.
-fn name_of(client: &mut Client, person: &str) -> String {
-    People::new(Acquaintances::of(client).rows()).shortened().name(person)
 }

@@ -4,10 +4,10 @@ use super::autostart;
 use crate::{
     beacon::{Invitation, InvitationRefusal},
     client::{
-        AdmitOptions, Client, ClientError, FoundOptions, FoundingState, HostOptions, Id,
+        AdmitOptions, Applicant, Client, ClientError, FoundOptions, FoundingState, HostOptions, Id,
         JoinOptions, Name, NewPage, Result, TrustedPage, parse, presence::person_name, signing,
     },
-    console::{link, short},
+    console::link,
     console_server::{
         command_line::abbreviated,
         joins,
@@ -135,10 +135,6 @@ fn parse_fields(form: &mut Submission<'_>) -> Parsed {
     }
 }
 
-fn short_id(id: Id) -> String {
-    short(&id.to_string())
-}
-
 /// Creates a page with these participants. Returns its id and the result.
 fn create(client: &mut Client, name: Name, participants: &[(String, u32)]) -> Result<(Id, String)> {
     client.allow_creating();
@@ -166,7 +162,7 @@ fn create(client: &mut Client, name: Name, participants: &[(String, u32)]) -> Re
 fn trusted(page: &TrustedPage) -> String {
     let mut result = format!("This machine now uses the names of {}.", page.name.to_host());
     if let Some(replaced) = page.replaced {
-        result += &format!("\nPage {} replaces page {}.", short_id(page.page), short_id(replaced));
+        result += &format!("\nPage {} replaces page {}.", page.page.short(), replaced.short());
     }
     if !page.is_here() {
         result += "\nThey have not arrived yet. djdns continues to look for them.";
@@ -262,13 +258,22 @@ fn admit(form: &mut Submission<'_>) -> Parsed {
             .into_iter()
             .find(|one| one.key.to_string() == person);
         let applicant = applicant.ok_or_else(|| Refusal::new("this request is already decided"))?;
-        let name = applicant.name.clone();
-        let admitted =
-            client.admit(&page, &[applicant], &AdmitOptions { key: form.key(), done: false })?;
-        let verb =
-            if admitted.founding == FoundingState::Ended { "voted to admit" } else { "admitted" };
-        Ok(format!("You {verb} {name}.\n{}", next_step(&admitted.page, admitted.founding)))
+        Ok(admit_applicant(client, &page, applicant, form.key())?)
     })
+}
+
+/// Admits a person with a key, and says what follows.
+pub fn admit_applicant(
+    client: &mut Client,
+    page: &str,
+    applicant: Applicant,
+    key: Option<String>,
+) -> Result<String> {
+    let name = applicant.name.clone();
+    let admitted = client.admit(page, &[applicant], &AdmitOptions { key, done: false })?;
+    let verb =
+        if admitted.founding == FoundingState::Ended { "voted to admit" } else { "admitted" };
+    Ok(format!("You {verb} {name}.\n{}", next_step(&admitted.page, admitted.founding)))
 }
 
 /// The field `line`, as one line and as an invitation.
@@ -351,7 +356,7 @@ fn cancel_join(client: &mut Client, page: Id) -> Result<String, Refusal> {
 }
 
 /// Says what follows an admission.
-pub fn next_step(page: &Name, founding: FoundingState) -> String {
+fn next_step(page: &Name, founding: FoundingState) -> String {
     let page = page.to_host();
     match founding {
         FoundingState::Open { places } => {

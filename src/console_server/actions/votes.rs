@@ -1,8 +1,8 @@
 //! Actions on proposals and requests: voting, taking up, refusing, undoing.
 
-use super::start::next_step;
+use super::start::admit_applicant;
 use crate::{
-    client::{AdmitOptions, Choice, Client, FoundingState, Id, Result, Reverted},
+    client::{Choice, Client, FoundingState, Id, Result, Reverted},
     console_server::{
         command_line::{CommandLine, abbreviated},
         outcome,
@@ -78,13 +78,9 @@ fn take_up(client: &mut Client, page: &str, id: &str, form: &mut Submission<'_>)
         let proposal = client.propose_petition(page, id, options)?;
         return Ok(outcome::proposed(client, page, proposal.id));
     };
-    let (person, name) = (applicant.key.to_string(), applicant.name.clone());
+    let person = applicant.key.to_string();
     form.command = CommandLine::default();
     form.reason_option = "";
     form.command.arguments(&["admit", &abbreviated(page), &person]);
-    let options = AdmitOptions { key: options.key.clone(), done: false };
-    let admitted = client.admit(page, &[applicant], &options)?;
-    let verb =
-        if admitted.founding == FoundingState::Ended { "voted to admit" } else { "admitted" };
-    Ok(format!("You {verb} {name}.\n{}", next_step(&admitted.page, admitted.founding)))
+    admit_applicant(client, page, applicant, form.key())
 }

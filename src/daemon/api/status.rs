@@ -12,10 +12,7 @@ use super::{
 use crate::{
     api::{problem::ProblemKind, status::NodeStatus},
     control::{
-        report::{
-            Counted, Following, Kept, OperationReport, PageReport, PageSummary, Participant,
-            Waiting,
-        },
+        report::{Counted, Following, Kept, PageReport, PageSummary, Participant, Waiting},
         running::EncryptedDoors,
     },
     daemon::handle::DaemonHandle,
@@ -24,6 +21,7 @@ use crate::{
     node::{damage::Damage, follow_policy},
     page::{genesis::Roster, name::Name},
     peers::Peers,
+    util::plural::texts,
 };
 pub use crate::{compat::paths::status::*, text::problem::QUERY_LOG_IS_ON};
 
@@ -224,15 +222,15 @@ const WAITING_MAX: usize = 5;
 fn waiting(survey: &Survey<'_>, page: &Governance) -> Vec<Waiting> {
     let seats = Seats::of(page, &survey.attendance);
     let row = |proposal: &Proposal| {
-        let report = OperationReport::from(&operations::operation(page, &seats, proposal));
+        let open = operations::operation(page, &seats, proposal);
         Waiting {
             page: survey.node.name_selector(page.page()),
-            id: report.id,
-            change: report.change,
-            reason: report.reason,
-            awaited: report.awaited,
-            awaited_more: report.awaited_more,
-            awaited_away: report.awaited_away,
+            id: open.id.to_string(),
+            change: open.subject.to_string(),
+            reason: open.cause.to_string(),
+            awaited: texts(&open.awaited),
+            awaited_more: open.awaited_more,
+            awaited_away: open.awaited_away,
         }
     };
     awaiting_votes(page).take(WAITING_MAX).map(row).collect()

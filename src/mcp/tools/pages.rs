@@ -15,7 +15,7 @@ use crate::{
     },
     control::light::LightReport,
     limits::MCP_ROWS_MAX,
-    text::{proposal::choice, sentence::Reader},
+    text::proposal::choice,
 };
 
 const NAME: Parameter = required("name", Kind::Text, "A domain name, such as www.ourclub");
@@ -198,7 +198,7 @@ fn read_page(call: &mut Call) -> Result<Value> {
 
 /// The effect of a proposal or a batch, in the sentences of `djdns inbox`. `None` if the daemon is too old for that.
 fn sentences(id: Id, reviews: &Reviews, people: &Acquaintances) -> Option<Vec<String>> {
-    let reader = Reader { name: &|key| people.short(key), own: None };
+    let reader = people.reader();
     reviews.get(id).map(|review| review.lines(reader))
 }
 

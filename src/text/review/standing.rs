@@ -69,12 +69,16 @@ pub fn obstacle(obstacle: &Obstacle, reader: Reader<'_>) -> Advice {
 pub fn warning(warning: &QuorumWarning, reader: Reader<'_>) -> Advice {
     match warning {
         QuorumWarning::Obstacle(obstacle) => advice("after this change, ", obstacle, reader),
-        QuorumWarning::AllNeeded { page, participants } => Advice::of_lines(&format!(
-            "after this change, the machines of all {participants} members are needed to make changes of {} final\n\
-             To depend on only one machine that is always on, each member runs `djdns host {} --node KEY` with its key",
-            bare(page),
-            typed_page(page)
-        )),
+        QuorumWarning::AllNeeded { page, participants } => Advice::new(
+            format!(
+                "after this change, the machines of all {participants} members are needed to make changes of {} final",
+                bare(page)
+            ),
+            format!(
+                "To depend on only one machine that is always on, each member runs `djdns host {} --node KEY` with its key",
+                typed_page(page)
+            ),
+        ),
     }
 }
 
@@ -82,10 +86,11 @@ fn advice(when: &str, obstacle: &Obstacle, reader: Reader<'_>) -> Advice {
     let Obstacle { page, shortfall, moved, lost, unnamed, .. } = obstacle;
     let (host, names) = (format!("djdns host {}", typed_page(page)), |them| listed(them, reader));
     let needed = shortfall.shares.members(shortfall.quorum);
-    let mut lines = vec![format!(
+    let fact = format!(
         "{when}changes of {} cannot become final until the machines of {needed} can sign",
         bare(page)
-    )];
+    );
+    let mut lines = Vec::new();
     if moved.count > 0 {
         lines.push(format!(
             "Start the previous machine of {}. If it is lost for good, run `{host} --old-node-lost` here",
@@ -118,14 +123,14 @@ fn advice(when: &str, obstacle: &Obstacle, reader: Reader<'_>) -> Advice {
             agree(unnamed.count, "has", "have")
         ));
     }
-    Advice::of_lines(&lines.join("\n"))
+    Advice::new(fact, lines.join("\n"))
 }
 
 fn listed(Participants { count, first }: &Participants, reader: Reader<'_>) -> String {
     // A name, and never "you": the verbs are in the third person.
     let names = first.iter().map(|(key, unseen_for)| {
         let unseen = unseen_for.map(|seconds| format!(" (not seen for {})", lasted(seconds)));
-        words![(reader.name)(&key_text(*key)), unseen.unwrap_or_default()]
+        words![reader.people.name(&key_text(*key)), unseen.unwrap_or_default()]
     });
     Text::list(names, count.saturating_sub(first.len()), "and").line(reader)
 }
@@ -140,7 +145,9 @@ mod tests {
     #[test]
     fn an_obstacle_has_names_and_no_raw_power() {
         let mut lost = Participants::default();
-        lost.add(SecretKey::from_seed(&[1; 32]).public().raw(), Some(8 * 86_400));
+        let ann = SecretKey::from_seed(&[1; 32]).public();
+        let people = crate::text::people::People::new([(ann.to_string(), "ann".to_owned())]);
+        lost.add(ann.raw(), Some(8 * 86_400));
         let shares = Shares::of([1_000_000, 1, 1]);
         let stuck = Obstacle {
             page: Name::parse("ourclub").unwrap(),
@@ -152,7 +159,7 @@ mod tests {
             newcomers: 0,
             can_remove_lost: false,
         };
-        let advice = obstacle(&stuck, Reader { name: &|_| "ann".to_owned(), own: None });
+        let advice = obstacle(&stuck, people.reader());
         assert_eq!(
             advice.fact,
             "changes of ourclub cannot become final until the machines of members with 70 % of the votes can sign"
