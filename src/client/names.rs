@@ -5,11 +5,11 @@ use super::{
     pages::join, participant, propose::entry, signing,
 };
 use crate::{
-    api::calls::{self, Call},
-    control::{
-        names::{ClaimReport, ClaimState, FollowedName, Scope},
-        shell_word::{typed, typed_page},
+    api::{
+        calls::{self, Call},
+        error::{action::ActionError, note::ActionNote},
     },
+    control::names::{ClaimReport, ClaimState, FollowedName, Scope},
     id::Id,
     key::{PublicKey, SecretKey},
     page::{name::Name, record::RecordType},
@@ -200,20 +200,17 @@ impl Client {
     fn parent_page(&mut self, name: &Name) -> Result<String> {
         let parent =
             name.parent().ok_or_else(|| ClientError::invalid("the root cannot be claimed"))?;
-        let whole_page =
-            format!("For a page of your own: `djdns name claim --page {}`", typed_page(name));
         match self.page_report(&parent.to_string()) {
             Ok(report) if parent.is_root() && report.summary.demonstration => {
-                Err(ClientError::refused(format!(
-                    "{name} is not below a page that could grant it\n\
-                     Claim a name such as `home.ourclub`. {whole_page}"
-                )))
+                Err(ActionError::ClaimBelowDemonstration { name: name.clone() }.into())
             }
             Ok(report) => Ok(report.summary.page_id),
             Err(error) if error.kind() == super::ErrorKind::NotFound => {
-                Err(ClientError::not_found(format!(
-                    "{error}\nOnly a name directly below a page can be claimed. {whole_page}"
-                )))
+                Err(ActionError::ClaimWithoutParent {
+                    name: name.clone(),
+                    cause: error.to_string(),
+                }
+                .into())
             }
             Err(error) => Err(error),
         }
@@ -281,11 +278,11 @@ impl Client {
                 let unlink = Change::Unlink { label: name.to_string() };
                 return self.propose(&parent, &unlink, &options).map(Some);
             }
-            (ClaimState::Granted, _) => self.note(format!(
-                "{name} stays linked to its empty page until a participant runs `djdns propose {} unlink {}`",
-                typed_page(above),
-                typed(label)
-            )),
+            (ClaimState::Granted, _) => self.show(&ActionNote::ReleasedNameLinked {
+                name: name.clone(),
+                parent: above,
+                label,
+            }),
             (ClaimState::Waiting, Some(proposal)) if is_participant => {
                 let options = super::SignOptions { key, reason };
                 self.vote(&parent, &[proposal.to_string()], Choice::Withdraw, &options)?;
@@ -300,11 +297,7 @@ impl Client {
 
     fn claimed_name(&mut self, name: &Name) -> Result<ClaimedName> {
         let found = self.claimed_names()?.into_iter().find(|claimed| claimed.name == *name);
-        found.ok_or_else(|| {
-            ClientError::not_found(format!(
-                "this machine has not claimed {name}\n`djdns name list` shows the claimed names"
-            ))
-        })
+        found.ok_or_else(|| ActionError::NotClaimed { name: name.clone() }.into())
     }
 
     fn call_about_name(&mut self, call: Call<ClaimReport>) -> Result<ClaimedName> {

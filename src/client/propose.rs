@@ -20,7 +20,7 @@ use super::{
     Client, ClientError, Proposal, ProposeOptions, Result, SignOptions, parse, participant,
 };
 use crate::{
-    control::shell_word::typed,
+    api::error::action::ActionError,
     governance::operation::{NewParticipant, Power, Replacement, RosterChange},
     id::Id,
     key::SecretKey,
@@ -93,13 +93,9 @@ impl Client {
         let proposer =
             Proposer::of(self, page, key, Some(options.reason.clone().unwrap_or_default()))?;
         if self.page_report(&proposer.page)?.roster.len() == 1 {
-            return Err(ClientError::refused(format!(
-                "you are the only participant of {}, so you cannot leave\n\
-                 A page without participants could never change\n\
-                 Add another participant first, or remove the page from this machine with `djdns page forget {} --yes`",
-                proposer.name,
-                typed(&proposer.page)
-            )));
+            return Err(
+                ActionError::OnlyParticipant { name: proposer.name, page: proposer.page }.into()
+            );
         }
         let gone = RosterChange::Remove(proposer.key.public().raw());
         proposer.change_roster(self, &gone)

@@ -152,7 +152,7 @@ impl Client {
         let (keys, errors) = Keyring::open(self).and_then(|ring| ring.all()).unwrap_or_default();
         let unusable =
             errors.iter().map(|error| ProblemKind::KeyUnusable { cause: error.to_string() });
-        node.problems.extend(unusable.map(Problem::new));
+        node.problems.extend(unusable.map(Problem::new).chain(self.user_file_problems()));
         for key in keys.iter().take(KEYS_MAX) {
             if let Ok(own) = self.inbox_of(key.file.public().raw()) {
                 superseded.extend(own.pages.into_iter().flat_map(|page| page.superseded));

@@ -3,16 +3,16 @@
 use std::collections::HashSet;
 
 use super::{
-    Batch, Client, ClientError, Petition, PetitionState, Proposal, ProposalState, Result,
-    SignOptions, parse, participant, signing,
+    Batch, Client, ClientError, Petition, Proposal, Result, SignOptions, parse, participant,
+    signing,
 };
 use crate::{
-    api::{calls, proposal::ids},
-    control::{request::FailureKind, shell_word::typed},
+    api::{calls, error::action::ActionError, proposal::ids},
+    control::request::FailureKind,
     governance::ballot::Choice,
     id::Id,
     key::SecretKey,
-    text::{self, review::standing},
+    text::review::standing,
 };
 
 /// The proposals and batches of a vote, with their new vote counts.
@@ -82,7 +82,7 @@ fn find(client: &mut Client, page: &str, prefix: &str, is_only: bool) -> Result<
     let named = match client.find_proposal(page, prefix) {
         Err(ClientError::Failed(failure)) if failure.kind == FailureKind::NotFound => {
             return Err(match client.call(calls::petition(prefix)) {
-                Ok((petition, _)) => ClientError::not_found(instead_of(&petition)),
+                Ok((petition, _)) => instead_of(&petition).into(),
                 _ => failure.into(),
             });
         }
@@ -99,38 +99,23 @@ fn find(client: &mut Client, page: &str, prefix: &str, is_only: bool) -> Result<
     id.ok_or_else(|| ClientError::not_found(format!("no operation has the id `{prefix}`")))
 }
 
-/// Names the operation to vote on instead of this petition, or says why there is none.
-fn instead_of(petition: &Petition) -> String {
-    let (id, page) = (petition.id.short(), typed(&petition.page));
-    let Some(operation) = petition.proposal.map(|id| id.short()) else {
-        return match petition.state {
-            PetitionState::Waiting => format!(
-                "`{id}` is a petition, which no participant has proposed yet\nTo propose it: `djdns propose \
-                 {page} --from-request {id}`"
-            ),
-            state => {
-                format!("`{id}` is a petition, not a proposal. Its state is: {}", state.word())
-            }
-        };
-    };
-    let proposed = format!("`{id}` is a petition, proposed as operation {operation}");
-    match petition.proposal_state {
-        None => proposed,
-        Some(state) if state == ProposalState::Sealed || state.has_lapsed() => {
-            format!("{proposed}, which is {}", text::proposal::state(state))
-        }
-        Some(_) => format!("{proposed}\nVote on the operation: `djdns vote {page} {operation}`"),
-    }
+/// The error of a vote on a petition.
+fn instead_of(petition: &Petition) -> ActionError {
+    let Petition { id, state, proposal, proposal_state, .. } = *petition;
+    let page = petition.page.to_string();
+    ActionError::VoteOnPetition { page, petition: id, state, proposal, proposal_state }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::client::{PetitionState, ProposalState};
 
     #[test]
     fn a_petition_leads_to_its_operation() {
         let check = |state, proposal_state, expect: &str| {
-            let said = instead_of(&Petition { proposal_state, ..Petition::example(1, state) });
+            let said =
+                instead_of(&Petition { proposal_state, ..Petition::example(1, state) }).to_string();
             assert!(said.starts_with("`01010101` is a petition, "), "{said}");
             assert!(said.ends_with(expect), "{said}");
         };

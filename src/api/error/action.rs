@@ -6,7 +6,7 @@ use std::path::PathBuf;
 
 use super::client::ClientError;
 use crate::{
-    api::proposal::ProposalState,
+    api::{petition::PetitionState, proposal::ProposalState},
     control::{request::Failure, shares::Shares},
     id::Id,
     key::PublicKey,
@@ -161,7 +161,7 @@ pub(crate) enum ActionError {
         cause: String,
     },
 
-    // Proposals and petitions. Their ids are short.
+    // Proposals and petitions.
     InvalidEntry {
         name: Name,
         owner: Owner,
@@ -181,31 +181,24 @@ pub(crate) enum ActionError {
         newest: Option<String>,
     },
     PetitionOfOtherPage {
-        petition: String,
+        petition: Id,
         its_page: String,
-        its_page_id: String,
+        its_page_id: Id,
         name: Name,
         id: Id,
     },
     PetitionDecided {
         page: String,
-        state: String,
-        open_proposal: Option<String>,
+        state: PetitionState,
+        open_proposal: Option<Id>,
     },
-    VoteOnWaitingPetition {
+    /// The id in a vote belongs to a petition. `proposal` has taken the petition up.
+    VoteOnPetition {
         page: String,
-        petition: String,
-    },
-    VoteOnEndedPetition {
-        petition: String,
-        state: String,
-    },
-    /// `state` is the state of the proposal, if it is known.
-    VoteOnProposedPetition {
-        page: String,
-        petition: String,
-        proposal: String,
-        state: Option<ProposalState>,
+        petition: Id,
+        state: PetitionState,
+        proposal: Option<Id>,
+        proposal_state: Option<ProposalState>,
     },
 }
 
@@ -225,9 +218,7 @@ impl From<ActionError> for ClientError {
             | UnknownPagePrefix { .. }
             | NotClaimed { .. }
             | ClaimWithoutParent { .. }
-            | VoteOnWaitingPetition { .. }
-            | VoteOnEndedPetition { .. }
-            | VoteOnProposedPetition { .. } => ClientError::not_found(error),
+            | VoteOnPetition { .. } => ClientError::not_found(error),
             NoDaemonForLog => Failure::unreachable(error).into(),
             _ => ClientError::refused(error),
         }

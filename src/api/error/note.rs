@@ -46,10 +46,9 @@ pub(crate) enum ActionNote {
         name: Name,
         delegate: PublicKey,
     },
-    /// `proposal` is a short id.
     AlreadyProposed {
         page: String,
-        proposal: String,
+        proposal: Id,
         author: PublicKey,
         approval: Approval,
     },

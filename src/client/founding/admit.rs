@@ -1,7 +1,7 @@
 //! Admits people who requested to join a page, and ends its founding (G14).
 
 use crate::{
-    api::petition::Origin,
+    api::{error::action::ActionError, petition::Origin},
     client::{
         Client, ClientError, Petition, PetitionState, ProposalState, ProposeOptions, Result,
         keys::{
@@ -13,7 +13,6 @@ use crate::{
     control::{
         admissions::{self, Admissions},
         report::PageReport,
-        shell_word::typed_page,
     },
     governance::{
         ballot::Choice,
@@ -24,7 +23,6 @@ use crate::{
     id::Id,
     key::{PublicKey, SecretKey},
     page::{genesis::Parameters, name::Name},
-    util::plural::counted,
 };
 
 /// A person who requested to join a page.
@@ -207,14 +205,8 @@ impl Client {
         let report = self.page_report(page)?;
         let is_founder = admissions::founder(&report)
             .is_some_and(|(founder, _)| field::key(founder).ok() == Some(key.public()));
-        check(
-            &typed_page(&report.summary.name),
-            before,
-            is_founder,
-            applicants.iter().filter(|applicant| applicant.lost_key.is_none()).count(),
-            options.done,
-        )
-        .map_err(ClientError::refused)?;
+        let new = applicants.iter().filter(|applicant| applicant.lost_key.is_none()).count();
+        check(report.summary.name.clone(), before, is_founder, new, options.done)?;
         if options.done
             && applicants.is_empty()
             && before
@@ -222,10 +214,7 @@ impl Client {
                     places: admissions::founder(&report).map_or(0, |(_, friends)| friends),
                 })
         {
-            return Err(ClientError::refused(format!(
-                "no friend is admitted yet, so the founding cannot end\n`djdns admit {}` shows who has requested to join",
-                typed_page(&report.summary.name)
-            )));
+            return Err(ActionError::NoFriendAdmitted { page: report.summary.name }.into());
         }
         let id = &report.summary.page_id;
         let mut proposals = Vec::new();
@@ -268,10 +257,10 @@ impl Client {
     /// Refuses to take up a request to join for a friend while the page is being founded. Only the founder's vote counts then.
     pub(crate) fn check_may_admit(&mut self, page: &str, key: &PublicKey) -> Result<()> {
         let report = self.page_report(page)?;
-        match admissions::founder(&report).is_some_and(|(founder, _)| founder != key.to_string()) {
-            true => Err(ClientError::refused(only_the_founder(&typed_page(&report.summary.name)))),
-            false => Ok(()),
+        if admissions::founder(&report).is_some_and(|(founder, _)| founder != key.to_string()) {
+            return Err(ActionError::NotFounder { page: report.summary.name }.into());
         }
+        Ok(())
     }
 
     /// Lets the applicant's name stand for the key in later commands, unless the name or the key is already in use.
@@ -352,38 +341,25 @@ fn founding_state(page: &PageReport, admissions: &Admissions) -> FoundingState {
     FoundingState::Open { places: friends.saturating_sub(admitted as u32) }
 }
 
-fn only_the_founder(page: &str) -> String {
-    format!("{page} is being founded, and only its founder can admit people now")
-}
-
 /// Checks that this participant can admit so many applicants now.
 fn check(
-    page: &str,
+    page: String,
     state: FoundingState,
     is_founder: bool,
     applicants: usize,
     done: bool,
-) -> Result<(), String> {
+) -> Result<(), ActionError> {
     match state {
-        FoundingState::Ended if done => {
-            Err(format!("{page} is not being founded, so --done has no effect"))
-        }
+        FoundingState::Ended if done => Err(ActionError::NotFounding { page }),
         FoundingState::Ended => Ok(()),
-        _ if !is_founder => Err(only_the_founder(page)),
-        FoundingState::Closing if done => Err(format!(
-            "the founding of {page} is already ending\n\
-             `djdns status` shows what it waits for. If you are removing a friend, try again once that is final"
-        )),
-        FoundingState::Closing if applicants > 0 => Err(format!(
-            "the founding of {page} is ending, so no more friends can be admitted now\n\
-             Try again when all friends host the page. `djdns status` shows who is missing"
-        )),
-        FoundingState::Open { places } if applicants > places as usize => Err(format!(
-            "{} to join {page}, but it has {} left\n\
-             Anyone who has the invitation can send a request. Name the people that you know: `djdns admit {page} NAME…`",
-            counted(applicants, "request"),
-            counted(places, "place")
-        )),
+        _ if !is_founder => Err(ActionError::NotFounder { page }),
+        FoundingState::Closing if done => Err(ActionError::FoundingAlreadyEnding { page }),
+        FoundingState::Closing if applicants > 0 => {
+            Err(ActionError::FoundingTakesNoFriends { page })
+        }
+        FoundingState::Open { places } if applicants > places as usize => {
+            Err(ActionError::TooFewPlaces { page, applicants, places })
+        }
         _ => Ok(()),
     }
 }
@@ -396,7 +372,8 @@ mod tests {
     fn a_founder_admits_no_more_than_the_places() {
         let open = FoundingState::Open { places: 2 };
         let refusal = |state, is_founder, count, done| {
-            check("club", state, is_founder, count, done).err().unwrap_or_default()
+            let error = check("club".into(), state, is_founder, count, done).err();
+            error.map(|error| error.to_string()).unwrap_or_default()
         };
         assert_eq!(refusal(open, true, 2, false), "");
         assert!(

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use crate::{
+    api::error::action::ActionError,
     client::{
         Client, ClientError, ErrorKind, FoundingState, HostOptions, JoinRequest, PetitionState,
         PresenceUpdate, ProposalState, Result, keys::copies, signing,
@@ -94,21 +95,17 @@ impl Client {
             Err(error) if error.kind() == ErrorKind::NotFound => return Ok(()),
             petition => petition?,
         };
-        let page = &petition.page;
+        let page = petition.page.to_string();
         match petition.state {
             PetitionState::Refused => Err(ClientError::refused(format!(
                 "your request to join {page} was refused: {}",
                 petition.reason
             ))),
-            PetitionState::Expired => Err(ClientError::refused(format!(
-                "your request to join {page} has expired\nRun `djdns join` again to send a new request"
-            ))),
+            PetitionState::Expired => Err(ActionError::JoinRequestExpired { page }.into()),
             _ if petition.has_lapsed()
                 || petition.proposal_state == Some(ProposalState::Defeated) =>
             {
-                Err(ClientError::refused(format!(
-                    "the proposal to admit you to {page} has failed\nRun `djdns join` again to send a new request"
-                )))
+                Err(ActionError::AdmissionFailed { page }.into())
             }
             _ => Ok(()),
         }

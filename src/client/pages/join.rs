@@ -1,7 +1,7 @@
 //! Accepts an invitation: trusts and fetches the page, and asks to become a participant.
 
 use crate::{
-    api::calls,
+    api::{calls, error::action::ActionError},
     beacon::{Code, Invitation, InvitationRefusal, hints::Hints},
     client::{
         Client, ClientError, HostOptions, NoteKind, Result, Silent, TrustedPage, dht_entry,
@@ -9,14 +9,12 @@ use crate::{
         pages::anchor::{NewAnchor, check_name},
         participant, signing,
     },
-    control::shell_word::typed,
     governance::{
         operation,
         petition::{Joining, Petition, is_namesake},
     },
     id::Id,
     key::{PublicKey, SecretKey},
-    os::service_manager::OR_START_SERVICE,
     page::{entry::Rdata, name::Name},
     system,
     text::bare,
@@ -97,10 +95,7 @@ impl Client {
     pub(crate) fn begin_to_fetch(&mut self, line: &str, replace: bool) -> Result<JoinedPage> {
         let invitation = parse(&[line.to_owned()])?;
         if !self.daemon_runs()? {
-            return Err(ClientError::refused(format!(
-                "no daemon runs, and only the daemon can fetch the page\n\
- Run this command again with --start-daemon, or start it with `djdns serve`{OR_START_SERVICE}",
-            )));
+            return Err(ActionError::NoDaemonForJoin.into());
         }
         let Invitation { name, page, .. } = &invitation;
         dht_entry::permit(self, Some(*page), false);
@@ -293,20 +288,16 @@ pub fn parse(words: &[String]) -> Result<Invitation> {
 
 /// The refusal of a text that belongs to another command.
 fn other_command(words: &[String], refusal: InvitationRefusal) -> ClientError {
-    let last: &str = &crate::util::pasted::code(words.last().map_or("", String::as_str));
-    let meant = match (words, refusal == InvitationRefusal::Foreign) {
-        ([name, _], true) if Id::from_hex(last).is_some() => {
-            format!("a page id. To trust that page: `djdns page join {} {last}`", typed(name))
-        }
-        (_, true) if Id::from_hex(last).is_some() => {
-            format!("a page id. To trust that page: `djdns page join NAME {last}`")
-        }
-        (_, true) if last.parse::<Code>().is_ok() => {
-            format!("the beacon of a node. To connect to it: `djdns connect {last}`")
-        }
-        _ => return ClientError::invalid(refusal),
-    };
-    ClientError::invalid(format!("this is not an invitation, but {meant}"))
+    let last = crate::util::pasted::code(words.last().map_or("", String::as_str)).to_string();
+    let is_foreign = refusal == InvitationRefusal::Foreign;
+    if is_foreign && Id::from_hex(&last).is_some() {
+        let page = words.first().filter(|_| words.len() == 2).cloned();
+        ActionError::PageIdAsInvitation { page, id: last }.into()
+    } else if is_foreign && last.parse::<Code>().is_ok() {
+        ActionError::BeaconAsInvitation { code: last }.into()
+    } else {
+        ClientError::invalid(refusal)
+    }
 }
 
 /// The name of a first key, if the user gives no name.

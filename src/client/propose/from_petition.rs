@@ -2,9 +2,8 @@
 
 use super::{entry, proposer::Proposer};
 use crate::{
-    api::calls,
+    api::{calls, error::action::ActionError},
     client::{Client, ClientError, PetitionState, Proposal, ProposalState, Result, signing},
-    control::shell_word::typed,
     governance::{
         operation::{NewParticipant, Replacement, RosterChange},
         petition::{Joining, Petition, edit::Edit},
@@ -19,32 +18,22 @@ pub fn propose(client: &mut Client, proposer: Proposer, prefix: &str) -> Result<
     let (report, petition) = client.signed_petition(prefix)?;
     let draft = signing::draft(client, &proposer.page, &proposer.key.public(), Vec::new(), 0)?;
     if petition.page() != draft.page {
-        let (asked, meant) = (report.page_id.short(), draft.page.short());
-        return Err(ClientError::refused(format!(
-            "the petition {0} is for the page {1} ({asked}), not for {2} ({meant})\n\
-             To propose it there: `djdns propose \
-             {asked} --from-request {0}`",
-            report.id.short(),
-            report.page,
-            draft.name
-        )));
+        return Err(ActionError::PetitionOfOtherPage {
+            petition: report.id,
+            its_page_id: report.page_id,
+            its_page: report.page.to_string(),
+            name: draft.name,
+            id: draft.page,
+        }
+        .into());
     }
     // The node refuses it, too, but only after the operation was signed.
     if report.state != PetitionState::Waiting && !report.has_lapsed() {
-        let vote = match (report.proposal, report.proposal_state) {
-            (Some(operation), Some(ProposalState::Open)) => {
-                format!(
-                    ". To vote on it: `djdns vote {} {}`",
-                    typed(&proposer.page),
-                    operation.short()
-                )
-            }
-            _ => String::new(),
-        };
-        return Err(ClientError::refused(format!(
-            "the petition is already {}{vote}",
-            report.state.word()
-        )));
+        let is_open = report.proposal_state == Some(ProposalState::Open);
+        let (page, open_proposal) = (proposer.page, report.proposal.filter(|_| is_open));
+        return Err(
+            ActionError::PetitionDecided { page, state: report.state, open_proposal }.into()
+        );
     }
     let proposer = Proposer { petition: Some(petition.id()), ..proposer };
     let asking = petition.asking();

@@ -2,15 +2,12 @@
 
 use super::{diff::Differing, proposer::Proposer};
 use crate::{
-    api::calls,
-    client::{
-        Client, Proposal, ProposeOptions, Result,
-        signing::{self, Acquaintances},
+    api::{
+        calls,
+        error::note::{ActionNote, Approval},
     },
-    control::{
-        effect::{OpenAlready, fingerprint},
-        shell_word::typed,
-    },
+    client::{Client, Proposal, ProposeOptions, Result, signing},
+    control::effect::{OpenAlready, fingerprint},
     governance::{
         ballot::Choice,
         operation::{Change, SetEntry},
@@ -41,21 +38,16 @@ impl Proposer {
         let Some(id) = open.into_iter().flatten().next() else { return Ok(None) };
         let operation = client.proposal(&self.page, id)?;
         let has_approved = operation.is_approved_by(self.key.public());
-        let vote = match &self.approval {
-            None => {
-                let id = id.short();
-                format!("To vote for it, run `djdns vote {} {id}`", typed(&self.page))
-            }
-            Some(reason) if has_approved && reason.is_empty() => {
-                "You have approved it already".to_owned()
-            }
+        let approval = match &self.approval {
+            None => Approval::NotCast,
+            Some(reason) if has_approved && reason.is_empty() => Approval::Earlier,
             Some(reason) => {
                 signing::cast(client, &self.page, &self.key, &[id], Choice::Approve, reason)?;
-                "You approved that proposal instead".to_owned()
+                Approval::Cast
             }
         };
-        let author = Acquaintances::of(client).person(&operation.author);
-        client.note(format!("{} by {author} already proposes exactly this. {vote}", id.short()));
+        let (page, author) = (self.page.clone(), operation.author);
+        client.show(&ActionNote::AlreadyProposed { page, proposal: id, author, approval });
         client.proposal(&self.page, id).map(Some)
     }
 }

@@ -2,16 +2,13 @@
 
 use super::{entry, track2};
 use crate::{
-    api::people::calls,
+    api::{error::note::ActionNote, people::calls},
     client::{
         Client, ClientError, Proposal, ProposeOptions, Result,
         pages::lookup::{self, Meant},
         participant, signing,
     },
-    control::{
-        request::{Draft, PageSelector},
-        shell_word::typed,
-    },
+    control::request::{Draft, PageSelector},
     governance::{
         ballot::Choice,
         operation::{Change, RosterChange},
@@ -78,11 +75,7 @@ impl Proposer {
                     "the page {id} cannot be linked as {at}, because its name is {name}"
                 )));
             }
-            None => client.warn(format!(
-                "the page {id} is not on this machine, so its name cannot be checked\n\
-                 The link works only if the name is {at}\nTo get the page, run `djdns page import {} FILE.bundle`",
-                typed(&at)
-            )),
+            None => client.show(&ActionNote::SubpageUnknown { id, name: at }),
         }
         Ok(id)
     }

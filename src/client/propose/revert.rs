@@ -9,7 +9,7 @@ use super::{
     proposer::Proposer,
 };
 use crate::{
-    api::calls,
+    api::{calls, error::action::ActionError},
     client::{
         Client, ClientError, Proposal, ProposeOptions, Result, parse,
         signing::{self, Acquaintances},
@@ -19,7 +19,6 @@ use crate::{
         effect::{ChangedEntry, Effect, Undone, types, undo},
         plain_text::clean,
         report::Rival,
-        shell_word::typed,
     },
     page::{
         entry::{RecordSet, RecordSets},
@@ -87,7 +86,7 @@ fn revert(
     plan.kept.iter().for_each(|kept| client.note(kept.describe(&known)));
     let id = effect.id.short();
     if plan.entries.is_empty() {
-        return Err(ClientError::refused(nothing(&proposer.page, &id, &effect, &plan)));
+        return Err(nothing(proposer.page, &id, &effect, &plan));
     }
     let reason = format!("reverts {id} ({})", effect.change);
     let options = &ProposeOptions {
@@ -128,27 +127,20 @@ fn effect(client: &mut Client, page: &str, prefix: &str) -> Result<Effect> {
 }
 
 /// Why nothing is proposed, and what to do instead.
-fn nothing(page: &str, id: &str, effect: &Effect, plan: &Plan) -> String {
-    let page = typed(page);
-    if let Some(newest) = plan.kept.iter().find_map(|kept| kept.later.first()) {
-        return format!(
-            "nothing was proposed, because later changes touched the same records\n\
-             To undo the later changes first, run `djdns \
-             propose {page} revert {}`",
-            short(&newest.id)
-        );
-    }
+fn nothing(page: String, id: &str, effect: &Effect, plan: &Plan) -> ClientError {
     if !plan.kept.is_empty() {
-        return "nothing was proposed, because later changes touched the same records".to_owned();
+        let newest = plan.kept.iter().find_map(|kept| kept.later.first());
+        return ActionError::RevertOverwrites { page, newest: newest.map(|one| short(&one.id)) }
+            .into();
     }
-    match (effect.entries.is_empty(), effect.others.is_empty()) {
+    ClientError::refused(match (effect.entries.is_empty(), effect.others.is_empty()) {
         (true, true) => format!(
             "there is nothing to undo: no part of {id} ({}) has taken effect",
             effect.change
         ),
         (true, false) => "nothing was proposed".to_owned(),
         _ => format!("{id} ({}) is already undone", effect.change),
-    }
+    })
 }
 
 /// The entries to propose, and what stays as later changes left it.

@@ -46,19 +46,28 @@ impl Display for Advice {
             Paused(platform) => format!("{} ends the pause", command(*platform, "resume")),
             Interrupted(platform) => format!(
                 "a change was interrupted\nFinish it with {}, or undo it with {}",
-                enable(platform), command(*platform, "disable")
+                enable(platform),
+                command(*platform, "disable")
             ),
 
-            PauseOver => "the pause is over, but djdns is not the nameserver again\n\
-                 Run `djdns system resume`. The unit djdns-system.service does this after a restart".into(),
-            ResolvConfReplaced => "another program, probably a DHCP client, has replaced resolv.conf\n\
+            PauseOver => {
+                "the pause is over, but djdns is not the nameserver again\n\
+                 Run `djdns system resume`. The unit djdns-system.service does this after a restart".into()
+            }
+            ResolvConfReplaced => {
+                "another program, probably a DHCP client, has replaced resolv.conf\n\
                  Run `djdns system resume`\n\
-                 The units djdns-system.path and djdns-system.service do this automatically".into(),
-            FilesEdited => "files were edited since djdns wrote them\n\
+                 The units djdns-system.path and djdns-system.service do this automatically".into()
+            }
+            FilesEdited => {
+                "files were edited since djdns wrote them\n\
                  `djdns system enable --force` overwrites the edits\n\
-                 `djdns system disable --force` restores the files from before djdns".into(),
-            RestoredByHand => "the files from before djdns were restored by hand. \
-                 `djdns system enable` changes them again".into(),
+                 `djdns system disable --force` restores the files from before djdns".into()
+            }
+            RestoredByHand => {
+                "the files from before djdns were restored by hand. \
+                 `djdns system enable` changes them again".into()
+            }
             NotFirst { manager } => format!(
                 "/etc/resolv.conf does not list djdns first yet. Let {manager} write it again"
             ),
@@ -76,10 +85,18 @@ impl Display for Advice {
                 )
             }
 
-            ServiceStopped(platform) => format!("a service is not running. Start it with {}", enable(platform)),
-            ServiceRemoved(platform) => format!("the service is removed. Your pages and keys stay{}", own_daemon(*platform)),
-            NoRoutes(platform) => format!("the service has set no routes. Read its log, or run {}", enable(platform)),
-            ServiceSilent { platform, address, cause } => format!("djdns does not answer at {address} ({cause})\nRun {}", enable(platform)),
+            ServiceStopped(platform) => {
+                format!("a service is not running. Start it with {}", enable(platform))
+            }
+            ServiceRemoved(platform) => {
+                format!("the service is removed. Your pages and keys stay{}", own_daemon(*platform))
+            }
+            NoRoutes(platform) => {
+                format!("the service has set no routes. Read its log, or run {}", enable(platform))
+            }
+            ServiceSilent { platform, address, cause } => {
+                format!("djdns does not answer at {address} ({cause})\nRun {}", enable(platform))
+            }
             PublicNamesNotRouted { platform, domains } => format!(
                 "not routed, because the public DNS or a local network may have these names: {}\n\
                  To let a page replace them for all users, run {}",
@@ -90,20 +107,33 @@ impl Display for Advice {
             HttpsNeedsNameserver { other_port, has_resolved } => {
                 let remedy = match other_port {
                     None => "Run `sudo djdns system enable`".into(),
-                    Some(address) if *has_resolved => format!("Run `sudo djdns system enable --split --address {address}`"),
+                    Some(address) if *has_resolved => {
+                        format!("Run `sudo djdns system enable --split --address {address}`")
+                    }
                     Some(address) => format!(
                         "That needs port 53, but the daemon is at {address}. \
                          Run it as a service, or restart it after\n\
                          `sudo setcap cap_net_bind_service=+ep PATH-OF-DJDNS`. Then run `sudo djdns system enable`"
                     ),
                 };
-                format!("browsers find these names only if djdns is this machine's nameserver\n{remedy}")
+                format!(
+                    "browsers find these names only if djdns is this machine's nameserver\n{remedy}"
+                )
             }
-            HttpsEndsWithReboot => "systemd does not run here, so the gateway's address and ports end with a reboot\n\
-                 Run `djdns system resume` as root when the machine starts".into(),
-            HttpsInterrupted { labels } => format!("a change of https was not finished\nRun {}", https(labels)),
-            HttpsFilesRemoved { labels } => format!("files for https were removed\n{} writes them again", https(labels)),
-            HttpsPortsMissing { labels } => format!("the gateway's address or its port helper is missing\nRun {}", https(labels)),
+            HttpsEndsWithReboot => {
+                "systemd does not run here, so the gateway's address and ports end with a reboot\n\
+                 Run `djdns system resume` as root when the machine starts".into()
+            }
+            HttpsInterrupted { labels } => {
+                format!("a change of https was not finished\nRun {}", https(labels))
+            }
+            HttpsFilesRemoved { labels } => {
+                format!("files for https were removed\n{} writes them again", https(labels))
+            }
+            HttpsPortsMissing { labels } => format!(
+                "the gateway's address or its port helper is missing\nRun {}",
+                https(labels)
+            ),
         })
     }
 }
@@ -147,10 +177,14 @@ impl Display for SystemError {
                 joined(failed.iter().map(|failed| format!(". {failed}")), "")
             ),
 
-            ForeignService => "this machine has a service named djdns that `djdns system enable` did not install\n\
-                 Remove that service first".into(),
-            ServiceAsRoot => "the service runs as the user who calls sudo, and never as root\n\
-                 Run `sudo djdns system enable` from your own account".into(),
+            ForeignService => {
+                "this machine has a service named djdns that `djdns system enable` did not install\n\
+                 Remove that service first".into()
+            }
+            ServiceAsRoot => {
+                "the service runs as the user who calls sudo, and never as root\n\
+                 Run `sudo djdns system enable` from your own account".into()
+            }
             OtherSetup { platform, data_dir, config } => format!(
                 "the service is already set up for another data directory or configuration\n\
                  It uses {data_dir} and {config}\nRun {} first",
@@ -159,25 +193,35 @@ impl Display for SystemError {
             RecordDamaged { platform, path } => format!(
                 "the record of the service is damaged, or is from another version of djdns\n\
                  It is {}\nTo remove the service without it, run {}",
-                path.display(), command(*platform, "disable --force")
+                path.display(),
+                command(*platform, "disable --force")
             ),
             EnableFailed { platform, cause, roll_back } => match roll_back {
                 RollBack::RunsAsBefore => format!("{cause}\nThe service runs as before"),
-                RollBack::Removed => format!("{cause}\nThe changes were undone{}", own_daemon(*platform)),
+                RollBack::Removed => {
+                    format!("{cause}\nThe changes were undone{}", own_daemon(*platform))
+                }
                 RollBack::Failed(error) => format!(
                     "{cause}\nUndoing the changes failed too: {error}\nFix the cause and run {}, or run {}",
-                    command(*platform, "enable"), command(*platform, "disable")
+                    command(*platform, "enable"),
+                    command(*platform, "disable")
                 ),
             },
-            DisableFailed { platform, cause } => format!("{cause}\nFix the cause, and run {} again", command(*platform, "disable")),
+            DisableFailed { platform, cause } => {
+                format!("{cause}\nFix the cause, and run {} again", command(*platform, "disable"))
+            }
             ServedByService(platform) => format!(
                 "the system service serves this data directory\n\
                  `djdns system status` shows its state. If it has stopped, run {}",
                 command(*platform, "enable")
             ),
 
-            HttpsUnavailable(platform) => format!("`djdns system https` is not available on {platform} yet"),
-            HttpsWithoutLabel => "name the label for which to enable https, as in `sudo djdns system https ourclub`".into(),
+            HttpsUnavailable(platform) => {
+                format!("`djdns system https` is not available on {platform} yet")
+            }
+            HttpsWithoutLabel => {
+                "name the label for which to enable https, as in `sudo djdns system https ourclub`".into()
+            }
             HttpsOfOtherDaemon { data_dir } => format!(
                 "https is already set up for another daemon or user, and a machine has one gateway\n\
                  Its data directory is {}\nRun `sudo djdns system https --off` first",

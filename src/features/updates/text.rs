@@ -18,7 +18,9 @@ impl Display for UpdateRefusal {
             ChangesByVote(zone) => format!(
                 "{zone} changes only by vote: this node has no name key that is its only participant"
             ),
-            OutsideGrant { name, granted } => format!("the secret is for {granted} and the names below it, not for {name}"),
+            OutsideGrant { name, granted } => {
+                format!("the secret is for {granted} and the names below it, not for {name}")
+            }
             TypeNotGranted(rtype) => format!("the secret does not allow {rtype} records"),
             Revoked => "the secret was revoked, or its name was released".into(),
             InSubpage(name) => format!("{name} is in a subpage, which has its own participants"),
@@ -29,10 +31,14 @@ impl Display for UpdateRefusal {
             ),
             SetInUse(name, rtype) => format!("prerequisite failed: {name} has {rtype} records"),
             Entry(owner, why) => format!("`{owner}` cannot have these records: {why}"),
-            TooManyNames { names, max } => format!("the update changes {names} names. The limit of this page is {max}"),
+            TooManyNames { names, max } => {
+                format!("the update changes {names} names. The limit of this page is {max}")
+            }
             Busy => "too many updates are waiting: try again".into(),
             SealedElsewhere(zone) => format!("another node seals {zone}: see `djdns name list`"),
-            SecretsLost => "the secrets are lost, so no password can be checked. See `djdns status`".into(),
+            SecretsLost => {
+                "the secrets are lost, so no password can be checked. See `djdns status`".into()
+            }
             Failed(why) => why.clone(),
         })
     }
@@ -43,22 +49,32 @@ impl Display for Rejection {
         use Rejection::*;
         f.write_str(&match self {
             NotAllowed => "the client's address is not in the server's `allow` setting".into(),
-            Unsigned => "an update needs a TSIG signature. `djdns name secret` creates a key".into(),
+            Unsigned => {
+                "an update needs a TSIG signature. `djdns name secret` creates a key".into()
+            }
             Malformed => "the message or its TSIG record is malformed".into(),
             EdnsVersion => "only EDNS version 0 is supported".into(),
             Class => "only class IN is served".into(),
             UnknownKey(key) => format!("the TSIG key {key} is unknown or was revoked (BADKEY)"),
-            Algorithm(name) => format!("the TSIG algorithm {name} is not supported (BADKEY). Use hmac-sha256"),
-            WrongSecret(key) => format!("the signature does not match the secret of the key {key} (BADSIG)"),
+            Algorithm(name) => {
+                format!("the TSIG algorithm {name} is not supported (BADKEY). Use hmac-sha256")
+            }
+            WrongSecret(key) => {
+                format!("the signature does not match the secret of the key {key} (BADSIG)")
+            }
             Clock(seconds) => format!(
                 "the signature's time is {} s {} the server's clock (BADTIME). Correct the clock that is wrong",
                 seconds.unsigned_abs(),
                 if *seconds < 0 { "behind" } else { "ahead of" }
             ),
             TruncatedMac => "the MAC is truncated (BADTRUNC). Send the full MAC".into(),
-            Replayed => "the update is a replay, or is older than another update with this key (BADTIME). \
-                         Sign it again".into(),
-            TransferKey => "the transfer key cannot sign updates. `djdns name secret` creates a key that can".into(),
+            Replayed => {
+                "the update is a replay, or is older than another update with this key (BADTIME). \
+                 Sign it again".into()
+            }
+            TransferKey => {
+                "the transfer key cannot sign updates. `djdns name secret` creates a key that can".into()
+            }
             Update(refusal) => refusal.to_string(),
         })
     }
@@ -76,11 +92,13 @@ impl Display for SecretError {
                 "this node has {CREDENTIALS_MAX} secrets, which is the limit\n\
                  `djdns name secrets` lists them, and `djdns name revoke ID` removes a secret"
             ),
-            SecretError::Unknown { id } => format!(
-                "there is no secret with the id `{id}`\n`djdns name secrets` lists the ids"
-            ),
-            SecretError::FileDamaged => "the file `update-secrets` is damaged, so all dynamic updates are refused\n\
-                 Take the file from a backup that was made with `--keys`. Or remove it, and run `djdns name secret` again".into(),
+            SecretError::Unknown { id } => {
+                format!("there is no secret with the id `{id}`\n`djdns name secrets` lists the ids")
+            }
+            SecretError::FileDamaged => {
+                "the file `update-secrets` is damaged, so all dynamic updates are refused\n\
+                 Take the file from a backup that was made with `--keys`. Or remove it, and run `djdns name secret` again".into()
+            }
         })
     }
 }

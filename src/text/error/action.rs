@@ -5,6 +5,7 @@ use std::fmt::{self, Display, Formatter};
 use crate::{
     api::{
         error::action::{ActionError, FullSlots, MoreSlots, Sealing},
+        petition::PetitionState,
         proposal::ProposalState,
     },
     control::{
@@ -30,12 +31,19 @@ impl Display for ActionError {
         use ActionError::*;
         f.write_str(&match self {
             NoData { dir, exists } => {
-                let (state, does) = if *exists { ("is empty", "sets it up") } else { ("does not exist", "creates it") };
+                let (state, does) = if *exists {
+                    ("is empty", "sets it up")
+                } else {
+                    ("does not exist", "creates it")
+                };
                 let dir = dir.display();
-                format!("the data directory {dir} {state}\n`djdns serve` or `djdns page create` {does}")
+                format!(
+                    "the data directory {dir} {state}\n`djdns serve` or `djdns page create` {does}"
+                )
             }
             DataDirUnusable { cause, advice } => {
-                let advice = advice.iter().flat_map(|advice| ["\n", advice.as_str()]).collect::<String>();
+                let advice =
+                    advice.iter().flat_map(|advice| ["\n", advice.as_str()]).collect::<String>();
                 format!("the data directory cannot be used\n{cause}{advice}")
             }
             PagesInService { dir, service, is_readable } => {
@@ -50,11 +58,19 @@ impl Display for ActionError {
                     dir.display()
                 )
             }
-            DaemonNotStarted { cause } => format!("cannot start the daemon: {cause}\nRun `djdns serve` in another terminal"),
-            DaemonNotEnded => "the daemon was asked to stop, but has not ended yet\nCheck with `djdns status`".into(),
-            NoDaemonForLog => "the daemon has stopped. Run `djdns logs -f` again after it restarts".into(),
-            NoDaemonForBeacon => "the long form needs the addresses that only a running daemon knows\n\
-                                  Start the daemon with `djdns serve`".into(),
+            DaemonNotStarted { cause } => {
+                format!("cannot start the daemon: {cause}\nRun `djdns serve` in another terminal")
+            }
+            DaemonNotEnded => {
+                "the daemon was asked to stop, but has not ended yet\nCheck with `djdns status`".into()
+            }
+            NoDaemonForLog => {
+                "the daemon has stopped. Run `djdns logs -f` again after it restarts".into()
+            }
+            NoDaemonForBeacon => {
+                "the long form needs the addresses that only a running daemon knows\n\
+                 Start the daemon with `djdns serve`".into()
+            }
             NoDaemonForJoin => format!(
                 "no daemon runs, and only the daemon can fetch the page\n\
                  Run this command again with --start-daemon, or start it with `djdns serve`{OR_START_SERVICE}"
@@ -62,13 +78,20 @@ impl Display for ActionError {
             NoAddress { are_peers_off } => format!(
                 "the long form needs an address at which other nodes reach this node\n\
                  There is none, because {}",
-                if *are_peers_off { ARE_OFF } else { "no address has been found. See `djdns status`" }
+                if *are_peers_off {
+                    ARE_OFF
+                } else {
+                    "no address has been found. See `djdns status`"
+                }
             ),
-            NoNodeKey => "this node has no usable key, so it cannot seal. See `djdns status`".into(),
+            NoNodeKey => {
+                "this node has no usable key, so it cannot seal. See `djdns status`".into()
+            }
             IncompleteBackup { kept, written } => format!(
                 "{} was not replaced, because it may have what is damaged or missing here\n\
                  The new backup is {}. `djdns status` shows how to repair the damage",
-                kept.display(), written.display()
+                kept.display(),
+                written.display()
             ),
             DamagedMusicInBackup { files } => format!(
                 "the backup has {}, which `djdns restore` will skip\n\
@@ -97,7 +120,9 @@ impl Display for ActionError {
                     "{} participants call themselves `{person}`: {}\n\
                      Ask the person you mean for the key that `djdns key show` prints on their machine\n\
                      Then confirm it once: `djdns key name {} KEY`",
-                    keys.len(), keys.join(", "), typed(person)
+                    keys.len(),
+                    keys.join(", "),
+                    typed(person)
                 ),
             },
             PersonNameTaken { person, key } => format!(
@@ -120,7 +145,8 @@ impl Display for ActionError {
                  Look for your recovery code, or for a backup of your key\n\
                  Otherwise another member renews the club with its names, and invites you again: \
                  `djdns page renew {0} --without {1}`",
-                typed_page(page), lost.stub().trim_end_matches('…')
+                typed_page(page),
+                lost.stub().trim_end_matches('…')
             ),
 
             FriendsOutOfRange { friends } => format!(
@@ -132,8 +158,13 @@ impl Display for ActionError {
                  `djdns admit {}` shows who has requested to join",
                 typed_page(page)
             ),
-            NotFounding { page } => format!("{} is not being founded, so --done has no effect", typed_page(page)),
-            NotFounder { page } => format!("{} is being founded, and only its founder can admit people now", typed_page(page)),
+            NotFounding { page } => {
+                format!("{} is not being founded, so --done has no effect", typed_page(page))
+            }
+            NotFounder { page } => format!(
+                "{} is being founded, and only its founder can admit people now",
+                typed_page(page)
+            ),
             FoundingAlreadyEnding { page } => format!(
                 "the founding of {} is already ending\n\
                  `djdns status` shows what it waits for. If you are removing a friend, try again once that is final",
@@ -147,7 +178,9 @@ impl Display for ActionError {
             TooFewPlaces { page, applicants, places } => format!(
                 "{1} to join {0}, but it has {2} left\n\
                  Anyone who has the invitation can send a request. Name the people that you know: `djdns admit {0} NAME…`",
-                typed_page(page), counted(*applicants, "request"), counted(*places, "place")
+                typed_page(page),
+                counted(*applicants, "request"),
+                counted(*places, "place")
             ),
             InvitationToDemonstration { page } => format!(
                 "{page} is a demonstration page. Its keys are public, so it never leaves this machine\n\
@@ -165,8 +198,12 @@ impl Display for ActionError {
             BeaconAsInvitation { code } => format!(
                 "this is not an invitation, but the beacon of a node. To connect to it: `djdns connect {code}`"
             ),
-            JoinRequestExpired { page } => format!("your request to join {page} has expired\n{JOIN_AGAIN}"),
-            AdmissionFailed { page } => format!("the proposal to admit you to {page} has failed\n{JOIN_AGAIN}"),
+            JoinRequestExpired { page } => {
+                format!("your request to join {page} has expired\n{JOIN_AGAIN}")
+            }
+            AdmissionFailed { page } => {
+                format!("the proposal to admit you to {page} has failed\n{JOIN_AGAIN}")
+            }
             OnlyParticipant { name, page } => format!(
                 "you are the only participant of {name}, so you cannot leave\n\
                  A page without participants could never change\n\
@@ -197,7 +234,9 @@ impl Display for ActionError {
                  The page then keeps its id. Run `djdns propose {} participant remove {lost}`",
                 typed(page)
             ),
-            NotClaimed { name } => format!("this machine has not claimed {name}\n`djdns name list` shows the claimed names"),
+            NotClaimed { name } => format!(
+                "this machine has not claimed {name}\n`djdns name list` shows the claimed names"
+            ),
             ClaimBelowDemonstration { name } => format!(
                 "{name} is not below a page that could grant it\nClaim a name such as `home.ourclub`. {}",
                 claim_page(name)
@@ -210,7 +249,8 @@ impl Display for ActionError {
             InvalidEntry { name, owner, cause: cause @ EntryRefusal::CnameNotAlone } => format!(
                 "invalid entry at `{owner}`: {cause}\n\
                  First delete the other records: `djdns propose {} delete {}`",
-                typed(name.to_string().trim_end_matches('.')), typed(owner)
+                typed(name.to_string().trim_end_matches('.')),
+                typed(owner)
             ),
             InvalidEntry { owner, cause, .. } => format!("invalid entry at `{owner}`: {cause}"),
             ZoneFileRelinks { owner } => format!(
@@ -221,35 +261,49 @@ impl Display for ActionError {
                 "the file has records at `{owner}`, where the page links a subpage\n\
                  A link allows no other records: remove them from the file, or `unlink` the subpage first"
             ),
-            NotAnAcceptance { code } => format!("`{code}` is not an acceptance code: expected accept:… from `djdns page accept`"),
+            NotAnAcceptance { code } => format!(
+                "`{code}` is not an acceptance code: expected accept:… from `djdns page accept`"
+            ),
             RevertOverwrites { newest: None, .. } => OVERWRITES.into(),
             RevertOverwrites { page, newest: Some(newest) } => format!(
                 "{OVERWRITES}\nTo undo the later changes first, run `djdns propose {} revert {newest}`",
                 typed(page)
             ),
             PetitionOfOtherPage { petition, its_page, its_page_id, name, id } => format!(
-                "the petition {petition} is for the page {its_page} ({its_page_id}), not for {name} ({})\n\
-                 To propose it there: `djdns propose {its_page_id} --from-request {petition}`",
+                "the petition {0} is for the page {its_page} ({1}), not for {name} ({2})\n\
+                 To propose it there: `djdns propose {1} --from-request {0}`",
+                petition.short(),
+                its_page_id.short(),
                 id.short()
             ),
-            PetitionDecided { state, open_proposal: None, .. } => format!("the petition is already {state}"),
-            PetitionDecided { page, state, open_proposal: Some(proposal) } => format!(
-                "the petition is already {state}. To vote on it: `djdns vote {} {proposal}`",
-                typed(page)
-            ),
-            VoteOnWaitingPetition { page, petition } => format!(
-                "`{petition}` is a petition, which no participant has proposed yet\n\
-                 To propose it: `djdns propose {} --from-request {petition}`",
-                typed(page)
-            ),
-            VoteOnEndedPetition { petition, state } => format!("`{petition}` is a petition, not a proposal. Its state is: {state}"),
-            VoteOnProposedPetition { page, petition, proposal, state } => {
-                let rest = state.map(|state| match state {
-                    _ if state == ProposalState::Sealed || state.has_lapsed() => format!(", which is {}", text::proposal::state(state)),
-                    _ => format!("\nVote on the operation: `djdns vote {} {proposal}`", typed(page)),
+            PetitionDecided { page, state, open_proposal } => {
+                let vote = open_proposal.map(|id| {
+                    format!(". To vote on it: `djdns vote {} {}`", typed(page), id.short())
                 });
-                let rest = rest.unwrap_or_default();
-                format!("`{petition}` is a petition, proposed as operation {proposal}{rest}")
+                format!("the petition is already {}{}", state.word(), vote.unwrap_or_default())
+            }
+            VoteOnPetition { page, petition, state, proposal, proposal_state } => {
+                let (page, petition) = (typed(page), petition.short());
+                let rest = match (proposal.map(|id| id.short()), *proposal_state) {
+                    (None, _) if *state == PetitionState::Waiting => format!(
+                        "which no participant has proposed yet\n\
+                         To propose it: `djdns propose {page} --from-request {petition}`"
+                    ),
+                    (None, _) => format!("not a proposal. Its state is: {}", state.word()),
+                    (Some(id), None) => format!("proposed as operation {id}"),
+                    (Some(id), Some(state))
+                        if state == ProposalState::Sealed || state.has_lapsed() =>
+                    {
+                        format!(
+                            "proposed as operation {id}, which is {}",
+                            text::proposal::state(state)
+                        )
+                    }
+                    (Some(id), Some(_)) => format!(
+                        "proposed as operation {id}\nVote on the operation: `djdns vote {page} {id}`"
+                    ),
+                };
+                format!("`{petition}` is a petition, {rest}")
             }
         })
     }

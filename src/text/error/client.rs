@@ -10,14 +10,18 @@ impl Display for ClientError {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
         use ClientError::*;
         f.write_str(&match self {
-            NoDaemon { data_dir } => format!("no daemon runs for {}. Start it with `djdns serve`", data_dir.display()),
+            NoDaemon { data_dir } => {
+                format!("no daemon runs for {}. Start it with `djdns serve`", data_dir.display())
+            }
             UnexpectedResponse => UnexpectedAnswer.to_string(),
             PassphraseRequired { key } => format!("the key `{key}` needs a passphrase"),
             NameInUse { name } => format!(
                 "this machine already uses a page named {name}\n\
                  Choose another name. To invite people to the existing page: `djdns page invite {name}`"
             ),
-            File { action, path, cause, .. } => format!("{} cannot be {action}: {cause}", path.display()),
+            File { action, path, cause, .. } => {
+                format!("{} cannot be {action}: {cause}", path.display())
+            }
             NotParticipant { key, page, command_page } => format!(
                 "{key} is not a participant of {page}, so it cannot vote or propose there\n\
                  Choose another key with --as. `djdns page participants {command_page}` lists the participants"
@@ -41,7 +45,11 @@ impl Display for ClientError {
             Cancelled => "the output was closed".into(),
             WrongPassphrase { path } => format!("{}: {WRONG_PASSPHRASE}", path.display()),
             Failed(failure) => failure.to_string(),
-            InvalidInput(message) | WouldReplacePage { message, .. } | WouldReplacePublicNames { message } | OnlyCopy { message } | NoFreeSlot { message, .. } => message.clone(),
+            InvalidInput(message)
+            | WouldReplacePage { message, .. }
+            | WouldReplacePublicNames { message }
+            | OnlyCopy { message }
+            | NoFreeSlot { message, .. } => message.clone(),
         })
     }
 }
@@ -54,8 +62,8 @@ fn no_key(name: Option<&str>, is_elsewhere: bool) -> String {
     let remedy = match is_elsewhere {
         true => {
             "Import your key from its exported copy: `djdns key import NAME FILE`\n\
-             With a recovery code, run `djdns join INVITATION --recover`\n\
-             A key from `djdns key new NAME` cannot vote until the participants add it"
+                 With a recovery code, run `djdns join INVITATION --recover`\n\
+                 A key from `djdns key new NAME` cannot vote until the participants add it"
         }
         false => {
             "Create a key with `djdns key new NAME`, or import a copy with `djdns key import NAME FILE`"

@@ -52,6 +52,7 @@ pub(crate) fn describe(note: &ActionNote, person: &dyn Fn(&PublicKey) -> String)
             bare(name)
         ),
         AlreadyProposed { page, proposal, author, approval } => {
+            let proposal = proposal.short();
             let vote = match approval {
                 Approval::NotCast => {
                     format!("To vote for it, run `djdns vote {} {proposal}`", typed(page))
@@ -72,15 +73,19 @@ pub(crate) fn describe(note: &ActionNote, person: &dyn Fn(&PublicKey) -> String)
             typed_page(parent),
             typed(label)
         ),
-        NameNeverResolves { name } => format!(
-            "{name} never resolves from a page, because every machine answers it itself (RFC 6761)"
-        ),
-        NameInPublicDns { name, top } => format!(
-            "{top}. also exists in the public DNS\n\
-             If the root page links {name}, the page resolves only on machines whose configuration has \
-             `allow-tld = [\"{top}\"]`\n\
-             If you trust the page with `djdns page join`, it replaces the public {name} on your machine"
-        ),
+        NameNeverResolves { name } => {
+            format!(
+                "{name} never resolves from a page, because every machine answers it itself (RFC 6761)"
+            )
+        }
+        NameInPublicDns { name, top } => {
+            format!(
+                "{top}. also exists in the public DNS\n\
+                     If the root page links {name}, the page resolves only on machines whose configuration has \
+                     `allow-tld = [\"{top}\"]`\n\
+                     If you trust the page with `djdns page join`, it replaces the public {name} on your machine"
+            )
+        }
         NamesTakenOver { name, usage } => format!(
             "{name} {}\n\
              On this machine the page now replaces all {} below {name}\n\
@@ -108,18 +113,22 @@ fn outlook(page: &str, members: &str, step: &HostingStep) -> String {
             "once {members} have chosen this machine; {}\nRun `djdns host {page}` as the other members, too",
             so_far(*chosen)
         ),
-        HostingStep::ChooseCommonNode(node) => format!(
-            "only {signed}\n\
-             To depend on only one machine, let each member choose the same machine that is always on: \
-             `djdns host {page} --node {node}`"
-        ),
+        HostingStep::ChooseCommonNode(node) => {
+            format!(
+                "only {signed}\n\
+                     To depend on only one machine, let each member choose the same machine that is always on: \
+                     `djdns host {page} --node {node}`"
+            )
+        }
         HostingStep::OthersHost { chosen } => format!(
             "{signed}; {}\nThe other members run `djdns host {page}` on their own machines",
             so_far(*chosen)
         ),
-        HostingStep::Wait => format!(
-            "{signed}\nThe machines need not be on together: `djdns status` says whose turn it is"
-        ),
+        HostingStep::Wait => {
+            format!(
+                "{signed}\nThe machines need not be on together: `djdns status` says whose turn it is"
+            )
+        }
     };
     format!("changes of {page} become final {rest}")
 }
