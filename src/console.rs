@@ -28,7 +28,7 @@ mod page;
 mod pages;
 mod participants;
 mod peers;
-mod proposals;
+pub(crate) mod proposals;
 pub(crate) mod records;
 pub(crate) mod recovery;
 pub(crate) mod response;

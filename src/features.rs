@@ -36,15 +36,13 @@ use std::{
 
 use anyhow::Context as _;
 
-pub(crate) use gateway::host::introduction_url;
-
 use crate::{
     api::{
         problem::{BindFailure, Problem, ProblemKind, Remedy, RestoreStep},
         trace::Web,
     },
     cli::context::{Context, commands},
-    client::Result as ClientResult,
+    client::{Result as ClientResult, status::UserStatus},
     config::{self, Config, ConfigError, SettingRow, door::HttpListen},
     control::{
         request::{Answer, Failure, Request},
@@ -122,16 +120,15 @@ pub(crate) const TOOLS: &[&[Tool]] = &[agents::mcp::TOOLS];
 pub(crate) mod console {
     use http_body_util::Full;
     use hyper::{Response, body::Bytes};
-    use maud::Markup;
+    use maud::{Markup, html};
 
-    pub(crate) use super::gateway::console::{gateway_port, open_link};
-    pub(crate) use super::music::console::proposed_album;
-    pub(crate) use super::sites::console::versions_link;
     use super::{gateway, music, sites, system};
     use crate::{
         client::{Client, Result},
         console::{Console, FeatureView, Fields, Machine, OwnKey},
         control::report::PageSummary,
+        page::{name::Name, record::RecordType},
+        text::review::Review,
     };
 
     pub(crate) const VIEWS: &[FeatureView] = &[music::console::VIEW, sites::console::VIEW];
@@ -160,6 +157,47 @@ pub(crate) mod console {
     /// The buttons beside the name of a club. `seats` are the user's keys in it.
     pub(crate) fn club_buttons(club: &PageSummary, seats: &[OwnKey]) -> Markup {
         gateway::console::add_site(club, seats)
+    }
+
+    /// The buttons of names. It is made once for a view.
+    pub(crate) struct NameButtons {
+        gateway_port: Option<u16>,
+    }
+
+    impl NameButtons {
+        pub(crate) fn new(console: &mut Console<'_>) -> NameButtons {
+            NameButtons { gateway_port: gateway::console::gateway_port(console) }
+        }
+
+        /// The buttons in a table. `has`: whether the name has records of a type.
+        pub(crate) fn main(&self, name: &Name, has: &dyn Fn(RecordType) -> bool) -> Markup {
+            let opens = has(RecordType::SITE) || has(RecordType::SERVICE);
+            html! { @if opens { (gateway::console::open_link(name, self.gateway_port)) } }
+        }
+
+        /// The buttons in the name's own view.
+        pub(crate) fn all(&self, name: &Name, has: &dyn Fn(RecordType) -> bool) -> Markup {
+            html! {
+                (self.main(name, has))
+                @if has(RecordType::SITE) { (sites::console::versions_link(&name.to_host())) }
+            }
+        }
+    }
+
+    /// For the explanation of a name: the card of its destination in a browser, and remarks below its records.
+    pub(crate) fn explain(console: &mut Console<'_>, name: &Name) -> (Option<Markup>, Markup) {
+        match console.client.web_of(name) {
+            Some(web) => (Some(gateway::console::web_card(console, name, &web)), html! {}),
+            None => (None, sites::console::kept_versions(console, name)),
+        }
+    }
+
+    /// The parts of a proposal's card. `media` is the server of songs and pictures.
+    pub(crate) fn proposal_parts(review: &Review, media: Option<&str>) -> Markup {
+        html! {
+            (music::console::proposed_albums(&review.albums, media))
+            (sites::console::proposed(review))
+        }
     }
 
     /// Whether programs on this machine use djdns, if that is known.
@@ -451,8 +489,13 @@ pub(crate) fn serve_for_service(
 
 /// The lines that features add to the greeting of `djdns serve`.
 pub(crate) fn greeting(daemon: &DaemonHandle) -> Vec<String> {
-    let url = daemon.web().map(|web| introduction_url(web.port()));
+    let url = daemon.web().map(|web| gateway::host::introduction_url(web.port()));
     Vec::from_iter(url.map(|url| format!("open: {url}")))
+}
+
+/// The rows that features add to `djdns status`, each with its label.
+pub(crate) fn status_rows(status: &UserStatus) -> Vec<(&'static str, String)> {
+    gateway::text::status_rows(status.web, status.https.as_ref())
 }
 
 /// The state that features keep in a [`DaemonHandle`].

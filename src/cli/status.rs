@@ -1,7 +1,5 @@
 //! `djdns status`: the health of the node, and what needs attention.
 
-use std::net::SocketAddr;
-
 use clap::Args;
 
 use super::{
@@ -27,7 +25,7 @@ use crate::{
         running::{EncryptedDoors, Mirror},
         shell_word::typed_page,
     },
-    features::{client::HttpsReport, introduction_url},
+    features,
     id::Id,
     page::outside_use::OutsideUse,
     system,
@@ -83,8 +81,7 @@ impl Status {
                 context.details,
                 &status.node,
                 &connections,
-                status.web,
-                status.https.take(),
+                features::status_rows(&status),
                 &light,
             )
             + "\n"
@@ -169,8 +166,7 @@ fn machine(
     details: bool,
     status: &NodeStatus,
     connections: &Connections,
-    web: Option<SocketAddr>,
-    https: Option<HttpsReport>,
+    of_features: Vec<(&str, String)>,
     light: &[LightReport],
 ) -> String {
     let mut table = Table::new(["", ""]);
@@ -229,12 +225,7 @@ fn machine(
     if let Some(address) = &status.http {
         row("HTTP", format!("http://{address}/"));
     }
-    if let Some(address) = web {
-        row("sites", introduction_url(address.port()));
-    }
-    if let Some(HttpsReport { address: Some(address), labels, .. }) = https {
-        row("https", format!("for names below {}, at {address}", labels.join(", ")));
-    }
+    of_features.into_iter().for_each(|(what, value)| row(what, value));
     if let Some(forwarding) = &status.upstreams {
         row("other names", default_upstreams(forwarding));
         for rule in &forwarding.rules {

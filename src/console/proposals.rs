@@ -1,7 +1,7 @@
 //! Proposals, batches and requests as cards: a sentence, what to look at, the votes as people, and the form that decides.
 
 mod card;
-mod contents;
+pub(crate) mod contents;
 mod forms;
 mod tally;
 mod words;

@@ -9,10 +9,7 @@ use super::{
     ui::{Icon, card, empty, field, fold, notice, page_header, row, tile},
 };
 use crate::{
-    api::{
-        lookup::{AnswerStatus, Explained, Forwarded, Lookup, Origin, ResponseCode, Step},
-        trace::{Web, WebKind},
-    },
+    api::lookup::{AnswerStatus, Explained, Forwarded, Lookup, Origin, ResponseCode, Step},
     client::Result,
     features,
     page::{name::Name, record::RecordType},
@@ -80,10 +77,10 @@ fn explained(console: &mut Console<'_>, name: Name, rtype: RecordType) -> Result
     let offline = console.keys.is_none();
     let resolved = console.client.look_up(&name, rtype, offline)?;
     let explanation = console.client.explained(&name)?;
-    let web = console.client.web_of(&name);
-    let had_site = web.is_none() && console.client.site_versions(&name).is_ok();
+    let (destination, remarks) = features::console::explain(console, &name);
     // A site or a service opens without an address.
-    let is_answered = web.is_some() && rtype == RecordType::A && resolved.records.is_empty();
+    let is_answered =
+        destination.is_some() && rtype == RecordType::A && resolved.records.is_empty();
     let seats = explanation
         .page
         .as_ref()
@@ -91,35 +88,13 @@ fn explained(console: &mut Console<'_>, name: Name, rtype: RecordType) -> Result
     Ok(html! {
         // Each update would query the upstream resolvers again.
         @if resolved.forwarded.is_some() { span hidden data-still {} }
-        @if let Some(web) = &web { (web_card(console, &name, web)) }
+        @if let Some(card) = destination { (card) }
         @if !is_answered { (answers(&resolved, &explanation)) }
-        @if had_site {
-            (notice(Tone::Dim, "This name has no site now, but versions of a site are kept", features::console::versions_link(&name.to_host())))
-        }
+        (remarks)
         @if explanation.code == Some(ResponseCode::NxDomain) { (request_form(console, &explanation, &seats)) }
         (path(console, &resolved, &explanation))
         (proposals(console, &explanation, &seats))
     })
-}
-
-/// Whether the site or the service of a name opens.
-fn web_card(console: &mut Console<'_>, name: &Name, web: &Web) -> Markup {
-    let (host, is_site) = (name.to_host(), matches!(web.kind, WebKind::Site { .. }));
-    let state = match web.trouble() {
-        Some(_) => badge(Tone::Notice, "does not open"),
-        None => badge(Tone::Good, if is_site { "site" } else { "service" }),
-    };
-    let port = features::console::gateway_port(console);
-    let body = html! {
-        p { (plain(&web.summary(&host))) ". " (web.state()) }
-        @if web.url.is_none() { p .dim { "It cannot be opened here, because this machine's daemon or its port for sites is off." } }
-        div .buttons {
-            (features::console::open_link(name, port))
-            @if is_site { (features::console::versions_link(&host)) }
-        }
-        (command(&["explain", &host]))
-    };
-    card(&host, state, body)
 }
 
 fn answers(resolved: &Lookup, explanation: &Explained) -> Markup {

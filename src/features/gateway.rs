@@ -16,7 +16,7 @@ pub(crate) mod http;
 pub(crate) mod limits;
 mod notice;
 pub(crate) mod origin;
-mod text;
+pub(crate) mod text;
 
 pub(crate) use origin::Origin;
 

@@ -14,7 +14,7 @@ use crate::{
         ui::{self, Icon, icon},
     },
     demo,
-    features::console::{gateway_port, open_link, versions_link},
+    features::console::NameButtons,
     page::{entry::RecordSet, name::Owner, record::RecordType, zonefile::TTL_DEFAULT},
     text::change::diff::data_text,
     time::lasted,
@@ -216,7 +216,7 @@ pub(super) fn name_view(
     let entries =
         drafted(console.client, page.id(), &author.public(), vec![owner.clone()], 0)?.entries;
     let sets: Vec<RecordSet> = entries.into_iter().flat_map(|(_, sets)| sets).collect();
-    let port = gateway_port(console);
+    let buttons = NameButtons::new(console);
     let (title, word) = (records::full_name(&owner, &page.name), owner.to_string());
     let has = |rtype| sets.iter().any(|set| set.rtype == rtype);
     let all = sets.iter().flat_map(|set| set.rdata.iter().map(move |data| (set, &*data.0)));
@@ -226,10 +226,7 @@ pub(super) fn name_view(
     let can_edit = !page.signers.is_empty() && !has(RecordType::PAGE);
     let add = link("page", &[("id", page.id()), ("show", "add"), ("to", &word)]);
     let actions = html! {
-        @if let Some(name) = owner.at(&page.name).ok().filter(|_| has(RecordType::SITE) || has(RecordType::SERVICE)) {
-            (open_link(&name, port))
-        }
-        @if has(RecordType::SITE) { (versions_link(&title)) }
+        @if let Ok(name) = owner.at(&page.name) { (buttons.all(&name, &has)) }
         a .button .quiet .small href=(link("why", &[("name", &title)])) { (icon(Icon::Search)) "Look it up" }
         @if can_edit && !has(RecordType::CNAME) { a .button .secondary href=(add) { (icon(Icon::Plus)) "Add a record" } }
     };

@@ -15,7 +15,7 @@ use crate::{
         ui::{self, Icon, icon},
     },
     control::excerpt::NameRow,
-    features::console::{gateway_port, open_link},
+    features::console::NameButtons,
     page::{name::Name, rdata, record::RecordType},
 };
 
@@ -38,7 +38,7 @@ pub(super) fn section(
     let is_new =
         |owner: &&String| is_whole && names.iter().all(|row| row.owner.to_string() != **owner);
     let new: Vec<&String> = proposed.iter().filter(is_new).take(PROPOSED_SHOWN).collect();
-    let port = gateway_port(console);
+    let buttons = NameButtons::new(console);
     let can_edit = console.keys.is_some();
     let proposals = format!("{}#proposals", page.link(""));
     let takes_folders = !page.seats.is_empty();
@@ -76,7 +76,7 @@ pub(super) fn section(
                                 }
                             }
                             @for row in names {
-                                (table_row(page, row, proposed.contains(&row.owner.to_string()), port, can_edit))
+                                (table_row(page, row, proposed.contains(&row.owner.to_string()), &buttons, can_edit))
                             }
                         }
                     }
@@ -140,7 +140,7 @@ fn table_row(
     page: &OpenPage,
     row: &NameRow,
     is_proposed: bool,
-    port: Option<u16>,
+    buttons: &NameButtons,
     can_edit: bool,
 ) -> Markup {
     let owner = row.owner.to_string();
@@ -157,8 +157,6 @@ fn table_row(
     let has = |wanted| parsed.iter().any(|(rtype, _)| *rtype == wanted);
     let unlisted = described.len().saturating_sub(RECORDS_SHOWN);
     let unlisted = unlisted + if has(RecordType::TRACK) { 0 } else { row.more };
-    let opens =
-        row.owner.at(&page.name).ok().filter(|_| has(RecordType::SITE) || has(RecordType::SERVICE));
     let details = link("page", &[("id", page.id()), ("show", "name"), ("name", &owner)]);
     html! {
         tr id={ "name-" (owner) } {
@@ -175,7 +173,7 @@ fn table_row(
                 @if row.soft { (badge(Tone::Dim, "In use, not final yet")) }
             }
             td .actions {
-                @if let Some(name) = &opens { (open_link(name, port)) }
+                @if let Ok(name) = row.owner.at(&page.name) { (buttons.main(&name, &has)) }
                 a .button .quiet .small href=(details) {
                     @if can_edit { (icon(Icon::Edit)) "Edit" } @else { "Details" }
                     span .visually-hidden { " " (clean(&records::full_name(&row.owner, &page.name))) }

@@ -101,10 +101,7 @@ impl Cards<'_, '_> {
                     p { a href=(link("inbox", &[("page", self.place.id), ("batch", &batch.id.to_string())])) { "Read all " (number(batch.size())) " changes" } }
                 }
             }
-            @if !review.albums.is_empty() {
-                div .cards { @for album in &review.albums { (features::console::proposed_album(album, self.media)) } }
-            }
-            (contents::sites(review))
+            (features::console::proposal_parts(review, self.media))
         }
     }
 

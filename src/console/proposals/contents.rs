@@ -1,13 +1,13 @@
-//! The contents of a proposal besides its sentence: its parts and consequences, sites, and records.
+//! The contents of a proposal besides its sentence: its parts and consequences, and records.
 
 use maud::{Markup, html};
 
 use super::Voice;
 use crate::{
-    api::change::{FileChanges, SiteChange, SiteHosts, Tense},
+    api::change::{SiteChange, Tense},
     console::{
-        markup::{Tone, plain, sentence},
-        ui::{Icon, fold, icon, notice},
+        markup::{Tone, plain},
+        ui::{Icon, icon, notice},
     },
     id::Id,
     page::change::ChangeKind,
@@ -18,7 +18,7 @@ use crate::{
 };
 
 /// What a warning about a proposal asks for.
-const CHECK: &str = "Check this before you vote";
+pub(crate) const CHECK: &str = "Check this before you vote";
 
 /// The parts that the sentence summarizes, and the notes. Every view of a sentence must show them.
 pub fn details(voice: Voice<'_>, review: &Review) -> Markup {
@@ -40,37 +40,6 @@ pub fn details(voice: Voice<'_>, review: &Review) -> Markup {
     }
 }
 
-/// The previews of proposed sites, the other hosts that they use, and how their files change.
-pub fn sites(review: &Review) -> Markup {
-    let sites = review.diffs.iter().filter_map(|diff| match &diff.site {
-        Some(SiteChange::Published { changes, hosts, .. }) => Some((changes, hosts)),
-        _ => None,
-    });
-    let sites: Vec<(&FileChanges, &SiteHosts)> = sites.collect();
-    let files: Vec<Line> =
-        sites.iter().flat_map(|(changes, _)| diff::file_lines(changes)).collect();
-    html! {
-        @if !review.previews.is_empty() || !sites.is_empty() {
-            div .proposed-site .stack {
-                div .cluster {
-                    @for (name, url) in &review.previews {
-                        a .button .secondary href=(url) target="_blank" rel="noopener noreferrer" {
-                            (icon(Icon::Open)) span { "Preview " (plain(name)) }
-                        }
-                    }
-                }
-                @for (changes, hosts) in sites {
-                    @if let Some(warning) = diff::file_warning(changes) { (notice(Tone::Notice, CHECK, html! { p { (sentence(&warning)) } })) }
-                    @let hosts = diff::other_hosts(hosts);
-                    @if !hosts.is_empty() { (notice(Tone::Notice, CHECK, html! { @for line in &hosts { p { (sentence(line)) } } })) }
-                    @if let Some(totals) = diff::file_totals(changes) { p .dim .small { "Files: " (totals) } }
-                }
-                @if !files.is_empty() { (fold("Changed files", lines_list(&files))) }
-            }
-        }
-    }
-}
-
 /// The removed and added records of operations or a petition, given their ids and all their lines.
 /// Empty if there are none.
 pub fn records(review: Option<&Review>, reports: &[(Id, &[Line])]) -> Markup {
@@ -88,7 +57,7 @@ pub fn records(review: Option<&Review>, reports: &[(Id, &[Line])]) -> Markup {
     html! { @if !lines.is_empty() { (lines_list(&lines)) } }
 }
 
-fn lines_list(lines: &[Line]) -> Markup {
+pub(crate) fn lines_list(lines: &[Line]) -> Markup {
     html! {
         ul .diff {
             @for line in lines {

@@ -4,9 +4,10 @@ use maud::{Markup, html};
 
 use super::{api::WebLink, host};
 use crate::{
+    api::trace::{Web, WebKind},
     console::{
         Console, OwnKey,
-        markup::{Tone, clean, link, plain},
+        markup::{Tone, badge, clean, command, link, plain},
         ui::{self, Icon, icon},
     },
     control::report::PageSummary,
@@ -123,4 +124,24 @@ fn sites(
 pub(crate) fn add_site(club: &PageSummary, seats: &[OwnKey]) -> Markup {
     let href = link("page", &[("id", &club.page_id), ("show", "site")]);
     html! { @if !seats.is_empty() { a .button .secondary .small href=(href) { (icon(Icon::Plus)) "Add a site" } } }
+}
+
+/// Whether the site or the service of a name opens.
+pub(crate) fn web_card(console: &mut Console<'_>, name: &Name, web: &Web) -> Markup {
+    let (host, is_site) = (name.to_host(), matches!(web.kind, WebKind::Site { .. }));
+    let state = match web.trouble() {
+        Some(_) => badge(Tone::Notice, "does not open"),
+        None => badge(Tone::Good, if is_site { "site" } else { "service" }),
+    };
+    let port = gateway_port(console);
+    let body = html! {
+        p { (plain(&web.summary(&host))) ". " (web.state()) }
+        @if web.url.is_none() { p .dim { "It cannot be opened here, because this machine's daemon or its port for sites is off." } }
+        div .buttons {
+            (open_link(name, port))
+            @if is_site { (versions_link(&host)) }
+        }
+        (command(&["explain", &host]))
+    };
+    ui::card(&host, state, body)
 }

@@ -1,9 +1,13 @@
 //! The sentences about the gateway.
 
-use std::fmt::{self, Display, Formatter};
+use std::{
+    fmt::{self, Display, Formatter},
+    net::SocketAddr,
+};
 
 use super::{
-    api::https::HttpsProblem,
+    api::https::{HttpsProblem, HttpsReport},
+    host::introduction_url,
     notice::{Notice, OpenError},
 };
 use crate::time::date;
@@ -117,4 +121,16 @@ impl Display for Notice<'_> {
             ),
         }
     }
+}
+
+/// The rows of `djdns status` for the gateway's addresses.
+pub(crate) fn status_rows(
+    web: Option<SocketAddr>,
+    https: Option<&HttpsReport>,
+) -> Vec<(&'static str, String)> {
+    let mut rows = Vec::from_iter(web.map(|address| ("sites", introduction_url(address.port()))));
+    if let Some(HttpsReport { address: Some(address), labels, .. }) = https {
+        rows.push(("https", format!("for names below {}, at {address}", labels.join(", "))));
+    }
+    rows
 }

@@ -220,8 +220,13 @@ fn row(place: &str, song: &Song<'_>, album_artist: &str, base: Option<&str>) -> 
     }
 }
 
+/// The albums of a proposal.
+pub(crate) fn proposed_albums(albums: &[ProposedAlbum], media: Option<&str>) -> Markup {
+    html! { @if !albums.is_empty() { div .cards { @for album in albums { (proposed_album(album, media)) } } } }
+}
+
 /// A proposed album with its cover and songs. `media` is the address of the content server.
-pub fn proposed_album(album: &ProposedAlbum, media: Option<&str>) -> Markup {
+fn proposed_album(album: &ProposedAlbum, media: Option<&str>) -> Markup {
     let cover = album.cover.map(|cover| cover.to_string());
     let contents: Vec<String> = album.songs.iter().map(|song| song.content.to_string()).collect();
     let songs = album.songs.iter().zip(&contents).map(|(song, content)| Song {

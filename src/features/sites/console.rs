@@ -3,13 +3,19 @@
 use maud::{Markup, html};
 
 use crate::{
+    api::change::{FileChanges, SiteChange, SiteHosts},
     client::{ClientError, Result},
     console::{
         Console, FeatureView, Fields, Navigation, Route, View,
-        markup::{Tone, clean, command, link, plain},
-        ui::{self, Icon, icon},
+        markup::{Tone, clean, command, link, plain, sentence},
+        proposals::contents::{CHECK, lines_list},
+        ui::{self, Icon, fold, icon, notice},
     },
     page::name::Name,
+    text::{
+        change::diff::{self, Line},
+        review::Review,
+    },
 };
 
 pub(crate) const VIEW: FeatureView =
@@ -55,4 +61,44 @@ fn view(console: &mut Console<'_>, query: &Fields) -> Result<View> {
         (command(&["site", "get", &host, "FOLDER"]))
     };
     Ok(View::new(title, main))
+}
+
+/// The notice for a name without a site, if versions of an earlier site are kept.
+pub(crate) fn kept_versions(console: &mut Console<'_>, name: &Name) -> Markup {
+    html! {
+        @if console.client.site_versions(name).is_ok() {
+            (notice(Tone::Dim, "This name has no site now, but versions of a site are kept", versions_link(&name.to_host())))
+        }
+    }
+}
+
+/// The previews of proposed sites, the other hosts that they use, and how their files change.
+pub(crate) fn proposed(review: &Review) -> Markup {
+    let sites = review.diffs.iter().filter_map(|diff| match &diff.site {
+        Some(SiteChange::Published { changes, hosts, .. }) => Some((changes, hosts)),
+        _ => None,
+    });
+    let sites: Vec<(&FileChanges, &SiteHosts)> = sites.collect();
+    let files: Vec<Line> =
+        sites.iter().flat_map(|(changes, _)| diff::file_lines(changes)).collect();
+    html! {
+        @if !review.previews.is_empty() || !sites.is_empty() {
+            div .proposed-site .stack {
+                div .cluster {
+                    @for (name, url) in &review.previews {
+                        a .button .secondary href=(url) target="_blank" rel="noopener noreferrer" {
+                            (icon(Icon::Open)) span { "Preview " (plain(name)) }
+                        }
+                    }
+                }
+                @for (changes, hosts) in sites {
+                    @if let Some(warning) = diff::file_warning(changes) { (notice(Tone::Notice, CHECK, html! { p { (sentence(&warning)) } })) }
+                    @let hosts = diff::other_hosts(hosts);
+                    @if !hosts.is_empty() { (notice(Tone::Notice, CHECK, html! { @for line in &hosts { p { (sentence(line)) } } })) }
+                    @if let Some(totals) = diff::file_totals(changes) { p .dim .small { "Files: " (totals) } }
+                }
+                @if !files.is_empty() { (fold("Changed files", lines_list(&files))) }
+            }
+        }
+    }
 }
