@@ -134,7 +134,7 @@ pub fn print_paged(text: &str) -> Result<()> {
     print_paged_parts(std::iter::once(Ok(text.to_owned())))
 }
 
-/// Prints a long text, on a terminal through `$PAGER`. Takes each part only once the reader has room for it.
+/// Prints a long text, on a terminal through `$PAGER`. Takes each part only once the reader has space for it.
 ///
 /// # Errors
 /// The first failure among the parts, or as [`print`].

@@ -457,7 +457,7 @@ ourclub  4 members, 1 name, 1 change not final yet, 1 open proposal
                 dns: vec![dns.parse().unwrap()],
                 ..Default::default()
             };
-            machine(Style::plain(), false, &status, &Connections::default(), None, None, &[])
+            machine(Style::plain(), false, &status, &Connections::default(), Vec::new(), &[])
         };
         let trying = shown("127.0.0.1:5300");
         assert_eq!(trying.lines().filter(|line| line.contains("port 53")).count(), 1, "{trying}");

@@ -104,7 +104,7 @@ fn of_member(context: &mut Context) -> Result<Option<(String, Vec<Step>)>> {
     Ok(Some((state, steps)))
 }
 
-/// The lines that say what waits for the user. None from a daemon that is too old to tell.
+/// The lines that say what waits for the user. None from a daemon that is too old to report that.
 fn waiting(context: &mut Context) -> String {
     let Some((notices, more)) = context.waiting_notices(WAITING_MAX) else { return String::new() };
     if notices.is_empty() {

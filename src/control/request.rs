@@ -199,7 +199,7 @@ pub enum Request {
     KeepHistory { page: PageSelector, is_whole: Option<bool> },
     /// The site or service of a name.
     Trace { name: Name },
-    /// What undoing the latest proposal of these keys would do, on one page or on any. Changes nothing.
+    /// The effect of undoing the latest proposal of these keys, on one page or on any. Changes nothing.
     Undo { page: Option<PageSelector>, authors: Vec<RawKey> },
     /// [`Request::Status`] as data.
     Problems,

@@ -17,7 +17,7 @@ use crate::{
     },
 };
 
-/// What a warning about a proposal asks for.
+/// The heading of a warning about a proposal.
 pub(crate) const CHECK: &str = "Check this before you vote";
 
 /// The parts that the sentence summarizes, and the notes. Every view of a sentence must show them.

@@ -241,7 +241,7 @@ pub(super) fn petitions(
     rows.retain(|row| all || !inbox::is_answered(node, page, row));
     let reports = rows.iter().map(|row| row_report(node, page, row, now));
     let mut reports = reports.collect::<Result<Vec<Reported>, Failure>>()?;
-    // Another host may have told of a decision.
+    // Another host may have reported a decision.
     reports.retain(|report| all || report.state == PetitionState::Waiting);
     Ok(reports)
 }
@@ -466,7 +466,7 @@ mod tests {
         page.id()
     }
 
-    /// Tells `node` that a participant named the node with key number `host`.
+    /// Notifies `node` that a participant named the node with key number `host`.
     fn name_host(node: &Node, page: &Id, participant: u8, host: u8) {
         let said = Presence {
             node: vec![key(host).public().raw()],

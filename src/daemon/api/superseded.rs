@@ -128,7 +128,7 @@ pub(super) fn last_choices(
     if operations.is_empty() {
         return BTreeMap::new();
     }
-    // Without a readable log all of them are told of.
+    // Without a readable log all of them are reported.
     let _ = node.store.read(page, Cursor::START, &mut |record| {
         let kind = Kind::from_tag(record.kind);
         let is_meant =

@@ -177,7 +177,7 @@ pub fn site_files(site: &SiteChange) -> Vec<Line> {
     lines
 }
 
-/// What a voter has to know about other hosts. Empty if the files mention none.
+/// The warning for voters about other hosts. Empty if the files mention none.
 pub fn other_hosts(hosts: &SiteHosts) -> Vec<String> {
     match hosts {
         SiteHosts::NotSearched => Vec::new(),
