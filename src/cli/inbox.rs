@@ -55,7 +55,7 @@ impl Inbox {
         let mut inboxes = context.inbox(self.author.key.as_deref())?;
         let setbacks = context.setbacks(self.author.key.as_deref()).unwrap_or_default();
         if context.json {
-            // What peers offer to one key does not keep a script from the inbox of another.
+            // Requests that peers offer to one key do not keep a script from the inbox of another.
             let mut waiting: Vec<_> =
                 inboxes.iter().filter(|inbox| !inbox.is_empty_here()).collect();
             if waiting.is_empty() {

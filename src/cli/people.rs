@@ -185,9 +185,10 @@ fn list(context: &mut Context, club: &str) -> Result<()> {
     }
     for request in &requests {
         let name = known.person(&request.author);
-        let wish =
+        let action =
             if request.replaces_key() { "asks to replace a lost key" } else { "asks to join" };
-        out += &list_item(&format!("{name} {wish}\nTo decide: `djdns admit {}`", typed_page(club)));
+        out +=
+            &list_item(&format!("{name} {action}\nTo decide: `djdns admit {}`", typed_page(club)));
     }
     context.print_paged(&out)
 }

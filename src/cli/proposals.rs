@@ -231,7 +231,7 @@ pub fn render(
     }
     let below = operations.iter().map(|one| details(one, reviews.get(one.id), known, style));
     let mut out = table.render_above(below, style);
-    // What keeps a page from being sealed is the same for all of its operations.
+    // The obstacle to a page's seal is the same for all of its operations.
     let mut missing: Vec<String> = Vec::new();
     for operation in operations.iter().filter(|one| one.seal_due.is_none()) {
         missing.extend(

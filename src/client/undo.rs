@@ -25,7 +25,7 @@ const REVERTS: &str = "This undoes my earlier proposal";
 pub(crate) struct Undone {
     /// The proposals or batches that revert the change. Empty if the proposal was taken back.
     pub proposals: Vec<Id>,
-    /// What happened, one sentence on each line.
+    /// The result, one sentence on each line.
     pub message: String,
 }
 

@@ -102,7 +102,7 @@ impl Cards<'_> {
         out
     }
 
-    /// What a person wrote with a vote or a request.
+    /// The text that a person wrote with a vote or a request.
     fn remark(&self, key: &str, text: &str) -> String {
         let remark = words![Word::Person(key.to_owned()), ": ", quoted(text)];
         self.lines(Paint::Plain, &sentences::line(&remark, self.known))
