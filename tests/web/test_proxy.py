@@ -35,6 +35,8 @@ ATTEMPTS = """
     const ended = Promise.all(attempts.map((attempt, index) => attempt.catch(() => {}).then(() => open.delete(index))));
     await Promise.race([ended, new Promise(done => setTimeout(done, 30000))]);
     if (open.size) throw `the attempts ${[...open]} on ${args[0]} did not end`"""
+CLICK = """const link = Object.assign(document.createElement("a"), {href: args[0]});
+           document.body.append(link); setTimeout(() => link.click())"""
 SUBMIT = """const form = Object.assign(document.createElement("form"), {action: args[0], method: "post"});
             document.body.append(form); setTimeout(() => form.submit())"""
 
@@ -108,7 +110,7 @@ class Proxy(lab.Test):
             base = base.replace("films", "open")
             # The first visit of a host gets no cookies.
             self.ben.curl(base)
-            echo = self.ben.curl(f"{base}/echo/a%2Fb?c=%20", *(f"-H{header}" for header in sent)).json()
+            echo = self.ben.curl(f"{base}/echo/a%2Fb?c=%20", "--http1.1", *(f"-H{header}" for header in sent)).json()
             (scheme, host), client = base.split("://"), echo["headers"]["x-forwarded-for"]
             self.assertTrue(ipaddress.ip_address(client).is_global, client)
             del echo["headers"]["accept"], echo["headers"]["user-agent"]
@@ -286,7 +288,7 @@ class Proxy(lab.Test):
         self.assertIn("cannot be allowed", share("films", "--allow-origin", "www.ff.ct", check=False).stderr)
         share("films", "--allow-origin", "open.ourclub")
         share("open", "--allow-origin", "films.ourclub")
-        self.assertEqual(self.ann.json("share", "list")[0]["allowed_origins"], ["open.ourclub."])
+        self.assertIn(("films.ourclub.", ["open.ourclub."]), [(it["name"], it["allowed_origins"]) for it in self.ann.json("share", "list")])
         self.club.approve(share("other", "--allow-origin", "open.ourclub", "-q").stdout.strip())
         put = "return fetch(args[0], {method: 'PUT'}).then(response => response.text(), () => null)"
         for browser in self.ben.browsers:
@@ -295,7 +297,7 @@ class Proxy(lab.Test):
                 back = lambda way: login + reply(("status", 302), ("Location", f"{films}/echo?{way}"))
                 # The application sends the visitor to the login, which knows the visitor already.
                 browser.open(films)
-                browser.js("setTimeout(() => location = args[0])", films + reply(("status", 302), ("Location", back("known"))))
+                browser.js(CLICK, films + reply(("status", 302), ("Location", back("known"))))
                 wait_for_title(browser, f"{films}/echo?known", "url")
                 self.assertIn("x-forwarded-for", browser.page().text, (browser, films))
                 # The login's form ends with a redirect, or is sent to the application.

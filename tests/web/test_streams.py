@@ -110,13 +110,20 @@ class Streams(lab.Test):
         self.assertEqual(address, "127.0.0.1")
         return int(port), notes
 
-    def block(self, name, home, port=8055, label="stalled", fields="Content-Length: 999999999999"):
+    def block(self, name, home, label="stalled", fields="Content-Length: 999999999999"):
         """A connection whose upload is blocked."""
-        connection, method = connect(home, port), "GET" if "websocket" in fields else "POST"
+        connection, method = connect(home, 8055), "GET" if "websocket" in fields else "POST"
         connection.sendall(f"{method} /{name} HTTP/1.1\r\nHost: {label}.ourclub.localhost:8055\r\n{fields}\r\n\r\n".encode())
         lab.wait_for(lambda: name in self.begun, name)
         if "websocket" in fields:
             self.assertIn(b" 101 ", connection.recv(4096))
+        fill(connection.fileno())
+        return connection
+
+    def block_forwarded(self, name, port):
+        connection = connect(self.ben, port)
+        connection.sendall(f"PUT /{name}\n".encode())
+        lab.wait_for(lambda: name in self.begun, name)
         fill(connection.fileno())
         return connection
 
@@ -136,7 +143,7 @@ class Streams(lab.Test):
             "url": lambda name: self.block(name, ben, label="proxied").close,
             "at-home": lambda name: self.block(name, ann).close,
             "websocket": lambda name: self.block(name, ben, fields=websocket).close,
-            "forward": lambda name: self.block(name, ben, port).close,
+            "forward": lambda name: self.block_forwarded(name, port).close,
             "pipe": lambda name: self.block_program(name, "djdns", "pipe", "stalled.ourclub", first=b"PUT /pipe ").kill,
             "http2": lambda name: self.block_program(name, "curl", "-s", "--http2", "-T-", f"https://stalled.ourclub/{name}").kill,
         }
