@@ -165,12 +165,13 @@ mod tests {
     #[test]
     fn version_0_3_reads_only_plain_shares() {
         let released =
-            format!("{PAGE} 8096 participants films.club.\n{PAGE} 80 public wiki.club.\n");
+            format!("{PAGE} 8096 participants films.club.\n{PAGE} 80 public notes.club.\n");
         let mut shares = parse(released.as_bytes());
         assert_eq!(write(&shares), released.as_bytes());
         let proxy = Proxy::to("https://10.0.0.5:8443".parse().unwrap()).varied(true, true);
         let proxy = Proxy { pin: Some("ab".repeat(32)), ..proxy };
-        let share = Share { page: PAGE, ..Share::of_url(Name::parse("z.club").unwrap(), proxy) };
+        let share =
+            Share { page: PAGE, ..Share::of_url(Name::parse("zebra.club").unwrap(), proxy) };
         shares.insert(share.name.clone(), share);
         let written = String::from_utf8(write(&shares)).unwrap();
         assert_eq!(parse(written.as_bytes()), shares);
