@@ -8,7 +8,11 @@ use super::{
     participant,
 };
 use crate::{
-    api::{calls, proposal::ProposalState},
+    api::{
+        calls,
+        error::action::{ActionError, FullSlots, MoreSlots, Sealing},
+        proposal::ProposalState,
+    },
     control::{
         excerpt::{ExcerptOf, Subject},
         report::PageReport,
@@ -28,7 +32,7 @@ use crate::{
     limits::{BALLOT_ROWS_MAX, BATCH_ROWS_MAX, BATCH_SLOTS, OPEN_OPERATIONS_MAX},
     page::{entry::Rdata, name::Owner},
     text::{self, sentence::Reader},
-    util::{pasted, plural::whole_or_padded_percent},
+    util::pasted,
 };
 
 /// Attempts to sign statements again after another command took their slot or sequence number (choice).
@@ -125,24 +129,8 @@ fn unconfirmed(client: &mut Client, name: &str) -> Option<ClientError> {
     let mut keys: Vec<String> = keys.into_iter().map(|(key, _)| key).collect();
     keys.sort_unstable();
     keys.dedup();
-    unconfirmed_among(name, &keys).map(ClientError::refused)
-}
-
-fn unconfirmed_among(name: &str, keys: &[String]) -> Option<String> {
-    let way = format!("`djdns key name {}", typed(name));
-    Some(match keys {
-        [] => return None,
-        [key] => format!(
-            "{key} calls itself `{name}`\nIf that is the person you mean, confirm it once: {way} {key}`"
-        ),
-        _ => format!(
-            "{} participants call themselves `{name}`: {}\n\
-             Ask the person you mean for the key that `djdns key show` prints on their machine\n\
-             Then confirm it once: {way} KEY`",
-            keys.len(),
-            keys.join(", ")
-        ),
-    })
+    (!keys.is_empty())
+        .then(|| ActionError::UnconfirmedName { person: name.to_owned(), keys }.into())
 }
 
 /// The names that participants of stored pages give themselves, with their keys.
@@ -157,11 +145,7 @@ fn no_key(text: &str, refusal: &KeyRefusal) -> ClientError {
     if text.starts_with("did:") {
         return ClientError::invalid(refusal);
     }
-    ClientError::invalid(format!(
-        "`{text}` is not a key\nGive did:key:z6Mk…, the name of one of your keys (see `djdns key list`), or \
-         a demonstration key such as demo:alice\nOther people print their key with `djdns key show`, and \
-         `djdns key name NAME did:key:z6Mk…` lets you use a name for it"
-    ))
+    ActionError::NotAKey { text: text.to_owned() }.into()
 }
 
 /// The user's key with this name, or else another person's, or the demonstration's.
@@ -190,7 +174,7 @@ pub(crate) fn identity(client: &mut Client, name: Option<&str>) -> Result<Public
 
 /// Whether this is a demonstration key, whose secret half is public.
 pub(crate) fn is_demonstration(key: &PublicKey) -> bool {
-    demo::NAMES.iter().filter_map(|name| demo::key(name)).any(|demo| demo.public() == *key)
+    demo::people().any(|(_, demo)| demo == *key)
 }
 
 /// Names for public keys in tables and messages.
@@ -233,9 +217,7 @@ impl Acquaintances {
 
     /// The names that this user knows, and then the names that people give themselves.
     fn with(client: &Client, names: Vec<(String, String)>) -> Acquaintances {
-        let demo = demo::NAMES
-            .iter()
-            .filter_map(|name| Some((demo::key(name)?.public(), format!("{DEMO}{name}"))));
+        let demo = demo::people().map(|(name, key)| (key, format!("{DEMO}{name}")));
         let own = Keyring::open(client).and_then(|ring| ring.all()).unwrap_or_default();
         let own = own.0.into_iter().map(|stored| (stored.file.public(), stored.name));
         let people = People::open(client).map(|people| people.rows).unwrap_or_default();
@@ -367,74 +349,40 @@ pub(crate) fn parameter(draft: &Draft, name: &str) -> u32 {
     draft.parameters.iter().find(|(known, _)| known == name).map_or(0, |(_, value)| *value)
 }
 
-/// The command that gives every participant this many slots, and the votes that it takes.
-pub(crate) fn more_slots(page: &str, draft: &Draft, slots: u32) -> String {
-    let bp = parameter(draft, "track2_bp");
-    let slots = slots.min(OPEN_OPERATIONS_MAX);
-    format!(
-        "`djdns propose {} params open_operations_max={slots}`, which needs {} of the votes",
-        typed(page),
-        whole_or_padded_percent(bp)
-    )
+/// The proposal that gives every participant this many slots.
+pub(crate) fn more_slots(page: &str, draft: &Draft, slots: u32) -> MoreSlots {
+    let (slots, needed_bp) = (slots.min(OPEN_OPERATIONS_MAX), parameter(draft, "track2_bp"));
+    MoreSlots { page: page.to_owned(), slots, needed_bp }
 }
 
-/// The refusal when no slot is free: what occupies the slots, and the remedies.
+/// The refusal when no slot is free.
 fn full(client: &mut Client, page: &str, draft: &Draft) -> Result<ClientError> {
-    let report = client.call(calls::page(page))?;
-    Ok(ClientError::NoFreeSlot {
-        slots: parameter(draft, "open_operations_max"),
-        message: no_slot(page, draft, &report),
-    })
+    let full = full_slots(page, draft, &client.call(calls::page(page))?);
+    Ok(ClientError::NoFreeSlot { slots: full.slots, message: full.to_string() })
 }
 
-fn no_slot(page: &str, draft: &Draft, report: &PageReport) -> String {
-    let max = parameter(draft, "open_operations_max");
-    let states: Vec<String> =
-        draft.occupied.iter().map(|(word, count)| format!("{count} {word}")).collect();
-    let holds = |states: &[ProposalState]| {
-        draft.occupied.iter().any(|(word, _)| states.iter().any(|state| state.word() == word))
+fn full_slots(page: &str, draft: &Draft, report: &PageReport) -> FullSlots {
+    let holds = |state: ProposalState| draft.occupied.iter().any(|(word, _)| state.word() == word);
+    let (slots, seconds) =
+        (parameter(draft, "open_operations_max"), parameter(draft, "seal_interval"));
+    let (shares, quorum) = (Shares::of(report.roster.iter().map(|seat| seat.power)), report.quorum);
+    let sealing = if report.own_seats >= quorum {
+        Sealing::Alone { seconds }
+    } else if report.hosted >= quorum {
+        Sealing::WhileOnline { seconds, shares, quorum }
+    } else {
+        Sealing::AfterSignatures { shares, quorum }
     };
-    let mut ways = Vec::new();
-    if holds(&[ProposalState::Ratified, ProposalState::Passed]) {
-        let interval = parameter(draft, "seal_interval");
-        let nodes = Shares::of(report.roster.iter().map(|seat| seat.power)).members(report.quorum);
-        ways.push(match (report.own_seats, report.quorum) {
-            (own, quorum) if own >= quorum => {
-                format!("Changes with enough votes become final within {interval} s")
-            }
-            (_, quorum) if report.hosted >= quorum => format!(
-                "Changes with enough votes become final within {interval} s while the machines of {nodes} are on"
-            ),
-            _ => format!(
-                "Changes with enough votes become final once the machines of {nodes} have signed: `djdns proposals \
-                 {page}` shows the missing signatures"
-            ),
-        });
+    let has_accepted = holds(ProposalState::Ratified) || holds(ProposalState::Passed);
+    FullSlots {
+        name: draft.name.clone(),
+        slots,
+        reserved: draft.slots.len(),
+        occupied: draft.occupied.clone(),
+        sealing: has_accepted.then_some(sealing),
+        has_open: holds(ProposalState::Open),
+        more: more_slots(page, draft, slots.saturating_mul(2)),
     }
-    if holds(&[ProposalState::Open]) {
-        ways.push(format!("Open changes wait for votes: see `djdns proposals {}`", typed(page)));
-    }
-    let all = match draft.slots.len() {
-        0 => "all".to_owned(),
-        free => format!("all but {free}"),
-    };
-    if !draft.slots.is_empty() {
-        ways.insert(
-            0,
-            "The last slot is reserved for changes of participants and parameters".to_owned(),
-        );
-    }
-    let by = if draft.slots.is_empty() { "Another participant can" } else { "You can" };
-    ways.push(format!(
-        "{by} propose more slots: {}",
-        more_slots(page, draft, max.saturating_mul(2))
-    ));
-    format!(
-        "{all} of your {max} slots on {} are taken by earlier changes ({})\n{}",
-        draft.name,
-        states.join(", "),
-        ways.join("\n")
-    )
 }
 
 /// Signs one operation.
@@ -679,7 +627,7 @@ pub mod tests {
             ..draft(1)
         };
         let check = |draft: Draft, own: u64, expect: &[&str], never: &str| {
-            let said = no_slot("ct", &draft, &report(own));
+            let said = full_slots("ct", &draft, &report(own)).to_string();
             assert!(expect.iter().all(|words| said.contains(words)), "{said}");
             assert!(!said.contains(never), "{said}");
         };
@@ -701,16 +649,13 @@ pub mod tests {
 
     #[test]
     fn a_name_that_several_chose_shows_all_their_keys() {
-        let check = |keys: &[&str], expect: Option<&[&str]>| {
-            let keys: Vec<String> = keys.iter().map(|key| (*key).to_owned()).collect();
-            let said = unconfirmed_among("fay", &keys);
-            assert_eq!(said.is_some(), expect.is_some(), "{said:?}");
-            let said = said.unwrap_or_default();
-            assert!(expect.unwrap_or_default().iter().all(|words| said.contains(words)), "{said}");
+        let message = |keys: &[&str]| {
+            let keys = keys.iter().map(|key| (*key).to_owned()).collect();
+            ActionError::UnconfirmedName { person: "fay".into(), keys }.to_string()
         };
-        check(&[], None);
-        check(&["did:key:a"], Some(&["`djdns key name fay did:key:a`"]));
-        check(&["did:key:a", "did:key:b"], Some(&["did:key:a, did:key:b", "key name fay KEY`"]));
+        assert!(message(&["did:key:a"]).contains("`djdns key name fay did:key:a`"));
+        let several = message(&["did:key:a", "did:key:b"]);
+        assert!(several.contains("did:key:a, did:key:b") && several.contains("key name fay KEY`"));
     }
 
     #[test]

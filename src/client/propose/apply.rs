@@ -242,7 +242,7 @@ pub fn free_slots(
     let max = signing::parameter(&draft, "open_operations_max") as usize;
     let wanted = max.saturating_sub(draft.slots.len()) + changes + 1;
     let wanted = u32::try_from(wanted).unwrap_or(OPEN_OPERATIONS_MAX);
-    let raise = (fits < changes).then(|| signing::more_slots(page, &draft, wanted));
+    let raise = (fits < changes).then(|| signing::more_slots(page, &draft, wanted).to_string());
     Ok(FreeSlots { fits, raise })
 }
 
