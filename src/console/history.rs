@@ -13,7 +13,7 @@ use crate::{
     client::Result,
     control::{
         excerpt::{HistoryOf, Position},
-        history::Event,
+        history::{Event, RowKind},
         report::PageSummary,
         review::{FinalChange, Timeline, Votes},
     },
@@ -185,7 +185,7 @@ fn events(console: &mut Console<'_>, page: &PageSummary, query: &Fields) -> Resu
 }
 
 fn is_ballot(event: &Event) -> bool {
-    event.kind == "ballot"
+    event.kind() == Some(RowKind::Ballot)
 }
 
 fn event_row(console: &Console<'_>, event: &Event, reviews: &Reviews) -> Markup {
@@ -212,7 +212,7 @@ fn event_row(console: &Console<'_>, event: &Event, reviews: &Reviews) -> Markup 
     };
     let picture = match &event.author {
         Some(author) => avatar(&people.name(author)),
-        None if event.kind == "fork" => tile(Icon::Warning, Tone::Bad),
+        None if event.kind() == Some(RowKind::Fork) => tile(Icon::Warning, Tone::Bad),
         None => tile(Icon::Page, Tone::Dim),
     };
     let tense = if is_ballot(event) { Tense::Done } else { Tense::Wanted };

@@ -3,7 +3,23 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::states::states;
 use crate::id::Id;
+
+states! {
+    /// The kind of an [`Event`] or an [`AuditRow`].
+    RowKind {
+        Founded = "founded",
+        Jump = "jump",
+        Operation = "operation",
+        Ballot = "ballot",
+        Batch = "batch",
+        Presence = "presence",
+        Seal = "seal",
+        Fork = "fork",
+        Decision = "decision",
+    }
+}
 
 /// An event in the history of a page.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -79,9 +95,15 @@ pub struct Decided {
 }
 
 impl Event {
+    /// `None` for a kind of a newer version.
+    pub(crate) fn kind(&self) -> Option<RowKind> {
+        RowKind::parse(&self.kind)
+    }
+
     /// The ids that have a sentence: of an operation or a batch, or of the first `most` statements that a seal applied.
     pub(crate) fn described(&self, most: usize) -> impl Iterator<Item = &String> {
-        let own = matches!(&*self.kind, "operation" | "batch").then_some(&self.id);
+        let own =
+            matches!(self.kind(), Some(RowKind::Operation | RowKind::Batch)).then_some(&self.id);
         let applied = self.seal.iter().flat_map(move |seal| seal.applied.iter().take(most));
         own.into_iter().chain(applied.map(|(id, _)| id))
     }

@@ -17,7 +17,7 @@ use crate::{
         text::short,
     },
     control::{
-        history::{Event, SealEvent},
+        history::{Event, RowKind, SealEvent},
         plain_text::one_line,
         request::PageSelector,
     },
@@ -62,7 +62,8 @@ impl History {
         let mut listing = Listing { known: &known, style: context.style, details, widest: None };
         let reviews = |context: &mut Context, events: &[Event]| {
             let changes = events.iter().flat_map(|event| event.described(APPLIED_SHOWN));
-            let votes = events.iter().filter(|event| !details && event.kind == "ballot");
+            let votes =
+                events.iter().filter(|event| !details && event.kind() == Some(RowKind::Ballot));
             context.reviews(
                 &self.page,
                 changes.chain(votes.map(|event| &event.id)).filter_map(|id| Id::from_hex(id)),
@@ -109,20 +110,20 @@ impl Listing<'_> {
             lines[0] += &format!(" (proposal {})", short(id));
             Some(lines)
         };
-        let lines = match (&*event.kind, &event.author, &event.seal) {
-            ("operation" | "batch", ..) => change(&event.id, Tense::Wanted),
-            ("ballot", ..) => {
+        let lines = match (event.kind(), &event.author, &event.seal) {
+            (Some(RowKind::Operation | RowKind::Batch), ..) => change(&event.id, Tense::Wanted),
+            (Some(RowKind::Ballot), ..) => {
                 review(reviews, &event.id).map(|vote| sentences::lines(vote, Tense::Done, known))
             }
-            ("presence", Some(key), _) => Some(vec![format!(
+            (Some(RowKind::Presence), Some(key), _) => Some(vec![format!(
                 "{} updated their name, machines or lent vote",
                 known.short(key)
             )]),
-            ("founded", ..) => Some(vec!["the page was founded".to_owned()]),
-            ("jump", ..) => {
+            (Some(RowKind::Founded), ..) => Some(vec!["the page was founded".to_owned()]),
+            (Some(RowKind::Jump), ..) => {
                 Some(vec!["this machine fetched the page, without its earlier history".to_owned()])
             }
-            ("seal", _, Some(seal)) => {
+            (Some(RowKind::Seal), _, Some(seal)) => {
                 let (shown, more) = seal.applied.split_at(seal.applied.len().min(APPLIED_SHOWN));
                 let mut lines = vec![match seal.applied.len() {
                     0 => "the machines confirmed the page without a change".to_owned(),

@@ -5,7 +5,7 @@ use crate::{
     client::{Client, Result, report_fields as field},
     control::{
         excerpt::{ExcerptOf, HistoryOf, HistoryPart, Subject},
-        history::Event,
+        history::{Event, RowKind},
         request::PageSelector,
     },
     id::Id,
@@ -68,16 +68,16 @@ pub struct HistoryEvent {
 
 impl HistoryEvent {
     fn of(event: Event) -> Result<HistoryEvent> {
-        let kind = match event.kind.as_str() {
-            "founded" => EventKind::Founded,
-            "operation" => EventKind::Operation,
-            "ballot" => EventKind::Ballot,
-            "batch" => EventKind::Batch,
-            "presence" => EventKind::Presence,
-            "seal" => EventKind::Seal,
-            "fork" => EventKind::Fork,
-            "decision" => EventKind::Decision,
-            _ => EventKind::Other,
+        let kind = match event.kind() {
+            Some(RowKind::Founded) => EventKind::Founded,
+            Some(RowKind::Operation) => EventKind::Operation,
+            Some(RowKind::Ballot) => EventKind::Ballot,
+            Some(RowKind::Batch) => EventKind::Batch,
+            Some(RowKind::Presence) => EventKind::Presence,
+            Some(RowKind::Seal) => EventKind::Seal,
+            Some(RowKind::Fork) => EventKind::Fork,
+            Some(RowKind::Decision) => EventKind::Decision,
+            Some(RowKind::Jump) | None => EventKind::Other,
         };
         Ok(HistoryEvent {
             kind,

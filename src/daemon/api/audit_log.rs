@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, HashMap};
 
 use super::sealed_nodes::SealedNodes;
 use crate::{
-    control::request::Failure,
+    control::{history::RowKind, request::Failure},
     governance::{
         ballot::Ballot,
         forks::Decision,
@@ -51,7 +51,7 @@ pub struct Row {
     pub time: Option<u64>,
     /// Why it was stored: `founded`, `submitted`, `sealed`, …
     pub cause: String,
-    pub kind: &'static str,
+    pub kind: RowKind,
     pub id: Id,
     /// The key that signed it. `None` for a seal.
     pub author: Option<PublicKey>,
@@ -209,7 +209,7 @@ impl Reader {
         self.rows.push(Row {
             time,
             cause,
-            kind: "founded",
+            kind: RowKind::Founded,
             id,
             author: None,
             what,
@@ -230,23 +230,25 @@ impl Reader {
             "height {}: snapshot installed, {leaves} parts of it new. Earlier history is not stored here",
             landing.height
         );
-        self.push("jump", landing.seal, None, what, None);
+        self.push(RowKind::Jump, landing.seal, None, what, None);
     }
 
     fn decision(&mut self, bytes: &[u8]) {
         let Ok(Decision { height, seal, .. }) = Decision::decode(bytes) else { return };
         let what = format!("height {height}: the operator chose this seal");
-        self.push("decision", seal, None, what, None);
+        self.push(RowKind::Decision, seal, None, what, None);
     }
 
     fn statement(&mut self, bytes: &[u8]) {
         let Ok(statement) = Statement::reopen(bytes) else { return };
         self.nodes.statement(&statement);
         let (kind, what) = match statement.body() {
-            Body::Operation(operation) => ("operation", describe_records(operation)),
-            Body::Ballot(ballot) => ("ballot", describe_ballot(ballot)),
-            Body::Batch(batch) => ("batch", format!("{} operations", batch.operations.len())),
-            Body::Presence(presence) => ("presence", describe_presence(presence)),
+            Body::Operation(operation) => (RowKind::Operation, describe_records(operation)),
+            Body::Ballot(ballot) => (RowKind::Ballot, describe_ballot(ballot)),
+            Body::Batch(batch) => {
+                (RowKind::Batch, format!("{} operations", batch.operations.len()))
+            }
+            Body::Presence(presence) => (RowKind::Presence, describe_presence(presence)),
         };
         let id = statement.id();
         self.summaries.extend(summary(&statement).map(|summary| (id, summary)));
@@ -275,12 +277,18 @@ impl Reader {
             self.nodes.sealed(contents);
         }
         let sealed = Sealed { height, time, signed, applied, contradicts };
-        self.push(if is_fork { "fork" } else { "seal" }, seal.id(), None, what, Some(sealed));
+        self.push(
+            if is_fork { RowKind::Fork } else { RowKind::Seal },
+            seal.id(),
+            None,
+            what,
+            Some(sealed),
+        );
     }
 
     fn push(
         &mut self,
-        kind: &'static str,
+        kind: RowKind,
         id: Id,
         author: Option<PublicKey>,
         what: String,

@@ -6,7 +6,7 @@ use super::audit_log::{self, Row};
 use crate::{
     control::{
         excerpt::{HistoryOf, HistoryPart, Position},
-        history::{AuditRow, Contradicted, Decided, Event, SealEvent},
+        history::{AuditRow, Contradicted, Decided, Event, RowKind, SealEvent},
         request::{Answer, Failure},
     },
     governance::{Governance, forks::Decision},
@@ -112,7 +112,7 @@ fn rows_from(
 /// The operation of a row, or the statements that its seal applied.
 fn operations_in(row: &Row) -> impl Iterator<Item = Id> {
     let applied = row.seal.iter().flat_map(|seal| &seal.applied).map(|(id, _)| *id);
-    applied.chain((row.kind == "operation").then_some(row.id))
+    applied.chain((row.kind == RowKind::Operation).then_some(row.id))
 }
 
 /// An event with the records that its operation removes and adds.
@@ -146,7 +146,7 @@ const EVENT_BYTES: usize = 300;
 fn event(row: Row, contradicting: &[(PublicKey, u64)]) -> Event {
     let at = |height: u64| contradicting.iter().filter(move |(_, at)| *at == height);
     Event {
-        kind: row.kind.to_owned(),
+        kind: row.kind.into(),
         id: row.id.to_string(),
         author: row.author.map(|key| key.to_string()),
         what: row.corrected.unwrap_or(row.what),
@@ -184,7 +184,7 @@ pub fn audit(node: &Node, page: &Governance, after: u64) -> Result<Answer, Failu
             number,
             time: row.time,
             cause: row.cause,
-            kind: row.kind.to_owned(),
+            kind: row.kind.into(),
             id: row.id.to_string(),
             by,
             what: row.what,
