@@ -180,8 +180,8 @@ impl From<&Inbox> for InboxReport {
     }
 }
 
-impl From<Voted> for VotedPage {
-    fn from(Voted { page_id, changes, list }: Voted) -> VotedPage {
+impl From<Voted> for VotedPage<Review> {
+    fn from(Voted { page_id, changes, list }: Voted) -> VotedPage<Review> {
         VotedPage {
             page_id: page_id.to_string(),
             reviews: Review::all(changes),

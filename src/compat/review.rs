@@ -2,8 +2,8 @@
 
 use crate::{
     control::{
-        request::Answer,
-        review::{Changes, ReviewAnswer, VotedPage},
+        request::{Answer, Changes},
+        review::{ReviewAnswer, VotedPage},
     },
     limits::CONTROL_MESSAGE_BYTES_MAX,
     text::review::Review,

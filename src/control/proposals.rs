@@ -2,7 +2,6 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::request::PageSelector;
 use crate::{
     api::{
         inbox::Inbox,
@@ -13,22 +12,23 @@ use crate::{
     page::entry::Rdata,
 };
 
+/// `page` is a page's name, or the first digits of its id.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum ProposalRequest {
     /// A part of a page's open proposals, after the first `after`. `all` includes ended proposals.
     List {
-        page: PageSelector,
+        page: String,
         all: bool,
         after: usize,
     },
     /// A proposal, or a batch with its first proposals, by id prefix.
     Find {
-        page: PageSelector,
+        page: String,
         prefix: String,
     },
     /// A batch with all its proposals, by id prefix.
     Batch {
-        page: PageSelector,
+        page: String,
         prefix: String,
     },
     Inbox {
@@ -48,7 +48,7 @@ pub enum ProposalRequest {
     },
     /// Waiting petitions to a page. `all` includes decided and expired petitions.
     Petitions {
-        page: PageSelector,
+        page: String,
         all: bool,
     },
     /// Petitions to any page that were made on this machine.

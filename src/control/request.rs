@@ -13,6 +13,7 @@ use super::{
     peers::{Connected, Joining, OfferedPage, Peers},
     replacement::Comparison,
     report::*,
+    review::{ReviewAnswer, VotedPage},
     running::{LogPart, Stats},
 };
 use crate::{
@@ -41,10 +42,14 @@ use crate::{
         record::RecordType,
     },
     sync::Pace,
+    text::review::Review,
 };
 
 /// How users name a page: its domain name, or at least six digits of its page id.
 pub type PageSelector = String;
+
+/// The response to a [`Request::Review`], as data.
+pub(crate) type Changes = ReviewAnswer<crate::api::change::Change, crate::api::proposal::Voted>;
 
 /// A request. Long ones report progress (see [`super::Reply::Progress`]).
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -334,7 +339,7 @@ pub enum Answer {
     Https(HttpsReport),
     Services(Vec<ShareReport>),
     Site(SiteAnswer),
-    Review(super::review::ReviewAnswer<crate::text::review::Review, super::review::VotedPage>),
+    Review(ReviewAnswer<Review, VotedPage<Review>>),
     Machines(super::machines::Machines),
     WebNames(Vec<WebLink>),
     Day(Vec<super::day::HourReport>),
@@ -351,7 +356,7 @@ pub enum Answer {
     Lookup(Box<Lookup>),
     Reasons(Box<Explained>),
     /// The response to a [`Request::Review`] that accepts data.
-    Changes(super::review::Changes),
+    Changes(Changes),
     ChangeCount(u64),
     News(Vec<crate::api::news::ClubNews>),
     People(crate::api::people::PeopleAnswer),

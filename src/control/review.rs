@@ -4,11 +4,9 @@ use serde::{Deserialize, Serialize};
 
 use super::report::{BatchReport, OperationReport};
 use crate::{
-    api::{change::Change, proposal::Voted},
     governance::{ballot::Choice, petition::edit::Edit},
     id::Id,
     key::RawKey,
-    text::review::Review,
 };
 
 /// A request about proposals as people read them. `page` is a page's name or id, and `viewers` are the reader's keys.
@@ -66,9 +64,6 @@ pub enum ReviewAnswer<R, V> {
     /// The change, or why it is unknown.
     Requested(Result<Edit, String>),
 }
-
-/// A [`ReviewAnswer`] with data.
-pub type Changes = ReviewAnswer<Change, Voted>;
 
 /// An album in a proposal.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -137,12 +132,12 @@ pub enum Needed {
     Blocked,
 }
 
-/// [`Voted`] as version 0.3 sends it.
+/// [`Voted`](crate::api::proposal::Voted) as version 0.3 sends it.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct VotedPage {
+pub struct VotedPage<R> {
     pub page: String,
     pub page_id: String,
-    pub reviews: Vec<Review>,
+    pub reviews: Vec<R>,
     pub batches: Vec<BatchReport>,
     pub operations: Vec<OperationReport>,
 }
@@ -170,7 +165,7 @@ pub struct FinalChange<R> {
 }
 
 impl ReviewRequest {
-    /// Whether the response may have each [`Change`] as data, in place of its sentences.
+    /// Whether the response may have each [`Change`](crate::api::change::Change) as data, in place of its sentences.
     pub fn accepts_data(&self) -> bool {
         match self {
             ReviewRequest::Describe { accepts_data, .. }

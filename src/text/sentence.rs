@@ -264,8 +264,8 @@ pub(crate) mod tests {
 
     /// Calls every person by the text of the key.
     pub(crate) fn reader() -> Reader<'static> {
-        static NOBODY: std::sync::LazyLock<People> = std::sync::LazyLock::new(People::default);
-        Reader { people: &NOBODY, own: Some("me") }
+        static UNNAMED: std::sync::LazyLock<People> = std::sync::LazyLock::new(People::default);
+        Reader { people: &UNNAMED, own: Some("me") }
     }
 
     #[test]

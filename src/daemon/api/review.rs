@@ -21,8 +21,8 @@ use super::{
 use crate::{
     api::change::{Change, Content, Diff, EntryChange, Tense},
     control::{
-        request::Failure,
-        review::{Changes, Needed, ReviewAnswer, ReviewRequest},
+        request::{Changes, Failure},
+        review::{Needed, ReviewAnswer, ReviewRequest},
     },
     features,
     governance::{
