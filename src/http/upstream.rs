@@ -1,7 +1,9 @@
 //! An HTTP/1.1 connection of a proxy to a server, which may be an old device with untidy responses.
 //!
-//! hyper can be told to accept most of them. The rest is mended in the bytes of each head, before hyper parses it. The
-//! proxy writes a new head for its own client, so no client ever parses the untidy form.
+//! hyper can be told to accept most of them. The rest is mended in the bytes of each response, before hyper parses it.
+//! The proxy writes a new head and new chunks for its own client, so no client ever parses the untidy form.
+
+mod chunks;
 
 use std::{
     error::Error,
@@ -24,6 +26,7 @@ use hyper::{
 use hyper_util::rt::TokioIo;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
+use self::chunks::Chunks;
 use crate::runtime::{self, OwnedTask};
 
 /// Header lines of a response (choice: an application that deletes a browser's 180 cookies for several paths).
@@ -46,7 +49,8 @@ impl Upstream {
     ) -> hyper::Result<Upstream> {
         let expects_head = Arc::new(AtomicBool::new(true));
         let (unread, mended) = (Vec::new(), Bytes::new());
-        let stream = Mending { stream, expects_head: expects_head.clone(), unread, mended };
+        let stream =
+            Mending { stream, expects_head: expects_head.clone(), unread, mended, chunks: None };
         let handshake = Builder::new()
             // Small devices often expect the typical spelling of header names.
             .title_case_headers(true)
@@ -68,13 +72,23 @@ impl Upstream {
     }
 }
 
-/// A stream whose response heads are mended.
+/// A stream whose responses are mended.
 struct Mending<S> {
     stream: S,
     expects_head: Arc<AtomicBool>,
     /// The beginning of a head.
     unread: Vec<u8>,
     mended: Bytes,
+    /// Set if the last head announced chunks.
+    chunks: Option<Chunks>,
+}
+
+/// What comes after a head.
+#[derive(PartialEq, Eq)]
+enum Next {
+    Head,
+    Chunks,
+    Bytes,
 }
 
 impl<S> Mending<S> {
@@ -84,11 +98,17 @@ impl<S> Mending<S> {
         let mut bytes = Vec::new();
         match head_length(&self.unread).filter(|_| may_be_head) {
             Some(length) => {
-                let is_interim = mend(&self.unread[..length], &mut bytes);
+                let next = mend(&self.unread[..length], &mut bytes);
                 self.unread.drain(..length);
-                if is_interim {
+                if next == Next::Head {
                     self.mended = bytes.into();
                     return;
+                }
+                self.chunks = (next == Next::Chunks).then(Chunks::default);
+                if let Some(rest) =
+                    self.chunks.as_mut().and_then(|chunks| chunks.mend(&self.unread))
+                {
+                    self.unread = rest;
                 }
             }
             None if may_be_head && !has_ended && self.unread.len() < HEAD_BYTES_MAX => return,
@@ -109,8 +129,8 @@ fn head_length(bytes: &[u8]) -> Option<usize> {
     })
 }
 
-/// Writes a head without the faults that hyper refuses. Returns whether another head follows it.
-fn mend(head: &[u8], mended: &mut Vec<u8>) -> bool {
+/// Writes a head without the faults that hyper refuses.
+fn mend(head: &[u8], mended: &mut Vec<u8>) -> Next {
     let mut lines = head.split_inclusive(|byte| *byte == b'\n');
     let first = lines.next().unwrap_or_default();
     let (version, status) = first.split_at(memchr::memchr(b' ', first).unwrap_or(0));
@@ -118,6 +138,7 @@ fn mend(head: &[u8], mended: &mut Vec<u8>) -> bool {
     mended.extend_from_slice(if is_old { b"HTTP/1.0 " } else { b"HTTP/1.1 " });
     mended.extend_from_slice(status);
     mended.extend_from_slice(b"\r\n");
+    let mut has_chunks = false;
     for line in lines {
         let (name, value) = line.split_at(memchr::memchr(b':', line).unwrap_or(0));
         let is = |other: &str| name.trim_ascii_end().eq_ignore_ascii_case(other.as_bytes());
@@ -125,10 +146,16 @@ fn mend(head: &[u8], mended: &mut Vec<u8>) -> bool {
         let is_void =
             is("content-length") && value.trim_ascii() == b":" || is_old && is("transfer-encoding");
         if !is_void {
+            has_chunks |= is("transfer-encoding");
             mended.extend_from_slice(line);
         }
     }
-    status.starts_with(b"1") && !status.starts_with(b"101")
+    match status {
+        [b'1', b'0', b'1', ..] => Next::Bytes,
+        [b'1', ..] => Next::Head,
+        _ if has_chunks => Next::Chunks,
+        _ => Next::Bytes,
+    }
 }
 
 impl<S: AsyncRead + Unpin> AsyncRead for Mending<S> {
@@ -143,7 +170,14 @@ impl<S: AsyncRead + Unpin> AsyncRead for Mending<S> {
         }
         while this.mended.is_empty() {
             if !this.expects_head.load(Relaxed) {
-                return Pin::new(&mut this.stream).poll_read(cx, buffer);
+                let start = buffer.filled().len();
+                ready!(Pin::new(&mut this.stream).poll_read(cx, buffer))?;
+                let mended =
+                    this.chunks.as_mut().and_then(|chunks| chunks.mend(&buffer.filled()[start..]));
+                let Some(mended) = mended else { return Poll::Ready(Ok(())) };
+                buffer.set_filled(start);
+                this.mended = mended.into();
+                break;
             }
             let mut bytes = [0; 4096];
             let mut read = ReadBuf::new(&mut bytes);
@@ -194,12 +228,13 @@ mod tests {
 
     use super::*;
 
-    /// Each byte arrives alone, and the second response comes on the same connection.
+    /// Each byte arrives alone, and all responses come on the same connection.
     #[tokio::test]
     async fn every_head_of_a_connection_is_mended() {
         let (proxy, mut device) = duplex(1);
         let responses = [
             "HTTP/1.1 100 Continue\n\nHTTP/1.2  200 OK\nContent-Length : 7\n\nwelcome",
+            "HTTP/1.1 200 OK\nTransfer-Encoding: chunked\n\n3\nwel\n4\r\ncome\n0\n\n",
             "HTTP/1.0 200 OK\r\nContent-Length:\r\nTransfer-Encoding: chunked\r\n\r\nwelcome",
         ];
         runtime::spawn(async move {

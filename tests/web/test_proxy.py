@@ -54,6 +54,8 @@ UNTIDY = {
     "length-twice": OK + b"Content-Length: 7\r\n" + WELCOME,
     "empty-length": OK + b"Content-Length: \r\n\r\nwelcome",
     "length-and-chunks": OK + b"Content-Length: 3\r\nTransfer-Encoding: chunked\r\n\r\n7 \r\nwelcome\r\n0\r\n\r\n",
+    "chunks-with-line-feeds": OK + b"Transfer-Encoding: chunked\r\n\r\n7\nwelcome\n0\n\n",
+    "chunks-without-end": OK + b"Transfer-Encoding: chunked\r\n\r\n7\r\nwelcome\r\n0\r\n",
     "chunks-in-1.0": b"HTTP/1.0 200 OK\r\nTransfer-Encoding: chunked\r\n\r\nwelcome",
     "unasked-continue": b"HTTP/1.1 100 Continue\r\n\r\n" + OK + WELCOME,
     "bytes-after-the-end": OK + WELCOME + b"\r\n\0",
