@@ -117,7 +117,7 @@ pub enum Effect {
     Roster(Box<RosterEffect>),
 }
 
-/// What an operation changes, without the data of records.
+/// The subject of an operation, without the data of records.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Subject {
     /// The types that it sets and removes are empty if the previous records are not known.

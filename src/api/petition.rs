@@ -48,7 +48,7 @@ pub struct Petition {
     pub expires_in: Duration,
     pub(crate) page: Name,
     pub(crate) owner: Owner,
-    pub(crate) wish: Wish,
+    pub(crate) purpose: Purpose,
     pub(crate) lines: Vec<Line>,
     /// The subpage that it asks to link.
     pub(crate) link: Option<Id>,
@@ -93,9 +93,9 @@ pub enum PetitionState {
     Unknown,
 }
 
-/// What a petition asks for.
+/// The purpose of a petition.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Wish {
+pub enum Purpose {
     Records(Subject),
     /// To become a participant under this name.
     Join(String),
@@ -142,7 +142,7 @@ impl PetitionState {
 
 impl Petition {
     pub(crate) fn replaces_key(&self) -> bool {
-        self.wish == Wish::ReplaceKey
+        self.purpose == Purpose::ReplaceKey
     }
 
     /// Whether no participant has decided yet.
@@ -186,7 +186,7 @@ impl Petition {
             reason: if is_refused { "that is ours".to_owned() } else { String::new() },
             expires_in: Duration::from_secs(14 * 86_400),
             page,
-            wish: Wish::Records(Subject::Entry {
+            purpose: Purpose::Records(Subject::Entry {
                 owner: owner.clone(),
                 is_deletion: false,
                 set,

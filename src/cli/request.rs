@@ -182,7 +182,7 @@ fn send(
         return output::print_json(&PetitionReport::from(&report));
     }
     output::print(&format!("{}\n", report.id))?;
-    let (change, page, id) = (&report.wish, &report.page, report.id.short());
+    let (change, page, id) = (&report.purpose, &report.page, report.id.short());
     let awaits = match report.origin {
         Origin::Sent => format!("The daemon sends it to the nodes that host {page}"),
         _ => format!("It waits for the participants of {page}"),

@@ -123,7 +123,7 @@ pub fn render_reviewed(
             text(petition.state.word()).painted(state_paint(petition.state)),
             text(left),
             text(known.person(&petition.author)),
-            text(petition.wish.to_string()),
+            text(petition.purpose.to_string()),
         ]);
     }
     let (head, rows) = table.lines(style);

@@ -38,7 +38,7 @@ use crate::{
 /// Attempts to sign statements again after another command took their slot or sequence number (choice).
 const OVERTAKEN_MAX: usize = 50;
 
-/// Tells a user with several keys how to choose one.
+/// Explains to a user with several keys how to choose one.
 const SAY_AS: &str = "Choose one with --as";
 
 /// The prefix of demonstration identities.

@@ -132,7 +132,7 @@ impl From<&Petition> for PetitionReport {
             page_id: petition.page_id.to_string(),
             author: petition.author.to_string(),
             owner: petition.owner.to_string(),
-            change: petition.wish.to_string(),
+            change: petition.purpose.to_string(),
             diff: strings(petition.lines.clone()),
             words: petition.message.clone(),
             joins_as: petition.joins_as.clone(),

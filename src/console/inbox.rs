@@ -246,7 +246,7 @@ fn own_request(console: &mut Console<'_>, one: &Petition) -> Markup {
     let title = html! {
         @match reviews.get(one.id) {
             Some(review) => { "You asked " (voice.aim(review)) }
-            None => { (plain(&one.wish.to_string())) }
+            None => { (plain(&one.purpose.to_string())) }
         }
     };
     let about = html! {

@@ -83,7 +83,7 @@ struct Mending<S> {
     chunks: Option<Chunks>,
 }
 
-/// What comes after a head.
+/// The data that follows a head.
 #[derive(PartialEq, Eq)]
 enum Next {
     Head,

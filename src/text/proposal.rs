@@ -8,7 +8,7 @@ use super::{change::diff::strings, quorum};
 use crate::{
     api::{
         inbox::Inbox,
-        petition::{Petition, PetitionList, Wish},
+        petition::{Petition, PetitionList, Purpose},
         proposal::{Batch, Cause, Delay, Proposal, ProposalList, ProposalState, VotesNeeded},
     },
     governance::ballot::Choice,
@@ -114,13 +114,13 @@ impl fmt::Display for Delay {
     }
 }
 
-impl fmt::Display for Wish {
+impl fmt::Display for Purpose {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Wish::Records(subject) => write!(f, "{subject}"),
-            Wish::Join(name) if name.is_empty() => write!(f, "join"),
-            Wish::Join(name) => write!(f, "join as {name}"),
-            Wish::ReplaceKey => write!(f, "replace a lost key"),
+            Purpose::Records(subject) => write!(f, "{subject}"),
+            Purpose::Join(name) if name.is_empty() => write!(f, "join"),
+            Purpose::Join(name) => write!(f, "join as {name}"),
+            Purpose::ReplaceKey => write!(f, "replace a lost key"),
         }
     }
 }
@@ -145,7 +145,7 @@ impl Proposal {
 impl Petition {
     /// Fills in the fields that are not sent.
     fn describe(&mut self) {
-        (self.summary, self.diff) = (self.wish.to_string(), strings(self.lines.clone()));
+        (self.summary, self.diff) = (self.purpose.to_string(), strings(self.lines.clone()));
     }
 
     pub(crate) fn described(mut self) -> Petition {

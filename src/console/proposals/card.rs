@@ -36,7 +36,7 @@ impl Cards<'_, '_> {
                 (one.author, one.subject.named(people), vec![(one.id, &one.lines[..])])
             }
             Item::Petition(one) => {
-                (one.author, one.wish.to_string(), vec![(one.id, &one.lines[..])])
+                (one.author, one.purpose.to_string(), vec![(one.id, &one.lines[..])])
             }
             Item::Batch(batch) => {
                 let diffs = batch.first.iter().map(|one| (one.id, &one.lines[..])).collect();

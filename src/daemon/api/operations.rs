@@ -470,7 +470,7 @@ pub(super) fn least_votes(page: &Governance, proposal: &Open) -> Option<usize> {
     }
 }
 
-/// What an operation changes, with the record types.
+/// The subject of an operation, with the record types.
 pub(crate) fn subject(page: &Governance, operation: &Operation) -> Subject {
     let Change::SetEntry(set) = &operation.change else {
         return Subject::of(&operation.change, None);

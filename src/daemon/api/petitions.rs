@@ -14,7 +14,9 @@ use crate::{
         change::{EntryChange, Subject},
         error::proposal::ProposalError,
         inbox::{Inbox, PageInbox},
-        petition::{HostResponse, Origin, Petition as Reported, PetitionList, PetitionState, Wish},
+        petition::{
+            HostResponse, Origin, Petition as Reported, PetitionList, PetitionState, Purpose,
+        },
         proposal::ProposalState,
     },
     control::{proposals::ProposalAnswer, request::Failure},
@@ -347,16 +349,21 @@ pub(crate) fn with_progress(
     };
     let operation = proposed.or(status.operation.filter(is_current));
     let joins_as = inbox::applicant_name(page, petition);
-    let (wish, lines, link, message) = match &joins_as {
-        Some(_) if petition.lost_key().is_some() => (Wish::ReplaceKey, Vec::new(), None, ""),
-        Some(name) => (Wish::Join(name.clone()), Vec::new(), None, ""),
+    let (purpose, lines, link, message) = match &joins_as {
+        Some(_) if petition.lost_key().is_some() => (Purpose::ReplaceKey, Vec::new(), None, ""),
+        Some(name) => (Purpose::Join(name.clone()), Vec::new(), None, ""),
         None => {
             let diff = petition_changes::diff(page, petition, edit, operation);
             let EntryChange { before, after, .. } = &diff.entry;
             let is_new = before.as_ref().and_then(|old| old.get(RecordType::PAGE))
                 != after.get(RecordType::PAGE);
             let link = after.page_link().filter(|_| is_new).map(|link| link.page);
-            (Wish::Records(Subject::of_entry(&diff.entry)), full(&diff), link, Edit::read(asking).0)
+            (
+                Purpose::Records(Subject::of_entry(&diff.entry)),
+                full(&diff),
+                link,
+                Edit::read(asking).0,
+            )
         }
     };
     let is_taken_up = proposed.is_some() || inbox::has_joined(page, petition);
@@ -366,7 +373,7 @@ pub(crate) fn with_progress(
         page_id: page.page().id(),
         author: petition.author(),
         owner: asking.owner.clone(),
-        wish,
+        purpose,
         lines,
         link,
         message: message.to_owned(),
