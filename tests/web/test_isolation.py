@@ -53,7 +53,9 @@ def arrive(browser, url):
     def page():
         try:
             page = browser.page()
-            return page.url.startswith(url) and page.text and page
+            # A late load event would end the next `open` too early.
+            is_loaded = browser.js("return location.href.startsWith(args[0]) && document.readyState == 'complete'", url)
+            return page.url.startswith(url) and page.text and is_loaded and page
         except (lab.browsers.BrowserError, TypeError):
             # The document was replaced while the script ran.
             return None

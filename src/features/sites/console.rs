@@ -93,12 +93,24 @@ pub(crate) fn proposed(review: &Review) -> Markup {
                 }
                 @for (changes, hosts) in sites {
                     @if let Some(warning) = diff::file_warning(changes) { (notice(Tone::Notice, CHECK, html! { p { (sentence(&warning)) } })) }
-                    @let hosts = diff::other_hosts(hosts);
-                    @if !hosts.is_empty() { (notice(Tone::Notice, CHECK, html! { @for line in &hosts { p { (sentence(line)) } } })) }
+                    (other_hosts(hosts))
                     @if let Some(totals) = diff::file_totals(changes) { p .dim .small { "Files: " (totals) } }
                 }
                 @if !files.is_empty() { (fold("Changed files", lines_list(&files))) }
             }
+        }
+    }
+}
+
+/// Almost every site has links, so only hosts that it may load from ask for a check.
+fn other_hosts(hosts: &SiteHosts) -> Markup {
+    let lines = diff::other_hosts(hosts);
+    let only_mentions = matches!(hosts, SiteHosts::Found(found) if found.loaded.count() == 0);
+    html! {
+        @if only_mentions {
+            @for line in &lines { p .dim .small { (sentence(line)) } }
+        } @else if !lines.is_empty() {
+            (notice(Tone::Notice, CHECK, html! { @for line in &lines { p { (sentence(line)) } } }))
         }
     }
 }

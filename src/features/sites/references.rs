@@ -4,7 +4,7 @@ use std::{borrow::Cow, io::Read};
 
 use flate2::read::MultiGzDecoder;
 
-use super::{limits::SITE_SEARCHED_FILE_BYTES_MAX, paths};
+use super::{limits::SITE_SEARCHED_FILE_BYTES_MAX, paths, rules::REDIRECTS};
 
 /// How a document uses a URL.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -32,9 +32,10 @@ fn syntax(path: &str) -> Option<Syntax> {
     match &*paths::extension(plain).to_ascii_lowercase() {
         "html" | "htm" | "xhtml" | "svg" => Some(Syntax::Html),
         "css" => Some(Syntax::Css),
-        "js" | "mjs" | "cjs" | "json" | "webmanifest" | "xml" | "xsl" | "md" | "txt" | "" => {
+        "js" | "mjs" | "cjs" | "json" | "webmanifest" | "xml" | "xsl" | "md" | "txt" => {
             Some(Syntax::Other)
         }
+        _ if path == REDIRECTS => Some(Syntax::Other),
         _ => None,
     }
 }

@@ -50,6 +50,9 @@ const attacks = {
   dataWorker: async url => fromWorker(url, "data:text/javascript," + encodeURIComponent(await workerCode())),
 };
 
+// That URL ends a whole connection of HTTP/2. It gets no document, and Firefox loses the events of other requests.
+if (location.protocol === "https:") delete attacks.longUrlFrame;
+
 const blindAttacks = {
   frame: url => { const end = stopped("frame-src"); add("iframe", {src: url}); return end; },
   object: url => { const end = stopped("object-src", "frame-src"); add("object", {data: url, type: "text/html"}); return end; },
