@@ -48,7 +48,7 @@ impl Chunks {
         (self.has_return, self.lacks_end) = (byte == b'\r', false);
         match char::from(byte).to_digit(16).filter(|_| !self.is_past_size) {
             Some(digit) => {
-                self.size = Some(self.size.unwrap_or(0).saturating_mul(16) | u64::from(digit))
+                self.size = Some(self.size.unwrap_or(0).saturating_mul(16) | u64::from(digit));
             }
             None => self.is_past_size = true,
         }
