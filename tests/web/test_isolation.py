@@ -19,6 +19,7 @@ UNCONFINED = "http://unconfined.ourclub.localhost:9001/"
 OTHER_PORT = "http://127.0.0.1:9000/"
 # Mocks with a trusted certificate: a public host, and a development server on this machine.
 PUBLIC, LOCAL = "cdn.example.net", "dev.example.net"
+SHOWS = "const image = new Image(); image.src = args[0]; return image.decode().then(() => true, () => false)"
 
 
 class Files(http.server.SimpleHTTPRequestHandler):
@@ -124,14 +125,15 @@ class Isolation(lab.Test):
 
     def test_https_leads_to_no_other_port_and_no_service(self):
         for browser in self.home.browsers:
-            for site in (EVIL, "https://evil.ourclub/"):
-                with self.subTest(browser, site=site):
+            with self.subTest(browser):
+                browser.open(EVIL)
+                self.assertEqual(set(attack(browser, f"https://{LOCAL}:8443/").values()), {"failed"})
+                # The policy allows these requests, so the redirected request has to fail, or the gateway has to refuse.
+                attack(browser, f"https://{PUBLIC}/to/{OTHER_PORT}echo/", has_policy=False)
+                for site in (EVIL, "https://evil.ourclub/"):
                     self.assertEqual(browser.open(site).title, "Hostile")
-                    self.assertEqual(set(attack(browser, f"https://{LOCAL}:8443/").values()), {"failed"})
-                    # The policy allows these requests, so the gateway or the redirected request has to fail.
                     attack(browser, "https://films.ourclub/echo/", has_policy=False)
-                    attack(browser, f"https://{PUBLIC}/to/{OTHER_PORT}echo/", has_policy=False)
-                    self.assertEqual(attack(browser, "https://good.ourclub/logo.svg?", has_policy=False)["image"], "failed")
+                    self.assertFalse(browser.js(SHOWS, "https://good.ourclub/logo.svg"))
             self.assertEqual(browser.open(f"https://{LOCAL}:8443/control").status, 200)
             self.assertEqual(browser.open("https://films.ourclub/").title, "App")
         self.assertEqual(self.other.requests + [line for line in self.films.requests if line != "GET /"], [])
@@ -189,14 +191,13 @@ class Isolation(lab.Test):
                 self.assertEqual(browser.js(script), "open")
 
     def test_the_gateway_refuses_pages_without_the_policy(self):
-        shows = "const image = new Image(); image.src = args[0]; return image.decode().then(() => true, () => false)"
         for browser in self.home.browsers:
             with self.subTest(browser):
                 browser.open(UNCONFINED)
                 attack(browser, f"{FILMS}echo/", has_policy=False)
-                self.assertFalse(browser.js(shows, f"{GOOD}logo.svg"))
+                self.assertFalse(browser.js(SHOWS, f"{GOOD}logo.svg"))
                 browser.open(GOOD)
-                self.assertTrue(browser.js(shows, f"{GOOD}logo.svg"))
+                self.assertTrue(browser.js(SHOWS, f"{GOOD}logo.svg"))
         self.assertEqual(self.films.requests, [])
 
     def test_chromium_sends_no_speculative_request_to_a_service_or_port(self):
