@@ -13,7 +13,7 @@ use std::{
 
 use crate::{
     os::{clock, process, signals},
-    time::{Tick, Timestamp},
+    time::Tick,
 };
 
 pub(crate) mod path_error;
@@ -36,11 +36,6 @@ pub fn ticks() -> u64 {
 /// The present on the monotonic clock.
 pub(crate) fn tick() -> Tick {
     Tick(ticks())
-}
-
-/// The present on the wall clock.
-pub(crate) fn timestamp() -> Timestamp {
-    Timestamp(now())
 }
 
 /// The time until [`ticks`] is a multiple of `interval`. Periodic tasks that pause so long wake the process together.
