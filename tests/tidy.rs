@@ -9,6 +9,7 @@ use std::sync::LazyLock;
 mod tidy {
     pub mod circles;
     pub mod client;
+    pub mod commands;
     pub mod features;
     pub mod layers;
     pub mod os;
@@ -20,7 +21,7 @@ mod tidy {
 }
 
 use tidy::{
-    circles, client, features, layers, os, purity, rules, shape,
+    circles, client, commands, features, layers, os, purity, rules, shape,
     source::{self, Source},
     words,
 };
@@ -78,6 +79,11 @@ fn files_have_a_header_and_a_limited_size() {
 #[test]
 fn the_client_has_no_clap_and_prints_nothing() {
     expect_none(client::check(&SRC));
+}
+
+#[test]
+fn only_the_faces_and_text_spell_commands() {
+    expect_none(commands::check(&SRC, commands::EXCEPTIONS));
 }
 
 #[test]
