@@ -54,6 +54,10 @@ fn links_lead_to_files_and_headings() {
     let places = "README.md CHANGELOG.md CONTRIBUTING.md Cargo.toml .ci .github benches docs examples packaging pages src systemd tests";
     let (mut count, mut broken) = (0, Vec::new());
     for file in places.split(' ').flat_map(|place| files(&root.join(place))) {
+        // Its sample sites have a folder `docs` of their own.
+        if file.ends_with("tests/generators/sites.py") {
+            continue;
+        }
         let Ok(text) = fs::read_to_string(&file) else { continue };
         let (from, found): (_, Vec<_>) = if file.extension().is_some_and(|ending| ending == "md") {
             (file.clone(), links(&text).collect())
