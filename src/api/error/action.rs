@@ -182,8 +182,7 @@ pub(crate) enum ActionError {
     },
     PetitionOfOtherPage {
         petition: Id,
-        its_page: String,
-        its_page_id: Id,
+        its_page: Box<(Name, Id)>,
         name: Name,
         id: Id,
     },

@@ -20,8 +20,7 @@ pub fn propose(client: &mut Client, proposer: Proposer, prefix: &str) -> Result<
     if petition.page() != draft.page {
         return Err(ActionError::PetitionOfOtherPage {
             petition: report.id,
-            its_page_id: report.page_id,
-            its_page: report.page.to_string(),
+            its_page: Box::new((report.page, report.page_id)),
             name: draft.name,
             id: draft.page,
         }

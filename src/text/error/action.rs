@@ -269,12 +269,13 @@ impl Display for ActionError {
                 "{OVERWRITES}\nTo undo the later changes first, run `djdns propose {} revert {newest}`",
                 typed(page)
             ),
-            PetitionOfOtherPage { petition, its_page, its_page_id, name, id } => format!(
-                "the petition {0} is for the page {its_page} ({1}), not for {name} ({2})\n\
+            PetitionOfOtherPage { petition, its_page, name, id } => format!(
+                "the petition {0} is for the page {3} ({1}), not for {name} ({2})\n\
                  To propose it there: `djdns propose {1} --from-request {0}`",
                 petition.short(),
-                its_page_id.short(),
-                id.short()
+                its_page.1.short(),
+                id.short(),
+                its_page.0
             ),
             PetitionDecided { page, state, open_proposal } => {
                 let vote = open_proposal.map(|id| {
