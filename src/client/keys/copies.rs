@@ -51,7 +51,8 @@ impl RecoveryState {
 
 /// `None` if the bytes are damaged.
 pub(crate) fn parse(bytes: &[u8]) -> Option<RecoveryState> {
-    codec::decode(bytes, bytes.len()).ok()
+    // The strict codec refuses nil, which a replacement without a name has.
+    rmp_serde::from_slice(bytes).ok()
 }
 
 /// Reads the file. A missing or damaged file is empty.
