@@ -47,7 +47,7 @@ impl fmt::Display for Cause {
                 match undone_by {
                     None => write!(f, "served, not final ")?,
                     Some(by) => {
-                        write!(f, "{} is served in its place; neither is final ", by.short())?
+                        write!(f, "{} is served in its place; neither is final ", by.short())?;
                     }
                 }
                 match shortfall {

@@ -384,7 +384,7 @@ pub(crate) fn with_progress(
         proposal: operation,
         proposal_state: operation.and_then(|id| operations::state(page, &id)),
         final_from: operation.and_then(|id| final_from(page, &id)),
-        refused_by: refusal.map(|refusal| refusal.author()),
+        refused_by: refusal.map(Refusal::author),
         reason: refusal.map_or("", |refusal| refusal.words()).to_owned(),
         expires_at: status.expires,
         expires_in: Duration::from_secs(status.expires.saturating_sub(now)),
