@@ -214,6 +214,12 @@ impl Share {
             )),
             None => {}
         }
+        for origin in self.allow_origin.iter().map(Name::to_host) {
+            if !context.web_links().iter().any(|link| link.host == origin) {
+                context
+                    .note(format!("note: the allowed origin {origin} is no site or service yet"));
+            }
+        }
         advise(context, service);
         if !context.daemon_runs()? {
             context.note("note: the service is reachable only while `djdns serve` runs");

@@ -57,21 +57,24 @@ impl Findings {
         for target in rules.fixed_targets() {
             links.check(REDIRECTS, "", target, &mut findings);
         }
-        for file in files.iter().filter(|file| references::is_text(&file.path)) {
-            let (path, mut bytes) = (&*file.path, Vec::new());
+        for file in files {
+            let (path, name, mut bytes) = (&*file.path, rules.served_as(&file.path), Vec::new());
+            if !references::is_text(&name) {
+                continue;
+            }
             let mut text = None;
-            if references::is_searchable(path, file.size) {
+            if references::is_searchable(&name, file.size) {
                 read(file, 0..file.size, &mut bytes)?;
-                text = references::text_of(path, &bytes);
+                text = references::text_of(&name, &bytes);
             }
             let Some(text) = text else {
                 hosts.unsearched_files += 1;
                 continue;
             };
-            hosts.add(path, &text);
+            hosts.add(&name, &text);
             // `None` after a base on another host.
             let mut base = Some(path.to_owned());
-            references::find(path, &text, &mut |usage, url| match (usage, &base) {
+            references::find(&name, &text, &mut |usage, url| match (usage, &base) {
                 (Usage::Base, _) if url.starts_with("//") || url.contains(':') => base = None,
                 (Usage::Base, _) => base = resolve(path, url).or(base.take()),
                 (_, Some(base)) => links.check(path, base, url, &mut findings),

@@ -67,15 +67,13 @@ pub(crate) struct HostSearch {
 
 impl HostSearch {
     pub(crate) fn add(&mut self, path: &str, text: &str) {
-        references::find(path, text, &mut |usage, url| {
-            let scheme = ["https://", "http://", "//"]
-                .into_iter()
-                .find(|scheme| usage != Usage::Link && starts_with(url.as_bytes(), scheme));
-            match scheme.and_then(|scheme| authority(&url[scheme.len()..])) {
-                Some((host, None)) => insert(&mut self.loaded, host),
-                Some((host, Some(port))) => insert(&mut self.blocked, format!("{host}:{port}")),
-                None => {}
-            }
+        references::find(path, text, &mut |usage, url| match (usage != Usage::Link)
+            .then(|| authority_of_url(url))
+            .flatten()
+        {
+            Some((host, None)) => insert(&mut self.loaded, host),
+            Some((host, Some(port))) => insert(&mut self.blocked, format!("{host}:{port}")),
+            None => {}
         });
         // JSON and regular expressions escape the slashes.
         for slashes in ["//", r"\/\/"] {
@@ -120,6 +118,49 @@ fn mention(before: &[u8], after: &str) -> Option<String> {
     }
     let (host, port) = authority(after)?;
     (port.is_none() && host.contains(['.', ':'])).then_some(host)
+}
+
+/// The host and port of a URL in a page or a style sheet, as a browser reads them (WHATWG URL, section 4.4).
+fn authority_of_url(url: &str) -> Option<(String, Option<u16>)> {
+    if starts_with(url.as_bytes(), "data:") {
+        return None;
+    }
+    let url = without_references(url).replace(['\t', '\n', '\r'], "").replace('\\', "/");
+    let url = url.trim_start_matches(|c| c <= ' ');
+    let start = ["https:", "http:", "//"].into_iter().find(|it| starts_with(url.as_bytes(), it))?;
+    let all = url[start.len()..].trim_start_matches('/').split(['/', '?', '#']).next()?;
+    authority(all.rsplit('@').next()?)
+}
+
+/// Replaces HTML's numeric character references, and the named references that can be part of a URL's authority.
+fn without_references(text: &str) -> String {
+    const NAMED: [(&str, char); 7] = [
+        ("colon;", ':'),
+        ("sol;", '/'),
+        ("bsol;", '\\'),
+        ("commat;", '@'),
+        ("period;", '.'),
+        ("Tab;", '\t'),
+        ("NewLine;", '\n'),
+    ];
+    fn reference(piece: &str) -> Option<(char, &str)> {
+        let Some(number) = piece.strip_prefix('#') else {
+            return NAMED.iter().find_map(|(name, sign)| Some((*sign, piece.strip_prefix(name)?)));
+        };
+        let (number, radix) = number.strip_prefix(['x', 'X']).map_or((number, 10), |hex| (hex, 16));
+        let end = number.find(|c: char| !c.is_digit(radix)).unwrap_or(number.len());
+        let (digits, rest) = number.split_at(end);
+        let sign = char::from_u32(u32::from_str_radix(digits, radix).ok()?)?;
+        Some((sign, rest.strip_prefix(';').unwrap_or(rest)))
+    }
+    let mut pieces = text.split('&');
+    let mut plain = pieces.next().unwrap_or_default().to_owned();
+    for piece in pieces {
+        let (sign, rest) = reference(piece).unwrap_or(('&', piece));
+        plain.push(sign);
+        plain.push_str(rest);
+    }
+    plain
 }
 
 /// The host at the beginning of a text, and its port unless that is a default port.
@@ -170,6 +211,21 @@ mod tests {
         assert_eq!(hosts.loaded.first, ["[2001:db8::1]", "cdn.example", "xn--bcher-kva.example"]);
         assert_eq!(hosts.mentioned.first, ["json.example", "link.example", "socket.example"]);
         assert_eq!(hosts.blocked.first, ["localhost:1313"]);
+    }
+
+    #[test]
+    fn urls_are_read_as_browsers_read_them() {
+        for url in [
+            "https://good.example~@a.example/s.js",
+            "https:a.example/s.js",
+            "https:///a.example/s.js",
+            "https&#58;&sol;&#x2f;a.example/s.js",
+            "https://a.exa\nmple/s.js",
+            "\\\\a.example\\s.js",
+        ] {
+            let hosts = search(&[("a.html", &format!("<script src='{url}'></script>"))]);
+            assert_eq!(hosts.loaded.first, ["a.example"], "{url}");
+        }
     }
 
     #[test]

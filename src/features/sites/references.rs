@@ -54,13 +54,23 @@ pub(crate) fn is_searchable(path: &str, size: u64) -> bool {
 /// The text of a searchable file. `None` if it cannot be unpacked within the limit.
 pub(crate) fn text_of<'a>(path: &str, bytes: &'a [u8]) -> Option<Cow<'a, str>> {
     if paths::precompressed(path).is_none() {
-        return Some(String::from_utf8_lossy(bytes));
+        return Some(decode(bytes));
     }
     let mut plain = Vec::new();
     let mut unpacking = MultiGzDecoder::new(bytes).take(SITE_SEARCHED_FILE_BYTES_MAX + 1);
     let length = unpacking.read_to_end(&mut plain).ok()? as u64;
-    (length <= SITE_SEARCHED_FILE_BYTES_MAX)
-        .then(|| Cow::Owned(String::from_utf8_lossy(&plain).into_owned()))
+    (length <= SITE_SEARCHED_FILE_BYTES_MAX).then(|| Cow::Owned(decode(&plain).into_owned()))
+}
+
+/// Browsers obey a byte order mark, whatever else names an encoding.
+fn decode(bytes: &[u8]) -> Cow<'_, str> {
+    let unit: fn([u8; 2]) -> u16 = match bytes {
+        [0xff, 0xfe, ..] => u16::from_le_bytes,
+        [0xfe, 0xff, ..] => u16::from_be_bytes,
+        _ => return String::from_utf8_lossy(bytes),
+    };
+    let units: Vec<u16> = bytes[2..].as_chunks().0.iter().copied().map(unit).collect();
+    String::from_utf16_lossy(&units).into()
 }
 
 /// Visits the URLs of a page or a style sheet.
@@ -212,6 +222,12 @@ mod tests {
             <img srcset="i,1 1x,j, k 2x" style="background: url(l)"/><style>@import "m";</style><a href="open"#;
         let expected = "Base /x/, Link a b, Load s.js, Load c, Link n, Load i,1, Load j, Load k, Load l, Load m, Link ";
         assert_eq!(found("a.HTM", page), expected);
+    }
+
+    #[test]
+    fn text_in_utf_16_is_decoded() {
+        assert_eq!(text_of("a.html", b"\xff\xfe<\0a\0").unwrap(), "<a");
+        assert_eq!(text_of("a.html", b"\xfe\xff\0<\0a").unwrap(), "<a");
     }
 
     #[test]

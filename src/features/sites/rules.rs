@@ -144,6 +144,26 @@ impl Rules {
         }
     }
 
+    /// A path whose extensions say how the file is served, because `_headers` can give any file a type and a coding.
+    pub(crate) fn served_as(&self, path: &str) -> String {
+        let mut headers = HeaderMap::new();
+        self.set_headers(path, path, &mut headers);
+        let value = |name: &str| {
+            let value = headers.get(name).and_then(|value| value.to_str().ok());
+            value.unwrap_or_default().to_ascii_lowercase()
+        };
+        let (media_type, coding) = (value("content-type"), value("content-encoding"));
+        let types = [("html", "html"), ("xml", "svg"), ("css", "css"), ("script", "js")];
+        let extension = types.into_iter().find(|(word, _)| media_type.contains(word));
+        let mut name = extension.map_or(path.to_owned(), |(_, end)| format!("{path}.{end}"));
+        if let Some((end, _)) = paths::CODINGS.iter().find(|(_, it)| *it == coding)
+            && paths::precompressed(&name).is_none()
+        {
+            name.extend([".", *end]);
+        }
+        name
+    }
+
     /// The hash for a file's entity tag. It changes with `_headers`, because browsers keep the headers of an unchanged file.
     pub(crate) fn tag(&self, file: Id) -> Id {
         if self.headers.is_empty() {

@@ -18,6 +18,7 @@ use crate::{
                 TRIAL_TIME,
             },
             share::{Identity, Proxy, Share},
+            url::Host,
             visit::{KnownApplication, Reception, Rejection, ServiceFault, Visit},
         },
     },
@@ -149,7 +150,7 @@ impl Trial {
     /// Opens the front page under one address.
     async fn visit(&self, proxy: &Proxy, (scheme, suffix): Address) -> Result<Page, Failure> {
         let visitor = Identity { node: self.node, is_guest: false, member: None, name: None };
-        let (mut path, mut redirects) = ("/".to_owned(), 0);
+        let (mut path, mut visited, mut has_cookie) = ("/".to_owned(), Vec::new(), false);
         loop {
             let request = Request::get(&path)
                 .header(header::HOST, format!("{}{suffix}", self.share.name.to_host()))
@@ -174,11 +175,16 @@ impl Trial {
             };
             let (head, mut body) = response.into_parts();
             let location = text(&head.headers, "location").filter(|_| head.status.is_redirection());
-            let next = location.and_then(|url| followed(&path, url, translation.own_path(url)));
-            match next.filter(|_| redirects < TRIAL_REDIRECTS_MAX) {
-                Some(next) if next != path => (path, redirects) = (next, redirects + 1),
-                // With the cookie, a browser may get another response.
-                Some(_) if !head.headers.contains_key(header::SET_COOKIE) => {
+            let next = location.and_then(|url| {
+                followed(&path, url, translation.own_path(url).or_else(|| loopback_path(url)))
+            });
+            has_cookie |= head.headers.contains_key(header::SET_COOKIE);
+            visited.push(path.clone());
+            let is_loop = next.as_ref().is_some_and(|next| visited.contains(next));
+            match next {
+                Some(next) if !is_loop && visited.len() <= TRIAL_REDIRECTS_MAX => path = next,
+                // With a cookie, a browser may get another response.
+                _ if is_loop && !has_cookie => {
                     return Err(Failure::Fault(ServiceFault::RedirectLoop));
                 }
                 _ => {
@@ -212,16 +218,34 @@ impl Trial {
 /// The path to which a redirect from `path` leads, unless it leaves the application. `own` is the rest of an absolute URL
 /// that names the application.
 fn followed(path: &str, location: &str, own: Option<&str>) -> Option<String> {
-    let directory = path.split('?').next()?.rsplit_once('/')?.0;
+    let mut directory = path.split('?').next()?.rsplit_once('/')?.0;
     let first = location.split(['/', '?', '#']).next()?;
     let next = match own {
         Some(rest) => format!("/{}", rest.strip_prefix('/').unwrap_or(rest)),
         None if location.starts_with("//") || first.contains(':') => return None,
         None if location.starts_with('/') => location.to_owned(),
-        None if first == ".." || location.starts_with(['?', '#']) => return None,
-        None => format!("{directory}/{}", location.strip_prefix("./").unwrap_or(location)),
+        None if location.starts_with(['?', '#']) => return None,
+        None => {
+            let mut rest = location.strip_prefix("./").unwrap_or(location);
+            while let Some(after) = rest.strip_prefix("../").or((rest == "..").then_some("")) {
+                (directory, rest) = (directory.rsplit_once('/').unwrap_or_default().0, after);
+            }
+            format!("{directory}/{rest}")
+        }
     };
     Some(next.parse::<http::uri::PathAndQuery>().ok()?.to_string())
+}
+
+/// The rest of a URL with a loopback host. A visitor's gateway points a redirect to such a URL at the service.
+fn loopback_path(url: &str) -> Option<&str> {
+    let rest = url.strip_prefix("http://").or_else(|| url.strip_prefix("https://"))?;
+    let (authority, path) = rest.split_at(rest.find(['/', '?', '#']).unwrap_or(rest.len()));
+    let (host, _) = Host::with_port(authority).ok()?;
+    let is_loopback = match &host {
+        Host::Address(address) => address.is_loopback(),
+        Host::Name(name) => name.to_host() == "localhost",
+    };
+    is_loopback.then_some(path)
 }
 
 #[cfg(test)]
@@ -233,6 +257,9 @@ mod tests {
         let next = |location, own| followed("/a/b?c=/d", location, own);
         assert_eq!(next("/login?next=/#top", None).unwrap(), "/login?next=/");
         assert_eq!(next("./web/", None).unwrap(), "/a/web/");
+        assert_eq!(next("../../app/", None).unwrap(), "/app/");
+        assert_eq!(loopback_path("http://127.0.0.1:8000/app"), Some("/app"));
+        assert_eq!(loopback_path("http://other.example/app"), None);
         assert_eq!(next("https://films.club?a", Some("?a")).unwrap(), "/?a");
         for location in ["https://other.example/", "//other.example", "mailto:a", "/a b"] {
             assert_eq!(next(location, None), None, "{location}");

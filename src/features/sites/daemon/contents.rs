@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use tokio::{sync::OnceCell, time::timeout};
+use tokio::{sync::OnceCell, task::coop::consume_budget, time::timeout};
 
 use super::OpenSite;
 use crate::{
@@ -72,12 +72,18 @@ impl OpenSite {
         let mut search = HostSearch::default();
         // A small file costs its whole part, and a compressed file its unpacked text.
         let (mut fetched, mut searched, mut last) = (0, 0, None);
-        let files = self.index.files().filter(|(path, _)| references::is_text(path));
-        let files: Vec<(&str, &File)> = files.collect();
+        let rules = self.rules().await?;
+        let files: Vec<(&str, &File)> = self.index.files().collect();
         for (path, file) in files {
+            // A site can have many files and many rules.
+            consume_budget().await;
+            let path = rules.served_as(path);
+            if !references::is_text(&path) {
+                continue;
+            }
             let Some((part, _)) = self.index.locate(file, 0) else { continue };
             if fetched.max(searched) >= SITE_SEARCHED_BYTES_MAX
-                || !references::is_searchable(path, file.size)
+                || !references::is_searchable(&path, file.size)
             {
                 search.unsearched_files += 1;
                 continue;
@@ -92,7 +98,6 @@ impl OpenSite {
                 }
                 bytes => bytes?,
             };
-            let path = path.to_owned();
             let added = spawn_blocking(move || {
                 let text = references::text_of(&path, &bytes);
                 match &text {

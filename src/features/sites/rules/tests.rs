@@ -124,3 +124,11 @@ fn harmful_headers_are_ignored() {
         assert_eq!((parse("", &text).1.len(), headers(&text, "a", "a")), (1, vec![]), "{header}");
     }
 }
+
+#[test]
+fn a_file_is_searched_as_it_is_served() {
+    let headers = b"/about\n  Content-Type: text/html\n/a.js\n  Content-Encoding: br\n";
+    let rules = Rules::parse(b"", headers, &mut |_| {});
+    let names = ["about", "a.js", "b.png"].map(|path| rules.served_as(path));
+    assert_eq!(names, ["about.html", "a.js.br", "b.png"]);
+}
