@@ -8,7 +8,7 @@ use std::{
 
 use super::{
     Reply, read_message,
-    request::{Answer, Failure, FailureKind, Request},
+    request::{Answer, Failure, Request},
     socket_path, write_message,
 };
 use crate::{
@@ -127,7 +127,7 @@ mod tests {
         let _listener = control_socket::bind(&socket_path(dir.path())).unwrap();
         let mut client = Client::connect_within(dir.path(), SHORT).unwrap().unwrap();
         let failure = client.ask(&Request::Status, &mut |_, _, _| {}).unwrap_err();
-        assert_eq!(failure.kind, FailureKind::Unreachable);
+        assert_eq!(failure.kind, crate::control::request::FailureKind::Unreachable);
         assert!(failure.message.contains("no response for 15 s, it may be stopped"), "{failure}");
     }
 
