@@ -6,6 +6,8 @@ use crate::{
     id::Id,
 };
 
+const UNSUPPORTED: &str = "cannot report proposals and requests";
+
 impl Client {
     /// Lists the open proposals of a page. With `all`, also the proposals that have ended.
     ///
@@ -58,6 +60,16 @@ impl Client {
 
     /// Sends a call about proposals, petitions or the inbox. Version 0.3 does not know these calls.
     pub(super) fn call_about_proposals<T>(&mut self, call: Call<T>) -> Result<T> {
-        self.call_or_explain(call, "cannot report proposals and requests")
+        self.call_or_explain(call, UNSUPPORTED)
+    }
+
+    /// Fails if the daemon could store a change, but could not report it afterwards. The user would then repeat the change.
+    pub(super) fn require_reports(&mut self) -> Result<()> {
+        match self.call(calls::own_petitions()) {
+            Err(error) if error.kind() == super::ErrorKind::Unreachable => {
+                Err(self.explain_old_daemon(error, UNSUPPORTED))
+            }
+            _ => Ok(()),
+        }
     }
 }

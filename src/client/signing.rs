@@ -478,6 +478,7 @@ fn sign(page: &Id, body: Body, key: &SecretKey) -> Result<Statement> {
 
 /// Submits statements. When this returns, all are on disk, or none was accepted.
 fn submit_for(client: &mut Client, petition: Option<Id>, statements: &[Statement]) -> Result<()> {
+    client.require_reports()?;
     let statements = statements.iter().map(|statement| Rdata(statement.bytes().into())).collect();
     let call = match petition {
         Some(petition) => calls::take_up(petition, statements),
