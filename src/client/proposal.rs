@@ -65,7 +65,8 @@ impl Client {
 
     /// Fails if the daemon could store a change, but could not report it afterwards. The user would then repeat the change.
     pub(super) fn require_reports(&mut self) -> Result<()> {
-        match self.call(calls::own_petitions()) {
+        // No page has this name, so a daemon that knows the call refuses it without any work.
+        match self.call(calls::proposal("-", "")) {
             Err(error) if error.kind() == super::ErrorKind::Unreachable => {
                 Err(self.explain_old_daemon(error, UNSUPPORTED))
             }
