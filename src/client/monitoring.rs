@@ -71,7 +71,7 @@ impl Client {
     /// Returns the counters of the running daemon.
     ///
     /// # Errors
-    /// [`ClientError::NoDaemon`], or if the daemon cannot be reached.
+    /// [`ClientError::NoDaemon`](super::ClientError::NoDaemon), or if the daemon cannot be reached.
     pub fn stats(&mut self) -> Result<Stats> {
         let report = self.stats_report()?;
         Ok(Stats {
