@@ -10,7 +10,9 @@ import lab
 HERE = pathlib.Path(__file__).resolve().parent
 
 # A test of the library keeps this table equal to the declarations.
-CLASSES = dict(re.findall(r"^\| `(\S+)` \| (\w+) \|", (HERE.parents[1] / "docs/reference/data.md").read_text(), re.M))
+# The files beside the keys are not in the data directory. The unit tests of client::user_files damage them.
+MANUAL = re.sub(r"(?ms)^#+ Files beside the keys$.*?(?=^#|\Z)", "", (HERE.parents[1] / "docs/reference/data.md").read_text())
+CLASSES = dict(re.findall(r"^\| `(\S+)` \| (\w+) \|", MANUAL, re.M))
 SERVE = ("--dot", "127.0.0.1:8853")
 # Only a large page, a fault, a long wait or a special network makes these files.
 RARE = {"joins", "asked", "behind", "old-machine", "restored", "port", "dns-cert.previous.pem", "light/*", "pages/*/image",
