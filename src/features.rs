@@ -308,7 +308,7 @@ impl Settings {
         Vec::from_iter(node.set_site_settings(self.sites).then_some("the limits of sites"))
     }
 
-    /// The settings that differ from those of the start, and need a restart.
+    /// The settings that have changed since the start, and need a restart.
     pub(crate) fn pending(&self, at_start: &Settings) -> Vec<&'static str> {
         Vec::from_iter((self.web != at_start.web).then_some(gateway::config::NAME))
     }
@@ -573,7 +573,7 @@ pub(crate) fn problems(api: Api<'_>) -> Vec<Problem> {
     problems
 }
 
-/// The problems of the features' listeners. They are listed with those of the core's listeners.
+/// The problems of the features' listeners. They are listed with the problems of the core's listeners.
 pub(crate) fn listener_problems(daemon: &DaemonHandle) -> Vec<Problem> {
     daemon.https().iter().flat_map(|https| https.problems()).map(Problem::from).collect()
 }

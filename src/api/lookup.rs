@@ -171,7 +171,7 @@ pub struct Explained {
     /// `None` if upstream resolvers are asked.
     pub code: Option<ResponseCode>,
     pub reasons: Vec<Reason>,
-    /// Operations on the entry, and those that change who may decide about the page.
+    /// Operations on the entry, and operations that change who may decide about the page.
     pub operations: Vec<Proposal>,
 }
 

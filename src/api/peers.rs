@@ -30,7 +30,7 @@ pub struct PeerList {
 pub struct PeerSummary {
     pub network: NetworkState,
     pub connected: usize,
-    /// Pages that a connected peer follows, and those of them that are in sync with all such peers.
+    /// Pages that a connected peer follows, and how many of these pages are in sync with all such peers.
     pub pages: usize,
     pub pages_in_step: usize,
     /// The sentences that a daemon of version 0.3 sends in place of the network's state.

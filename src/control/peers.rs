@@ -143,7 +143,7 @@ pub struct Neighbourhood {
     /// Result of the port mapping on the router, as a sentence. `None` if none was requested.
     pub router: Option<String>,
     pub connected: usize,
-    /// Pages that at least one connected peer follows, and those of them that are in sync with all of these
+    /// Pages that at least one connected peer follows, and how many of these pages are in sync with all of these
     /// peers.
     pub pages: usize,
     pub pages_in_step: usize,

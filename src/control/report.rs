@@ -633,7 +633,7 @@ pub struct Explanation {
     pub rcode: String,
     /// The explanation in sentences.
     pub why: Vec<String>,
-    /// Operations on the entry, and those that change who may decide about the page.
+    /// Operations on the entry, and operations that change who may decide about the page.
     pub operations: Vec<OperationReport>,
 }
 

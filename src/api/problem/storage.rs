@@ -8,7 +8,7 @@ use crate::{
     store::{LogFault, Notice, files::FileNotice},
 };
 
-/// Something that the node has found in its data directory since the start. It goes on without it.
+/// Something that the node has found in its data directory since the start. The node continues without it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub enum StorageProblem {

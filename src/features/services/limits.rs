@@ -11,7 +11,7 @@ pub(crate) const SERVICE_ORIGINS_MAX: usize = 32;
 
 /// Open streams on one connection (choice: a browser opens 6 for each name, and its WebSockets).
 pub(crate) const SERVICE_STREAMS_MAX: u32 = 128;
-/// Those of them that lead to one service (choice: a stalled service leaves streams for the machine's other services).
+/// Streams that lead to one service (choice: a stalled service leaves streams for the machine's other services).
 pub(crate) const SERVICE_STREAMS_OF_ONE_MAX: u32 = 112;
 /// The limit that QUIC enforces. It is higher, since quinn returns the credit of closed streams only after an eighth of it is
 /// due, and a visitor would wait for that.

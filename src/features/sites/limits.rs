@@ -38,7 +38,7 @@ pub(crate) const SITE_VERSIONS_MAX: usize = 4096;
 pub(crate) const SITE_FETCHES_PER_SITE: usize = 4;
 /// Parts that are fetched at a time for all sites (choice: browsers open six connections to a site).
 pub(crate) const SITE_FETCHES_MAX: usize = 16;
-/// Those of them that belong to one version (choice: an absent site leaves most of them to other sites).
+/// Fetches that belong to one version (choice: an absent site leaves most fetches to other sites).
 pub(crate) const SITE_FETCHES_OF_ONE_MAX: usize = 6;
 /// How long a fetch continues without a caller (choice: on a slow line it outlasts the reload of the gateway's error page).
 pub(crate) const SITE_FETCH_LINGER: Duration = Duration::from_secs(20);
@@ -70,7 +70,7 @@ pub(crate) const SITE_RULE_BYTES_MAX: usize = 4 * KIB;
 pub(crate) const SITE_SEARCHED_FILE_BYTES_MAX: u64 = 8 * MIB as u64;
 /// Bytes that a voter's node fetches, and bytes that it reads, to search one version (choice: 13 seconds at 40 Mbit/s).
 pub(crate) const SITE_SEARCHED_BYTES_MAX: u64 = 64 * MIB as u64;
-/// How long that search goes on after a look at the proposal (choice: the most bytes arrive in this time).
+/// How long that search continues after a look at the proposal (choice: the most bytes arrive in this time).
 pub(crate) const SITE_SEARCH_TIME: Duration = Duration::from_secs(25);
 /// Hosts, links or rules of each kind that are listed (choice: a few lines of hosts).
 pub(crate) const SITE_FINDINGS_LISTED: usize = 30;

@@ -19,7 +19,7 @@ pub(super) struct Block {
 }
 
 impl Block {
-    /// Sets the headers, in place of those of earlier blocks.
+    /// Sets the headers, in place of the headers of earlier blocks.
     ///
     /// A header that describes the bytes depends only on the file, because `404.html` or a rule may answer any path.
     pub(super) fn apply(&self, path: &str, file_path: &str, response: &mut HeaderMap) {
