@@ -494,7 +494,7 @@ impl Node {
         (self.env.random)()
     }
 
-    /// Random bytes that distinguish the records of one log from those of another.
+    /// Random bytes that distinguish the records of one log from the records of another log.
     pub(crate) fn nonce(&self) -> [u8; 8] {
         let [a, b, c, d, e, f, g, h, ..] = (self.env.random)();
         [a, b, c, d, e, f, g, h]

@@ -17,7 +17,7 @@ use crate::{
     },
 };
 
-/// Bound sockets for peers, with problems for those that could not be bound.
+/// Bound sockets for peers, with problems for the addresses that could not be bound.
 #[derive(Debug, Default)]
 pub struct PeerSockets {
     pub sockets: Vec<UdpSocket>,

@@ -96,7 +96,7 @@ impl PageLookup {
         true
     }
 
-    /// When the search goes on without any event.
+    /// When the search continues without any event.
     pub fn wake_at(&self, now: Tick) -> Option<Tick> {
         let times = self.until.into_iter().chain([self.ask_at]);
         times.filter(|at| *at > now).min()

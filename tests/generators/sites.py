@@ -29,7 +29,7 @@ class Site:
     pypi: tuple = ()
     npm: tuple = ()
     cdn: tuple = ()
-    # Caddy's `try_files`, for a site whose paths are not those of its files.
+    # Caddy's `try_files`, for a site whose paths differ from its files' paths.
     try_files: str = ""
 
     @property

@@ -51,7 +51,7 @@ class Generators(lab.Test):
         lab.wait_for(lambda: home.curl(f"http://hugo.ourclub.localhost:{CADDY}/").status == 200, "Caddy")
 
     def requests(self, browser):
-        """The requests of the open page that have succeeded, and those that have failed."""
+        """The requests of the open page that have succeeded, and the requests that have failed."""
         own = browser.js(OWN_REQUESTS)
         return {path for path, is_good in own if is_good} | set(self.hosts.requests), {path for path, is_good in own if not is_good}
 
