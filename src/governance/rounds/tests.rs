@@ -91,6 +91,14 @@ impl Town {
 
     fn deliver(&mut self, to: usize, message: Message) {
         match message {
+            // As in `Height`: a node drops the votes of old rounds, and may need its own vote again for a quorum.
+            Message::Vote(from, vote) if from == node(to as u8) => {
+                let rounds = &mut self.nodes[to];
+                let slot = rounds.votes.get(&(vote.round, vote.step));
+                if rounds.keeps(vote.round) && slot.is_none_or(|slot| !slot.contains_key(&from)) {
+                    rounds.recall(vote);
+                }
+            }
             Message::Vote(from, vote) => {
                 self.nodes[to].vote(from, vote);
             }
@@ -103,7 +111,8 @@ impl Town {
 
     /// Delivers everything to the nodes that are there, again and again, until nothing is said any more.
     fn settle(&mut self, there: &[usize]) {
-        for _ in 0..2000 {
+        // Each pass repeats all messages, so with many more passes a failure would take hours to appear.
+        for _ in 0..100 {
             self.under_way.clear();
             let before = self.said.len();
             for message in self.said.clone() {
@@ -184,6 +193,27 @@ fn a_restarted_node_contradicts_no_earlier_vote() {
     again.judge(seal(8), Judgement::Fresh);
     let said = again.step(10_000, &electorate);
     assert_eq!(said, [Action::Vote(Vote { round: 3, step: Step::Prevote, seal: None })]);
+}
+
+/// S3 accepts: a seal from a round that the node has dropped, although the quorum for it includes the node's own vote.
+#[test]
+fn a_dropped_own_vote_completes_an_old_quorum() {
+    let mut town = Town::new(&[1; 4]);
+    let prevote = |round, seal| Vote { round, step: Step::Prevote, seal };
+    let round = ROUNDS_KEPT + 1;
+    let proposer = town.electorate.proposer(round).unwrap();
+    let me = (0..4).find(|n| node(*n) != proposer).unwrap();
+    town.nodes[usize::from(me)] = Rounds::restore(node(me), Memory { round, ..Memory::default() });
+    town.start(&[me.into()]);
+    let again = Proposed { round, valid_round: Some(0), seal: seal(9) };
+    town.deliver(me.into(), Message::Proposal(proposer, again));
+    for voter in [(me + 1) % 4, (me + 2) % 4, me] {
+        assert!(town.said.is_empty());
+        town.deliver(me.into(), Message::Vote(node(voter), prevote(0, Some(seal(9)))));
+    }
+    assert!(
+        matches!(town.said[..], [Message::Vote(_, vote)] if vote == prevote(round, Some(seal(9))))
+    );
 }
 
 /// S3 refuses: a later round on the word of its proposer alone. The nodes left behind could lack a quorum for ever.
