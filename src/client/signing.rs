@@ -25,6 +25,7 @@ use crate::{
         ballot::{Ballot, Batch, Choice},
         machines::{Lane, SEQUENCE_STEP},
         operation::{Change, Operation},
+        petition::citation::Citation,
         statement::{Body, Statement},
     },
     id::Id,
@@ -437,6 +438,33 @@ pub(crate) fn ballots(
 ) -> Result<Vec<Statement>> {
     targets.sort_unstable();
     targets.dedup();
+    let parts = targets.chunks(BALLOT_ROWS_MAX).map(|part| (part.to_vec(), reason.to_owned()));
+    ballots_in_sequence(draft, key, choice, parts)
+}
+
+/// Signs the approval of requests: for each request, a ballot on its operations that cites it (G13).
+///
+/// # Errors
+/// When a ballot is not a valid statement.
+pub(crate) fn citing_ballots(
+    draft: &Draft,
+    key: &SecretKey,
+    requests: &[(Citation, Vec<Id>)],
+    reason: &str,
+) -> Result<Vec<Statement>> {
+    let parts = requests.iter().flat_map(|(citation, operations)| {
+        operations.chunks(BALLOT_ROWS_MAX).map(|part| (part.to_vec(), citation.reason(reason)))
+    });
+    ballots_in_sequence(draft, key, Choice::Approve, parts)
+}
+
+/// Signs a ballot for each list of targets, with its reason.
+fn ballots_in_sequence(
+    draft: &Draft,
+    key: &SecretKey,
+    choice: Choice,
+    parts: impl Iterator<Item = (Vec<Id>, String)>,
+) -> Result<Vec<Statement>> {
     // Each machine of a key has its own sequences, so two machines never sign the same sequence (G11).
     let (first, step) = match (&draft.presence, &draft.node) {
         (Some(presence), Some(node)) => {
@@ -444,16 +472,18 @@ pub(crate) fn ballots(
         }
         _ => (draft.sequence, 1),
     };
-    let ballot = |(n, targets): (usize, &[Id])| {
+    let ballot = |(n, (mut targets, reason)): (usize, (Vec<Id>, String))| {
+        targets.sort_unstable();
+        targets.dedup();
         let ballot = Ballot {
             voter: key.public().raw(),
             sequence: first.saturating_add(n as u64 * step),
             rows: targets.iter().map(|target| (*target, choice)).collect(),
-            reason: reason.to_owned(),
+            reason,
         };
         sign(&draft.page, Body::Ballot(ballot), key)
     };
-    targets.chunks(BALLOT_ROWS_MAX).enumerate().map(ballot).collect()
+    parts.enumerate().map(ballot).collect()
 }
 
 /// Signs and submits one choice on several operations or batches.

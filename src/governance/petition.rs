@@ -22,6 +22,7 @@ use crate::{
     },
 };
 
+pub(crate) mod citation;
 pub mod edit;
 pub mod inbox;
 mod joining;
