@@ -26,6 +26,7 @@ pub(crate) mod citation;
 pub mod edit;
 pub mod inbox;
 mod joining;
+pub(crate) mod request;
 
 pub use joining::Joining;
 pub(crate) use joining::is_namesake;

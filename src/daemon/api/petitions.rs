@@ -27,6 +27,7 @@ use crate::{
             Petition, Refusal,
             edit::Edit,
             inbox::{Fate, Row, Source},
+            request::Words,
         },
         seal::quorum,
     },
@@ -362,7 +363,7 @@ pub(crate) fn with_progress(
                 Purpose::Records(Subject::of_entry(&diff.entry)),
                 full(&diff),
                 link,
-                Edit::read(asking).0,
+                Words::read(asking).message,
             )
         }
     };

@@ -1,0 +1,238 @@
+//! A request: the petitions that one author made together, one for each name (G13).
+//!
+//! Each part of a request says in its words which part it is, and has a digest of all parts. So the id of the first part
+//! stands for the whole request, and nobody can exchange a part after a moderator has read it.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::{Asking, Petition, PetitionRefusal, edit::Edit};
+use crate::{
+    id::Id,
+    key::SecretKey,
+    page::{codec, entry::RecordSet, name::Owner},
+};
+
+/// The most names in one request (choice: a site with mail and a few services, and their record of the owner).
+pub(crate) const PARTS_MAX: usize = 16;
+
+/// Begins the word that makes a petition a part of a request.
+const PREFIX: &str = "part:";
+
+/// The words of a petition, taken apart.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Words<'a> {
+    /// What the author wrote for the moderators.
+    pub message: &'a str,
+    /// `None` if the petition is a whole request.
+    pub part: Option<Part>,
+    /// `None` in a petition of version 0.3.
+    pub edit: Option<Edit>,
+}
+
+/// The place of a petition in a request of several petitions.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Part {
+    /// From 1.
+    pub number: usize,
+    pub count: usize,
+    digest: u128,
+}
+
+/// The change of one entry that an author wants.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Wanted {
+    pub owner: Owner,
+    /// The whole entry after the change.
+    pub sets: Vec<RecordSet>,
+    pub edit: Edit,
+}
+
+/// The petitions of one request that are here. `T` is a petition, or a row that holds a petition.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Request<T> {
+    /// In the author's order. Never empty.
+    pub parts: Vec<T>,
+    /// The id of the first of `parts`, under which the request is shown.
+    pub id: Id,
+    /// The number of parts that the author has made.
+    pub count: usize,
+    /// Whether all parts are here and fit together. Only such a request can be granted.
+    pub is_whole: bool,
+}
+
+/// What the parts of one request have in common, and no other petition has.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum RequestKey {
+    Single(Id),
+    Several { page: Id, author: [u8; 32], created: u64, count: usize, digest: u128 },
+}
+
+impl Words<'_> {
+    /// Takes the words of a petition apart. A malformed marker is part of the message.
+    pub(crate) fn read(asking: &Asking) -> Words<'_> {
+        let (rest, edit) = Edit::read(asking);
+        let (message, last) = rest.rsplit_once(' ').unwrap_or(("", rest));
+        let part = Part::parse(last).filter(|_| edit.is_some());
+        Words { message: if part.is_some() { message } else { rest }, part, edit }
+    }
+}
+
+impl Part {
+    fn parse(word: &str) -> Option<Part> {
+        let (place, digest) = word.strip_prefix(PREFIX)?.split_once(':')?;
+        let (number, count) = place.split_once('/')?;
+        let (number, count) = (number.parse().ok()?, count.parse().ok()?);
+        let part = Part { number, count, digest: u128::from_str_radix(digest, 16).ok()? };
+        let is_in_range = (2..=PARTS_MAX).contains(&count) && (1..=count).contains(&number);
+        (is_in_range && part.word() == word).then_some(part)
+    }
+
+    fn word(self) -> String {
+        format!("{PREFIX}{}/{}:{:032x}", self.number, self.count, self.digest)
+    }
+}
+
+impl RequestKey {
+    pub(crate) fn of(petition: &Petition) -> RequestKey {
+        let Asking { author, created, .. } = petition.asking();
+        match Words::read(petition.asking()).part {
+            None => RequestKey::Single(petition.id()),
+            Some(Part { count, digest, .. }) => {
+                let (page, author, created) = (petition.page(), author.0, *created);
+                RequestKey::Several { page, author, created, count, digest }
+            }
+        }
+    }
+}
+
+/// Signs the petitions of a request for 1 to [`PARTS_MAX`] different names. Each petition has the message.
+///
+/// # Errors
+/// If a petition is too large, or the message leaves no space for the markers.
+pub(crate) fn sign(
+    page: &Id,
+    key: &SecretKey,
+    created: u64,
+    message: &str,
+    wanted: &[Wanted],
+) -> Result<Vec<Petition>, PetitionRefusal> {
+    let join = |marker: String| [message, &marker].join(if message.is_empty() { "" } else { " " });
+    let digest = digest(wanted.iter().map(|one| (&one.owner, &one.sets[..], message, &one.edit)));
+    let sign = |(one, number): (&Wanted, usize)| {
+        let part = Part { number, count: wanted.len(), digest };
+        let words = if wanted.len() == 1 {
+            one.edit.words(message)
+        } else {
+            join(format!("{} {}", part.word(), one.edit))
+        };
+        let (author, owner, sets) = (key.public().raw(), one.owner.clone(), one.sets.clone());
+        Petition::sign(page, &Asking { author, owner, sets, created, words }, key)
+    };
+    wanted.iter().zip(1..).map(sign).collect()
+}
+
+/// Groups petitions into requests, in the order of each request's earliest item.
+pub(crate) fn group<T>(
+    items: impl IntoIterator<Item = T>,
+    petition: impl Fn(&T) -> &Petition,
+) -> Vec<Request<T>> {
+    let (mut places, mut groups) = (BTreeMap::new(), Vec::<Vec<T>>::new());
+    for item in items {
+        let place = *places.entry(RequestKey::of(petition(&item))).or_insert(groups.len());
+        match groups.get_mut(place) {
+            Some(parts) => parts.push(item),
+            None => groups.push(vec![item]),
+        }
+    }
+    let request = |mut parts: Vec<T>| {
+        parts.sort_by_cached_key(|item| {
+            let part = Words::read(petition(item).asking()).part;
+            (part.map(|part| part.number), petition(item).id())
+        });
+        let petitions: Vec<&Petition> = parts.iter().map(&petition).collect();
+        let (id, part) = (petitions[0].id(), Words::read(petitions[0].asking()).part);
+        let is_whole = part.is_none_or(|part| fit_together(&petitions, part));
+        Request { id, count: part.map_or(1, |part| part.count), is_whole, parts }
+    };
+    groups.into_iter().map(request).collect()
+}
+
+/// Whether these are exactly the parts that `first` announces, each for another name.
+fn fit_together(parts: &[&Petition], first: Part) -> bool {
+    let owners: BTreeSet<&Owner> = parts.iter().map(|part| &part.asking().owner).collect();
+    let words: Vec<Words<'_>> = parts.iter().map(|part| Words::read(part.asking())).collect();
+    let contents = parts.iter().zip(&words).filter_map(|(part, words)| {
+        Some((&part.asking().owner, &part.asking().sets[..], words.message, words.edit.as_ref()?))
+    });
+    parts.len() == first.count && owners.len() == first.count && digest(contents) == first.digest
+}
+
+fn digest<'a>(
+    parts: impl Iterator<Item = (&'a Owner, &'a [RecordSet], &'a str, &'a Edit)>,
+) -> u128 {
+    let parts: Vec<_> = parts
+        .map(|(owner, sets, message, edit)| (owner, sets, message, edit.to_string()))
+        .collect();
+    let hash = Id::hash(&[b"djdns request", &codec::encode(&parts)]);
+    hash.as_bytes()[..16].iter().fold(0, |digest, byte| digest << 8 | u128::from(*byte))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::page::{entry::Rdata, name::Name, record::RecordType};
+
+    fn wanted(name: &str, last: u8) -> Wanted {
+        let rdata = vec![Rdata([192, 0, 2, last].into())];
+        let sets = vec![RecordSet { rtype: RecordType::A, ttl: 60, rdata }];
+        let owner = Owner::parse(name, &Name::parse("ff.ct").unwrap()).unwrap();
+        Wanted { owner, edit: Edit::between(&[], &sets, false), sets }
+    }
+
+    fn signed(by: u8, message: &str, wanted: &[Wanted]) -> Vec<Petition> {
+        sign(&Id::ZERO, &SecretKey::from_seed(&[by; 32]), 7, message, wanted).unwrap()
+    }
+
+    /// The number of parts of each request, and whether it is whole.
+    fn grouped(petitions: &[&Petition]) -> Vec<(usize, bool)> {
+        let requests = group(petitions.iter().copied(), |petition| *petition);
+        requests.iter().map(|request| (request.parts.len(), request.is_whole)).collect()
+    }
+
+    /// G13 accepts: the parts of a request, in any order and among other petitions.
+    #[test]
+    fn the_parts_of_a_request_find_each_other() {
+        let three = [wanted("shop", 1), wanted("www.shop", 2), wanted("mail.shop", 3)];
+        let (ours, theirs) = (signed(9, "my shop", &three), signed(8, "my shop", &three));
+        let single = signed(9, "", &three[..1]);
+        let mixed = [&ours[2], &single[0], &theirs[1], &ours[0], &ours[1]];
+        assert_eq!(grouped(&mixed), [(3, true), (1, true), (1, false)]);
+        let request = group(mixed.map(Petition::clone), |petition| petition).remove(0);
+        assert_eq!((request.id, request.count, &request.parts), (ours[0].id(), 3, &ours));
+        assert!(ours.iter().all(|part| Words::read(part.asking()).message == "my shop"));
+        assert_eq!(Words::read(signed(9, "", &three)[0].asking()).message, "");
+    }
+
+    /// G13 refuses: a request with a part that its author has exchanged, or with one name twice.
+    #[test]
+    fn an_exchanged_part_spoils_a_request() {
+        let parts = signed(9, "", &[wanted("shop", 1), wanted("www.shop", 2)]);
+        let asking = Asking { owner: wanted("bank", 2).owner, ..parts[1].asking().clone() };
+        let other = Petition::sign(&Id::ZERO, &asking, &SecretKey::from_seed(&[9; 32])).unwrap();
+        assert_eq!(grouped(&[&parts[0], &other]), [(2, false)]);
+        assert_eq!(grouped(&[&parts[0], &parts[1], &other]), [(3, false)]);
+        let twice = signed(9, "", &[wanted("shop", 1), wanted("shop", 2)]);
+        assert_eq!(grouped(&[&twice[0], &twice[1]]), [(2, false)]);
+    }
+
+    #[test]
+    fn a_malformed_part_is_part_of_the_message() {
+        let digest = "0".repeat(32);
+        for place in ["0/2", "3/2", "1/1", "1/17", "01/2", "1"] {
+            let message = format!("part:{place}:{digest}");
+            let petition = signed(9, &message, &[wanted("shop", 1)]).remove(0);
+            let words = Words::read(petition.asking());
+            assert_eq!((words.message, words.part), (message.as_str(), None));
+        }
+    }
+}
