@@ -42,6 +42,7 @@ pub(crate) mod lineage;
 pub(crate) mod machines;
 pub mod node_power;
 pub mod operation;
+pub(crate) mod owners;
 pub mod petition;
 pub mod presence;
 mod queries;

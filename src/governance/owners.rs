@@ -1,0 +1,158 @@
+//! The owners of names (G15). The TXT record at `NAME._owners` has the key that owns `NAME` and the names below it.
+//!
+//! These are ordinary entries, which change by vote. They decide how a request is marked, and never whether a statement is valid.
+
+use serde::{Deserialize, Serialize};
+
+use super::{Governance, operation::Register};
+use crate::{
+    key::PublicKey,
+    page::{
+        entry::{Rdata, RecordSet},
+        name::{Name, Owner},
+        origin_version,
+        record::RecordType,
+        zonefile::TTL_DEFAULT,
+    },
+    time::Timestamp,
+};
+
+pub(crate) mod plan;
+mod registry;
+
+pub(crate) use registry::{OpenChange, Registry};
+
+/// The label below which a page records its owners, in wire form.
+const LABEL: &[u8] = b"\x07_owners";
+const DATE: &str = "date=";
+const STATE: &str = "state=";
+
+/// How the author of a request stands to the requested name.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub enum Standing {
+    // In ascending need of attention. A request for several names has the greatest standing of its parts.
+    FromOwner,
+    /// Granting the request makes its author the owner.
+    Free,
+    /// From the owner, who gives the name to this key.
+    HandsOver(PublicKey),
+    /// From the owner. Granting the request removes the name, the names below it, and the owner.
+    GivesUp,
+    /// From the owner, but not newer than the owner's last applied request.
+    Outdated,
+    /// The name, or a name above or below it, has records but no owner. Granting the request records no owner.
+    Unowned,
+    /// The apex, a wildcard, a name above another person's name, or a name that is too long for a record of its owner.
+    CannotBeOwned,
+    /// This other key owns the name.
+    NotFromOwner(PublicKey),
+    /// It writes a record of an owner, and is no handover by that owner. It cannot be granted.
+    WritesOwner,
+}
+
+/// The record of a name's owner.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct OwnerRecord {
+    pub key: PublicKey,
+    /// The date of the newest applied request, by its author's clock. Zero if there was none.
+    pub date: Timestamp,
+    /// The digest of the records at and below the name, as the owner's last request left them.
+    pub state: Option<u128>,
+}
+
+impl Standing {
+    /// Whether the author owns the name. `None` if nobody does.
+    pub(crate) fn is_from_owner(self) -> Option<bool> {
+        match self {
+            Standing::FromOwner
+            | Standing::HandsOver(_)
+            | Standing::GivesUp
+            | Standing::Outdated => Some(true),
+            Standing::NotFromOwner(_) | Standing::WritesOwner => Some(false),
+            Standing::Free | Standing::Unowned | Standing::CannotBeOwned => None,
+        }
+    }
+}
+
+impl OwnerRecord {
+    /// A record with nothing but the key.
+    pub fn bare(key: PublicKey) -> OwnerRecord {
+        OwnerRecord { key, date: Timestamp(0), state: None }
+    }
+
+    /// Reads an entry with exactly one TXT record, whose first string is a key. Unknown strings are skipped.
+    pub fn read(sets: &[RecordSet]) -> Option<OwnerRecord> {
+        let set = sets.iter().find(|set| set.rtype == RecordType::TXT)?;
+        let [Rdata(data)] = &set.rdata[..] else { return None };
+        let mut rest: &[u8] = data;
+        let mut strings = std::iter::from_fn(|| {
+            let (length, after) = rest.split_first()?;
+            let (string, after) = after.split_at_checked(usize::from(*length))?;
+            rest = after;
+            Some(std::str::from_utf8(string).unwrap_or_default())
+        });
+        let mut record = OwnerRecord::bare(PublicKey::parse(strings.next()?).ok()?);
+        for string in strings {
+            if let Some(date) = string.strip_prefix(DATE) {
+                record.date = Timestamp(date.parse().ok()?);
+            } else if let Some(state) = string.strip_prefix(STATE) {
+                record.state = Some(u128::from_str_radix(state, 16).ok()?);
+            }
+        }
+        Some(record)
+    }
+
+    /// The entry that holds this record.
+    pub fn sets(&self) -> Vec<RecordSet> {
+        let date = (self.date.0 > 0).then(|| format!("{DATE}{}", self.date.0));
+        let state = self.state.map(|state| format!("{STATE}{state:032x}"));
+        let mut data = Vec::new();
+        for string in [Some(self.key.to_string()), date, state].into_iter().flatten() {
+            data.push(string.len() as u8);
+            data.extend(string.bytes());
+        }
+        vec![RecordSet {
+            rtype: RecordType::TXT,
+            ttl: TTL_DEFAULT,
+            rdata: vec![Rdata(data.into())],
+        }]
+    }
+}
+
+/// The name that records the owner of `name`. `None` if `name` can never have an owner.
+pub(crate) fn record_name(name: &Owner, page: &Name) -> Option<Owner> {
+    if name.is_apex() || name.is_wildcard() || recorded_name(name).is_some() {
+        return None;
+    }
+    Owner::from_wire(&[name.wire(), LABEL].concat()).ok().filter(|record| record.at(page).is_ok())
+}
+
+/// The name whose owner is recorded at `record`. `None` unless `record` is at or below `_owners`.
+pub(crate) fn recorded_name(record: &Owner) -> Option<Owner> {
+    let labels = record.wire().strip_suffix(LABEL)?;
+    (record.labels().next_back() == Some(&LABEL[1..])).then(|| Owner::from_wire(labels).ok())?
+}
+
+/// The key in the nearest record at or above a name. For `NAME._owners` it is the key of `NAME`.
+///
+/// It reads two entries for each label. Unlike [`Registry`], it does not look for other people's names below.
+pub(crate) fn recorded_key(page: &Governance, name: &Owner) -> Option<PublicKey> {
+    upwards(&recorded_name(name).unwrap_or_else(|| name.clone())).find_map(|name| {
+        let record = page.ratified(&record_name(&name, page.page().name())?).0;
+        let key = OwnerRecord::read(record.as_slice())?.key;
+        let origin = origin_version(&page.page().id(), &name);
+        let is_deleted =
+            page.ratified(&name).0.is_empty() && page.version(&Register::Entry(name)) != origin;
+        (!is_deleted).then_some(key)
+    })
+}
+
+/// A name and the names above it, without the apex.
+fn upwards(name: &Owner) -> impl Iterator<Item = Owner> + use<> {
+    std::iter::successors(Some(name.clone()), Owner::parent).filter(|name| !name.is_apex())
+}
+
+/// Whether `name` is `top` or below it.
+fn is_within(name: &Owner, top: &Owner) -> bool {
+    name.wire().ends_with(top.wire()) && upwards(name).any(|above| above == *top)
+}

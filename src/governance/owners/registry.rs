@@ -1,0 +1,266 @@
+//! The part of a page that decides who owns some names (G15).
+
+use std::collections::{BTreeMap, BTreeSet, HashSet};
+
+use serde::{Deserialize, Serialize};
+
+use super::{LABEL, OwnerRecord, Standing, record_name, recorded_name, upwards};
+use crate::{
+    governance::{
+        Governance, State,
+        ballot::Choice,
+        operation::{Change, Register, SetEntry},
+        petition::Petition,
+    },
+    id::Id,
+    key::PublicKey,
+    page::{
+        codec,
+        entry::RecordSet,
+        name::{Name, Owner},
+        origin_version,
+    },
+};
+
+/// The ratified entries above and below some names, the records of their owners, and the undecided changes of these entries.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Registry {
+    pub(crate) page: Id,
+    pub(crate) name: Name,
+    /// By [`path`], so that the names below a name follow it. Deleted entries are included.
+    entries: BTreeMap<Vec<u8>, SetEntry>,
+    /// In the order of their ids.
+    pub(crate) open: Vec<OpenChange>,
+}
+
+/// An operation on the present version of an entry that is not ratified.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct OpenChange {
+    pub id: Id,
+    pub name: Owner,
+    /// `None` if it changes a link (G4).
+    pub sets: Option<Vec<RecordSet>>,
+    /// Whether it can still take effect.
+    pub is_alive: bool,
+    /// Whether a participant has rejected it, or has withdrawn a vote.
+    pub is_opposed: bool,
+    pub voters: Vec<PublicKey>,
+}
+
+/// A name that has an owner.
+#[derive(Clone, Debug)]
+pub(super) struct Holding {
+    pub name: Owner,
+    pub record: OwnerRecord,
+}
+
+/// The labels of a name from right to left, in wire form.
+fn path(name: &Owner) -> Vec<u8> {
+    let with_length = |label: &[u8]| [&[label.len() as u8], label].concat();
+    name.labels().rev().flat_map(with_length).collect()
+}
+
+/// Whether a name in wire form is one of `tops`, or below one of them.
+fn is_below_any(mut wire: &[u8], tops: &HashSet<Vec<u8>>) -> bool {
+    while let Some(length) = wire.first() {
+        if tops.contains(wire) {
+            return true;
+        }
+        wire = wire.get(1 + usize::from(*length)..).unwrap_or_default();
+    }
+    false
+}
+
+impl Registry {
+    /// Reads what decides about requests for these names. It walks the page once, so pass all names together.
+    pub(crate) fn around<'a>(
+        page: &Governance,
+        names: impl IntoIterator<Item = &'a Owner>,
+    ) -> Registry {
+        let (id, page_name) = (page.page().id(), page.page().name());
+        let (mut wanted, mut tops) = (BTreeSet::new(), HashSet::new());
+        for asked in names {
+            wanted.insert(asked.clone());
+            let name = recorded_name(asked).unwrap_or_else(|| asked.clone());
+            let mut top = name.clone();
+            for above in upwards(&name) {
+                if let Some(record) = record_name(&above, page_name) {
+                    if !page.ratified(&record).0.is_empty() {
+                        top = above.clone();
+                    }
+                    wanted.insert(record);
+                }
+                wanted.insert(above);
+            }
+            if !top.is_apex() {
+                tops.extend([top.wire().to_vec(), [top.wire(), LABEL].concat()]);
+            }
+        }
+        if !tops.is_empty() {
+            let sealed = page.page().encoded().map(|entry| entry.owner);
+            let soft = page.soft_owners().map(Owner::wire);
+            let below = sealed.chain(soft).filter(|wire| is_below_any(wire, &tops));
+            wanted.extend(below.filter_map(|wire| Owner::from_wire(wire).ok()));
+        }
+        let open = page.proposals().filter_map(|proposal| {
+            let (register, change) = (proposal.register(), &proposal.operation().change);
+            let Register::Entry(name) = &register else { return None };
+            let is_near = wanted.contains(name) || is_below_any(name.wire(), &tops);
+            (is_near && change.parent() == page.version(&register)).then(|| OpenChange {
+                id: proposal.statement().id(),
+                name: name.clone(),
+                sets: if let Change::SetEntry(set) = change {
+                    Some(set.sets.clone())
+                } else {
+                    None
+                },
+                is_alive: matches!(page.state(proposal), State::Open | State::Passed)
+                    && !proposal.is_taken_back(),
+                is_opposed: proposal.cast().any(|(_, cast)| cast.choice != Choice::Approve),
+                voters: proposal.cast().map(|(voter, _)| *voter).collect(),
+            })
+        });
+        let open = open.collect();
+        let entry = |owner: Owner| {
+            let parent = page.version(&Register::Entry(owner.clone()));
+            let sets = page.ratified(&owner).0.into_vec();
+            (path(&owner), SetEntry { owner, parent, sets })
+        };
+        let entries = wanted.into_iter().map(entry).collect();
+        Registry { page: id, name: page_name.clone(), entries, open }
+    }
+
+    /// The standing of a request with these parts. `None` without parts.
+    pub(crate) fn standing_of<'a>(
+        &self,
+        parts: impl IntoIterator<Item = &'a Petition>,
+    ) -> Option<Standing> {
+        parts.into_iter().map(|part| self.standing(part)).max()
+    }
+
+    /// The standing of one petition.
+    pub(crate) fn standing(&self, petition: &Petition) -> Standing {
+        let (asking, author) = (petition.asking(), petition.author());
+        let is_new = |held: &Holding| asking.created > held.record.date.0;
+        if let Some(name) = recorded_name(&asking.owner) {
+            let held = self.holding(&name);
+            let held = held.filter(|held| held.name == name && held.record.key == author);
+            let heir = OwnerRecord::read(&asking.sets).map(|record| record.key);
+            return match (held, heir.filter(|heir| *heir != author)) {
+                (Some(held), _) if !is_new(&held) => Standing::Outdated,
+                (Some(_), None) if asking.sets.is_empty() => Standing::GivesUp,
+                (Some(_), Some(heir)) if asking.sets.len() == 1 => Standing::HandsOver(heir),
+                _ => Standing::WritesOwner,
+            };
+        }
+        match self.holding(&asking.owner) {
+            Some(held) if held.record.key != author => Standing::NotFromOwner(held.record.key),
+            Some(held) if is_new(&held) => Standing::FromOwner,
+            Some(_) => Standing::Outdated,
+            None => self.standing_without_owner(&asking.owner, &author),
+        }
+    }
+
+    fn standing_without_owner(&self, name: &Owner, author: &PublicKey) -> Standing {
+        if record_name(name, &self.name).is_none()
+            || self.holdings_below(name).any(|held| held.record.key != *author)
+        {
+            return Standing::CannotBeOwned;
+        }
+        let mut used = self.below(name).filter(|entry| !entry.sets.is_empty());
+        if used.any(|entry| self.holding(&entry.owner).is_none())
+            || upwards(name).any(|above| !self.sets(&above).is_empty())
+        {
+            return Standing::Unowned;
+        }
+        Standing::Free
+    }
+
+    /// The highest owned name at or above a name. A name above another person's name has no owner.
+    pub(super) fn holding(&self, name: &Owner) -> Option<Holding> {
+        let recorded: Vec<Holding> = upwards(name).filter_map(|name| self.recorded(name)).collect();
+        recorded.into_iter().rev().find(|held| {
+            self.holdings_below(&held.name).all(|below| below.record.key == held.record.key)
+        })
+    }
+
+    /// The record of exactly this name. It does not count if the name was deleted without it, as version 0.3 does.
+    fn recorded(&self, name: Owner) -> Option<Holding> {
+        let record = OwnerRecord::read(self.sets(&record_name(&name, &self.name)?))?;
+        let is_deleted = self.sets(&name).is_empty() && !self.is_original(&name);
+        (!is_deleted).then_some(Holding { name, record })
+    }
+
+    fn holdings_below(&self, name: &Owner) -> impl Iterator<Item = Holding> {
+        self.records_below(name).filter_map(|entry| self.recorded(recorded_name(&entry.owner)?))
+    }
+
+    /// The entries that record the owners of the names below a name.
+    pub(super) fn records_below(&self, name: &Owner) -> impl Iterator<Item = &SetEntry> {
+        let own = [LABEL, &path(name)].concat();
+        self.within(own.clone()).filter(move |entry| path(&entry.owner) != own)
+    }
+
+    /// The entries at and below a name.
+    pub(super) fn below(&self, name: &Owner) -> impl Iterator<Item = &SetEntry> {
+        self.within(path(name))
+    }
+
+    fn within(&self, top: Vec<u8>) -> impl Iterator<Item = &SetEntry> {
+        let later = self.entries.range(top.clone()..);
+        later.take_while(move |(path, _)| path.starts_with(&top)).map(|(_, entry)| entry)
+    }
+
+    /// The present records at a name.
+    pub(crate) fn sets(&self, name: &Owner) -> &[RecordSet] {
+        self.entries.get(&path(name)).map_or(&[], |entry| &entry.sets)
+    }
+
+    /// The version on which a change of a name is made.
+    pub(super) fn version(&self, name: &Owner) -> Id {
+        let entry = self.entries.get(&path(name));
+        entry.map_or_else(|| origin_version(&self.page, name), |entry| entry.parent)
+    }
+
+    /// Whether no operation has ever changed a name.
+    fn is_original(&self, name: &Owner) -> bool {
+        self.version(name) == origin_version(&self.page, name)
+    }
+
+    /// Replaces the records at a name, and returns the earlier records. The version stays.
+    pub(super) fn put(&mut self, name: &Owner, sets: Vec<RecordSet>) -> Vec<RecordSet> {
+        let empty = SetEntry { owner: name.clone(), parent: self.version(name), sets: Vec::new() };
+        std::mem::replace(&mut self.entries.entry(path(name)).or_insert(empty).sets, sets)
+    }
+
+    /// The digest of all records at and below a name.
+    pub(super) fn state(&self, name: &Owner) -> u128 {
+        let used = self.below(name).filter(|entry| !entry.sets.is_empty());
+        let used: Vec<(&Owner, &Vec<RecordSet>)> =
+            used.map(|entry| (&entry.owner, &entry.sets)).collect();
+        let hash = Id::hash(&[b"djdns/1/owned/", &codec::encode(&used)]);
+        hash.as_bytes().first_chunk().map_or(0, |bytes| u128::from_be_bytes(*bytes))
+    }
+
+    /// Whether a name is as its owner's last request left it, or as the page was founded.
+    pub(super) fn is_untouched(&self, held: &Holding) -> bool {
+        let Some(state) = held.record.state else {
+            let record = record_name(&held.name, &self.name);
+            return held.record.date.0 == 0
+                && record.is_some_and(|record| self.is_original(&record))
+                && self.below(&held.name).all(|entry| self.is_original(&entry.owner));
+        };
+        state == self.state(&held.name)
+    }
+
+    /// The open operation with the smallest id that makes exactly this change.
+    pub(crate) fn equal_open(&self, change: &SetEntry) -> Option<&OpenChange> {
+        self.open.iter().find(|open| open.is_alive && open.makes(change))
+    }
+}
+
+impl OpenChange {
+    pub(super) fn makes(&self, change: &SetEntry) -> bool {
+        self.name == change.owner && self.sets.as_ref() == Some(&change.sets)
+    }
+}
