@@ -41,6 +41,30 @@ pub struct Change {
     pub diffs: Vec<Diff>,
     /// In a timeline, the number of further changes in the same seal that are not listed.
     pub more_in_seal: usize,
+    #[serde(default)]
+    pub requests: Requests,
+}
+
+/// The requests that an operation, a batch or a ballot carries out (G13).
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub struct Requests {
+    /// Requests that are not from the owner come first.
+    pub listed: Vec<Requested>,
+    pub more: usize,
+    /// The voters whose machines approved without a person.
+    pub by_rule: Vec<RawKey>,
+}
+
+/// Who asked for a change, and why.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Requested {
+    pub requester: RawKey,
+    pub names: Vec<Owner>,
+    pub words: String,
+    /// `None` if the names have no owner.
+    pub from_owner: Option<bool>,
+    /// The voter whose word this is. `None` if this node holds the signed request, and the operations fit it.
+    pub claimed_by: Option<RawKey>,
 }
 
 /// The page that a change belongs to.
@@ -107,6 +131,8 @@ pub enum EffectKind {
     Replacement,
     Publication,
     Addition,
+    /// The owner of a name that is added or removed with it.
+    Ownership,
 }
 
 /// The effect of one operation.

@@ -27,6 +27,7 @@ use crate::{
         review::Votes,
         shell_word::typed,
     },
+    governance::petition::citation::Citation,
     page::{change::ChangeKind, name::Owner},
     system,
     text::{bare, change::diff::Line, proposal as words, review::Review},
@@ -256,7 +257,8 @@ fn details(
         out += &format!("    {}\n", diff_line(&line, style));
     }
     for ballot in &operation.votes {
-        let reason = match ballot.reason.as_str() {
+        let reason = match review.map_or(&*ballot.reason, |_| Citation::own_reason(&ballot.reason))
+        {
             "" => String::new(),
             reason => format!(": {reason}"),
         };

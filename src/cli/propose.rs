@@ -34,6 +34,7 @@ use crate::{
 };
 
 pub mod batch;
+mod removal;
 
 /// Propose a change of a page.
 ///
@@ -146,7 +147,8 @@ enum One {
     Add(RecordArgs),
     /// Delete all records at a name, or only the records of one type.
     ///
-    /// To remove the link to a subpage use `unlink`, which needs more votes.
+    /// Names below it stay, unless you give --below. On a terminal the command offers to delete them too. To remove the
+    /// link to a subpage use `unlink`, which needs more votes.
     #[command(
         after_help = "EXAMPLE\n  djdns propose ff.ct delete shop.brickwindows CNAME --as alice"
     )]
@@ -156,6 +158,9 @@ enum One {
         /// Only records of this type
         #[arg(value_name = "TYPE")]
         rtype: Option<RecordType>,
+        /// Also delete all names below it, in one batch
+        #[arg(long, conflicts_with = "rtype")]
+        below: bool,
     },
     /// Link a subpage, which then answers for LABEL and all names below it.
     #[command(after_help = "EXAMPLE\n  djdns propose ct link friends 5f0c1d --as alice")]
@@ -283,6 +288,9 @@ impl Propose {
                     Reverted::Batch(proposed) => batch::show(context, &proposed, false),
                 }
             }
+            (Some(Action::One(One::Delete { owner, rtype: None, below })), None) => {
+                removal::run(context, &page, owner, below, &options)
+            }
             (Some(Action::One(what)), None) => {
                 let proposal = context.propose(&page, &what.change()?, &options)?;
                 show(context, &page, &proposal)
@@ -308,7 +316,7 @@ impl One {
         Ok(match self {
             One::Set(record) => Change::Set(record.record()?),
             One::Add(record) => Change::Add(record.record()?),
-            One::Delete { owner, rtype } => Change::Delete { name: owner, rtype },
+            One::Delete { owner, rtype, .. } => Change::Delete { name: owner, rtype },
             One::Link { label, subpage } => Change::Link { label, subpage },
             One::Relink { label, subpage } => Change::Relink { label, subpage },
             One::Unlink { label } => Change::Unlink { label },

@@ -8,6 +8,7 @@ pub(crate) mod entry;
 mod from_petition;
 mod open_already;
 mod proposer;
+mod removal;
 pub(crate) mod retry;
 pub(super) mod revert;
 mod track2;

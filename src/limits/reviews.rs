@@ -12,6 +12,10 @@ pub(crate) const REVIEW_VALUES_MAX: usize = 6;
 pub(crate) const REVIEW_TEXT_CHARS_MAX: usize = 450;
 /// Ended operations of one batch or seal that are read from the log to describe them (choice: some milliseconds).
 pub(crate) const REVIEW_ENDED_MAX: usize = 200;
+/// Requests of a batch whose authors and words are listed (choice: more than a batch has with the default slots).
+pub(crate) const REVIEW_REQUESTS_MAX: usize = 256;
+/// Voters on an operation whose ballots are searched for citations (choice: more moderators than a page has).
+pub(crate) const REVIEW_CITING_VOTERS_MAX: usize = 32;
 /// People that a vote count names in each group (choice: a line or two).
 pub(crate) const REVIEW_PEOPLE_MAX: usize = 8;
 /// Missing voters up to which every combination is tried when votes are lent (choice: 256 combinations).

@@ -5,6 +5,7 @@
 pub mod diff;
 pub mod own_proposal;
 mod records;
+mod requests;
 mod roster;
 pub mod summary;
 pub mod undo;
@@ -42,6 +43,7 @@ pub fn describe(change: &Change) -> Description {
             Description::of(Clause::act("update", "the settings for hosting and lending".into()))
         }
     };
+    requests::describe(&change.page.name, &change.requests, &mut description);
     if change.more_in_seal > 0 {
         let more = count(change.more_in_seal, "more change");
         description.note(format!("{more} became final at the same time."));
@@ -58,7 +60,8 @@ fn of_operations(change: &Change, operations: &Operations) -> Description {
     let mut description = Description::default();
     for effect in listed {
         let part = match effect {
-            Effect::Entry(effect) => records::describe(&change.page, effect),
+            Effect::Entry(effect) => requests::of_owner_record(&change.page.name, &effect.entry)
+                .unwrap_or_else(|| records::describe(&change.page, effect)),
             Effect::Link(link) => roster::of_link(&change.page, link),
             Effect::Roster(effect) => roster::describe(change, effect),
         };
@@ -118,6 +121,7 @@ fn counted(kind: EffectKind, n: usize) -> String {
         EffectKind::Replacement => count(n, "changed name"),
         EffectKind::Publication => count(n, "new name") + " with a site, service or agent",
         EffectKind::Addition => count(n, "new name"),
+        EffectKind::Ownership => count(n, "record") + " of who owns these names",
     }
 }
 

@@ -61,20 +61,25 @@ pub fn edited(
 /// # Errors
 /// A usage error.
 pub fn owner(client: &Client, page: &Name, text: &str) -> Result<Owner> {
+    let (owner, is_whole) = parse_owner(page, text)?;
+    let doubt = Some(text).filter(|text| !is_whole && !text.ends_with('.'));
+    let doubt = doubt.and_then(|text| rdata::of_owner(text, page));
+    doubt.iter().for_each(|doubt| client.hint(doubt));
+    Ok(owner)
+}
+
+/// [`owner`] without its hint. Also returns whether the text is a whole name.
+pub(crate) fn parse_owner(page: &Name, text: &str) -> Result<(Owner, bool)> {
     if text.is_empty() {
         // Probably an unset shell variable.
         return Err(ClientError::invalid("the name is empty. Write `@` for the page itself"));
     }
     let refused = |refusal| ClientError::invalid(format!("the name `{text}`: {refusal}"));
     let ascii = to_ascii(text).map_err(refused)?;
-    if let Some(owner) = of_whole_name(&ascii, page) {
-        return Ok(owner);
+    match of_whole_name(&ascii, page) {
+        Some(owner) => Ok((owner, true)),
+        None => Ok((Owner::parse(&ascii, page).map_err(refused)?, false)),
     }
-    let owner = Owner::parse(&ascii, page).map_err(refused)?;
-    let doubt = Some(text).filter(|text| !text.ends_with('.'));
-    let doubt = doubt.and_then(|text| rdata::of_owner(text, page));
-    doubt.iter().for_each(|doubt| client.hint(doubt));
-    Ok(owner)
 }
 
 /// The owner that a user means who types a whole name without its final dot: `www.ff.ct` for the page ff.ct.

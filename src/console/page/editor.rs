@@ -4,11 +4,11 @@ use maud::{Markup, html};
 
 use super::OpenPage;
 use crate::{
-    client::{ClientError, Result, signing::drafted},
+    client::{ClientError, Result, propose::apply::first_names, signing::drafted},
     console::{
         Console, Fields, View,
         form::{Form, Input},
-        markup::{Tone, bare, clean, command, link, plain},
+        markup::{Tone, bare, clean, command, counted, link, plain},
         proposals::hidden,
         records::{self, Kind},
         ui::{self, Icon, icon},
@@ -18,7 +18,7 @@ use crate::{
     page::{entry::RecordSet, name::Owner, record::RecordType, zonefile::TTL_DEFAULT},
     text::change::diff::data_text,
     time::lasted,
-    util::sort::Order as _,
+    util::{plural::texts, sort::Order as _},
 };
 
 /// The times to live that a form offers, in seconds.
@@ -271,18 +271,27 @@ pub(super) fn name_view(
             p .dim { "The first " (RECORDS_SHOWN) " of " (described.len()) " records. This command shows all:" }
             (command(&["page", "export", page.title()]))
         }
-        @if can_edit && !sets.is_empty() { (removal(console, page, &word, &title)) }
+        @if can_edit && !sets.is_empty() { (removal(console, page, &owner, &title)) }
     };
     Ok(View::new(clean(&title), main))
 }
 
 /// The form that removes a whole name.
-fn removal(console: &Console<'_>, page: &OpenPage, owner: &str, title: &str) -> Markup {
-    let form = console.form("remove");
+fn removal(console: &mut Console<'_>, page: &OpenPage, name: &Owner, title: &str) -> Markup {
+    let (form, owner) = (console.form("remove"), &name.to_string());
+    // Only participants remove many names at once.
+    let below = page.seats.first().and_then(|_| console.client.names_below(page.id(), name).ok());
+    let below = texts(&below.unwrap_or_default());
     html! {
         form .card .editor method="post" action="do" {
             header { h2 { "Remove the name" } }
             p { (plain(title)) " stops working when enough members agree. The removal can be undone under “History”." }
+            @if !below.is_empty() {
+                label .check {
+                    input type="checkbox" name="below" checked[form.value("below", "") == "on"];
+                    span { "Also remove " (counted(below.len(), "name")) " below it: " (plain(&first_names(below.iter().map(String::as_str)))) }
+                }
+            }
             (hidden("owner", owner)) (hidden("exists", "on")) (page.form_fields(&form))
             div .buttons { button .danger name="act" value="remove-name" { (icon(Icon::Trash)) (page.verb()) " the removal" } }
             (command(&[&page.verb().to_lowercase(), page.title(), "delete", owner]))

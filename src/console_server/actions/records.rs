@@ -22,6 +22,7 @@ use crate::{
         rdata,
     },
     text::change::diff::data_text,
+    util::plural::counted,
 };
 
 pub fn parse(form: &mut Submission<'_>) -> Parsed {
@@ -156,6 +157,23 @@ fn remove_name(
     form: &mut Submission<'_>,
     target: &Target,
 ) -> Result<String, Refusal> {
+    if form.is_checked("below") {
+        let (page, name) = (form.short("page"), target.owner.to_string());
+        form.command.arguments(&["propose", &page, "delete", &name]).flag("below", true);
+        let batch =
+            client.remove_with_below(&target.page, &target.owner, &form.propose_options())?;
+        let mut result = match batch.vote_on[..] {
+            [id] => outcome::proposed(client, &target.page, id),
+            _ => format!("You proposed to remove {} and the names below it.", target.name),
+        };
+        if batch.left_out > 0 {
+            let left = counted(batch.left_out, "name");
+            result += &format!(
+                "\nYou have no free slots for {left}. Remove the rest when this is final."
+            );
+        }
+        return Ok(result + stop_sharing(client, target));
+    }
     let result = submit(client, form, target, "owner", &|sets| {
         entry::delete(sets, None)?;
         Ok(vec!["delete".to_owned(), target.owner.to_string()])

@@ -3,6 +3,7 @@
 mod batch;
 mod past;
 mod power;
+mod requests;
 mod roster;
 mod votes;
 
@@ -30,6 +31,7 @@ use crate::{
         ballot::{Ballot, Choice},
         history::Outcome,
         operation,
+        petition::citation::Citation,
         statement::Statement,
     },
     id::Id,
@@ -134,11 +136,13 @@ struct Reviewer<'a> {
     needed: RefCell<BTreeMap<votes::Ballots, Needed>>,
     /// The ended operations that [`Reviewer::load`] has read.
     versions: Option<Versions>,
+    held: OnceCell<requests::Held>,
 }
 
 impl<'a> Reviewer<'a> {
     fn new(api: Api<'a>, page: &'a Governance) -> Reviewer<'a> {
-        Reviewer { api, page, powers: OnceCell::new(), needed: RefCell::default(), versions: None }
+        let (powers, needed, versions, held) = Default::default();
+        Reviewer { api, page, powers, needed, versions, held }
     }
 
     fn powers(&self) -> &Powers {
@@ -147,16 +151,17 @@ impl<'a> Reviewer<'a> {
 
     fn change(&self, id: Id, author: PublicKey, tense: Tense, content: Content) -> Change {
         let (author, page) = (author.raw(), operations::context(self.page));
-        let (previews, votes, diffs) = Default::default();
-        Change { id, author, page, tense, content, previews, votes, diffs, more_in_seal: 0 }
+        let (previews, votes, diffs, more_in_seal, requests) = Default::default();
+        Change { id, author, page, tense, content, previews, votes, diffs, more_in_seal, requests }
     }
 
     fn all(&mut self, ids: &[Id], viewers: &[PublicKey]) -> Result<Vec<Change>, Failure> {
         let statements: Vec<Option<Statement>> = ids.iter().map(|id| self.statement(id)).collect();
         let ballots = statements.iter().flatten().filter_map(Statement::as_ballot);
+        let cited: Vec<Id> = ballots.clone().flat_map(cited_operations).collect();
         let targets: Vec<Statement> = ballots.filter_map(|ballot| self.target(ballot)).collect();
         let described = statements.iter().flatten().chain(&targets);
-        let members = described.flat_map(|statement| self.members(statement));
+        let members = described.flat_map(|statement| self.members(statement)).chain(cited);
         self.load(members.chain(statements.iter().flatten().flat_map(first_operations)).collect())?;
         let mut changes = Vec::new();
         for (id, statement) in ids.iter().zip(statements) {
@@ -273,6 +278,7 @@ impl<'a> Reviewer<'a> {
         };
         let open: Vec<&Proposal> = members.iter().filter_map(|id| self.page.proposal(id)).collect();
         change.votes = votes::of(self, &open, viewers);
+        change.requests = self.requests(&members, &requests::open_ballots(&open), tense);
         Some(change)
     }
 
@@ -291,9 +297,11 @@ impl<'a> Reviewer<'a> {
             votes: ballot.rows.len(),
             choice: [Choice::Approve, Choice::Reject, Choice::Withdraw].into_iter().find(is_all),
             target: target.map(Box::new),
-            reason: ballot.reason.clone(),
+            reason: Citation::own_reason(&ballot.reason).to_owned(),
         };
-        Some(self.change(statement.id(), statement.author(), Tense::Done, content))
+        let requests = self.requests(&cited_operations(ballot), &[statement], Tense::Done);
+        let change = self.change(statement.id(), statement.author(), Tense::Done, content);
+        Some(Change { requests, ..change })
     }
 
     fn of_operations(&self, id: Id, author: PublicKey, tense: Tense, ids: &[Id]) -> Change {
@@ -341,14 +349,28 @@ impl<'a> Reviewer<'a> {
                 },
             })));
         }
-        let ratified = page.ratified(&petition.asking().owner).0;
-        let entry = petition_changes::shown_change(page, &petition, edit.as_ref(), ratified);
-        let mut ranked = batch::rank(self, &petition.author(), &[Found::Entry(entry)]);
+        let mut parts = Vec::new();
+        for part in self.held().parts(id).into_iter().flatten().skip(1) {
+            parts.extend(petition_changes::find(self.api.node, page, &part)?);
+        }
+        parts.insert(0, Stored { petition: petition.clone(), edit, operation });
+        let (mut entries, mut diffs) = (Vec::new(), Vec::new());
+        for Stored { petition, edit, operation } in &parts {
+            let (ratified, edit) = (page.ratified(&petition.asking().owner).0, edit.as_ref());
+            entries
+                .push(Found::Entry(petition_changes::shown_change(page, petition, edit, ratified)));
+            diffs.push(petition_changes::diff(page, petition, edit, *operation));
+        }
+        let mut ranked = batch::rank(self, &petition.author(), &entries);
         ranked.music.playable.clear();
-        let operation = inbox::proposed(page, &petition).or(operation);
-        let diffs = vec![petition_changes::diff(page, &petition, edit.as_ref(), operation)];
         Ok(Some(Change { diffs, ..change(Content::Operations(Box::new(ranked))) }))
     }
+}
+
+/// The operations of a ballot that cites a request. Empty for other ballots.
+fn cited_operations(ballot: &Ballot) -> Vec<Id> {
+    let rows = Citation::read(&ballot.reason).map_or(&[][..], |_| &ballot.rows);
+    rows.iter().map(|(id, _)| *id).collect()
 }
 
 /// The operations whose records are shown with a statement: the operation itself, or the first operations of a batch.

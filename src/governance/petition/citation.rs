@@ -2,7 +2,7 @@
 //!
 //! Petitions are no part of a page, so this is how every voter and the history learn of them. A citation is the voter's claim.
 
-use super::{Petition, edit::Edit};
+use super::{Petition, request::Words};
 use crate::{id::Id, key::PublicKey, limits::REASON_BYTES_MAX};
 
 const START: &str = "request ";
@@ -36,7 +36,7 @@ impl Citation {
             requester: petition.author(),
             from_owner: None,
             by_rule: false,
-            words: Edit::read(petition.asking()).0.to_owned(),
+            words: Words::read(petition.asking()).message.to_owned(),
         }
     }
 

@@ -7,7 +7,7 @@ use std::{
     collections::{BTreeMap, HashMap, HashSet},
 };
 
-use super::{Found, Reviewer, pages_of};
+use super::{Found, Reviewer, cited_operations, pages_of, votes::own_reason};
 use crate::{
     api::{
         change::{Change, Content, Tense},
@@ -32,8 +32,8 @@ use crate::{
     id::{Id, Kind},
     key::PublicKey,
     limits::{
-        REVIEW_ENDED_MAX, REVIEW_HISTORY_READS_MAX, REVIEW_OWN_VOTES_MAX, REVIEW_PARTS_MAX,
-        REVIEW_PEOPLE_MAX, REVIEW_RECENT_BYTES,
+        REVIEW_CITING_VOTERS_MAX, REVIEW_ENDED_MAX, REVIEW_HISTORY_READS_MAX, REVIEW_OWN_VOTES_MAX,
+        REVIEW_PARTS_MAX, REVIEW_PEOPLE_MAX, REVIEW_RECENT_BYTES, REVIEW_REQUESTS_MAX,
     },
     node::{Node, sentence},
     store::Cursor,
@@ -135,14 +135,20 @@ impl Tail {
 
     /// The votes on an ended operation or batch. Approvals that are older than the tail are only counted.
     fn votes(&self, page: &Governance, id: &Id, viewers: &[PublicKey]) -> Votes {
-        let cast = || self.ballots.get(id).into_iter().flatten();
+        // A voter who cites requests votes on the operations of a batch, and not on the batch.
+        let batch = self.batches.iter().find(|batch| batch.id() == *id);
+        let first = batch.and_then(|batch| self.ballots.get(batch.as_batch()?.operations.first()?));
+        let citing = first.into_iter().flatten().filter(|(_, (.., ballot))| is_citing(ballot));
+        let all: BTreeMap<_, _> =
+            citing.chain(self.ballots.get(id).into_iter().flatten()).collect();
+        let cast = || all.iter().map(|(key, cast)| (*key, *cast));
         let group = |meant: Choice| {
             let mut voters: Vec<_> =
                 cast().filter(|(_, (_, choice, _))| *choice == meant).collect();
             voters.sort_by_key(|(key, (sequence, ..))| (!viewers.contains(key), *sequence));
             let named = voters.iter().take(REVIEW_PEOPLE_MAX).map(|(key, (.., ballot))| Voter {
                 key: key.to_string(),
-                reason: ballot.as_ballot().map(|it| it.reason.clone()).unwrap_or_default(),
+                reason: own_reason(ballot),
                 ..Voter::default()
             });
             Group { named: named.collect(), more: voters.len().saturating_sub(REVIEW_PEOPLE_MAX) }
@@ -155,6 +161,23 @@ impl Tail {
             .filter(|(key, (_, choice, _))| viewers.contains(key) && *choice != Choice::Withdraw);
         let own = own.map(|(key, (_, choice, _))| (key.to_string(), *choice)).collect();
         Votes { agreed, against: group(Choice::Reject), own, ..Votes::default() }
+    }
+
+    /// Whether these ended operations are few enough to describe them. A request has an operation for its owner too.
+    fn is_read(&self, ids: &[Id]) -> bool {
+        let is_cited = || {
+            let cast = ids.first().and_then(|id| self.ballots.get(id));
+            cast.is_some_and(|cast| cast.values().any(|(.., ballot)| is_citing(ballot)))
+        };
+        ids.len() <= REVIEW_ENDED_MAX || ids.len() <= 2 * REVIEW_REQUESTS_MAX && is_cited()
+    }
+
+    /// The approvals of ended operations, the approvals by their author first.
+    fn approvals(&self, ids: &[Id], author: &PublicKey) -> Vec<&Statement> {
+        let cast = ids.iter().filter_map(|id| self.ballots.get(id));
+        let own = cast.clone().filter_map(|voters| voters.get(author));
+        let all = own.chain(cast.flat_map(|voters| voters.values().take(REVIEW_CITING_VOTERS_MAX)));
+        all.filter(|(_, choice, _)| *choice == Choice::Approve).map(|(.., it)| it).collect()
     }
 
     /// The operations of a seal by batch. An operation outside a batch is a group of its own.
@@ -174,6 +197,10 @@ impl Tail {
         groups.extend(alone.map(|id| (*id, vec![*id])));
         groups
     }
+}
+
+fn is_citing(ballot: &Statement) -> bool {
+    ballot.as_ballot().is_some_and(|ballot| !cited_operations(ballot).is_empty())
 }
 
 /// The proposals that the viewers have voted on, by page.
@@ -222,17 +249,28 @@ pub(super) fn voted(api: Api<'_>, viewers: &[PublicKey]) -> Result<Vec<Voted>, F
 /// The proposals that the keys have voted on, newest vote first. Open proposals are found even if the vote is older than the tail.
 fn voted_on(page: &Governance, tail: &Tail, keys: &[PublicKey]) -> Vec<Id> {
     let mut newest: HashMap<Id, u64> = HashMap::new();
+    let mut cited: HashSet<Id> = HashSet::new();
     for (target, voters) in &tail.ballots {
         let own = keys.iter().filter_map(|key| voters.get(key));
         let own = own.filter(|(_, choice, _)| *choice != Choice::Withdraw);
+        cited.extend(own.clone().any(|(.., ballot)| is_citing(ballot)).then_some(*target));
         newest.extend(own.map(|(sequence, ..)| *sequence).max().map(|at| (*target, at)));
     }
     let mut seen = HashSet::new();
     let cast = page.proposals().flat_map(|open| keys.iter().filter_map(|key| open.cast_of(key)));
     for ballot in cast.filter(|cast| seen.insert(cast.ballot.id())) {
         let Some(ballot) = ballot.ballot.as_ballot() else { continue };
+        cited.extend(cited_operations(ballot));
         for (target, _) in ballot.rows.iter().filter(|(id, _)| !tail.ballots.contains_key(id)) {
             newest.entry(*target).or_insert(ballot.sequence);
+        }
+    }
+    // The votes on the requests of a batch count as one vote on the batch.
+    for batch in tail.batches.iter().chain(page.batches()).filter(|_| !cited.is_empty()) {
+        let members = batch.as_batch().into_iter().flat_map(|batch| &batch.operations);
+        let votes = members.filter(|id| cited.contains(*id)).filter_map(|id| newest.remove(id));
+        if let Some(sequence) = votes.max() {
+            newest.entry(batch.id()).or_insert(sequence);
         }
     }
     let mut ids: Vec<(Id, u64)> = newest.into_iter().collect();
@@ -290,7 +328,7 @@ pub(super) fn timeline(
     };
     let mut reviewer = Reviewer::new(api, page);
     let groups = seals.iter().flat_map(|(_, groups)| groups.iter().take(REVIEW_ENDED_MAX));
-    let small = groups.filter(|(_, ids)| ids.len() <= REVIEW_ENDED_MAX);
+    let small = groups.filter(|(_, ids)| tail.is_read(ids));
     reviewer.load(small.flat_map(|(_, ids)| ids.iter().copied()).collect())?;
     let mut changes = Vec::new();
     for (seal, groups) in &seals {
@@ -314,13 +352,14 @@ fn of_seal(
     let mut changes = Vec::new();
     for (id, ids) in groups.iter().take(REVIEW_ENDED_MAX) {
         let Some(author) = reviewer.statement(id).map(|said| said.author()) else { continue };
-        let is_small = ids.len() <= REVIEW_ENDED_MAX;
+        let is_small = tail.is_read(ids);
         let mut review = if is_small {
             reviewer.of_operations(*id, author, Tense::Done, ids)
         } else {
             reviewer.change(*id, author, Tense::Done, Content::Counted(ids.len()))
         };
         review.votes = Some(tail.votes(reviewer.page, id, &[]));
+        review.requests = reviewer.requests(ids, &tail.approvals(ids, &author), Tense::Done);
         let is_entry = |id: &Id| matches!(reviewer.find(id), Found::Entry(_));
         let can_undo = !is_small || ids.iter().all(is_entry);
         changes.push(FinalChange { review, time: seal.time, can_undo });

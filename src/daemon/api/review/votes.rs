@@ -6,8 +6,8 @@ use super::Reviewer;
 use crate::{
     control::review::{Group, Needed, Voter, Votes},
     governance::{
-        Cast, Governance, Proposal, State, ballot::Choice, operation::Track, statement::Statement,
-        tally::Tally,
+        Cast, Governance, Proposal, State, ballot::Choice, operation::Track,
+        petition::citation::Citation, statement::Statement, tally::Tally,
     },
     key::PublicKey,
     limits::{REVIEW_COMBINED_VOTERS_MAX, REVIEW_PEOPLE_MAX},
@@ -88,11 +88,16 @@ fn group(page: &Governance, proposal: &Proposal, choice: Choice, viewers: &[Publ
     }
     let voter = |(_, key, cast): &(Rank, &PublicKey, &Cast)| Voter {
         key: key.to_string(),
-        reason: cast.ballot.as_ballot().map(|ballot| ballot.reason.clone()).unwrap_or_default(),
+        reason: own_reason(&cast.ballot),
         has_lent_power: page.absorbed(proposal, key).is_some_and(|power| power.lent > 0),
         lends_to: Vec::new(),
     };
     Group { named: first.iter().map(voter).collect(), more: count - first.len() }
+}
+
+/// The reason of a ballot, without the citation of a request.
+pub(super) fn own_reason(ballot: &Statement) -> String {
+    ballot.as_ballot().map_or("", |ballot| Citation::own_reason(&ballot.reason)).to_owned()
 }
 
 /// The participants without a vote, the strongest first. Empty on a large page.

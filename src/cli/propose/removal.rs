@@ -1,0 +1,58 @@
+//! `djdns propose PAGE delete NAME`, which offers to delete the names below the name too.
+
+use super::{batch, show};
+use crate::{
+    cli::context::Context,
+    client::{
+        Change, ProposeOptions, Result,
+        propose::{apply::first_names, entry},
+    },
+    control::shell_word::typed,
+    page::name::Owner,
+    util::plural::{agree, counted, texts},
+};
+
+pub(super) fn run(
+    context: &mut Context,
+    page: &str,
+    name: String,
+    with_below: bool,
+    options: &ProposeOptions,
+) -> Result<()> {
+    let owner = context.page_name(page).and_then(|origin| entry::parse_owner(&origin, &name));
+    let owner = match owner {
+        Ok((owner, _)) => owner,
+        Err(error) if with_below => return Err(error),
+        // The proposal reports the error.
+        Err(_) => Owner::apex(),
+    };
+    let below = if with_below { None } else { describe_below(context, page, &owner) };
+    let can_ask = context.ui().can_confirm() && !context.json;
+    let is_accepted = match below.as_ref().filter(|_| can_ask) {
+        Some(below) => {
+            context.confirm(&format!("{below}\nDelete everything below {owner} too?"))?
+        }
+        None => with_below,
+    };
+    if is_accepted {
+        let proposed = context.remove_with_below(page, &owner, options)?;
+        return batch::show(context, &proposed, false);
+    }
+    let proposal = context.propose(page, &Change::Delete { name, rtype: None }, options)?;
+    show(context, page, &proposal)?;
+    if let Some(below) = below.filter(|_| !can_ask && !context.json) {
+        let (page, name) = (typed(page), owner.to_string());
+        context.note(format!(
+            "{below}\nTo delete everything below it too: `djdns propose {page} delete {} --below`",
+            typed(&name)
+        ));
+    }
+    Ok(())
+}
+
+/// `None` if no name is below `name`.
+fn describe_below(context: &mut Context, page: &str, name: &Owner) -> Option<String> {
+    let below = texts(&context.names_below(page, name).ok().filter(|below| !below.is_empty())?);
+    let (count, first) = (below.len(), first_names(below.iter().map(String::as_str)));
+    Some(format!("{} {} below {name}: {first}", counted(count, "name"), agree(count, "is", "are")))
+}

@@ -1,0 +1,207 @@
+//! Finds who asked for proposed changes, in the ballots that cite requests, and checks that against the inbox (G13).
+
+use std::collections::{HashMap, HashSet};
+
+use super::{Found, Reviewer};
+use crate::{
+    api::change::{EntryChange, Requested, Requests, Tense},
+    governance::{
+        Governance, Proposal,
+        ballot::Choice,
+        owners::{OwnerRecord, recorded_key, recorded_name},
+        petition::{
+            Petition,
+            citation::Citation,
+            inbox::{Row, Verdict},
+            request::{self, PARTS_MAX, Request, Words},
+        },
+        statement::Statement,
+    },
+    id::Id,
+    key::{PublicKey, RawKey},
+    limits::{REVIEW_CITING_VOTERS_MAX, REVIEW_REQUESTS_MAX},
+    node::{Node, petitions::inbox},
+    page::{entry::RecordSet, name::Owner},
+    util::sort::Order as _,
+};
+
+/// The whole requests for records in a page's inbox.
+#[derive(Default)]
+pub(super) struct Held {
+    requests: HashMap<Id, Request<Row>>,
+    /// The request that an operation has taken up.
+    taken_up: HashMap<Id, Id>,
+    /// The petitions of each author for each name, oldest first.
+    by_name: HashMap<(RawKey, Owner), Vec<Petition>>,
+}
+
+impl Held {
+    /// An unreadable inbox verifies nothing. It is reported when it is opened.
+    pub(super) fn read(node: &Node, page: &Governance) -> Held {
+        let mut rows = inbox::rows(node, &page.page().id(), true, node.now()).unwrap_or_default();
+        rows.retain(|row| !row.petition.has_joining_form());
+        rows.order_by_key(|row| row.petition.asking().created);
+        let mut held = Held::default();
+        for request in request::group(rows, |row| &row.petition) {
+            if !request.is_whole {
+                continue;
+            }
+            for Row { petition, verdict, .. } in &request.parts {
+                if let Some(Verdict::TakenUp(operation)) = verdict {
+                    held.taken_up.insert(*operation, request.id);
+                }
+                let asking = petition.asking();
+                let name = (asking.author, asking.owner.clone());
+                held.by_name.entry(name).or_default().push(petition.clone());
+            }
+            held.requests.insert(request.id, request);
+        }
+        held
+    }
+
+    /// The ids of a request's petitions.
+    pub(super) fn parts(&self, request: &Id) -> Option<Vec<Id>> {
+        Some(self.requests.get(request)?.parts.iter().map(|row| row.petition.id()).collect())
+    }
+
+    /// Whether a request asks for this change, or brings it about as the record of an owner.
+    fn asks_for(&self, request: &Request<Row>, entry: &EntryChange) -> bool {
+        let mut parts = request.parts.iter().map(|row| &row.petition);
+        let recorded = recorded_name(&entry.owner);
+        let name = recorded.as_ref().unwrap_or(&entry.owner);
+        let key = OwnerRecord::read(entry.after.as_slice()).map(|record| record.key);
+        parts.any(|part| {
+            let asking = part.asking();
+            match (recorded_name(&asking.owner), &recorded) {
+                // The owner gives the name up, or hands it over.
+                (Some(top), _) if asking.sets.is_empty() => {
+                    entry.after.is_empty() && is_within(name, &top)
+                }
+                (Some(top), Some(_)) if top == *name => {
+                    key.is_some() && key == OwnerRecord::read(&asking.sets).map(|heir| heir.key)
+                }
+                (Some(top), Some(_)) => entry.after.is_empty() && is_within(name, &top),
+                (Some(_), None) => false,
+                (None, Some(_)) if entry.after.is_empty() => is_within(name, &asking.owner),
+                (None, Some(_)) => key == Some(part.author()) && is_within(&asking.owner, name),
+                (None, None) => asking.owner == *name && self.leads_to(part, entry),
+            }
+        })
+    }
+
+    /// Whether a petition makes this change, alone or with the adjacent petitions of its author for the name.
+    fn leads_to(&self, part: &Petition, entry: &EntryChange) -> bool {
+        let all = self.by_name.get(&(part.asking().author, entry.owner.clone()));
+        let (Some(all), Some(before)) = (all, &entry.before) else { return false };
+        let at = all.iter().position(|other| other == part).unwrap_or_default();
+        (at.saturating_sub(PARTS_MAX)..=at).any(|first| {
+            let mut sets = before.as_slice().to_vec();
+            all.iter().enumerate().take(at + PARTS_MAX).skip(first).any(|(n, petition)| {
+                sets = applied(petition, &sets);
+                n >= at && sets == entry.after.as_slice()
+            })
+        })
+    }
+}
+
+fn applied(petition: &Petition, present: &[RecordSet]) -> Vec<RecordSet> {
+    let asking = petition.asking();
+    Words::read(asking)
+        .edit
+        .map_or_else(|| asking.sets.clone(), |it| it.apply(&asking.sets, present))
+}
+
+fn is_within(name: &Owner, top: &Owner) -> bool {
+    std::iter::successors(Some(name.clone()), Owner::parent).any(|above| above == *top)
+}
+
+/// The ballots on open operations that may cite a request: first the author's, then some of the other voters.
+pub(super) fn open_ballots<'a>(open: &[&'a Proposal]) -> Vec<&'a Statement> {
+    let own = open.iter().filter_map(|one| one.cast_of(&one.statement().author()));
+    let first = open.iter().take(REVIEW_REQUESTS_MAX);
+    let others = first.flat_map(|one| one.cast().take(REVIEW_CITING_VOTERS_MAX).map(|(_, it)| it));
+    own.chain(others).filter(|cast| cast.choice == Choice::Approve).map(|it| &it.ballot).collect()
+}
+
+impl Reviewer<'_> {
+    pub(super) fn held(&self) -> &Held {
+        self.held.get_or_init(|| Held::read(self.api.node, self.page))
+    }
+
+    /// The requests behind operations. Of several ballots that cite one request, the first counts.
+    pub(super) fn requests(&self, ids: &[Id], ballots: &[&Statement], tense: Tense) -> Requests {
+        let (mut all, mut read, mut cited) = (Requests::default(), HashSet::new(), HashSet::new());
+        let mut members: Option<HashSet<&Id>> = None;
+        for statement in ballots.iter().filter(|statement| read.insert(statement.id())) {
+            let Some(ballot) = statement.as_ballot() else { continue };
+            let Some((citation, _)) = Citation::read(&ballot.reason) else { continue };
+            if citation.by_rule && !all.by_rule.contains(&ballot.voter) {
+                all.by_rule.push(ballot.voter);
+            }
+            if cited.insert(citation.request) {
+                let members = members.get_or_insert_with(|| ids.iter().collect());
+                let rows = ballot.rows.iter().map(|(id, _)| *id);
+                let rows = rows.partition(|id| members.contains(id));
+                all.listed.extend(self.requested(citation, Some(statement.author()), rows, tense));
+            }
+        }
+        // A proposal without a vote, or by version 0.3, cites nothing.
+        for id in ids.iter().filter(|id| self.page.proposal(id).is_some()) {
+            let held = self.held();
+            let request = held.taken_up.get(id).and_then(|request| held.requests.get(request));
+            if let Some(request) = request.filter(|request| cited.insert(request.id)) {
+                let citation = Citation::of(&request.parts[0].petition);
+                all.listed.extend(self.requested(citation, None, (vec![*id], Vec::new()), tense));
+            }
+        }
+        all.listed.order_by_key(|one| (one.from_owner != Some(false), one.names.first().cloned()));
+        all.more = all.listed.len().saturating_sub(REVIEW_REQUESTS_MAX);
+        all.listed.truncate(REVIEW_REQUESTS_MAX);
+        all
+    }
+
+    /// `shown` are the described operations of a ballot, and `rest` its other operations.
+    ///
+    /// `None` if no voter cites the request, and it cannot be verified.
+    fn requested(
+        &self,
+        citation: Citation,
+        voter: Option<PublicKey>,
+        (shown, rest): (Vec<Id>, Vec<Id>),
+        tense: Tense,
+    ) -> Option<Requested> {
+        let entries = |ids: &[Id]| -> Vec<EntryChange> {
+            let found = ids.iter().map(|id| self.find(id));
+            found.filter_map(|it| if let Found::Entry(it) = it { Some(it) } else { None }).collect()
+        };
+        let (changes, requester) = (entries(&shown), citation.requester);
+        let name = |it: &EntryChange| recorded_name(&it.owner).unwrap_or_else(|| it.owner.clone());
+        let mut names: Vec<Owner> = changes.iter().map(name).collect();
+        names.order_by_key(|name| (name.label_count(), name.clone()));
+        names.dedup();
+        // The page overrules the voter, as long as it has the owners from before the change.
+        let is_foreign = |name| recorded_key(self.page, name).is_some_and(|key| key != requester);
+        let is_foreign = tense == Tense::Wants && names.iter().any(is_foreign);
+        let from_owner = if is_foreign { Some(false) } else { citation.from_owner };
+        let held = self.held();
+        let verified = held.requests.get(&citation.request).and_then(|request| {
+            let first = &request.parts[0].petition;
+            let is_newer_than_record = |entry: &EntryChange| {
+                let record = OwnerRecord::read(entry.known_before().as_slice());
+                recorded_name(&entry.owner).is_some()
+                    && record
+                        .is_some_and(|it| it.key == requester && it.date.0 < first.asking().created)
+            };
+            let is_true = first.author() == requester
+                && !changes.is_empty()
+                && changes.len() == shown.len()
+                && changes.iter().all(|entry| held.asks_for(request, entry))
+                && (from_owner != Some(true)
+                    || changes.iter().chain(&entries(&rest)).any(is_newer_than_record));
+            is_true.then(|| Words::read(first.asking()).message.to_owned())
+        });
+        let claimed_by = if verified.is_some() { None } else { Some(voter?.raw()) };
+        let words = verified.unwrap_or(citation.words);
+        Some(Requested { requester: requester.raw(), names, words, from_owner, claimed_by })
+    }
+}

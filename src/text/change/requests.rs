@@ -1,0 +1,69 @@
+//! Describes who asked for a change, and changes of the owners of names (G13, G15).
+
+use super::{key_text, name, quoted};
+use crate::{
+    api::change::{EntryChange, Requested, Requests},
+    governance::owners::{OwnerRecord, recorded_name},
+    key::{PublicKey, RawKey},
+    limits::REVIEW_VALUES_MAX,
+    page::{entry::RecordSets, name::Name},
+    text::sentence::{Clause, Description, Note, Text, Word, count, words},
+    util::plural::agree,
+};
+
+/// Adds a note for each request, and for the votes by rule.
+pub(super) fn describe(page: &Name, requests: &Requests, description: &mut Description) {
+    description.notes.extend(requests.listed.iter().map(|request| requested(page, request)));
+    if requests.more > 0 {
+        description.note(format!("Not listed here: {}.", count(requests.more, "more request")));
+    }
+    if !requests.by_rule.is_empty() {
+        let voters = Text::list(requests.by_rule.iter().map(|key| person(*key).into()), 0, "and");
+        let machines = agree(requests.by_rule.len(), "The machine of ", "The machines of ");
+        description.note(words![machines, voters, " voted by rule, without a person."]);
+    }
+}
+
+fn person(key: RawKey) -> Word {
+    Word::Person(key_text(key))
+}
+
+/// "Requested by zoe for shop.ourclub (from the owner, signature checked): “…”".
+fn requested(page: &Name, request: &Requested) -> Note {
+    let Requested { requester, names, words: message, from_owner, claimed_by } = request;
+    let start = match claimed_by {
+        None => words!["Requested by "],
+        Some(voter) => words!["According to ", person(*voter), ", requested by "],
+    };
+    let listed = names.iter().take(REVIEW_VALUES_MAX).map(|owner| name(page, owner).into());
+    let listed = Text::list(listed, names.len().saturating_sub(REVIEW_VALUES_MAX), "and");
+    let listed = if listed.is_empty() { listed } else { words![" for ", listed] };
+    let mark = from_owner.map(|is| if is { "from the owner" } else { "not from the owner" });
+    let check = if claimed_by.is_none() { "signature checked" } else { "not checked" };
+    let marks: Vec<&str> = mark.into_iter().chain([check]).collect();
+    let end = if message.is_empty() { words!["."] } else { words![": ", quoted(message)] };
+    let text = words![start, person(*requester), listed, format!(" ({})", marks.join(", ")), end];
+    Note { text, is_warning: *from_owner == Some(false) }
+}
+
+/// The change of a record of an owner. `None` for other entries, and if the entry has other records too.
+pub(super) fn of_owner_record(page: &Name, entry: &EntryChange) -> Option<Description> {
+    let owned = name(page, &recorded_name(&entry.owner)?);
+    let key = |sets: &RecordSets| match sets.as_slice() {
+        [] => Some(None),
+        sets @ [_] => OwnerRecord::read(sets).map(|record| Some(record.key)),
+        _ => None,
+    };
+    let person = |key: PublicKey| person(key.raw());
+    Some(Description::of(match (key(entry.before.as_ref()?)?, key(&entry.after)?) {
+        (None, None) => return None,
+        (None, Some(new)) => Clause::act("record", words![person(new), " as the owner of ", owned]),
+        (Some(old), None) => Clause::act("remove", words![person(old), " as the owner of ", owned]),
+        (Some(old), Some(new)) if old == new => {
+            Clause::act("update", words!["the record that ", person(old), " owns ", owned])
+        }
+        (Some(old), Some(new)) => {
+            Clause::act("hand", words![owned, " over from ", person(old), " to ", person(new)])
+        }
+    }))
+}
