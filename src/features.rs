@@ -214,7 +214,10 @@ pub(crate) mod review {
             change::{Change, EntryChange, Operations},
             proposal::Proposal,
         },
-        text::sentence::Description,
+        text::{
+            review::Review,
+            sentence::{Description, Text},
+        },
     };
 
     /// Adds what the changed entries of a batch mean as a whole, such as albums.
@@ -225,6 +228,11 @@ pub(crate) mod review {
     /// Describes what [`summarize`] has added.
     pub(crate) fn describe(page: &Name, operations: &Operations) -> Description {
         music::text::describe(page, &operations.music)
+    }
+
+    /// The lines that the command line prints below the notes of a review.
+    pub(crate) fn details(review: &Review) -> Vec<Text> {
+        review.albums.iter().map(music::text::songs).collect()
     }
 
     /// The address at which a browser shows an open change of an entry.
@@ -243,8 +251,38 @@ pub(crate) mod review {
     }
 }
 
+/// The files that features have in a data directory.
+pub(crate) mod files {
+    use super::{agents, gateway, music, services, sites, updates};
+    // For the released methods of `Store`, and for restores.
+    pub(crate) use super::{
+        agents::store::AGENTS, music::store::KEEPS, sites::store::SITE_VERSIONS,
+    };
+    use crate::{store::files::Declared, text::error::files::Consequences};
+
+    pub(crate) const TABLES: &[&[Declared]] = &[
+        updates::store::FILES,
+        agents::store::FILES,
+        music::store::FILES,
+        services::store::FILES,
+        sites::store::FILES,
+        gateway::store::FILES,
+    ];
+
+    /// What the loss of each file means.
+    pub(crate) const LOSSES: &[Consequences] = &[
+        updates::text::FILE_LOSSES,
+        agents::text::FILE_LOSSES,
+        music::text::FILE_LOSSES,
+        services::text::FILE_LOSSES,
+        sites::text::FILE_LOSSES,
+        gateway::text::FILE_LOSSES,
+    ];
+}
+
 /// The plain data that features add to the core's replies.
 pub(crate) mod data {
+    pub(crate) use super::music::api::review::{MusicChange, ProposedAlbum};
     pub(crate) use super::services::{share::Share, visit::ServiceFault};
     pub(crate) use super::sites::hosts::{Excerpt, Hosts};
     pub use super::{gateway::api::https::HttpsProblem, music::api::MusicProblem};

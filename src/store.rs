@@ -5,7 +5,7 @@
 //! pages/<page id>/log   write-ahead log of the page: checksummed, synced before a change is acknowledged
 //! index/                offsets of named records; rebuilt from the logs if it does not match them
 //! ```
-//! `store/files/table.rs` declares all other files.
+//! `store/files/table.rs` and the features declare all other files.
 //!
 //! Changes that [`Store::append`], [`Store::found`], [`Store::put_letter`] and [`Store::set_anchors`] have
 //! acknowledged survive any crash. Others are stored completely or not at all. A damaged log disables only

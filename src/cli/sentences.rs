@@ -4,11 +4,12 @@ use super::output::{Paint, Style};
 use crate::{
     api::change::Tense,
     client::signing::Acquaintances,
+    features,
     id::Id,
     text::{
         change::diff::{self, Line},
         review::Review,
-        sentence::{Text, Word, words},
+        sentence::{Text, words},
     },
 };
 
@@ -40,11 +41,8 @@ pub fn paragraph(review: &Review, known: &Acquaintances, style: Style) -> String
         let paint = if note.is_warning { Paint::Notice } else { Paint::Plain };
         out += &format!("  {}\n", style.paint(paint, &note.line(reader)));
     }
-    for album in &review.albums {
-        let songs = album.songs.iter().map(|song| Word::Quoted(song.title.clone()).into());
-        let songs = Text::list(songs, album.more, "and");
-        let songs = words!["Songs of ", Word::Quoted(album.title.clone()), ": ", songs];
-        out += &format!("  {}\n", line(&songs, known));
+    for detail in features::review::details(review) {
+        out += &format!("  {}\n", line(&detail, known));
     }
     out
 }

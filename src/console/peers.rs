@@ -17,6 +17,7 @@ use crate::{
         machines::{MachinesOf, PageMachines},
         peers::Peer,
     },
+    sync::How,
     text::quorum::Advice,
     time::lasted,
     util::plural::joined,
@@ -189,14 +190,14 @@ fn connect(console: &Console<'_>) -> Markup {
 
 /// How a peer was found.
 fn found(word: &str) -> &str {
-    match word {
-        "inbound" => "it connected to this machine",
-        "told" => "you connected to it",
-        "lan" | "broadcast" => "found on the local network",
-        "dht" => "found in the DHT",
-        "page" => "found through a page",
-        "exchange" => "found through another machine",
-        "remembered" => "known from before",
-        other => other,
+    let Some(how) = How::parse(word) else { return word };
+    match how {
+        How::Inbound => "it connected to this machine",
+        How::Told => "you connected to it",
+        How::Lan | How::Broadcast => "found on the local network",
+        How::Dht => "found in the DHT",
+        How::Page => "found through a page",
+        How::Exchange => "found through another machine",
+        How::Remembered => "known from before",
     }
 }

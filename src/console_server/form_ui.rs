@@ -6,6 +6,7 @@ use super::uploads::Upload;
 use crate::{
     client::{ClientError, NoteKind, Passphrase, Result, Ui},
     console::Notes,
+    control::states::ProgressTask,
     util::mutex::lock,
 };
 
@@ -38,7 +39,8 @@ impl Ui for FormUi {
 
     fn progress(&self, task: &str, done: u64, total: u64) {
         if let Some(upload) = &self.upload {
-            upload.report_progress(task, done, total);
+            let is_hashing = ProgressTask::parse(task) == Some(ProgressTask::Hashing);
+            upload.report_progress(if is_hashing { "checking" } else { task }, done, total);
         }
     }
 }

@@ -2,14 +2,17 @@
 //!
 //! Ids are hexadecimal, keys are `did:key:…`, times are seconds since 1970 (UTC).
 
+use std::time::Duration;
+
 use serde::{Deserialize, Serialize, Serializer};
 
 use super::{
     history::Decided,
     peers::{Alongside, Neighbourhood, OfferedPage},
     running::{EncryptedDoors, Forwarding, Mirror},
+    states::PaceKind,
 };
-use crate::limits::POWER_UNITS;
+use crate::{limits::POWER_UNITS, sync::Pace};
 
 pub use super::{
     attested::{CandidateReport, Contradiction, FieldReport, VoiceReport},
@@ -222,6 +225,16 @@ pub struct Following {
     /// Whether this node announces in the DHT that it has the page.
     #[serde(default)]
     pub announced: bool,
+}
+
+impl Following {
+    pub(crate) fn pace(&self) -> Pace {
+        match PaceKind::parse(&self.pace) {
+            Some(PaceKind::Live) => Pace::Live,
+            Some(PaceKind::Paused) => Pace::Paused,
+            _ => Pace::Every(Duration::from_secs(self.every_seconds.unwrap_or_default())),
+        }
+    }
 }
 
 /// A participant of a page.

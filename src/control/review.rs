@@ -65,26 +65,6 @@ pub enum ReviewAnswer<R, V> {
     Requested(Result<Edit, String>),
 }
 
-/// An album in a proposal.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct ProposedAlbum {
-    pub title: String,
-    pub artist: String,
-    /// The content of its cover.
-    pub cover: Option<Id>,
-    pub songs: Vec<ProposedSong>,
-    /// The number of songs that are not listed.
-    pub more: usize,
-}
-
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct ProposedSong {
-    pub content: Id,
-    pub title: String,
-    pub artist: String,
-    pub seconds: u32,
-}
-
 /// The votes on a proposal. For a batch, the votes on its operation that is furthest from being accepted.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Votes {

@@ -1,15 +1,20 @@
 //! States that reports carry as one word. The program itself compares variants, not words.
 
-/// Declares an enum with one word per variant. `parse` returns `None` for words of newer versions.
+use crate::sync::How;
+
+/// Declares an enum with one word per variant, or the words of an existing enum. `parse` returns `None` for words of newer versions.
 macro_rules! states {
     ($(#[$about:meta])* $name:ident { $($(#[$is:meta])* $variant:ident = $word:literal,)+ }) => {
         $(#[$about])*
         #[derive(Clone, Copy, Debug, PartialEq, Eq)]
         pub(crate) enum $name { $($(#[$is])* $variant,)+ }
 
+        $crate::control::states::states!(@words $name { $($variant = $word,)+ });
+    };
+    (@words $name:ident { $($variant:ident = $word:literal,)+ }) => {
         impl $name {
             /// The state with this word.
-            pub fn parse(word: &str) -> Option<$name> {
+            pub(crate) fn parse(word: &str) -> Option<$name> {
                 match word {
                     $($word => Some($name::$variant),)+
                     _ => None,
@@ -37,6 +42,34 @@ states! {
         Nothing = "nothing",
         /// The bundle contradicts the stored page and was not applied (T4).
         Fork = "fork",
+    }
+}
+
+states! {
+    /// A task whose progress a face shows in its own words.
+    ProgressTask {
+        Hashing = "hashing",
+    }
+}
+
+// In `Peer::found`.
+states!(@words How {
+    Inbound = "inbound",
+    Told = "told",
+    Lan = "lan",
+    Broadcast = "broadcast",
+    Dht = "dht",
+    Page = "page",
+    Exchange = "exchange",
+    Remembered = "remembered",
+});
+
+states! {
+    /// How often a page is updated, in [`Following::pace`](super::report::Following) and in the file of follow settings.
+    PaceKind {
+        Live = "live",
+        Every = "every",
+        Paused = "paused",
     }
 }
 

@@ -47,7 +47,7 @@ mod rows;
 mod senders;
 pub mod store;
 pub mod task;
-mod text;
+pub(crate) mod text;
 
 pub use attachment::Attachment;
 pub use card::{Capability, Card, NodeContact};

@@ -16,6 +16,7 @@ pub(crate) mod http;
 pub(crate) mod limits;
 mod notice;
 pub(crate) mod origin;
+pub(crate) mod store;
 pub(crate) mod text;
 
 pub(crate) use origin::Origin;

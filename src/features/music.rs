@@ -37,4 +37,5 @@ pub(crate) mod merge;
 pub mod node;
 mod peers;
 pub(crate) mod search;
+pub(crate) mod store;
 pub(crate) mod text;

@@ -23,6 +23,7 @@ pub(crate) mod origins;
 pub(crate) mod peers;
 #[warn(missing_docs)]
 pub(crate) mod share;
+pub(crate) mod store;
 pub(crate) mod text;
 #[warn(missing_docs)]
 pub(crate) mod url;

@@ -35,7 +35,7 @@ pub(crate) mod rules;
 pub(crate) mod store;
 #[cfg(test)]
 pub(crate) mod tests;
-mod text;
+pub(crate) mod text;
 mod zip;
 
 use std::{borrow::Cow, collections::HashMap, ops::Range};
@@ -50,6 +50,7 @@ use crate::{
     },
     id::Id,
     page::{codec, rdata::SiteRecord},
+    util::plural::exact_size,
 };
 
 /// The version of the format.
@@ -60,9 +61,9 @@ const WELL_KNOWN: &str = ".well-known";
 /// Why a version of a site is invalid.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum SiteRefusal {
-    #[error("it has more than {SITE_FILES_MAX} files or {} GiB", SITE_BYTES_MAX >> 30)]
+    #[error("it has more than {SITE_FILES_MAX} files or {}", exact_size(SITE_BYTES_MAX))]
     TooLarge,
-    #[error("its list of files is longer than {} MiB", SITE_INDEX_BYTES_MAX >> 20)]
+    #[error("its list of files is longer than {}", exact_size(SITE_INDEX_BYTES_MAX as u64))]
     IndexTooLarge,
     #[error("its manifest is malformed, or needs a newer version of djdns")]
     Manifest,

@@ -27,7 +27,7 @@ pub(crate) mod http;
 pub(crate) mod limits;
 pub(crate) mod node;
 pub(crate) mod store;
-mod text;
+pub(crate) mod text;
 
 /// DNS classes (RFC 1035 section 3.2.4, RFC 2136 section 1.3).
 const CLASS_IN: u16 = 1;

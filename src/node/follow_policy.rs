@@ -20,6 +20,7 @@ use crate::{
     control::{
         report::Following,
         request::{Failure, WishChange},
+        states::PaceKind,
     },
     id::Id,
     limits::{FOLLOW_EVERY_MAX, FOLLOW_EVERY_MIN, WISHES_MAX},
@@ -187,7 +188,7 @@ pub fn following(name: Option<String>, page: &Id, policy: Wish) -> Following {
     Following {
         name,
         page_id: page.to_string(),
-        pace: pace.to_owned(),
+        pace,
         every_seconds: every,
         bytes_max: policy.bytes_max,
         bytes_per_second_max: policy.bytes_per_second_max,
@@ -195,11 +196,11 @@ pub fn following(name: Option<String>, page: &Id, policy: Wish) -> Following {
     }
 }
 
-fn words(pace: Pace) -> (&'static str, Option<u64>) {
+fn words(pace: Pace) -> (String, Option<u64>) {
     match pace {
-        Pace::Live => ("live", None),
-        Pace::Every(every) => ("every", Some(every.as_secs())),
-        Pace::Paused => ("paused", None),
+        Pace::Live => (PaceKind::Live.into(), None),
+        Pace::Every(every) => (PaceKind::Every.into(), Some(every.as_secs())),
+        Pace::Paused => (PaceKind::Paused.into(), None),
     }
 }
 
@@ -229,10 +230,10 @@ fn row(line: &str) -> Option<(Id, Wish)> {
         "-" => Some(None),
         digits => digits.parse::<u64>().ok().map(Some),
     };
-    let pace = match (pace, number(every)?) {
-        ("live", None) => Pace::Live,
-        ("paused", None) => Pace::Paused,
-        ("every", Some(seconds)) => Pace::Every(Duration::from_secs(seconds)),
+    let pace = match (PaceKind::parse(pace)?, number(every)?) {
+        (PaceKind::Live, None) => Pace::Live,
+        (PaceKind::Paused, None) => Pace::Paused,
+        (PaceKind::Every, Some(seconds)) => Pace::Every(Duration::from_secs(seconds)),
         _ => return None,
     };
     let (bytes_max, bytes_per_second_max) = (number(size)?, number(rate)?);

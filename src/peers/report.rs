@@ -21,7 +21,7 @@ use crate::{
     limits::{NETWORK_SILENT, PEERS_LOOK_PATIENCE},
     network::{Network, PeerLook},
     page::name::Name,
-    sync::{Beside, How, Known, PeerReport, Postponed, Progress},
+    sync::{Beside, Known, PeerReport, Postponed, Progress},
 };
 
 impl Peers {
@@ -220,7 +220,7 @@ impl Peers {
             key: look.key.to_string(),
             address: look.address.to_string(),
             outbound: look.outbound,
-            found: report.map_or_else(String::new, |report| how_word(report.how).to_owned()),
+            found: report.map_or_else(String::new, |report| report.how.into()),
             program: report.map_or_else(String::new, |report| report.program.clone()),
             round_trip_seconds: look.round_trip.as_secs_f64(),
             silent_seconds: silent_seconds(look.silent, report.and_then(|report| report.owes)),
@@ -282,19 +282,6 @@ fn postponed_problem(page: Name, seal: &PostponedSeal, now: u64) -> Problem {
     // From 30 days on, statements made before the seal have expired where it counts (T7, G10).
     let (sealed, is_here, votes_expire) = (seal.time, seal.here, has_expired(now, seal.time));
     Problem::new(ProblemKind::SealPostponed { page, sealed, is_here, votes_expire })
-}
-
-fn how_word(how: How) -> &'static str {
-    match how {
-        How::Inbound => "inbound",
-        How::Told => "told",
-        How::Lan => "lan",
-        How::Broadcast => "broadcast",
-        How::Dht => "dht",
-        How::Page => "page",
-        How::Exchange => "exchange",
-        How::Remembered => "remembered",
-    }
 }
 
 /// The problem if this clock differs from the clocks of most peers.

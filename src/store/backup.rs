@@ -21,13 +21,14 @@ use std::{
 use super::{
     INDEX, LOCK, LOG, PAGES, Progress, Store,
     disk::{RealDisk, sync_dir},
-    files::{self, Saved},
+    files::{self, Declared, Saved},
     lock::{Lock, LockError},
     page_of,
     report::{StoreError, failed},
 };
 use crate::{
     features,
+    features::files::SITE_VERSIONS,
     id::Id,
     os::{file_system, permissions},
     util::sort::Order as _,
@@ -52,7 +53,7 @@ const NEW: [&str; 6] = ["anchors", "asked", "peers", "met", "dht", NODE_KEY];
 
 /// The files at the top of a data directory that these backups have.
 fn saved_names(saved: Saved) -> impl Iterator<Item = &'static str> {
-    let saved = files::ALL.iter().filter(move |file| file.saved == saved);
+    let saved = Declared::all().filter(move |file| file.saved == saved);
     saved.map(|file| file.name).filter(|name| !name.contains('/'))
 }
 
@@ -329,7 +330,7 @@ fn has_only_pages(dir: &Path) -> Result<bool, StoreError> {
     let is_initial =
         |file: &SavedFile| matches!(file.part, Part::Log(_)) || NEW.contains(&file.name.as_str());
     // A list of sites that were only visited is no data of the user.
-    let is_initial = |file: &SavedFile| is_initial(file) || file.name == files::SITE_VERSIONS.name;
+    let is_initial = |file: &SavedFile| is_initial(file) || file.name == SITE_VERSIONS.name;
     Ok(dir.join(PAGES).exists() && !dir.join(CONTENT).exists() && found.iter().all(is_initial))
 }
 

@@ -1,6 +1,6 @@
 //! The files of a data directory, each with its class.
 //!
-//! [`table`] declares them. [`ledger`] reads, writes and checks the small files beside the logs, and [`inventory`] remembers
+//! [`table`] and the features declare them. [`ledger`] reads, writes and checks the small files beside the logs, and [`inventory`] remembers
 //! which of them exist. Their contents are opaque here.
 
 pub(super) mod inventory;
@@ -9,14 +9,14 @@ mod table;
 #[cfg(test)]
 mod tests;
 
-use std::fmt;
+use std::{fmt, sync::LazyLock};
 
 use data_encoding::HEXLOWER;
 use serde::{Deserialize, Serialize};
 
 pub(crate) use self::table::*;
 use super::atomic_file::{self, Magic};
-use crate::{id::Id, text_file};
+use crate::{features, id::Id, text_file, util::sort::Order as _};
 
 /// The handling of a file that is damaged or missing.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -74,9 +74,21 @@ pub(crate) struct Declared {
 }
 
 impl Declared {
+    /// The files of the core and of all features, by class.
+    pub(crate) fn all() -> impl Iterator<Item = &'static Declared> {
+        static ALL: LazyLock<Vec<&Declared>> = LazyLock::new(|| {
+            let of_features = features::files::TABLES.iter().copied().flatten();
+            let mut all: Vec<&Declared> = FILES.iter().chain(of_features).collect();
+            // Lists of secrets end with the key that matters least.
+            all.order_by_key(|file| (file.class as u8, *file == DNS_KEY));
+            all
+        });
+        ALL.iter().copied()
+    }
+
     /// The declaration of a path in the data directory, with `/` between its parts.
     pub(crate) fn of(path: &str) -> Option<&'static Declared> {
-        ALL.iter().find(|file| {
+        Declared::all().find(|file| {
             let (mut patterns, mut parts) = (file.name.split('/'), path.split('/'));
             loop {
                 match (patterns.next(), parts.next()) {
@@ -90,7 +102,7 @@ impl Declared {
 
     /// The files that the ledger checks.
     pub(crate) fn checked() -> impl Iterator<Item = &'static Declared> {
-        ALL.iter().filter(|file| file.format != Format::Own)
+        Declared::all().filter(|file| file.format != Format::Own)
     }
 
     /// Whether these bytes of the whole file have its format.

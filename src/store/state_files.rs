@@ -11,6 +11,7 @@ use super::{
     files::{self, Declared, Loss, ledger::Found},
     report::{StoreError, failed},
 };
+use crate::features::files::{AGENTS, KEEPS};
 
 /// One of these files.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -35,7 +36,7 @@ impl StateFile {
             StateFile::Peers => files::PEERS,
             StateFile::Wishes => files::FOLLOW_POLICIES,
             StateFile::Asked => files::ASKED,
-            StateFile::Keeps => files::KEEPS,
+            StateFile::Keeps => KEEPS,
             StateFile::Announced => files::ANNOUNCED,
             StateFile::Dht => files::DHT,
         }
@@ -93,7 +94,7 @@ impl Store {
     /// # Errors
     /// [`StoreError::AgentsDamaged`], or a disk error.
     pub fn agents(&self) -> Result<Vec<u8>, StoreError> {
-        self.read_file(files::AGENTS, StoreError::AgentsDamaged)
+        self.read_file(AGENTS, StoreError::AgentsDamaged)
     }
 
     /// Replaces the stored agents durably.
@@ -101,7 +102,7 @@ impl Store {
     /// # Errors
     /// [`StoreError`]. The old content remains, unless only the last sync failed.
     pub fn set_agents(&self, content: &[u8]) -> Result<(), StoreError> {
-        self.save(files::AGENTS, content)
+        self.save(AGENTS, content)
     }
 
     fn read_file(

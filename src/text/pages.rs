@@ -9,7 +9,7 @@ use crate::{
     governance::attestations::Freshness,
     limits::ASKED_IDLE,
     time::date,
-    util::plural::{agree, counted},
+    util::plural::{agree, counted, progress_percent},
 };
 
 impl PostponedSeal {
@@ -50,7 +50,7 @@ pub fn beside(page: &PageSummary, beside: &Alongside) -> String {
     }
     let nodes = answering(beside);
     match (beside.fetched_thousandths, beside.best_height) {
-        (Some(thousandths), _) => format!("being fetched, {} %", thousandths / 10),
+        (Some(thousandths), _) => format!("being fetched, {}", progress_percent(thousandths)),
         _ if beside.peers == 0 => "no connected peer follows this page".to_owned(),
         _ if beside.peers == 1 && beside.silent == 1 => {
             "the only peer that follows this page does not respond".to_owned()

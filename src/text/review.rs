@@ -10,7 +10,8 @@ use super::{
 };
 use crate::{
     api::change::{Change, Content, Diff, Tense},
-    control::review::{FinalChange, Group, Needed, ProposedAlbum, Timeline, Votes},
+    control::review::{FinalChange, Group, Needed, Timeline, Votes},
+    features::data::ProposedAlbum,
     id::Id,
 };
 

@@ -58,6 +58,11 @@ pub(crate) fn percent(basis_points: impl Into<u32>) -> String {
     format!("{} %", f64::from(basis_points.into()) / 100.0)
 }
 
+/// Progress in thousandths, rounded down to a whole percentage.
+pub(crate) fn progress_percent(thousandths: u32) -> String {
+    percent(thousandths / 10 * 100)
+}
+
 /// Basis points with two decimals, for columns: `70.00 %`, `12.50 %`.
 pub(crate) fn padded_percent(basis_points: impl Into<u32>) -> String {
     format!("{:.2} %", f64::from(basis_points.into()) / 100.0)

@@ -104,10 +104,10 @@ impl Follow {
 
 /// The settings of [`Follow`] in a few words, after "updates".
 pub fn words(following: &Following) -> String {
-    let mut words = match (following.pace.as_str(), following.every_seconds) {
-        ("live", _) => "live, as soon as the page changes".to_owned(),
-        ("paused", _) => "paused".to_owned(),
-        (_, every) => format!("every {}", args::span_words(every.unwrap_or_default())),
+    let mut words = match following.pace() {
+        Pace::Live => "live, as soon as the page changes".to_owned(),
+        Pace::Paused => "paused".to_owned(),
+        Pace::Every(every) => format!("every {}", args::span_words(every.as_secs())),
     };
     if let Some(limit) = following.bytes_max {
         words += &format!("; up to a size of {}", args::size_words(limit));

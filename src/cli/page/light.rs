@@ -17,7 +17,7 @@ use crate::{
     },
     text::pages as remarks,
     time::date,
-    util::plural::counted,
+    util::plural::{counted, progress_percent},
 };
 
 /// A row of `page list`.
@@ -36,7 +36,9 @@ impl Listed {
 
     pub fn remarks(&self) -> String {
         let light = self.light.as_ref().map(|light| match light.whole_thousandths {
-            Some(done) => format!("light copy, whole page being fetched, {} %", done / 10),
+            Some(done) => {
+                format!("light copy, whole page being fetched, {}", progress_percent(done))
+            }
             None => "light copy".to_owned(),
         });
         let others = Some(remarks::of(&self.page)).filter(|words| !words.is_empty());
@@ -94,7 +96,7 @@ pub fn show(context: &Context, report: &LightReport) -> Result<()> {
     row(
         "whole page",
         match light.whole_thousandths {
-            Some(done) => format!("being fetched, {} %", done / 10),
+            Some(done) => format!("being fetched, {}", progress_percent(done)),
             None => format!("`djdns page follow {} --whole` fetches it", typed(&page.name)),
         },
     );

@@ -12,7 +12,6 @@ use crate::{
     control::shell_word::typed_page,
     id::Id,
     limits::OPEN_OPERATIONS_MAX,
-    text::change::diff::Line,
     util::plural::{agree, joined, texts},
 };
 
@@ -57,9 +56,7 @@ pub fn show_differences(context: &mut Context, applied: &ProposedBatch) -> Resul
             let left = format!("; no slot is free for the {} changes below", applied.left_out);
             text += &(context.style.paint(Paint::Notice, &left) + "\n");
         }
-        text.extend(
-            change.diff.iter().map(|line| diff_line(&Line::of_report(line), context.style) + "\n"),
-        );
+        text.extend(change.lines.iter().map(|line| diff_line(line, context.style) + "\n"));
     }
     context.print_paged(&text)
 }

@@ -1,7 +1,5 @@
 //! Sets how often and how much of a page is synchronized (N8).
 
-use std::time::Duration;
-
 use crate::{
     api::calls,
     client::{Client, Result, report_fields as field},
@@ -58,14 +56,9 @@ impl Client {
     /// If the page is not on this machine and `page` is not a whole id.
     pub fn follow_page(&mut self, page: &str, options: &FollowOptions) -> Result<FollowSettings> {
         let (report, _) = self.follow_report(page, options)?;
-        let pace = match report.pace.as_str() {
-            "live" => Pace::Live,
-            "paused" => Pace::Paused,
-            _ => Pace::Every(Duration::from_secs(report.every_seconds.unwrap_or_default())),
-        };
         Ok(FollowSettings {
             page: field::id(&report.page_id)?,
-            pace,
+            pace: report.pace(),
             max_size: report.bytes_max,
             max_rate: report.bytes_per_second_max,
             is_announced: report.announced,

@@ -23,6 +23,8 @@ use crate::{
     key::{PublicKey, SecretKey},
     limits::OPEN_OPERATIONS_MAX,
     page::{name::Name, zonefile::ZoneContents},
+    text::change::diff::Line,
+    util::plural::texts,
 };
 
 /// Entries in one draft request (choice: the response stays well below the limit of a message, unless
@@ -68,6 +70,7 @@ pub struct NameChange {
     pub name: String,
     /// Removed records with `-`, then added records with `+`.
     pub diff: Vec<String>,
+    pub(crate) lines: Vec<Line>,
 }
 
 /// Options of [`Client::apply_zone`].
@@ -185,8 +188,10 @@ pub fn offer(
     };
     let free = free_slots(client, page, author, difference.entries.len())?;
     let fits = difference.fitting(free.fits);
-    let change =
-        |entry: &Differing| NameChange { name: entry.owner.to_string(), diff: entry.lines() };
+    let change = |entry: &Differing| {
+        let lines = entry.lines();
+        NameChange { name: entry.owner.to_string(), diff: texts(&lines), lines }
+    };
     let mut applied = ProposedBatch {
         page: name.clone(),
         batches: open.batch.into_iter().collect(),

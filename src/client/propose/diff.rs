@@ -7,11 +7,12 @@ use crate::{
     api::error::action::ActionError,
     id::Id,
     page::{
+        change::ChangeKind,
         entry::{RecordSet, RecordSets},
         name::{Name, Owner},
         record::RecordType,
     },
-    text::change::diff::record_texts,
+    text::change::diff::{Line, record_texts},
 };
 
 /// One entry, before and after.
@@ -116,12 +117,13 @@ fn keep_link(
 }
 
 impl Differing {
-    /// Removed records with `-`, then added records with `+`.
-    pub fn lines(&self) -> Vec<String> {
+    /// Removed records, then added records.
+    pub fn lines(&self) -> Vec<Line> {
         let before = record_lines(&self.owner, &self.before);
         let after = record_lines(&self.owner, &self.after);
-        let gone = before.difference(&after).map(|line| format!("- {line}"));
-        gone.chain(after.difference(&before).map(|line| format!("+ {line}"))).collect()
+        let line = |kind, text: &String| Line { kind: Some(kind), text: text.clone() };
+        let gone = before.difference(&after).map(|text| line(ChangeKind::Removed, text));
+        gone.chain(after.difference(&before).map(|text| line(ChangeKind::Added, text))).collect()
     }
 }
 
@@ -155,7 +157,8 @@ mod tests {
 
     fn check(before: &str, after: &str, expect: &[&str]) {
         let difference = compare(&ct(), page(before), zone(after)).unwrap();
-        let lines: Vec<String> = difference.entries.iter().flat_map(Differing::lines).collect();
+        let lines =
+            crate::util::plural::texts(difference.entries.iter().flat_map(Differing::lines));
         assert_eq!(lines, expect);
         assert_eq!(difference.kept, [Owner::parse("ff", &ct()).unwrap()]);
     }

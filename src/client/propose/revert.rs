@@ -103,7 +103,11 @@ fn revert(
     let Some(Differing { owner, .. }) = difference.entries.first() else {
         return Err(ClientError::UnexpectedResponse);
     };
-    difference.entries.iter().flat_map(Differing::lines).for_each(|line| client.note(clean(&line)));
+    difference
+        .entries
+        .iter()
+        .flat_map(Differing::lines)
+        .for_each(|line| client.note(clean(&line.to_string())));
     let operation = proposer.change_entry(client, owner.clone(), |sets| {
         for entry in &effect.entries {
             *sets = undo(entry, sets).sets;

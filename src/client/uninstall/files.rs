@@ -12,7 +12,7 @@ use crate::{
     os::file_system,
     store::{
         atomic_file::NEW_SUFFIX,
-        files::{self, Declared},
+        files::Declared,
         lock::{Lock, LockError},
     },
     system,
@@ -74,7 +74,7 @@ pub(super) fn delete_data(dir: &Path) -> Result<Vec<PathBuf>> {
         LockError::Io(error) => ClientError::file("locked", &lock_file, &error),
     })?;
     let is_declared = |folder: &str| {
-        let mut tops = files::ALL.iter().filter_map(|file| file.name.split_once('/'));
+        let mut tops = Declared::all().filter_map(|file| file.name.split_once('/'));
         folder.starts_with("restore.") || tops.any(|(top, _)| top == folder)
     };
     delete(dir, "", &is_declared, &|path| path != "lock" && is_data_file(path))?;

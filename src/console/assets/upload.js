@@ -145,7 +145,7 @@
     showProgress(form, 'Reading the files');
     while (form.isConnected && form.hasAttribute('aria-busy')) {
       const [done, all, ...task] = (await fetch(`upload/${id}`).then((response) => response.text(), () => '')).split(' ');
-      const words = task.join(' ').replace(/^hashing/, 'checking');
+      const words = task.join(' ');
       if (words) showProgress(form, words[0].toUpperCase() + words.slice(1), Number(done), Number(all));
       await new Promise((wake) => { setTimeout(wake, POLL_MS); });
     }

@@ -21,7 +21,7 @@ use super::{
     holding::Client,
     limits::{CARDS_LOOKED_EVERY, MAIL_HOSTS_OF_PAGE, MAIL_LOOKED_EVERY, MAIL_LOOKED_SELDOM},
     outgoing::Errand,
-    store::MailLog,
+    store::{AGENTS, MAIL, MailLog},
 };
 use crate::{
     api::problem::StorageProblem,
@@ -33,7 +33,7 @@ use crate::{
     limits::IDLE_LOOK_INTERVAL,
     node::{Node, petitions::hosts, select::is_shadowed, sentence},
     page::{name::Owner, rdata::AgentEntry},
-    store::{Record, StoreError, content::Pin, files},
+    store::{Record, StoreError, content::Pin},
     time::Timestamp,
     util::mutex::lock,
 };
@@ -117,12 +117,12 @@ impl Node {
     pub fn has_agents(&self) -> bool {
         lock(&self.features.agents.opened).is_some()
             || self.store.has_mail().unwrap_or(true)
-            || self.store.load_secret(files::AGENTS).map_or(true, |agents| !agents.is_empty())
+            || self.store.load_secret(AGENTS).map_or(true, |agents| !agents.is_empty())
     }
 
     fn open_agents(&self) -> Result<Opened, Failure> {
         let mut agents = Agents::default();
-        let own = self.store.load_secret(files::AGENTS).map_err(Failure::refused)?;
+        let own = self.store.load_secret(AGENTS).map_err(Failure::refused)?;
         if !own.is_empty() {
             agents.restore_own(&own).map_err(|why| {
                 Failure::refused(format!(
@@ -133,7 +133,7 @@ impl Node {
         let log = match self.read_mail(&mut agents) {
             Err(error @ StoreError::Damaged(_)) => {
                 tracing::warn!("{error}");
-                self.store.give_up_file(files::MAIL).map_err(sentence)?;
+                self.store.give_up_file(MAIL).map_err(sentence)?;
                 let own = agents.encode_own();
                 agents = Agents::default();
                 agents.restore_own(&own).map_err(Failure::refused)?;

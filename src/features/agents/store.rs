@@ -9,7 +9,7 @@ use crate::{
     id::Id,
     store::{
         Record, Store,
-        files::MAIL,
+        files::files,
         frame::FileHead,
         log::{Log, new_path},
         read_only, read_records,
@@ -19,6 +19,12 @@ use crate::{
     },
     util::mutex::lock,
 };
+
+files! {
+    AGENTS = "agents" Secret Framed(*b"djdnsag1"), WithKeys, "the keys and permissions of agents";
+    MAIL = "mail" Choice Mail, WithKeys, "the messages and tasks of agents";
+    "tasks/**" Other Own, Never, "the folders of running tasks";
+}
 
 /// Bytes of the log that may be out of date before it is rewritten, besides as many as it had then (choice).
 const SPARE_BYTES: u64 = 4 << 20;

@@ -7,7 +7,14 @@ use super::{
     limits::{AGENT_NAME_CHARS_MAX, AGENTS_MAX, MESSAGE_TEXT_BYTES_MAX},
     rows::{AgentRefusal, SenderRefusal},
 };
-use crate::control::shell_word::typed;
+use crate::{control::shell_word::typed, text::error::files::Consequences};
+
+#[rustfmt::skip]
+pub(crate) const FILE_LOSSES: Consequences = &[
+    (&["agents"], "No agent runs. Without their keys, create the agents again with `djdns agent new`"),
+    (&["mail"], "Messages and tasks that were not delivered or not read are gone"),
+    (&["tasks/**"], "The task fails"),
+];
 
 impl Display for AgentError {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {

@@ -16,6 +16,7 @@ use super::{
     Lookup, WebName,
     http::{Backend, Body, Gateway, Owners, SiteFailure, SiteFiles, Stream, Visitor, error_page},
     notice::Notice,
+    store::VISITED,
 };
 use crate::{
     api::problem::{BindFailure, Problem, ProblemKind},
@@ -34,7 +35,6 @@ use crate::{
         rdata::{ServiceRecord, SiteRecord},
     },
     runtime::spawn_blocking,
-    store::files,
 };
 
 pub(crate) mod https;
@@ -96,7 +96,7 @@ pub(crate) fn start(
 }
 
 fn load_owners(node: &Node) -> Owners {
-    Owners::decode(&node.store.load(files::VISITED))
+    Owners::decode(&node.store.load(VISITED))
 }
 
 struct NodeBackend {
@@ -196,9 +196,9 @@ impl Backend for NodeBackend {
 
     fn save_owners(&self, owners: &Owners) {
         let content = owners.encode();
-        if let Err(error) = self.node.store.save(files::VISITED, &content) {
+        if let Err(error) = self.node.store.save(VISITED, &content) {
             // The file is a problem until it is saved.
-            self.node.store.save_later(files::VISITED, &content);
+            self.node.store.save_later(VISITED, &content);
             tracing::warn!(%error, "the list of visited sites was not saved");
         }
     }

@@ -10,7 +10,12 @@ use super::{
     host::introduction_url,
     notice::{Notice, OpenError},
 };
-use crate::time::date;
+use crate::{text::error::files::Consequences, time::date};
+
+#[rustfmt::skip]
+pub(crate) const FILE_LOSSES: Consequences = &[
+    (&["visited"], "A page that has taken a visited name gets the data that browsers stored for the previous page"),
+];
 
 impl Display for HttpsProblem {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {

@@ -2,6 +2,7 @@
 
 mod error;
 mod problem;
+pub(crate) mod review;
 
 use serde::{Deserialize, Serialize};
 

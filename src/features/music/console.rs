@@ -3,7 +3,7 @@
 use maud::{Markup, html};
 
 use super::{
-    api::{AlbumDetails, AlbumRow, TrackRow},
+    api::{AlbumDetails, AlbumRow, TrackRow, review::ProposedAlbum},
     client::catalog,
     search::Query,
 };
@@ -14,7 +14,6 @@ use crate::{
         markup::{Tone, bare, command, counted, link, plain},
         ui::{Icon, back_link, empty, fold, icon, notice, page_header},
     },
-    control::review::ProposedAlbum,
 };
 use player::{Song, clock, cover};
 

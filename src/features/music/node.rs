@@ -12,6 +12,7 @@ use super::{
     api::MusicError,
     library::{Listed, Shelf},
     listening::PlayerFile,
+    store::KEEPS,
 };
 use crate::{
     content::replicas::Keep,
@@ -29,10 +30,7 @@ use crate::{
         record::RecordType,
         trie::Trie,
     },
-    store::{
-        StoreError,
-        files::{self, Declared},
-    },
+    store::{StoreError, files::Declared},
     util::mutex::lock,
 };
 
@@ -238,7 +236,7 @@ impl Node {
         if let Some(keeps) = &*keeps {
             return Ok(keeps.clone());
         }
-        let read = read_keeps(&self.store.load(files::KEEPS));
+        let read = read_keeps(&self.store.load(KEEPS));
         Ok(keeps.insert(read).clone())
     }
 
@@ -255,7 +253,7 @@ impl Node {
         if changed.len() > WISHES_MAX {
             return Err(MusicError::TooManyKeptPages.into());
         }
-        self.store.save(files::KEEPS, &write_keeps(&changed)).map_err(sentence)?;
+        self.store.save(KEEPS, &write_keeps(&changed)).map_err(sentence)?;
         *lock(&self.features.music.keeps) = Some(changed);
         Ok(())
     }

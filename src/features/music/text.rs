@@ -2,21 +2,32 @@
 
 use std::fmt::{self, Display, Formatter};
 
-use super::api::{MusicError, MusicNote, MusicProblem};
+use super::api::{
+    MusicError, MusicNote, MusicProblem,
+    review::{AlbumAction, AlbumChange, MusicChange, ProposedAlbum},
+};
 use crate::{
-    api::{
-        change::{AlbumAction, AlbumChange, MusicChange, Totals},
-        problem::BindFailure,
-    },
+    api::{change::Totals, problem::BindFailure},
     control::shell_word::typed,
     limits::WISHES_MAX,
     page::name::Name,
     text::{
         change::{name, quoted},
-        sentence::{Clause, Description, Text, count, words},
+        error::files::Consequences,
+        sentence::{Clause, Description, Text, Word, count, words},
     },
     util::plural::{agree, counted},
 };
+
+#[rustfmt::skip]
+pub(crate) const FILE_LOSSES: Consequences = &[
+    (&["player-password"], "Players cannot log in with the earlier password. `djdns track player` shows the password"),
+    (&["keeps"], "No further music is copied for other nodes, until you run `djdns track keep` again"),
+    (&["player-stars"], "Music players show no earlier stars and ratings"),
+    (&["player-history"], "Music players show no earlier play counts"),
+    (&["player-playlists"], "Music players show no earlier playlists"),
+    (&["player-queue"], "Music players show no earlier queue and bookmarks"),
+];
 
 pub(crate) fn describe(page: &Name, music: &MusicChange) -> Description {
     let Totals { added, changed, removed } = music.totals;
@@ -55,6 +66,13 @@ pub(crate) fn describe(page: &Name, music: &MusicChange) -> Description {
         ));
     }
     description
+}
+
+/// The songs of a proposed album, in one line.
+pub(crate) fn songs(album: &ProposedAlbum) -> Text {
+    let songs = album.songs.iter().map(|song| Word::Quoted(song.title.clone()).into());
+    let songs = Text::list(songs, album.more, "and");
+    words!["Songs of ", Word::Quoted(album.title.clone()), ": ", songs]
 }
 
 fn clause(album: &AlbumChange) -> Clause {

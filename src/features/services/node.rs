@@ -18,6 +18,7 @@ use super::{
     api::ShareError,
     limits::SERVICES_MAX,
     share::{Identity, Share, parse, write},
+    store::SERVICES,
     visit::Visit,
 };
 use crate::{
@@ -28,7 +29,7 @@ use crate::{
     key::{PublicKey, RawKey},
     node::{Node, sentence},
     page::name::Name,
-    store::{Store, files},
+    store::Store,
     time::Tick,
     util::mutex::lock,
 };
@@ -126,7 +127,7 @@ pub(crate) fn only_member<'p>(page: &'p Governance, node: &RawKey) -> Option<&'p
 impl SharedServices {
     /// Reads the file. If it is lost, nothing is shared.
     pub(crate) fn open(store: &Store) -> SharedServices {
-        let shares = parse(&store.load(files::SERVICES));
+        let shares = parse(&store.load(SERVICES));
         let table = watch::Sender::new(Table { shares, pages: BTreeMap::new() });
         SharedServices {
             table,
@@ -193,9 +194,9 @@ impl SharedServices {
         };
         let mut stored = Ok(());
         if closes {
-            stored = node.save_closing(files::SERVICES, &write(&shares));
+            stored = node.save_closing(SERVICES, &write(&shares));
         } else if previous != share {
-            node.store.save(files::SERVICES, &write(&shares)).map_err(sentence)?;
+            node.store.save(SERVICES, &write(&shares)).map_err(sentence)?;
         }
         let state = node.state();
         let page = |share: &Share| Some((share.page, state.page(&share.page)?.clone()));

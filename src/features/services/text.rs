@@ -11,10 +11,18 @@ use super::{
     limits::{SERVICE_ORIGINS_MAX, SERVICES_MAX},
     share::Share,
 };
-use crate::control::{
-    request::Failure,
-    shell_word::{typed, typed_page},
+use crate::{
+    control::{
+        request::Failure,
+        shell_word::{typed, typed_page},
+    },
+    text::error::files::Consequences,
 };
+
+#[rustfmt::skip]
+pub(crate) const FILE_LOSSES: Consequences = &[
+    (&["services"], "Nothing is shared, until you run `djdns share` again"),
+];
 
 impl Share {
     /// The command that shares this service.

@@ -109,12 +109,25 @@ pub struct SiteRow {
     pub proposal: Option<String>,
     /// Bytes of the files that are on this machine.
     pub stored_bytes: u64,
-    /// `complete`, `fetching`, `on demand`, `too large` (for `sites-host-size`) or `invalid`.
-    pub copy: String,
+    pub copy: CopyState,
     /// Why the version is invalid.
     pub error: Option<String>,
     /// The address of the site or of its preview; none if the gateway is off.
     pub url: Option<String>,
+}
+
+/// The state of this machine's copy of a version.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum CopyState {
+    Complete,
+    Fetching,
+    #[serde(rename = "on demand")]
+    OnDemand,
+    /// It exceeds `sites-host-size`.
+    #[serde(rename = "too large")]
+    TooLarge,
+    Invalid,
 }
 
 /// Why a site or one of its files cannot be read.

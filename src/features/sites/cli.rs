@@ -8,7 +8,7 @@ use clap::{Args, Subcommand};
 use serde::Serialize;
 
 use super::{
-    api::{SiteRow, SitesReport},
+    api::{CopyState, SiteRow, SitesReport},
     client::{LeftOutReason, PublishOptions, PublishedSite},
     findings::Findings,
 };
@@ -228,8 +228,15 @@ fn render(report: &SitesReport, context: &Context) -> String {
 
 /// The state of this machine's copy, with the stored share of an incomplete copy.
 fn copy(site: &SiteRow) -> String {
+    let state = match site.copy {
+        CopyState::Complete => "complete",
+        CopyState::Fetching => "fetching",
+        CopyState::OnDemand => "on demand",
+        CopyState::TooLarge => "too large",
+        CopyState::Invalid => "invalid",
+    };
     match (site.stored_bytes * 100).checked_div(site.bytes) {
-        Some(percent @ 1..100) => format!("{} ({percent} % stored)", site.copy),
-        _ => site.copy.clone(),
+        Some(percent @ 1..100) => format!("{state} ({percent} % stored)"),
+        _ => state.to_owned(),
     }
 }

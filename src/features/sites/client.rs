@@ -10,7 +10,7 @@ pub use folder::{LeftOut, LeftOutReason};
 
 use super::{
     api::{
-        SitePlace, SitesReport,
+        CopyState, SitePlace, SitesReport,
         error::{SiteActionError, SiteNote},
     },
     findings::Findings,
@@ -24,6 +24,7 @@ use crate::{
         propose::entry::{self, Sets},
         report_fields as field, signing,
     },
+    control::states::ProgressTask,
     control::{plain_text::clean, request::Failure, shell_word::typed_page},
     features::agents::daemon::secrets,
     id::Id,
@@ -221,7 +222,7 @@ impl Client {
                 files: row.files as usize,
                 bytes: row.bytes,
                 proposal: row.proposal.as_deref().map(field::id).transpose()?,
-                is_complete: row.copy == "complete",
+                is_complete: row.copy == CopyState::Complete,
                 url: row.url.clone(),
             });
         }
@@ -280,9 +281,10 @@ fn hash(client: &Client, folder: &Folder) -> Result<Layout> {
     let reads = |size: u64| if size > SITE_PART_BYTES_MAX as u64 { 2 * size } else { size };
     let total = folder.files.iter().map(|file| reads(file.size)).sum();
     let (mut progress, mut done) = (client.progress(), 0);
+    let task = String::from(ProgressTask::Hashing);
     let layout = Layout::of(&folder.files, &mut |file, range, bytes| {
         done += range.end - range.start;
-        progress.update("hashing", done, total);
+        progress.update(&task, done, total);
         folder.read(file, range, bytes)
     });
     layout.map_err(ClientError::refused)

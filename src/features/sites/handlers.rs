@@ -13,7 +13,8 @@ use tokio::time::timeout;
 use super::{
     Index, Part,
     api::{
-        SiteAnswer, SiteError, SitePlace, SiteRequest, SiteRow, SitesReport, error::SiteActionError,
+        CopyState, SiteAnswer, SiteError, SitePlace, SiteRequest, SiteRow, SitesReport,
+        error::SiteActionError,
     },
     changes,
     daemon::{OpenSite, Sites},
@@ -129,11 +130,11 @@ fn row(api: Api<'_>, listed: &Listed, hosted: &[SiteRecord]) -> Option<SiteRow> 
     let sites = api.daemon.and_then(DaemonHandle::sites);
     let error = Part::manifest(record).err().or_else(|| sites?.refusal(record));
     let copy = match &manifest {
-        _ if error.is_some() => "invalid",
-        Some(manifest) if manifest.parts().all(|part| store.has(part)) => "complete",
-        _ if hosted.contains(record) => "fetching",
-        _ if *is_hosted => "too large",
-        _ => "on demand",
+        _ if error.is_some() => CopyState::Invalid,
+        Some(manifest) if manifest.parts().all(|part| store.has(part)) => CopyState::Complete,
+        _ if hosted.contains(record) => CopyState::Fetching,
+        _ if *is_hosted => CopyState::TooLarge,
+        _ => CopyState::OnDemand,
     };
     let url = match proposal {
         Some(_) => preview_url(api, *record),
@@ -149,7 +150,7 @@ fn row(api: Api<'_>, listed: &Listed, hosted: &[SiteRecord]) -> Option<SiteRow> 
         bytes: record.bytes,
         proposal: proposal.map(|id| id.to_string()),
         stored_bytes: stored.map(|part| u64::from(part.size)).sum(),
-        copy: copy.to_owned(),
+        copy,
         error: error.map(|error| error.to_string()),
         url,
     })

@@ -12,7 +12,7 @@ use super::{
     Manifest, Part,
     config::SiteSettings,
     retention::{self, Listed, Priority, Version},
-    store::{PartStore, SiteStoreError, decode_versions},
+    store::{PartStore, SITE_VERSIONS, SiteStoreError, decode_versions},
 };
 use crate::{
     control::request::Failure,
@@ -21,7 +21,6 @@ use crate::{
     id::Id,
     node::{Node, sentence},
     page::{codec, name::Owner, rdata::SiteRecord, record::RecordType},
-    store::files,
     util::mutex::lock,
 };
 
@@ -143,7 +142,7 @@ impl Node {
 
     fn kept_sites(&self) -> MutexGuard<'_, Option<Kept>> {
         let mut kept = lock(&self.features.sites.kept);
-        let versions = || decode_versions(&self.store.load(files::SITE_VERSIONS));
+        let versions = || decode_versions(&self.store.load(SITE_VERSIONS));
         kept.get_or_insert_with(|| Kept { versions: versions(), priorities: None });
         kept
     }
@@ -159,7 +158,7 @@ impl Node {
     }
 
     fn save_site_versions(&self, versions: &[Version]) -> Result<(), Failure> {
-        self.store.save(files::SITE_VERSIONS, &codec::encode(&versions)).map_err(sentence)
+        self.store.save(SITE_VERSIONS, &codec::encode(&versions)).map_err(sentence)
     }
 
     /// Follows the pages: updates the list of kept versions, and removes the parts of all other versions.
@@ -169,7 +168,7 @@ impl Node {
         let too_large = self.too_large_pages();
         let is_unloaded = |page| too_large.contains_key(&page) || self.is_damaged(&page);
         // Without these files it is unknown which sites the user wants.
-        let keeps_all = self.store.is_lost(files::SITE_VERSIONS) || !self.are_choices_known();
+        let keeps_all = self.store.is_lost(SITE_VERSIONS) || !self.are_choices_known();
         let mut kept = self.kept_sites();
         let (listed, now) = (self.listed_sites(), self.expiry_time());
         let hosted = retention::to_fetch(&listed, self.site_settings().host_bytes_max());

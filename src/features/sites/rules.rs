@@ -19,7 +19,7 @@ use super::{
     limits::{SITE_RULE_BYTES_MAX, SITE_RULES_BYTES_MAX},
     paths::{self, Find, Found},
 };
-use crate::id::Id;
+use crate::{id::Id, util::plural::exact_size};
 
 pub(crate) const REDIRECTS: &str = "_redirects";
 pub(crate) const HEADERS: &str = "_headers";
@@ -29,7 +29,7 @@ const NOT_FOUND: &str = "404.html";
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, thiserror::Error)]
 #[serde(rename_all = "kebab-case")]
 pub(crate) enum Unsupported {
-    #[error("the file is larger than {} KiB, so none of it applies", SITE_RULES_BYTES_MAX >> 10)]
+    #[error("the file is larger than {}, so none of it applies", exact_size(SITE_RULES_BYTES_MAX as u64))]
     LargeFile,
     #[error("the line is longer than {SITE_RULE_BYTES_MAX} bytes")]
     LongLine,

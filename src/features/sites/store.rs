@@ -30,10 +30,16 @@ use crate::{
         atomic_file,
         backup::{SITES, VERSIONS},
         disk::{RealDisk, sync_dir},
-        files::{SITE_VERSIONS, ledger::Found},
+        files::{files, ledger::Found},
     },
     util::{mutex::lock, plural::size, sort::Order as _},
 };
+
+files! {
+    SITE_VERSIONS = "sites/versions" Choice Framed(*b"djdnssv1"), Always, "the list of published sites";
+    "sites/*/*" Data Own, Own, "the parts of sites, by hash";
+    "sites/versions.damaged-*" Other Own, Never, "the same for the list of sites";
+}
 
 /// Why a part or the list of versions cannot be stored.
 #[derive(Debug, thiserror::Error)]

@@ -21,10 +21,17 @@ use crate::{
         rdata::{self, Style},
         record::RecordType,
     },
-    text::{bare, change::diff, shortened},
+    text::{bare, change::diff, error::files::Consequences, shortened},
     time::lasted,
     util::plural::{agree, counted, size},
 };
+
+#[rustfmt::skip]
+pub(crate) const FILE_LOSSES: Consequences = &[
+    (&["sites/versions"], "Backups leave out your sites, until you run `djdns site publish` again"),
+    (&["sites/*/*"], "They are fetched again, if a peer has them"),
+    (&["sites/versions.damaged-*"], "Nothing happens"),
+];
 
 /// Characters of a link or a path in a note (choice: two fit into a line of a wide terminal).
 const PATH_CHARS_MAX: usize = 80;

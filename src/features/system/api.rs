@@ -41,6 +41,9 @@ pub struct SystemStatus {
     /// The service of `djdns system enable` on Windows and macOS, if there is one.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub service: Option<ServiceStatus>,
+    /// Whether systemd-resolved is the manager.
+    #[serde(skip)]
+    pub(crate) has_resolved: bool,
 }
 
 /// The service on Windows and macOS.

@@ -46,7 +46,7 @@ pub fn machine(client: &mut Client) -> Option<Machine> {
         data_dir: (from != DEFAULT).then(|| data_dir.display().to_string()),
         asks_djdns,
         other_port,
-        has_resolved: client.system_status(&options).ok()?.manager == "systemd-resolved",
+        has_resolved: client.system_status(&options).ok()?.has_resolved,
         restart: autostart::restart_command(process),
         labels: labels.iter().map(Name::to_host).collect(),
     };

@@ -11,11 +11,19 @@ use std::{
 
 use super::limits::UPDATE_KEYS_MAX;
 use crate::{
-    store::disk::{Access, Disk, DiskFile},
+    store::{
+        disk::{Access, Disk, DiskFile},
+        files::files,
+    },
     util::mutex::lock,
 };
 
-const FILE: &str = "update-times";
+files! {
+    UPDATE_SECRETS = "update-secrets" Secret Framed(*b"djdnsus1"), WithKeys, "the secrets for updates";
+    UPDATE_TIMES = "update-times" Cache Own, Never, "the time of the newest signed update of each secret";
+}
+
+const FILE: &str = UPDATE_TIMES.name;
 const SLOT_BYTES: usize = 16;
 
 /// The content of a slot.

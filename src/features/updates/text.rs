@@ -3,7 +3,13 @@
 use std::fmt::{self, Display, Formatter};
 
 use super::{Rejection, UpdateRefusal, api::SecretError, limits::CREDENTIALS_MAX};
-use crate::control::shell_word::typed;
+use crate::{control::shell_word::typed, text::error::files::Consequences};
+
+#[rustfmt::skip]
+pub(crate) const FILE_LOSSES: Consequences = &[
+    (&["update-secrets"], "Dynamic updates are refused. Without the secrets, routers need new secrets from `djdns name secret`"),
+    (&["update-times"], "Updates of the last five minutes can be replayed once"),
+];
 
 impl Display for UpdateRefusal {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {

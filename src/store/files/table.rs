@@ -1,47 +1,37 @@
-//! Declares every file of a data directory. Checks, backups, restores, messages and `docs/reference/data.md` follow from this table.
+//! Declares the core's files in a data directory. Each feature declares its files in its module `store`.
 //!
-//! `text::error::files` says for each row what happens when the file is lost.
+//! Checks, backups, restores, messages and `docs/reference/data.md` follow from these tables. `text::error::files`, or the
+//! feature's `text`, says for each row what happens when the file is lost.
 
-use super::{Class::*, Declared, Format::*, Saved};
-
-/// Declares a constant for each file that has a name, and the list of all files.
+/// Declares a constant for each file that has a name, and the list `FILES`.
 macro_rules! files {
     ($($($constant:ident =)? $name:literal $class:ident $format:expr, $saved:ident, $holds:literal;)*) => {
         $(files!(@constant $($constant)? = $name $class $format, $saved, $holds);)*
 
-        pub(crate) const ALL: &[Declared] = &[$(files!(@row $name $class $format, $saved, $holds)),*];
+        pub(crate) const FILES: &[$crate::store::files::Declared] = &[$(files!(@row $name $class $format, $saved, $holds)),*];
     };
     (@constant = $($row:tt)*) => {};
     (@constant $constant:ident = $($row:tt)*) => {
-        pub(crate) const $constant: &Declared = &files!(@row $($row)*);
+        pub(crate) const $constant: &$crate::store::files::Declared = &files!(@row $($row)*);
     };
-    (@row $name:literal $class:ident $format:expr, $saved:ident, $holds:literal) => {
-        Declared { name: $name, class: $class, format: $format, saved: Saved::$saved, holds: $holds }
-    };
+    (@row $name:literal $class:ident $format:expr, $saved:ident, $holds:literal) => {{
+        use $crate::store::files::{Class, Declared, Format::*, Saved};
+        Declared { name: $name, class: Class::$class, format: $format, saved: Saved::$saved, holds: $holds }
+    }};
 }
+pub(crate) use files;
 
 files! {
     NODE_KEY = "node.key" Secret NodeKey, SameNode, "the node key, which signs seals";
     NAME_KEYS = "name-keys" Secret Framed(*b"djdnsnk1"), WithKeys, "the keys of claimed names";
-    UPDATE_SECRETS = "update-secrets" Secret Framed(*b"djdnsus1"), WithKeys, "the secrets for updates";
-    AGENTS = "agents" Secret Framed(*b"djdnsag1"), WithKeys, "the keys and permissions of agents";
-    "player-password" Secret Password, WithKeys, "the password for music players";
-    "dns-key.pem" Secret PrivateKey, WithKeys, "the key for encrypted DNS";
+    DNS_KEY = "dns-key.pem" Secret PrivateKey, WithKeys, "the key for encrypted DNS";
     ANCHORS = "anchors" Choice Framed(*b"djdnsan1"), Always, "the trusted pages";
     FOLLOW_POLICIES = "wishes" Choice Framed(*b"djdnswi1"), Always, "the follow settings";
     HISTORY = "history" Choice Framed(*b"djdnshi1"), Always, "the settings for history";
     COPIES = "copies" Choice Framed(*b"djdnsco1"), Always, "the choices of light copies";
     ANNOUNCED = "announced" Choice Framed(*b"djdnsan1"), Always, "the pages to announce";
-    KEEPS = "keeps" Choice Framed(*b"djdnske1"), Always, "the pages whose music is kept";
-    SERVICES = "services" Choice Framed(*b"djdnssv1"), Always, "the shared services";
     JOINS = "joins" Choice Framed(*b"djdnsjo1"), Always, "the requests to join";
     DHT = "dht" Choice Framed(*b"djdnsdh1"), Always, "the consent to join the DHT";
-    SITE_VERSIONS = "sites/versions" Choice Framed(*b"djdnssv1"), Always, "the list of published sites";
-    "player-stars" Choice Framed(*b"djdnspl1"), Always, "the stars of players";
-    "player-history" Choice Framed(*b"djdnspl1"), Always, "the play counts";
-    "player-playlists" Choice Framed(*b"djdnspl1"), Always, "the playlists";
-    "player-queue" Choice Framed(*b"djdnspl1"), Always, "the play queue";
-    MAIL = "mail" Choice Mail, WithKeys, "the messages and tasks of agents";
     PEERS = "peers" Cache Framed(*b"djdnspe1"), Always, "the known peers";
     MET = "met" Cache Framed(*b"djdnsme1"), Always, "whether this node has had a peer";
     ASKED = "asked" Cache Framed(*b"djdnsas1"), Always, "the times of the last queries";
@@ -52,11 +42,9 @@ files! {
     ADDRESSES = "addresses" Cache Framed(*b"djdnsad1"), Never, "this machine's earlier addresses";
     PORT = "port" Cache Framed(*b"djdnspo1"), Never, "the port that the router forwarded last";
     BEACON = "beacon" Cache Framed(*b"djdnsbe1"), Never, "when the last beacon expires";
-    VISITED = "visited" Cache Framed(*b"djdnsvi1"), Never, "the page of each visited site";
     INVENTORY = "inventory" Cache Own, Never, "which of the files above exist, and which were lost";
     "dns-cert.pem" Cache Own, WithKeys, "the certificate for encrypted DNS";
     "dns-cert.previous.pem" Cache Own, Never, "the certificate that a wrong date displaced";
-    "update-times" Cache Own, Never, "the time of the newest signed update of each secret";
     "restored" Cache Own, Never, "a mark of a restore";
     "index/**" Cache Own, Never, "the position of each record in the logs";
     "light/*" Cache Own, Never, "light copies, whose buckets show roughly which names were queried";
@@ -71,13 +59,10 @@ files! {
     "pages/*/inbox/*" Data Own, Always, "requests to a page";
     "pages/*/outbox/*" Data Own, Always, "this machine's requests";
     "votes/*" Data Own, SameNode, "the node key's votes on seals";
-    "sites/*/*" Data Own, Own, "the parts of sites, by hash";
     "content/**" Data Own, Own, "music and the files of tasks, by hash";
     "*.damaged-*" Other Own, Never, "a damaged file that was set aside";
-    "sites/versions.damaged-*" Other Own, Never, "the same for the list of sites";
     "pages/*/log.damaged-*" Other Own, Never, "the last three damaged logs of a page";
     "*.repaired" Other Own, Never, "a repaired file, until the next start";
-    "tasks/**" Other Own, Never, "the folders of running tasks";
     "lock" Other Own, Never, "the running daemon's lock";
     "control.sock" Other Own, Never, "the socket for commands, or on Windows the name of a pipe";
     "restore.*/**" Other Own, Never, "an interrupted restore";

@@ -3,7 +3,10 @@
 use std::{path::Path, sync::Arc};
 
 use super::*;
-use crate::store::{Store, fake::FakeDisk};
+use crate::{
+    features::{agents::store::AGENTS, services::store::SERVICES},
+    store::{Store, fake::FakeDisk},
+};
 
 fn open(disk: &FakeDisk) -> Store {
     let opened = Store::open(Arc::new(disk.clone()), Path::new("/data"), "a test", &mut |_| {});

@@ -43,7 +43,8 @@ impl Line {
 
     /// Cuts a long line. The limit and the stated length include the sign.
     fn cut(self) -> Line {
-        Line::of_report(&shortened(self.to_string(), LINE_CHARS_MAX))
+        let text = shortened(self.to_string(), LINE_CHARS_MAX).split_off("+ ".len());
+        Line { text, ..self }
     }
 
     /// Reads the sign of a line in a released report.

@@ -3,6 +3,7 @@
 use std::fmt::{self, Display, Formatter};
 
 use crate::{
+    features,
     limits::CONTENT_BYTES_MAX,
     store::{
         content::ContentError,
@@ -10,35 +11,28 @@ use crate::{
     },
 };
 
+/// Names of declared files, each with the consequence of their loss.
+pub(crate) type Consequences = &'static [(&'static [&'static str], &'static str)];
+
 /// The consequence of a lost file. The test below checks that every file has a sentence.
 pub(crate) fn consequence(file: &Declared) -> &'static str {
-    let row = CONSEQUENCES.iter().find(|(names, _)| names.contains(&file.name));
+    let mut rows = CONSEQUENCES.iter().chain(features::files::LOSSES.iter().copied().flatten());
+    let row = rows.find(|(names, _)| names.contains(&file.name));
     row.map_or("", |(_, consequence)| consequence)
 }
 
 #[rustfmt::skip]
-const CONSEQUENCES: &[(&[&str], &str)] = &[
+const CONSEQUENCES: Consequences = &[
     (&["node.key"], "This node signs no seals with its earlier key. If it has a new key, participants run `djdns host PAGE --old-node-lost`"),
     (&["name-keys"], "Claimed names keep their last records, and cannot be changed. Without their keys, the participants unlink them and you claim them again"),
-    (&["update-secrets"], "Dynamic updates are refused. Without the secrets, routers need new secrets from `djdns name secret`"),
-    (&["agents"], "No agent runs. Without their keys, create the agents again with `djdns agent new`"),
-    (&["player-password"], "Players cannot log in with the earlier password. `djdns track player` shows the password"),
     (&["dns-key.pem"], "DoT, DoH and DoQ use another key, so clients have to trust a new certificate"),
     (&["anchors"], "Page names do not resolve, and only names under public top-level domains are forwarded. `djdns page join NAME PAGE-ID` trusts a page again"),
     (&["wishes"], "Every page is followed live and without limits, until you run `djdns page follow` again"),
     (&["history"], "No log is shortened. `djdns page follow PAGE --history` sets what a page keeps"),
     (&["copies"], "Trusted pages are fetched whole, until you run `djdns page follow PAGE --light` again"),
     (&["announced"], "Only hosted pages are announced in the DHT, until you run `djdns page follow PAGE --announce` again"),
-    (&["keeps"], "No further music is copied for other nodes, until you run `djdns track keep` again"),
-    (&["services"], "Nothing is shared, until you run `djdns share` again"),
     (&["joins"], "Requests for pages that have not arrived are not sent, until you run `djdns join` again"),
     (&["dht"], "The node stays out of the public DHT until the next `found`, `page invite`, `join`, `connect` or `host`"),
-    (&["sites/versions"], "Backups leave out your sites, until you run `djdns site publish` again"),
-    (&["player-stars"], "Music players show no earlier stars and ratings"),
-    (&["player-history"], "Music players show no earlier play counts"),
-    (&["player-playlists"], "Music players show no earlier playlists"),
-    (&["player-queue"], "Music players show no earlier queue and bookmarks"),
-    (&["mail"], "Messages and tasks that were not delivered or not read are gone"),
     (&["peers"], "Peers are discovered again"),
     (&["met"], "The node assumes that it has had a peer"),
     (&["asked"], "Pages that queries brought count as just queried"),
@@ -49,10 +43,8 @@ const CONSEQUENCES: &[(&[&str], &str)] = &[
     (&["addresses"], "`djdns status` does not report names with an earlier address"),
     (&["port"], "The router may forward another port"),
     (&["beacon"], "After a wrong clock, peers may keep this node's old addresses"),
-    (&["visited"], "A page that has taken a visited name gets the data that browsers stored for the previous page"),
     (&["inventory"], "It is written again. A file that is deleted together with it is not missed"),
     (&["dns-cert.pem", "dns-cert.previous.pem"], "A new certificate is made, with the same pin"),
-    (&["update-times"], "Updates of the last five minutes can be replayed once"),
     (&["restored"], "Commands do not suggest that your keys are on the old machine"),
     (&["index/**"], "It is rebuilt"),
     (&["light/*"], "They are fetched again"),
@@ -65,11 +57,9 @@ const CONSEQUENCES: &[(&[&str], &str)] = &[
     (&["pages/*/inbox/*"], "The request has to be sent again"),
     (&["pages/*/outbox/*"], "The request has to be made again"),
     (&["votes/*"], "If it is damaged, the node does not seal the page with this key. If it is deleted or old, the node may fork the page"),
-    (&["sites/*/*"], "They are fetched again, if a peer has them"),
     (&["content/**"], "They are fetched again, if a peer has them. A lost list of pieces is rebuilt"),
-    (&["*.damaged-*", "sites/versions.damaged-*", "pages/*/log.damaged-*"], "Nothing happens"),
+    (&["*.damaged-*", "pages/*/log.damaged-*"], "Nothing happens"),
     (&["*.repaired"], "Run the command again"),
-    (&["tasks/**"], "The task fails"),
     (&["lock", "control.sock"], "It is created at the next start"),
     (&["restore.*/**"], "Run the restore again"),
 ];
@@ -134,7 +124,6 @@ mod tests {
     use std::{fmt::Write, path::Path};
 
     use super::*;
-    use crate::store::files::ALL;
 
     /// With `DJDNS_BLESS=1` in the environment it writes the table instead.
     #[test]
@@ -142,9 +131,9 @@ mod tests {
         const HEAD: &str =
             "| file | class | in backups | holds | if it is lost |\n|---|---|---|---|---|\n";
         let mut table = HEAD.to_owned();
-        for file @ Declared { name, class, saved, holds, .. } in ALL {
+        for file @ Declared { name, class, saved, holds, .. } in Declared::all() {
             let lost = consequence(file);
-            assert!(!lost.is_empty(), "{name} has no row in CONSEQUENCES");
+            assert!(!lost.is_empty(), "{name} has no consequence");
             let class = format!("{class:?}").to_lowercase();
             let saved = match saved {
                 Saved::Always => "always",

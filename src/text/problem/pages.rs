@@ -7,6 +7,7 @@ use crate::{
     control::shell_word::typed_page,
     page::name::Name,
     time::{date, lasted},
+    util::plural::progress_percent,
 };
 
 pub(super) fn held_back(page: &Name, reason: &HeldBack) -> String {
@@ -85,7 +86,7 @@ impl Display for FetchProgress {
             FetchProgress::Failed { cause, is_retried: false } => cause.fmt(f),
             FetchProgress::Failed { cause, .. } => write!(f, "{cause}. It is fetched again later"),
             FetchProgress::Running { bytes, thousandths } => {
-                write!(f, "{bytes} bytes fetched, about {} %", thousandths / 10)
+                write!(f, "{bytes} bytes fetched, about {}", progress_percent(*thousandths))
             }
             FetchProgress::NoIpv4 => PeerProblem::NoIpv4.fmt(f),
             FetchProgress::NoSource { connected, is_in_dht } => {

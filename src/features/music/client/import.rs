@@ -9,6 +9,7 @@ use crate::{
     limits::{CONTENT_BYTES_MAX, CONTENT_PIECE_BYTES},
     os::file_system,
     page::entry::Rdata,
+    util::plural::exact_size,
 };
 
 /// Bytes that are sent to the node in one request.
@@ -33,9 +34,9 @@ impl Import {
         let mut file = file_system::open_without_blocking(path).map_err(failed)?;
         let size = file.metadata().map_err(failed)?.len();
         if size > CONTENT_BYTES_MAX {
-            let (path, most) = (path.display(), CONTENT_BYTES_MAX >> 30);
+            let (path, most) = (path.display(), exact_size(CONTENT_BYTES_MAX));
             return Err(ClientError::refused(format!(
-                "{path} is too large\nThe limit for a track is {most} GiB"
+                "{path} is too large\nThe limit for a track is {most}"
             )));
         }
         self.send(client, &mut file, size, path)

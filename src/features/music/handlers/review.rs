@@ -3,9 +3,9 @@
 use std::collections::{HashMap, HashSet};
 
 use crate::{
-    api::change::{AlbumAction, AlbumChange, EntryChange, MusicChange, Totals},
-    control::review::{ProposedAlbum, ProposedSong},
+    api::change::{EntryChange, Totals},
     features::music::{
+        api::review::{AlbumAction, AlbumChange, MusicChange, ProposedAlbum, ProposedSong},
         library::{Release, Shelf, Song},
         limits::{REVIEW_COVER_BYTES_MAX, REVIEW_SONGS_MAX},
     },

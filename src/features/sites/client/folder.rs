@@ -22,6 +22,7 @@ use crate::{
         },
     },
     os::file_system,
+    util::plural::exact_size,
     util::sort::Order as _,
 };
 
@@ -148,7 +149,7 @@ impl Folder {
         self.bytes = self.bytes.saturating_add(size);
         let limit = match self.files.len() > SITE_FILES_MAX {
             true => format!("{SITE_FILES_MAX} files"),
-            false if self.bytes > SITE_BYTES_MAX => format!("{} GiB", SITE_BYTES_MAX >> 30),
+            false if self.bytes > SITE_BYTES_MAX => exact_size(SITE_BYTES_MAX),
             false => return Ok(()),
         };
         Err(ClientError::refused(format!(

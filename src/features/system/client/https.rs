@@ -15,7 +15,6 @@ use transition::{HTTPS_RECORD, HttpsRecord, Machine, Transition};
 use super::{
     SystemChange, SystemOptions, SystemPlan,
     apply::Done,
-    detect::Governor,
     files::Root,
     finish, probe,
     record::{Phase, RECORD_DIR},
@@ -322,7 +321,7 @@ fn nameserver_advice(root: &Root, settings: &Settings) -> Option<String> {
     let dns = probe::status_at(&settings.data_dir).map_or(Vec::new(), |daemon| daemon.dns);
     let is_used = super::asks(&dns) == Some(true) && settings.labels().iter().all(is_sent);
     let other_port = dns.first().filter(|_| !dns.iter().any(|one| one.ends_with(":53"))).cloned();
-    let has_resolved = status.manager == Governor::Resolved.name();
+    let has_resolved = status.has_resolved;
     (!is_used).then(|| Advice::HttpsNeedsNameserver { other_port, has_resolved }.to_string())
 }
 

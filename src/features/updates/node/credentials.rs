@@ -17,12 +17,12 @@ use crate::{
         api::SecretError,
         credential,
         limits::{CREDENTIAL_TYPES_MAX, CREDENTIALS_MAX},
+        store::UPDATE_SECRETS,
     },
     id::Id,
     limits::NOTE_BYTES_MAX,
     node::{Node, name_keys::NameKey, sentence},
     page::{codec, credential::Credential, entry::Rdata, name::Name, record::RecordType},
-    store::files,
     util::{mutex::lock, sort::Order as _},
 };
 
@@ -115,7 +115,7 @@ impl Node {
         let Some(revoked) = Name::parse(id).ok().and_then(|id| all.remove(&id)) else {
             return Err(SecretError::Unknown { id: id.to_owned() }.into());
         };
-        let stored = self.save_closing(files::UPDATE_SECRETS, &encode(&all));
+        let stored = self.save_closing(UPDATE_SECRETS, &encode(&all));
         self.features.credentials.all.store(Some(Arc::new(all)));
         stored.map(|()| revoked)
     }
@@ -140,7 +140,7 @@ impl Node {
 
     fn read_credentials(&self) -> Result<ById, Failure> {
         let damaged = || Failure::from(SecretError::FileDamaged);
-        let bytes = self.store.load_secret(files::UPDATE_SECRETS).map_err(Failure::refused)?;
+        let bytes = self.store.load_secret(UPDATE_SECRETS).map_err(Failure::refused)?;
         if bytes.is_empty() {
             return Ok(ById::new());
         }
@@ -154,7 +154,7 @@ impl Node {
     }
 
     fn replace_credentials(&self, all: ById) -> Result<(), Failure> {
-        self.store.save(files::UPDATE_SECRETS, &encode(&all)).map_err(sentence)?;
+        self.store.save(UPDATE_SECRETS, &encode(&all)).map_err(sentence)?;
         self.features.credentials.all.store(Some(Arc::new(all)));
         Ok(())
     }

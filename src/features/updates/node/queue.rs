@@ -12,7 +12,10 @@ use tokio::sync::{
 use super::{Applied, Job};
 use crate::{
     api::problem::{Problem, ProblemKind},
-    features::updates::{Applying, Update, UpdateRefusal, Updates, limits::UPDATES_WAITING_MAX},
+    features::updates::{
+        Applying, Update, UpdateRefusal, Updates, limits::UPDATES_WAITING_MAX,
+        store::UPDATE_SECRETS,
+    },
     id::Id,
     node::Node,
     page::{Page, credential::Credential, name::Name},
@@ -43,7 +46,7 @@ impl UpdateQueue {
             }));
         }
         let left_out = node.old_machine().unwrap_or_default().left_out;
-        let were_secrets_left_out = left_out.iter().any(|name| name == files::UPDATE_SECRETS.name);
+        let were_secrets_left_out = left_out.iter().any(|name| name == UPDATE_SECRETS.name);
         let (sender, receiver) = mpsc::channel(UPDATES_WAITING_MAX);
         runtime.spawn(run(node.clone(), receiver));
         Arc::new(UpdateQueue { node: node.clone(), sender, were_secrets_left_out })
@@ -77,7 +80,7 @@ fn commit(node: &Node, mut waiting: Vec<Queued>) {
 }
 
 fn are_secrets_lost(node: &Node) -> bool {
-    node.store.is_lost(files::UPDATE_SECRETS) || node.store.is_lost(files::NAME_KEYS)
+    node.store.is_lost(UPDATE_SECRETS) || node.store.is_lost(files::NAME_KEYS)
 }
 
 impl Updates for UpdateQueue {
@@ -92,7 +95,7 @@ impl Updates for UpdateQueue {
 
     fn is_unavailable(&self) -> bool {
         are_secrets_lost(&self.node)
-            || self.were_secrets_left_out && !self.node.store.has_file(files::UPDATE_SECRETS)
+            || self.were_secrets_left_out && !self.node.store.has_file(UPDATE_SECRETS)
     }
 
     fn apply(&self, credential: Arc<Credential>, update: Update) -> Applying {

@@ -71,6 +71,7 @@ pub fn status(machine: &Machine, now: u64) -> Result<SystemStatus> {
         advice,
         https: None,
         service,
+        has_resolved: false,
     })
 }
 

@@ -1,0 +1,12 @@
+//! The files of music in a data directory, besides the content store.
+
+use crate::store::files::files;
+
+files! {
+    "player-password" Secret Password, WithKeys, "the password for music players";
+    KEEPS = "keeps" Choice Framed(*b"djdnske1"), Always, "the pages whose music is kept";
+    "player-stars" Choice Framed(*b"djdnspl1"), Always, "the stars of players";
+    "player-history" Choice Framed(*b"djdnspl1"), Always, "the play counts";
+    "player-playlists" Choice Framed(*b"djdnspl1"), Always, "the playlists";
+    "player-queue" Choice Framed(*b"djdnspl1"), Always, "the play queue";
+}
