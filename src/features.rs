@@ -86,6 +86,7 @@ commands! {
         Unshare(services::cli::Unshare) in "Sites and services",
         Pipe(services::cli::pipe::Pipe) in "Sites and services",
         Forward(services::cli::forward::Forward) in "Sites and services",
+        Gateway(gateway::cli::Gateway) in "Sites and services",
         Agent(agents::cli::Agent) in "Music and agents",
         #[command(hide = true)]
         Confine(agents::cli::confine::Confine),
@@ -282,6 +283,7 @@ pub(crate) mod files {
 
 /// The plain data that features add to the core's replies.
 pub(crate) mod data {
+    pub use super::gateway::api::public::GatewayProblem;
     pub(crate) use super::music::api::review::{MusicChange, ProposedAlbum};
     pub(crate) use super::services::{share::Share, visit::ServiceFault};
     pub(crate) use super::sites::hosts::{Excerpt, Hosts};
@@ -296,14 +298,14 @@ pub(crate) mod client {
         permissions::AgentPermissions,
         tasks::{Task, TaskInput, TaskOptions, TaskStatus},
     };
-    pub use super::data::{HttpsProblem, MusicProblem};
+    pub use super::data::{GatewayProblem, HttpsProblem, MusicProblem};
     pub(crate) use super::gateway::api::https::HttpsReport;
     pub use super::music::client as music;
     pub use super::services::client::{
         PipeReader, PipeWriter, ShareChange, ShareOptions, SharedService, forward::Forwarding,
     };
     pub use super::services::{
-        share::{Proxy, Share},
+        share::{AdmittedGateway, Proxy, Share},
         url::{InvalidUrl, ServiceUrl},
         visit::{KnownApplication, Rejection, ServiceFault, Visit},
     };
@@ -320,20 +322,26 @@ pub(crate) mod client {
 }
 
 /// The settings of features. They are no fields of [`Config`], which is released.
-#[derive(Clone, Copy, Default)]
+#[derive(Clone, Default)]
 pub(crate) struct Settings {
+    public: Option<gateway::public::PublicSettings>,
     sites: sites::config::SiteSettings,
     web: Option<HttpListen>,
 }
 
 impl Settings {
     /// Their names at the top of the file, and in `[content]`.
-    pub(crate) const NAMES: &[&str] = &[gateway::config::NAME];
+    pub(crate) const NAMES: &[&str] = &[gateway::config::NAME, gateway::config::public::SECTION];
+    pub(crate) const GATEWAY_NAMES: &[&str] = &gateway::config::public::NAMES;
     pub(crate) const CONTENT_NAMES: &[&str] = &sites::config::NAMES;
 
     pub(crate) fn parse(text: &str) -> Result<Settings, toml::de::Error> {
         let sites = sites::config::SiteSettings::parse(text)?;
-        Ok(Settings { sites, web: gateway::config::parse(text)? })
+        Ok(Settings {
+            public: gateway::config::public::parse(text)?,
+            sites,
+            web: gateway::config::parse(text)?,
+        })
     }
 
     /// Reads them from the file of a configuration.
@@ -343,12 +351,16 @@ impl Settings {
 
     /// Applies them. Returns the names of the changes, for the message of a reload.
     pub(crate) fn apply(&self, node: &Node) -> Vec<&'static str> {
-        Vec::from_iter(node.set_site_settings(self.sites).then_some("the limits of sites"))
+        let sites = node.set_site_settings(self.sites).then_some("the limits of sites");
+        let public = node.set_public_settings(self.public.as_ref()).then_some("gateway");
+        sites.into_iter().chain(public).collect()
     }
 
     /// The settings that have changed since the start, and need a restart.
     pub(crate) fn pending(&self, at_start: &Settings) -> Vec<&'static str> {
-        Vec::from_iter((self.web != at_start.web).then_some(gateway::config::NAME))
+        let [now, before] = [self, at_start].map(|it| it.public.as_ref().map(|it| it.listen));
+        let web = (self.web != at_start.web).then_some(gateway::config::NAME);
+        web.into_iter().chain((now != before).then_some("gateway.listen")).collect()
     }
 
     /// The rows of [`Settings::NAMES`].
@@ -356,15 +368,17 @@ impl Settings {
         vec![gateway::config::row(self.web, config.http.unwrap_or_default())]
     }
 
-    /// The rows of [`Settings::CONTENT_NAMES`].
+    /// The rows of [`Settings::CONTENT_NAMES`], and of the features' own sections.
     pub(crate) fn content_rows(&self) -> Vec<SettingRow> {
-        self.sites.rows()
+        let public = gateway::config::public::rows(self.public.as_ref());
+        self.sites.rows().into_iter().chain(public).collect()
     }
 }
 
 /// The state that features keep in a [`Node`].
 pub(crate) struct State {
     agents: agents::node::AgentState,
+    gateway: gateway::node::GatewayState,
     music: music::node::Library,
     services: services::node::SharedServices,
     sites: sites::node::SiteState,
@@ -377,6 +391,7 @@ impl State {
     pub(crate) fn open(store: &Store) -> State {
         State {
             agents: Default::default(),
+            gateway: Default::default(),
             music: Default::default(),
             services: services::node::SharedServices::open(store),
             sites: Default::default(),
@@ -542,6 +557,8 @@ pub(crate) struct DaemonState {
     /// The address at which the gateway serves `NAME.localhost`.
     web: OnceLock<SocketAddr>,
     https: OnceLock<gateway::daemon::https::Https>,
+    /// The address of the public gateway, if the daemon was started with one.
+    public: OnceLock<Result<SocketAddr, BindFailure>>,
     /// Why the default address for players is not bound.
     default_players: OnceLock<BindFailure>,
     sites: OnceLock<Arc<sites::daemon::Sites>>,
@@ -555,6 +572,7 @@ pub(crate) struct Sockets {
     default_players: Option<BindFailure>,
     /// For the gateway's `NAME.localhost`.
     pub web: Vec<TcpListener>,
+    public: Option<gateway::daemon::public::Socket>,
 }
 
 impl Sockets {
@@ -566,11 +584,13 @@ impl Sockets {
         problems: &mut Vec<Problem>,
     ) -> anyhow::Result<Sockets> {
         let players = music::daemon::bind(options.config.content.door(), access, problems);
-        let web =
-            gateway::config::addresses(web.or(Settings::load(&options.config)?.web), options.http);
+        let settings = Settings::load(&options.config)?;
+        let web = gateway::config::addresses(web.or(settings.web), options.http);
         let web = gateway::daemon::bind(&web, access, problems)?;
         let default_players = players.as_ref().err().cloned();
-        Ok(Sockets { players: players.ok().flatten(), default_players, web })
+        let public =
+            settings.public.map(|it| gateway::daemon::public::bind(&it, access)).transpose()?;
+        Ok(Sockets { players: players.ok().flatten(), default_players, web, public })
     }
 }
 
@@ -581,7 +601,7 @@ pub(crate) fn serve(
     daemon: &Arc<DaemonHandle>,
     peers: &Arc<PeersHandle>,
     config: &Arc<LiveConfig>,
-    Sockets { players, default_players, web }: Sockets,
+    Sockets { players, default_players, web, public }: Sockets,
     dns: Vec<SocketAddr>,
 ) -> anyhow::Result<impl Sized + use<>> {
     let _ = daemon.features.sites.set(sites::daemon::Sites::start(runtime, node, peers));
@@ -592,11 +612,15 @@ pub(crate) fn serve(
     let players = players.transpose().context("serving content")?;
     let (gateway, web) = gateway::daemon::start(node, daemon, web, config.access.clone())
         .context("serving sites")?;
+    let public = public.map(|socket| {
+        gateway::daemon::public::start(node, daemon, &gateway, socket, config.access.clone())
+    });
+    let public = public.transpose().context("serving the public gateway")?;
     let _ = daemon.features.https.set(gateway::daemon::https::Https::start(node, gateway));
     services::handlers::trials::start(runtime, node, daemon);
     let launcher = agents::daemon::launch::Launcher { config: config.clone(), dns };
     runtime.spawn(agents::daemon::run(node.clone(), peers.clone(), launcher));
-    Ok((players, web))
+    Ok((players, web, public))
 }
 
 /// The problems of the features, for `djdns status`, `/health` and the console.
@@ -606,6 +630,7 @@ pub(crate) fn problems(api: Api<'_>) -> Vec<Problem> {
         problems.extend(sites::daemon::hosting::problems(sites));
     }
     problems.extend(services::handlers::problems(api));
+    problems.extend(gateway::handlers::public::problems(api));
     problems.extend(music::handlers::problems(api));
     problems.extend(lock(&api.node.features.failures).values().cloned());
     problems
@@ -742,6 +767,7 @@ pub(crate) fn handle(
             let https = running(api)?.https();
             Answer::Https(https.map(|https| https.handle(api.node, request)).unwrap_or_default())
         }
+        Request::PublicGateway => Answer::PublicGateway(gateway::handlers::public::report(api)),
         Request::Secret(request) => Answer::Secret(updates::handlers::handle(api, request)?),
         Request::Service(request) => {
             Answer::Services(services::handlers::handle(api, request, &mut session.takeover)?)

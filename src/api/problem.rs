@@ -21,7 +21,7 @@ use super::{
     upstream::LeftOut,
 };
 use crate::{
-    features::data::{HttpsProblem, MusicProblem, ServiceFault, Share},
+    features::data::{GatewayProblem, HttpsProblem, MusicProblem, ServiceFault, Share},
     id::Id,
     key::PublicKey,
     page::name::Name,
@@ -194,6 +194,8 @@ pub enum ProblemKind {
     NoGateway(BindFailure),
     /// Sites and services do not open with https.
     Https(HttpsProblem),
+    /// The public gateway does not serve phones and guests.
+    PublicGateway(GatewayProblem),
     /// Music cannot be stored or played.
     Music(MusicProblem),
     /// The file of secrets for updates cannot be read, so all updates are refused.
@@ -352,6 +354,7 @@ impl Problem {
             | Daemon(_)
             | NoGateway(_)
             | Https(_)
+            | PublicGateway(_)
             | Music(MusicProblem::PlayersExposed { .. } | MusicProblem::NoPlayers(_))
             | LogLinesDropped { .. }
             | QueryLogOn => ProblemArea::Daemon,
@@ -378,6 +381,7 @@ into_problem!(
     Peers(PeerProblem),
     Daemon(DaemonProblem),
     Https(HttpsProblem),
+    PublicGateway(GatewayProblem),
     Music(MusicProblem)
 );
 

@@ -27,7 +27,8 @@ const SETTINGS: [&str; 16] = [
 ];
 
 /// The sections.
-const SECTIONS: [&str; 6] = ["peers", "content", "transfer", "public", "rules", "overrides"];
+const SECTIONS: [&str; 7] =
+    ["peers", "content", "gateway", "transfer", "public", "rules", "overrides"];
 
 /// The settings of `[peers]`.
 const PEERS: [&str; 7] =
@@ -138,7 +139,7 @@ pub fn misplaced(text: &str) -> Option<(usize, String)> {
             && !(section == "transfer" && TRANSFER.contains(&key))
         {
             let there = match section {
-                "peers" | "content" | "transfer" => "where it is not valid",
+                "peers" | "content" | "gateway" | "transfer" => "where it is not valid",
                 _ => "where it would be a domain name",
             };
             let message =
@@ -178,7 +179,8 @@ pub fn plain(message: &str, text: &str, line: usize) -> String {
     {
         return format!("a path with backslashes needs single quotes: '{value}'");
     }
-    let names = section.filter(|section| !["peers", "content", "transfer"].contains(section));
+    let names =
+        section.filter(|section| !["peers", "content", "gateway", "transfer"].contains(section));
     if names.is_some() && key.contains('.') && message.starts_with("invalid type") {
         return format!("a name with dots needs quotes: \"{key}\" = [...]");
     }
@@ -193,6 +195,11 @@ pub fn plain(message: &str, text: &str, line: usize) -> String {
                 unknown,
                 &[&CONTENT[..], crate::features::Settings::CONTENT_NAMES].concat(),
                 "setting of [content]",
+            ),
+            Some("gateway") => unknown_among(
+                unknown,
+                crate::features::Settings::GATEWAY_NAMES,
+                "setting of [gateway]",
             ),
             Some("transfer") => unknown_among(unknown, &TRANSFER, "setting of [transfer]"),
             _ => {

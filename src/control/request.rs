@@ -27,6 +27,7 @@ use crate::{
         gateway::api::{
             GatewayReport, WebLink,
             https::{HttpsReport, HttpsRequest},
+            public::PublicReport,
         },
         music::api::{ContentAnswer, ContentRequest},
         services::api::{ServiceRequest, ShareReport},
@@ -192,6 +193,8 @@ pub enum Request {
     Machines(super::machines::MachinesOf),
     /// The sites and services of the stored pages.
     WebNames,
+    /// The settings and the state of the public gateway (W6).
+    PublicGateway,
     /// The counts of each hour of the last day.
     Day,
     /// Reports light copies, or chooses between a light and a whole copy (N12).
@@ -342,6 +345,7 @@ pub enum Answer {
     Review(ReviewAnswer<Review, VotedPage<Review>>),
     Machines(super::machines::Machines),
     WebNames(Vec<WebLink>),
+    PublicGateway(Option<Box<PublicReport>>),
     Day(Vec<super::day::HourReport>),
     Light(super::light::LightAnswer),
     Files(super::files::FilesReport),

@@ -4,6 +4,7 @@
 
 pub(crate) mod api;
 pub(crate) mod calls;
+pub(crate) mod cli;
 #[warn(missing_docs)]
 pub(crate) mod client;
 pub(crate) mod config;
@@ -14,8 +15,10 @@ pub(crate) mod handlers;
 pub(crate) mod host;
 pub(crate) mod http;
 pub(crate) mod limits;
+pub(crate) mod node;
 mod notice;
 pub(crate) mod origin;
+pub(crate) mod public;
 pub(crate) mod store;
 pub(crate) mod text;
 

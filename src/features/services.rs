@@ -52,6 +52,8 @@ pub(crate) enum Caller {
     Guest,
     /// The client of a reverse proxy, who reaches only public services, whichever user runs the proxy.
     Proxied,
+    /// A visitor of the public gateway, who reaches only the services that admit this gateway (W6).
+    Gateway { has_pass: bool },
 }
 
 /// The first bytes of a stream.
@@ -61,29 +63,36 @@ pub(crate) struct StreamRequest {
     pub name: Name,
     /// Whether the visiting node gives up its rights as a participant's node.
     pub is_guest: bool,
+    /// Whether the visitor comes from the internet, through the visiting node's public gateway.
+    pub is_gateway: bool,
 }
 
 const GUEST: u8 = 1;
+/// The flag 2 is in [`origins`].
+const GATEWAY: u8 = 4;
 
 impl StreamRequest {
     /// Bytes before the name. The last of them is the name's length.
     pub const HEAD_BYTES: usize = 34;
 
     pub fn new(target: &Target, caller: Caller) -> StreamRequest {
-        let is_guest = caller != Caller::Participant;
-        StreamRequest { page: target.page, name: target.name.clone(), is_guest }
+        let is_guest = !matches!(caller, Caller::Participant | Caller::Gateway { has_pass: true });
+        let is_gateway = matches!(caller, Caller::Gateway { .. });
+        StreamRequest { page: target.page, name: target.name.clone(), is_guest, is_gateway }
     }
 
     pub fn write(&self) -> Vec<u8> {
-        let (flags, name) = (if self.is_guest { GUEST } else { 0 }, self.name.wire());
+        let flags = u8::from(self.is_guest) * GUEST + u8::from(self.is_gateway) * GATEWAY;
+        let name = self.name.wire();
         [&[flags][..], self.page.as_bytes(), &[name.len() as u8], name].concat()
     }
 
     /// `None` for a malformed name, and for unknown flags, which may restrict the stream.
     pub fn read(head: &[u8; Self::HEAD_BYTES], name: &[u8]) -> Option<StreamRequest> {
-        let [flags @ (0 | GUEST), page @ .., _] = *head else { return None };
-        let name = Name::from_wire(name).ok()?;
-        Some(StreamRequest { page: Id::from_bytes(page), name, is_guest: flags == GUEST })
+        let [flags, page @ .., _] = *head;
+        let name = Name::from_wire(name).ok().filter(|_| flags & !(GUEST | GATEWAY) == 0)?;
+        let (is_guest, is_gateway) = (flags & GUEST != 0, flags & GATEWAY != 0);
+        Some(StreamRequest { page: Id::from_bytes(page), name, is_guest, is_gateway })
     }
 }
 
@@ -114,6 +123,9 @@ impl Refusal {
     /// The refusal as an error for this caller.
     pub fn error(self, caller: Caller) -> ServiceError {
         match (self, caller) {
+            (Refusal::NotShared, Caller::Gateway { .. }) => ServiceError::NoGateway,
+            (Refusal::NotAdmitted, Caller::Gateway { has_pass: false }) => ServiceError::NoPass,
+            (Refusal::NotAdmitted, Caller::Gateway { .. }) => ServiceError::StrangeGateway,
             (Refusal::NotShared, _) => ServiceError::NotShared,
             (Refusal::NotAdmitted, Caller::Participant) => ServiceError::NotAdmitted,
             (Refusal::NotAdmitted, Caller::Guest) => ServiceError::OtherUser,
@@ -135,6 +147,12 @@ pub(crate) enum ServiceError {
     OtherUser,
     #[error("the service is for members only, and this request came through a proxy")]
     Proxied,
+    #[error("the service is not shared with this gateway")]
+    NoGateway,
+    #[error("the service is for members only, and this device has no valid pass")]
+    NoPass,
+    #[error("the service is for members only, and this gateway is not a member's machine")]
+    StrangeGateway,
     #[error("the service is shared, but no program listens on its port")]
     NotListening,
     #[error("the service has too many open connections")]
@@ -154,6 +172,7 @@ impl ServiceError {
     pub fn http_status(self) -> u16 {
         match self {
             ServiceError::NotAdmitted | ServiceError::OtherUser | ServiceError::Proxied => 403,
+            ServiceError::NoGateway | ServiceError::NoPass | ServiceError::StrangeGateway => 403,
             ServiceError::NotListening | ServiceError::OldNode | ServiceError::InvalidKey => 502,
             ServiceError::NotShared | ServiceError::Busy | ServiceError::PeersOff => 503,
             ServiceError::Unreachable => 504,
@@ -172,7 +191,7 @@ mod tests {
 
     fn request() -> StreamRequest {
         let name = Name::parse("films.club").unwrap();
-        StreamRequest { page: Id::from_bytes([7; 32]), name, is_guest: true }
+        StreamRequest { page: Id::from_bytes([7; 32]), name, is_guest: true, is_gateway: false }
     }
 
     /// W4 accepts: a request in the documented form.
@@ -181,6 +200,9 @@ mod tests {
         let bytes = [&[1][..], &[7; 32], b"\x0c\x05films\x04club\0"].concat();
         assert_eq!(request().write(), bytes);
         assert_eq!(read(&bytes), Some(request()));
+        let of_gateway = StreamRequest { is_gateway: true, ..request() };
+        assert_eq!(of_gateway.write()[0], 5);
+        assert_eq!(read(&of_gateway.write()), Some(of_gateway));
     }
 
     /// W4 refuses: unknown flags, and a name that is cut off.
@@ -188,7 +210,7 @@ mod tests {
     fn malformed_requests_are_refused() {
         let mut bytes = request().write();
         assert_eq!(read(&bytes[..bytes.len() - 2]), None);
-        bytes[0] = 4;
+        bytes[0] = 8;
         assert_eq!(read(&bytes), None);
     }
 }

@@ -223,6 +223,7 @@ fn sentence(kind: &ProblemKind, command: &str) -> String {
         Peers(problem) => problem.to_string(),
         Daemon(problem) => problem.to_string(),
         Https(problem) => problem.to_string(),
+        PublicGateway(problem) => problem.to_string(),
         Music(problem) => problem.to_string(),
         SealPending(progress) => progress.to_string(),
         SealBlocked(obstacle) => super::quorum::obstacle(obstacle).to_string(),

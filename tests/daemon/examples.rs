@@ -33,6 +33,7 @@ const ELSEWHERE: &[&str] = &[
     "djdns connect",
     "djdns pipe",
     "djdns forward",
+    "djdns gateway",
     "djdns track player",
     "beacon publish",
     "| man",

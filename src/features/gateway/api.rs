@@ -5,6 +5,7 @@ use std::net::SocketAddr;
 use serde::{Deserialize, Serialize};
 
 pub(crate) mod https;
+pub(crate) mod public;
 
 /// The answer to [`Request::Gateway`](super::request::Request::Gateway).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

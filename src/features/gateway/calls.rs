@@ -3,6 +3,7 @@
 use super::api::{
     GatewayReport, WebLink,
     https::{HttpsReport, HttpsRequest},
+    public::PublicReport,
 };
 use crate::{
     api::calls::declare_calls,
@@ -13,6 +14,7 @@ use crate::{
 declare_calls! {
     gateway(name: Option<Name>) -> GatewayReport = Request::Gateway { name }, Answer::Gateway(report) => report;
     web_names() -> Vec<WebLink> = Request::WebNames, Answer::WebNames(links) => links;
+    public_gateway() -> Option<Box<PublicReport>> = Request::PublicGateway, Answer::PublicGateway(report) => report;
     https() -> HttpsReport = Request::Https(HttpsRequest::Report), Answer::Https(report) => report;
     reload_https() -> HttpsReport = Request::Https(HttpsRequest::Reload), Answer::Https(report) => report;
 }

@@ -1,5 +1,7 @@
 //! The addresses at which this machine's browsers open sites and services.
 
+mod check;
+
 use std::net::SocketAddr;
 
 use super::{

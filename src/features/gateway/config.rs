@@ -2,6 +2,8 @@
 //!
 //! It is read separately from `Config`, whose fields are part of the library's released interface.
 
+pub(crate) mod public;
+
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 
 use serde::Deserialize;

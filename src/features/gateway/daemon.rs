@@ -14,7 +14,9 @@ use hyper::{Response, StatusCode};
 
 use super::{
     Lookup, WebName,
-    http::{Backend, Body, Gateway, Owners, SiteFailure, SiteFiles, Stream, Visitor, error_page},
+    http::{
+        Backend, Body, Gateway, Owners, SiteFailure, SiteFiles, Stream, Via, Visitor, error_page,
+    },
     notice::Notice,
     store::VISITED,
 };
@@ -38,6 +40,9 @@ use crate::{
 };
 
 pub(crate) mod https;
+pub(crate) mod passes;
+pub(crate) mod public;
+mod start_page;
 
 /// Binds the gateway's own port. If that fails, adds a problem, and the daemon runs without that port.
 ///
@@ -106,10 +111,11 @@ struct NodeBackend {
 
 impl NodeBackend {
     fn caller(&self, visitor: &Visitor) -> Caller {
-        if visitor.is_proxied {
-            return Caller::Proxied;
+        match &visitor.via {
+            Via::Direct => services::daemon::caller(&self.node, visitor.peer, visitor.local),
+            Via::Proxy => Caller::Proxied,
+            Via::Internet { holder, .. } => Caller::Gateway { has_pass: holder.is_some() },
         }
-        services::daemon::caller(&self.node, visitor.peer, visitor.local)
     }
 }
 
@@ -169,6 +175,9 @@ impl Backend for NodeBackend {
         let machine = async { spawn_blocking(find).await.ok().flatten() };
         match services::daemon::open(&self.node, &self.daemon, target, caller, machine).await {
             Ok(stream) => Ok(Box::new(stream)),
+            Err(failure) if matches!(caller, Caller::Gateway { .. }) => {
+                Err(Box::new(public::refusal(&self.node, &name.name, failure.error)))
+            }
             Err(failure) => {
                 let status = StatusCode::from_u16(failure.error.http_status());
                 let (fact, cause) = failure.lines();

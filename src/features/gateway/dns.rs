@@ -1,5 +1,7 @@
 //! Finds web names in the pages, and answers this machine's programs with the gateway's address for them (W5).
 
+pub(crate) mod public;
+
 use std::net::IpAddr;
 
 use super::{
@@ -115,8 +117,11 @@ fn found(view: &View, name: &QueryName, destination: Destination) -> Lookup {
 
 /// The web names of the stored pages, sorted by their labels from the right. Aliases and wildcards are left out.
 pub(crate) fn list(view: &View) -> Vec<WebName> {
+    list_of(view, view.pages().collect())
+}
+
+fn list_of(view: &View, mut pages: Vec<&PageView>) -> Vec<WebName> {
     // Small pages come first, so that a large page cannot use up the limits for them.
-    let mut pages: Vec<&PageView> = view.pages().collect();
     pages.order_by_key(|page| (page.name_count(), page.meta().id));
     let nodes = pages.into_iter().flat_map(|page| page.nodes().map(move |node| (page, node)));
     let mut names = Vec::new();

@@ -1,5 +1,7 @@
 //! The answer to `djdns open NAME`: the gateway's address, if the name leads somewhere (W2). Also lists these names.
 
+pub(crate) mod public;
+
 use super::{
     Destination, Lookup, WebName,
     api::{GatewayReport, WebLink},

@@ -2,7 +2,7 @@
 //!
 //! It has listeners of its own, without any route of the daemon's HTTP server. [`gateway`] accepts connections, [`router`]
 //! looks up each request's host, [`files`] serves sites, [`proxy`] passes requests to servers, and [`isolation`] keeps
-//! origins apart.
+//! origins apart. [`public`] serves the same to the internet (W6).
 
 mod backend;
 pub(crate) mod body;
@@ -18,6 +18,7 @@ pub(crate) mod origin;
 mod owners;
 mod pages;
 pub(crate) mod proxy;
+mod public;
 mod router;
 mod send_file;
 mod visitor;
@@ -27,4 +28,5 @@ pub(crate) use body::Body;
 pub(crate) use gateway::{Gateway, bind};
 pub(crate) use owners::Owners;
 pub(crate) use pages::{error_page, sentence};
-pub(crate) use visitor::{Scheme, Stream, Visitor};
+pub(crate) use public::PublicBackend;
+pub(crate) use visitor::{Holder, Scheme, Stream, Via, Visitor};

@@ -2,7 +2,8 @@
 
 use std::net::IpAddr;
 
-use crate::page::name::Name;
+use super::public::PublicSettings;
+use crate::{features::services::ServiceError, page::name::Name};
 
 /// Why a name has no address for a browser.
 #[derive(Debug)]
@@ -27,6 +28,8 @@ pub(crate) enum Notice<'a> {
     Starting,
     /// The advice while no peer has sent a site.
     SiteAbsent,
+    /// The advice for a visitor of the public gateway who does not get a service.
+    ServiceAtGateway(ServiceError, &'a PublicSettings),
     /// How to see the TLSA record of this name.
     ShowTlsa(&'a Name),
     /// A name has an address of this machine or of its link.

@@ -1,5 +1,7 @@
 //! The sentences about the gateway.
 
+pub(crate) mod public;
+
 use std::{
     fmt::{self, Display, Formatter},
     net::SocketAddr,
@@ -10,7 +12,7 @@ use super::{
     host::introduction_url,
     notice::{Notice, OpenError},
 };
-use crate::{text::error::files::Consequences, time::date};
+use crate::{features::services::ServiceError, text::error::files::Consequences, time::date};
 
 #[rustfmt::skip]
 pub(crate) const FILE_LOSSES: Consequences = &[
@@ -115,6 +117,17 @@ impl Display for Notice<'_> {
             SiteAbsent => f.write_str(
                 "A node that has the site must be online. `djdns status` shows who is online.",
             ),
+            ServiceAtGateway(ServiceError::NoPass, settings) => write!(
+                f,
+                "A member gets a pass with `djdns gateway pass {}`, and scans its code with this device.\n\
+                 The club's start page is `{}`.",
+                settings.domain.to_host(),
+                settings.start_url()
+            ),
+            ServiceAtGateway(error @ (ServiceError::NoGateway | ServiceError::StrangeGateway), _) => {
+                write!(f, "{}.", error.advice())
+            }
+            ServiceAtGateway(..) => f.write_str("Try again later, or tell the member who shares it."),
             ShowTlsa(name) => {
                 write!(f, "`djdns resolve _443._tcp.{} TLSA` shows the record.", name.to_host())
             }

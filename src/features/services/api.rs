@@ -38,6 +38,8 @@ pub(crate) enum ShareError {
         page: Name,
     },
     TooManyOrigins,
+    TooManyGateways,
+    InvalidGateway,
     PortZero,
     OwnPort(u16),
     PortAndUrl,

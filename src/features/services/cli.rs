@@ -4,9 +4,9 @@ use clap::{Args, Subcommand};
 use serde::Serialize;
 
 use super::{
-    api::refuse_own_port,
+    api::{ShareError, refuse_own_port},
     client::{ShareChange, ShareOptions, SharedService},
-    share::{self, Proxy},
+    share::{self, AdmittedGateway, Proxy},
     text::visit::{TAKEN_FOR_LOCAL, skips_login},
     url::ServiceUrl,
     visit::Visit,
@@ -70,6 +70,9 @@ pub struct Share {
     /// Let this service and another name of the club use each other in a browser, as for one login. May be repeated
     #[arg(long, value_name = "NAME", value_parser = args::name)]
     allow_origin: Vec<Name>,
+    /// Let this public gateway serve it to phones with a pass, and with --public to the whole internet. May be repeated
+    #[arg(long, value_name = "DOMAIN=KEY", value_parser = gateway)]
+    gateway: Vec<AdmittedGateway>,
     /// Do not propose the record, but show the command for it. For a machine without an identity key
     #[arg(long)]
     no_propose: bool,
@@ -89,6 +92,10 @@ fn place(text: &str) -> std::result::Result<Place, String> {
     }
     let port = text.parse().ok().filter(|port| *port != 0);
     port.map(Place::Port).ok_or_else(|| "expected a port from 1 to 65535, or a URL".to_owned())
+}
+
+fn gateway(text: &str) -> std::result::Result<AdmittedGateway, String> {
+    AdmittedGateway::parse(text).ok_or_else(|| ShareError::InvalidGateway.to_string())
 }
 
 #[derive(Subcommand)]
@@ -135,6 +142,8 @@ struct Row {
     problem: Option<String>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     allowed_origins: Vec<String>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    gateways: Vec<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     proposal: Option<OperationReport>,
 }
@@ -153,6 +162,7 @@ fn row(service: &SharedService, proposal: Option<OperationReport>) -> Row {
         works: service.visit().and_then(Visit::works),
         problem: fault.map(|fault| fault.describe(service.share())),
         allowed_origins: service.share().allowed_origins.iter().map(Name::to_string).collect(),
+        gateways: service.share().gateways.iter().map(ToString::to_string).collect(),
         proposal,
     }
 }
@@ -189,6 +199,14 @@ impl Share {
             true => format!("{place} is shared as {name} with everybody who uses djdns"),
             false => format!("{place} is shared as {name} with the members of {page}"),
         });
+        for gateway in &self.gateway {
+            let who =
+                if self.public { "Everybody on the internet" } else { "A member with a pass" };
+            context.note(format!(
+                "{who} can open it at https://{}/. The gateway's owner can read and alter these visits",
+                gateway.host_of(&service.name)
+            ));
+        }
         if service.is_named {
             context.note(format!("Visitors run `djdns open {name}`, or `djdns pipe {name}`"));
         } else if change.proposal.is_some() {
@@ -248,6 +266,7 @@ impl Share {
             is_public: self.public,
             is_unchecked: self.no_check,
             allowed_origins,
+            gateways: self.gateway.clone(),
             ..share
         })
     }
@@ -314,10 +333,14 @@ fn list(context: &mut Context) -> Result<()> {
             _ => "not tried".to_owned(),
         };
         let url = service.share().proxy.as_ref().map(|proxy| table::text(&proxy.url));
+        let mut admitted = if service.public { "everybody" } else { "members" }.to_owned();
+        for gateway in &service.share().gateways {
+            admitted += &format!(", also at {}", gateway.domain.to_host());
+        }
         rows.row([
             table::text(bare(&service.name)),
             url.unwrap_or_else(|| table::number(service.port)),
-            table::text(if service.public { "everybody" } else { "members" }),
+            table::text(admitted),
             table::text(state),
         ]);
     }

@@ -21,6 +21,7 @@ use super::{
         SERVICE_PIPES_MAX, SERVICE_REQUEST_TIME,
     },
     network::ServiceStream,
+    node::Visiting,
     origins::{self, Purpose},
     peers::LocalPorts,
 };
@@ -112,7 +113,8 @@ async fn connect(
         return peers.open_service(target, caller, Purpose::Connection).await;
     }
     let ports = daemon.features.streams.ports.get_or_init(|| LocalPorts::new(node)).clone();
-    let admitted = Box::pin(ports.open(None, StreamRequest::new(&target, caller))).await;
+    let admitted =
+        Box::pin(ports.open(Visiting::Own(node.key()), StreamRequest::new(&target, caller))).await;
     admitted.map(ServiceStream::local).map_err(|refusal| refusal.error(caller))
 }
 
@@ -125,7 +127,10 @@ pub(crate) async fn allowed_origins(
 ) -> Option<Vec<Name>> {
     if target.node == node.key().raw() {
         let table = node.features.services.watch();
-        return table.borrow().origins(None, &StreamRequest::new(&target, caller)).ok();
+        return table
+            .borrow()
+            .origins(Visiting::Own(node.key()), &StreamRequest::new(&target, caller))
+            .ok();
     }
     let stream = daemon.peers()?.open_service(target, caller, Purpose::Origins).await.ok()?;
     let (mut stream, mut list) = (stream.take(origins::LIST_BYTES_MAX), Vec::new());

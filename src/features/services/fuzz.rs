@@ -15,7 +15,7 @@ pub(crate) fn run(bytes: &[u8]) {
         StreamRequest::read(head, rest.get(..usize::from(head[head.len() - 1]))?)
     };
     if let Some(request) = read(bytes) {
-        assert_eq!(request.is_guest, bytes[0] != 0);
+        assert_eq!(request.is_guest, bytes[0] & 1 != 0);
         assert_eq!(Name::parse(&request.name.to_string()).as_ref(), Ok(&request.name));
         assert_eq!(read(&request.write()), Some(request));
     }
@@ -24,7 +24,9 @@ pub(crate) fn run(bytes: &[u8]) {
 #[cfg(test)]
 pub(crate) fn seeds() -> Vec<Vec<u8>> {
     let name = Name::parse("films.ourclub").unwrap();
-    let request = |is_guest| StreamRequest { page: Id::ZERO, name: name.clone(), is_guest }.write();
+    let request = |is_guest| {
+        StreamRequest { page: Id::ZERO, name: name.clone(), is_guest, is_gateway: is_guest }.write()
+    };
     vec![
         request(false),
         request(true),

@@ -6,7 +6,7 @@ pub(crate) mod trials;
 use super::{
     Target,
     api::{ServiceRequest, ShareError, ShareReport, refuse_own_port},
-    limits::SERVICE_ORIGINS_MAX,
+    limits::{SERVICE_GATEWAYS_MAX, SERVICE_ORIGINS_MAX},
     peers::connector::Connector,
     share::Share,
     visit::{ServiceFault, Visit},
@@ -94,6 +94,12 @@ fn check(api: Api<'_>, share: Share) -> Result<Share, ShareError> {
     }
     if share.allowed_origins.len() > SERVICE_ORIGINS_MAX {
         return Err(ShareError::TooManyOrigins);
+    }
+    if share.gateways.len() > SERVICE_GATEWAYS_MAX {
+        return Err(ShareError::TooManyGateways);
+    }
+    if !share.gateways.iter().all(|it| gateway::public::is_domain(&it.domain)) {
+        return Err(ShareError::InvalidGateway);
     }
     let is_foreign = |origin: &&Name| {
         let found = select::locate(node, &node.view().load(), origin);

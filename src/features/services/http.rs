@@ -54,6 +54,9 @@ pub(crate) trait Application: Send + Sync + 'static {
     /// The stream's visitor, by the present state of the page.
     fn visitor(&self) -> Identity;
 
+    /// The hosts under which the stream's gateway serves the name. Empty for other streams.
+    fn public_hosts(&self) -> Vec<String>;
+
     /// Opens a new connection.
     fn connect(&self) -> BoxFuture<'_, Result<Box<dyn Stream>, ServiceFault>>;
 }
@@ -110,7 +113,8 @@ impl Session {
         let application = &self.application;
         let near = is_websocket(request.headers()).then(|| upgrade::on(&mut request));
         let (mut head, body) = request.into_parts();
-        let translation = Translation::new(&head.headers, application.name(), application.proxy());
+        let (name, hosts) = (application.name(), application.public_hosts());
+        let translation = Translation::new(&head.headers, name, &hosts, application.proxy());
         translation.rewrite_request(&mut head, &application.visitor(), near.is_some());
         if body.size_hint().exact().is_none() {
             head.headers.insert(header::TRANSFER_ENCODING, HeaderValue::from_static("chunked"));

@@ -8,6 +8,8 @@ use crate::limits::{KIB, MIB};
 pub(crate) const SERVICES_MAX: usize = 256;
 /// Names that one service allows as origins (choice: a login for all applications of a club).
 pub(crate) const SERVICE_ORIGINS_MAX: usize = 32;
+/// Public gateways that one service admits (choice: a club has one or two).
+pub(crate) const SERVICE_GATEWAYS_MAX: usize = 8;
 
 /// Open streams on one connection (choice: a browser opens 6 for each name, and its WebSockets).
 pub(crate) const SERVICE_STREAMS_MAX: u32 = 128;

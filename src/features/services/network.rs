@@ -60,12 +60,8 @@ pub(crate) trait ServiceHost: Send + Sync + 'static {
     /// Whether a node belongs to a participant of a page on which this node shares a service. Must not block.
     fn is_participant(&self, node: &PublicKey) -> bool;
 
-    /// The names that a service allows as origins, if the visitor is admitted. `visitor` is `None` for this node itself.
-    fn origins(
-        &self,
-        visitor: Option<&PublicKey>,
-        request: &StreamRequest,
-    ) -> Result<Vec<Name>, Refusal>;
+    /// The names that a service allows as origins, if the visitor is admitted.
+    fn origins(&self, visitor: PublicKey, request: &StreamRequest) -> Result<Vec<Name>, Refusal>;
 
     /// Admits one stream, and connects to its service.
     fn connect(

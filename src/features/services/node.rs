@@ -57,6 +57,21 @@ pub(crate) struct Table {
     pages: BTreeMap<Id, Governance>,
 }
 
+/// The node that opens a stream.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Visiting {
+    /// The sharing node itself.
+    Own(PublicKey),
+    Other(PublicKey),
+}
+
+impl Visiting {
+    pub fn key(self) -> PublicKey {
+        let (Visiting::Own(key) | Visiting::Other(key)) = self;
+        key
+    }
+}
+
 /// The permission for one stream.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Grant<'a> {
@@ -66,16 +81,18 @@ pub(crate) struct Grant<'a> {
 }
 
 impl Table {
-    /// Decides on a stream. `visitor` is `None` for this node itself, which counts as a participant's node.
-    pub fn admit(
-        &self,
-        visitor: Option<&PublicKey>,
-        request: &StreamRequest,
-    ) -> Result<Grant<'_>, Refusal> {
+    /// Decides on a stream. This node itself counts as a participant's node.
+    pub fn admit(&self, visitor: Visiting, request: &StreamRequest) -> Result<Grant<'_>, Refusal> {
         let share = self.shares.get(&request.name).filter(|share| share.page == request.page);
         let share = share.ok_or(Refusal::NotShared)?;
-        let is_named = |node| self.pages.get(&share.page).is_some_and(|page| names(page, node));
-        let is_participant = !request.is_guest && visitor.is_none_or(is_named);
+        let node = visitor.key();
+        // A node of version 0.3 gives the same status, since it does not know the flag.
+        if request.is_gateway && share.gateways.iter().all(|gateway| gateway.node != node) {
+            return Err(Refusal::NotShared);
+        }
+        let is_named = matches!(visitor, Visiting::Own(_))
+            || self.pages.get(&share.page).is_some_and(|page| names(page, &node));
+        let is_participant = !request.is_guest && is_named;
         match is_participant || share.is_public {
             true => Ok(Grant { share, is_participant }),
             false => Err(Refusal::NotAdmitted),
@@ -85,7 +102,7 @@ impl Table {
     /// The names that a service allows as origins, if the visitor is admitted.
     pub fn origins(
         &self,
-        visitor: Option<&PublicKey>,
+        visitor: Visiting,
         request: &StreamRequest,
     ) -> Result<Vec<Name>, Refusal> {
         Ok(self.admit(visitor, request)?.share.allowed_origins.clone())
@@ -96,12 +113,14 @@ impl Table {
         self.pages.values().any(|page| names(page, node))
     }
 
-    /// Who visits a share of this page from a node.
-    pub fn identify(&self, page: &Id, node: PublicKey, is_guest: bool) -> Identity {
-        let page = self.pages.get(page).filter(|page| !is_guest && names(page, &node));
+    /// Who visits a share from a node. The visitors of a gateway are not its owner.
+    pub fn identify(&self, node: PublicKey, request: &StreamRequest) -> Identity {
+        let StreamRequest { is_guest, is_gateway, .. } = *request;
+        let page = self.pages.get(&request.page);
+        let page = page.filter(|page| !is_guest && !is_gateway && names(page, &node));
         let member = page.and_then(|page| only_member(page, &node.raw()));
         let name = member.and_then(|it| Some(it.as_presence()?.name()?.to_owned()));
-        Identity { node, is_guest, member: member.map(Statement::author), name }
+        Identity { node, is_guest, is_gateway, member: member.map(Statement::author), name }
     }
 
     fn has_share_on(&self, page: &Id) -> bool {
@@ -187,9 +206,7 @@ impl SharedServices {
             return Err(ShareError::TooMany.into());
         }
         let closes = match (&previous, &share) {
-            (Some(old), Some(new)) => {
-                old.is_public && *new == Share { is_public: false, ..old.clone() }
-            }
+            (Some(old), Some(new)) => new.narrows(old),
             (old, _) => old.is_some(),
         };
         let mut stored = Ok(());
@@ -210,7 +227,7 @@ impl SharedServices {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::key::SecretKey;
+    use crate::{features::services::share::AdmittedGateway, key::SecretKey};
 
     const PAGE: Id = Id::from_bytes([1; 32]);
 
@@ -223,8 +240,35 @@ mod tests {
 
     fn admit(is_local: bool, name: &str, page: Id, is_guest: bool) -> Result<u16, Refusal> {
         let stranger = SecretKey::from_seed(&[9; 32]).public();
-        let request = StreamRequest { page, name: Name::parse(name).unwrap(), is_guest };
-        table().admit((!is_local).then_some(&stranger), &request).map(|grant| grant.share.port)
+        let name = Name::parse(name).unwrap();
+        let request = StreamRequest { page, name, is_guest, is_gateway: false };
+        let visitor = if is_local { Visiting::Own(stranger) } else { Visiting::Other(stranger) };
+        table().admit(visitor, &request).map(|grant| grant.share.port)
+    }
+
+    /// W4 refuses: a gateway that the share does not name, also at a public service and on the sharing node itself.
+    #[test]
+    fn a_gateway_needs_the_consent_of_the_sharer() {
+        let [named, other] = [8, 9].map(|seed| SecretKey::from_seed(&[seed; 32]).public());
+        let mut table = table();
+        for share in table.shares.values_mut() {
+            let before = share.clone();
+            share.gateways.extend(AdmittedGateway::parse(&format!("club.example={named}")));
+            assert!(before.narrows(share) && !share.narrows(&before));
+        }
+        assert_eq!(parse(&write(&table.shares)), table.shares);
+        for (visitor, name, is_guest, expect) in [
+            (Visiting::Other(named), "wiki.club", true, Ok(80)),
+            (Visiting::Own(named), "films.club", false, Ok(8096)),
+            (Visiting::Own(named), "films.club", true, Err(Refusal::NotAdmitted)),
+            (Visiting::Other(named), "films.club", false, Err(Refusal::NotAdmitted)),
+            (Visiting::Other(other), "wiki.club", true, Err(Refusal::NotShared)),
+            (Visiting::Own(other), "films.club", false, Err(Refusal::NotShared)),
+        ] {
+            let name = Name::parse(name).unwrap();
+            let request = StreamRequest { page: PAGE, name, is_guest, is_gateway: true };
+            assert_eq!(table.admit(visitor, &request).map(|grant| grant.share.port), expect);
+        }
     }
 
     /// W4 accepts: strangers and guests at a public service, and this machine's user at any service.

@@ -23,7 +23,7 @@ use super::{
         SERVICE_REQUEST_TIME, SERVICE_STRANGER_STREAMS_MAX,
     },
     network::{Admitted, ServiceHost, ServiceSocket, ServiceStream},
-    node::{Table, visits::Visits},
+    node::{Table, Visiting, visits::Visits},
     origins::Purpose,
     share::{Identity, Proxy, Share},
     visit::{ServiceFault, Visit},
@@ -45,7 +45,6 @@ use crate::{
 /// Connects admitted streams to the shared ports and URLs of this machine. A clone shares the limits.
 #[derive(Clone)]
 pub(crate) struct LocalPorts {
-    key: PublicKey,
     table: watch::Receiver<Table>,
     visits: Arc<Visits>,
     participants: Arc<Semaphore>,
@@ -56,7 +55,6 @@ pub(crate) struct LocalPorts {
 impl LocalPorts {
     pub(crate) fn new(node: &Node) -> LocalPorts {
         LocalPorts {
-            key: node.key(),
             table: node.features.services.watch(),
             visits: node.features.services.visits.clone(),
             participants: Arc::new(Semaphore::new(SERVICE_PARTICIPANT_STREAMS_MAX)),
@@ -65,15 +63,15 @@ impl LocalPorts {
         }
     }
 
-    /// Admits a stream and connects it. `visitor` is `None` for this node itself.
+    /// Admits a stream and connects it.
     pub(crate) async fn open(
         self,
-        visitor: Option<PublicKey>,
+        visitor: Visiting,
         request: StreamRequest,
     ) -> Result<Admitted, Refusal> {
         let (share, is_participant) = {
             let table = self.table.borrow();
-            let grant = table.admit(visitor.as_ref(), &request)?;
+            let grant = table.admit(visitor, &request)?;
             (grant.share.clone(), grant.is_participant)
         };
         let limit = if is_participant { &self.participants } else { &self.strangers };
@@ -81,9 +79,9 @@ impl LocalPorts {
         let socket = match share.proxy.clone() {
             Some(proxy) => {
                 let (near, far) = duplex(SERVICE_BUFFER_BYTES);
-                let (node, is_guest) = (visitor.unwrap_or(self.key), request.is_guest);
+                let (node, request) = (visitor.key(), request.clone());
                 let url =
-                    SharedUrl { host: self.clone(), share: share.clone(), proxy, node, is_guest };
+                    SharedUrl { host: self.clone(), share: share.clone(), proxy, node, request };
                 let _task = OwnedTask(runtime::spawn(http::serve(far, Arc::new(url))));
                 ServiceSocket::Proxy { stream: near, _task }
             }
@@ -99,7 +97,7 @@ impl LocalPorts {
         let revoked = Box::pin(async move {
             let _permit = permit;
             let holds = |table: &Table| {
-                let grant = table.admit(visitor.as_ref(), &request);
+                let grant = table.admit(visitor, &request);
                 grant
                     .is_ok_and(|new| new.share.port == share.port && new.share.proxy == share.proxy)
             };
@@ -115,7 +113,7 @@ struct SharedUrl {
     share: Share,
     proxy: Proxy,
     node: PublicKey,
-    is_guest: bool,
+    request: StreamRequest,
 }
 
 impl Application for SharedUrl {
@@ -128,7 +126,13 @@ impl Application for SharedUrl {
     }
 
     fn visitor(&self) -> Identity {
-        self.host.table.borrow().identify(&self.share.page, self.node, self.is_guest)
+        self.host.table.borrow().identify(self.node, &self.request)
+    }
+
+    fn public_hosts(&self) -> Vec<String> {
+        let gateways = self.share.gateways.iter();
+        let own = gateways.filter(|it| self.request.is_gateway && it.node == self.node);
+        own.map(|gateway| gateway.host_of(&self.share.name)).collect()
     }
 
     fn connect(&self) -> BoxFuture<'_, Result<Box<dyn Stream>, ServiceFault>> {
@@ -149,12 +153,8 @@ impl ServiceHost for LocalPorts {
         self.table.borrow().is_participant(node)
     }
 
-    fn origins(
-        &self,
-        visitor: Option<&PublicKey>,
-        request: &StreamRequest,
-    ) -> Result<Vec<Name>, Refusal> {
-        self.table.borrow().origins(visitor, request)
+    fn origins(&self, visitor: PublicKey, request: &StreamRequest) -> Result<Vec<Name>, Refusal> {
+        self.table.borrow().origins(Visiting::Other(visitor), request)
     }
 
     fn connect(
@@ -162,7 +162,7 @@ impl ServiceHost for LocalPorts {
         visitor: PublicKey,
         request: StreamRequest,
     ) -> BoxFuture<'static, Result<Admitted, Refusal>> {
-        Box::pin(self.clone().open(Some(visitor), request))
+        Box::pin(self.clone().open(Visiting::Other(visitor), request))
     }
 }
 

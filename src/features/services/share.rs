@@ -3,13 +3,14 @@
 //! [`Share`] is the only declaration of a share. Requests, the file, remedies and the client all carry it. A new option is a
 //! field with `#[serde(default, skip_serializing_if = …)]`, so that a share without it keeps the bytes of version 0.3.
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, fmt};
 
 use data_encoding::BASE64;
 use serde::{Deserialize, Serialize};
 
 use super::url::{Host, ServiceUrl};
 use crate::{
+    features::gateway::public::is_domain,
     id::Id,
     key::PublicKey,
     page::{codec::reader::from_named_slice, name::Name},
@@ -36,6 +37,39 @@ pub struct Share {
     /// Other names of the page whose web pages may send requests to this service, and which its own web pages may reach.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub allowed_origins: Vec<Name>,
+    /// The public gateways that may serve it to the internet: to members with a pass, or to everybody if it is public.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub gateways: Vec<AdmittedGateway>,
+}
+
+/// A public gateway that a service admits. Its owner can read and alter all that passes through it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct AdmittedGateway {
+    /// The domain below which the gateway serves the name.
+    pub domain: Name,
+    /// The key of the gateway's node.
+    pub node: PublicKey,
+}
+
+impl AdmittedGateway {
+    /// Reads `DOMAIN=KEY`, as `Display` writes it.
+    pub fn parse(text: &str) -> Option<AdmittedGateway> {
+        let (domain, node) = text.split_once('=')?;
+        let domain = Name::parse(domain).ok().filter(is_domain)?;
+        Some(AdmittedGateway { domain, node: PublicKey::parse(node).ok()? })
+    }
+
+    /// The host under which the gateway serves a name.
+    pub(crate) fn host_of(&self, name: &Name) -> String {
+        format!("{}.{}", name.to_host(), self.domain.to_host())
+    }
+}
+
+impl fmt::Display for AdmittedGateway {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}={}", self.domain.to_host(), self.node)
+    }
 }
 
 /// How the sharing node passes requests to a URL.
@@ -60,6 +94,8 @@ pub(crate) struct Identity {
     pub node: PublicKey,
     /// Whether the visitor lacks the rights of that node.
     pub is_guest: bool,
+    /// Whether the visitor comes from the internet, through that node's public gateway.
+    pub is_gateway: bool,
     /// The only participant who has the node.
     pub member: Option<PublicKey>,
     /// The name that this participant has chosen.
@@ -106,6 +142,7 @@ impl Share {
             proxy: None,
             is_unchecked: false,
             allowed_origins: Vec::new(),
+            gateways: Vec::new(),
         }
     }
 
@@ -117,6 +154,14 @@ impl Share {
     /// The URL that is shared, or that a shared port has if it speaks HTTP.
     pub(crate) fn url(&self) -> ServiceUrl {
         self.proxy.as_ref().map_or_else(|| ServiceUrl::of_localhost(self.port), |it| it.url.clone())
+    }
+
+    /// Whether this share differs from `old` only by admitting fewer visitors.
+    pub(crate) fn narrows(&self, old: &Share) -> bool {
+        let widened =
+            Share { is_public: old.is_public, gateways: old.gateways.clone(), ..self.clone() };
+        let has_no_new_gateway = self.gateways.iter().all(|it| old.gateways.contains(it));
+        self != old && widened == *old && (old.is_public || !self.is_public) && has_no_new_gateway
     }
 
     /// Whether version 0.3 knows all options of this share. It would ignore the other options in a request.

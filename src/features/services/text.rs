@@ -8,7 +8,7 @@ use std::fmt::{self, Display, Formatter};
 use super::{
     ServiceError,
     api::ShareError,
-    limits::{SERVICE_ORIGINS_MAX, SERVICES_MAX},
+    limits::{SERVICE_GATEWAYS_MAX, SERVICE_ORIGINS_MAX, SERVICES_MAX},
     share::Share,
 };
 use crate::{
@@ -45,6 +45,9 @@ impl Share {
         }
         for origin in &self.allowed_origins {
             command += &format!(" --allow-origin {}", typed_page(origin));
+        }
+        for gateway in &self.gateways {
+            command += &format!(" --gateway {gateway}");
         }
         command
     }
@@ -95,6 +98,14 @@ impl Display for ShareError {
             TooManyOrigins => {
                 write!(f, "a service can allow at most {SERVICE_ORIGINS_MAX} names as origins")
             }
+            TooManyGateways => {
+                write!(f, "a service can admit at most {SERVICE_GATEWAYS_MAX} gateways")
+            }
+            InvalidGateway => write!(
+                f,
+                "a gateway is given as DOMAIN=KEY, such as club.example=did:key:z6Mk…\n\
+                 `djdns gateway` on the gateway's machine prints the value"
+            ),
             PortZero => write!(f, "0 is not a port. Give the TCP port of the service"),
             OwnPort(port) => f.write_str(&own_port(*port)),
             PortAndUrl => write!(f, "a share has a port or a URL, but not both"),
@@ -169,6 +180,13 @@ impl ServiceError {
             }
             ServiceError::Proxied => {
                 "Open it on a participant's machine, without the proxy. `djdns share --public` opens it to everybody"
+            }
+            ServiceError::NoGateway => {
+                "The member who shares it decides that, with `djdns share --gateway`. It may also be turned off"
+            }
+            ServiceError::NoPass => "A member gets a pass with `djdns gateway pass`",
+            ServiceError::StrangeGateway => {
+                "`djdns machines add` makes the gateway one of a member's machines"
             }
             ServiceError::NotListening => {
                 "The program has to be started on the machine that shares it. `djdns share list` there shows the port"

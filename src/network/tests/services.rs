@@ -31,7 +31,7 @@ impl ServiceHost for Host {
         *node == self.admitted
     }
 
-    fn origins(&self, _: Option<&PublicKey>, _: &StreamRequest) -> Result<Vec<Name>, Refusal> {
+    fn origins(&self, _: PublicKey, _: &StreamRequest) -> Result<Vec<Name>, Refusal> {
         Err(Refusal::NotShared)
     }
 

@@ -33,7 +33,7 @@ use crate::{
     features::gateway::{
         Lookup,
         api::https::{HttpsProblem, HttpsReport, HttpsRequest},
-        http::{Gateway, Scheme, Stream, Visitor},
+        http::{Gateway, Scheme, Stream, Via, Visitor},
         limits::https::{HTTPS_ACCEPT_RETRY, HTTPS_HANDSHAKE_TIMEOUT, HTTPS_HANDSHAKES_MAX},
     },
     limits::TEXT_FILE_BYTES_MAX,
@@ -285,7 +285,7 @@ impl Port {
             }
         };
         drop(handshake);
-        let visitor = Visitor { scheme, peer, local, tls_name, is_proxied: false };
+        let visitor = Visitor { scheme, peer, local, tls_name, via: Via::Direct };
         self.gateway.serve_connection(stream, visitor, is_http2).await;
     }
 }

@@ -11,7 +11,7 @@ use futures_util::future::BoxFuture;
 use hyper::{Request, body::Incoming, server::conn::http1, service::service_fn};
 use hyper_util::rt::{TokioIo, TokioTimer};
 use socket2::{SockRef, TcpKeepalive};
-use tokio::{sync::Semaphore, time::timeout};
+use tokio::{net::TcpStream, sync::Semaphore, time::timeout};
 
 use super::{
     backend::Backend,
@@ -19,14 +19,15 @@ use super::{
     http2,
     owners::Owners,
     proxy::Upstreams,
+    public::{PublicBackend, PublicRouter},
     router::{Naming, Router},
     send_file::FileQueue,
-    visitor::{Scheme, Stream, Visitor},
+    visitor::{Scheme, Stream, Via, Visitor},
 };
 use crate::{
     features::gateway::limits::{
         WEB_BACKLOG, WEB_BUFFER_BYTES, WEB_CONNECTIONS_MAX, WEB_HEAD_TIME, WEB_VISITOR_CHECK,
-        https::HTTP2_ALL_STREAMS_MAX,
+        https::HTTP2_ALL_STREAMS_MAX, public::PUBLIC_CONNECTIONS_MAX,
     },
     http::{
         Admits, Serving,
@@ -81,23 +82,32 @@ impl Gateway {
             admits,
             connections: self.connections.clone(),
             converse: Box::new(move |Client { stream, peer, local, slot }| {
-                // The end of a response must not wait for an acknowledgement.
-                let _ = stream.set_nodelay(true);
-                if !peer.ip().to_canonical().is_loopback() {
-                    // Another machine may vanish without closing the connection.
-                    let probes = TcpKeepalive::new().with_time(WEB_VISITOR_CHECK);
-                    let probes = probes.with_interval(WEB_VISITOR_CHECK / 4);
-                    let _ = SockRef::from(&stream).set_tcp_keepalive(&probes);
-                }
-                let visitor = Visitor {
-                    scheme: Scheme::Http,
-                    peer,
-                    local,
-                    tls_name: None,
-                    is_proxied: false,
-                };
+                let visitor = greet(&stream, Scheme::Http, peer, local);
                 let connection = Connection::new(Socket::Tcp(stream, FileQueue::default()), slot);
-                Box::pin(converse(router.clone(), connection, visitor, Naming::Localhost))
+                let answering = Answering::Own(router.clone(), Naming::Localhost);
+                Box::pin(converse(answering, connection, visitor))
+            }),
+        };
+        server.start(&self.runtime, listener)
+    }
+
+    /// Serves the public gateway on a socket, to the reverse proxies that `admits` accepts. It has connections of its own.
+    pub fn listen_public(
+        &self,
+        listener: TcpListener,
+        admits: Admits,
+        backend: Arc<dyn PublicBackend>,
+    ) -> io::Result<Serving> {
+        let router = Arc::new(PublicRouter::new(self.router.clone(), backend));
+        let server = Server {
+            name: "the public gateway",
+            admits,
+            connections: Connections::new(PUBLIC_CONNECTIONS_MAX),
+            converse: Box::new(move |Client { stream, peer, local, slot }| {
+                let visitor = greet(&stream, Scheme::Https, peer, local);
+                // Files are not sent directly, because their links may be rewritten.
+                let connection = Connection::new(Socket::Other(Box::new(stream)), slot);
+                Box::pin(converse(Answering::Public(router.clone()), connection, visitor))
             }),
         };
         server.start(&self.runtime, listener)
@@ -112,14 +122,33 @@ impl Gateway {
             Box::pin(http2::converse(router, connection, visitor, self.http2_streams.clone()))
         } else {
             let connection = Connection::new(Socket::Other(io), slot);
-            Box::pin(converse(router, connection, visitor, Naming::Plain))
+            Box::pin(converse(Answering::Own(router, Naming::Plain), connection, visitor))
         };
         activity.until_evicted(conversation).await;
     }
 }
 
+/// Prepares an accepted connection, and describes its client.
+fn greet(stream: &TcpStream, scheme: Scheme, peer: SocketAddr, local: SocketAddr) -> Visitor {
+    // The end of a response must not wait for an acknowledgement.
+    let _ = stream.set_nodelay(true);
+    if !peer.ip().to_canonical().is_loopback() {
+        // Another machine may vanish without closing the connection.
+        let probes = TcpKeepalive::new().with_time(WEB_VISITOR_CHECK);
+        let _ =
+            SockRef::from(stream).set_tcp_keepalive(&probes.with_interval(WEB_VISITOR_CHECK / 4));
+    }
+    Visitor { scheme, peer, local, tls_name: None, via: Via::Direct }
+}
+
+/// The router of a connection.
+enum Answering {
+    Own(Arc<Router>, Naming),
+    Public(Arc<PublicRouter>),
+}
+
 /// Answers the requests of one connection by HTTP/1.1.
-async fn converse(router: Arc<Router>, connection: Connection, visitor: Visitor, naming: Naming) {
+async fn converse(router: Answering, connection: Connection, visitor: Visitor) {
     let (activity, files) = (connection.slot.activity.clone(), connection.file_queue());
     let (router, visitor, activity) = (&router, &visitor, &activity);
     let upstreams = &Upstreams::default();
@@ -130,7 +159,10 @@ async fn converse(router: Arc<Router>, connection: Connection, visitor: Visitor,
         }
         request.extensions_mut().insert(upstreams.clone());
         async move {
-            let response = router.answer(request, visitor, naming).await;
+            let response = match router {
+                Answering::Own(router, naming) => router.answer(request, visitor, *naming).await,
+                Answering::Public(router) => Box::pin(router.answer(request, visitor)).await,
+            };
             Ok::<_, Infallible>(TrackedBody::wrap(response, activity.clone()))
         }
     });

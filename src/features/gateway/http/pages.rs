@@ -66,7 +66,7 @@ pub(super) fn own_page(status: StatusCode, title: &str, content: &Markup) -> Res
             }
             body {
                 main { (content) }
-                footer { "This page comes from djdns on this machine." }
+                footer { "This page comes from djdns." }
             }
         }
     };

@@ -37,7 +37,8 @@ use super::{
     body::{Body, BodyError, full},
     origin,
     pages::error_page,
-    visitor::{Stream, Visitor},
+    public::Expiring,
+    visitor::{Stream, Via, Visitor},
 };
 use crate::{
     features::gateway::{
@@ -47,6 +48,7 @@ use crate::{
         },
     },
     http::upstream::Upstream,
+    key::PublicKey,
     page::name::Name,
     runtime,
     util::mutex::lock,
@@ -75,6 +77,8 @@ struct Pool {
 struct Kept {
     host: Name,
     name: WebName,
+    /// The member for whose pass it was opened. A reverse proxy sends the requests of many visitors on one connection.
+    holder: Option<PublicKey>,
     upstream: Upstream,
 }
 
@@ -157,6 +161,7 @@ async fn pass_on(
         Err(page) => return *page,
     };
 
+    let holder = route.visitor.holder().map(|holder| holder.key);
     let switches = response.status() == StatusCode::SWITCHING_PROTOCOLS;
     let kept = match tunnel {
         _ if headers::has_other_coding(response.headers()) => {
@@ -168,8 +173,11 @@ async fn pass_on(
             None
         }
         _ if switches => return ProxyError::Unsupported.page(route.host),
-        _ => Some(Kept { host: route.host.clone(), name: route.name.clone(), upstream }),
+        _ => Some(Kept { host: route.host.clone(), name: route.name.clone(), holder, upstream }),
     };
+    // A guest's connection ends with its response, since only open requests count towards the limits of guests.
+    let is_guest = matches!(route.visitor.via, Via::Internet { holder: None, .. });
+    let upstreams = if is_guest { Upstreams::default() } else { upstreams };
     let (mut head, body) = response.into_parts();
     addresses.rewrite_response(&mut head, &|host| route.is_web_name(host));
     let download = Download { body, has_ended: false, upload, kept, upstreams };
@@ -205,8 +213,10 @@ impl Route<'_> {
         // A server may close a kept connection at any moment, so only a request that may be sent twice uses it.
         let is_repeatable = head.method.is_idempotent() && body.is_end_stream();
         let kept = lock(&upstreams.0.idle).pop();
-        let usable =
-            kept.filter(|it| is_repeatable && it.host == *self.host && it.name == *self.name);
+        let holder = self.visitor.holder().map(|holder| holder.key);
+        let usable = kept.filter(|it| {
+            is_repeatable && it.host == *self.host && it.name == *self.name && it.holder == holder
+        });
         if let Some(Kept { upstream, .. }) = usable {
             match exchange(upstream, Request::from_parts(head.clone(), full(""))).await {
                 Err(ProxyError::Http(_)) => {}
@@ -221,7 +231,9 @@ impl Route<'_> {
     async fn connect(&self) -> Result<Box<dyn Stream>, Box<Response<Body>>> {
         match &self.name.destination {
             Destination::Service(service) => {
-                self.backend.open_service(service, self.name, self.visitor).await
+                let stream = self.backend.open_service(service, self.name, self.visitor).await?;
+                let Some(holder) = self.visitor.holder() else { return Ok(stream) };
+                Ok(Box::new(Expiring::new(stream, (holder.ended)())))
             }
             Destination::Origin(found) => origin::connect(self.host, &self.name.name, found).await,
             Destination::Site(_) => {

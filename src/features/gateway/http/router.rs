@@ -20,11 +20,11 @@ use super::{
     owners::{self, Owners},
     pages::{error_page, sentence},
     proxy::{self, AllowedOrigins, Route},
-    visitor::Visitor,
+    visitor::{Via, Visitor},
 };
 use crate::{
     features::gateway::{
-        Destination, Lookup,
+        Destination, Lookup, WebName,
         host::{self, Target},
         limits::WEB_FETCH_TIME,
         notice::Notice,
@@ -108,15 +108,29 @@ impl Router {
             Lookup::Found(found) => found,
             other => return not_served(&name, &other),
         };
+        let is_service = matches!(found.destination, Destination::Service(_));
+        let proxied = (is_service && proxy::is_proxied(request.headers()))
+            .then(|| Box::new(Visitor { via: Via::Proxy, ..visitor.clone() }));
+        let visitor = proxied.as_deref().unwrap_or(visitor);
+        self.serve(request, &host, &name, &found, visitor, is_local).await
+    }
+
+    /// Serves a site, a service or an origin. The visitor has asked for `name`, under `host`.
+    pub async fn serve(
+        self: &Arc<Self>,
+        request: Request<Incoming>,
+        host: &str,
+        name: &Name,
+        found: &WebName,
+        visitor: &Visitor,
+        is_local: bool,
+    ) -> Response<Body> {
         let is_site = matches!(found.destination, Destination::Site(_));
         let is_confined = is_site || is_local;
         let is_service = matches!(found.destination, Destination::Service(_));
         // An origin can be reached without the gateway, so it decides itself who may use it.
         let is_guarded = is_confined || is_service;
-        let proxied = (is_service && proxy::is_proxied(request.headers()))
-            .then(|| Box::new(Visitor { is_proxied: true, ..visitor.clone() }));
-        let visitor = proxied.as_deref().unwrap_or(visitor);
-        let route = Route { backend: &*self.backend, host: &name, name: &found, visitor };
+        let route = Route { backend: &*self.backend, host: name, name: found, visitor };
         let is_allowed =
             is_service && Box::pin(route.is_allowed(request.uri(), request.headers())).await;
         if is_guarded && !is_allowed && isolation::is_foreign(&request, visitor.scheme) {
@@ -125,20 +139,22 @@ impl Router {
         if is_confined && isolation::is_service_worker(request.headers()) {
             return no_service_worker();
         }
-        let must_clear = self.must_clear(&host, found.page, &request, visitor).await;
+        // The internet's browsers cannot be told apart, must not cause writes to the disk, and would lose their pass.
+        let must_clear = !matches!(visitor.via, Via::Internet { .. })
+            && self.must_clear(host, found.page, &request, visitor).await;
         let mut response = match &found.destination {
             Destination::Site(record) => {
                 let reach = if self.backend.allows_other_hosts() {
-                    Reach::of_site(request.headers(), &host, visitor.scheme)
+                    Reach::of_site(request.headers(), host, visitor.scheme)
                 } else {
                     Reach::OwnOrigin
                 };
                 let request = request.map(drop);
                 match request.extensions().get::<SiteTurns>().cloned() {
                     Some(turns) => {
-                        Box::pin(turns.serve(self.serve_site(record, &host, &request, reach))).await
+                        Box::pin(turns.serve(self.serve_site(record, host, &request, reach))).await
                     }
-                    None => self.serve_site(record, &host, &request, reach).await,
+                    None => self.serve_site(record, host, &request, reach).await,
                 }
             }
             _ => {
@@ -280,7 +296,7 @@ impl Router {
 }
 
 /// The host of a request in lower case, without its port and final dot. `None` unless there is exactly one.
-fn host<B>(request: &Request<B>) -> Option<String> {
+pub(super) fn host<B>(request: &Request<B>) -> Option<String> {
     let is_single = request.headers().get_all(header::HOST).iter().count() == 1;
     let host = host_of(request).filter(|_| is_single)?;
     Some(host.strip_suffix('.').unwrap_or(host).to_ascii_lowercase())

@@ -1,10 +1,14 @@
 //! A connection to the gateway, and the client at its other end.
 
-use std::net::SocketAddr;
+use std::{net::SocketAddr, sync::Arc};
 
+use futures_util::future::BoxFuture;
 use tokio::io::{AsyncRead, AsyncWrite};
 
-use crate::{features::gateway::limits::WEB_VISITOR_CHECK, http::departure, page::name::Name};
+use super::public::Ticket;
+use crate::{
+    features::gateway::limits::WEB_VISITOR_CHECK, http::departure, key::PublicKey, page::name::Name,
+};
 
 /// A connection of any kind.
 pub(crate) trait Stream: AsyncRead + AsyncWrite + Send + Unpin {}
@@ -27,8 +31,29 @@ impl Scheme {
     }
 }
 
+/// A member whose phone has a valid pass.
+#[derive(Clone)]
+pub(crate) struct Holder {
+    pub key: PublicKey,
+    /// Makes a future that returns when the pass is no longer valid.
+    pub ended: Arc<dyn Fn() -> BoxFuture<'static, ()> + Send + Sync>,
+}
+
+/// The way on which the current request has come.
+#[derive(Clone)]
+pub(crate) enum Via {
+    Direct,
+    /// A reverse proxy in front of this machine's own gateway.
+    Proxy,
+    /// The public gateway. The ticket counts a WebSocket for as long as it is open.
+    Internet {
+        holder: Option<Holder>,
+        _ticket: Arc<Ticket>,
+    },
+}
+
 /// The client of one connection.
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 pub(crate) struct Visitor {
     pub scheme: Scheme,
     /// The visitor's end of the TCP connection.
@@ -37,11 +62,18 @@ pub(crate) struct Visitor {
     pub local: SocketAddr,
     /// The server name of the TLS handshake. Requests for another name are refused.
     pub tls_name: Option<Name>,
-    /// Whether a reverse proxy has passed on the current request.
-    pub is_proxied: bool,
+    pub via: Via,
 }
 
 impl Visitor {
+    /// The holder of the current request's pass.
+    pub fn holder(&self) -> Option<&Holder> {
+        match &self.via {
+            Via::Internet { holder, .. } => holder.as_ref(),
+            Via::Direct | Via::Proxy => None,
+        }
+    }
+
     /// Returns soon after a program of this machine has closed the connection, also if its data is still unread.
     pub async fn until_gone(&self) {
         departure::until_closed(self.peer, self.local, WEB_VISITOR_CHECK).await;

@@ -44,8 +44,13 @@ pub(crate) struct Translation<'a> {
 }
 
 impl<'a> Translation<'a> {
-    /// For a request with these headers to the service `name`.
-    pub fn new(headers: &HeaderMap, name: &Name, proxy: &'a Proxy) -> Translation<'a> {
+    /// For a request with these headers to the service `name`, which the visitor's gateway may serve under `public_hosts`.
+    pub fn new(
+        headers: &HeaderMap,
+        name: &Name,
+        public_hosts: &[String],
+        proxy: &'a Proxy,
+    ) -> Translation<'a> {
         let is_https = text(headers, "x-forwarded-proto") == Some("https");
         let scheme = if is_https { "https" } else { "http" };
         let claimed = text(headers, "host").filter(|host| Host::with_port(host).is_ok());
@@ -53,7 +58,9 @@ impl<'a> Translation<'a> {
         let visitor_origin = format!("{scheme}://{claimed}");
         let (scheme, host) = match &proxy.host {
             Some(host) => (proxy.url.scheme(), host.clone()),
-            None if is_host_of(&claimed, name) => (scheme, claimed),
+            None if is_host_of(&claimed, name) || public_hosts.contains(&claimed) => {
+                (scheme, claimed)
+            }
             // Any other host could select another virtual host of the server, or pass for a local user's request.
             None => (scheme, name.to_host()),
         };
@@ -101,7 +108,11 @@ impl<'a> Translation<'a> {
             set(headers, "x-forwarded-proto", scheme);
         }
         // An application that admits a node must not admit its guests by mistake.
-        let node_header = if visitor.is_guest { "djdns-guest-node" } else { "djdns-node" };
+        let node_header = match visitor {
+            Identity { is_guest: true, .. } => "djdns-guest-node",
+            Identity { is_gateway: true, .. } => "djdns-gateway-node",
+            _ => "djdns-node",
+        };
         set(headers, node_header, &visitor.node.to_string());
         if let Some(member) = visitor.member {
             set(headers, "djdns-member", &member.to_string());
@@ -186,7 +197,13 @@ mod tests {
 
     fn visitor() -> Identity {
         let [node, member] = [1, 2].map(|seed| SecretKey::from_seed(&[seed; 32]).public());
-        Identity { node, is_guest: false, member: Some(member), name: Some("Zoë B".to_owned()) }
+        Identity {
+            node,
+            is_guest: false,
+            is_gateway: false,
+            member: Some(member),
+            name: Some("Zoë B".to_owned()),
+        }
     }
 
     fn passed(proxy: &Proxy, visitor: &Identity, sent: &[(&str, &str)]) -> HeaderMap {
@@ -194,7 +211,8 @@ mod tests {
             sent.iter().fold(Request::get("/"), |it, (name, value)| it.header(*name, *value));
         let (mut head, ()) = request.body(()).unwrap().into_parts();
         let name = Name::parse("films.club").unwrap();
-        Translation::new(&head.headers, &name, proxy).rewrite_request(&mut head, visitor, false);
+        Translation::new(&head.headers, &name, &[], proxy)
+            .rewrite_request(&mut head, visitor, false);
         head.headers
     }
 

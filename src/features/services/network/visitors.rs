@@ -144,7 +144,7 @@ async fn serve_stream(
     let admitted = match timeout(SERVICE_REQUEST_TIME, read_request(&mut recv)).await {
         Ok(Some((Purpose::Connection, request))) => host.connect(visitor.key, request).await,
         Ok(Some((Purpose::Origins, request))) => {
-            let response = origins::write(host.origins(Some(&visitor.key), &request));
+            let response = origins::write(host.origins(visitor.key, &request));
             let _ = timeout(SERVICE_REQUEST_TIME, send.write_all(&response)).await;
             return;
         }

@@ -149,7 +149,13 @@ impl Trial {
 
     /// Opens the front page under one address.
     async fn visit(&self, proxy: &Proxy, (scheme, suffix): Address) -> Result<Page, Failure> {
-        let visitor = Identity { node: self.node, is_guest: false, member: None, name: None };
+        let visitor = Identity {
+            node: self.node,
+            is_guest: false,
+            is_gateway: false,
+            member: None,
+            name: None,
+        };
         let (mut path, mut visited, mut has_cookie) = ("/".to_owned(), Vec::new(), false);
         loop {
             let request = Request::get(&path)
@@ -159,7 +165,7 @@ impl Trial {
                 .header("x-forwarded-proto", scheme);
             let (mut head, body) =
                 request.body(full("")).map_err(|_| Failure::Closed)?.into_parts();
-            let translation = Translation::new(&head.headers, &self.share.name, proxy);
+            let translation = Translation::new(&head.headers, &self.share.name, &[], proxy);
             translation.rewrite_request(&mut head, &visitor, false);
             if self.share.proxy.is_none() {
                 head.headers.remove("djdns-node");

@@ -1,0 +1,106 @@
+//! The daemon's report on its public gateway, and the steps of its check (W6).
+
+use std::net::{IpAddr, SocketAddr};
+
+use serde::{Deserialize, Serialize};
+
+use crate::{
+    api::problem::BindFailure, features::gateway::public::PublicSettings, key::PublicKey,
+    page::name::Name,
+};
+
+/// The answer to [`Request::PublicGateway`](crate::control::request::Request::PublicGateway).
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct PublicReport {
+    pub(crate) settings: PublicSettings,
+    pub(crate) node: PublicKey,
+    /// The bound address. `None` without a daemon, and if the daemon was started without the section.
+    pub(crate) listener: Option<Result<SocketAddr, BindFailure>>,
+    pub(crate) pages: Vec<PublicPage>,
+}
+
+/// A page of the setting `pages`.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct PublicPage {
+    pub name: Name,
+    /// Whether this node trusts a page for the name, and has all of it.
+    pub is_served: bool,
+    /// Whether this node is a member's machine, which members' services require.
+    pub has_this_machine: bool,
+    pub sites: Vec<Name>,
+    pub services: Vec<Name>,
+}
+
+/// Why the public gateway does not work.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub enum GatewayProblem {
+    /// The address for the reverse proxy cannot be bound.
+    NotBound(BindFailure),
+    /// This machine does not have the whole page of this name.
+    PageMissing(Name),
+}
+
+/// Why `djdns gateway` fails.
+#[derive(Debug)]
+pub(crate) enum SetupError {
+    NotConfigured,
+    Incomplete,
+}
+
+/// The result of one step of the check.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Finding {
+    Listens(SocketAddr),
+    NoDaemon,
+    /// The daemon was started without the section, or with another address.
+    NeedsRestart,
+    NotBound(BindFailure),
+    Resolves(Vec<IpAddr>),
+    /// This host, which is the domain or a name below it, has no address.
+    NoAddress(String),
+    /// The names below the domain have these addresses, which are not the domain's.
+    WildcardDiffers(Vec<IpAddr>),
+    ProxyAnswers(SocketAddr),
+    /// The proxy answers on the loopback address, but not at this address of the domain.
+    ProxyOnlyHere(SocketAddr),
+    NoProxy {
+        address: SocketAddr,
+        cause: String,
+    },
+    /// This host has a trusted certificate, and leads to this node.
+    Certified(String),
+    NoCertificate {
+        host: String,
+        cause: String,
+    },
+    Untrusted(String),
+    /// The response does not come from this node. It has this status, if it has come at all.
+    OtherServer(Option<u16>),
+    Page(PublicPage),
+}
+
+/// How much a finding matters.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "lowercase")]
+pub(crate) enum Verdict {
+    Ok,
+    Warning,
+    Failed,
+}
+
+impl Finding {
+    pub fn verdict(&self) -> Verdict {
+        use Finding::*;
+        match self {
+            Page(PublicPage { is_served: true, has_this_machine: false, .. })
+            | ProxyOnlyHere(_) => Verdict::Warning,
+            Page(PublicPage { is_served: true, .. })
+            | Listens(_)
+            | Resolves(_)
+            | ProxyAnswers(_)
+            | Certified(_) => Verdict::Ok,
+            _ => Verdict::Failed,
+        }
+    }
+}

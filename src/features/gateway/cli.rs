@@ -1,0 +1,130 @@
+//! `djdns gateway`: checks the public gateway, and prints the configuration of the programs around it.
+
+use clap::Args;
+use serde::Serialize;
+
+use super::{
+    api::public::{Finding, SetupError, Verdict},
+    text::public::{caddyfile, records},
+};
+use crate::{
+    cli::{context::Context, output},
+    client::{ClientError, Result},
+    features::services::share::AdmittedGateway,
+};
+
+/// Check this machine's public gateway, which serves a club to phones and guests.
+///
+/// With a section [gateway] in its configuration, the daemon serves the sites of some pages below a domain of the internet, as in
+/// `https://www.ourclub.club.example/`. Caddy runs in front of it, and gets the certificates. This command checks the daemon, DNS,
+/// Caddy, the certificate and the pages. It then prints the DNS records, the Caddyfile, and the option with which a member admits
+/// this gateway to a service.
+#[derive(Args)]
+#[command(after_help = "EXAMPLE\n  djdns gateway\n  djdns gateway --caddyfile")]
+pub struct Gateway {
+    /// Print only the Caddyfile, and check nothing
+    #[arg(long)]
+    caddyfile: bool,
+}
+
+/// The JSON output.
+#[derive(Serialize)]
+struct Setup {
+    url: String,
+    works: bool,
+    steps: Vec<Step>,
+    /// The URLs of the sites, and of the services.
+    sites: Vec<String>,
+    services: Vec<String>,
+    records: [String; 2],
+    caddyfile: String,
+    /// The value of `djdns share --gateway`.
+    gateway: String,
+}
+
+#[derive(Serialize)]
+struct Step {
+    step: &'static str,
+    result: Verdict,
+    message: String,
+}
+
+impl Step {
+    fn line(&self) -> String {
+        let result = match self.result {
+            Verdict::Ok => "ok",
+            Verdict::Warning => "warning",
+            Verdict::Failed => "failed",
+        };
+        let message = self.message.replace('\n', &format!("\n{:22}", ""));
+        format!("{result:9}{:13}{message}\n", self.step)
+    }
+}
+
+impl Gateway {
+    pub fn run(self, context: &mut Context) -> Result<()> {
+        let report = context.public_gateway()?;
+        let settings = &report.settings;
+        if self.caddyfile {
+            return output::print(&caddyfile(settings));
+        }
+        let (address, is_json) = (context.internet_address(), context.json);
+        let mut steps = Vec::new();
+        context.check_gateway(&report, &mut |finding: Finding| {
+            let step = Step {
+                step: finding.step(),
+                result: finding.verdict(),
+                message: finding.to_string(),
+            };
+            if !is_json {
+                // A failure of the output shows again below.
+                let _ = output::print(&step.line());
+            }
+            steps.push(step);
+        })?;
+        let pages = || report.pages.iter();
+        let setup = Setup {
+            url: settings.start_url(),
+            works: steps.iter().all(|step| step.result != Verdict::Failed),
+            steps,
+            sites: pages().flat_map(|page| &page.sites).map(|name| settings.url(name)).collect(),
+            services: pages()
+                .flat_map(|page| &page.services)
+                .map(|name| settings.url(name))
+                .collect(),
+            records: records(settings, address),
+            caddyfile: caddyfile(settings),
+            gateway: AdmittedGateway { domain: settings.domain.clone(), node: report.node }
+                .to_string(),
+        };
+        if is_json {
+            output::print_json(&setup)?;
+        } else {
+            output::print(&setup.text())?;
+        }
+        if setup.works { Ok(()) } else { Err(ClientError::refused(SetupError::Incomplete)) }
+    }
+}
+
+impl Setup {
+    fn text(&self) -> String {
+        let urls = [&self.url].into_iter().chain(&self.sites).chain(&self.services);
+        let sections = [
+            ("Addresses", urls.map(String::as_str).collect::<Vec<_>>().join("\n")),
+            ("DNS records", self.records.join("\n")),
+            ("Caddyfile", self.caddyfile.clone()),
+            (
+                "A service opens here only if its sharer admits this gateway",
+                format!("djdns share PORT --at NAME --gateway {}", self.gateway),
+            ),
+        ];
+        let mut text = String::new();
+        for (title, content) in sections {
+            text += &format!("\n{title}:\n");
+            text.extend(
+                content.lines().map(|line| format!("    {line}").trim_end().to_owned() + "\n"),
+            );
+        }
+        text
+    }
+}

@@ -1,0 +1,120 @@
+//! Runs the public gateway's listener, and connects it with the pages and the passes (W6).
+
+use std::{
+    io,
+    net::{IpAddr, TcpListener},
+    sync::Arc,
+};
+
+use anyhow::bail;
+use arc_swap::ArcSwap;
+use async_trait::async_trait;
+use hyper::{HeaderMap, Request, Response, StatusCode, body::Incoming};
+
+use super::{passes::Passes, start_page};
+use crate::{
+    api::problem::BindFailure,
+    daemon::handle::DaemonHandle,
+    dns::Access,
+    features::{
+        gateway::{
+            WebName,
+            dns::public,
+            http::{self, Body, Gateway, Holder, PublicBackend, error_page, sentence},
+            notice::Notice,
+            public::PublicSettings,
+        },
+        services::ServiceError,
+    },
+    http::Serving,
+    id::Id,
+    key::PublicKey,
+    node::Node,
+    page::name::Name,
+};
+
+/// The socket of the public gateway, or why the daemon runs without it.
+pub(crate) type Socket = Result<TcpListener, BindFailure>;
+
+/// # Errors
+/// The address is reachable from other machines and no access list covers it.
+pub(crate) fn bind(settings: &PublicSettings, access: &Access) -> anyhow::Result<Socket> {
+    let address = settings.listen;
+    if !access.covers(address) {
+        bail!(
+            "other machines can reach the public gateway on {address}, past the reverse proxy\n\
+             List the proxy's address in the configuration, as in `allow = [\"192.0.2.7\"]`, or choose 127.0.0.1 for `listen` in [gateway]"
+        );
+    }
+    Ok(http::bind(address).map_err(|error| BindFailure::of_tcp(address, &error)))
+}
+
+/// Serves the socket until the result is dropped.
+///
+/// # Errors
+/// If the socket cannot be registered with the runtime.
+pub(crate) fn start(
+    node: &Arc<Node>,
+    daemon: &Arc<DaemonHandle>,
+    gateway: &Gateway,
+    socket: Socket,
+    access: Arc<ArcSwap<Access>>,
+) -> io::Result<Option<Serving>> {
+    let address = match &socket {
+        Ok(listener) => Ok(listener.local_addr()?),
+        Err(failure) => Err(failure.clone()),
+    };
+    let _ = daemon.features.public.set(address);
+    let Ok(listener) = socket else { return Ok(None) };
+    let backend = Backend { node: node.clone(), passes: Arc::new(Passes::new(node, daemon)) };
+    let admits = Arc::new(move |proxy: IpAddr| access.load().allows(proxy));
+    gateway.listen_public(listener, admits, Arc::new(backend)).map(Some)
+}
+
+/// The page for a visitor from the internet who does not get a service. It names no machine and no member.
+pub(super) fn refusal(node: &Node, name: &Name, error: ServiceError) -> Response<Body> {
+    let status = StatusCode::from_u16(error.http_status()).unwrap_or(StatusCode::BAD_GATEWAY);
+    let mut text = sentence(&error.to_string());
+    if let Some(settings) = node.public_settings() {
+        text += &format!("\n{}", Notice::ServiceAtGateway(error, &settings));
+    }
+    error_page(status, &format!("{} cannot be opened", name.to_host()), &text)
+}
+
+struct Backend {
+    node: Arc<Node>,
+    passes: Arc<Passes>,
+}
+
+#[async_trait]
+impl PublicBackend for Backend {
+    fn settings(&self) -> Option<Arc<PublicSettings>> {
+        self.node.public_settings()
+    }
+
+    fn node_key(&self) -> PublicKey {
+        self.node.key()
+    }
+
+    fn look_up(&self, settings: &PublicSettings, name: &Name) -> Option<WebName> {
+        public::look_up(&self.node.view().load(), settings, name)
+    }
+
+    async fn holder(
+        &self,
+        settings: &PublicSettings,
+        headers: &HeaderMap,
+        page: Id,
+    ) -> Option<Holder> {
+        self.passes.holder(settings, headers, page).await
+    }
+
+    async fn answer_domain(
+        &self,
+        settings: Arc<PublicSettings>,
+        request: Request<Incoming>,
+        client: IpAddr,
+    ) -> Response<Body> {
+        start_page::answer(&self.passes, settings, request, client).await
+    }
+}

@@ -1,0 +1,47 @@
+//! Reports the state of the public gateway, and its problems (W6).
+
+use crate::{
+    api::problem::Problem,
+    daemon::api::Api,
+    features::gateway::{
+        Destination,
+        api::public::{GatewayProblem, PublicPage, PublicReport},
+        dns::public,
+    },
+    page::name::Name,
+};
+
+/// `None` unless this machine is a public gateway.
+pub(crate) fn report(api: Api<'_>) -> Option<Box<PublicReport>> {
+    let (settings, view) = (api.node.public_settings()?, api.node.view().load_full());
+    let (node, all) = (api.node.key(), public::list(&view, &settings));
+    let page = |name: &Name| {
+        let id = public::page(&view, name).map(|page| page.meta().id);
+        let names = |is_site: bool| -> Vec<Name> {
+            let own = all.iter().filter(|found| Some(found.page) == id);
+            let kind = own.filter(|it| matches!(it.destination, Destination::Site(_)) == is_site);
+            kind.map(|found| found.name.clone()).collect()
+        };
+        let stored = id.and_then(|id| api.node.page(&id));
+        PublicPage {
+            name: name.clone(),
+            is_served: id.is_some(),
+            has_this_machine: stored.is_some_and(|page| page.seating().includes(&node)),
+            sites: names(true),
+            services: names(false),
+        }
+    };
+    let listener = api.daemon.and_then(|daemon| daemon.features.public.get().cloned());
+    let pages = settings.pages.iter().map(page).collect();
+    Some(Box::new(PublicReport { settings: (*settings).clone(), node, listener, pages }))
+}
+
+pub(crate) fn problems(api: Api<'_>) -> Vec<Problem> {
+    let Some(settings) = api.node.public_settings() else { return Vec::new() };
+    let unbound = api.daemon.and_then(|daemon| daemon.features.public.get()?.clone().err());
+    let view = api.node.view().load();
+    let is_missing = |name: &&Name| public::page(&view, name).is_none() && !api.node.is_loading();
+    let missing =
+        settings.pages.iter().filter(is_missing).cloned().map(GatewayProblem::PageMissing);
+    unbound.map(GatewayProblem::NotBound).into_iter().chain(missing).map(Problem::from).collect()
+}

@@ -1,0 +1,243 @@
+//! Answers the requests that a reverse proxy passes on from the internet (W6).
+//!
+//! The proxy forwards any `Host`, may run as root, and sends the requests of many visitors on one connection. So each request is
+//! judged by itself, and its rights come only from its pass.
+
+mod expiring;
+mod links;
+mod load;
+
+pub(super) use expiring::Expiring;
+pub(super) use load::Ticket;
+
+use std::{net::IpAddr, sync::Arc};
+
+use async_trait::async_trait;
+use http_body_util::BodyExt;
+use hyper::{
+    HeaderMap, Request, Response, StatusCode, Uri,
+    body::Incoming,
+    header::{self, HeaderValue},
+};
+use tokio::time::timeout;
+
+use self::load::{Client, Load};
+use super::{
+    body::{Body, full},
+    pages::error_page,
+    proxy::{self, headers},
+    router::{self, Router},
+    visitor::{Holder, Via, Visitor},
+};
+use crate::{
+    features::gateway::{
+        Destination, WebName,
+        limits::public::PUBLIC_STREAM_PATIENCE,
+        public::{CERTIFICATE_PATH, NODE_PATH, PASS_COOKIE, PublicHost, PublicSettings},
+    },
+    id::Id,
+    key::PublicKey,
+    network::connection_limits::neighbourhood,
+    page::name::Name,
+};
+
+/// The daemon, as the public gateway sees it. No method may block.
+#[async_trait]
+pub(crate) trait PublicBackend: Send + Sync + 'static {
+    /// `None` after a reload has removed the section.
+    fn settings(&self) -> Option<Arc<PublicSettings>>;
+
+    fn node_key(&self) -> PublicKey;
+
+    /// The site or service of a name, if it is served.
+    fn look_up(&self, settings: &PublicSettings, name: &Name) -> Option<WebName>;
+
+    /// The member of this page whose valid pass a request has.
+    async fn holder(
+        &self,
+        settings: &PublicSettings,
+        headers: &HeaderMap,
+        page: Id,
+    ) -> Option<Holder>;
+
+    /// Answers a request for the bare domain.
+    async fn answer_domain(
+        &self,
+        settings: Arc<PublicSettings>,
+        request: Request<Incoming>,
+        client: IpAddr,
+    ) -> Response<Body>;
+}
+
+pub(super) struct PublicRouter {
+    router: Arc<Router>,
+    backend: Arc<dyn PublicBackend>,
+    load: Arc<Load>,
+}
+
+impl PublicRouter {
+    pub fn new(router: Arc<Router>, backend: Arc<dyn PublicBackend>) -> PublicRouter {
+        PublicRouter { router, backend, load: Load::new() }
+    }
+
+    pub async fn answer(&self, request: Request<Incoming>, proxy: &Visitor) -> Response<Body> {
+        let (Some(settings), Some(host)) = (self.backend.settings(), router::host(&request)) else {
+            return misdirected();
+        };
+        let client = client_address(request.headers(), proxy.peer.ip());
+        match settings.read_host(&host) {
+            Some(PublicHost::Domain) if request.uri().path() == NODE_PATH => {
+                plain(StatusCode::OK, self.backend.node_key().to_string())
+            }
+            Some(PublicHost::Domain) => {
+                let Some(ticket) = self.load.admit(Client::Guest(client)) else { return busy() };
+                let response = self.backend.answer_domain(settings, request, client).await;
+                counted(response, Arc::new(ticket))
+            }
+            Some(PublicHost::Name(name)) => {
+                self.answer_name(settings, &name, request, proxy, client).await
+            }
+            // The proxy's own question is the only request that it does not mark as forwarded.
+            None if request.uri().path() == CERTIFICATE_PATH
+                && !proxy::is_proxied(request.headers()) =>
+            {
+                self.approve_certificate(&settings, request.uri())
+            }
+            None => misdirected(),
+        }
+    }
+
+    /// Answers Caddy's `ask`. An authority limits the certificates of a domain, so made-up names must not use them up.
+    fn approve_certificate(&self, settings: &PublicSettings, uri: &Uri) -> Response<Body> {
+        let mut fields = uri.query().unwrap_or_default().split('&');
+        let host = fields.find_map(|field| field.strip_prefix("domain=")).unwrap_or_default();
+        match settings.read_host(&host.to_ascii_lowercase()) {
+            Some(PublicHost::Domain) => plain(StatusCode::OK, "yes\n"),
+            Some(PublicHost::Name(name)) if self.backend.look_up(settings, &name).is_some() => {
+                plain(StatusCode::OK, "yes\n")
+            }
+            _ => plain(StatusCode::NOT_FOUND, "no\n"),
+        }
+    }
+
+    async fn answer_name(
+        &self,
+        settings: Arc<PublicSettings>,
+        name: &Name,
+        mut request: Request<Incoming>,
+        proxy: &Visitor,
+        address: IpAddr,
+    ) -> Response<Body> {
+        let Some(found) = self.backend.look_up(&settings, name) else {
+            let text = format!("`{}` lists the club's sites.", settings.start_url());
+            return error_page(StatusCode::NOT_FOUND, "The club has no such site", &text);
+        };
+        let mut holder = None;
+        if let Some(others) = cookies_without_pass(request.headers()) {
+            holder = self.backend.holder(&settings, request.headers(), found.page).await;
+            request.headers_mut().remove(header::COOKIE);
+            request.headers_mut().extend(others.map(|others| (header::COOKIE, others)));
+        }
+        let client = holder.as_ref().map_or(Client::Guest(address), |it| Client::Member(it.key));
+        let Some(ticket) = self.load.admit(client).map(Arc::new) else { return busy() };
+        if matches!(found.destination, Destination::Service(_))
+            && timeout(PUBLIC_STREAM_PATIENCE, ticket.take_stream()).await.is_err()
+        {
+            return busy();
+        }
+        let host = settings.host(name);
+        *request.uri_mut() =
+            request.uri().path_and_query().cloned().map(Uri::from).unwrap_or_default();
+        headers::set(request.headers_mut(), "host", &host);
+        // The links of a compressed document could not be rewritten.
+        if headers::text(request.headers(), "accept").is_some_and(|it| it.contains("text/html")) {
+            request.headers_mut().remove(header::ACCEPT_ENCODING);
+        }
+        let via = Via::Internet { holder, _ticket: ticket.clone() };
+        let visitor = Visitor { via, ..proxy.clone() };
+        let mut response = self.router.serve(request, &host, name, &found, &visitor, false).await;
+        let backend = self.backend.clone();
+        let hosts =
+            move |name: &Name| backend.look_up(&settings, name).map(|_| settings.host(name));
+        links::rewrite(&mut response, Arc::new(hosts));
+        counted(response, ticket)
+    }
+}
+
+/// The visitor's IPv4 address or IPv6 /64. The proxy writes the last entry of the header.
+fn client_address(headers: &HeaderMap, peer: IpAddr) -> IpAddr {
+    let last = headers.get_all("x-forwarded-for").into_iter().next_back();
+    let forwarded = last.and_then(|all| all.to_str().ok()?.rsplit(',').next()?.trim().parse().ok());
+    neighbourhood(forwarded.unwrap_or(peer)).unwrap_or(peer)
+}
+
+/// If a request has a pass, its other cookies as one header, or `Some(None)` without other cookies.
+fn cookies_without_pass(headers: &HeaderMap) -> Option<Option<HeaderValue>> {
+    let values = headers.get_all(header::COOKIE).into_iter();
+    let cookies = values.flat_map(|all| all.as_bytes().split(|byte| *byte == b';'));
+    let is_pass = |cookie: &&[u8]| {
+        cookie.split(|byte| *byte == b'=').next().map(<[u8]>::trim_ascii)
+            == Some(PASS_COOKIE.as_bytes())
+    };
+    let (passes, others): (Vec<&[u8]>, Vec<&[u8]>) =
+        cookies.map(<[u8]>::trim_ascii).partition(is_pass);
+    let others = HeaderValue::from_bytes(&others.join(&b"; "[..])).ok();
+    (!passes.is_empty()).then(|| others.filter(|others| !others.is_empty()))
+}
+
+/// Makes a response count as an open request until its body has ended.
+fn counted(response: Response<Body>, ticket: Arc<Ticket>) -> Response<Body> {
+    let holding = move |error| {
+        let _open = &ticket;
+        error
+    };
+    response.map(|body| body.map_err(holding).boxed_unsync())
+}
+
+fn plain(status: StatusCode, text: impl Into<String>) -> Response<Body> {
+    let mut response = Response::new(full(text.into()));
+    *response.status_mut() = status;
+    response.headers_mut().insert(header::CONTENT_TYPE, HeaderValue::from_static("text/plain"));
+    response
+}
+
+fn misdirected() -> Response<Body> {
+    let text = "This gateway serves only the names of its club, below its own domain.";
+    error_page(StatusCode::MISDIRECTED_REQUEST, "Wrong host name", text)
+}
+
+fn busy() -> Response<Body> {
+    let text = "Too many requests are open, from your address or from all visitors.";
+    error_page(StatusCode::SERVICE_UNAVAILABLE, "The gateway is busy", text)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn headers(name: &'static str, values: &[&str]) -> HeaderMap {
+        let mut headers = HeaderMap::new();
+        for value in values {
+            headers.append(name, HeaderValue::from_str(value).unwrap());
+        }
+        headers
+    }
+
+    #[test]
+    fn every_copy_of_the_pass_is_removed() {
+        let left = |values: &[&str]| cookies_without_pass(&headers("cookie", values));
+        assert_eq!(left(&["a=1"]), None);
+        assert_eq!(left(&["__Secure-djdns-pass=x"]), Some(None));
+        let both = left(&["__Secure-djdns-pass=x; a=1", "b=2;__Secure-djdns-pass =y"]);
+        assert_eq!(both.flatten().unwrap(), "a=1; b=2");
+    }
+
+    #[test]
+    fn only_the_proxy_names_the_client() {
+        let peer = IpAddr::from([127, 0, 0, 1]);
+        let client =
+            |values: &[&str]| client_address(&headers("x-forwarded-for", values), peer).to_string();
+        assert_eq!(client(&["192.0.2.1", "192.0.2.2, 2001:db8::7"]), "2001:db8::");
+        assert_eq!(client(&["192.0.2.1, nonsense"]), "127.0.0.1");
+    }
+}

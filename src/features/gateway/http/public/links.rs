@@ -1,0 +1,171 @@
+//! Points links and redirects to the club's names at the public gateway, since a phone cannot resolve these names (W6).
+//!
+//! Only headers and the attributes of HTML tags change. Text, scripts and style sheets stay as they are.
+
+use std::{mem, sync::Arc};
+
+use bytes::Bytes;
+use futures_util::stream;
+use http_body_util::{BodyExt, StreamBody};
+use hyper::{Response, StatusCode, body::Frame, header};
+use memchr::{memchr, memchr_iter};
+
+use crate::{
+    features::gateway::{
+        http::{
+            body::Body,
+            proxy::headers::{set, text},
+        },
+        limits::public::PUBLIC_TAG_BYTES_MAX,
+    },
+    page::name::Name,
+};
+
+/// The attributes whose value is a link. `url` is the part of a `<meta>` that refreshes.
+const ATTRIBUTES: [&str; 5] = ["href", "src", "action", "formaction", "url"];
+
+/// Returns the public host of a name, if the gateway serves it.
+pub(super) type Hosts = Arc<dyn Fn(&Name) -> Option<String> + Send + Sync>;
+
+/// Rewrites the redirect of a response, and its links if it is a whole HTML document.
+pub(super) fn rewrite(response: &mut Response<Body>, hosts: Hosts) {
+    let is_partial = response.status() == StatusCode::PARTIAL_CONTENT;
+    let headers = response.headers_mut();
+    for name in ["location", "content-location", "refresh"] {
+        let Some(value) = text(headers, name) else { continue };
+        let start = if name == "refresh" { value.find('=').map_or(0, |at| at + 1) } else { 0 };
+        if let Some((length, origin)) = public_origin(&value.as_bytes()[start..], &hosts) {
+            let value = format!("{}{origin}{}", &value[..start], &value[start + length..]);
+            set(headers, name, &value);
+        }
+    }
+    let is_html = text(headers, "content-type")
+        .is_some_and(|kind| kind.to_ascii_lowercase().starts_with("text/html"));
+    if !is_html || is_partial || headers.contains_key(header::CONTENT_ENCODING) {
+        return;
+    }
+    // The bytes depend on which names exist, so they are neither compared with a cached copy nor continued.
+    for name in [header::CONTENT_LENGTH, header::ETAG, header::ACCEPT_RANGES] {
+        headers.remove(name);
+    }
+    let state = (mem::take(response.body_mut()), Document { hosts, tag: Vec::new() });
+    let parts = stream::unfold(Some(state), |state| async move {
+        let (mut body, mut document) = state?;
+        let (part, state) = match body.frame().await {
+            Some(Ok(frame)) => {
+                (document.push(&frame.into_data().unwrap_or_default()), Some((body, document)))
+            }
+            Some(Err(error)) => return Some((Err(error), None)),
+            None => (document.tag, None),
+        };
+        Some((Ok(Frame::data(Bytes::from(part))), state))
+    });
+    *response.body_mut() = StreamBody::new(parts).boxed_unsync();
+}
+
+/// If a URL at the start of these bytes leads to a served name: the length of its origin, and the origin that replaces it.
+fn public_origin(url: &[u8], hosts: &Hosts) -> Option<(usize, String)> {
+    let begins = |scheme: &&str| {
+        url.get(..scheme.len()).is_some_and(|start| start.eq_ignore_ascii_case(scheme.as_bytes()))
+    };
+    let scheme = ["https://", "http://", "//"].into_iter().find(begins)?;
+    let rest = &url[scheme.len()..];
+    let ends = |byte: &u8| b"/?#\"'>".contains(byte) || byte.is_ascii_whitespace();
+    let length = rest.iter().position(ends).unwrap_or(rest.len());
+    let authority = str::from_utf8(&rest[..length]).ok()?.to_ascii_lowercase();
+    let (host, port) = match authority.split_once(':') {
+        Some((host, port)) => (host, port.parse::<u16>().ok()?),
+        None => (authority.as_str(), 443),
+    };
+    let host = host.trim_end_matches('.');
+    let host = host.strip_suffix(".localhost").or([80, 443].contains(&port).then_some(host))?;
+    let name = Name::from_host(host.strip_suffix(".djdns.alt").unwrap_or(host))?;
+    Some((scheme.len() + length, format!("https://{}", hosts(&name)?)))
+}
+
+/// An HTML document that arrives in parts.
+struct Document {
+    hosts: Hosts,
+    /// The tag that has begun and not ended.
+    tag: Vec<u8>,
+}
+
+impl Document {
+    /// Takes the next part, and returns the bytes that can be sent.
+    fn push(&mut self, mut part: &[u8]) -> Vec<u8> {
+        let mut ready = Vec::with_capacity(part.len());
+        while !part.is_empty() {
+            if self.tag.is_empty() {
+                let (before, rest) = part.split_at(memchr(b'<', part).unwrap_or(part.len()));
+                ready.extend_from_slice(before);
+                part = rest;
+            }
+            let end = memchr(b'>', part).map(|at| at + 1);
+            let (inside, rest) = part.split_at(end.unwrap_or(part.len()));
+            self.tag.extend_from_slice(inside);
+            part = rest;
+            if end.is_some() || self.tag.len() > PUBLIC_TAG_BYTES_MAX {
+                self.write_tag(&mut ready);
+            }
+        }
+        ready
+    }
+
+    fn write_tag(&mut self, ready: &mut Vec<u8>) {
+        let (tag, mut written) = (&self.tag[..], 0);
+        for sign in memchr_iter(b'=', tag) {
+            let before = tag[..sign].trim_ascii_end();
+            let name = before.rsplit(|byte| !byte.is_ascii_alphabetic()).next().unwrap_or_default();
+            let value = tag[sign + 1..].trim_ascii_start();
+            let value = value.strip_prefix(b"\"").or(value.strip_prefix(b"'")).unwrap_or(value);
+            if ATTRIBUTES.iter().any(|link| name.eq_ignore_ascii_case(link.as_bytes()))
+                && let Some((length, origin)) = public_origin(value, &self.hosts)
+            {
+                let start = tag.len() - value.len();
+                ready.extend_from_slice(&tag[written..start]);
+                ready.extend_from_slice(origin.as_bytes());
+                written = start + length;
+            }
+        }
+        ready.extend_from_slice(&tag[written..]);
+        self.tag.clear();
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn rewritten(html: &str, part_bytes: usize) -> String {
+        let is_served = |name: &Name| name.to_host() == "wiki.club";
+        let hosts: Hosts = Arc::new(move |name| is_served(name).then(|| "public".to_owned()));
+        let mut document = Document { hosts, tag: Vec::new() };
+        let parts = html.as_bytes().chunks(part_bytes);
+        let ready: Vec<u8> = parts.flat_map(|part| document.push(part)).collect();
+        String::from_utf8([ready, document.tag].concat()).unwrap()
+    }
+
+    #[test]
+    fn links_to_served_names_lead_to_the_gateway() {
+        let origins = "https://wiki.club HTTP://Wiki.Club.:80 //wiki.club \
+                       http://wiki.club.localhost:8055 https://wiki.club.djdns.alt";
+        let html =
+            "é<a href=\"@/a?b\">x</a><A HREF = '@'><form action=@><meta content=\"0; url=@#c\"><a";
+        for origin in origins.split(' ') {
+            for part_bytes in [1, 7, 1000] {
+                let result = rewritten(&html.replace('@', origin), part_bytes);
+                assert_eq!(result, html.replace('@', "https://public"), "{origin}");
+            }
+        }
+    }
+
+    #[test]
+    fn text_and_other_links_stay() {
+        let html = "href=\"https://wiki.club/\" <a title=\"https://wiki.club/\" href=\"https://mail.club/\">\
+                    <a href=\"https://wiki.club:8443/\"><a href=\"https://wiki.club@evil.example/\">\
+                    <a href=\"https://wiki.club.example/\"><a href=\"/wiki.club\"><a href=";
+        assert_eq!(rewritten(html, 5), html);
+        let endless = format!("<{}", "a".repeat(3 * PUBLIC_TAG_BYTES_MAX));
+        assert_eq!(rewritten(&endless, 1000), endless);
+    }
+}

@@ -1,0 +1,28 @@
+//! The settings of the public gateway that are in force (W6).
+
+use std::sync::Arc;
+
+use arc_swap::ArcSwapOption;
+
+use super::public::PublicSettings;
+use crate::node::Node;
+
+/// The state that the gateway keeps in a node.
+#[derive(Default)]
+pub(crate) struct GatewayState {
+    public: ArcSwapOption<PublicSettings>,
+}
+
+impl Node {
+    /// `None` unless this machine is a public gateway.
+    pub(crate) fn public_settings(&self) -> Option<Arc<PublicSettings>> {
+        self.features.gateway.public.load_full()
+    }
+
+    /// Returns whether the domain or the pages have changed.
+    pub(crate) fn set_public_settings(&self, settings: Option<&PublicSettings>) -> bool {
+        let before = self.features.gateway.public.swap(settings.cloned().map(Arc::new));
+        before.as_ref().map(|it| (&it.domain, &it.pages))
+            != settings.map(|it| (&it.domain, &it.pages))
+    }
+}

@@ -1,0 +1,101 @@
+//! The addresses of the public gateway, which serves a club's names below one domain of the internet (W6).
+
+use std::net::SocketAddr;
+
+use serde::{Deserialize, Serialize};
+
+use crate::page::name::Name;
+
+/// The cookie that carries a member's pass. No site or service gets it.
+pub(crate) const PASS_COOKIE: &str = "__Secure-djdns-pass";
+
+/// The path at the bare domain that returns the gateway's node key, so that a check recognises its own machine.
+pub(crate) const NODE_PATH: &str = "/.well-known/djdns-gateway";
+
+/// The path at which the reverse proxy asks whether it may get a certificate.
+pub(crate) const CERTIFICATE_PATH: &str = "/certificate";
+
+/// The section `[gateway]`.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct PublicSettings {
+    pub domain: Name,
+    /// The pages whose names are served.
+    pub pages: Vec<Name>,
+    /// The address for the reverse proxy.
+    pub listen: SocketAddr,
+}
+
+/// What a host asks the public gateway for.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum PublicHost {
+    /// The bare domain.
+    Domain,
+    /// A name at or below one of the pages. It need not exist.
+    Name(Name),
+}
+
+impl PublicSettings {
+    /// The meaning of a host in lower case. `None` for every foreign host.
+    pub fn read_host(&self, host: &str) -> Option<PublicHost> {
+        let before = host.strip_suffix(&self.domain.to_host())?;
+        if before.is_empty() {
+            return Some(PublicHost::Domain);
+        }
+        let name = Name::from_host(before.strip_suffix('.')?)?;
+        self.pages.iter().any(|page| name.is_at_or_below(page)).then_some(PublicHost::Name(name))
+    }
+
+    /// The host of a name at this gateway.
+    pub fn host(&self, name: &Name) -> String {
+        format!("{}.{}", name.to_host(), self.domain.to_host())
+    }
+
+    /// The URL of a site or a service.
+    pub fn url(&self, name: &Name) -> String {
+        format!("https://{}/", self.host(name))
+    }
+
+    /// The URL of the club's start page.
+    pub fn start_url(&self) -> String {
+        format!("https://{}/", self.domain.to_host())
+    }
+}
+
+/// Whether a name can be a gateway's domain: a host of several labels that no program takes for this machine or for an address.
+pub(crate) fn is_domain(name: &Name) -> bool {
+    let is_number = |label: &[u8]| label.iter().all(u8::is_ascii_digit);
+    Name::from_host(&name.to_host()).is_some()
+        && name.labels().count() > 1
+        && name.labels().all(|label| label != b"localhost")
+        && !name.labels().next_back().is_some_and(is_number)
+}
+
+#[cfg(test)]
+pub(crate) mod tests {
+    use super::*;
+
+    pub(crate) fn settings() -> PublicSettings {
+        let [domain, page] = ["club.example", "ourclub"].map(|name| Name::parse(name).unwrap());
+        PublicSettings { domain, pages: vec![page], listen: ([127, 0, 0, 1], 8056).into() }
+    }
+
+    /// W6 accepts: the domain, and a page's names below it.
+    #[test]
+    fn a_name_has_a_host_below_the_domain() {
+        let www = Name::parse("www.ourclub").unwrap();
+        assert_eq!(settings().url(&www), "https://www.ourclub.club.example/");
+        assert_eq!(settings().read_host("www.ourclub.club.example"), Some(PublicHost::Name(www)));
+        assert_eq!(settings().read_host("club.example"), Some(PublicHost::Domain));
+    }
+
+    /// W6 refuses: other pages, other domains, and the hosts of this machine's own gateway.
+    #[test]
+    fn foreign_hosts_have_no_meaning() {
+        let hosts = "www.other.club.example www.ourclub www.ourclub.localhost localhost 127.0.0.1 \
+                     ourclubclub.example .club.example *.ourclub.club.example djdns.club.example \
+                     www.ourclub.djdns.alt.club.example www.ourclub.club.example.evil.example";
+        for host in hosts.split(' ') {
+            assert_eq!(settings().read_host(host), None, "{host}");
+        }
+    }
+}

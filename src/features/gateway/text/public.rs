@@ -1,0 +1,159 @@
+//! The sentences about the public gateway, and the configuration of the programs around it.
+
+use std::{
+    fmt::{self, Display, Formatter},
+    net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr},
+};
+
+use crate::{
+    control::shell_word::typed_page,
+    features::gateway::{
+        api::public::{Finding, GatewayProblem, PublicPage, SetupError},
+        public::{CERTIFICATE_PATH, PublicSettings},
+    },
+    util::plural::counted,
+};
+
+impl Display for GatewayProblem {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        match self {
+            GatewayProblem::NotBound(failure) => write!(
+                f,
+                "the public gateway is off: {failure}\n\
+                 Choose another address for `listen` in [gateway], and restart the daemon. `djdns gateway` then prints the Caddyfile"
+            ),
+            GatewayProblem::PageMissing(page) => write!(
+                f,
+                "the public gateway cannot serve {}, because this machine does not have that whole page\n\
+                 Check `pages` in [gateway]. To add this machine to a club, run `djdns machines add` on a member's machine",
+                typed_page(page)
+            ),
+        }
+    }
+}
+
+impl Display for SetupError {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            SetupError::NotConfigured => {
+                "this machine is not a public gateway\n\
+                 Add these lines to the end of its configuration file, with your own domain and club, and restart the daemon:\n\
+                 [gateway]\ndomain = \"club.example\"\npages = [\"ourclub\"]"
+            }
+            SetupError::Incomplete => {
+                "the gateway does not work yet\nMend the first step that failed, then run `djdns gateway` again"
+            }
+        })
+    }
+}
+
+impl Finding {
+    /// The name of the step.
+    pub(crate) fn step(&self) -> &'static str {
+        use Finding::*;
+        match self {
+            Listens(_) | NoDaemon | NeedsRestart | NotBound(_) => "daemon",
+            Resolves(_) | NoAddress(_) | WildcardDiffers(_) => "DNS",
+            ProxyAnswers(_) | ProxyOnlyHere(_) | NoProxy { .. } => "Caddy",
+            Certified(_) | NoCertificate { .. } | Untrusted(_) | OtherServer(_) => "certificate",
+            Page(_) => "page",
+        }
+    }
+}
+
+fn listed(addresses: &[IpAddr]) -> String {
+    addresses.iter().map(IpAddr::to_string).collect::<Vec<_>>().join(", ")
+}
+
+impl Display for Finding {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        use Finding::*;
+        match self {
+            Listens(address) => write!(f, "listens on {address}"),
+            NoDaemon => write!(f, "no daemon runs\nStart it with `djdns serve`"),
+            NeedsRestart => {
+                write!(f, "it was started with other settings in [gateway]\nRestart it")
+            }
+            NotBound(failure) => write!(f, "{}", GatewayProblem::NotBound(failure.clone())),
+            Resolves(addresses) => {
+                write!(f, "the domain and the names below it lead to {}", listed(addresses))
+            }
+            NoAddress(host) => write!(
+                f,
+                "{host} has no address\nAdd the DNS records below. They may take an hour to arrive"
+            ),
+            WildcardDiffers(addresses) => write!(
+                f,
+                "the names below the domain lead to {}, but the domain does not\nGive both DNS records below the same addresses",
+                listed(addresses)
+            ),
+            ProxyAnswers(address) => write!(f, "answers at {address}"),
+            ProxyOnlyHere(address) => write!(
+                f,
+                "answers on this machine, but not at {address}\n\
+                 Forward the TCP ports 80 and 443 to this machine. If that is done, your router may only fail to lead its own \
+                 address back: try a phone without Wi-Fi"
+            ),
+            NoProxy { address, cause } => write!(
+                f,
+                "nothing answers at {address}: {cause}\nInstall Caddy, and start it with the Caddyfile below"
+            ),
+            Certified(host) => write!(f, "https://{host}/ is trusted, and leads to this machine"),
+            NoCertificate { host, cause } => write!(
+                f,
+                "Caddy has no certificate for {host}: {cause}\n\
+                 Check that it uses the Caddyfile below, and that the internet reaches its ports 80 and 443. \
+                 `journalctl -u caddy` shows the cause"
+            ),
+            Untrusted(host) => write!(
+                f,
+                "the certificate of {host} is not trusted\n\
+                 Check this machine's clock, that the domain leads here, and that Caddy uses the Caddyfile below"
+            ),
+            OtherServer(status) => write!(
+                f,
+                "the certificate is trusted, but {} this daemon\n\
+                 Check that the domain leads to this machine, and that Caddy uses the Caddyfile below",
+                status.map_or_else(
+                    || "no response comes from".to_owned(),
+                    |status| format!("the response, with status {status}, does not come from")
+                )
+            ),
+            Page(PublicPage { name, is_served: false, .. }) => {
+                write!(f, "{}", GatewayProblem::PageMissing(name.clone()))
+            }
+            Page(PublicPage { name, has_this_machine, sites, services, .. }) => {
+                let (sites, services) =
+                    (counted(sites.len(), "site"), counted(services.len(), "service"));
+                write!(f, "{} has {sites} and {services}", typed_page(name))?;
+                if *has_this_machine {
+                    return Ok(());
+                }
+                f.write_str(
+                    "\nPasses open no members' services, because this is not a member's machine. A member runs `djdns machines add`",
+                )
+            }
+        }
+    }
+}
+
+/// The configuration of Caddy.
+pub(crate) fn caddyfile(settings: &PublicSettings) -> String {
+    let ip = match settings.listen.ip() {
+        IpAddr::V4(Ipv4Addr::UNSPECIFIED) => Ipv4Addr::LOCALHOST.into(),
+        IpAddr::V6(Ipv6Addr::UNSPECIFIED) => Ipv6Addr::LOCALHOST.into(),
+        ip => ip,
+    };
+    let address = SocketAddr::new(ip, settings.listen.port());
+    format!(
+        "{{\n\ton_demand_tls {{\n\t\task http://{address}{CERTIFICATE_PATH}\n\t}}\n}}\n\n\
+         https:// {{\n\ttls {{\n\t\ton_demand\n\t}}\n\treverse_proxy {address}\n}}\n"
+    )
+}
+
+/// The records for the domain's DNS, as in a zone file. Without an address they have a placeholder.
+pub(crate) fn records(settings: &PublicSettings, address: Option<IpAddr>) -> [String; 2] {
+    let kind = if address.is_some_and(|address| address.is_ipv6()) { "AAAA" } else { "A" };
+    let address = address.map_or_else(|| "PUBLIC-ADDRESS".to_owned(), |it| it.to_string());
+    ["", "*."].map(|wildcard| format!("{wildcard}{} {kind} {address}", settings.domain))
+}
