@@ -19,6 +19,7 @@ use toml::{
 pub mod content;
 pub mod dht;
 pub(crate) mod directories;
+pub(crate) mod dnssec;
 pub mod door;
 pub mod errors;
 pub mod file;
@@ -242,6 +243,9 @@ impl Config {
         let mut table = DeTable::parse(text).map_err(refused)?;
         // These settings are no fields of the released types, and are parsed separately.
         table.get_mut().remove(http_names::NAME);
+        for name in dnssec::NAMES {
+            table.get_mut().remove(name);
+        }
         for name in features::Settings::NAMES {
             table.get_mut().remove(*name);
         }
@@ -267,6 +271,7 @@ impl Config {
         light::parse(text).map_err(refused)?;
         features::Settings::parse(text).map_err(refused)?;
         http_names::parse(text).map_err(refused)?;
+        dnssec::parse(text).map_err(refused)?;
         config.contradiction(&places).map_or(Ok(Config { rules, overrides, ..config }), fault)
     }
 

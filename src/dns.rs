@@ -103,9 +103,10 @@ const LOCALHOST_TTL: u32 = 86_400;
 /// Returns `None` for a message that must stay without a response: one shorter than a header, or itself a
 /// response. Every other message gets a response, at least FORMERR. No input makes this panic.
 pub fn respond(view: &View, query: &[u8], transport: Transport) -> Option<Vec<u8>> {
-    let query = Query::read(query)?;
+    let (wants_ad, query) = (wire::has_ad(query), Query::read(query)?);
     let answer = Answer::of(view, &query);
-    Some(response::Response::new(&query, &answer, transport, &[]).write(&query))
+    let response = response::Response::new(&query, &answer, transport, &[]);
+    Some(response.with_ad(answer.has_ad(&query, wants_ad)).write(&query))
 }
 
 /// Answers a common UDP query as [`respond`] does, by [`fast_path`]. `None`: the query is not a common one.

@@ -82,6 +82,7 @@
 //! | T5 | `sync`, `sync::peer_manager` | built |
 //! | T6 | `governance::attest`, `governance::attestations`, `governance::attestations::picture`, `node::freshness` | built |
 //! | T7 | `governance::attestations`, `node::import`, `node::install_snapshot` | built |
+//! | T8 | `dns::view::authentic`, `dns::lookup`, `dns::fast_path` | built |
 //! | N1 | `network`, `network::tls` | built |
 //! | N2 | `sync`, `sync::page_lookup`, `sync::page`, `dns::fetch`, `peers::missing_pages`, `node::retention` | built |
 //! | N3 | `sync`, `sync::reconcile`, `sync::catch_up` | built |

@@ -1,6 +1,7 @@
 //! Turns the data of [`crate::api`] into sentences, for the command line, the console and MCP alike.
 
 pub mod change;
+mod dnssec;
 pub mod error;
 pub mod founding;
 pub mod lookup;

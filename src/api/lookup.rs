@@ -5,6 +5,7 @@ use serde::{Deserialize, Serialize};
 use super::problem::{Problem, StaleReason};
 use crate::{
     api::proposal::Proposal,
+    dns::forward::dnssec::Chain,
     id::Id,
     page::{
         name::{Name, Owner},
@@ -232,6 +233,8 @@ pub enum Reason {
         page: Name,
     },
     Problem(Problem),
+    /// The result of validating the address of a name outside the pages.
+    Dnssec(Chain),
 }
 
 impl Explained {

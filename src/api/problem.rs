@@ -176,6 +176,10 @@ pub enum ProblemKind {
     UpstreamDown { outage: Outage, source: String },
     /// An upstream resolver sends queries back to djdns.
     UpstreamLoop { upstream: String, source: String },
+    /// An upstream resolver removes DNSSEC signatures, while validation is on.
+    SignaturesStripped { upstream: String, source: String },
+    /// The keys of the public root fail DNSSEC validation. With `is_of_dates` the clock may be wrong.
+    RootKeysRejected { cause: String, is_of_dates: bool },
     /// All resolvers of the rule for a domain fail.
     RuleDown { domain: Name, outage: Outage },
     /// A page cannot be brought up to date with its peers.
@@ -346,6 +350,8 @@ impl Problem {
             | QueryUnanswered { .. }
             | UpstreamDown { .. }
             | UpstreamLoop { .. }
+            | SignaturesStripped { .. }
+            | RootKeysRejected { .. }
             | RuleDown { .. } => ProblemArea::Upstreams,
             PageNotInSync { .. } | SealPostponed { .. } | ClockDiffers { .. } | Peers(_) => {
                 ProblemArea::Peers
@@ -404,6 +410,7 @@ impl ProblemKind {
             | PageBehind { .. }
             | NoUpstream { .. }
             | UpstreamsDropped
+            | RootKeysRejected { .. }
             | UpstreamsDown { .. } => Severity::Error,
             VotesAwaited { .. }
             | RequestsWaiting { .. }

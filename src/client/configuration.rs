@@ -86,6 +86,7 @@ impl Client {
             self.warn(line);
         }
         read.transfer_rules().map_err(ClientError::refused)?;
+        config::dnssec::load(&read, &environment).map_err(ClientError::refused)?;
         let files = read.tls_files();
         let note = files.map(|files| certificate::look(&files, system::now())).transpose();
         let note = note.map_err(ClientError::refused)?.flatten();
@@ -135,6 +136,9 @@ fn report(
     row("allow", texts(&config.allow), &origin(!config.allow.is_empty()));
     row("upstreams", texts(settings.upstreams.usual()), &settings.upstreams_from);
     row("trust-ad", vec![config.trust_ad.to_string()], &origin(config.trust_ad));
+    for setting in config::dnssec::rows(config) {
+        row(&setting.name, setting.value, &origin(setting.is_set));
+    }
     for suffix in config.rules.keys() {
         let servers = settings.upstreams.for_name(suffix.0.wire());
         row(&format!("rules.\"{}\"", suffix.0), texts(servers), &config.origin());

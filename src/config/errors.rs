@@ -7,7 +7,7 @@ use std::net::{IpAddr, SocketAddr};
 use serde::{Deserialize, Deserializer};
 
 /// The settings above the first section.
-const SETTINGS: [&str; 16] = [
+const SETTINGS: [&str; 18] = [
     "data-dir",
     "dns",
     "dot",
@@ -18,6 +18,8 @@ const SETTINGS: [&str; 16] = [
     "allow",
     "upstreams",
     "trust-ad",
+    "dnssec",
+    "trust-anchor-file",
     "hosts",
     "allow-tld",
     "http",

@@ -73,6 +73,7 @@ pub fn tone(problem: &Problem) -> Tone {
                 | ClockDiffers { .. }
                 | SiteInvalid { .. }
                 | UpstreamLoop { .. }
+                | SignaturesStripped { .. }
         ),
     };
     match problem.severity {

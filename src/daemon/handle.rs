@@ -27,8 +27,12 @@ use crate::{
         running::{EncryptedDoors, Mirror, Rule, UpstreamReport},
     },
     dns::{
-        Answer, Forward, QueryObserver, Rcode, Resolver, Upstream, View, encrypted::DOH_PATH,
-        follow, forward::pool::Server, service::Wanted,
+        Answer, Forward, QueryObserver, Rcode, Resolver, Upstream, View,
+        encrypted::DOH_PATH,
+        follow,
+        forward::{dnssec::Chain, pool::Server},
+        query_name::QueryName,
+        service::Wanted,
     },
     features,
     limits::{FORWARD_FAILURES_OUTAGE, FORWARD_FAILURES_TOLD},
@@ -313,7 +317,24 @@ impl DaemonHandle {
     }
 
     pub(crate) fn upstream_problems(&self) -> Vec<Problem> {
-        self.asked.load().problems(&self.forward.upstreams(), Clock::read())
+        let asked = self.asked.load();
+        let mut problems = asked.problems(&self.forward.upstreams(), Clock::read());
+        let (stripping, root_failure) = self.forward.validation_faults();
+        let stripped = stripping.iter().map(|upstream| ProblemKind::SignaturesStripped {
+            upstream: upstream.to_string(),
+            source: asked.from.clone(),
+        });
+        let rejected = root_failure.map(|bogus| ProblemKind::RootKeysRejected {
+            cause: bogus.to_string(),
+            is_of_dates: bogus.is_of_dates(),
+        });
+        problems.extend(stripped.chain(rejected).map(Problem::new));
+        problems
+    }
+
+    /// Validates a name and returns its chain of trust, if validation is on. Blocks as [`DaemonHandle::follow`] does.
+    pub(crate) fn chain(&self, name: &QueryName) -> Option<Chain> {
+        self.dns_runtime.block_on(self.forward.chain(name))
     }
 }
 

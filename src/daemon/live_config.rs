@@ -26,7 +26,7 @@ use crate::{
     config::{
         Config, ConfigError,
         content::Content,
-        http_names, light,
+        dnssec, http_names, light,
         peers::{Contact, Peers},
         public_address::{PublicAddress, PublicAddressSetting},
         relay::RelaySettings,
@@ -38,7 +38,7 @@ use crate::{
     dns::{
         Access, Forward, Overrides, Upstream,
         access::NoAccessList,
-        forward::{Ambient, Roots, Rules},
+        forward::{Ambient, Roots, Rules, dnssec::Validation},
         upstream,
     },
     features,
@@ -79,6 +79,12 @@ struct State {
     settings: Settings,
     public_address: PublicAddressSetting,
     relay: RelaySettings,
+}
+
+impl State {
+    fn validation(&self) -> Option<&Validation> {
+        self.settings.upstreams.validation.as_ref()
+    }
 }
 
 /// Why a configuration was rejected.
@@ -136,7 +142,9 @@ impl LiveConfig {
             hosts: if defers_hosts { Some(false) } else { config.hosts },
             ..config.clone()
         };
-        let settings = Settings::read(&first, &options.upstreams, Path::new("/"), dns_addresses);
+        let mut settings =
+            Settings::read(&first, &options.upstreams, Path::new("/"), dns_addresses);
+        settings.upstreams.validation = dnssec::load(&config, &|name| env::var_os(name))?;
         let access = check(&config, dns_addresses)?;
         let rules = config.transfer_rules()?;
         log_left_out(&settings);
@@ -200,8 +208,9 @@ impl LiveConfig {
         let of_features = features::Settings::load(&config)?;
         let allows_light = light::load(&config)?.unwrap_or(true);
         let http_names = http_names::load(&config)?;
+        let validation = dnssec::load(&config, &|name| env::var_os(name))?;
         let mut state = self.state();
-        let settings = self.read(&config);
+        let settings = self.read(&config, validation.as_ref());
         let access = check(&config, &self.dns_addresses)?;
         // The file of the secret may have new contents.
         let rules = config.transfer_rules()?;
@@ -223,6 +232,9 @@ impl LiveConfig {
         }
         if (&config.allow_tld, &config.rules) != (&state.config.allow_tld, &state.config.rules) {
             self.node.serve_by(&config);
+        }
+        if validation.as_ref() != state.validation() {
+            reloaded.changed.push("dnssec");
         }
         if settings != state.settings {
             self.apply(&mut state, settings, false);
@@ -312,7 +324,7 @@ impl LiveConfig {
     fn read_deferred_hosts(&self) {
         if self.defers_hosts {
             let mut state = self.state();
-            let settings = self.read(&state.config);
+            let settings = self.read(&state.config, state.validation());
             tracing::info!(names = settings.hosts_names, "the hosts file is loaded");
             self.apply(&mut state, settings, false);
             drop(state);
@@ -332,12 +344,13 @@ impl LiveConfig {
         let mut state = self.state();
         if self.defers_hosts {
             // The upstreams of a new network do not wait for a large hosts file.
-            let quick = self.read(&Config { hosts: Some(false), ..state.config.clone() });
+            let quick = self
+                .read(&Config { hosts: Some(false), ..state.config.clone() }, state.validation());
             if change.slept || quick.upstreams != state.settings.upstreams {
                 self.forward.set_rules(rules(&quick));
             }
         }
-        let settings = self.read(&state.config);
+        let settings = self.read(&state.config, state.validation());
         tracing::info!(from = %settings.upstreams_from, "upstream resolvers reloaded");
         self.apply(&mut state, settings, change.slept);
     }
@@ -350,8 +363,11 @@ impl LiveConfig {
         }
     }
 
-    fn read(&self, config: &Config) -> Settings {
-        Settings::read(config, &self.upstreams, Path::new("/"), &self.dns_addresses)
+    fn read(&self, config: &Config, validation: Option<&Validation>) -> Settings {
+        let mut settings =
+            Settings::read(config, &self.upstreams, Path::new("/"), &self.dns_addresses);
+        settings.upstreams.validation = validation.cloned();
+        settings
     }
 
     /// Applies new upstream settings. Unless only local names changed, the forwarder starts without
@@ -446,10 +462,10 @@ fn rules(settings: &Settings) -> Rules {
     let upstreams = &settings.upstreams;
     let secure = |upstream: &Upstream| upstream.transport != upstream::Transport::Plain;
     let any_secure = upstreams.all().into_iter().any(secure);
-    let roots = match any_secure {
-        true => Roots::of_system().with_time_servers(time_servers::read(Path::new("/"))),
-        false => Roots::default(),
-    };
+    let mut roots = if any_secure { Roots::of_system() } else { Roots::default() };
+    if any_secure || upstreams.validation.is_some() {
+        roots = roots.with_time_servers(time_servers::read(Path::new("/")));
+    }
     // The view has the own names: they come before special names.
     Rules { upstreams: upstreams.clone(), overrides: Overrides::default(), roots }
 }

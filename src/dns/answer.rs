@@ -7,6 +7,7 @@ use std::{borrow::Cow, fmt};
 
 use super::{
     packed_name::{Prebuilt, Record, push_record, records},
+    query::Query,
     query_name::{QueryName, name_len},
     source::{Source, Told},
 };
@@ -22,7 +23,8 @@ pub struct Answer<'v> {
     pub rcode: Rcode,
     /// AA: the queried name is answered from a page, and not by a referral.
     pub authoritative: bool,
-    /// AD: an upstream resolver validated the answer by DNSSEC.
+    /// AD: the records are validated by DNSSEC, or sealed in a page (T8). A response has the flag only if the client
+    /// asks for it, and nothing is left `outside`.
     pub authentic: bool,
     /// RA: this server resolves names outside the pages.
     pub recursive: bool,
@@ -157,6 +159,12 @@ impl<'v> Answer<'v> {
         self.authority.extend(found.authority.into_iter().map(named));
         self.errors.extend(found.errors);
         self
+    }
+
+    /// Whether the response to a query has AD. The client has to ask by AD or DO (RFC 6840 section 5.7).
+    pub(super) fn has_ad(&self, query: &Query<'_>, wants_ad: bool) -> bool {
+        let is_asked = wants_ad || query.edns.is_some_and(|edns| edns.dnssec_ok);
+        self.authentic && is_asked && self.outside.is_none()
     }
 
     /// An answer without records: a response code and the extended error that explains it (RFC 8914).

@@ -20,7 +20,7 @@ use super::{
     packed_name::{PackedName, Prebuilt, RECORD_HEAD},
     query_name::QueryName,
     suffix,
-    view::{AuthoritativePage, Authority, PageView, View},
+    view::{AuthoritativePage, Authority, PageView, UNTRUSTED_WAY, View},
 };
 use crate::{
     id::Id,
@@ -43,6 +43,7 @@ pub struct Written {
 
 pub(super) const HEADER: usize = 12;
 const RD: u8 = 0x01;
+const AD: u8 = 0x20;
 const CD: u8 = 0x10;
 const QR: u8 = 0x80;
 /// Maximum of labels in a name (choice: more take the time of a search).
@@ -209,6 +210,10 @@ fn write<const CAPACITY: usize>(
     }
     let is_authoritative = !matches!(data, PageData::Elsewhere(..));
     let [_, _, asked, flags, ..] = *query.header;
+    // Only for clients that ask by AD or DO (RFC 6840 section 5.7).
+    let is_authentic = (flags & AD != 0 || query.opt.is_some_and(|opt| opt.dnssec_ok))
+        && is_authoritative
+        && at.page.is_authentic(query.path, at.cut, at.ttl_max);
     let additional = additional + u16::from(query.opt.is_some());
     let [answers, authority, additional] =
         [answers.to_be_bytes(), authority.to_be_bytes(), additional.to_be_bytes()];
@@ -216,7 +221,7 @@ fn write<const CAPACITY: usize>(
         query.header[0],
         query.header[1],
         QR | u8::from(is_authoritative) << 2 | asked & RD,
-        u8::from(at.recursive) << 7 | flags & CD | rcode.0 as u8,
+        u8::from(at.recursive) << 7 | u8::from(is_authentic) << 5 | flags & CD | rcode.0 as u8,
         0,
         1,
         answers[0],
@@ -390,7 +395,7 @@ impl<const CAPACITY: usize> Writer<'_, CAPACITY> {
     fn records(&mut self, set: Prebuilt<'_>, owner: Option<[u8; 2]>, ttl_max: u32) -> Option<()> {
         let mut start = self.at;
         self.push(set.records)?;
-        if owner.is_none() && ttl_max == u32::MAX {
+        if owner.is_none() && ttl_max >= UNTRUSTED_WAY {
             return Some(());
         }
         while let Some(record) = self.buffer[start..self.at].first_chunk_mut::<RECORD_HEAD>() {

@@ -110,10 +110,12 @@ impl<'v, 'o> Chase<'v, 'o> {
         let referral = Referral::take(answer, &self.wanted.name);
         let name = referral.as_ref().map(|it| it.name).or(answer.outside.take())?;
         if self.passed.iter().any(|passed| passed.wire() == name.wire()) {
+            answer.authentic = false;
             answer.add_error(EDE_OTHER, CIRCLE);
             return None;
         }
         if self.passed.len() >= CNAME_CHAIN_MAX {
+            answer.authentic = false;
             answer.add_error(EDE_OTHER, "the chain of aliases (CNAME) is too long");
             return None;
         }

@@ -6,7 +6,7 @@
 //!
 //! [`cache`] keeps answers, [`pool`] orders the upstreams, and [`reply`] validates responses: these three use
 //! neither clock nor socket. [`exchange`] speaks plain DNS, [`secure`] DNS over TLS and HTTPS, and `network`
-//! combines them. Nothing here knows about pages.
+//! combines them. `dnssec` validates answers if that is turned on. Nothing here knows about pages.
 
 use std::{
     net::SocketAddr,
@@ -18,7 +18,7 @@ use std::{
 };
 
 use super::{
-    Answer, Overrides, Rcode, Resolver, Source, Upstreams,
+    Answer, Overrides, Rcode, Resolver, Source, Upstream, Upstreams,
     answer::{EDE_OTHER, EDE_STALE, EDE_STALE_NXDOMAIN},
     query_name::QueryName,
     service::{Seeking, Wanted},
@@ -27,6 +27,7 @@ use crate::{limits::*, util::mutex::lock};
 
 pub mod cache;
 mod delegated;
+pub(crate) mod dnssec;
 pub mod exchange;
 mod flights;
 mod local;
@@ -130,6 +131,21 @@ impl Forward {
     /// while the listeners are open. It takes as long as the slowest upstream.
     pub async fn find_loops(&self) {
         self.network().find_loops().await;
+    }
+
+    /// The chain of trust of a name, if answers are validated.
+    pub(crate) async fn chain(&self, name: &QueryName) -> Option<dnssec::Chain> {
+        let network = self.network();
+        Some(Box::pin(network.validator()?.explain(&network, name)).await)
+    }
+
+    /// The upstreams that remove signatures, and why the root's keys are rejected.
+    pub(crate) fn validation_faults(&self) -> (Vec<Upstream>, Option<dnssec::Bogus>) {
+        let network = self.network();
+        let Some(validator) = network.validator() else { return (Vec::new(), None) };
+        let all = network.upstreams().into_iter().enumerate();
+        let stripping = all.filter(|(n, _)| validator.strips(*n)).map(|(_, it)| it.upstream);
+        (stripping.collect(), validator.root_failure())
     }
 
     /// The upstreams and their state.

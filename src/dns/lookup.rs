@@ -72,8 +72,14 @@ impl<'v> Answer<'v> {
 
     /// Looks up a name in the pages: RFC 1034 section 4.3.2, repeated for each alias.
     pub fn look_up(view: &'v View, name: &QueryName, qtype: RecordType) -> Answer<'v> {
-        let mut search =
-            Search { view, qtype, answer: Answer::default(), passed: Vec::new(), stale: None };
+        let mut search = Search {
+            view,
+            qtype,
+            answer: Answer::default(),
+            passed: Vec::new(),
+            stale: None,
+            is_authentic: true,
+        };
         let mut next = search.step(name);
         while let Some(target) = next {
             if search.passed.iter().any(|passed| passed.wire() == target.wire())
@@ -89,6 +95,7 @@ impl<'v> Answer<'v> {
             search.passed.push(target);
             next = search.step(&target);
         }
+        search.is_authentic &= next.is_none();
         search.finish()
     }
 
@@ -142,6 +149,8 @@ struct Search<'v> {
     passed: Vec<QueryName>,
     /// The first page on the way that may be outdated.
     stale: Option<&'v PageView>,
+    /// Whether every step so far had an authentic answer from a page (T8).
+    is_authentic: bool,
 }
 
 /// Position of a name in a page.
@@ -171,6 +180,7 @@ impl<'v> Search<'v> {
                     let made = page.meta().id == Id::ZERO;
                     self.answer.source = if made { Source::Special } else { Source::Page };
                 }
+                self.is_authentic &= page.is_authentic(name, cut, ttl_max);
                 if !page.meta().fresh {
                     self.stale = self.stale.or(Some(page));
                 }
@@ -244,6 +254,7 @@ impl<'v> Search<'v> {
 
     /// Answers a name that this machine gives itself.
     fn own(&mut self, name: &QueryName, rtype: RecordType, rdata: &[Vec<u8>]) {
+        self.is_authentic = false;
         if self.passed.is_empty() {
             self.answer.authoritative = true;
             self.answer.source = Source::Override;
@@ -276,6 +287,7 @@ impl<'v> Search<'v> {
         rcode: Rcode,
         record: Option<(RecordType, Vec<u8>)>,
     ) {
+        self.is_authentic = false;
         if self.passed.is_empty() {
             self.answer.authoritative = true;
             self.answer.source = Source::Special;
@@ -343,16 +355,22 @@ impl<'v> Search<'v> {
         let made = !found && at.cut == 0 && self.made(at);
         if !found && !made {
             self.deny(at, Rcode::NOERROR);
-            self.keys_of_the_root(at);
+        }
+        if !found {
+            self.leave_to_public_root(at);
         }
     }
 
     /// Forwards a query for the root's DNSKEY, whose keys belong to the public root. A validating stub
     /// resolver that has them as trust anchor asks for them first (RFC 8109 section 3), and would reject
-    /// every other answer without them.
-    fn keys_of_the_root(&mut self, at: &Position<'v, '_>) {
+    /// every other answer without them. The root's NS and SOA are forwarded too, unless the user has chosen a root page.
+    fn leave_to_public_root(&mut self, at: &Position<'v, '_>) {
         let is_root = at.name.labels() == 0 && at.page.meta().name.is_root();
-        if is_root && self.qtype == RecordType::DNSKEY && self.passed.is_empty() {
+        let is_public = match self.qtype {
+            RecordType::NS | RecordType::SOA => at.page.is_demonstration(),
+            qtype => qtype == RecordType::DNSKEY,
+        };
+        if is_root && is_public && self.passed.is_empty() {
             self.answer.outside = Some(*at.name);
         }
     }
@@ -380,6 +398,7 @@ impl<'v> Search<'v> {
 
     /// Step 3b: answers with a referral, and with glue from this page (RFC 1034 section 4.3.2).
     fn refer(&mut self, at: &Position<'v, '_>, label: usize, node: PackedName<'v>) {
+        self.is_authentic = false;
         if self.passed.is_empty() {
             self.answer.authoritative = false;
         }
@@ -455,6 +474,8 @@ impl<'v> Search<'v> {
     }
 
     fn finish(mut self) -> Answer<'v> {
+        let is_answer = [Rcode::NOERROR, Rcode::NXDOMAIN].contains(&self.answer.rcode);
+        self.answer.authentic = self.is_authentic && is_answer;
         if let Some(page) = self.stale {
             let code = match self.answer.rcode {
                 Rcode::NXDOMAIN => EDE_STALE_NXDOMAIN,

@@ -57,7 +57,6 @@ impl Response {
         metadata.authoritative = answer.authoritative;
         metadata.recursion_desired = query.recursion_desired;
         metadata.recursion_available = answer.recursive && query.is_question();
-        metadata.authentic_data = answer.authentic;
         metadata.checking_disabled = query.checking_disabled;
         metadata.response_code =
             ResponseCode::from((answer.rcode.0 >> 4) as u8, (answer.rcode.0 & 15) as u8);
@@ -94,6 +93,12 @@ impl Response {
             response.cut(asked, free_bytes, needed);
         }
         response
+    }
+
+    /// Sets AD.
+    pub(super) fn with_ad(mut self, has_ad: bool) -> Response {
+        self.metadata.authentic_data = has_ad;
+        self
     }
 
     /// Whether TC is set.

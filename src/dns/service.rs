@@ -249,7 +249,7 @@ impl Service {
 
     /// The exchange of an unsigned message that arrives now.
     pub(super) fn exchange(&self, message: &[u8], client: Client) -> Exchange {
-        let wants_ad = message.get(3).is_some_and(|flags| flags & 0x20 != 0);
+        let wants_ad = wire::has_ad(message);
         let arrival = self.arrival();
         Exchange { client, signing: Signing::None, credential: None, wants_ad, arrival }
     }
@@ -370,7 +370,7 @@ impl Service {
             if answer.lacks_bucket(&view) && self.may_come(&answer, query) {
                 return None;
             }
-            answer = answer.for_client(query, exchange);
+            answer.recursive = true;
         }
         Some(self.respond(query, &self.without_circle(answer, query), exchange))
     }
@@ -388,7 +388,7 @@ impl Service {
             let (fetch, lacking) = match self.awaited(begun, query, pages_left) {
                 Ok(begun) => {
                     // An alias from an upstream resolver, or a name server's name, may lead into a light copy.
-                    let answer = self.complete(&view, begun, query, exchange).await;
+                    let answer = self.complete(&view, begun, query).await;
                     let left = if answer.lacks_bucket(&view) { pages_left } else { 0 };
                     match self.awaited(answer, query, left) {
                         Ok(answer) => return self.respond(query, &answer, exchange),
@@ -446,7 +446,8 @@ impl Service {
         client: Client,
     ) -> Answer<'v> {
         let exchange = self.exchange(message, client);
-        self.complete(view, self.at_once(view, query, &exchange), query, &exchange).await
+        let answer = self.complete(view, self.at_once(view, query, &exchange), query).await;
+        Answer { authentic: answer.has_ad(query, exchange.wants_ad), ..answer }
     }
 
     /// Resolves the rest of an answer that leads out of the pages.
@@ -455,13 +456,12 @@ impl Service {
         view: &'v View,
         answer: Answer<'v>,
         query: &Query<'_>,
-        exchange: &Exchange,
     ) -> Answer<'v> {
         let following = match self.sought(&answer, query) {
             Some((outside, wanted)) => follow::follow(view, answer, wanted, outside),
             None => return self.without_circle(answer, query),
         };
-        self.without_circle(following.await.for_client(query, exchange), query)
+        self.without_circle(Answer { recursive: true, ..following.await }, query)
     }
 
     /// Fails where aliases go in a circle: an authoritative server sends them, a resolver has nothing to say.
@@ -517,6 +517,13 @@ impl Service {
             .by_options(query, client)
             .or_else(|| if is_signed { None } else { of_feature() })
             .unwrap_or_else(|| Answer::of(view, query));
+        // That includes the SOA and NS of a demonstration root.
+        if is_signed
+            && answer.outside.is_some_and(|name| name.labels() == 0)
+            && answer.source == Source::Page
+        {
+            answer.outside = None;
+        }
         answer.recursive = self.0.outside.is_some();
         answer
     }
@@ -552,7 +559,8 @@ impl Service {
     fn respond(&self, query: &Query<'_>, answer: &Answer<'_>, exchange: &Exchange) -> Response {
         let Exchange { client, arrival, .. } = *exchange;
         let options = self.options(query, client);
-        let response = Response::new(query, answer, client.transport, &options);
+        let response = Response::new(query, answer, client.transport, &options)
+            .with_ad(answer.has_ad(query, exchange.wants_ad));
         if let Some(observer) = &self.0.observer {
             observer.answered(query, answer, client, response.is_truncated(), arrival);
         }
@@ -613,13 +621,6 @@ impl Exchange {
 }
 
 impl Answer<'_> {
-    /// Clears AD, unless the client asked for it by AD or DO (RFC 6840 section 5.7).
-    fn for_client(mut self, query: &Query<'_>, exchange: &Exchange) -> Self {
-        self.authentic &= exchange.wants_ad || query.edns.is_some_and(|edns| edns.dnssec_ok);
-        self.recursive = true;
-        self
-    }
-
     /// Whether the answer depends on the hosts file, which is still being loaded.
     fn needs_hosts(&self) -> bool {
         // An answer that waits for a page has the same code.

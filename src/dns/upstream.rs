@@ -13,7 +13,7 @@ use std::{
 use foldhash::quality::RandomState;
 use serde::Deserialize;
 
-use super::address_table::AddressTable;
+use super::{address_table::AddressTable, forward::dnssec::Validation};
 use crate::{
     limits::OWN_REVERSE_NAMES_MAX,
     page::{name::Name, record::RecordType},
@@ -224,13 +224,15 @@ pub struct Upstreams {
     rules: HashMap<Box<[u8]>, Vec<Upstream>, RandomState>,
     /// Whether AD is believed on every path.
     trusts_ad: bool,
+    /// Whether and how the answers of the default resolvers are validated.
+    pub(crate) validation: Option<Validation>,
 }
 
 impl Upstreams {
     /// Uses `default` for names that are neither one of the names of `rules` nor below one.
     pub fn new(default: Vec<Upstream>, rules: Vec<(Name, Vec<Upstream>)>) -> Upstreams {
         let rules = rules.into_iter().map(|(suffix, to)| (suffix.wire().into(), to)).collect();
-        Upstreams { default, rules, trusts_ad: false }
+        Upstreams { default, rules, trusts_ad: false, validation: None }
     }
 
     /// Sets whether the AD bit of every resolver is passed on, as with `options trust-ad` in resolv.conf(5).

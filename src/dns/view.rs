@@ -17,9 +17,13 @@ use std::{
 use foldhash::quality::RandomState;
 use imbl::{GenericHashMap, shared_ptr::DefaultSharedPtr};
 
+mod authentic;
 mod group;
 mod image;
 
+pub(crate) use authentic::PageKind;
+use authentic::Trust;
+pub(super) use authentic::UNTRUSTED_WAY;
 pub(super) use group::Group;
 pub use image::{Image, ImageFault};
 
@@ -132,6 +136,7 @@ pub struct PageView {
     asked: Arc<AtomicBool>,
     /// The buckets of a light copy, whose names are `nodes` (N12). None for a whole page.
     buckets: Option<Arc<Buckets>>,
+    trust: Trust,
 }
 
 /// Result of a walk from the anchor down to a name.
@@ -318,9 +323,10 @@ impl View {
     ) -> View {
         let mut page = match self.page(&meta.id).filter(|page| page.is_light()) {
             Some(before) => PageView { meta, ..before.clone() },
-            None => PageView { meta, nodes: Table::new(), asked: Arc::default(), buckets: None },
+            None => PageView::new(meta, Table::new()),
         };
-        page.buckets = Some(buckets);
+        // A demonstration is never fetched (P6).
+        (page.buckets, page.trust.kind) = (Some(buckets), PageKind::Real);
         for (owner, sets) in entries {
             page.put(owner.wire(), sets, u32::MAX);
         }
@@ -517,7 +523,8 @@ impl View {
             };
             // A light copy keeps the bucket of a link that is in use.
             page.knows(path.owner(label - 1, label));
-            soft_ttl = soft_ttl.min(link.soft_ttl);
+            let of_page = if page.is_trusted() { u32::MAX } else { UNTRUSTED_WAY };
+            soft_ttl = soft_ttl.min(link.soft_ttl).min(of_page);
             (above, id, label) = (Some((page, ttl_max)), link.page, label - 1);
         }
     }
@@ -554,6 +561,10 @@ impl Default for View {
 }
 
 impl PageView {
+    fn new(meta: PageMeta, nodes: Table) -> PageView {
+        PageView { meta, nodes, asked: Arc::default(), buckets: None, trust: Trust::default() }
+    }
+
     /// Builds a page. Later entries with the same owner replace earlier ones.
     pub fn build(
         meta: PageMeta,
@@ -567,7 +578,7 @@ impl PageView {
             count_below(&mut counts, owner.wire());
             PackedName::build(owner.wire(), 0, &sets, u32::MAX)
         }));
-        let mut page = PageView { meta, nodes, asked: Arc::default(), buckets: None };
+        let mut page = PageView::new(meta, nodes);
         page.count_children(counts);
         page
     }
@@ -585,8 +596,7 @@ impl PageView {
                 PackedName::build_in(octets, entry.owner, 0, &entry, u32::MAX);
             });
         }
-        let mut page =
-            PageView { meta, nodes: nodes.finish(), asked: Arc::default(), buckets: None };
+        let mut page = PageView::new(meta, nodes.finish());
         page.count_children(counts);
         page
     }
@@ -652,6 +662,7 @@ impl PageView {
     }
 
     fn put(&mut self, owner: &[u8], sets: &RecordSets, ttl_cap: u32) {
+        self.trust.mark(owner, ttl_cap < u32::MAX);
         let children = self.node(owner).map(PackedName::children);
         if !sets.is_empty() || children.is_some_and(|count| count > 0) {
             self.nodes.put(&PackedName::build(owner, children.unwrap_or(0), sets, ttl_cap));
@@ -696,7 +707,7 @@ impl PageView {
         v6[15] = 1;
         let records = [(RecordType::A, ttl, vec![127, 0, 0, 1]), (RecordType::AAAA, ttl, v6)];
         let meta = PageMeta { name, id: Id::ZERO, serial: 0, fresh: true, absence_ttl: u32::MAX };
-        let mut page = PageView { meta, nodes: Table::new(), asked: Arc::default(), buckets: None };
+        let mut page = PageView::new(meta, Table::new());
         for owner in ["@", "*"] {
             let owner = Owner::parse(owner, &page.meta.name).expect("a valid owner");
             let sets = RecordSets::gather(records.clone(), &owner, &page.meta.name)

@@ -83,7 +83,9 @@ pub fn write_with(
     transport: Transport,
     options: &[EdnsOption],
 ) -> Vec<u8> {
-    Response::new(query, answer, transport, options).write(query)
+    Response::new(query, answer, transport, options)
+        .with_ad(answer.has_ad(query, true))
+        .write(query)
 }
 
 /// Truncates a response: only the header, with TC set, and the question of `question` octets stay.
@@ -203,4 +205,9 @@ fn ttl_at(response: &[u8], at: usize) -> Option<(u32, usize)> {
     let head = response.get(fixed..)?.first_chunk::<10>()?;
     let ttl = u32::from_be_bytes([head[4], head[5], head[6], head[7]]);
     Some((ttl, fixed + head.len() + usize::from(u16::from_be_bytes([head[8], head[9]]))))
+}
+
+/// Whether a message has the AD flag.
+pub(super) fn has_ad(message: &[u8]) -> bool {
+    message.get(3).is_some_and(|flags| flags & 0x20 != 0)
 }

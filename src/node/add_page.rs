@@ -115,10 +115,12 @@ impl Node {
             return;
         }
         state.of(&page.page().id()).image = None;
-        if state.is_shown
-            && let Some(built) = early.unwrap_or_else(|| Some(built(&page)))
-        {
-            self.view.store(Arc::new(with_page(&self.view.load(), built, &page)));
+        if state.is_shown {
+            let view = match early.unwrap_or_else(|| Some(built(&page))) {
+                Some(built) => with_page(&self.view.load(), built, &page),
+                None => super::publish::with_verified(&self.view.load(), &page),
+            };
+            self.view.store(Arc::new(view));
         }
         let id = page.page().id();
         self.put(&mut state, page);

@@ -472,6 +472,10 @@ fn sentence(kind: &ProblemKind, command: &str) -> String {
         UpstreamLoop { upstream, source } => format!(
             "{upstream} sends queries back to djdns, so it is no longer used\nName another resolver in {source}"
         ),
+        SignaturesStripped { upstream, source } => super::dnssec::stripped(upstream, source),
+        RootKeysRejected { cause, is_of_dates } => {
+            super::dnssec::root_rejected(cause, *is_of_dates)
+        }
         RuleDown { domain, outage } => format!("names below {domain} do not resolve: {outage}"),
         PageNotInSync { page, cause } => format!("{} is not in sync: {cause}", bare(page)),
         SealPostponed { page, sealed, is_here, votes_expire } => {

@@ -144,6 +144,7 @@ fn upstream_answer(api: Api<'_>, answer: &Answer, path: &QueryName) -> Option<Ve
     let asked = Some(daemon.upstreams()).filter(|asked| !asked.defaults.is_empty())?;
     let mut reasons = Vec::from_iter(unlinked_page(api.node, path));
     reasons.push(Reason::Upstreams { upstreams: asked.defaults, from: asked.from });
+    reasons.extend(daemon.chain(path).map(Reason::Dnssec));
     reasons.extend(daemon.upstream_problems().into_iter().map(Reason::Problem));
     Some(reasons)
 }

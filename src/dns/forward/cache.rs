@@ -9,7 +9,7 @@ use foldhash::quality::RandomState;
 use lru::LruCache;
 
 use super::reply::{Kept, allocated};
-use crate::limits::*;
+use crate::{dns::answer::ExtendedError, limits::*};
 
 /// The parts of a question that its answer depends on.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -40,6 +40,14 @@ pub struct Hit {
     pub freshness: Freshness,
 }
 
+/// Why the answer to a question is bogus.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) struct Rejection {
+    pub error: ExtendedError,
+    /// The index of the upstream whose verdict it is. `None` if it was validated here.
+    pub by: Option<usize>,
+}
+
 /// Whether a cached answer may be given.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Freshness {
@@ -57,7 +65,7 @@ pub struct Cache {
     bytes: usize,
     bytes_max: usize,
     /// Questions without an answer, and until when they are not repeated (RFC 9520).
-    failed: LruCache<Key, u64, RandomState>,
+    failed: LruCache<Key, (u64, Option<Arc<Rejection>>), RandomState>,
 }
 
 impl Cache {
@@ -111,12 +119,22 @@ impl Cache {
 
     /// Records that no upstream answered.
     pub fn fail(&mut self, key: Key, now: u64) {
-        self.failed.put(key, now + FORWARD_FAILURE_TTL.as_millis() as u64);
+        self.failed.put(key, (now + FORWARD_FAILURE_TTL.as_millis() as u64, None));
+    }
+
+    /// Records that the answer is bogus.
+    pub(super) fn reject(&mut self, key: Key, rejection: Arc<Rejection>, now: u64) {
+        self.failed.put(key, (now + FORWARD_FAILURE_TTL.as_millis() as u64, Some(rejection)));
+    }
+
+    /// Why the last answer to a question was bogus, however long ago.
+    pub(super) fn rejection(&self, key: &Key) -> Option<Arc<Rejection>> {
+        self.failed.peek(key)?.1.clone()
     }
 
     /// Whether the question has failed recently and must not be repeated yet.
     pub fn has_failed(&mut self, key: &Key, now: u64) -> bool {
-        self.failed.get(key).is_some_and(|until| now < *until)
+        self.failed.get(key).is_some_and(|(until, _)| now < *until)
     }
 
     /// Marks all answers as expired, since the network may have changed. Drops those that `is_kept` rejects,

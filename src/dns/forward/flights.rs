@@ -8,7 +8,10 @@ use std::{
 use foldhash::quality::RandomState;
 use tokio::sync::{oneshot, watch};
 
-use super::{cache::Key, reply::Kept};
+use super::{
+    cache::{Key, Rejection},
+    reply::Kept,
+};
 use crate::util::mutex::lock;
 
 /// The running questions of one network.
@@ -30,6 +33,8 @@ pub enum Nothing {
     Upstreams,
     /// This machine could not send the question. That does not count against the upstreams.
     Machine(String),
+    /// DNSSEC validation has failed, here or at an upstream.
+    Bogus(Arc<Rejection>),
 }
 
 /// How a question gets its result.

@@ -25,7 +25,8 @@ use tokio::{
 
 use super::{
     Ambient, Counters, FLIGHT_PATIENCE, Rules, TRIES,
-    cache::{Cache, Freshness, Hit, Key},
+    cache::{Cache, Freshness, Hit, Key, Rejection},
+    dnssec::Validator,
     exchange::{ExchangeError, LetterCase, Plain, Question},
     flights::{Flight, Flights, Joined, Landed, Nothing},
     give, local,
@@ -37,7 +38,9 @@ use super::{
 use crate::{
     dns::{
         Answer, Overrides, Rcode, Source, Upstreams, Wanted,
-        answer::{CLASS_IN, EDE_CACHED_ERROR, EDE_NO_REACHABLE_AUTHORITY, EDE_OTHER},
+        answer::{
+            CLASS_IN, EDE_CACHED_ERROR, EDE_NO_REACHABLE_AUTHORITY, EDE_OTHER, ExtendedError,
+        },
         query_name::QueryName,
         upstream::Upstream,
     },
@@ -63,6 +66,8 @@ pub struct Network {
     probes: Probes,
     cache: Mutex<Cache>,
     flights: Arc<Flights>,
+    /// Set if answers are validated.
+    validator: Option<Validator>,
 }
 
 /// The protocol of an upstream.
@@ -87,8 +92,10 @@ impl Network {
                 Protocol::Plain(Arc::new(Plain::upstream(upstream.address, case, ambient.now)))
             }
         };
+        let validation = rules.upstreams.validation.clone();
         Network {
             ambient,
+            validator: validation.map(|settings| Validator::new(settings, all.len(), ambient.now)),
             protocols: all.iter().map(protocol).collect(),
             roots: rules.roots,
             called: all.iter().map(|upstream| upstream.to_string().into()).collect(),
@@ -103,17 +110,22 @@ impl Network {
     }
 
     /// Takes over the cached answers of the previous network as expired ones. Names for which either set of
-    /// rules selects upstreams are left out, because they may be private to one network.
+    /// rules selects upstreams are left out, because they may be private to one network. Answers that were validated in another
+    /// way are all left out.
     pub fn inherit(&self, old: &Network) {
         let mut cache = old.take_cache();
+        if self.upstreams.validation != old.upstreams.validation {
+            return;
+        }
         cache.outdate((self.ambient.now)(), |key| {
             !self.upstreams.has_rule(&key.name) && !old.upstreams.has_rule(&key.name)
         });
         *lock(&self.cache) = cache;
     }
 
-    /// Replaces the cache by an empty one, and returns it.
+    /// Replaces the cache by an empty one, and returns it. Validated keys are dropped.
     pub fn take_cache(&self) -> Cache {
+        self.validator.iter().for_each(Validator::flush);
         let empty = Cache::new(FORWARD_CACHE_BYTES);
         std::mem::replace(&mut *lock(&self.cache), empty)
     }
@@ -126,6 +138,29 @@ impl Network {
     /// Whether a rule names the upstreams for this name.
     pub fn has_rule(&self, name: &QueryName) -> bool {
         self.upstreams.has_rule(name.wire())
+    }
+
+    pub fn validator(&self) -> Option<&Validator> {
+        self.validator.as_ref()
+    }
+
+    pub fn is_time_server(&self, name: &QueryName) -> bool {
+        self.roots.is_time_server(name)
+    }
+
+    /// The indexes of the upstreams for names without a rule.
+    pub fn default_upstreams(&self) -> Vec<usize> {
+        let pool = lock(&self.pool);
+        let is_default =
+            |server: &Server| !server.looped && self.upstreams.usual().contains(&server.upstream);
+        (0..self.called.len()).filter(|n| is_default(&pool.servers()[*n])).collect()
+    }
+
+    /// Makes one attempt at one upstream, which does not count in its statistics.
+    pub async fn ask_one(&self, n: usize, question: Question) -> Option<Kept> {
+        let protocol = self.protocols[n].clone();
+        let (_, result, _) = attempt(n, protocol, question, self.ambient, FORWARD_ATTEMPT).await;
+        result.ok().filter(Kept::is_answer)
     }
 
     /// Replaces the overrides.
@@ -149,7 +184,7 @@ impl Network {
     }
 
     /// Sends each upstream its probe. A probe that arrives in [`Network::answer`] reveals a loop. The results
-    /// also show how the upstreams perform.
+    /// also show how the upstreams perform. With validation, it then finds out whether they send signatures.
     pub async fn find_loops(&self) {
         let mut asked = JoinSet::new();
         for (n, name) in self.probes.names().enumerate() {
@@ -170,6 +205,9 @@ impl Network {
                 Ok((n, Err(error), _)) => self.note_failure(n, &error),
                 Err(_) => {}
             }
+        }
+        if let Some(validator) = &self.validator {
+            Box::pin(validator.probe(self)).await;
         }
     }
 
@@ -256,6 +294,7 @@ impl Network {
         };
         Some(match landed {
             Ok(kept) => Answer { source: Source::Forwarded, ..kept.answer(name, 0) },
+            Err(Nothing::Bogus(rejection)) => rejected(&rejection, counters),
             Err(Nothing::Machine(why)) if stale.is_none() => {
                 let text = format!("this machine cannot send queries: {why}");
                 failed(EDE_OTHER, text.into(), counters)
@@ -297,7 +336,11 @@ impl Network {
                 Ok(give(name, &hit))
             }
             stale if lock(&self.cache).has_failed(key, now) => {
-                Ok(self.give_stale(name, stale.as_ref(), EDE_CACHED_ERROR, counters))
+                let rejection = lock(&self.cache).rejection(key);
+                Ok(match rejection {
+                    Some(rejection) => rejected(&rejection, counters),
+                    None => self.give_stale(name, stale.as_ref(), EDE_CACHED_ERROR, counters),
+                })
             }
             stale => Err(stale),
         }
@@ -314,7 +357,9 @@ impl Network {
         match stale {
             Some(hit) => {
                 count(&counters.stale);
-                give(name, hit)
+                let answer = give(name, hit);
+                // Its signatures may have expired.
+                Answer { authentic: answer.authentic && self.validator.is_none(), ..answer }
             }
             None => failed(why, self.trouble(name), counters),
         }
@@ -346,13 +391,14 @@ impl Network {
 
     /// Asks upstreams, and keeps the answer. Returns `None` if the network is replaced meanwhile.
     async fn fly(&self, mut flight: Flight) -> Option<Landed> {
-        let (key, question) = (flight.key.clone(), question(&flight.key));
+        let key = flight.key.clone();
         let asking = Box::pin(async {
-            let kept = self.ask(&key.name, &question).await.map(Arc::new);
+            let kept = self.resolve(&key).await.map(Arc::new);
             let (mut cache, now) = (lock(&self.cache), (self.ambient.now)());
             match &kept {
                 Ok(kept) => cache.keep(key.clone(), kept.clone(), now),
                 Err(Nothing::Upstreams) => cache.fail(key.clone(), now),
+                Err(Nothing::Bogus(rejection)) => cache.reject(key.clone(), rejection.clone(), now),
                 Err(Nothing::Machine(_)) => {}
             }
             kept
@@ -367,16 +413,36 @@ impl Network {
         landing
     }
 
-    /// Asks the upstreams in order, without waiting for the first to fail.
+    /// Asks upstreams, and validates the answer unless the name has a rule or the client validates itself.
+    async fn resolve(&self, key: &Key) -> Result<Kept, Nothing> {
+        let validator = self.validator.as_ref().filter(|_| !self.upstreams.has_rule(&key.name));
+        if let Some(validator) = validator.filter(|_| !key.checking_disabled) {
+            return Box::pin(validator.resolve(self, key)).await;
+        }
+        // An upstream that has called the answer bogus is asked alone, so that no other upstream overrules it.
+        let judge = lock(&self.cache).rejection(key).and_then(|rejection| rejection.by);
+        let others = |judge| (0..self.called.len()).filter(|n| *n != judge).collect::<Vec<_>>();
+        let (question, skipped) = (question(key), judge.map(others).unwrap_or_default());
+        let (_, kept) = self.ask(&key.name, &question, &skipped).await?;
+        Ok(Kept { authentic: kept.authentic && validator.is_none(), ..kept })
+    }
+
+    /// Asks the upstreams in order, without waiting for the first to fail. Returns the answer and the index of its upstream.
     ///
     /// Every answer counts until [`FLIGHT_PATIENCE`]. A late upstream is recorded as failing meanwhile.
     ///
     /// # Errors
     /// [`Nothing`], with the reason.
-    async fn ask(&self, name: &[u8], question: &Question) -> Result<Kept, Nothing> {
+    pub async fn ask(
+        &self,
+        name: &[u8],
+        question: &Question,
+        skipped: &[usize],
+    ) -> Result<(usize, Kept), Nothing> {
         let now = self.ambient.now;
         let until = now() + FLIGHT_PATIENCE.as_millis() as u64;
-        let order = lock(&self.pool).order(self.upstreams.for_name(name), now());
+        let mut order = lock(&self.pool).order(self.upstreams.for_name(name), now());
+        order.retain(|n| !skipped.contains(n));
         let hedge = lock(&self.pool).hedge_after(&order);
         let mut left = order.repeat(TRIES).into_iter();
         let mut asked = Vec::with_capacity(1);
@@ -415,8 +481,11 @@ impl Network {
                             for other in begun.iter().filter(|one| one.n != n) {
                                 pool.outrun(other.n, other.age(now()));
                             }
+                            if let Some(verdict) = kept.verdict() {
+                                return Err(self.bogus(n, &verdict));
+                            }
                             let authentic = kept.authentic && self.trusted[n];
-                            return Ok(Kept { from: Some(self.called[n].clone()), authentic, ..kept });
+                            return Ok((n, Kept { from: Some(self.called[n].clone()), authentic, ..kept }));
                         }
                         Err(error) if error.is_own() => {
                             begun.retain(|one| one.n != n);
@@ -440,6 +509,16 @@ impl Network {
                 }
             }
         }
+    }
+
+    /// The verdict of a validating upstream, with the upstream's name.
+    fn bogus(&self, n: usize, ExtendedError { code, text }: &ExtendedError) -> Nothing {
+        let colon = if text.is_empty() { "" } else { ": " };
+        let text = format!("DNSSEC validation failed at {}{colon}{text}", self.called[n]).into();
+        Nothing::Bogus(Arc::new(Rejection {
+            error: ExtendedError { code: *code, text },
+            by: Some(n),
+        }))
     }
 
     fn note_answer(&self, n: usize, took: Duration) {
@@ -514,7 +593,7 @@ async fn attempt(
         }
     };
     let took = Duration::from_millis((ambient.now)().saturating_sub(begun));
-    let result = result.and_then(|kept| match kept.is_answer() {
+    let result = result.and_then(|kept| match kept.is_answer() || kept.verdict().is_some() {
         true => Ok(kept),
         false => Err(ExchangeError::Refusal(kept.rcode)),
     });
@@ -538,6 +617,10 @@ fn failed(why: u16, text: Cow<'static, str>, counters: &Counters) -> Answer<'sta
     count(&counters.failures);
     let answer = Answer::failed(Rcode::SERVFAIL, why, text);
     Answer { source: Source::Failed, ..answer }
+}
+
+fn rejected(rejection: &Rejection, counters: &Counters) -> Answer<'static> {
+    failed(rejection.error.code, rejection.error.text.clone(), counters)
 }
 
 fn count(counter: &AtomicU64) {

@@ -9,13 +9,14 @@ use std::sync::Arc;
 
 use crate::{
     dns::{
-        answer::{Answer, Part, Rcode},
+        answer::{Answer, ExtendedError, Part, Rcode},
         packed_name::push_record,
         query::skip_name,
         query_name::QueryName,
         source::Told,
+        wire::EDE_OPTION,
     },
-    limits::{FORWARD_TTL_MAX, NAME_BYTES_MAX},
+    limits::{EDE_TEXT_BYTES_MAX, FORWARD_TTL_MAX, NAME_BYTES_MAX},
     page::record::RecordType,
 };
 
@@ -61,7 +62,7 @@ pub struct Kept {
     /// The AD bit: the upstream validated the answer.
     pub authentic: bool,
     pub answer: Box<[Record]>,
-    /// The SOA and the denial proofs of a negative answer.
+    /// The SOA and the denial proofs of a negative answer. SERVFAIL has its OPT record here, which may say why.
     pub authority: Box<[Record]>,
     /// Whether the answer has no record of the queried type.
     pub negative: bool,
@@ -155,7 +156,10 @@ pub fn read(message: &mut [u8], asked: &Asked) -> Result<Response, Fault> {
         authentic: header[3] & 0x20 != 0,
         negative: !answer.iter().any(of_type),
         answer,
-        authority: authority.into_iter().filter(|record| proves(record, &zones)).collect(),
+        authority: match rcode {
+            Rcode::SERVFAIL => additional.into(),
+            _ => authority.into_iter().filter(|record| proves(record, &zones)).collect(),
+        },
         from: None,
     };
     Ok(Response::Whole(kept))
@@ -334,6 +338,24 @@ fn read_rdata(message: &[u8], mut at: usize, end: usize, rtype: RecordType) -> O
     (rdata.len() <= usize::from(u16::MAX) && has_its_size(rtype, rest.len())).then_some(rdata)
 }
 
+/// Record data with its names in lower case, as it is signed (RFC 4034 section 6.2, RFC 6840 section 5.1).
+pub(super) fn canonical(rtype: RecordType, rdata: &[u8]) -> Vec<u8> {
+    let (mut data, mut at) = (rdata.to_vec(), 0);
+    for field in layout(rtype).iter().filter(|_| rtype != RecordType::NSEC) {
+        let Some(rest) = data.get_mut(at..) else { break };
+        at += match field {
+            Field::Octets(count) => *count,
+            Field::Text => 1 + usize::from(rest.first().copied().unwrap_or_default()),
+            Field::Name => {
+                let len = name_len(rest).unwrap_or_default();
+                rest[..len].make_ascii_lowercase();
+                len
+            }
+        };
+    }
+    data
+}
+
 /// Whether the data after the names has the right length. Only types with a fixed length are checked.
 fn has_its_size(rtype: RecordType, octets: usize) -> bool {
     match rtype.0 {
@@ -414,6 +436,26 @@ impl Kept {
     /// Whether this answers the question, be it negatively.
     pub fn is_answer(&self) -> bool {
         [Rcode::NOERROR, Rcode::NXDOMAIN, Rcode::YXDOMAIN].contains(&self.rcode)
+    }
+
+    /// The extended error of a validating upstream that has rejected the answer (RFC 8914 sections 4.7 to 4.13, and code 25).
+    /// Its text is reduced to printable ASCII.
+    pub(super) fn verdict(&self) -> Option<ExtendedError> {
+        let opt = self.authority.first().filter(|record| record.rtype == RecordType::OPT)?;
+        let mut options = &opt.rdata[..];
+        loop {
+            let (&[a, b, c, d], rest) = options.split_first_chunk()?;
+            let (data, rest) = rest.split_at_checked(u16::from_be_bytes([c, d]).into())?;
+            if u16::from_be_bytes([a, b]) == EDE_OPTION
+                && let Some((&[0, code @ (6..=12 | 25)], text)) = data.split_first_chunk()
+            {
+                let text = text.iter().filter(|byte| (b' '..=b'~').contains(*byte));
+                let text: String =
+                    text.take(EDE_TEXT_BYTES_MAX).map(|byte| char::from(*byte)).collect();
+                return Some(ExtendedError { code: code.into(), text: text.into() });
+            }
+            options = rest;
+        }
     }
 
     /// Approximate size in memory.
@@ -642,6 +684,21 @@ mod tests {
         let to_itself = b"\xc0\x1d\0\x01\0\x01\0\0\x01\x2c\0\x04\xc0\0\x02\x01";
         let message = response([0x81, 0x80], [1, 0, 0], &[to_itself]);
         assert_eq!(read(&mut message.to_vec(), &asked()), Err(Fault::Malformed));
+    }
+
+    #[test]
+    fn only_dnssec_errors_are_verdicts() {
+        let verdict = |rcode: u8, options: &[u8]| {
+            let opt =
+                [&b"\0\0\x29\x04\xd0\0\0\0\0\0"[..], &[options.len() as u8], options].concat();
+            let verdict = whole(&response([0x81, 0x80 | rcode], [0, 0, 1], &[&opt])).verdict();
+            verdict.map(|error| (error.code, error.text.into_owned()))
+        };
+        let (unreachable, expired) = (b"\0\x0f\0\x02\0\x16", b"\0\x0f\0\x06\0\x07old\x1b");
+        assert_eq!(verdict(2, &[&unreachable[..], expired].concat()), Some((7, "old".to_owned())));
+        assert_eq!(verdict(2, unreachable), None);
+        assert_eq!(verdict(2, &expired[..7]), None);
+        assert_eq!(verdict(0, expired), None);
     }
 
     #[test]

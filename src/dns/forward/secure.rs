@@ -143,8 +143,8 @@ impl Line {
     }
 }
 
-/// Limits the trust in an answer from a server whose certificate may have expired.
-fn short_lived(mut kept: Kept) -> Kept {
+/// Limits the trust in an answer whose signatures, or whose server's certificate, may have expired.
+pub(super) fn short_lived(mut kept: Kept) -> Kept {
     for record in kept.answer.iter_mut().chain(&mut kept.authority) {
         record.ttl = record.ttl.min(TIME_SERVER_TTL_MAX);
     }

@@ -10,8 +10,6 @@
 //! Integers are little-endian. The caller stores the image, and checks its integrity and age. No input
 //! makes this panic.
 
-use std::sync::Arc;
-
 use bytes::Bytes;
 
 use super::{Counts, PageMeta, PageView, climb, count_below};
@@ -95,12 +93,7 @@ impl PageView {
         }
         let is_all = start == rest.len();
         let nodes = is_all.then(|| Table::restore(seeds, buckets.into_iter())).flatten();
-        Ok(PageView {
-            meta,
-            nodes: nodes.ok_or(ImageFault::Names)?,
-            asked: Arc::default(),
-            buckets: None,
-        })
+        Ok(PageView::new(meta, nodes.ok_or(ImageFault::Names)?))
     }
 
     /// Number of existing names, without an apex that has no records.

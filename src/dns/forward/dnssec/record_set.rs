@@ -1,0 +1,165 @@
+//! A record set of a response with its signatures, and its conversion for hickory.
+
+use hickory_proto::{
+    rr::{self, RData, rdata::NULL},
+    serialize::binary::{BinDecoder, Restrict},
+};
+
+use super::{Bogus, Fault};
+use crate::{
+    dns::{
+        convert::read_name,
+        forward::reply::{Record, canonical},
+        query_name::{QueryName, name_len},
+    },
+    limits::DNSSEC_SIGNATURES_MAX,
+    page::record::RecordType,
+};
+
+/// The records of one owner and type. There is at least one.
+pub struct RecordSet<'r> {
+    pub owner: QueryName,
+    pub rtype: RecordType,
+    pub records: Vec<&'r Record>,
+    /// The signatures by the deepest zone that can have the records.
+    pub signatures: Vec<Signature<'r>>,
+}
+
+/// An RRSIG record (RFC 4034 section 3.1).
+pub struct Signature<'r> {
+    pub record: &'r Record,
+    covered: RecordType,
+    /// The labels of the owner that was signed, without a wildcard.
+    labels: usize,
+    /// Seconds since 1970, modulo 2³².
+    pub expires: u32,
+    pub begins: u32,
+    pub key: u16,
+    /// In any letter case.
+    signer: &'r [u8],
+}
+
+impl<'r> Signature<'r> {
+    fn read(record: &'r Record) -> Option<Signature<'r>> {
+        let (head, rest) = record.rdata.split_first_chunk::<18>()?;
+        let number = |at: usize| [head[at], head[at + 1], head[at + 2], head[at + 3]];
+        Some(Signature {
+            record,
+            covered: RecordType(u16::from_be_bytes([head[0], head[1]])),
+            labels: usize::from(head[3]),
+            expires: u32::from_be_bytes(number(8)),
+            begins: u32::from_be_bytes(number(12)),
+            key: u16::from_be_bytes([head[16], head[17]]),
+            signer: rest.get(..name_len(rest)?)?,
+        })
+    }
+}
+
+impl<'r> RecordSet<'r> {
+    /// Finds a set in a section of a response.
+    pub fn find(section: &'r [Record], owner: &[u8], rtype: RecordType) -> Option<RecordSet<'r>> {
+        let of_type =
+            |rtype| section.iter().filter(move |it| it.rtype == rtype && *it.owner == *owner);
+        let records: Vec<&Record> = of_type(rtype).collect();
+        records.first()?;
+        let owner = QueryName::read(owner)?;
+        // A DS belongs to the zone above its owner.
+        let is_above = |signature: &Signature<'_>| {
+            let cut = owner.cut_at(&signature.signer.to_ascii_lowercase());
+            cut.is_some_and(|cut| cut > 0 || rtype != RecordType::DS)
+        };
+        let mut signatures: Vec<Signature<'r>> = of_type(RecordType::RRSIG)
+            .filter_map(Signature::read)
+            .filter(|signature| signature.covered == rtype && is_above(signature))
+            .collect();
+        let rank = |signature: &Signature<'_>| (signature.signer.len(), signature.labels);
+        let best = signatures.iter().map(rank).max();
+        signatures.retain(|signature| Some(rank(signature)) == best);
+        signatures.truncate(DNSSEC_SIGNATURES_MAX);
+        Some(RecordSet { owner, rtype, records, signatures })
+    }
+
+    /// The first `most` sets of a section for whose records `is_wanted` holds.
+    pub fn all(
+        section: &'r [Record],
+        most: usize,
+        is_wanted: impl Fn(&Record) -> bool,
+    ) -> Vec<RecordSet<'r>> {
+        let mut sets: Vec<RecordSet<'r>> = Vec::new();
+        for record in section.iter().filter(|it| it.rtype != RecordType::RRSIG && is_wanted(it)) {
+            let is_its = |set: &RecordSet<'_>| {
+                set.rtype == record.rtype && *set.owner.wire() == *record.owner
+            };
+            if sets.len() < most && !sets.iter().any(is_its) {
+                sets.extend(RecordSet::find(section, &record.owner, record.rtype));
+            }
+        }
+        sets
+    }
+
+    /// The zone that the signatures name.
+    pub fn signer(&self) -> Option<&[u8]> {
+        let wire = self.owner.wire();
+        Some(&wire[wire.len() - self.signatures.first()?.signer.len()..])
+    }
+
+    /// If the records were made from a wildcard, the label of the owner at which the wildcard's parent begins.
+    pub fn encloser(&self) -> Option<usize> {
+        let label = self.owner.labels().checked_sub(self.signatures.first()?.labels)?;
+        (label > usize::from(self.owner.wire().starts_with(b"\x01*"))).then_some(label)
+    }
+
+    /// The smallest TTL, in seconds.
+    pub fn ttl(&self) -> u32 {
+        self.records.iter().map(|record| record.ttl).min().unwrap_or_default()
+    }
+
+    /// Copies the records and signatures, with at most this TTL.
+    pub fn copy(&self, ttl: u32) -> impl Iterator<Item = Record> {
+        let signatures = self.signatures.iter().map(|signature| signature.record);
+        let all = self.records.iter().copied().chain(signatures);
+        all.map(move |record| Record { ttl: ttl.min(record.ttl), ..record.clone() })
+    }
+
+    pub fn bogus(&self, fault: Fault) -> Bogus {
+        Bogus::new(self.owner.wire(), self.rtype, fault)
+    }
+
+    /// The records and signatures for hickory, under this name.
+    pub fn convert(&self, name: &rr::Name) -> Vec<rr::Record> {
+        let mut data: Vec<Vec<u8>> =
+            self.records.iter().map(|record| canonical(record.rtype, &record.rdata)).collect();
+        data.sort();
+        data.dedup();
+        let records = data.into_iter().map(|data| convert(self.rtype, data));
+        let signatures = self.signatures.iter().map(|signature| &signature.record.rdata);
+        let signatures = signatures.map(|data| convert(RecordType::RRSIG, data.to_vec()));
+        let ttl = self.ttl();
+        records
+            .chain(signatures)
+            .map(|data| rr::Record::from_rdata(name.clone(), ttl, data))
+            .collect()
+    }
+
+    /// The same under the owner's name.
+    pub fn converted(&self) -> Vec<rr::Record> {
+        self.convert(&hickory_name(self.owner.wire()))
+    }
+}
+
+/// Converts a name that is known to be valid.
+pub fn hickory_name(wire: &[u8]) -> rr::Name {
+    read_name(wire).unwrap_or_else(rr::Name::root)
+}
+
+/// Parses the types that the validator reads. Other data stays as it was signed, whatever hickory thinks of it.
+fn convert(rtype: RecordType, data: Vec<u8>) -> RData {
+    use rr::RecordType::{DNSKEY, DS, NSEC, NSEC3, RRSIG};
+    let code = rr::RecordType::from(rtype.0);
+    if data.is_empty() {
+        return RData::Update0(code);
+    }
+    let read = || RData::read(&mut BinDecoder::new(&data), code, Restrict::new(data.len() as u16));
+    let parsed = matches!(code, DNSKEY | DS | NSEC | NSEC3 | RRSIG).then(read);
+    parsed.and_then(Result::ok).unwrap_or_else(|| RData::Unknown { code, rdata: NULL::with(data) })
+}

@@ -1,0 +1,47 @@
+//! The sentences about DNSSEC validation.
+
+use crate::{
+    dns::forward::dnssec::{Chain, Link, Verdict},
+    util::plural::texts,
+};
+
+/// The verdict on a name, and then a line for each zone on the way.
+pub(super) fn chain(Chain { links, verdict }: &Chain) -> String {
+    let verdict = match verdict {
+        Verdict::Secure => "secure, so the answer has the AD flag".to_owned(),
+        Verdict::Insecure => "insecure, so the answer has no AD flag".to_owned(),
+        Verdict::Ruled => {
+            "not validated, because a rule names the resolvers of this name".to_owned()
+        }
+        Verdict::Private => "not validated, because the name is private".to_owned(),
+        Verdict::Bogus(bogus) => format!("bogus, so the answer is SERVFAIL: {bogus}"),
+        Verdict::Unanswered => "not validated, because no upstream resolver answers".to_owned(),
+    };
+    let link = |(n, Link { zone, keys }): (usize, &Link)| {
+        let tags = texts(keys).join(", ");
+        match n.checked_sub(1).map(|above| &links[above].zone) {
+            None => format!("\nthe root zone has the keys {tags}, verified by the trust anchor"),
+            Some(above) if keys.is_empty() => format!("\n{zone} is unsigned, as proved by {above}"),
+            Some(above) => {
+                format!("\n{zone} has the keys {tags}, verified by a DS record in {above}")
+            }
+        }
+    };
+    format!("DNSSEC: {verdict}{}", links.iter().enumerate().map(link).collect::<String>())
+}
+
+pub(super) fn stripped(upstream: &str, source: &str) -> String {
+    format!(
+        "{upstream} strips DNSSEC signatures, so its answers cannot be validated\n\
+         Name another resolver in `upstreams` (now from {source}), or set `dnssec = false`"
+    )
+}
+
+pub(super) fn root_rejected(cause: &str, is_of_dates: bool) -> String {
+    let advice = if is_of_dates {
+        "Check this machine's clock. Names of time servers still resolve"
+    } else {
+        "Check `trust-anchor-file` and the upstream resolvers, or update djdns"
+    };
+    format!("public names do not resolve, because DNSSEC validation fails: {cause}\n{advice}")
+}
