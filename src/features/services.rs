@@ -124,8 +124,7 @@ impl Refusal {
     pub fn error(self, caller: Caller) -> ServiceError {
         match (self, caller) {
             (Refusal::NotShared, Caller::Gateway { .. }) => ServiceError::NoGateway,
-            (Refusal::NotAdmitted, Caller::Gateway { has_pass: false }) => ServiceError::NoPass,
-            (Refusal::NotAdmitted, Caller::Gateway { .. }) => ServiceError::StrangeGateway,
+            (Refusal::NotAdmitted, Caller::Gateway { .. }) => ServiceError::NoPass,
             (Refusal::NotShared, _) => ServiceError::NotShared,
             (Refusal::NotAdmitted, Caller::Participant) => ServiceError::NotAdmitted,
             (Refusal::NotAdmitted, Caller::Guest) => ServiceError::OtherUser,
@@ -151,8 +150,6 @@ pub(crate) enum ServiceError {
     NoGateway,
     #[error("the service is for members only, and this device has no valid pass")]
     NoPass,
-    #[error("the service is for members only, and this gateway is not a member's machine")]
-    StrangeGateway,
     #[error("the service is shared, but no program listens on its port")]
     NotListening,
     #[error("the service has too many open connections")]
@@ -172,7 +169,7 @@ impl ServiceError {
     pub fn http_status(self) -> u16 {
         match self {
             ServiceError::NotAdmitted | ServiceError::OtherUser | ServiceError::Proxied => 403,
-            ServiceError::NoGateway | ServiceError::NoPass | ServiceError::StrangeGateway => 403,
+            ServiceError::NoGateway | ServiceError::NoPass => 403,
             ServiceError::NotListening | ServiceError::OldNode | ServiceError::InvalidKey => 502,
             ServiceError::NotShared | ServiceError::Busy | ServiceError::PeersOff => 503,
             ServiceError::Unreachable => 504,

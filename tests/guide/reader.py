@@ -26,7 +26,7 @@ import nodes
 from friends import EVENTS, PEOPLE, Friends
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-GUIDE = [ROOT / f"docs/guide/{name}.md" for name in ("install", "club", "names", "sites", "every-program", "backups")]
+GUIDE = [ROOT / f"docs/guide/{name}.md" for name in ("install", "club", "names", "sites", "every-program", "backups", "phones")]
 README = ROOT / "README.md"
 
 COMMENT = r"<!-- (?P<kind>test|not run): (?P<comment>[^\n]+) -->\n"

@@ -124,9 +124,7 @@ impl Display for Notice<'_> {
                 settings.domain.to_host(),
                 settings.start_url()
             ),
-            ServiceAtGateway(error @ (ServiceError::NoGateway | ServiceError::StrangeGateway), _) => {
-                write!(f, "{}.", error.advice())
-            }
+            ServiceAtGateway(error @ ServiceError::NoGateway, _) => write!(f, "{}.", error.advice()),
             ServiceAtGateway(..) => f.write_str("Try again later, or tell the member who shares it."),
             ShowTlsa(name) => {
                 write!(f, "`djdns resolve _443._tcp.{} TLSA` shows the record.", name.to_host())

@@ -90,7 +90,9 @@ impl Table {
         if request.is_gateway && share.gateways.iter().all(|gateway| gateway.node != node) {
             return Err(Refusal::NotShared);
         }
-        let is_named = matches!(visitor, Visiting::Own(_))
+        // An admitted gateway vouches for the passes of its visitors. It needs no seat, and so no key of a member.
+        let is_named = request.is_gateway
+            || matches!(visitor, Visiting::Own(_))
             || self.pages.get(&share.page).is_some_and(|page| names(page, &node));
         let is_participant = !request.is_guest && is_named;
         match is_participant || share.is_public {
@@ -108,9 +110,10 @@ impl Table {
         Ok(self.admit(visitor, request)?.share.allowed_origins.clone())
     }
 
-    /// Whether a node belongs to a participant of any page with a share.
+    /// Whether a node belongs to a participant of any page with a share, or is the gateway of a share.
     pub fn is_participant(&self, node: &PublicKey) -> bool {
-        self.pages.values().any(|page| names(page, node))
+        let mut gateways = self.shares.values().flat_map(|share| &share.gateways);
+        self.pages.values().any(|page| names(page, node)) || gateways.any(|it| it.node == *node)
     }
 
     /// Who visits a share from a node. The visitors of a gateway are not its owner.
@@ -261,7 +264,8 @@ mod tests {
             (Visiting::Other(named), "wiki.club", true, Ok(80)),
             (Visiting::Own(named), "films.club", false, Ok(8096)),
             (Visiting::Own(named), "films.club", true, Err(Refusal::NotAdmitted)),
-            (Visiting::Other(named), "films.club", false, Err(Refusal::NotAdmitted)),
+            (Visiting::Other(named), "films.club", false, Ok(8096)),
+            (Visiting::Other(named), "films.club", true, Err(Refusal::NotAdmitted)),
             (Visiting::Other(other), "wiki.club", true, Err(Refusal::NotShared)),
             (Visiting::Own(other), "films.club", false, Err(Refusal::NotShared)),
         ] {

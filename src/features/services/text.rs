@@ -185,9 +185,6 @@ impl ServiceError {
                 "The member who shares it decides that, with `djdns share --gateway`. It may also be turned off"
             }
             ServiceError::NoPass => "A member gets a pass with `djdns gateway pass`",
-            ServiceError::StrangeGateway => {
-                "`djdns machines add` makes the gateway one of a member's machines"
-            }
             ServiceError::NotListening => {
                 "The program has to be started on the machine that shares it. `djdns share list` there shows the port"
             }

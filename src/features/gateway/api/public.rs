@@ -25,8 +25,6 @@ pub(crate) struct PublicPage {
     pub name: Name,
     /// Whether this node trusts a page for the name, and has all of it.
     pub is_served: bool,
-    /// Whether this node is a member's machine, which members' services require.
-    pub has_this_machine: bool,
     pub sites: Vec<Name>,
     pub services: Vec<Name>,
 }
@@ -93,8 +91,7 @@ impl Finding {
     pub fn verdict(&self) -> Verdict {
         use Finding::*;
         match self {
-            Page(PublicPage { is_served: true, has_this_machine: false, .. })
-            | ProxyOnlyHere(_) => Verdict::Warning,
+            ProxyOnlyHere(_) => Verdict::Warning,
             Page(PublicPage { is_served: true, .. })
             | Listens(_)
             | Resolves(_)

@@ -22,11 +22,9 @@ pub(crate) fn report(api: Api<'_>) -> Option<Box<PublicReport>> {
             let kind = own.filter(|it| matches!(it.destination, Destination::Site(_)) == is_site);
             kind.map(|found| found.name.clone()).collect()
         };
-        let stored = id.and_then(|id| api.node.page(&id));
         PublicPage {
             name: name.clone(),
             is_served: id.is_some(),
-            has_this_machine: stored.is_some_and(|page| page.seating().includes(&node)),
             sites: names(true),
             services: names(false),
         }

@@ -25,7 +25,7 @@ impl Display for GatewayProblem {
             GatewayProblem::PageMissing(page) => write!(
                 f,
                 "the public gateway cannot serve {}, because this machine does not have that whole page\n\
-                 Check `pages` in [gateway]. To add this machine to a club, run `djdns machines add` on a member's machine",
+                 Check `pages` in [gateway]. To fetch a club's page, run `djdns join INVITATION --only-follow`",
                 typed_page(page)
             ),
         }
@@ -122,16 +122,10 @@ impl Display for Finding {
             Page(PublicPage { name, is_served: false, .. }) => {
                 write!(f, "{}", GatewayProblem::PageMissing(name.clone()))
             }
-            Page(PublicPage { name, has_this_machine, sites, services, .. }) => {
+            Page(PublicPage { name, sites, services, .. }) => {
                 let (sites, services) =
                     (counted(sites.len(), "site"), counted(services.len(), "service"));
-                write!(f, "{} has {sites} and {services}", typed_page(name))?;
-                if *has_this_machine {
-                    return Ok(());
-                }
-                f.write_str(
-                    "\nPasses open no members' services, because this is not a member's machine. A member runs `djdns machines add`",
-                )
+                write!(f, "{} has {sites} and {services}", typed_page(name))
             }
         }
     }
