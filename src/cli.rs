@@ -53,7 +53,7 @@ mod people;
 mod presence;
 mod proposals;
 pub(crate) mod propose;
-mod qr;
+pub(crate) mod qr;
 mod repair;
 mod request;
 mod requests;

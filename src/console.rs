@@ -10,7 +10,7 @@ mod applicants;
 pub(crate) mod assets;
 mod autostart;
 mod charts;
-mod form;
+pub(crate) mod form;
 mod founding;
 mod frame;
 mod history;
@@ -121,6 +121,8 @@ pub struct ActionReport {
     pub refused: Option<Arc<RefusedForm>>,
     /// The recovery code, if the action was to show it.
     pub recovery_code: Option<Zeroizing<String>>,
+    /// The link with a pass, if the action was to make one.
+    pub pass_link: Option<Zeroizing<String>>,
 }
 
 /// The notes of an action.

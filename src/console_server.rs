@@ -13,7 +13,7 @@ pub(crate) mod limits;
 mod outcome;
 pub(crate) mod read_only;
 mod site;
-mod submission;
+pub(crate) mod submission;
 mod uploads;
 
 pub(crate) use site::ConsoleSite;

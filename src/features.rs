@@ -127,12 +127,14 @@ pub(crate) mod console {
     use crate::{
         client::{Client, Result},
         console::{Console, FeatureView, Fields, Machine, OwnKey},
+        console_server::submission::{Parsed, Submission},
         control::report::PageSummary,
         page::{name::Name, record::RecordType},
         text::review::Review,
     };
 
-    pub(crate) const VIEWS: &[FeatureView] = &[music::console::VIEW, sites::console::VIEW];
+    pub(crate) const VIEWS: &[FeatureView] =
+        &[music::console::VIEW, sites::console::VIEW, gateway::console::passes::VIEW];
     pub(crate) const STYLES: &[&str] = &[music::console::STYLE];
     pub(crate) const SCRIPTS: &[&str] = &[music::console::SCRIPT];
 
@@ -141,6 +143,11 @@ pub(crate) mod console {
     /// The files that `djdns open` serves, by path.
     pub(crate) const DOWNLOADS: &[(&str, Download)] =
         &[(sites::console::DOWNLOAD, sites::console_server::download)];
+
+    /// Parses a form of a feature's view.
+    pub(crate) fn parse_action(form: &mut Submission<'_>) -> Parsed {
+        gateway::console_server::parse(form)
+    }
 
     /// The parts that stay when the view changes.
     pub(crate) fn below_every_view() -> Markup {
@@ -546,6 +553,17 @@ pub(crate) fn greeting(daemon: &DaemonHandle) -> Vec<String> {
     Vec::from_iter(url.map(|url| format!("open: {url}")))
 }
 
+/// A function that returns the address to which notices about a club link.
+pub(crate) fn club_links(
+    client: &mut crate::client::Client,
+) -> impl Fn(&Id) -> Option<String> + use<> {
+    let scope = client.gateway_scope();
+    move |club| {
+        let scope = scope.as_ref().filter(|scope| scope.pages.contains(club))?;
+        Some(gateway::public::start_url(&scope.domain))
+    }
+}
+
 /// The rows that features add to `djdns status`, each with its label.
 pub(crate) fn status_rows(status: &UserStatus) -> Vec<(&'static str, String)> {
     gateway::text::status_rows(status.web, status.https.as_ref())
@@ -767,6 +785,7 @@ pub(crate) fn handle(
             let https = running(api)?.https();
             Answer::Https(https.map(|https| https.handle(api.node, request)).unwrap_or_default())
         }
+        Request::GatewayScope => Answer::GatewayScope(api.node.gateway_scope()),
         Request::PublicGateway => Answer::PublicGateway(gateway::handlers::public::report(api)),
         Request::Secret(request) => Answer::Secret(updates::handlers::handle(api, request)?),
         Request::Service(request) => {

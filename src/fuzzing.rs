@@ -23,6 +23,7 @@ targets! {
     pcp_response => network::upnp::pcp,
     relay_datagram => network::relay,
     service_request => features::services,
+    gateway_pass => features::gateway::pass,
     light_copy => sync::light_copy,
     dyndns_request => features::updates::http,
     music_file => features::music::client::tags,

@@ -78,6 +78,9 @@ pub struct SecretKey(SigningKey);
 /// Multicodec prefix of an Ed25519 public key, as unsigned varint (did:key method 0.7).
 const DID_PREFIX: [u8; 2] = [0xed, 0x01];
 
+/// The kind of a pass. It is no [`Kind`], because it has no tag and is never sent as a statement.
+const PASS: &str = "pass";
+
 /// Characters shown of a shortened key (choice: the first four are the same for all keys, the other
 /// eight are 46 bits of its own).
 pub const STUB_CHARS: usize = 12;
@@ -111,7 +114,7 @@ impl PublicKey {
             None => strong_point(raw)?,
         };
         let signature = ed25519_dalek::Signature::from_bytes(&signature.0);
-        let verified = point.verify_strict(&signed_bytes(kind, page, body), &signature);
+        let verified = point.verify_strict(&signed_bytes(kind.word(), page, body), &signature);
         verified.map_err(|_| WrongSignature)?;
         Ok(PublicKey(raw.0))
     }
@@ -174,10 +177,23 @@ impl PublicKey {
         body: &[u8],
         signature: &Signature,
     ) -> Result<(), WrongSignature> {
+        self.verify_bytes(&signed_bytes(kind.word(), page, body), signature)
+    }
+
+    /// Verifies the signature of [`SecretKey::sign_pass`].
+    pub(crate) fn verify_pass(
+        &self,
+        body: &[u8],
+        signature: &Signature,
+    ) -> Result<(), WrongSignature> {
+        self.verify_bytes(&signed_bytes(PASS, &Id::ZERO, body), signature)
+    }
+
+    fn verify_bytes(&self, bytes: &[u8], signature: &Signature) -> Result<(), WrongSignature> {
         // A checked key decompresses.
         let point = VerifyingKey::from_bytes(&self.0).map_err(|_| WrongSignature)?;
         let signature = ed25519_dalek::Signature::from_bytes(&signature.0);
-        point.verify_strict(&signed_bytes(kind, page, body), &signature).map_err(|_| WrongSignature)
+        point.verify_strict(bytes, &signature).map_err(|_| WrongSignature)
     }
 }
 
@@ -218,7 +234,12 @@ impl SecretKey {
 
     /// Signs a statement's body for one page (P3).
     pub fn sign(&self, kind: Kind, page: &Id, body: &[u8]) -> Signature {
-        Signature(self.0.sign(&signed_bytes(kind, page, body)).to_bytes())
+        Signature(self.0.sign(&signed_bytes(kind.word(), page, body)).to_bytes())
+    }
+
+    /// Signs the body of a pass for a public gateway (P3).
+    pub(crate) fn sign_pass(&self, body: &[u8]) -> Signature {
+        Signature(self.0.sign(&signed_bytes(PASS, &Id::ZERO, body)).to_bytes())
     }
 
     /// Signs a mutable item of the DHT (BEP 44). The signed bytes begin with `4:salt`, so they are never a statement.
@@ -231,9 +252,9 @@ impl SecretKey {
 }
 
 /// `"djdns/1/sig/" kind 0x00 page-id SHA-256(body)` (P3).
-fn signed_bytes(kind: Kind, page: &Id, body: &[u8]) -> Vec<u8> {
+fn signed_bytes(kind: &str, page: &Id, body: &[u8]) -> Vec<u8> {
     let digest = Id::hash(&[body]);
-    [b"djdns/1/sig/", kind.word().as_bytes(), &[0], page.as_bytes(), digest.as_bytes()].concat()
+    [b"djdns/1/sig/", kind.as_bytes(), &[0], page.as_bytes(), digest.as_bytes()].concat()
 }
 
 impl fmt::Display for PublicKey {

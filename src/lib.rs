@@ -123,6 +123,7 @@
 //! | W4 | `features::services`, `features::services::network`, `features::services::node`, `features::services::peers`, `features::services::daemon` | built |
 //! | W5 | `features::gateway::origin`, `features::gateway::dns`, `features::gateway::http::origin`, `features::gateway::http::origin::dane`, `features::gateway::http::proxy` | built |
 //! | W6 | `features::gateway::public`, `features::gateway::dns::public`, `features::gateway::http::public` | built |
+//! | W7 | `features::gateway::pass`, `features::gateway::node::passes`, `features::gateway::daemon::passes`, `features::gateway::daemon::start_page`, `features::gateway::daemon::players` | built |
 //! | U1 | `node::name_keys`, `node::follower`, `node::addresses`, `node::retention::subpages`, `peers::subpages`, `daemon::api::names` | built |
 //! | U2 | `features::updates`, `features::updates::evaluate`, `page::credential`, `features::updates::credential`, `features::updates::node`, `features::updates::http` | built |
 //! | U3 | `dns::service::signed`, `features::updates::dns`, `features::updates::dns::route`, `features::updates::dns::replays`, `features::updates::store` | built |

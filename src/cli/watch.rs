@@ -48,7 +48,7 @@ pub struct Targets {
     /// Also post each notice to this ntfy topic, for the ntfy app on a phone. Anyone who knows the address can read it
     #[arg(long, value_name = "URL")]
     url: Option<String>,
-    /// Also run this program for each notice. It gets the variables DJDNS_TITLE, DJDNS_TEXT, DJDNS_KIND, DJDNS_CLUB and DJDNS_ID
+    /// Also run this program for each notice. It gets the variables DJDNS_TITLE, DJDNS_TEXT, DJDNS_KIND, DJDNS_CLUB, DJDNS_ID and DJDNS_LINK
     #[arg(long, value_name = "PROGRAM")]
     command: Option<String>,
     /// Send the notices for all members of this club, in place of your own notices

@@ -46,7 +46,7 @@ pub fn section(console: &mut Console<'_>, page: &PageSummary) -> Result<Markup> 
         div .stack id={ "invitation-" (line.len()) "-" (console.now / RENEWED_SECONDS) } data-keep {
             (ui::copy_box("the invitation", &line))
             p { "Send it to your friends. They open their console, choose “Join a club” and paste it." }
-            @if let Some(code) = drawn(&line) { (code) }
+            @if let Some(code) = drawn(&line, "QR code of the invitation") { (code) }
         }
         // The daemon sends the notice only once, so updates must not remove it.
         div #dht-notice data-keep {
@@ -82,7 +82,7 @@ fn enter_dht(console: &mut Console<'_>, page: &PageSummary) -> Result<Option<Str
 }
 
 /// A QR code with its quiet zone of four squares (ISO/IEC 18004). `None` if the text is too long.
-fn drawn(text: &str) -> Option<Markup> {
+pub(crate) fn drawn(text: &str, label: &str) -> Option<Markup> {
     let text = text.to_ascii_uppercase();
     let code = QrCode::with_error_correction_level(text, EcLevel::M).ok()?;
     let width = code.width();
@@ -92,7 +92,7 @@ fn drawn(text: &str) -> Option<Markup> {
         dark.map(|(at, _)| format!("M{} {}h1v1h-1z", at % width + 4, at / width + 4)).collect();
     let side = width + 8;
     Some(html! {
-        svg .qr viewBox=(format!("0 0 {side} {side}")) role="img" aria-label="QR code of the invitation"
+        svg .qr viewBox=(format!("0 0 {side} {side}")) role="img" aria-label=(label)
             shape-rendering="crispEdges" {
             rect width=(side) height=(side) fill="#fff" {}
             path d=(path) fill="#000" {}
@@ -106,9 +106,9 @@ mod tests {
 
     #[test]
     fn a_code_has_its_squares_in_a_quiet_zone() {
-        let drawn = drawn("DMCT:0.5428:31415:a3f2c8b9").unwrap().into_string();
+        let drawn = drawn("DMCT:0.5428:31415:a3f2c8b9", "").unwrap().into_string();
         assert!(drawn.contains("viewBox=\"0 0 33 33\""), "25 squares and the zone: {drawn}");
         assert!(drawn.contains("M4 4h1v1h-1z"), "the corner of the first pattern");
-        assert!(super::drawn(&"A".repeat(5000)).is_none());
+        assert!(super::drawn(&"A".repeat(5000), "").is_none());
     }
 }

@@ -33,6 +33,7 @@ const PARTS: &[fn(&mut Submission<'_>) -> Parsed] = &[
     votes::parse,
     undo::parse,
     dismissed::parse,
+    crate::features::console::parse_action,
 ];
 
 /// Checks a form, writes its equivalent command, and returns its action. It changes nothing yet.

@@ -196,7 +196,10 @@ impl ConsoleSite {
         let sort = if form.folds_notes { form_ui::folded } else { form_ui::sorted };
         let notes = sort(&lock(&notes));
         let (succeeded, recovery_code) = (refused.is_none(), form.recovery_code);
-        (ActionReport { command, succeeded, result, notes, refused, recovery_code }, form.back)
+        let pass_link = form.pass_link;
+        let report =
+            ActionReport { command, succeeded, result, notes, refused, recovery_code, pass_link };
+        (report, form.back)
     }
 }
 

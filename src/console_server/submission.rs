@@ -93,6 +93,8 @@ pub struct Submission<'f> {
     pub accepted_invitation: Option<(Id, String)>,
     /// The recovery code that the next view shows.
     pub recovery_code: Option<SecretText>,
+    /// The link with a pass that the next view shows.
+    pub pass_link: Option<SecretText>,
     /// The folder that the field `upload` names.
     pub upload: Option<Arc<Upload>>,
     /// The client's remarks, which are shown with the result.
@@ -112,6 +114,7 @@ impl<'f> Submission<'f> {
             back,
             accepted_invitation: None,
             recovery_code: None,
+            pass_link: None,
             upload: None,
             notes: Arc::default(),
             folds_notes: false,

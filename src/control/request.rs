@@ -195,6 +195,8 @@ pub enum Request {
     WebNames,
     /// The settings and the state of the public gateway (W6).
     PublicGateway,
+    /// The domain and the pages of the public gateway.
+    GatewayScope,
     /// The counts of each hour of the last day.
     Day,
     /// Reports light copies, or chooses between a light and a whole copy (N12).
@@ -346,6 +348,7 @@ pub enum Answer {
     Machines(super::machines::Machines),
     WebNames(Vec<WebLink>),
     PublicGateway(Option<Box<PublicReport>>),
+    GatewayScope(Option<crate::features::gateway::pass::Scope>),
     Day(Vec<super::day::HourReport>),
     Light(super::light::LightAnswer),
     Files(super::files::FilesReport),

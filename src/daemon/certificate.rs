@@ -499,7 +499,7 @@ fn names(places: &Places) -> Vec<String> {
 }
 
 /// The addresses of this machine, for `0.0.0.0` or `[::]`.
-fn machine_addresses(all: IpAddr) -> Vec<IpAddr> {
+pub(crate) fn machine_addresses(all: IpAddr) -> Vec<IpAddr> {
     let interfaces = if_addrs::get_if_addrs().unwrap_or_default();
     let of_others = interfaces.iter().filter(|one| !one.is_loopback() && !one.is_link_local());
     let addresses = of_others.map(if_addrs::Interface::ip);

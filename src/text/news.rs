@@ -28,6 +28,9 @@ pub struct Notice {
     /// The proposal or request.
     pub id: Option<String>,
     pub text: String,
+    /// The club's start page, if this machine is its public gateway.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub link: Option<String>,
 }
 
 impl Notice {
@@ -44,6 +47,7 @@ impl Notice {
             club: Some(club.page.to_host()),
             id: (!is_machine).then(|| item.id.to_string()),
             text: sentences(club, &item.kind, review, reader).line(reader),
+            link: None,
         }
     }
 
@@ -71,20 +75,24 @@ impl Notice {
         let only =
             first.filter(|first| items.iter().all(|(club, _)| club.page_id == first.page_id));
         let text = sentences.collect::<String>() + "See more with `djdns open`.";
-        Notice { kind: "summary", club: only.map(|club| club.page.to_host()), id: None, text }
+        let club = only.map(|club| club.page.to_host());
+        Notice { kind: "summary", club, id: None, text, link: None }
     }
 
     /// The notice that shows whether an address works.
     pub fn test() -> Notice {
         let text = "Notices from djdns will arrive here.".to_owned();
-        Notice { kind: "test", club: None, id: None, text }
+        Notice { kind: "test", club: None, id: None, text, link: None }
     }
 
-    /// The text after the club's name.
+    /// The text, followed by the link.
+    pub fn body(&self) -> String {
+        self.link.as_ref().map_or_else(|| self.text.clone(), |link| format!("{} {link}", self.text))
+    }
+
+    /// The body after the club's name.
     pub fn line(&self) -> String {
-        self.club
-            .as_ref()
-            .map_or_else(|| self.text.clone(), |club| format!("{club}: {}", self.text))
+        self.club.as_ref().map_or_else(|| self.body(), |club| format!("{club}: {}", self.body()))
     }
 
     pub fn title(&self) -> String {

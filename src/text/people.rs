@@ -29,6 +29,15 @@ impl People {
         people
     }
 
+    /// For a reader who knows only the names that people give themselves.
+    pub(crate) fn chosen(names: impl Iterator<Item = (String, String)>) -> People {
+        let with_key = |(key, name): (String, String)| {
+            let name = format!("{name} ({})", stub(&key));
+            (key, name)
+        };
+        People::new(names.map(with_key)).shortened()
+    }
+
     /// Removes the first letters of the key from each name that cannot be mistaken for another name.
     ///
     /// A name that a person has chosen comes as `ben (z6MkAbcd…)`, because several people can choose the same name.

@@ -69,7 +69,8 @@ impl Channel {
 }
 
 fn show_on_desktop(notice: &Notice) -> io::Result<()> {
-    for mut command in desktop::notice_commands(Platform::CURRENT, &notice.title(), &notice.text) {
+    for mut command in desktop::notice_commands(Platform::CURRENT, &notice.title(), &notice.body())
+    {
         match run(command.stderr(Stdio::null())) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => {}
             result => return result,
@@ -85,6 +86,7 @@ fn with_notice(line: &str, notice: &Notice) -> Command {
     command.env("DJDNS_KIND", notice.kind);
     command.env("DJDNS_CLUB", notice.club.as_deref().unwrap_or_default());
     command.env("DJDNS_ID", notice.id.as_deref().unwrap_or_default());
+    command.env("DJDNS_LINK", notice.link.as_deref().unwrap_or_default());
     command
 }
 

@@ -54,12 +54,16 @@ pub(super) fn post(url: &Uri, notice: &Notice) -> anyhow::Result<()> {
     let addresses = (host, port).to_socket_addrs().context("its name does not resolve")?;
     let protocols: [&[u8]; 1] = [b"http/1.1"];
     let tls = is_https.then(|| Meeting::new(host, &protocols, &Roots::of_system(), Dates::Checked));
-    let request = Request::post(url.path_and_query().map_or("/", |path| path.as_str()))
+    let mut request = Request::post(url.path_and_query().map_or("/", |path| path.as_str()))
         .header(header::HOST, url.authority().map_or("", |server| server.as_str()))
         .header(header::CONNECTION, "close")
         .header(header::CONTENT_TYPE, "text/plain; charset=utf-8")
         .header("Title", notice.title())
         .body(Full::new(Bytes::from(notice.text.clone())))?;
+    if let Some(link) = &notice.link {
+        // The app opens this address when the notice is tapped.
+        request.headers_mut().insert("click", link.parse()?);
+    }
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     let status = runtime.block_on(Box::pin(async {
         let mut stream: anyhow::Result<Box<dyn Stream>> = Err(anyhow!("it has no address"));

@@ -12,6 +12,7 @@ use super::{
 use crate::{
     api::{calls, news::ClubNews, user_files::UserFile},
     client::{Client, ClientError, ErrorKind, Result},
+    features,
     id::Id,
     key::PublicKey,
     store::lock::{Lock, LockError},
@@ -190,8 +191,10 @@ impl Outlet {
             Step::SendEach => (client.describe_news(&unsent, keys)?, 1),
             Step::SendSummary => (vec![Notice::summary(&unsent)], unsent.len()),
         };
-        for (notice, items) in notices.iter().zip(unsent.chunks(items_each)) {
-            if let Err(error) = channel.send(notice, show) {
+        let link_for = features::club_links(client);
+        for (mut notice, items) in notices.into_iter().zip(unsent.chunks(items_each)) {
+            notice.link = items.iter().find_map(|(club, _)| link_for(&club.page_id));
+            if let Err(error) = channel.send(&notice, show) {
                 if is_last || error.kind() == ErrorKind::Cancelled {
                     return Err(error);
                 }

@@ -47,7 +47,7 @@ pub(super) fn await_change(node: &Node, known: Option<u64>, milliseconds: u64) -
 }
 
 /// The news for these keys. Without keys, the news for all members.
-pub(super) fn of(api: Api<'_>, keys: &[PublicKey]) -> Result<Vec<ClubNews>, Failure> {
+pub(crate) fn of(api: Api<'_>, keys: &[PublicKey]) -> Result<Vec<ClubNews>, Failure> {
     let (node, mut clubs) = (api.node, Vec::new());
     let setbacks = own_proposals::of(api, keys)?;
     for page in survey::in_order(node) {

@@ -46,7 +46,7 @@ use crate::{
 use power::Powers;
 
 /// Responds to a request.
-pub(super) fn handle(api: Api<'_>, request: ReviewRequest) -> Result<Changes, Failure> {
+pub(crate) fn handle(api: Api<'_>, request: ReviewRequest) -> Result<Changes, Failure> {
     let keys = |keys: Vec<RawKey>| -> Result<Vec<PublicKey>, Failure> {
         keys.into_iter().map(|key| PublicKey::admit(key).map_err(Failure::refused)).collect()
     };

@@ -1,6 +1,8 @@
 //! `djdns gateway`: checks the public gateway, and prints the configuration of the programs around it.
 
-use clap::Args;
+mod pass;
+
+use clap::{Args, Subcommand};
 use serde::Serialize;
 
 use super::{
@@ -20,11 +22,21 @@ use crate::{
 /// Caddy, the certificate and the pages. It then prints the DNS records, the Caddyfile, and the option with which a member admits
 /// this gateway to a service.
 #[derive(Args)]
-#[command(after_help = "EXAMPLE\n  djdns gateway\n  djdns gateway --caddyfile")]
+#[command(
+    after_help = "EXAMPLE\n  djdns gateway\n  djdns gateway --caddyfile",
+    args_conflicts_with_subcommands = true
+)]
 pub struct Gateway {
     /// Print only the Caddyfile, and check nothing
     #[arg(long)]
     caddyfile: bool,
+    #[command(subcommand)]
+    action: Option<Action>,
+}
+
+#[derive(Subcommand)]
+enum Action {
+    Pass(pass::Pass),
 }
 
 /// The JSON output.
@@ -63,6 +75,9 @@ impl Step {
 
 impl Gateway {
     pub fn run(self, context: &mut Context) -> Result<()> {
+        if let Some(Action::Pass(pass)) = self.action {
+            return pass.run(context);
+        }
         let report = context.public_gateway()?;
         let settings = &report.settings;
         if self.caddyfile {

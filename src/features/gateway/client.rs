@@ -1,6 +1,7 @@
 //! The addresses at which this machine's browsers open sites and services.
 
 mod check;
+pub(super) mod passes;
 
 use std::net::SocketAddr;
 

@@ -15,6 +15,8 @@ use crate::{
     page::name::Name,
 };
 
+pub(crate) mod passes;
+
 /// The sites and services in sight (choice: waiting votes still begin on the first screen of a phone).
 const LINKS_SHOWN: usize = 6;
 /// The sites and services in the fold below them (choice: a few screens).
@@ -116,6 +118,7 @@ fn sites(
                     @if more.len() > LINKS_FOLDED { p { a href="pages" { "Find the rest among the names of a club" } } }
                 }))
             }
+            (passes::link(console))
         }
     }
 }

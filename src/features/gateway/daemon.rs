@@ -39,8 +39,10 @@ use crate::{
     runtime::spawn_blocking,
 };
 
+mod guesses;
 pub(crate) mod https;
 pub(crate) mod passes;
+mod players;
 pub(crate) mod public;
 mod start_page;
 

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 pub(crate) mod https;
 pub(crate) mod origins;
+pub(crate) mod passes;
 pub(crate) mod public;
 
 const KIB: usize = 1024;

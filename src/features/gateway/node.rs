@@ -1,6 +1,8 @@
-//! The settings of the public gateway that are in force (W6).
+//! The settings of the public gateway that are in force (W6), and its passes.
 
-use std::sync::Arc;
+mod passes;
+
+use std::sync::{Arc, Mutex};
 
 use arc_swap::ArcSwapOption;
 
@@ -11,6 +13,8 @@ use crate::node::Node;
 #[derive(Default)]
 pub(crate) struct GatewayState {
     public: ArcSwapOption<PublicSettings>,
+    /// Held while the list of passes is changed. The store keeps its bytes in memory.
+    writing_passes: Mutex<()>,
 }
 
 impl Node {

@@ -35,3 +35,11 @@ pub(crate) enum Notice<'a> {
     /// A name has an address of this machine or of its link.
     OwnAddress(&'a Name, IpAddr),
 }
+
+/// Paragraphs of the public gateway's start page.
+#[derive(Debug)]
+pub(crate) enum PassNotice<'a> {
+    /// How a member gets a pass for this domain.
+    HowToGet(&'a Name),
+    WhereToVote,
+}

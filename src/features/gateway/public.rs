@@ -57,8 +57,13 @@ impl PublicSettings {
 
     /// The URL of the club's start page.
     pub fn start_url(&self) -> String {
-        format!("https://{}/", self.domain.to_host())
+        start_url(&self.domain)
     }
+}
+
+/// The URL of the start page at a domain.
+pub(crate) fn start_url(domain: &Name) -> String {
+    format!("https://{}/", domain.to_host())
 }
 
 /// Whether a name can be a gateway's domain: a host of several labels that no program takes for this machine or for an address.

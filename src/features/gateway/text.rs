@@ -1,5 +1,6 @@
 //! The sentences about the gateway.
 
+pub(crate) mod passes;
 pub(crate) mod public;
 
 use std::{
@@ -16,6 +17,7 @@ use crate::{features::services::ServiceError, text::error::files::Consequences, 
 
 #[rustfmt::skip]
 pub(crate) const FILE_LOSSES: Consequences = &[
+    (&["passes"], "The public gateway refuses all passes. After a reset, a replaced pass works again until a newer pass is used"),
     (&["visited"], "A page that has taken a visited name gets the data that browsers stored for the previous page"),
 ];
 

@@ -1,13 +1,16 @@
 //! `djdns track`: the music that pages list.
 
-use std::path::PathBuf;
+use std::{
+    net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr},
+    path::PathBuf,
+};
 
 use clap::{Args, Subcommand};
 use serde::Serialize;
 
 use super::{
     api::Player,
-    client::{AddOptions, Verification},
+    client::{AddOptions, PlayerLogin, Verification},
 };
 use crate::{
     cli::{
@@ -18,6 +21,7 @@ use crate::{
     },
     client::{ClientError, Result},
     control::request::PageSelector,
+    daemon::certificate::machine_addresses,
     util::plural::agree,
 };
 
@@ -274,22 +278,77 @@ fn keep(
     Ok(())
 }
 
+/// The result of `track player` for programs.
+#[derive(Serialize)]
+struct PlayerJson {
+    #[serde(flatten)]
+    login: Player,
+    /// The servers for players on other devices.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    servers: Vec<String>,
+    /// The server for players with the password of a pass.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    gateway: Option<String>,
+}
+
 fn player(context: &mut Context) -> Result<()> {
-    let player = context.music_player()?;
+    let PlayerLogin { address, user, password } = context.music_player()?;
+    let gateway =
+        context.gateway_scope().map(|scope| format!("https://{}", scope.domain.to_host()));
+    let url = |address: SocketAddr| format!("http://{address}");
+    let servers: Vec<String> = address.into_iter().flat_map(for_other_devices).map(url).collect();
     if context.json {
-        let (address, user, password) =
-            (player.address.map(|address| address.to_string()), player.user, player.password);
-        return output::print_json(&Player { address, user, password });
+        let login = Player { address: address.map(|address| address.to_string()), user, password };
+        return output::print_json(&PlayerJson { login, servers, gateway });
     }
-    let Some(address) = &player.address else {
+    if address.is_none() && gateway.is_none() {
         return Err(ClientError::refused(
             "the server for music players is not running\n\
              Start `djdns serve`. If the address is in use, choose another with `--content`",
         ));
+    }
+    let mut lines = Vec::new();
+    if let Some(server) = servers.first().cloned().or(address.map(on_this_machine).map(url)) {
+        lines.push(format!("Subsonic players: server {server}, user {user}, password {password}"));
+        lines.push(format!("other players open a playlist: {server}/playlist/PAGE.m3u8"));
+    }
+    if let [_, more @ ..] = &servers[..]
+        && !more.is_empty()
+    {
+        lines.push(format!("the same server on other networks: {}", more.join(", ")));
+    }
+    if let Some(gateway) = &gateway {
+        lines.push(format!(
+            "phones, from anywhere: server {gateway}, user {user}, password on that page with a pass from `djdns gateway pass`"
+        ));
+    }
+    output::print(&(lines.join("\n") + "\n"))?;
+    if servers.is_empty() && gateway.is_none() {
+        context.note(
+            "only this machine can use this address\n\
+             For devices on your network, set `allow` and `listen` in [content] in the configuration. \
+             If your club has a gateway, a phone can use it: see `djdns gateway pass --help`",
+        );
+    }
+    Ok(())
+}
+
+/// The addresses at which other devices reach a listener.
+fn for_other_devices(listener: SocketAddr) -> Vec<SocketAddr> {
+    let addresses = match listener.ip() {
+        all if all.is_unspecified() => machine_addresses(all),
+        own if own.to_canonical().is_loopback() => Vec::new(),
+        one => vec![one],
     };
-    output::print(&format!(
-        "Subsonic players: server http://{address}, user {}, password {}\n\
-         other players open a playlist: http://{address}/playlist/PAGE.m3u8\n",
-        player.user, player.password
-    ))
+    addresses.into_iter().map(|address| SocketAddr::new(address, listener.port())).collect()
+}
+
+/// The address at which this machine reaches a listener.
+fn on_this_machine(mut listener: SocketAddr) -> SocketAddr {
+    match listener.ip() {
+        IpAddr::V4(Ipv4Addr::UNSPECIFIED) => listener.set_ip(Ipv4Addr::LOCALHOST.into()),
+        IpAddr::V6(Ipv6Addr::UNSPECIFIED) => listener.set_ip(Ipv6Addr::LOCALHOST.into()),
+        _ => {}
+    }
+    listener
 }

@@ -14,7 +14,7 @@ use super::{
     api::MusicProblem,
     http::{
         gateway::{Library, PeerRow, Peering, Reading, Source},
-        subsonic::Host,
+        subsonic::{Host, read_only::ReadOnly},
     },
     library::{Listed, Shelf, is_audio},
     listening::PlayerFile,
@@ -41,7 +41,12 @@ use crate::{
 struct NodeLibrary {
     node: Arc<Node>,
     daemon: Arc<DaemonHandle>,
+    /// `None` for the music of all pages.
+    selection: Option<Selection>,
 }
+
+/// Returns the pages whose music is served now. May block.
+pub(crate) type Selection = Box<dyn Fn() -> Vec<Id> + Send + Sync>;
 
 /// One content: from the disk, or else from peers.
 struct NodeSource {
@@ -91,7 +96,8 @@ impl Source for NodeSource {
 
 impl Library for NodeLibrary {
     fn shelf(&self) -> Arc<Shelf> {
-        self.node.shelf()
+        let selected = |pages: &Selection| self.node.shelf_of(&pages());
+        self.selection.as_ref().map_or_else(|| self.node.shelf(), selected)
     }
 
     fn proposed(&self, content: &Id) -> Option<Listed> {
@@ -187,6 +193,17 @@ pub fn bind(
     Ok(bound.map_err(|problem| problems.push(problem.into())).ok())
 }
 
+/// The Subsonic API for the music of some pages, in which players can save nothing.
+pub(crate) fn read_only(
+    node: &Arc<Node>,
+    daemon: &Arc<DaemonHandle>,
+    pages: Selection,
+) -> ReadOnly {
+    let (node, daemon) = (node.clone(), daemon.clone());
+    let library = Arc::new(NodeLibrary { node, daemon, selection: Some(pages) });
+    ReadOnly::new(library.clone(), library)
+}
+
 /// Serves players that may also query DNS, until the result is dropped.
 ///
 /// # Errors
@@ -198,7 +215,8 @@ pub fn serve(
     access: Arc<ArcSwap<Access>>,
 ) -> io::Result<Serving> {
     let admits = move |client: IpAddr| access.load().allows(client);
-    let library = Arc::new(NodeLibrary { node: node.clone(), daemon: daemon.clone() });
+    let library =
+        Arc::new(NodeLibrary { node: node.clone(), daemon: daemon.clone(), selection: None });
     let serving =
         http.serve_music(daemon.runtime(), library.clone(), Some(library), Arc::new(admits))?;
     daemon.set_content(serving.address());

@@ -10,6 +10,8 @@ use crate::limits::{CONTENT_PICTURE_BYTES_MAX, ENTRY_BYTES_MAX, MIB};
 pub(crate) const PLAYER_LIST_MAX: usize = 500;
 /// Bytes of the body of a request (choice: the ids of the longest playlist take 770 kB).
 pub(crate) const PLAYER_FORM_BYTES_MAX: usize = MIB;
+/// The same for a read-only server, which reads it before the password is checked (choice: it takes no playlists).
+pub(crate) const PLAYER_READ_ONLY_FORM_BYTES_MAX: usize = 16 * 1024;
 /// Requests that are worked on at a time (choice: a full sync of one player does not delay another player).
 pub(crate) const PLAYER_WORKERS: usize = 4;
 /// Players whose current song and random order are remembered (choice: a household has a tenth).

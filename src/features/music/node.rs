@@ -51,6 +51,8 @@ pub struct Library {
 struct Listings {
     pages: BTreeMap<Id, Listing>,
     shelf: Arc<Shelf>,
+    /// The last result of [`Node::shelf_of`], with its pages.
+    selection: Option<(Vec<Id>, Arc<Shelf>)>,
 }
 
 /// The entries of a page that have records of some types.
@@ -127,6 +129,18 @@ impl Node {
         self.music_listings().shelf.clone()
     }
 
+    /// Albums and tracks of only these pages. The same shelf is returned until their music changes.
+    pub(crate) fn shelf_of(&self, pages: &[Id]) -> Arc<Shelf> {
+        let mut listings = self.music_listings();
+        if let Some((_, shelf)) = listings.selection.as_ref().filter(|(known, _)| known == pages) {
+            return shelf.clone();
+        }
+        let selected = listings.pages.iter().filter(|(id, _)| pages.contains(id));
+        let shelf = Arc::new(Shelf::new(selected.flat_map(|(_, listing)| listing.entries())));
+        listings.selection = Some((pages.to_vec(), shelf.clone()));
+        shelf
+    }
+
     /// The names of the pages that list a file, or in which it is proposed.
     pub(crate) fn pages_with_music(&self, content: &Id) -> BTreeSet<Name> {
         let (shelf, proposed) = (self.shelf(), self.proposed_music(content));
@@ -171,7 +185,7 @@ impl Node {
     /// The current listings of the pages.
     fn music_listings(&self) -> MutexGuard<'_, Listings> {
         let mut listings = lock(&self.features.music.listings);
-        let Listings { pages: known, shelf } = &mut *listings;
+        let Listings { pages: known, shelf, selection } = &mut *listings;
         let mut skipped = Vec::new();
         let pages = self.listing_pages(|page| {
             let id = page.page().id();
@@ -191,6 +205,7 @@ impl Node {
         }
         if has_changed {
             *shelf = Arc::new(Shelf::new(known.values().flat_map(Listing::entries)));
+            *selection = None;
         }
         listings
     }

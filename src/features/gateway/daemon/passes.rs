@@ -1,29 +1,125 @@
-//! Finds the member whose pass a request to the public gateway has.
+//! Finds the pass of a request to the public gateway, and notices when that pass ends (W7).
 
-use std::sync::Arc;
+use std::sync::{Arc, Mutex};
 
-use hyper::HeaderMap;
+use futures_util::future::BoxFuture;
+use hyper::{HeaderMap, header};
+use tokio::{sync::Semaphore, time::sleep};
 
+use super::guesses::Guesses;
 use crate::{
     daemon::handle::DaemonHandle,
-    features::gateway::{http::Holder, public::PublicSettings},
+    features::{
+        gateway::{
+            http::Holder,
+            limits::passes::{PASS_CHECK, PASS_WORKERS, PASSES_TRIED_MAX},
+            pass::{Bearer, Pass, PassRefusal, Scope},
+            public::{PASS_COOKIE, PublicSettings},
+        },
+        music::{self, http::subsonic::read_only::ReadOnly},
+    },
     id::Id,
     node::Node,
+    page::name::Name,
+    runtime::run_limited,
 };
 
-/// The passes of one gateway.
+/// The state of the public gateway's passes and players.
 pub(crate) struct Passes {
-    pub node: Arc<Node>,
-    pub daemon: Arc<DaemonHandle>,
+    pub(super) node: Arc<Node>,
+    pub(super) daemon: Arc<DaemonHandle>,
+    pub(super) music: ReadOnly,
+    pub(super) guesses: Mutex<Guesses>,
 }
 
 impl Passes {
     pub fn new(node: &Arc<Node>, daemon: &Arc<DaemonHandle>) -> Passes {
-        Passes { node: node.clone(), daemon: daemon.clone() }
+        let gateway = node.clone();
+        let pages = move || gateway.gateway_scope().map(|scope| scope.pages).unwrap_or_default();
+        let music = music::daemon::read_only(node, daemon, Box::new(pages));
+        Passes { node: node.clone(), daemon: daemon.clone(), music, guesses: Mutex::default() }
     }
 
-    /// The member of `page` whose valid pass is among the cookies.
-    pub async fn holder(&self, _: &PublicSettings, _: &HeaderMap, _page: Id) -> Option<Holder> {
-        None
+    /// The member of this page whose pass a request has.
+    pub async fn holder(
+        &self,
+        settings: &PublicSettings,
+        headers: &HeaderMap,
+        page: Id,
+    ) -> Option<Holder> {
+        let bearer = self.admit(in_cookies(headers)).await.ok()?;
+        let (node, domain, key) = (self.node.clone(), settings.domain.clone(), bearer.key);
+        let bearer =
+            bearer.pages.contains(&page).then(|| Bearer { pages: vec![page], ..bearer })?;
+        let ended = move || until_ended(node.clone(), domain.clone(), bearer.clone());
+        Some(Holder { key, ended: Arc::new(ended) })
+    }
+
+    /// Decides on the passes of one request.
+    pub(super) async fn admit(&self, passes: Vec<Pass>) -> Result<Bearer, PassRefusal> {
+        if passes.is_empty() {
+            return Err(PassRefusal::Absent);
+        }
+        let admit = move |node: &Node, scope: &Scope| node.admit_passes(scope, &passes);
+        check(self.node.clone(), admit).await.unwrap_or(Err(PassRefusal::Unavailable))
+    }
+}
+
+/// Runs the check of what a visitor has sent. `None` if the node is no longer a gateway.
+pub(super) async fn check<T: Send + 'static>(
+    node: Arc<Node>,
+    work: impl FnOnce(&Node, &Scope) -> T + Send + 'static,
+) -> Option<T> {
+    static CHECKING: Semaphore = Semaphore::const_new(PASS_WORKERS);
+    let work = move || Some(work(&node, &node.gateway_scope()?));
+    run_limited(&CHECKING, work).await.ok().flatten()
+}
+
+/// Returns soon after a pass has ended, or its member has left one of the bearer's pages.
+pub(super) fn until_ended(node: Arc<Node>, domain: Name, bearer: Bearer) -> BoxFuture<'static, ()> {
+    // A queue of its own, so that a flood of forged passes cannot keep a connection open.
+    static RECHECKING: Semaphore = Semaphore::const_new(1);
+    let is_valid = Arc::new(move || {
+        let scope = node.gateway_scope().filter(|scope| scope.domain == domain);
+        let now = scope.and_then(|scope| node.check_bearer(&scope, bearer.key, bearer.issued).ok());
+        now.is_some_and(|now| bearer.pages.iter().all(|page| now.pages.contains(page)))
+    });
+    Box::pin(async move {
+        loop {
+            sleep(PASS_CHECK).await;
+            let is_valid = is_valid.clone();
+            if !run_limited(&RECHECKING, move || is_valid()).await.unwrap_or(false) {
+                return;
+            }
+        }
+    })
+}
+
+/// The passes among the cookies of a request. One pass beyond the limit shows that there are too many.
+pub(super) fn in_cookies(headers: &HeaderMap) -> Vec<Pass> {
+    let lines = headers.get_all(header::COOKIE).into_iter();
+    let cookies = lines.flat_map(|line| line.as_bytes().split(|byte| *byte == b';'));
+    let values = cookies.filter_map(|cookie| {
+        cookie.trim_ascii().strip_prefix(PASS_COOKIE.as_bytes())?.strip_prefix(b"=")
+    });
+    values.filter_map(Pass::parse).take(PASSES_TRIED_MAX + 1).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{key::SecretKey, time::Timestamp};
+
+    #[test]
+    fn a_pass_is_found_among_other_cookies() {
+        let pass = Pass::sign(&SecretKey::from_seed(&[1; 32]), &Name::root(), Timestamp(1));
+        let mut headers = HeaderMap::new();
+        for line in [
+            format!("{PASS_COOKIE}=junk; x{PASS_COOKIE}={pass}; {PASS_COOKIE}x={pass}"),
+            format!("a=1;{PASS_COOKIE}={pass} ; b"),
+        ] {
+            headers.append(header::COOKIE, line.parse().unwrap());
+        }
+        assert!(in_cookies(&headers) == [pass]);
     }
 }

@@ -54,7 +54,7 @@ const SEC_FETCH_DEST: HeaderName = HeaderName::from_static("sec-fetch-dest");
 /// Whether another origin caused this request. A link that opens a whole window does not count.
 ///
 /// Browsers send Fetch Metadata only to secure contexts, and not with every WebSocket handshake. They send `Origin` then.
-pub(super) fn is_foreign<B>(request: &Request<B>, scheme: Scheme) -> bool {
+pub(crate) fn is_foreign<B>(request: &Request<B>, scheme: Scheme) -> bool {
     let headers = request.headers();
     let Some(site) = headers.get(SEC_FETCH_SITE) else {
         return headers.get(header::ORIGIN).is_some_and(|origin| {

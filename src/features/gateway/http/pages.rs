@@ -43,7 +43,7 @@ pub(crate) fn sentence(message: &str) -> String {
 }
 
 /// A paragraph in which text between backticks is code.
-pub(super) fn paragraph(line: &str) -> Markup {
+pub(crate) fn paragraph(line: &str) -> Markup {
     html! {
         p {
             @for (index, part) in line.split('`').enumerate() {

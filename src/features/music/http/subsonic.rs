@@ -9,6 +9,7 @@
 //! | `state` | the index of the library, and what players have saved |
 //! | `browse`, `lists`, `search`, `media`, `system` | the calls that read |
 //! | `stars`, `playlists`, `queue` | the calls that save, and the calls that read it back |
+//! | `read_only` | the API for a server with passwords of its own |
 
 mod auth;
 mod browse;
@@ -19,6 +20,7 @@ mod media;
 mod playlists;
 mod query;
 mod queue;
+pub(crate) mod read_only;
 mod search;
 mod stars;
 mod state;
@@ -63,8 +65,11 @@ pub(super) struct Server {
 impl Server {
     /// Without a host, players can save nothing.
     pub(super) fn new(library: Arc<dyn Library>, host: Option<Arc<dyn Host>>) -> Server {
-        let workers = Arc::new(Semaphore::new(PLAYER_WORKERS));
-        Server { library, state: State::new(host), workers }
+        Server::with_state(library, State::new(host))
+    }
+
+    fn with_state(library: Arc<dyn Library>, state: State) -> Server {
+        Server { library, state, workers: Arc::new(Semaphore::new(PLAYER_WORKERS)) }
     }
 
     /// Makes a response on another thread. Rebuilding the library, long lists and disk writes would hold up the songs that are
@@ -100,9 +105,7 @@ impl Server {
                 );
                 return document(Writer::failed(&query, &Refusal::other(words)));
             }
-            let method = parts.uri.path().trim_start_matches("/rest/");
-            let method = method.strip_suffix(".view").unwrap_or(method);
-            let is_head = parts.method == Method::HEAD;
+            let (method, is_head) = (method_at(parts.uri.path()), parts.method == Method::HEAD);
             respond_to(method, &query, &parts.headers, is_head, &*server.library, &server.state)
         };
         self.work(job).await
@@ -122,14 +125,40 @@ fn respond_to(
     library: &dyn Library,
     state: &State,
 ) -> Answer {
+    if let Some(answer) = without_password(method, query) {
+        return answer;
+    }
+    match auth::sign_in(query, library.password().as_deref()) {
+        Ok(()) => perform(method, query, headers, is_head, library, state),
+        Err(refusal) => document(Writer::failed(query, &refusal)),
+    }
+}
+
+fn method_at(path: &str) -> &str {
+    let method = path.trim_start_matches("/rest/");
+    method.strip_suffix(".view").unwrap_or(method)
+}
+
+/// Answers the call that players make before they sign in.
+fn without_password(method: &str, query: &Query) -> Option<Answer> {
+    (method == "getOpenSubsonicExtensions").then(|| {
+        let mut out = Writer::ok(query);
+        system::extensions(&mut out);
+        document(out)
+    })
+}
+
+/// Answers a player that has signed in.
+fn perform(
+    method: &str,
+    query: &Query,
+    headers: &HeaderMap,
+    is_head: bool,
+    library: &dyn Library,
+    state: &State,
+) -> Answer {
     let attempt = || -> Result<Answer, Refusal> {
         let mut out = Writer::ok(query);
-        // Players request this before they sign in.
-        if method == "getOpenSubsonicExtensions" {
-            system::extensions(&mut out);
-            return Ok(document(out));
-        }
-        auth::sign_in(query, library.password().as_deref())?;
         let index = state.index(|| library.shelf());
         let listed = match method {
             "stream" | "download" => media::file(query, &index)?,
@@ -155,7 +184,7 @@ fn dispatch(method: &str, call: &Call<'_>, out: &mut Writer) -> Handled {
         "getLicense" => system::license(out),
         "tokenInfo" => system::token_info(out),
         "getUser" => system::user(call, out),
-        "getUsers" => system::users(out),
+        "getUsers" => system::users(call, out),
         "getScanStatus" | "startScan" => system::scan_status(call, out),
 
         "getMusicFolders" => browse::music_folders(out),

@@ -90,11 +90,13 @@ pub(super) fn scrobble(call: &Call<'_>) -> Handled {
     let plays: Vec<(Id, u64)> = query.all("id").enumerate().filter_map(play).collect();
     if query.flag("submission")? == Some(false) {
         let playing = plays.last().map(|(song, _)| (*song, call.now));
+        // Several people share a read-only server.
+        let playing = playing.filter(|_| !call.state.is_read_only);
         call.state.session(query.player(), |session| session.playing = playing);
         return Ok(());
     }
     // Players scrobble by themselves, and a server without a disk must not make them show errors.
-    if call.state.milliseconds().is_none() {
+    if call.state.disk().is_none() {
         return Ok(());
     }
     call.update(&call.state.history, |history| {

@@ -50,6 +50,8 @@ pub(super) struct Session {
 #[derive(Default)]
 pub(super) struct State {
     host: Option<Arc<dyn Host>>,
+    /// Whether the saved files are neither read nor written.
+    pub is_read_only: bool,
     index: Mutex<Option<Arc<Index>>>,
     pub stars: Slot<Stars>,
     pub history: Slot<History>,
@@ -63,6 +65,16 @@ pub(super) struct State {
 impl State {
     pub(super) fn new(host: Option<Arc<dyn Host>>) -> State {
         State { host, ..State::default() }
+    }
+
+    /// A state that uses only the host's clock and randomness.
+    pub(super) fn read_only(host: Arc<dyn Host>) -> State {
+        State { is_read_only: true, ..State::new(Some(host)) }
+    }
+
+    /// The host, if players save their data on it.
+    pub(super) fn disk(&self) -> Option<&dyn Host> {
+        self.host.as_deref().filter(|_| !self.is_read_only)
     }
 
     /// Milliseconds since 1970, if there is a clock.
@@ -102,8 +114,7 @@ impl State {
         index: &Index,
         change: &mut dyn FnMut(&mut T) -> Result<(), Refusal>,
     ) -> Result<(), Refusal> {
-        let host =
-            self.host.as_ref().ok_or_else(|| Refusal::forbidden("This server saves nothing"))?;
+        let host = self.disk().ok_or_else(|| Refusal::forbidden("This server saves nothing"))?;
         let mut slot = lock(&slot.0);
         let before = self.load(&mut slot, index)?;
         let mut after = T::clone(&before);
@@ -140,7 +151,7 @@ impl State {
 
     /// A damaged file is never overwritten. It is read again at the next request, so a repair needs no restart.
     fn read_file<T: Saved>(&self) -> Result<T, Refusal> {
-        let Some(host) = &self.host else { return Ok(T::default()) };
+        let Some(host) = self.disk() else { return Ok(T::default()) };
         let saved = match host.read(T::FILE).map_err(Refusal::other)? {
             Some(bytes) if bytes.is_empty() => Some(T::default()),
             bytes => bytes.and_then(|bytes| rmp_serde::from_slice(&bytes).ok()),

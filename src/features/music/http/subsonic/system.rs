@@ -26,6 +26,9 @@ const ROLES: [(&str, bool); 12] = [
     ("videoConversionRole", false),
 ];
 
+/// The permissions that a read-only server does not grant.
+const SAVING_ROLES: [&str; 2] = ["playlistRole", "commentRole"];
+
 pub(super) fn extensions(out: &mut Writer) {
     out.list("openSubsonicExtensions", EXTENSIONS, |out, name| {
         out.text("name", name).one_number("versions", 1);
@@ -56,20 +59,21 @@ pub(super) fn check_user(call: &Call<'_>) -> Handled {
 
 pub(super) fn user(call: &Call<'_>, out: &mut Writer) -> Handled {
     check_user(call)?;
-    out.object("user", write_user);
+    out.object("user", |out| write_user(call, out));
     Ok(())
 }
 
-pub(super) fn users(out: &mut Writer) -> Handled {
-    out.object("users", |out| out.list("user", [()], |out, ()| write_user(out)));
+pub(super) fn users(call: &Call<'_>, out: &mut Writer) -> Handled {
+    out.object("users", |out| out.list("user", [()], |out, ()| write_user(call, out)));
     Ok(())
 }
 
-fn write_user(out: &mut Writer) {
+fn write_user(call: &Call<'_>, out: &mut Writer) {
+    let may_save = !call.state.is_read_only;
     // Some players report plays only if scrobbling is enabled. The plays stay on this machine.
-    out.text("username", USER).flag("scrobblingEnabled", true);
+    out.text("username", USER).flag("scrobblingEnabled", may_save);
     for (role, is_granted) in ROLES {
-        out.flag(role, is_granted);
+        out.flag(role, is_granted && (may_save || !SAVING_ROLES.contains(&role)));
     }
     out.one_number("folder", MUSIC_FOLDER);
 }

@@ -1,0 +1,54 @@
+//! `djdns gateway pass`: shows the code that gives a phone a pass.
+
+use std::io::{self, IsTerminal};
+
+use clap::Args;
+use serde::Serialize;
+
+use crate::{
+    cli::{args::Author, context::Context, output, qr},
+    client::Result,
+    features::gateway::{client::passes::parse_domain, text::passes::advice},
+    time::Timestamp,
+};
+
+/// Show a code that lets your phone open the club's services and music.
+///
+/// Run it on the machine that has your key, and scan the code with the phone's camera. The pass lasts 90 days. It ends
+/// earlier when you leave the club, or when a newer pass of yours is used. So for a lost phone, make a new pass and open it
+/// in any browser. Several devices can scan the same code.
+#[derive(Args)]
+#[command(after_help = "EXAMPLE\n  djdns gateway pass club.example --as alice")]
+pub struct Pass {
+    /// The domain of the club's gateway
+    domain: String,
+    /// Also draw the QR code if the output is no terminal
+    #[arg(long)]
+    qr: bool,
+    #[command(flatten)]
+    author: Author,
+}
+
+#[derive(Serialize)]
+struct PassJson<'a> {
+    domain: String,
+    link: &'a str,
+    expires: Timestamp,
+}
+
+impl Pass {
+    pub fn run(self, context: &mut Context) -> Result<()> {
+        let domain = parse_domain(&self.domain)?;
+        let pass = context.issue_pass(&domain, self.author.key.as_deref())?;
+        let (link, expires) = (pass.link.as_str(), pass.expires);
+        if context.json {
+            return output::print_json(&PassJson { domain: domain.to_host(), link, expires });
+        }
+        if self.qr || io::stdout().is_terminal() {
+            output::print(&qr::draw(link, context.style)?)?;
+        }
+        output::print(&format!("{link}\n"))?;
+        context.note(advice(expires));
+        Ok(())
+    }
+}

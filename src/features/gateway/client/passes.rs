@@ -1,0 +1,65 @@
+//! Makes a pass for a member's phone (W7).
+
+use crate::{
+    client::{Client, ClientError, Result, SecretText, signing},
+    features::gateway::{
+        calls,
+        pass::{self, Pass, Scope},
+        public::is_domain,
+    },
+    page::name::{Name, to_ascii},
+    system,
+    time::Timestamp,
+};
+
+/// A new pass.
+pub(crate) struct IssuedPass {
+    /// The address that a phone opens.
+    pub link: SecretText,
+    pub expires: Timestamp,
+}
+
+/// Reads a gateway's domain, or the address of its start page.
+pub(crate) fn parse_domain(text: &str) -> Result<Name> {
+    let host = text.strip_prefix("https://").unwrap_or(text).trim_end_matches(['/', '.']);
+    let domain = to_ascii(host).ok().and_then(|host| Name::from_host(&host));
+    domain.filter(is_domain).ok_or_else(|| {
+        ClientError::invalid(format!(
+            "`{}` is not a gateway's domain\n\
+             It is the address of the club's start page, such as club.example. Ask the member who runs the gateway",
+            text.escape_debug()
+        ))
+    })
+}
+
+impl Client {
+    /// Signs a pass for the gateway at this domain. The gateway is not contacted.
+    pub(crate) fn issue_pass(&mut self, domain: &Name, key: Option<&str>) -> Result<IssuedPass> {
+        let (key, issued) = (signing::signer(self, key)?, Timestamp(system::now()));
+        if self.clubs_of(&key.public()).is_ok_and(|clubs| clubs.is_empty()) {
+            self.warn("this key is a member of no club on this machine. A gateway accepts only members' passes");
+        }
+        let link = SecretText::new(Pass::sign(&key, domain, issued).link(domain));
+        Ok(IssuedPass { link, expires: pass::expiry(issued) })
+    }
+
+    /// What the daemon serves as a public gateway, if it is one.
+    pub(crate) fn gateway_scope(&mut self) -> Option<Scope> {
+        self.call_optional(calls::scope()).flatten()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_domain_may_be_pasted_as_an_address() {
+        for text in ["club.example", "Club.Example.", "https://club.example/"] {
+            assert_eq!(parse_domain(text).unwrap().to_host(), "club.example");
+        }
+        for text in ["", "ourclub", "club.example/a", "a@club.example", "*.example", "a b.c"] {
+            assert!(parse_domain(text).is_err(), "{text}");
+        }
+    }
+}

@@ -1,0 +1,91 @@
+//! Slows the guessing of players' passwords at the public gateway.
+//!
+//! After a burst of wrong passwords, an address gets a new attempt only now and then. Its members who have signed in before are
+//! not affected, so a player with an ended password does not shut out its household.
+
+use std::{net::IpAddr, num::NonZeroUsize, time::Duration};
+
+use lru::LruCache;
+
+use crate::{
+    features::gateway::{
+        limits::passes::{PLAYER_ADDRESSES_MAX, PLAYER_MEMBERS_MAX, WRONG_PASSWORDS},
+        pass::Bearer,
+    },
+    key::RawKey,
+    time::Tick,
+    util::rate_limiter::RateLimiter,
+};
+
+/// The attempts of each address.
+pub(super) struct Guesses(LruCache<IpAddr, Attempts>);
+
+struct Attempts {
+    failures: RateLimiter,
+    /// The members who have signed in, the latest first.
+    members: Vec<RawKey>,
+}
+
+/// The result of an attempt.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) enum SignIn {
+    Accepted(Bearer),
+    Wrong,
+    /// The time until the address gets another attempt.
+    Wait(Duration),
+}
+
+/// Finds the owner of the password among the keys that its argument accepts.
+type Search<'a> = &'a dyn Fn(&dyn Fn(&RawKey) -> bool) -> Option<Bearer>;
+
+impl Default for Guesses {
+    fn default() -> Guesses {
+        Guesses(LruCache::sparse(
+            NonZeroUsize::new(PLAYER_ADDRESSES_MAX).unwrap_or(NonZeroUsize::MIN),
+        ))
+    }
+}
+
+impl Guesses {
+    pub fn attempt(&mut self, client: IpAddr, search: Search<'_>, now: Tick) -> SignIn {
+        let new =
+            || Attempts { failures: RateLimiter::new(WRONG_PASSWORDS, now), members: Vec::new() };
+        let Attempts { failures, members } = self.0.get_or_insert_mut(client, new);
+        let may_guess = failures.has(1, now);
+        match search(&|key| may_guess || members.contains(key)) {
+            Some(bearer) => {
+                members.retain(|key| *key != bearer.key.raw());
+                members.insert(0, bearer.key.raw());
+                members.truncate(PLAYER_MEMBERS_MAX);
+                SignIn::Accepted(bearer)
+            }
+            None if failures.take(now) => SignIn::Wrong,
+            None => SignIn::Wait(failures.wait(1, now)),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{key::SecretKey, time::Timestamp};
+
+    #[test]
+    fn guesses_are_slowed_and_known_players_are_not() {
+        let mut guesses = Guesses::default();
+        let mut attempt = |address: u8, person: Option<u8>, now: u64| {
+            let key = person.map(|seed| SecretKey::from_seed(&[seed; 32]).public());
+            let search = |is_allowed: &dyn Fn(&RawKey) -> bool| {
+                let key = key.filter(|key| is_allowed(&key.raw()))?;
+                Some(Bearer { key, issued: Timestamp(0), pages: Vec::new() })
+            };
+            guesses.attempt([192, 0, 2, address].into(), &search, Tick(now))
+        };
+        assert!(matches!(attempt(1, Some(1), 0), SignIn::Accepted(_)));
+        assert_eq!((0..100).filter(|_| attempt(1, None, 0) == SignIn::Wrong).count(), 20);
+        assert_eq!(attempt(1, Some(2), 1000), SignIn::Wait(Duration::from_secs(4)));
+        assert!(matches!(attempt(1, Some(1), 1000), SignIn::Accepted(_)));
+        assert!(matches!(attempt(2, Some(2), 1000), SignIn::Accepted(_)));
+        assert!(matches!(attempt(1, Some(2), 5000), SignIn::Accepted(_)));
+    }
+}

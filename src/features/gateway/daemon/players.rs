@@ -1,0 +1,97 @@
+//! The Subsonic API at the public gateway's own domain (W7). A player signs in with the password of a pass, never with a cookie.
+
+use std::{
+    net::IpAddr,
+    pin::Pin,
+    sync::Arc,
+    task::{Context, Poll},
+};
+
+use bytes::Bytes;
+use futures_util::future::BoxFuture;
+use http_body_util::BodyExt;
+use hyper::{
+    Request, Response,
+    body::{Frame, Incoming, SizeHint},
+};
+
+use super::{
+    guesses::SignIn,
+    passes::{self, Passes},
+};
+use crate::{
+    features::{
+        gateway::{
+            http::{Body, body::BodyError},
+            pass::Scope,
+        },
+        music::http::{
+            gateway::{Answer, Content},
+            subsonic::read_only::PlayerRequest,
+        },
+    },
+    key::RawKey,
+    node::Node,
+    page::name::Name,
+    util::mutex::lock,
+};
+
+/// Answers a request below `/rest/`.
+pub(super) async fn answer(
+    passes: &Arc<Passes>,
+    domain: &Name,
+    request: Request<Incoming>,
+    client: IpAddr,
+) -> Response<Body> {
+    let request = match PlayerRequest::read(request).await {
+        Ok(request) => Arc::new(request),
+        Err(answer) => return converted(*answer),
+    };
+    let (shared, asked) = (passes.clone(), request.clone());
+    let sign_in = move |node: &Node, scope: &Scope| {
+        let search = |is_allowed: &dyn Fn(&RawKey) -> bool| {
+            node.bearer_of_password(scope, is_allowed, &|password| asked.has_password(password))
+        };
+        // Held during the search, so that simultaneous guesses are counted too.
+        lock(&shared.guesses).attempt(client, &search, node.tick())
+    };
+    match passes::check(passes.node.clone(), sign_in).await {
+        Some(SignIn::Accepted(bearer)) => {
+            let end = Some(passes::until_ended(passes.node.clone(), domain.clone(), bearer));
+            passes.music.answer(request).await.map(|content| Song { content, end }.boxed_unsync())
+        }
+        Some(SignIn::Wait(time)) => converted(request.too_many_attempts(time.as_secs() + 1)),
+        Some(SignIn::Wrong) | None => converted(request.wrong_password()),
+    }
+}
+
+fn converted(answer: Answer) -> Response<Body> {
+    answer.map(|content| content.map_err(BodyError::from).boxed_unsync())
+}
+
+/// A response body that breaks off when its pass ends.
+struct Song {
+    content: Content,
+    /// `None` after the end.
+    end: Option<BoxFuture<'static, ()>>,
+}
+
+impl hyper::body::Body for Song {
+    type Data = Bytes;
+    type Error = BodyError;
+
+    fn poll_frame(
+        mut self: Pin<&mut Self>,
+        cx: &mut Context<'_>,
+    ) -> Poll<Option<Result<Frame<Bytes>, BodyError>>> {
+        if self.end.as_mut().is_none_or(|end| end.as_mut().poll(cx).is_ready()) {
+            self.end = None;
+            return Poll::Ready(Some(Err("the pass has ended".into())));
+        }
+        Pin::new(&mut self.content).poll_frame(cx).map_err(BodyError::from)
+    }
+
+    fn size_hint(&self) -> SizeHint {
+        self.content.size_hint()
+    }
+}

@@ -1,0 +1,217 @@
+//! The HTML of the start page, and of the pages about a pass. They are made for a phone, and load nothing.
+
+use std::sync::LazyLock;
+
+use data_encoding::BASE64;
+use hyper::{
+    Response, StatusCode,
+    header::{self, HeaderValue},
+};
+use maud::{DOCTYPE, Markup, PreEscaped, html};
+
+use crate::{
+    features::{
+        gateway::{
+            WebName,
+            handlers::votes::Waiting,
+            http::{Body, body::full, paragraph},
+            notice::PassNotice,
+            pass::{Pass, PassRefusal},
+            public::PublicSettings,
+        },
+        music::http::subsonic::USER,
+    },
+    id::Id,
+    key::PublicKey,
+    page::name::Name,
+    time::{Timestamp, date},
+    util::plural::counted,
+};
+
+/// The path that takes a pass.
+pub(super) const PASS_PATH: &str = "/pass";
+
+const SCRIPT: &str = include_str!("pass.js");
+
+/// What one visitor sees.
+pub(super) struct Overview {
+    pub sites: Vec<WebName>,
+    pub member: Result<Member, PassRefusal>,
+}
+
+/// What a pass adds.
+pub(super) struct Member {
+    pub key: PublicKey,
+    pub expires: Timestamp,
+    pub services: Vec<WebName>,
+    /// `None` if the pages have no music.
+    pub password: Option<String>,
+    /// `None` if the votes cannot be read.
+    pub waiting: Option<Waiting>,
+}
+
+pub(super) fn start_page(settings: &PublicSettings, overview: &Overview) -> Response<Body> {
+    let (domain, member) = (&settings.domain, overview.member.as_ref().ok());
+    let links = |title: &str, names: &[WebName]| {
+        html! {
+            h2 { (title) }
+            ul .card .links {
+                @for found in names { li { a href=(settings.url(&found.name)) { (found.name.to_host()) } } }
+            }
+        }
+    };
+    let content = html! {
+        h1 { (domain.to_host()) }
+        @if let Some(member) = member { (greeting(member)) }
+        @if overview.sites.is_empty() {
+            h2 { "Sites" }
+            p .card .dim { "The club has no site yet." }
+        } @else { (links("Sites", &overview.sites)) }
+        @match &overview.member {
+            Ok(member) => {
+                @if !member.services.is_empty() { (links("Services", &member.services)) }
+                (votes(member))
+                @if let Some(password) = &member.password { (music(domain, password)) }
+            }
+            Err(refusal) => {
+                h2 { "For members" }
+                div .card {
+                    @if *refusal == PassRefusal::Absent {
+                        p { "With a pass, this page also shows the club's services, music and votes." }
+                    } @else { div .warning { (paragraph(&refusal.to_string())) } }
+                    (paragraph(&PassNotice::HowToGet(domain).to_string()))
+                    noscript { p { "Taking a pass from a code needs JavaScript." } }
+                }
+            }
+        }
+        form #take method="post" action=(PASS_PATH) hidden { input type="hidden" name="pass"; }
+        script { (PreEscaped(SCRIPT)) }
+    };
+    page(StatusCode::OK, &domain.to_host(), &content)
+}
+
+fn greeting(member: &Member) -> Markup {
+    let name = member.waiting.as_ref().map(|waiting| waiting.people.person(&member.key));
+    let count = member.waiting.as_ref().map_or(0, |waiting| waiting.votes.len() + waiting.more);
+    html! {
+        p .dim {
+            "Pass of " bdi { (name.unwrap_or_else(|| member.key.stub())) } ", valid until " (&date(member.expires.0)[..10])
+        }
+        @if count > 0 { p { a .badge href="#votes" { (counted(count, "vote")) " waiting" } } }
+    }
+}
+
+fn votes(member: &Member) -> Markup {
+    let list = |waiting: &Waiting| {
+        let (own, mut reader) = (member.key.to_string(), waiting.people.reader());
+        reader.own = Some(&own);
+        html! {
+            ul .card .votes {
+                @for (club, review) in &waiting.votes {
+                    li {
+                        p { (review.sentence(reader).line(reader)) "." }
+                        p .dim {
+                            (club.to_host())
+                            @if let Some(votes) = &review.votes { " · " (votes.line(reader)) }
+                        }
+                    }
+                }
+                @if waiting.more > 0 { li .dim { "and " (waiting.more) " more" } }
+            }
+            div .dim .note { (paragraph(&PassNotice::WhereToVote.to_string())) }
+        }
+    };
+    html! {
+        h2 #votes { "Votes" }
+        @match &member.waiting {
+            None => p .card .warning { "The gateway cannot read the votes now. Its log has the cause." },
+            Some(waiting) if waiting.votes.is_empty() => p .card .dim { "No vote waits for you." },
+            Some(waiting) => (list(waiting)),
+        }
+    }
+}
+
+fn music(domain: &Name, password: &str) -> Markup {
+    html! {
+        h2 { "Music" }
+        div .card {
+            p { "Enter this in a music player for Subsonic. The password ends with your pass, and can only listen." }
+            dl {
+                dt { "Server" } dd { code #server { "https://" (domain.to_host()) } }
+                dt { "User" } dd { code #user { (USER) } }
+                dt { "Password" } dd { code #password { (password) } }
+            }
+        }
+    }
+}
+
+/// The page for a link whose pass is refused.
+pub(super) fn refused(domain: &Name, refusal: PassRefusal) -> Response<Body> {
+    let text = format!("{refusal}\n{}", PassNotice::HowToGet(domain));
+    failure(StatusCode::FORBIDDEN, "This pass does not work", &text)
+}
+
+/// Asks before a pass replaces another member's pass.
+pub(super) fn confirmation(pass: &Pass) -> Response<Body> {
+    let title = "Use another member's pass?";
+    let content = html! {
+        h1 { (title) }
+        form .card method="post" action=(PASS_PATH) {
+            p { "This browser has a pass already. With the new pass, services take you for another member." }
+            p { "Continue only if you have just scanned a code yourself." }
+            input type="hidden" name="pass" value=(pass.to_string());
+            button name="replace" value="yes" { "Use the new pass" }
+        }
+        p { a href="/" { "Keep my pass" } }
+    };
+    page(StatusCode::CONFLICT, title, &content)
+}
+
+/// Each line of `text` is a paragraph, with commands in backticks.
+pub(super) fn failure(status: StatusCode, title: &str, text: &str) -> Response<Body> {
+    let content = html! {
+        h1 { (title) }
+        div .card { @for line in text.lines() { (paragraph(line)) } }
+        p { a href="/" { "Go to the start page" } }
+    };
+    page(status, title, &content)
+}
+
+fn page(status: StatusCode, title: &str, content: &Markup) -> Response<Body> {
+    static POLICY: LazyLock<String> = LazyLock::new(|| {
+        let hash = BASE64.encode(Id::hash(&[SCRIPT.as_bytes()]).as_bytes());
+        format!(
+            "default-src 'none'; script-src 'sha256-{hash}'; style-src 'unsafe-inline'; form-action 'self'; \
+             base-uri 'none'; frame-ancestors 'none'"
+        )
+    });
+    let page = html! {
+        (DOCTYPE)
+        html lang="en" {
+            head {
+                meta charset="utf-8";
+                meta name="viewport" content="width=device-width, initial-scale=1";
+                title { (title) }
+                style { (PreEscaped(include_str!("style.css"))) }
+            }
+            body { main { (content) } }
+        }
+    };
+    let mut response = Response::new(full(page.into_string()));
+    *response.status_mut() = status;
+    for (name, value) in [
+        ("content-type", "text/html; charset=utf-8"),
+        ("x-content-type-options", "nosniff"),
+        ("content-security-policy", POLICY.as_str()),
+        ("cross-origin-opener-policy", "same-origin"),
+        ("cross-origin-resource-policy", "same-origin"),
+        ("origin-agent-cluster", "?1"),
+        ("referrer-policy", "same-origin"),
+        ("cache-control", "no-store"),
+    ] {
+        response
+            .headers_mut()
+            .insert(header::HeaderName::from_static(name), HeaderValue::from_static(value));
+    }
+    response
+}

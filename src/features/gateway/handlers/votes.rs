@@ -1,0 +1,50 @@
+//! Collects the votes that wait for a member, for the start page of the public gateway.
+
+use crate::{
+    api::news::NewsKind,
+    control::{
+        request::Failure,
+        review::{ReviewAnswer, ReviewRequest},
+    },
+    daemon::api::{Api, keys, news, review},
+    features::gateway::{limits::passes::START_VOTES_MAX, pass::Bearer},
+    id::Id,
+    page::name::Name,
+    text::{people::People, review::Review},
+};
+
+/// What waits for one member.
+pub(crate) struct Waiting {
+    /// The names that the members of these pages give themselves.
+    pub people: People,
+    /// Proposals and requests, each with its page.
+    pub votes: Vec<(Name, Review)>,
+    /// The number of votes that are not listed.
+    pub more: usize,
+}
+
+/// The proposals and requests that wait in the served pages of a bearer.
+pub(crate) fn waiting(api: Api<'_>, bearer: &Bearer) -> Result<Waiting, Failure> {
+    let pages = bearer.pages.iter().filter_map(|id| api.node.page(id));
+    let names = pages.flat_map(|page| keys::names_on(api.node, &page));
+    let mut waiting = Waiting { people: People::chosen(names), votes: Vec::new(), more: 0 };
+    let mut clubs = news::of(api, &[bearer.key])?;
+    clubs.retain(|club| bearer.pages.contains(&club.page_id));
+    for club in clubs {
+        let items = club.items.iter().filter(|item| {
+            matches!(item.kind, NewsKind::Vote | NewsKind::Join { .. } | NewsKind::Request)
+        });
+        let mut ids: Vec<Id> = items.map(|item| item.id).collect();
+        let room = START_VOTES_MAX.saturating_sub(waiting.votes.len());
+        waiting.more += ids.len().saturating_sub(room);
+        ids.truncate(room);
+        let page = club.page_id.to_string();
+        let request =
+            ReviewRequest::Describe { page, ids, viewers: Vec::new(), accepts_data: true };
+        if let ReviewAnswer::Reviews(changes) = review::handle(api, request)? {
+            let reviews = Review::all(changes).into_iter();
+            waiting.votes.extend(reviews.map(|review| (club.page.clone(), review)));
+        }
+    }
+    Ok(waiting)
+}

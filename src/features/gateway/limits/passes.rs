@@ -1,0 +1,28 @@
+//! Limits of passes, of the start page, and of players at the public gateway.
+
+use std::time::Duration;
+
+use crate::util::rate_limiter::Rate;
+
+/// How long a pass is valid (choice: a member scans four codes in a year, and a forgotten phone is shut out in a season).
+pub(crate) const PASS_LIFETIME: Duration = Duration::from_secs(90 * 86_400);
+/// How far the date of a pass may be ahead of the gateway's clock (choice: a laptop's clock that has drifted).
+pub(crate) const PASS_AHEAD_MAX: Duration = Duration::from_secs(300);
+/// How often an open connection checks its pass (choice: access ends within seconds).
+pub(crate) const PASS_CHECK: Duration = Duration::from_secs(2);
+/// Passes that are verified for one request (choice: about 2 ms of work; a browser has one pass).
+pub(crate) const PASSES_TRIED_MAX: usize = 32;
+/// Members with a pass that has not expired (choice: a player's password is compared with each in a few milliseconds).
+pub(crate) const PASS_MEMBERS_MAX: usize = 1000;
+/// Checks of passes and passwords that run at a time (choice: forged passes leave processors for DNS).
+pub(crate) const PASS_WORKERS: usize = 2;
+/// Bytes of the form that delivers a pass (choice: a pass has 167 letters).
+pub(crate) const PASS_FORM_BYTES_MAX: usize = 1024;
+/// Waiting votes on the start page (choice: a few screens of a phone).
+pub(crate) const START_VOTES_MAX: usize = 20;
+/// Wrong passwords from one address (choice: typing errors, and a player that retries, pass).
+pub(crate) const WRONG_PASSWORDS: Rate = Rate::one_per(20, Duration::from_secs(5));
+/// Addresses of players that are remembered (choice: less than 1 MB).
+pub(crate) const PLAYER_ADDRESSES_MAX: usize = 4096;
+/// Members whose players are remembered for one address (choice: a household).
+pub(crate) const PLAYER_MEMBERS_MAX: usize = 8;

@@ -1,0 +1,83 @@
+//! Checks passes against the node's pages and its list of used passes (W7). Every function may wait for the node or the disk.
+
+use crate::{
+    features::gateway::{
+        dns,
+        pass::{self, Bearer, Pass, PassRefusal, Register, Scope},
+        store::PASSES,
+    },
+    id::Id,
+    key::{PublicKey, RawKey},
+    node::Node,
+    time::Timestamp,
+    util::mutex::lock,
+};
+
+impl Node {
+    /// What this node serves as a public gateway, if it is one.
+    pub(crate) fn gateway_scope(&self) -> Option<Scope> {
+        let settings = self.public_settings()?;
+        let pages = dns::public::pages(&self.view().load(), &settings);
+        Some(Scope { domain: settings.domain.clone(), pages })
+    }
+
+    /// Decides on the passes of a request. The use of a new pass is on disk when this returns.
+    pub(crate) fn admit_passes(
+        &self,
+        scope: &Scope,
+        passes: &[Pass],
+    ) -> Result<Bearer, PassRefusal> {
+        let (now, pages_of) =
+            (self.timestamp(), |key: &PublicKey| self.pages_of_member(scope, key));
+        let bearer = self.pass_register()?.admit(passes, &scope.domain, &pages_of, now)?;
+        let _writing = lock(&self.features.gateway.writing_passes);
+        let mut register = self.pass_register()?;
+        if register.note(&bearer, now)?
+            && let Err(failure) = self.save_closing(PASSES, &register.encode())
+        {
+            tracing::warn!(failure = %failure.message, "a member has used a new pass");
+        }
+        Ok(bearer)
+    }
+
+    /// The bearer's rights now.
+    pub(crate) fn check_bearer(
+        &self,
+        scope: &Scope,
+        key: PublicKey,
+        issued: Timestamp,
+    ) -> Result<Bearer, PassRefusal> {
+        let pages_of = |key: &PublicKey| self.pages_of_member(scope, key);
+        self.pass_register()?.check(key, issued, &pages_of, self.timestamp())
+    }
+
+    /// The bearer whose password `is_given` accepts, among the keys that are tried.
+    pub(crate) fn bearer_of_password(
+        &self,
+        scope: &Scope,
+        is_tried: &dyn Fn(&RawKey) -> bool,
+        is_given: &dyn Fn(&str) -> bool,
+    ) -> Option<Bearer> {
+        let register = self.pass_register().ok()?;
+        let (key, issued) = register.rows().find(|(key, issued)| {
+            is_tried(key) && is_given(&pass::password(&self.key, &scope.domain, key, *issued))
+        })?;
+        self.check_bearer(scope, PublicKey::admit(key).ok()?, issued).ok()
+    }
+
+    fn pass_register(&self) -> Result<Register, PassRefusal> {
+        let bytes = self.store.load_secret(PASSES).ok();
+        let bytes = bytes.filter(|_| !self.store.is_lost(PASSES));
+        bytes.map(|bytes| Register::decode(&bytes)).ok_or(PassRefusal::Unavailable)
+    }
+
+    /// The keys of a demonstration are public, and prove nothing.
+    fn pages_of_member(&self, scope: &Scope, key: &PublicKey) -> Vec<Id> {
+        let state = self.state();
+        let takes_part = |id: &Id| {
+            let page = state.page(id).map(|held| held.page());
+            page.is_some_and(|page| !page.is_demonstration() && page.roster().power(key).is_some())
+        };
+        scope.pages.iter().copied().filter(takes_part).collect()
+    }
+}
