@@ -294,7 +294,9 @@ pub(crate) mod data {
     pub(crate) use super::music::api::review::{MusicChange, ProposedAlbum};
     pub(crate) use super::services::{share::Share, visit::ServiceFault};
     pub(crate) use super::sites::hosts::{Excerpt, Hosts};
-    pub use super::{gateway::api::https::HttpsProblem, music::api::MusicProblem};
+    pub use super::{
+        gateway::api::https::HttpsProblem, music::api::MusicProblem, sites::api::MissingPart,
+    };
 }
 
 /// The types that features add to [`crate::client`].
@@ -305,7 +307,7 @@ pub(crate) mod client {
         permissions::AgentPermissions,
         tasks::{Task, TaskInput, TaskOptions, TaskStatus},
     };
-    pub use super::data::{GatewayProblem, HttpsProblem, MusicProblem};
+    pub use super::data::{GatewayProblem, HttpsProblem, MissingPart, MusicProblem};
     pub(crate) use super::gateway::api::https::HttpsReport;
     pub use super::music::client as music;
     pub use super::services::client::{

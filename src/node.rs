@@ -137,7 +137,7 @@ pub struct Node {
     /// Whether `key` is the node's own, and no random replacement for an unusable one.
     has_key: bool,
     /// Pages whose log had a torn end at the start, with the message about it.
-    cut: BTreeMap<Id, String>,
+    cut: BTreeMap<Id, Notice>,
     /// Not freed where the node lives as long as its process: a million names take a second. The
     /// store is dropped, so that its index is flushed.
     state: Mutex<ManuallyDrop<State>>,
@@ -285,7 +285,7 @@ impl Node {
             &mut |at| progress("checking logs", at.done_bytes, at.total_bytes),
         )?;
         let cut = notices.iter().filter_map(|notice| match notice {
-            Notice::TornTail { page, .. } => Some((*page, notice.to_string())),
+            Notice::TornTail { page, .. } => Some((*page, notice.clone())),
             _ => None,
         });
         let cut = cut.collect();
@@ -537,8 +537,8 @@ impl Node {
         notices.map(|notice| notice.problem.to_string()).collect()
     }
 
-    /// The message about a torn end of the page's log, if it was cut at the start.
-    pub fn cut(&self, id: &Id) -> Option<String> {
+    /// The notice about a torn end of the page's log, if it was cut at the start.
+    pub(crate) fn torn_end(&self, id: &Id) -> Option<Notice> {
         self.cut.get(id).cloned()
     }
 

@@ -14,6 +14,7 @@ pub mod problem;
 pub mod proposal;
 pub mod quorum;
 pub mod recovery;
+pub mod report;
 pub mod review;
 pub mod sentence;
 pub mod simulation;

@@ -6,6 +6,7 @@
 use super::{
     inbox::Inbox,
     lookup::{Explained, Lookup},
+    page::PageRow,
     peers::PeerList,
     petition::{Petition, PetitionList},
     proposal::{ProposalList, Voted},
@@ -60,7 +61,7 @@ impl<T> Call<T> {
         self,
         send: impl FnOnce(Request) -> Result<Answer, E>,
     ) -> Result<T, E> {
-        (self.reply)(send(self.request)?).ok_or_else(|| UnexpectedAnswer.into())
+        (self.reply)(send(self.request)?.described()).ok_or_else(|| UnexpectedAnswer.into())
     }
 }
 
@@ -101,6 +102,16 @@ macro_rules! declare_calls {
     )*};
 }
 pub(crate) use declare_calls;
+
+/// Asks for data in place of the sentences of the released answer. [`Call::send`] makes that answer from the data.
+fn as_data(request: Request) -> Request {
+    Request::AsData(Box::new(request))
+}
+
+/// [`as_data`] for a request about light copies.
+fn light_data(request: LightRequest) -> Request {
+    as_data(Request::Light(request))
+}
 
 /// Some of a page's entries, in canonical order.
 pub struct ContentsPart {
@@ -146,17 +157,23 @@ declare_calls! {
 
 // Reading pages. The `bool` in a reply says whether another part follows.
 declare_calls! {
-    pages() -> Vec<PageSummary> = Request::Pages, Answer::Pages(pages) => pages;
-    page(page: &str) -> PageReport = Request::Page { page: page.into() }, Answer::Page(report) => report;
-    excerpt(of: ExcerptOf) -> Box<Excerpt> = Request::Excerpt(of), Answer::Excerpt(excerpt) => excerpt;
+    pages() -> Vec<PageSummary> = as_data(Request::Pages),
+        Answer::PageRows(rows) => rows.into_iter().map(PageRow::into_summary).collect(),
+        Answer::Pages(pages) => pages;
+    /// The rows of an older daemon have only their summaries.
+    page_rows() -> Vec<PageRow> = as_data(Request::Pages),
+        Answer::PageRows(rows) => rows.into_iter().map(PageRow::described).collect(),
+        Answer::Pages(pages) => pages.into_iter().map(|summary| PageRow { summary, ..PageRow::default() }).collect();
+    page(page: &str) -> PageReport = as_data(Request::Page { page: page.into() }), Answer::Page(report) => report;
+    excerpt(of: ExcerptOf) -> Box<Excerpt> = as_data(Request::Excerpt(of)), Answer::Excerpt(excerpt) => excerpt;
     offered_pages(keys: Vec<RawKey>) -> Vec<OfferedPage> = Request::OfferedPages { keys }, Answer::OfferedPages(pages) => pages;
     history(page: &str) -> Vec<Event> = Request::History { page: page.into() }, Answer::History(events) => events;
     history_diff(page: &str, after: usize) -> (Vec<Event>, bool)
         = Request::HistoryDiff { page: page.into(), after }, Answer::HistoryDiff { events, more } => (events, more);
     audit(page: &str, after: u64) -> (Vec<AuditRow>, bool)
         = Request::Audit { page: page.into(), after }, Answer::Audit { rows, more } => (rows, more);
-    verify(page: &str, full: bool) -> Verified = Request::Verify { page: page.into(), full }, Answer::Verified(report) => report;
-    attestations(page: &str) -> FieldReport = Request::Field { page: page.into() }, Answer::Field(report) => report;
+    verify(page: &str, full: bool) -> Verified = as_data(Request::Verify { page: page.into(), full }), Answer::Verified(report) => report;
+    attestations(page: &str) -> FieldReport = as_data(Request::Field { page: page.into() }), Answer::Field(report) => report;
     /// Without a height, reads the ratified content.
     contents(page: &str, height: Option<u64>, after: Option<Owner>) -> (ContentsPart, bool)
         = match height {
@@ -180,16 +197,16 @@ declare_calls! {
     found_staged() -> PageSummary = Request::Found, Answer::Committed { page } => page;
     /// Replies with `None` if the page is stored here.
     trust(name: Name, page: Id) -> Option<Joining>
-        = Request::Join { name, page }, Answer::Joined => None, Answer::Joining(joining) => Some(joining);
+        = as_data(Request::Join { name, page }), Answer::Joined => None, Answer::Joining(joining) => Some(joining);
     compare(name: Name, page: Id) -> Option<Comparison>
-        = Request::Compare { name, page }, Answer::Compared(comparison) => comparison;
+        = as_data(Request::Compare { name, page }), Answer::Compared(comparison) => comparison;
     replace(name: Name, page: Id, current: Id) -> () = Request::Replace { name, page, current }, Answer::Joined => ();
     follow(page: &str, change: WishChange) -> Following
         = Request::Follow { page: page.into(), change }, Answer::Following(following) => following;
     keep_history(page: &str, is_whole: Option<bool>) -> bool
         = Request::KeepHistory { page: page.into(), is_whole }, Answer::KeepsHistory(is_whole) => is_whole;
     choose_seal(page: &str, seal: &str) -> Chosen
-        = Request::Choose { page: page.into(), seal: seal.into() }, Answer::Chosen(chosen) => chosen;
+        = as_data(Request::Choose { page: page.into(), seal: seal.into() }), Answer::Chosen(chosen) => chosen;
     /// Replies whether the node had been waiting.
     confirm_page(page: &str) -> bool = Request::Confirm { page: page.into() }, Answer::Confirmed(waited) => waited;
     forget(page: &str, untrust: bool) -> Forgotten
@@ -273,7 +290,7 @@ declare_calls! {
 }
 
 declare_calls! {
-    within Request::Light, Answer::Light;
+    within light_data, Answer::Light;
     light_copies(page: Option<&str>) -> Vec<LightReport>
         = LightRequest::Report { page: page.map(str::to_owned) }, LightAnswer::Copies(copies) => copies;
     report_own_keys(keys: Vec<RawKey>) -> () = LightRequest::OwnKeys { keys }, LightAnswer::KeysStored => ();

@@ -3,18 +3,17 @@
 use serde::{Deserialize, Serialize};
 
 use super::{
+    change::Subject,
     petition::Petition,
     proposal::{self, Batch, Proposal},
     quorum::Obstacle,
 };
 use crate::{
-    control::{
-        peers::OfferedPage,
-        report::{Removed, Superseded},
-    },
+    control::{peers::OfferedPage, report::Removed},
     id::Id,
     key::PublicKey,
     page::name::Name,
+    time::Timestamp,
 };
 
 /// Everything that waits for one key.
@@ -53,6 +52,19 @@ pub struct PageInbox {
     pub(crate) name: Name,
     /// Only for JSON. People read the setbacks of [`super::people::OwnProposal`].
     pub(crate) superseded: Vec<Superseded>,
+}
+
+/// A proposal that another proposal has replaced, or will replace.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct Superseded {
+    pub id: Id,
+    pub subject: Subject,
+    /// The other proposal, with its author and subject if they are known.
+    pub by: Id,
+    pub by_author: Option<PublicKey>,
+    pub by_subject: Option<Subject>,
+    /// The height and time of the seal that replaced it. `None` if that is still to come.
+    pub sealed: Option<(u64, Timestamp)>,
 }
 
 impl Inbox {

@@ -21,9 +21,12 @@ use super::{
     upstream::LeftOut,
 };
 use crate::{
-    features::data::{GatewayProblem, HttpsProblem, MusicProblem, ServiceFault, Share},
+    features::data::{
+        GatewayProblem, HttpsProblem, MissingPart, MusicProblem, ServiceFault, Share,
+    },
     id::Id,
     key::PublicKey,
+    os::confinement::Gap,
     page::name::Name,
     store::files::Loss,
 };
@@ -155,7 +158,7 @@ pub enum ProblemKind {
     /// The root page answers for these special names of local networks.
     SpecialNamesReplaced { names: Vec<Name> },
     /// A site that this node hosts lacks parts, and the last attempt to fetch them failed.
-    SiteIncomplete { site: Name, reason: String },
+    SiteIncomplete { site: Name, reason: MissingPart },
     /// A site that this node hosts is malformed.
     SiteInvalid { site: Name, reason: String },
     /// No program listens on the port of a shared service.
@@ -209,7 +212,7 @@ pub enum ProblemKind {
     /// The file from which the system learns the names of pages cannot be written.
     RoutesNotWritten { file: String, cause: String },
     /// The system cannot confine a part of what the programs of agents do.
-    AgentsUnconfined { cause: String },
+    AgentsUnconfined(Gap),
     /// Standard error is not read, so log lines were dropped.
     LogLinesDropped { count: u64 },
     /// Every query is logged.

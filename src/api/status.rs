@@ -4,13 +4,16 @@ use std::net::SocketAddr;
 
 use serde::{Deserialize, Serialize};
 
-use super::{peers::PeerSummary, problem::Problem, upstream::LeftOut};
+use super::{
+    change::Subject, peers::PeerSummary, problem::Problem, proposal::Cause, upstream::LeftOut,
+};
 use crate::{
     control::{
-        report::{Counted, Waiting},
+        report::{Away, Counted, Waiting},
         running::{EncryptedDoors, Mirror, Rule, UpstreamReport},
     },
     id::Id,
+    key::PublicKey,
     page::name::Name,
 };
 
@@ -41,12 +44,28 @@ pub struct NodeStatus {
     /// Whether the root page is the public demonstration.
     pub is_demonstration: bool,
     /// The first operations of each page that wait for votes, and the numbers of the rest.
-    pub waiting: Vec<Waiting>,
+    pub waiting: Vec<WaitingProposal>,
     pub waiting_more: Vec<Counted>,
+    /// The first operations from a daemon of version 0.3, as sentences.
+    #[serde(skip)]
+    pub older_waiting: Vec<Waiting>,
     /// The number of waiting petitions of each page.
     pub petitions: Vec<Counted>,
     /// Sorted by area.
     pub problems: Vec<Problem>,
+}
+
+/// A proposal that needs more votes.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct WaitingProposal {
+    pub selector: String,
+    pub id: Id,
+    pub subject: Subject,
+    pub cause: Cause,
+    /// The first participants without a vote, the number of the rest, and the absent participants among the first.
+    pub awaited: Vec<PublicKey>,
+    pub awaited_more: usize,
+    pub awaited_away: Vec<Away>,
 }
 
 /// The resolvers for names outside the pages.

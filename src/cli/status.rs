@@ -274,9 +274,10 @@ fn attention(
 ) -> String {
     let (style, problems) = (context.style, &status.problems);
     let mut out = style.paint(Paint::Bold, &output::clean(&summary(problems))) + "\n";
-    for (n, waiting) in status.waiting.iter().enumerate() {
+    let rows = status.waiting_rows();
+    for (n, waiting) in rows.iter().enumerate() {
         out += &waiting_for(context, waiting, known);
-        let is_last = status.waiting.get(n + 1).is_none_or(|next| next.page != waiting.page);
+        let is_last = rows.get(n + 1).is_none_or(|next| next.page != waiting.page);
         let more = status.waiting_more.iter().find(|more| is_last && more.page == waiting.page);
         if let Some(report::Counted { page, count }) = more {
             let wait = agree(*count, "waits", "wait");

@@ -17,6 +17,7 @@ use zeroize::Zeroizing;
 use self::untouched::is_untouched;
 use crate::{
     api::{calls, error::note::ActionNote, user_files::UserFile},
+    client::pages::lookup,
     client::{
         BackupContents, Client, ClientError, Progress, Result,
         backup::archive::{self, About, Member},
@@ -470,13 +471,13 @@ fn put_settings(
 
 /// Opens every page, which checks its log, and warns of pages that are too large for this machine.
 fn open_pages(client: &mut Client) -> Result<Vec<PageSummary>> {
-    let pages = client.call(calls::pages())?;
-    for page in pages.iter().filter(|page| page.is_too_large()) {
-        if let Err(refusal) = client.call(calls::page(&page.page_id)) {
+    let rows = lookup::rows(client)?;
+    for row in rows.iter().filter(|row| row.is_too_large()) {
+        if let Err(refusal) = client.call(calls::page(&row.summary.page_id)) {
             client.warn(refusal);
         }
     }
-    Ok(pages)
+    Ok(rows.into_iter().map(|row| row.summary).collect())
 }
 
 /// The participants whose changes the old node signed, and how they choose the new one.

@@ -1,6 +1,6 @@
 //! The state of the node, and what needs attention.
 
-mod older;
+pub(super) mod older;
 
 use std::{
     net::SocketAddr,
@@ -15,6 +15,7 @@ use super::{
     signing::Acquaintances,
 };
 use crate::{
+    api::inbox::PageInbox,
     api::{
         calls,
         people::{OwnProposal, Setback},
@@ -155,7 +156,7 @@ impl Client {
         node.problems.extend(unusable.map(Problem::new).chain(self.user_file_problems()));
         for key in keys.iter().take(KEYS_MAX) {
             if let Ok(own) = self.inbox_of(key.file.public().raw()) {
-                superseded.extend(own.pages.into_iter().flat_map(|page| page.superseded));
+                superseded.extend(own.pages.iter().flat_map(PageInbox::superseded_rows));
                 node.problems.extend(own.unhosted.iter().map(|page| super::inbox::unhosted(page)));
                 removed.extend(own.removed);
             }

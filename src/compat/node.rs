@@ -1,9 +1,24 @@
-//! Released methods of [`Node`] that have been renamed.
+//! Released methods of [`Node`] that have been renamed, or that return sentences.
 
-use crate::{content::replicas::Keep, control::request::Failure, id::Id, node::Node};
+use crate::{
+    api::page::Condition, content::replicas::Keep, control::request::Failure,
+    governance::Governance, id::Id, node::Node,
+};
 
 #[doc(hidden)]
 impl Node {
+    pub fn awaited_words(&self, page: &Governance) -> Option<String> {
+        Condition { damage: None, awaited_seal: self.awaited_seal(page) }.awaited_seal()
+    }
+
+    pub fn forked_words(&self, id: &Id) -> Option<String> {
+        self.fork_problem(id).map(|problem| problem.to_string())
+    }
+
+    pub fn cut(&self, id: &Id) -> Option<String> {
+        self.torn_end(id).map(|notice| notice.to_string())
+    }
+
     #[deprecated(note = "internal to the node; use `djdns::client`")]
     pub fn keep(&self, page: &Id, keep: Option<Keep>) -> Result<(), Failure> {
         self.set_keep(page, keep)

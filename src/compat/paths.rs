@@ -30,7 +30,13 @@ pub mod control {
     pub use crate::features::{agents::api as agents, music::api as content};
 
     pub mod sync_status {
-        pub use crate::text::pages::{beside, kept, of};
+        pub use crate::text::pages::{beside, kept};
+
+        /// All remarks about a page in a list, or an empty string.
+        pub fn of(page: &crate::control::report::PageSummary) -> String {
+            let too_large = page.damaged.clone().filter(|words| words == crate::limits::TOO_LARGE);
+            too_large.unwrap_or_else(|| crate::text::pages::of(page))
+        }
 
         /// Formats a number with a noun that has a regular plural.
         #[deprecated(note = "a formatting helper that is not part of the library")]

@@ -166,7 +166,7 @@ impl From<&Inbox> for InboxReport {
             operations: reports(&page.proposals),
             more_operations: page.more,
             petitions: reports(&page.petitions),
-            superseded: page.superseded.clone(),
+            superseded: page.superseded_rows(),
         };
         let unsealed = inbox.obstacles.iter().map(|one| text::quorum::obstacle(one).to_string());
         InboxReport {

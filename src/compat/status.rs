@@ -3,6 +3,7 @@
 use super::peers::neighbourhood;
 use crate::{
     api::{
+        page::PageRow,
         problem::{Problem, ProblemArea, ProblemKind, Severity},
         status::{NodeStatus, Upstreams},
     },
@@ -27,7 +28,7 @@ use crate::{
 
 pub(crate) fn report(status: NodeStatus) -> Status {
     use ProblemArea::*;
-    let (root, problems) = (status.root(), &status.problems);
+    let (root, waiting, problems) = (status.root(), status.waiting_rows(), &status.problems);
     let sentences = |areas: &[ProblemArea]| texts(in_areas(problems, areas));
     let anchor =
         |(name, id): &(Name, Id)| Anchor { name: name.to_string(), page_id: id.to_string() };
@@ -51,7 +52,7 @@ pub(crate) fn report(status: NodeStatus) -> Status {
         root: root.map(|page| page.to_string()),
         anchors: status.anchors.iter().map(anchor).collect(),
         demonstration: status.is_demonstration,
-        waiting: status.waiting,
+        waiting,
         waiting_more: status.waiting_more,
         petitions: status.petitions,
         unsealed: sentences(&[Sealing]),
@@ -162,25 +163,25 @@ pub fn status(node: &Node) -> Status {
 #[doc(hidden)]
 #[deprecated(note = "use `djdns::client`")]
 pub fn pages(node: &Node) -> Vec<PageSummary> {
-    attached::api(node).page_summaries()
+    attached::api(node).page_rows().into_iter().map(PageRow::into_summary).collect()
 }
 
 #[doc(hidden)]
 #[deprecated(note = "use `djdns::client`")]
 pub fn summary(node: &Node, governance: &Governance) -> PageSummary {
-    attached::api(node).page_summary(governance)
+    attached::api(node).page_row(governance).into_summary()
 }
 
 #[doc(hidden)]
 #[deprecated(note = "use `djdns::client`")]
 pub fn page(node: &Node, governance: &Governance) -> PageReport {
-    attached::api(node).page_report(governance)
+    attached::api(node).page_details(governance, usize::MAX).described()
 }
 
 #[doc(hidden)]
 #[deprecated(note = "use `djdns::client`")]
 pub fn page_with(node: &Node, governance: &Governance, participants: usize) -> PageReport {
-    attached::api(node).page_report_with(governance, participants)
+    attached::api(node).page_details(governance, participants).described()
 }
 
 #[cfg(test)]

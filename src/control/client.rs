@@ -2,7 +2,7 @@
 
 use std::{
     io::{self, Read},
-    path::Path,
+    path::{Path, PathBuf},
     time::Duration,
 };
 
@@ -23,6 +23,9 @@ use crate::{
 /// A connection to a running daemon.
 pub struct Client {
     stream: Stream,
+    socket: PathBuf,
+    /// Whether the daemon is too old for [`Request::AsData`].
+    is_older: bool,
 }
 
 impl Client {
@@ -36,8 +39,9 @@ impl Client {
 
     /// [`Client::connect`] with a timeout for each read and write.
     fn connect_within(data_dir: &Path, silence: Duration) -> io::Result<Option<Client>> {
-        Ok(control_socket::connect(&socket_path(data_dir), silence)?
-            .map(|stream| Client { stream }))
+        let socket = socket_path(data_dir);
+        let stream = control_socket::connect(&socket, silence)?;
+        Ok(stream.map(|stream| Client { stream, socket, is_older: false }))
     }
 
     /// The connection after the daemon has answered the request for a pipe.
@@ -68,15 +72,27 @@ impl Client {
         request: &Request,
         progress: &mut dyn FnMut(&str, u64, u64),
     ) -> Result<Answer, Failure> {
+        let request = match request {
+            Request::AsData(released) if self.is_older => &**released,
+            request => request,
+        };
         write_message(&mut self.stream, request).map_err(send_failure)?;
         loop {
             match read_message(&mut self.stream).map_err(read_failure)? {
                 Some(Reply::Progress { label, done, total }) => progress(&label, done, total),
                 Some(Reply::Alive) => {}
                 Some(Reply::Done(answer)) => return *answer,
-                None => return Err(connection_lost(io::ErrorKind::ConnectionReset.into())),
+                None => break,
             }
         }
+        // An older daemon closes the connection on an unknown request.
+        if matches!(request, Request::AsData(_))
+            && let Ok(Some(stream)) = control_socket::connect(&self.socket, CONTROL_SILENCE)
+        {
+            (self.stream, self.is_older) = (stream, true);
+            return self.ask(request, progress);
+        }
+        Err(connection_lost(io::ErrorKind::ConnectionReset.into()))
     }
 }
 
@@ -148,6 +164,28 @@ mod tests {
             }
         };
         assert!(is_silence(&refused), "{refused}");
+    }
+
+    #[test]
+    fn an_older_daemon_gets_the_released_request() {
+        let dir = tempfile::tempdir().unwrap();
+        let listener = control_socket::bind(&socket_path(dir.path())).unwrap();
+        let older = std::thread::spawn(move || {
+            let first = read_message(&mut control_socket::accept(&listener).unwrap()).unwrap();
+            assert!(matches!(first, Some(Request::AsData(_))));
+            let mut stream = control_socket::accept(&listener).unwrap();
+            for _ in 0..2 {
+                assert!(matches!(read_message(&mut stream).unwrap(), Some(Request::Pages)));
+                let pages = Ok(Answer::Pages(Vec::new()));
+                write_message(&mut stream, &Reply::Done(Box::new(pages))).unwrap();
+            }
+        });
+        let mut client = Client::connect(dir.path()).unwrap().unwrap();
+        for _ in 0..2 {
+            let answer = client.ask(&Request::AsData(Box::new(Request::Pages)), &mut |_, _, _| {});
+            assert!(matches!(answer, Ok(Answer::Pages(_))), "{answer:?}");
+        }
+        older.join().unwrap();
     }
 
     #[test]

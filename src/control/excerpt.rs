@@ -2,13 +2,14 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{history::Event, report::PageReport, request::PageSelector};
+use super::{history::Event, report::PageReport};
 use crate::page::name::Owner;
 
 /// Which part of a page to show.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct ExcerptOf {
-    pub page: PageSelector,
+    /// The page's name or id.
+    pub page: String,
     /// Only names that contain this text, or whose records do.
     pub find: String,
     /// Only names after this one.

@@ -113,10 +113,6 @@ super::states::states! {
 }
 
 impl Joining {
-    pub(crate) fn new(state: JoinState, words: String) -> Joining {
-        Joining { state: state.into(), words }
-    }
-
     /// The state. A word of a newer version counts as wanted.
     pub(crate) fn state(&self) -> JoinState {
         JoinState::parse(&self.state).unwrap_or(JoinState::Wanted)

@@ -677,15 +677,6 @@ impl std::fmt::Display for Power {
     }
 }
 
-impl PageSummary {
-    /// Whether the page is stored, but too large for this machine. It is then reported like a damaged page.
-    ///
-    /// This released report has no other field for that, so [`crate::limits::TOO_LARGE`] is a fixed word on the wire.
-    pub(crate) fn is_too_large(&self) -> bool {
-        self.damaged.as_deref() == Some(crate::limits::TOO_LARGE)
-    }
-}
-
 #[cfg(test)]
 impl PageSummary {
     /// A page without anything to report.

@@ -19,6 +19,7 @@ use super::{
 use crate::{
     api::{
         lookup::{Explained, Lookup},
+        page::{PageAnswer, PageRow},
         peers::PeerList,
         status::NodeStatus,
     },
@@ -227,6 +228,8 @@ pub enum Request {
     People(crate::api::people::PeopleRequest),
     /// Proposals, petitions and the inbox as data.
     Decisions(super::proposals::ProposalRequest),
+    /// A released request, whose response may have data in place of sentences.
+    AsData(Box<Request>),
 }
 
 /// The answer to a request.
@@ -368,6 +371,14 @@ pub enum Answer {
     News(Vec<crate::api::news::ClubNews>),
     People(crate::api::people::PeopleAnswer),
     Decisions(super::proposals::ProposalAnswer),
+    PageRows(Vec<PageRow>),
+    PageData(Box<PageAnswer>),
+}
+
+impl From<PageAnswer> for Answer {
+    fn from(answer: PageAnswer) -> Answer {
+        Answer::PageData(Box::new(answer))
+    }
 }
 
 /// The settings to change (see [`Request::Follow`]). `None` keeps a setting.

@@ -10,14 +10,16 @@ use std::{collections::BTreeMap, sync::Arc};
 
 use super::{Node, NodeNotice, Reopening, log::replay::WholeRefusal, memory::TooLarge};
 use crate::{
-    api::problem::{LogDamage, Problem, ProblemKind},
+    api::{
+        page::{Condition, PageDamage, PageRow},
+        problem::{LogDamage, Problem, ProblemKind},
+    },
     control::{
         report::{PageSummary, UNKNOWN_NAME},
         request::PageSelector,
     },
     dns::{Lacking, Trouble},
     id::Id,
-    limits::TOO_LARGE,
     page::{genesis::Genesis, name::Name},
     store::{FaultKind, FileHeadFault, StoreError},
 };
@@ -29,29 +31,28 @@ pub struct Damage {
     pub name: Option<Name>,
     demonstration: bool,
     is_repairable: bool,
-    /// Whether the page is sound, but does not fit in memory.
-    is_too_large: bool,
-    /// The fault and its place, in a few words.
-    what: String,
+    what: PageDamage,
     /// The fault, its place, and what to do.
     pub sentence: String,
 }
 
 impl Damage {
     /// The page's row in the list of pages.
-    pub fn summary(&self) -> PageSummary {
-        PageSummary {
+    pub fn row(&self) -> PageRow {
+        let summary = PageSummary {
             name: self.title(),
             page_id: self.page.to_string(),
-            damaged: Some(self.what.clone()),
             demonstration: self.demonstration,
             ..PageSummary::default()
-        }
+        };
+        let condition = Condition { damage: Some(self.what.clone()), awaited_seal: None };
+        PageRow { summary, condition }
     }
 
     /// The fault, if the log may be replaced by a copy of the page from a peer or a bundle.
     pub(super) fn repairable_fault(&self) -> Option<String> {
-        self.is_repairable.then(|| self.what.clone())
+        let PageDamage::Unreadable { fault } = &self.what else { return None };
+        self.is_repairable.then(|| fault.clone())
     }
 
     /// The page's name, if it is known.
@@ -105,7 +106,8 @@ impl Node {
     /// Marks a stored page as damaged.
     pub(crate) fn keep_damage(&self, id: &Id, error: &Reopening) {
         let genesis = self.stored_genesis(id);
-        let (what, is_repairable) = (fault_of(error), is_repairable(error, genesis.as_ref()));
+        let what = PageDamage::Unreadable { fault: fault_of(error) };
+        let is_repairable = is_repairable(error, genesis.as_ref());
         let (sentence, damage) = match error {
             Reopening::Store(StoreError::Damaged(fault)) => {
                 (fault.to_string(), LogDamage::Bytes(fault.clone()))
@@ -123,15 +125,7 @@ impl Node {
             damage,
         });
         let demonstration = genesis.is_some_and(|genesis| genesis.raw().demonstration);
-        let damage = Damage {
-            page: *id,
-            name,
-            demonstration,
-            is_repairable,
-            is_too_large: false,
-            what,
-            sentence,
-        };
+        let damage = Damage { page: *id, name, demonstration, is_repairable, what, sentence };
         self.store_damage(id, damage, notice);
     }
 
@@ -143,25 +137,18 @@ impl Node {
             name: name.clone(),
             limit: refusal.advice(),
         });
-        let (what, sentence) = (TOO_LARGE.to_owned(), notice.to_string());
+        let (what, sentence) = (PageDamage::TooLarge, notice.to_string());
         self.store_damage(
             id,
-            Damage {
-                page: *id,
-                name,
-                demonstration: false,
-                is_repairable: false,
-                is_too_large: true,
-                what,
-                sentence,
-            },
+            Damage { page: *id, name, demonstration: false, is_repairable: false, what, sentence },
             notice,
         );
     }
 
     /// The stored pages that are too large for this machine, each with the message about it.
     pub(crate) fn too_large_pages(&self) -> BTreeMap<Id, String> {
-        let too_large = self.damaged().into_iter().filter(|damage| damage.is_too_large);
+        let too_large =
+            self.damaged().into_iter().filter(|damage| damage.what == PageDamage::TooLarge);
         too_large.map(|damage| (damage.page, damage.sentence)).collect()
     }
 

@@ -76,9 +76,10 @@ impl Node {
         Some(self.state().forks_of(id).lowest()?.seal.height)
     }
 
-    /// The message about a page, if it is forked.
-    pub fn forked_words(&self, id: &Id) -> Option<String> {
-        self.forked().into_iter().find(|(page, _)| page == id).map(|(_, words)| words)
+    /// The problem of a page, if it is forked.
+    pub(crate) fn fork_problem(&self, id: &Id) -> Option<Problem> {
+        let state = self.state();
+        fork_problem(state.page(id)?.page().name(), *id, &state.forks_of(id))
     }
 
     /// The forked pages.

@@ -123,10 +123,9 @@ impl State {
 }
 
 impl Node {
-    /// The seal that a page waits for since the operator decided, in a few words.
-    pub fn awaited_words(&self, page: &Governance) -> Option<String> {
-        let awaited = self.state().chosen_seal(page)?;
-        Some(format!("waits for the seal {} at height {}", awaited.seal.short(), awaited.height))
+    /// The id and height of the seal that a page waits for since the operator decided.
+    pub(crate) fn awaited_seal(&self, page: &Governance) -> Option<(Id, u64)> {
+        self.state().chosen_seal(page).map(|chosen| (chosen.seal, chosen.height))
     }
 }
 

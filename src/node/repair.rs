@@ -19,7 +19,7 @@ use super::{
     },
 };
 use crate::{
-    api::problem::{Problem, ProblemKind, Remedy, StaleReason, StorageProblem},
+    api::problem::{Problem, ProblemKind, Remedy, StorageProblem},
     governance::{Governance, seal::SealRecord, statement::Statement},
     id::{Id, Kind},
     key::PublicKey,
@@ -251,18 +251,11 @@ impl Node {
         state.pages.keys().filter_map(|id| state.repair_problem(id)).collect()
     }
 
-    /// The fault of a page that is being repaired, in a few words.
-    pub(crate) fn repair_summary(&self, id: &Id) -> Option<String> {
+    /// The fault of a page that is being repaired, and the height that it has to regain.
+    pub(crate) fn repair_target(&self, id: &Id) -> Option<(String, u64)> {
         let state = self.state();
         let Repair { height, fault, .. } = state.pages.get(id)?.repair.as_ref()?;
-        Some(format!("{fault}; being repaired up to height {height}"))
-    }
-
-    /// Why a page that is being repaired is stale.
-    pub(crate) fn repair_staleness(&self, id: &Id) -> Option<StaleReason> {
-        let state = self.state();
-        let Repair { height, fault, .. } = state.pages.get(id)?.repair.as_ref()?;
-        Some(StaleReason::InRepair { fault: fault.to_string(), height: *height })
+        Some((fault.clone(), *height))
     }
 
     /// Continues the repair of a page that was just read, and reports it to the operator.

@@ -131,7 +131,7 @@ fn verify_once(
     let statements = page_log.said.len() - seals;
     let signed = page_log.said.iter().filter(|(_, bytes)| !is_covered(bytes));
     Ok(Verified {
-        cut: node.cut(&id),
+        cut: None,
         page_id: id.to_string(),
         name: page.page().name().to_string(),
         full,
@@ -144,7 +144,7 @@ fn verify_once(
         height,
         state_root: replayed.page().state_root().to_string(),
         log_bytes,
-        forked: node.forked_words(&id),
+        forked: None,
     })
 }
 

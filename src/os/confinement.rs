@@ -9,6 +9,8 @@
 
 use std::path::{Path, PathBuf};
 
+use serde::{Deserialize, Serialize};
+
 #[cfg(all(target_os = "linux", not(feature = "portable")))]
 mod linux;
 #[cfg(any(not(target_os = "linux"), feature = "portable"))]
@@ -18,6 +20,26 @@ mod portable;
 pub(crate) use linux::*;
 #[cfg(any(not(target_os = "linux"), feature = "portable"))]
 pub(crate) use portable::*;
+
+/// Why other systems start no program.
+pub(crate) const REFUSAL: &str =
+    "djdns cannot confine programs on this system, so an agent can run a program only on Linux";
+
+/// A means of confinement that this machine lacks. `can_signal` means that tasks can also signal the daemon.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub enum Gap {
+    /// Landlock, which the kernel lacks, or a service manager or container forbids.
+    Landlock { is_forbidden: bool },
+    /// Filters of seccomp.
+    Filter { can_signal: bool },
+    /// The supervision of system calls.
+    Supervision { can_signal: bool },
+    /// The system call with which the supervisor connects the sockets of a task.
+    Connections,
+    /// The system has no means at all.
+    System,
+}
 
 /// The permissions of a program.
 pub(crate) struct Rules {

@@ -7,14 +7,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Peers, Shared, lock};
 use crate::{
-    control::peers::{JoinState, Joining},
-    dns::Lacking,
-    id::Id,
-    limits::CANDIDATE_KEPT,
-    node::Progress,
-    sync::Input,
-    system,
-    time::Tick,
+    api::page::JoinProgress, control::peers::JoinState, dns::Lacking, id::Id,
+    limits::CANDIDATE_KEPT, node::Progress, sync::Input, system, time::Tick,
 };
 
 /// The candidates, each with the tick at which it expires.
@@ -40,12 +34,16 @@ impl Peers {
     ///
     /// # Errors
     /// Why the page cannot be fetched.
-    pub fn fetch_candidate(&self, page: &Lacking, progress: Progress) -> Result<Joining, String> {
+    pub fn fetch_candidate(
+        &self,
+        page: &Lacking,
+        progress: Progress,
+    ) -> Result<JoinProgress, String> {
         lock(&self.shared.candidates).add(page.page, system::tick());
         let joining = self.join(page, progress)?;
-        // After a delay, `join` explains how to withdraw a trust that a candidate does not have.
+        // A candidate is not trusted, so there is no trust to withdraw after a delay.
         let delay = self.fetch_delay(&page.page).filter(|_| joining.state() == JoinState::Wanted);
-        Ok(Joining { words: delay.map_or(joining.words, |delay| delay.to_string()), ..joining })
+        Ok(delay.map_or(joining, |cause| JoinProgress::Delayed { trusted_as: None, cause }))
     }
 
     /// Whether a page was fetched for a comparison, and has not expired.

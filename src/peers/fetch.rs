@@ -4,15 +4,13 @@ use std::{sync::Arc, time::Duration};
 
 use super::{Peers, Shared, lock};
 use crate::{
-    api::{error::peer::PeerError, problem::FetchProgress},
-    control::peers::{JoinState, Joining},
+    api::{page::JoinProgress, problem::FetchProgress},
     dns::{Fetch, Lacking, fetch::Waiting},
     id::Id,
     limits::{JOIN_LOOKED_EVERY, JOIN_PATIENCE, MISS_PATIENCE, PEERS_LOOK_PATIENCE},
     node::Progress,
     sync::{self, Input, Want},
     system,
-    text::error::peer::still_fetching,
     time::Tick,
 };
 
@@ -69,7 +67,7 @@ impl Peers {
     ///
     /// # Errors
     /// Why the page cannot be fetched.
-    pub fn join(&self, lacking: &Lacking, progress: Progress) -> Result<Joining, String> {
+    pub fn join(&self, lacking: &Lacking, progress: Progress) -> Result<JoinProgress, String> {
         let shared = &self.shared;
         shared.update_facts(|facts| {
             facts.given_up.remove(&lacking.page);
@@ -84,18 +82,13 @@ impl Peers {
             if shared.node.has_light_copy(&lacking.page)
                 && shared.node.light_choice(&lacking.page) == Some(true)
             {
-                let words = "a light copy is here. Peers send its names when queries need them";
-                return Ok(Joining::new(JoinState::Fetched, words.to_owned()));
+                return Ok(JoinProgress::LightCopy);
             }
             if let Some(why) = shared.facts().given_up.get(&lacking.page) {
                 return Err(why.clone());
             }
             if let Some(cause) = self.fetch_delay(&lacking.page) {
-                let name = lacking.name.clone();
-                return Ok(Joining::new(
-                    JoinState::Wanted,
-                    PeerError::FetchDelayed { name, cause }.to_string(),
-                ));
+                return Ok(JoinProgress::Delayed { trusted_as: Some(lacking.name.clone()), cause });
             }
             let fetched = self.progress(&lacking.page).filter(|progress| progress.is_snapshot);
             let (done, total) = fetched.map_or((0, 0), |one| (one.fetched_thousandths, 1000));
@@ -103,32 +96,23 @@ impl Peers {
             shared.wait_for_change(JOIN_LOOKED_EVERY);
         }
         Ok(match self.arrival(&lacking.page) {
-            running @ FetchProgress::Running { .. } => {
-                Joining::new(JoinState::Fetching, still_fetching(&running))
-            }
-            waiting => {
-                let unreached = shared.unreached().map(|problem| format!("; {problem}"));
-                Joining::new(
-                    JoinState::Wanted,
-                    format!("{waiting}{}", unreached.unwrap_or_default()),
-                )
-            }
+            running @ FetchProgress::Running { .. } => JoinProgress::Running(running),
+            progress => JoinProgress::Wanted { progress, unreached: shared.unreached() },
         })
     }
 
     /// Waits for the open proposals of a page, which arrive a moment after it. Commands that follow
     /// need them.
-    fn finish_join(&self, lacking: &Lacking, begun: Tick) -> Joining {
+    fn finish_join(&self, lacking: &Lacking, begun: Tick) -> JoinProgress {
         let is_in_step =
             || self.progress(&lacking.page).is_some_and(|progress| progress.is_in_step);
         while !is_in_step() {
             if system::tick().since(begun) >= JOIN_PATIENCE {
-                let words = "the page is here. Its open proposals are still being fetched";
-                return Joining::new(JoinState::Fetched, words.to_owned());
+                return JoinProgress::Fetched { is_in_sync: false };
             }
             self.shared.wait_for_change(JOIN_LOOKED_EVERY);
         }
-        Joining::new(JoinState::Fetched, "the page is here, and is kept in sync".to_owned())
+        JoinProgress::Fetched { is_in_sync: true }
     }
 
     /// Stops fetching a page. No fetch is running when this returns.

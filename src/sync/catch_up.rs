@@ -12,6 +12,7 @@ use super::{
     LocalPage, Replica, Sealed,
     context::PageContext,
     delta_codec::statement_id,
+    error::SyncError,
     fork_search,
     future_seals::hold,
     message::{CertificatesRequest, Request, StatementsRequest},
@@ -294,7 +295,7 @@ impl CatchUp {
         }
         if !held.forks.allow(record.seal.height, &seal) {
             self.batch = None;
-            let why = fork_search::decided_against(record.seal.height);
+            let why = SyncError::DecidedAgainst { height: record.seal.height }.to_string();
             fork_search::avoid(&peer, &why, page, manager);
             // Another peer may have the seal that was chosen.
             page.wake(manager.now.tick());

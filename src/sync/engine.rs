@@ -12,6 +12,7 @@ use super::{
     book::{BeaconOutcome, Book, Source},
     context::PageContext,
     delta_codec::Common,
+    error::SyncError,
     light::light_store,
     light_copy::{CopyPolicy, LightStore},
     message::{Follow, Hello, News, Notice, Request, Standing},
@@ -469,9 +470,7 @@ impl SyncEngine {
         } else {
             let wanted = self.pages.values().filter(|page| page.context.lookup.is_some()).count();
             if wanted >= WANTS_MAX {
-                let why = format!(
-                    "this node is already searching for {WANTS_MAX} other pages. Try again later"
-                );
+                let why = SyncError::TooManyLookups.to_string();
                 return self.manager.event(Event::GaveUp { page: id, why });
             }
             self.manager.named.set_beacons(id, &beacons);

@@ -150,7 +150,7 @@ pub fn on_evidence(
         Some(Verdict::New) => return true,
         Some(Verdict::NotNow(why)) => report(&why, page, manager),
         _ => decided.into_iter().for_each(|height| {
-            report(&decided_against(height), page, manager);
+            report(&SyncError::DecidedAgainst { height }.to_string(), page, manager);
         }),
     }
     page.back_off(peer, manager);
@@ -176,11 +176,6 @@ fn ask_deeper(
         return;
     }
     report(&why, page, manager);
-}
-
-/// Why a seal is not followed that the operator decided against.
-pub fn decided_against(height: u64) -> String {
-    format!("this node's operator decided against the peer's seal at height {height}")
 }
 
 /// Reports a history that is neither followed nor proved to be a fork.

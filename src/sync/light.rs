@@ -676,7 +676,7 @@ impl LightSync {
             Err(why @ LightRefusal::Chain(_)) => return manager.lied(peer, why.to_string()),
             Err(why) => Some(SyncError::LightCopyStuck(why).to_string()),
             Ok(Some(seal)) if !is_due(seal.newest.time, now.unix) => {
-                Some("its newest seal is dated ahead of this machine's clock".to_owned())
+                Some(SyncError::SealAhead.to_string())
             }
             Ok(Some(seal)) => {
                 copy.move_to(seal, &proofs, now.unix);

@@ -9,6 +9,7 @@ use super::{
     catch_up::{CatchUp, Step},
     context::PageContext,
     deferred::Deferred,
+    error::SyncError,
     fork_search, future_seals,
     light::{LightSync, NextStep, light_store},
     message::{
@@ -163,8 +164,7 @@ impl Page {
         }
         self.stop();
         if self.too_large.replace((seal, max)) != Some((seal, max)) {
-            let why =
-                format!("the page is too large: it has {bytes} bytes, and its size limit is {max}");
+            let why = SyncError::Outgrown { bytes, max }.to_string();
             manager.event(Event::Stuck { page: self.context.id, why });
         }
         true
@@ -189,12 +189,9 @@ impl Page {
         let page = &mut self.context;
         let Some(lookup) = &mut page.lookup else { return };
         if lookup.is_over(now) && !self.snapshot.has_genesis() {
-            let why = match page.peers.is_empty() {
-                true => "no peer has it",
-                false => "peers report that they have the page, but none sends it",
-            };
+            let why = if page.peers.is_empty() { SyncError::NoSource } else { SyncError::Withheld };
             self.snapshot.stop();
-            return page.give_up(why.to_owned(), manager);
+            return page.give_up(why.to_string(), manager);
         }
         let asks_now = page.peers.is_empty() && lookup.asks_now(manager);
         let (wake_at, rests_until) = (lookup.wake_at(now), lookup.rests_until(now));

@@ -1,6 +1,6 @@
 //! The search for a page that is wanted and not held (N2): its reason, its timeouts, and its genesis.
 
-use super::{Want, peer_manager::PeerManager};
+use super::{Want, error::SyncError, peer_manager::PeerManager};
 use crate::{
     beacon::Beacon,
     id::Id,
@@ -120,15 +120,11 @@ impl PageLookup {
     pub fn refuses(&self, genesis: &Genesis) -> Option<String> {
         let raw = genesis.raw();
         if raw.name != self.name {
-            return Some(format!(
-                "the page's name is `{}`, but the link to it says `{}`",
-                raw.name, self.name
-            ));
+            return Some(
+                SyncError::OtherName { name: &raw.name, linked_as: &self.name }.to_string(),
+            );
         }
-        raw.demonstration.then(|| {
-            "it is a demonstration page. Its secret keys are public, so it is never fetched from peers"
-                .to_owned()
-        })
+        raw.demonstration.then(|| SyncError::Demonstration.to_string())
     }
 }
 

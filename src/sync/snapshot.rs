@@ -10,6 +10,7 @@ use std::{collections::BTreeSet, iter::repeat_with, time::Duration};
 use super::{
     FetchedParts, LocalPage, Refused, Replica, Stashed,
     context::PageContext,
+    error::SyncError,
     fork_search::{ask_evidence, avoid},
     future_seals::postpone,
     in_flight::InFlight,
@@ -503,10 +504,7 @@ impl SnapshotSync {
             let fetch = download.fetch.take_if(|fetch| fetch.is_complete())?;
             let Ok(state) = fetch.finish() else {
                 self.download = None;
-                page.fail(
-                    "the page's snapshot is malformed: its parts form no valid tree".to_owned(),
-                    manager,
-                );
+                page.fail(SyncError::MalformedSnapshot.to_string(), manager);
                 return None;
             };
             download.state = Some(state);

@@ -1,12 +1,10 @@
 //! Short remarks about pages: why each is stored, how fresh it is, and how it compares with peers.
 
 use crate::{
-    api::problem::StaleReason,
     control::{
         peers::{Alongside, PostponedSeal},
         report::{Kept, PageSummary},
     },
-    governance::attestations::Freshness,
     limits::ASKED_IDLE,
     time::date,
     util::plural::{agree, counted, progress_percent},
@@ -22,24 +20,6 @@ impl PostponedSeal {
             date(self.time)
         )
     }
-}
-
-/// Why a page is fresh or stale (T6).
-pub(crate) fn freshness(
-    stale: Option<StaleReason>,
-    freshness: Freshness,
-    postponed: Option<PostponedSeal>,
-) -> String {
-    let reason = match (stale, freshness) {
-        (Some(reason), _) => reason.to_string(),
-        (_, Freshness::Demonstration) => "demonstration pages are always up to date".to_owned(),
-        (_, Freshness::Unsealable) => {
-            "no node can seal the page yet, so there is no newer seal".to_owned()
-        }
-        _ => "nodes with enough voting power confirm that this machine has the newest seal"
-            .to_owned(),
-    };
-    reason + &postponed.map(|seal| format!("; {}", seal.words())).unwrap_or_default()
 }
 
 /// Compares a page with the copies of connected peers.
@@ -113,10 +93,10 @@ pub fn kept(kept: Kept) -> String {
     words.to_owned()
 }
 
-/// All remarks about a page in a list, or an empty string.
+/// All remarks about a page in a list, or an empty string. A page that is too large has its own remark.
 pub fn of(page: &PageSummary) -> String {
     if let Some(damage) = &page.damaged {
-        return if page.is_too_large() { damage.clone() } else { format!("damaged {damage}") };
+        return format!("damaged {damage}");
     }
     let unused = if page.name == "." { "not trusted" } else { "not linked" };
     let linked = (!page.linked).then_some(unused);

@@ -110,7 +110,7 @@ pub(crate) fn headline(problem: &Problem) -> Headline<'_> {
         | KeyUnusable { .. }
         | UserFileDamaged { .. }
         | UpdateSecretsUnreadable { .. }
-        | AgentsUnconfined { .. }
+        | AgentsUnconfined(_)
         | Foreign { area: ProblemArea::Storage | ProblemArea::General, .. } => {
             (15, "there are notices", BELOW)
         }
@@ -213,9 +213,8 @@ fn sentence(kind: &ProblemKind, command: &str) -> String {
         NoRoot => NO_ROOT.to_owned(),
         QueryLogOn => QUERY_LOG_IS_ON.to_owned(),
         OlderDaemon { summary: message } | Foreign { message, .. } => message.clone(),
-        KeyUnusable { cause } | UpdateSecretsUnreadable { cause } | AgentsUnconfined { cause } => {
-            cause.clone()
-        }
+        KeyUnusable { cause } | UpdateSecretsUnreadable { cause } => cause.clone(),
+        AgentsUnconfined(gap) => gap.to_string(),
         UserFileDamaged { name, path } => super::user_files::damaged(UserFile::named(name), path),
         Storage(problem) => problem.to_string(),
         Setting(problem) => problem.to_string(),

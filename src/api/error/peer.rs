@@ -1,9 +1,6 @@
 //! Failures to reach other nodes.
 
-use crate::{
-    api::peers::Dht, api::problem::FetchProgress, beacon::Short, control::request::Failure,
-    key::PublicKey, page::name::Name,
-};
+use crate::{api::peers::Dht, beacon::Short, control::request::Failure, key::PublicKey};
 
 /// Why another node or its data is not reached.
 #[derive(Clone, Debug, thiserror::Error)]
@@ -18,8 +15,6 @@ pub(crate) enum PeerError {
     NotFound { node: Short },
     /// No connected peer has a file.
     NoPeerHasContent { connected: usize },
-    /// A trusted page cannot be fetched now.
-    FetchDelayed { name: Name, cause: FetchProgress },
 }
 
 impl From<PeerError> for Failure {

@@ -140,8 +140,8 @@ struct Joined {
 
 impl List {
     pub fn run(self, context: &mut Context) -> Result<()> {
-        let whole = lookup::all(context)?.into_iter();
-        let mut pages: Vec<Listed> = whole.map(|page| Listed { page, light: None }).collect();
+        let mut pages: Vec<Listed> =
+            lookup::rows(context)?.into_iter().map(Listed::whole).collect();
         let name = |row: &Listed| Name::parse(&row.page.name).unwrap_or_else(|_| Name::root());
         for copy in context.light_reports(None)?.into_iter().map(Listed::of) {
             let is_after = |row: &Listed| name(row).labels().rev().gt(name(&copy).labels().rev());

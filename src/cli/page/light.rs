@@ -4,6 +4,7 @@ use serde::Serialize;
 
 use super::follow;
 use crate::{
+    api::page::{PageDamage, PageRow},
     cli::{
         context::Context,
         output,
@@ -27,14 +28,23 @@ pub struct Listed {
     pub page: PageSummary,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub light: Option<LightFacts>,
+    #[serde(skip)]
+    is_too_large: bool,
 }
 
 impl Listed {
     pub fn of(report: LightReport) -> Listed {
-        Listed { page: report.summary, light: Some(report.light) }
+        Listed { page: report.summary, light: Some(report.light), is_too_large: false }
+    }
+
+    pub fn whole(row: PageRow) -> Listed {
+        Listed { is_too_large: row.is_too_large(), page: row.summary, light: None }
     }
 
     pub fn remarks(&self) -> String {
+        if self.is_too_large {
+            return PageDamage::TooLarge.to_string();
+        }
         let light = self.light.as_ref().map(|light| match light.whole_thousandths {
             Some(done) => {
                 format!("light copy, whole page being fetched, {}", progress_percent(done))

@@ -2,7 +2,7 @@
 
 use crate::{
     api::calls,
-    client::{Client, ClientError, Result, report_fields as field},
+    client::{Client, ClientError, Result, pages::lookup, report_fields as field},
     control::report::{Forgotten, PageSummary},
     id::Id,
     node::log::replay::Cause,
@@ -87,13 +87,15 @@ fn lost(client: &mut Client, page: &str) -> Result<Option<(String, String)>> {
     let report = match client.call(calls::page(page)) {
         Ok(report) => report.summary,
         Err(ClientError::Failed(_)) => {
-            let pages = client.call(calls::pages())?;
-            return Ok(pages.iter().find_map(|one| lost_of_damaged(one, page)));
+            let rows = lookup::rows(client)?;
+            return Ok(rows
+                .iter()
+                .find_map(|row| lost_of_damaged(&row.summary, row.is_too_large(), page)));
         }
         Err(error) => return Err(error),
     };
     if report.damaged.is_some() {
-        return Ok(lost_of_damaged(&report, &report.page_id));
+        return Ok(lost_of_damaged(&report, false, &report.page_id));
     }
     let rows = client.audit_log(page)?.rows;
     let lost = lost_of(&report, rows.iter().filter_map(|row| Cause::parse(&row.cause)));
@@ -101,12 +103,16 @@ fn lost(client: &mut Client, page: &str) -> Result<Option<(String, String)>> {
 }
 
 /// [`lost`] for a damaged page, whose log cannot say where its statements were made.
-fn lost_of_damaged(page: &PageSummary, meant: &str) -> Option<(String, String)> {
+fn lost_of_damaged(
+    page: &PageSummary,
+    is_too_large: bool,
+    meant: &str,
+) -> Option<(String, String)> {
     let is_id = meant.len() >= 6 && page.page_id.starts_with(meant);
     let is_meant = is_id || page.name.trim_end_matches('.') == meant.trim_end_matches('.');
     page.damaged.as_ref().filter(|_| is_meant && !page.demonstration)?;
     let PageSummary { name, page_id, .. } = page;
-    let lost = match page.is_too_large() {
+    let lost = match is_too_large {
         true => format!("{name} is too large to be read here, and its log may be the only copy"),
         false => format!("{name} is damaged, and the rest of its log may be the only copy"),
     };

@@ -1,8 +1,8 @@
 //! Finds pages by their id, or by its first digits if the page is on this machine.
 
 use crate::{
-    api::{calls, error::action::ActionError},
-    client::{Client, ClientError, Result, report_fields as field},
+    api::{calls, error::action::ActionError, page::PageRow},
+    client::{Client, ClientError, Result, report_fields as field, status::older},
     control::report::{PageSummary, UNKNOWN_NAME},
     id::Id,
 };
@@ -29,6 +29,11 @@ pub fn meant(client: &mut Client, digits: &str) -> Result<Meant> {
 /// The node's refusal.
 pub fn all(client: &mut Client) -> Result<Vec<PageSummary>> {
     client.call(calls::pages())
+}
+
+/// [`all`] with the condition of each page.
+pub(crate) fn rows(client: &mut Client) -> Result<Vec<PageRow>> {
+    Ok(client.call(calls::page_rows())?.into_iter().map(older::page_row).collect())
 }
 
 fn among(pages: &[PageSummary], digits: &str) -> Result<Meant> {

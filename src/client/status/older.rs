@@ -1,7 +1,8 @@
-//! Reads the status of a daemon of version 0.3 or older, which sends sentences in place of problems.
+//! Reads the reports of a daemon of version 0.3 or older, which sends sentences in place of problems.
 
 use crate::{
     api::{
+        page::{PageDamage, PageRow},
         peers::{NetworkState, PeerSummary},
         problem::{Problem, ProblemArea, ProblemKind, Severity},
         status::{NodeStatus, Upstreams},
@@ -12,6 +13,7 @@ use crate::{
         report::{Anchor, Status},
         running::Forwarding,
     },
+    limits::TOO_LARGE,
 };
 
 pub(crate) fn read(status: Status) -> Result<NodeStatus> {
@@ -33,10 +35,19 @@ pub(crate) fn read(status: Status) -> Result<NodeStatus> {
         open_operations: status.open_operations,
         anchors: status.anchors.iter().map(anchor).collect::<Result<_>>()?,
         is_demonstration: status.demonstration,
-        waiting: status.waiting,
+        waiting: Vec::new(),
+        older_waiting: status.waiting,
         waiting_more: status.waiting_more,
         petitions: status.petitions,
     })
+}
+
+/// Recognises a page that is too large, for which those versions have a fixed word.
+pub(crate) fn page_row(mut row: PageRow) -> PageRow {
+    if row.condition.damage.is_none() && row.summary.damaged.as_deref() == Some(TOO_LARGE) {
+        row.condition.damage = Some(PageDamage::TooLarge);
+    }
+    row
 }
 
 fn upstreams(Forwarding { from, upstreams, usual, rules, left_out, .. }: Forwarding) -> Upstreams {

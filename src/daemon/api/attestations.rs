@@ -4,28 +4,31 @@ use std::{collections::BTreeMap, time::Duration};
 
 use super::{Api, survey::Survey};
 use crate::{
-    api::problem::{Problem, ProblemKind, Remedy, StaleReason},
+    api::{
+        page::{Freshness, FreshnessReason},
+        problem::{Problem, ProblemKind, Remedy, StaleReason},
+    },
     control::report::{CandidateReport, Contradiction, FieldReport, VoiceReport},
     governance::{
         Governance,
         attest::Attestation,
-        attestations::{Candidate, Freshness, Picture, Stale, Voice},
+        attestations::{self, Candidate, Picture, Stale, Voice},
     },
     key::PublicKey,
     limits::{BASIS_POINTS, FIELD_ROWS_MAX, FIELD_SEATS_NAMED_MAX, SEAL_AHEAD},
     node::Node,
     page::Head,
-    text,
 };
 
 /// The answer to `djdns attestations`.
-pub fn report(api: Api<'_>, governance: &Governance) -> FieldReport {
+pub fn report(api: Api<'_>, governance: &Governance) -> (FieldReport, Freshness) {
     let page = governance.page();
     let field = api.node.field(&page.id());
     let picture = field.picture(governance, api.node.now());
     let seats = seats_of(governance);
     let candidates = picture.candidates.iter().take(FIELD_ROWS_MAX);
-    FieldReport {
+    let freshness = freshness(api, governance, &picture);
+    let report = FieldReport {
         page: page.name().to_string(),
         page_id: page.id().to_string(),
         height: page.height(),
@@ -34,23 +37,25 @@ pub fn report(api: Api<'_>, governance: &Governance) -> FieldReport {
         attested: picture.attested,
         strength_bp: picture.strength_bp,
         coherence_bp: picture.coherence_bp,
-        fresh: stale(api, governance, &picture).is_none(),
-        freshness: in_words(api, governance, &picture),
+        fresh: freshness.is_fresh(),
+        freshness: String::new(),
         candidates: candidates.map(|one| candidate(one, picture.total, &seats)).collect(),
         contradictions: field.evidence().take(FIELD_ROWS_MAX).map(contradiction).collect(),
-    }
+    };
+    (report, freshness)
 }
 
 /// Why the page is served as stale, or `None` if it is not.
 pub fn stale(api: Api<'_>, page: &Governance, picture: &Picture) -> Option<StaleReason> {
     let (node, id) = (api.node, page.page().id());
     let forked = node.forked_at(&id).map(|height| StaleReason::Forked { height });
+    let in_repair =
+        || node.repair_target(&id).map(|(fault, height)| StaleReason::InRepair { fault, height });
     let awaited = || {
-        let chosen = node.state().chosen_seal(page)?;
-        Some(StaleReason::AwaitsChosenSeal { seal: chosen.seal, height: chosen.height })
+        node.awaited_seal(page).map(|(seal, height)| StaleReason::AwaitsChosenSeal { seal, height })
     };
-    forked.or_else(|| node.repair_staleness(&id)).or_else(awaited).or_else(|| {
-        let Freshness::Stale(reason) = picture.freshness else { return None };
+    forked.or_else(in_repair).or_else(awaited).or_else(|| {
+        let attestations::Freshness::Stale(reason) = picture.freshness else { return None };
         if is_ahead(node, page) {
             let Head { height, time, .. } = page.page().head();
             return Some(StaleReason::Ahead { height, sealed: time });
@@ -66,7 +71,7 @@ pub(super) fn problems(survey: &Survey<'_>) -> Vec<Problem> {
     let node = survey.node;
     let problem = |page: &Governance| {
         let (id, name) = (page.page().id(), page.page().name());
-        if node.forked_at(&id).is_some() || node.repair_summary(&id).is_some() {
+        if node.forked_at(&id).is_some() || node.repair_target(&id).is_some() {
             return None;
         }
         let reason = stale(survey.api, page, &node.picture(page))?;
@@ -95,12 +100,18 @@ fn last_seen(api: Api<'_>, picture: &Picture) -> Option<(PublicKey, Duration)> {
     Some((newest.node, Duration::from_secs(node.now().saturating_sub(newest.time.max(seen)))))
 }
 
-/// Why the page is fresh or stale, as a sentence.
-pub fn in_words(api: Api<'_>, page: &Governance, picture: &Picture) -> String {
+/// Why the page is fresh or stale.
+pub fn freshness(api: Api<'_>, page: &Governance, picture: &Picture) -> Freshness {
     // The text about a stale page already names its own seal.
     let peers = api.peers().filter(|_| !is_ahead(api.node, page));
     let postponed = peers.and_then(|peers| peers.postponed(&page.page().id()));
-    text::pages::freshness(stale(api, page, picture), picture.freshness, postponed)
+    let reason = match (stale(api, page, picture), picture.freshness) {
+        (Some(reason), _) => FreshnessReason::Stale(reason),
+        (_, attestations::Freshness::Demonstration) => FreshnessReason::Demonstration,
+        (_, attestations::Freshness::Unsealable) => FreshnessReason::Unsealable,
+        _ => FreshnessReason::Confirmed,
+    };
+    Freshness { reason, postponed }
 }
 
 /// The participants that each node seals for.

@@ -2,6 +2,7 @@
 
 use super::{Api, history, keys};
 use crate::{
+    api::page::PageAnswer,
     control::{
         excerpt::{Excerpt, ExcerptOf, NameRow, RecordRow, Subject},
         request::Failure,
@@ -29,21 +30,21 @@ const RECORDS_SHOWN: usize = 8;
 ///
 /// # Errors
 /// [`Failure`] when the history cannot be read.
-pub fn excerpt(api: Api<'_>, page: &Governance, of: &ExcerptOf) -> Result<Excerpt, Failure> {
+pub fn excerpt(api: Api<'_>, page: &Governance, of: &ExcerptOf) -> Result<PageAnswer, Failure> {
     let node = api.node;
-    let mut excerpt = Excerpt::default();
+    let (mut excerpt, mut details) = (Excerpt::default(), None);
     match &of.subject {
         Subject::Overview => {
             if of.names > 0 {
                 (excerpt.names, excerpt.more) = names(page, of);
             }
             (excerpt.sealed_by, excerpt.sealed_by_count) = signers(node, page);
-            excerpt.page = Some(api.page_report_with(page, of.participants));
+            details = Some(Box::new(api.page_details(page, of.participants)));
         }
         Subject::History(part) => excerpt.history = Some(history::part(node, page, part)?),
         Subject::People => excerpt.people = Some(keys::names_on(node, page)),
     }
-    Ok(excerpt)
+    Ok(PageAnswer::Excerpt(Box::new(excerpt), details))
 }
 
 /// The first names after a given name, and the number of remaining names.

@@ -5,13 +5,14 @@ use crate::{
     api::{
         error::page::{PageError, WholeReason},
         lookup::{Proof, Step},
+        page::{CopyState, PageAnswer},
         problem::{Problem, ProblemKind, Remedy, StaleReason},
     },
     control::{
         light::{LightAnswer, LightFacts, LightReport, LightRequest},
         peers::JoinState,
         report::PageSummary,
-        request::Failure,
+        request::{Answer, Failure},
     },
     dns::Lacking,
     governance::Governance,
@@ -19,50 +20,50 @@ use crate::{
     limits::BASIS_POINTS,
     node::{Progress, follow_policy},
     page::{Page, entry::Entry, name::Name},
-    sync::light_copy::LightCopy,
-    text::error::page::already_whole,
+    sync::light_copy::{LightCopy, Staleness},
 };
 
 pub(super) fn handle(
     api: Api<'_>,
     request: LightRequest,
     progress: Progress,
-) -> Result<LightAnswer, Failure> {
-    let (id, words) = match request {
+) -> Result<Answer, Failure> {
+    let (id, copy) = match request {
         LightRequest::Report { page } => {
             let all = page.map_or_else(
                 || api.node.light_copies(),
                 |page| Vec::from_iter(api.node.select_light_copy(&page)),
             );
-            return Ok(LightAnswer::Copies(all.iter().map(|copy| report(api, copy)).collect()));
+            let copies = all.iter().map(|copy| report(api, copy)).collect();
+            return Ok(PageAnswer::LightCopies(copies).into());
         }
         LightRequest::BeforeJoin { name, page } => {
             check_allowed(api, Some(&name))?;
             let before = api.node.light_choice(&page);
-            if api.node.page(&page).is_some() {
-                return Ok(LightAnswer::Chosen { before, words: already_whole(&name) });
+            let copy = api.node.page(&page).map(|_| CopyState::AlreadyWhole(name));
+            if copy.is_none() {
+                choose_light(api, &page)?;
             }
-            choose_light(api, &page)?;
-            return Ok(LightAnswer::Chosen { before, words: String::new() });
+            return Ok(PageAnswer::CopyChosen { before, copy }.into());
         }
         LightRequest::OwnKeys { keys } => {
-            return api.node.add_own_keys(&keys).map(|()| LightAnswer::KeysStored);
+            return api.node.add_own_keys(&keys).map(|()| Answer::Light(LightAnswer::KeysStored));
         }
         LightRequest::Restore { page, is_light } => {
             api.node.choose_light(&page, is_light)?;
-            (page, String::new())
+            (page, None)
         }
         LightRequest::Follow { page, is_light } => {
             let (id, name) = follow_policy::meant(api.node, &page)?;
-            let words = match is_light {
+            let copy = match is_light {
                 true => make_light(api, &id, name.as_ref())?,
                 false => make_whole(api, &id, name, progress)?,
             };
-            (id, words)
+            (id, Some(copy))
         }
     };
     api.node.choice_changed(&id);
-    Ok(LightAnswer::Chosen { before: api.node.light_choice(&id), words })
+    Ok(PageAnswer::CopyChosen { before: api.node.light_choice(&id), copy }.into())
 }
 
 fn check_allowed(api: Api<'_>, name: Option<&Name>) -> Result<(), Failure> {
@@ -89,22 +90,18 @@ fn choose_light(api: Api<'_>, id: &Id) -> Result<(), Failure> {
     Ok(())
 }
 
-fn make_light(api: Api<'_>, id: &Id, name: Option<&Name>) -> Result<String, Failure> {
+fn make_light(api: Api<'_>, id: &Id, name: Option<&Name>) -> Result<CopyState, Failure> {
     check_allowed(api, name)?;
     let Some(whole) = api.node.page(id) else {
         choose_light(api, id)?;
-        let words = if api.node.has_light_copy(id) {
-            "a light copy"
-        } else {
-            "a light copy, once it is fetched"
-        };
-        return Ok(words.to_owned());
+        let is_here = api.node.has_light_copy(id);
+        return Ok(if is_here { CopyState::Light } else { CopyState::LightOnceFetched });
     };
     if let Some(reason) = reason_to_stay_whole(api, &whole) {
         return Err(PageError::StaysWhole { name: whole.page().name().clone(), reason }.into());
     }
     api.node.shrink_to_light_copy(&whole)?;
-    Ok("a light copy. The whole page is deleted here".to_owned())
+    Ok(CopyState::Shrunk)
 }
 
 fn reason_to_stay_whole(api: Api<'_>, whole: &Governance) -> Option<WholeReason> {
@@ -140,21 +137,18 @@ fn make_whole(
     id: &Id,
     name: Option<Name>,
     progress: Progress,
-) -> Result<String, Failure> {
+) -> Result<CopyState, Failure> {
     let before = api.node.light_choice(id);
     api.node.choose_light(id, Some(false))?;
     if api.node.page(id).is_some() {
-        return Ok("the whole page".to_owned());
+        return Ok(CopyState::Whole);
     }
     let Some((name, peers)) = name.filter(|_| api.node.has_light_copy(id)).zip(api.peers()) else {
-        return Ok("the whole page, once it is fetched".to_owned());
+        return Ok(CopyState::WholeOnceFetched(None));
     };
     match peers.join(&Lacking { page: *id, name }, progress) {
-        Ok(joining) if joining.state() == JoinState::Fetched => Ok("the whole page".to_owned()),
-        Ok(joining) => Ok(format!(
-            "the whole page, once it is fetched: {}\nThe light copy answers until then",
-            joining.words
-        )),
+        Ok(joining) if joining.state() == JoinState::Fetched => Ok(CopyState::Whole),
+        Ok(joining) => Ok(CopyState::WholeOnceFetched(Some(joining))),
         Err(why) => {
             api.node.choose_light(id, before)?;
             Err(Failure::refused(format!("the page stays a light copy: {why}")))
@@ -162,7 +156,7 @@ fn make_whole(
     }
 }
 
-fn report(api: Api<'_>, copy: &LightCopy) -> LightReport {
+fn report(api: Api<'_>, copy: &LightCopy) -> (LightReport, Option<Staleness>) {
     let (node, id) = (api.node, copy.id());
     let (newest, stale) = (copy.seal.newest, copy.staleness(node.now()));
     let progress = api.peers().and_then(|peers| peers.progress(&id));
@@ -186,12 +180,12 @@ fn report(api: Api<'_>, copy: &LightCopy) -> LightReport {
         bytes: copy.buckets.bytes() as u64,
         page_entries: copy.names(),
         chosen: node.light_choice(&id) == Some(true),
-        stale: stale.map(|why| why.to_string()),
+        stale: None,
         peers: progress.as_ref().map_or(0, |progress| progress.peers.len()),
         whole_thousandths: progress.filter(|it| it.is_snapshot).map(|it| it.fetched_thousandths),
     };
     let following = follow_policy::following(Some(summary.name.clone()), &id, node.wishes.of(&id));
-    LightReport { summary, light, following }
+    (LightReport { summary, light, following }, stale)
 }
 
 /// The light copies whose answers may be out of date, or that cannot fetch the names that they lack.

@@ -47,7 +47,7 @@ pub(super) fn report(api: Api<'_>, of: &MachinesOf) -> Result<Machines, Failure>
     let of_page = |page: &Governance| PageMachines {
         page: page.page().name().to_string(),
         page_id: page.page().id().to_string(),
-        roster: if listed > 0 { api.page_report_with(page, listed).roster } else { Vec::new() },
+        roster: if listed > 0 { api.page_details(page, listed).report.roster } else { Vec::new() },
         participants: page.page().roster().len(),
         seal: next_seal(api, page, &Seats::of(page, &attendance)),
     };

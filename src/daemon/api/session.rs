@@ -7,13 +7,16 @@ use super::{
     operations, proposals, quorum, reading::Reading, resolve, stats, trust,
 };
 use crate::{
-    api::error::daemon::DaemonError,
+    api::{
+        error::daemon::DaemonError,
+        page::{ChosenPage, PageAnswer, PageRow},
+    },
     compat,
     config::peers::Contact,
     control::{
         peers::{ARE_OFF, OfferedPage},
         proposals::ProposalRequest,
-        report::{Carried, Chosen},
+        report::Carried,
         request::{Answer, Draft, Failure, PageSelector, Request},
         server::{Session, Takeover},
     },
@@ -71,6 +74,21 @@ impl Session for NodeSession {
     }
 
     fn handle(&mut self, request: Request, progress: Progress) -> Result<Answer, Failure> {
+        if let Request::AsData(request) = request {
+            return self.respond(*request, progress);
+        }
+        Ok(match self.respond(request, progress)? {
+            Answer::PageRows(rows) => {
+                Answer::Pages(rows.into_iter().map(PageRow::into_summary).collect())
+            }
+            answer => answer.described(),
+        })
+    }
+}
+
+impl NodeSession {
+    /// Responds with data wherever the released answer about a page has sentences.
+    fn respond(&mut self, request: Request, progress: Progress) -> Result<Answer, Failure> {
         let (node, daemon) = (self.node.clone(), self.daemon.clone());
         let api = Api { node: &node, daemon: daemon.as_deref() };
         // Answers must cover whole pages, so the session waits for their logs.
@@ -124,18 +142,23 @@ impl Session for NodeSession {
             Request::FlushCache => {
                 Answer::CacheFlushed { removed: running(api)?.forward().flush() as u64 }
             }
-            Request::Pages => Answer::Pages(api.page_summaries()),
-            Request::Page { page } => Answer::Page(api.page_report(&node.select(&page)?)),
-            Request::Excerpt(of) => {
-                Answer::Excerpt(Box::new(excerpt::excerpt(api, &node.select(&of.page)?, &of)?))
+            Request::Pages => Answer::PageRows(api.page_rows()),
+            Request::Page { page } => {
+                PageAnswer::Details(Box::new(api.page_details(&node.select(&page)?, usize::MAX)))
+                    .into()
             }
+            Request::Excerpt(of) => excerpt::excerpt(api, &node.select(&of.page)?, &of)?.into(),
             Request::History { page } => Answer::History(history::of(&node, &node.select(&page)?)?),
             Request::HistoryDiff { page, after } => {
                 history::with_diff(&node, &node.select(&page)?, after)?
             }
             Request::Audit { page, after } => history::audit(&node, &node.select(&page)?, after)?,
             Request::Verify { page, full } => {
-                Answer::Verified(verify::verify(&node, &node.select(&page)?, full, progress)?)
+                let page = node.select(&page)?;
+                let report = Box::new(verify::verify(&node, &page, full, progress)?);
+                let id = page.page().id();
+                let (cut, fork) = (node.torn_end(&id), node.fork_problem(&id).map(Box::new));
+                PageAnswer::Verified { report, cut, fork }.into()
             }
             Request::Contents { page, after } => self.contents(&page, None, after, progress)?,
             Request::ContentsAt { page, height, after } => {
@@ -190,7 +213,7 @@ impl Session for NodeSession {
                 compat::review::answer(super::review::handle(api, request)?, accepts_data)
             }
             Request::Machines(of) => Answer::Machines(super::machines::report(api, &of)?),
-            Request::Light(request) => Answer::Light(super::light::handle(api, request, progress)?),
+            Request::Light(request) => super::light::handle(api, request, progress)?,
             Request::Trace { name } => Answer::Trace(features::destination(api, &name)),
             Request::Undo { page, authors } => {
                 Answer::Undo(super::undo::latest(api, page.as_deref(), &authors, progress)?)
@@ -204,7 +227,7 @@ impl Session for NodeSession {
             Request::Stage { genesis, entries, said } => self.stage(genesis, entries, said)?,
             Request::Commit => {
                 let page = node.admit_page(std::mem::take(&mut self.staged), progress)?;
-                Answer::Committed { page: api.page_summary(&page) }
+                Answer::Committed { page: api.page_row(&page).into_summary() }
             }
             Request::Carry => {
                 Answer::Carried(carry(api, std::mem::take(&mut self.staged), progress)?)
@@ -212,18 +235,18 @@ impl Session for NodeSession {
             Request::Follow { page, change } => {
                 Answer::Following(follow_policy::follow(&node, &page, &change)?)
             }
-            Request::Choose { page, seal } => Answer::Chosen(choose(api, &page, &seal)?),
+            Request::Choose { page, seal } => {
+                PageAnswer::Chosen(Box::new(choose(api, &page, &seal)?)).into()
+            }
             Request::Forget { page, untrust } => {
                 Answer::Forgotten(forget::forget(api, &page, untrust)?)
             }
             Request::Found => {
                 let page = node.found_page(std::mem::take(&mut self.staged), progress)?;
-                Answer::Committed { page: api.page_summary(&page) }
+                Answer::Committed { page: api.page_row(&page).into_summary() }
             }
             Request::Join { name, page } => trust::join(api, name, page, progress)?,
-            Request::Compare { name, page } => {
-                Answer::Compared(trust::compare(api, &name, page, progress)?)
-            }
+            Request::Compare { name, page } => trust::compare(api, &name, page, progress)?,
             Request::Replace { name, page, current } => {
                 trust::replace(api, &name, page, current)?;
                 Answer::Joined
@@ -242,7 +265,8 @@ impl Session for NodeSession {
             }
             Request::Reasons { name } => Answer::Reasons(Box::new(explain::explain(api, &name))),
             Request::Field { page } => {
-                Answer::Field(attestations::report(api, &node.select(&page)?))
+                let (report, freshness) = attestations::report(api, &node.select(&page)?);
+                PageAnswer::Attestations(Box::new(report), freshness).into()
             }
             request => features::handle(api, &mut self.features, request, progress)?,
         })
@@ -253,15 +277,18 @@ impl Session for NodeSession {
 pub(crate) fn carry(api: Api<'_>, whole: PageLog, progress: Progress) -> Result<Carried, Failure> {
     let imported = import::import_bundle(api.node, whole, progress)?;
     let Imported { page, outcome, statements, seals, bundle_height: brought } = imported;
-    let page = api.page_summary(&page);
+    let page = api.page_row(&page).into_summary();
     Ok(Carried { page, outcome: outcome.into(), statements, seals, brought })
 }
 
 /// Decides a fork, and reports the resulting page (T4).
-pub(crate) fn choose(api: Api<'_>, page: &PageSelector, digits: &str) -> Result<Chosen, Failure> {
+pub(crate) fn choose(
+    api: Api<'_>,
+    page: &PageSelector,
+    digits: &str,
+) -> Result<ChosenPage, Failure> {
     let Resolved { page, decision, gone } = resolve_fork::resolve_fork(api.node, page, digits)?;
-    let page = api.page_summary(&page);
-    Ok(Chosen { page, at: history::decided(&decision), gone })
+    Ok(ChosenPage { page: api.page_row(&page), at: history::decided(&decision), gone })
 }
 
 impl NodeSession {

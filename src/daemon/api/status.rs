@@ -10,9 +10,13 @@ use super::{
     survey::{Survey, labels},
 };
 use crate::{
-    api::{problem::ProblemKind, status::NodeStatus},
+    api::{
+        page::{Condition, PageDamage, PageDetails, PageRow},
+        problem::ProblemKind,
+        status::{NodeStatus, WaitingProposal},
+    },
     control::{
-        report::{Counted, Following, Kept, PageReport, PageSummary, Participant, Waiting},
+        report::{Counted, Following, Kept, PageReport, PageSummary, Participant},
         running::EncryptedDoors,
     },
     daemon::handle::DaemonHandle,
@@ -21,7 +25,6 @@ use crate::{
     node::{damage::Damage, follow_policy},
     page::{genesis::Roster, name::Name},
     peers::Peers,
-    util::plural::texts,
 };
 pub use crate::{compat::paths::status::*, text::problem::QUERY_LOG_IS_ON};
 
@@ -62,6 +65,7 @@ impl Api<'_> {
             is_demonstration: root_page.is_some_and(|page| page.page().is_demonstration()),
             anchors: anchors.into_iter().collect(),
             waiting: survey.voting().flat_map(|page| waiting(&survey, page)).collect(),
+            older_waiting: Vec::new(),
             waiting_more,
             petitions,
             problems,
@@ -69,7 +73,7 @@ impl Api<'_> {
     }
 
     /// All pages, sorted by name from the root down.
-    pub(crate) fn page_summaries(self) -> Vec<PageSummary> {
+    pub(crate) fn page_rows(self) -> Vec<PageRow> {
         let node = self.node;
         let sound = in_order(node);
         let alongside = self.peers().map(Peers::alongside);
@@ -77,34 +81,26 @@ impl Api<'_> {
         let kept = node.all_kept();
         let sound = sound.iter().map(|page| {
             let id = page.page().id();
-            let (alongside, kept) = (alongside.remove(&id), kept.get(&id).copied());
-            (page.page().name().clone(), PageSummary { alongside, ..outline(self, page, kept) })
+            let mut row = outline(self, page, kept.get(&id).copied());
+            row.summary.alongside = alongside.remove(&id);
+            (page.page().name().clone(), row)
         });
         let damaged = node.damaged();
         // A page whose name cannot be read is sorted like the root.
         let name = |damage: &Damage| damage.name.clone().unwrap_or(Name::root());
-        let damaged = damaged.iter().map(|damage| (name(damage), damage.summary()));
-        let mut rows: Vec<(Name, PageSummary)> = sound.chain(damaged).collect();
-        rows.sort_by_cached_key(|(name, row)| (labels(name), row.page_id.clone()));
+        let damaged = damaged.iter().map(|damage| (name(damage), damage.row()));
+        let mut rows: Vec<(Name, PageRow)> = sound.chain(damaged).collect();
+        rows.sort_by_cached_key(|(name, row)| (labels(name), row.summary.page_id.clone()));
         rows.into_iter().map(|(_, row)| row).collect()
     }
 
     /// The row of a page in a list.
-    pub(crate) fn page_summary(self, governance: &Governance) -> PageSummary {
+    pub(crate) fn page_row(self, governance: &Governance) -> PageRow {
         outline(self, governance, self.node.kept(&governance.page().id()))
     }
 
-    /// The details of a page.
-    pub(crate) fn page_report(self, governance: &Governance) -> PageReport {
-        self.page_report_with(governance, usize::MAX)
-    }
-
     /// The details of a page with its most powerful participants.
-    pub(crate) fn page_report_with(
-        self,
-        governance: &Governance,
-        participants: usize,
-    ) -> PageReport {
+    pub(crate) fn page_details(self, governance: &Governance, participants: usize) -> PageDetails {
         let node = self.node;
         let page = governance.page();
         let total = page.roster().total();
@@ -136,8 +132,10 @@ impl Api<'_> {
         };
         let alongside = self.peers().map(Peers::alongside);
         let alongside = alongside.and_then(|mut alongside| alongside.remove(&page.id()));
-        PageReport {
-            summary: PageSummary { alongside, ..self.page_summary(governance) },
+        let PageRow { summary, condition } = self.page_row(governance);
+        let freshness = attestations::freshness(self, governance, &picture);
+        let report = PageReport {
+            summary: PageSummary { alongside, ..summary },
             seal: page.seal().to_string(),
             sealed: page.head().time,
             following: Following {
@@ -153,8 +151,8 @@ impl Api<'_> {
             hosted: seats.held,
             strength_bp: picture.strength_bp,
             coherence_bp: picture.coherence_bp,
-            fresh: attestations::stale(self, governance, &picture).is_none(),
-            freshness: attestations::in_words(self, governance, &picture),
+            fresh: freshness.is_fresh(),
+            freshness: String::new(),
             state_root: page.state_root().to_string(),
             created: page.genesis().raw().created,
             total_power: total,
@@ -164,7 +162,8 @@ impl Api<'_> {
                 .into_iter()
                 .map(participant)
                 .collect(),
-        }
+        };
+        PageDetails { report, condition, freshness }
     }
 }
 
@@ -182,10 +181,10 @@ pub fn encrypted_words(encrypted: &EncryptedDoors) -> Vec<String> {
     vec![format!("also {}", ways.join("; ")), format!("{trust} {certificate} (pin sha256 {pin})")]
 }
 
-fn outline(api: Api<'_>, governance: &Governance, kept: Option<Kept>) -> PageSummary {
+fn outline(api: Api<'_>, governance: &Governance, kept: Option<Kept>) -> PageRow {
     let node = api.node;
     let page = governance.page();
-    PageSummary {
+    let summary = PageSummary {
         name: page.name().to_string(),
         page_id: page.id().to_string(),
         height: page.height(),
@@ -195,12 +194,18 @@ fn outline(api: Api<'_>, governance: &Governance, kept: Option<Kept>) -> PageSum
         soft_entries: governance.soft_owners().count(),
         linked: node.is_linked(page),
         forked: node.forked_at(&page.id()),
-        damaged: node.repair_summary(&page.id()),
+        damaged: None,
         demonstration: page.is_demonstration(),
         stale: attestations::stale(api, governance, &node.picture(governance)).is_some(),
-        awaited: node.awaited_words(governance),
+        awaited: None,
         alongside: None,
         kept,
+    };
+    let repair = node.repair_target(&page.id());
+    let damage = repair.map(|(fault, height)| PageDamage::InRepair { fault, height });
+    PageRow {
+        summary,
+        condition: Condition { damage, awaited_seal: node.awaited_seal(governance) },
     }
 }
 
@@ -219,16 +224,16 @@ fn most_powerful(roster: &Roster, most: usize) -> Vec<(&PublicKey, u32)> {
 const WAITING_MAX: usize = 5;
 
 /// The first operations of a page that wait for votes.
-fn waiting(survey: &Survey<'_>, page: &Governance) -> Vec<Waiting> {
+fn waiting(survey: &Survey<'_>, page: &Governance) -> Vec<WaitingProposal> {
     let seats = Seats::of(page, &survey.attendance);
     let row = |proposal: &Proposal| {
         let open = operations::operation(page, &seats, proposal);
-        Waiting {
-            page: survey.node.name_selector(page.page()),
-            id: open.id.to_string(),
-            change: open.subject.to_string(),
-            reason: open.cause.to_string(),
-            awaited: texts(&open.awaited),
+        WaitingProposal {
+            selector: survey.node.name_selector(page.page()),
+            id: open.id,
+            subject: open.subject,
+            cause: open.cause,
+            awaited: open.awaited,
             awaited_more: open.awaited_more,
             awaited_away: open.awaited_away,
         }

@@ -6,10 +6,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::operations;
 use crate::{
-    control::{
-        effect::fingerprint,
-        report::{Rival, Superseded},
-    },
+    api::inbox::Superseded,
+    control::effect::fingerprint,
     governance::{
         Governance, Proposal, State,
         ballot::Choice,
@@ -22,13 +20,14 @@ use crate::{
     limits::{SUPERSEDED_TOLD, SUPERSEDED_TOLD_MAX},
     node::Node,
     store::Cursor,
+    time::Timestamp,
 };
 
 /// The operations of an author that were superseded in the last days, or are about to be. `now` is
 /// in seconds since 1970.
 ///
 /// Omits operations that the author has proposed again, or in whose place the author approves another operation.
-pub fn of(node: &Node, page: &Governance, author: &PublicKey, now: u64) -> Vec<Superseded> {
+pub(crate) fn of(node: &Node, page: &Governance, author: &PublicKey, now: u64) -> Vec<Superseded> {
     let own = || page.proposals().filter(|one| one.statement().author() == *author);
     let about_to_be = own().filter_map(|one| {
         let by = excluded_by(page, one)?;
@@ -194,20 +193,15 @@ fn row(
     by: &Id,
     sealed: Option<(u64, u64)>,
 ) -> Option<Superseded> {
-    let change =
-        |said: &Statement| Some(operations::subject(page, said.as_operation()?).to_string());
+    let subject = |said: &Statement| Some(operations::subject(page, said.as_operation()?));
     let other = operations::read_statement(node, by);
     Some(Superseded {
-        page: page.page().name().to_string(),
-        id: statement.id().to_string(),
-        change: change(statement)?,
-        by: Rival {
-            id: by.to_string(),
-            author: other.as_ref().map_or(String::new(), |other| other.author().to_string()),
-            change: other.as_ref().and_then(change).unwrap_or_default(),
-        },
-        height: sealed.map(|(height, _)| height),
-        time: sealed.map(|(_, time)| time),
+        id: statement.id(),
+        subject: subject(statement)?,
+        by: *by,
+        by_author: other.as_ref().map(Statement::author),
+        by_subject: other.as_ref().and_then(subject),
+        sealed: sealed.map(|(height, time)| (height, Timestamp(time))),
     })
 }
 

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::{Api, resolve};
 use crate::{
-    api::error::page::PageError,
+    api::{error::page::PageError, page::PageAnswer},
     control::{
         replacement::{Comparison, NameSource, Rosters, SomeKeys},
         request::{Answer, Failure},
@@ -35,24 +35,21 @@ pub fn join(api: Api<'_>, name: Name, page: Id, progress: Progress) -> Result<An
     };
     let before = node.set_anchor(&name, Some(page))?;
     let joining = peers.join(&Lacking { page, name: name.clone() }, progress);
-    joining.map(Answer::Joining).map_err(|why| match node.set_anchor(&name, before) {
-        Ok(_) => Failure::refused(format!("{page} is not trusted: {why}")),
-        Err(failure) => Failure::refused(format!(
-            "{page} cannot be fetched: {why}\n\
+    joining.map(|progress| PageAnswer::Joining(progress).into()).map_err(|why| {
+        match node.set_anchor(&name, before) {
+            Ok(_) => Failure::refused(format!("{page} is not trusted: {why}")),
+            Err(failure) => Failure::refused(format!(
+                "{page} cannot be fetched: {why}\n\
              It stays trusted for {name}, because the trust could not be withdrawn: {failure}"
-        )),
+            )),
+        }
     })
 }
 
 /// Compares a page with the page that its name comes from, and fetches both if they are missing. Changes no anchor.
 ///
-/// Returns `None` if the page would replace no other page.
-pub fn compare(
-    api: Api<'_>,
-    name: &Name,
-    page: Id,
-    progress: Progress,
-) -> Result<Option<Comparison>, Failure> {
+/// Responds with no comparison if the page would replace no other page.
+pub fn compare(api: Api<'_>, name: &Name, page: Id, progress: Progress) -> Result<Answer, Failure> {
     let node = api.node;
     let peers = peers_to_fetch_from(api, name, &page)?;
     let other_source = || node.name_source(name).filter(|(current, _)| *current != page);
@@ -60,10 +57,10 @@ pub fn compare(
     if other_source().is_some_and(|(id, _)| node.page(&id).is_none() && needs_consent(&id)) {
         resolve::fetch(api, &QueryName::from(name), RecordType::SOA);
     }
-    let Some((current, source)) = other_source() else { return Ok(None) };
+    let Some((current, source)) = other_source() else { return Ok(Answer::Compared(None)) };
     let needs_consent = needs_consent(&current);
     if !needs_consent && matches!(source, NameSource::Records | NameSource::Unknown) {
-        return Ok(None);
+        return Ok(Answer::Compared(None));
     }
     let lacking = Lacking { page, name: name.clone() };
     let fetch = peers.filter(|_| needs_consent).map(|all| all.fetch_candidate(&lacking, progress));
@@ -77,7 +74,9 @@ pub fn compare(
     };
     let peers = api.peers();
     let is_temporary = peers.is_some_and(|all| all.is_candidate(&page)) && node.is_unused(&page);
-    Ok(Some(Comparison { current, source, needs_consent, fetch, is_temporary, rosters }))
+    let comparison =
+        Comparison { current, source, needs_consent, fetch: None, is_temporary, rosters };
+    Ok(PageAnswer::Compared(Box::new(comparison), fetch).into())
 }
 
 /// Trusts a page in place of `current`, to which the user has agreed. A missing page is fetched later.

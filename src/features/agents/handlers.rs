@@ -27,6 +27,7 @@ use crate::{
     page::name::{Name, Owner, to_ascii},
     store::content::Pin,
     time::Timestamp,
+    util::plural::texts,
 };
 
 pub(crate) mod policy;
@@ -205,7 +206,7 @@ fn policy(
     }
     let policy = node.with_agents(|agents| agents.policy(&agent.public()).cloned())?;
     let policy = policy.unwrap_or_else(Policy::of_older_agent);
-    Ok(PolicyReport { policy, warnings: policy::warnings(node) })
+    Ok(PolicyReport { policy, warnings: texts(policy::gaps(node)) })
 }
 
 /// A page lists one agent at a name.

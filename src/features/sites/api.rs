@@ -1,9 +1,11 @@
 //! Requests about sites, and their responses: plain data with stable field names (W1).
 
 pub(crate) mod error;
+mod problem;
 
 use serde::{Deserialize, Serialize};
 
+pub use self::problem::MissingPart;
 use super::SiteRefusal;
 use crate::{
     id::Id,
@@ -134,7 +136,7 @@ pub enum CopyState {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum SiteError {
     #[error("the site is not on this machine yet, and {0}")]
-    Unavailable(String),
+    Unavailable(MissingPart),
     #[error("the site is invalid: {0}")]
     Invalid(#[from] SiteRefusal),
 }
@@ -149,6 +151,6 @@ impl SiteError {
     }
 
     pub(super) fn stopping() -> SiteError {
-        SiteError::Unavailable("the daemon is stopping".to_owned())
+        SiteError::Unavailable(MissingPart::Stopping)
     }
 }

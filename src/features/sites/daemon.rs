@@ -17,7 +17,7 @@ use lru::LruCache;
 
 use super::{
     File, Index, Manifest, Part, SiteRefusal,
-    api::SiteError,
+    api::{MissingPart, SiteError},
     limits::{SITE_CACHED_BYTES_MAX, SITE_FETCHES_PER_SITE, SITE_OPEN_BYTES_MAX},
 };
 use crate::{
@@ -208,8 +208,7 @@ impl Parts {
         if let Some(bytes) = self.stored(part).await {
             return Ok(bytes);
         }
-        let off = || SiteError::Unavailable("this node's peers are off".to_owned());
-        let peers = self.peers.get().ok_or_else(off)?;
+        let peers = self.peers.get().ok_or(SiteError::Unavailable(MissingPart::PeersOff))?;
         let bytes =
             Bytes::from(peers.fetch_part(site, part).await.map_err(SiteError::Unavailable)?);
         let (node, copy) = (self.node.clone(), bytes.clone());

@@ -13,8 +13,8 @@ use tokio::time::timeout;
 use super::{
     Index, Part,
     api::{
-        CopyState, SiteAnswer, SiteError, SitePlace, SiteRequest, SiteRow, SitesReport,
-        error::SiteActionError,
+        CopyState, MissingPart, SiteAnswer, SiteError, SitePlace, SiteRequest, SiteRow,
+        SitesReport, error::SiteActionError,
     },
     changes,
     daemon::{OpenSite, Sites},
@@ -273,7 +273,7 @@ fn compare_files(
 type Opened = Result<Arc<OpenSite>, SiteError>;
 
 fn late() -> Opened {
-    Err(SiteError::Unavailable("no peer has sent it so far".to_owned()))
+    Err(SiteError::Unavailable(MissingPart::Late))
 }
 
 async fn open(sites: &Sites, record: SiteRecord, patience: Duration) -> Opened {

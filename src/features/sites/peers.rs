@@ -11,6 +11,7 @@ use tokio::time::{sleep, timeout};
 
 use super::{
     Part,
+    api::MissingPart,
     limits::{SITE_SOURCE_FRESH, SITE_SOURCE_PATIENCE, SITE_SOURCE_RETRY, SITE_SOURCES_ASKED},
 };
 use crate::{
@@ -39,10 +40,10 @@ impl Peers {
     ///
     /// # Errors
     /// Why no peer sent it within [`SITE_SOURCE_PATIENCE`].
-    pub(crate) async fn fetch_part(&self, site: Id, part: Part) -> Result<Vec<u8>, String> {
+    pub(crate) async fn fetch_part(&self, site: Id, part: Part) -> Result<Vec<u8>, MissingPart> {
         let mut fetch =
             OwnedTask(self.shared.runtime.spawn(self.shared.clone().fetch_part(site, part)));
-        (&mut fetch.0).await.unwrap_or_else(|_| Err("the daemon is stopping".to_owned()))
+        (&mut fetch.0).await.unwrap_or(Err(MissingPart::Stopping))
     }
 
     /// Waits until a node connects.
@@ -52,7 +53,7 @@ impl Peers {
 }
 
 impl Shared {
-    async fn fetch_part(self: Arc<Self>, site: Id, part: Part) -> Result<Vec<u8>, String> {
+    async fn fetch_part(self: Arc<Self>, site: Id, part: Part) -> Result<Vec<u8>, MissingPart> {
         let wait = self.transfers.download_wait(part.size.into(), system::tick());
         if !wait.is_zero() {
             sleep(wait).await;
@@ -74,11 +75,7 @@ impl Shared {
                 return Ok(bytes);
             }
             if since(begun) >= SITE_SOURCE_PATIENCE {
-                return Err(match connected {
-                    0 => "no peer is connected".to_owned(),
-                    1 => "the connected peer does not have it".to_owned(),
-                    many => format!("none of the {many} connected peers has it"),
-                });
+                return Err(MissingPart::NoSource { connected });
             }
             self.call_hosts_of_site(site);
             // A new peer may have it, or a peer may be fetching it too.

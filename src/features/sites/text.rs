@@ -4,7 +4,7 @@ use std::fmt;
 
 use super::{
     api::{
-        SiteError, SiteVersion, VersionState,
+        MissingPart, SiteError, SiteVersion, VersionState,
         error::{SiteActionError, SiteNote},
     },
     findings::BadLink,
@@ -55,6 +55,23 @@ impl SiteVersion {
         facts.extend(age.map(|age| format!("replaced {age} ago")));
         facts.extend((!self.is_complete).then(|| "needs files from other machines".to_owned()));
         facts.join(", ")
+    }
+}
+
+impl fmt::Display for MissingPart {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        use MissingPart::*;
+        match self {
+            Stopping => write!(f, "the daemon is stopping"),
+            PeersOff => write!(f, "this node's peers are off"),
+            NoSource { connected: 0 } => write!(f, "no peer is connected"),
+            NoSource { connected: 1 } => write!(f, "the connected peer does not have it"),
+            NoSource { connected } => write!(f, "none of the {connected} connected peers has it"),
+            Late => write!(f, "no peer has sent it so far"),
+            NoSpace => {
+                write!(f, "there is no disk space for it: see `sites-max-size` in [content]")
+            }
+        }
     }
 }
 

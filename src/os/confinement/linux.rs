@@ -47,7 +47,7 @@ pub(crate) use support::Support;
 
 use super::Rules;
 
-/// Why no program can run here. Linux runs them, with the [`Support::warnings`].
+/// Why no program can run here. Linux runs them, despite the [`Support::gaps`].
 pub(crate) fn refusal() -> Option<String> {
     None
 }

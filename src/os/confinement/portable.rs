@@ -2,10 +2,7 @@
 
 use std::{io, path::Path, process::Command};
 
-use super::{Ending, Paths, Rules, Usage};
-
-const REFUSAL: &str =
-    "djdns cannot confine programs on this system, so an agent can run a program only on Linux";
+use super::{Ending, Gap, Paths, REFUSAL, Rules, Usage};
 
 /// Why no program can run here.
 pub(crate) fn refusal() -> Option<String> {
@@ -40,8 +37,8 @@ impl Support {
     }
 
     /// For a node whose agents got their programs on Linux.
-    pub fn warnings(&self) -> Vec<String> {
-        vec![format!("the tasks of this node's agents fail\n{REFUSAL}")]
+    pub fn gaps(&self) -> Vec<Gap> {
+        vec![Gap::System]
     }
 }
 

@@ -6,7 +6,6 @@ use crate::{
     api::error::page::{PageError, WholeReason},
     control::{peers::ARE_OFF, shell_word::typed},
     limits::WISHES_MAX,
-    page::name::Name,
 };
 
 impl Display for PageError {
@@ -125,12 +124,4 @@ impl Display for WholeReason {
             }
         })
     }
-}
-
-/// The note for a user who joins a stored page with `--light`.
-pub(crate) fn already_whole(name: &Name) -> String {
-    let page = typed(name);
-    format!(
-        "{name} is here already, and stays whole\nTo shrink it: `djdns page follow {page} --light`"
-    )
 }

@@ -37,16 +37,6 @@ impl Display for PeerError {
                 1 => write!(f, "the connected peer does not have it"),
                 many => write!(f, "none of the {many} connected peers has it"),
             },
-            FetchDelayed { name, cause } => write!(
-                f,
-                "{cause}. Names below {name} do not resolve until then. `djdns page forget {name} --untrust` \
-                 withdraws the trust"
-            ),
         }
     }
-}
-
-/// The note about a page whose download outlasts the command. `fetched` says how far it is.
-pub(crate) fn still_fetching(fetched: &impl Display) -> String {
-    format!("{fetched}. `djdns status` shows the progress")
 }

@@ -4,6 +4,7 @@ use std::fmt::{self, Display, Formatter};
 
 use crate::{
     beacon::{INVITATION_HEAD, InvitationRefusal},
+    limits::WANTS_MAX,
     sync::error::SyncError,
 };
 
@@ -38,6 +39,30 @@ impl Display for SyncError<'_> {
                  If that history is correct, select its seal with `djdns page choose`. `djdns page history` lists the \
                  known seals\n\
                  If the seal is not listed, run `djdns page forget`, then fetch or import the page again"
+            ),
+            DecidedAgainst { height } => {
+                write!(f, "this node's operator decided against the peer's seal at height {height}")
+            }
+            SealAhead => write!(f, "its newest seal is dated ahead of this machine's clock"),
+            Outgrown { bytes, max } => write!(
+                f,
+                "the page is too large: it has {bytes} bytes, and its size limit is {max}"
+            ),
+            NoSource => write!(f, "no peer has it"),
+            Withheld => write!(f, "peers report that they have the page, but none sends it"),
+            MalformedSnapshot => {
+                write!(f, "the page's snapshot is malformed: its parts form no valid tree")
+            }
+            TooManyLookups => write!(
+                f,
+                "this node is already searching for {WANTS_MAX} other pages. Try again later"
+            ),
+            OtherName { name, linked_as } => {
+                write!(f, "the page's name is `{name}`, but the link to it says `{linked_as}`")
+            }
+            Demonstration => write!(
+                f,
+                "it is a demonstration page. Its secret keys are public, so it is never fetched from peers"
             ),
             LightCopyStuck(cause) => write!(
                 f,

@@ -14,7 +14,7 @@ use crate::{
     key::{PublicKey, RawKey},
     node::Node,
     os::{
-        confinement::{self, Support},
+        confinement::{self, Gap, Support},
         permissions,
     },
 };
@@ -81,17 +81,14 @@ fn check_writable(path: &Path) -> Result<(), Failure> {
 }
 
 pub(crate) fn problems(node: &Node) -> Vec<Problem> {
-    warnings(node)
-        .into_iter()
-        .map(|cause| Problem::new(ProblemKind::AgentsUnconfined { cause }))
-        .collect()
+    gaps(node).into_iter().map(|gap| Problem::new(ProblemKind::AgentsUnconfined(gap))).collect()
 }
 
-/// Warnings about access that this machine cannot confine, if it has an agent with a program.
-pub(crate) fn warnings(node: &Node) -> Vec<String> {
+/// The means of confinement that this machine lacks, if it has an agent with a program.
+pub(crate) fn gaps(node: &Node) -> Vec<Gap> {
     let has_program = || node.with_agents(|agents| agents.own().any(|own| own.program.is_some()));
     match node.has_agents() && has_program().unwrap_or(false) {
-        true => Support::get().warnings(),
+        true => Support::get().gaps(),
         false => Vec::new(),
     }
 }

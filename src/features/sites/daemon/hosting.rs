@@ -20,7 +20,7 @@ use crate::{
     api::problem::{Problem, ProblemKind, Remedy},
     features::sites::{
         Part,
-        api::SiteError,
+        api::{MissingPart, SiteError},
         limits::{
             SITE_FETCHES_PER_SITE, SITE_KEEPING_REST, SITE_RETRY_MAX, SITE_VERSIONS_FETCHED,
             SITE_VERSIONS_MAX,
@@ -192,9 +192,7 @@ async fn fetch_version(sites: &Sites, record: SiteRecord) -> Result<(), SiteErro
         sites.parts.clone().fetch(record.root, part).await?;
         match sites.parts.node.site_store().has(&part) {
             true => Ok(()),
-            false => Err(SiteError::Unavailable(
-                "there is no disk space for it: see `sites-max-size` in [content]".to_owned(),
-            )),
+            false => Err(SiteError::Unavailable(MissingPart::NoSpace)),
         }
     };
     let mut results = stream::iter(missing).map(fetch).buffer_unordered(SITE_FETCHES_PER_SITE);

@@ -149,6 +149,7 @@ fn seals_of(home: &Home, id: &Id) -> Vec<SealRecord> {
 
 fn decide(home: &Home, page: &Id, seal: &Id) -> Result<Chosen, Failure> {
     choose(Api::offline(&home.node), &page.to_string(), &seal.to_string()[..12])
+        .map(crate::api::page::ChosenPage::described)
 }
 
 fn head(network: &TestNetwork, at: usize, id: &Id) -> Id {
@@ -181,7 +182,7 @@ fn a_decision_holds_while_others_keep_the_evidence() {
                 assert_eq!(head(&network, n, &id), head(&network, 2, &id));
                 let verified = verify(&member.node, &member.page(&id), true, &mut |_, _, _| {});
                 assert_eq!(verified.unwrap().height, height + 1);
-                let report = Api::offline(&member.node).page_report(&member.page(&id));
+                let report = Api::offline(&member.node).page_details(&member.page(&id), 0).report;
                 assert_eq!(report.decided.len(), 1, "{:?}", report.decided);
             }
         }
@@ -246,8 +247,8 @@ fn a_page_waits_for_the_chosen_seal_and_no_other() {
     let page = home.page(&id);
     assert!(!home.node.view().load().page(&id).unwrap().meta().fresh, "a better one is known");
     let words = format!("waits for the seal {} at height 3", theirs.short());
-    let freshness = attestations::report(Api::offline(&home.node), &page).freshness;
-    let shown = Api::offline(&home.node).page_report(&page);
+    let freshness = attestations::report(Api::offline(&home.node), &page).1.to_string();
+    let shown = Api::offline(&home.node).page_details(&page, 0).described();
     let list = operations::proposals(Api::offline(&home.node), &page, false, 0);
     let unsealed =
         list.proposals.iter().find_map(|one| one.delay.as_ref().map(ToString::to_string));
@@ -270,7 +271,7 @@ fn a_page_waits_for_the_chosen_seal_and_no_other() {
         .unwrap();
     for home in [home, again] {
         assert_eq!(home.page(&id).page().seal(), right.page(&id).page().seal());
-        assert_eq!(Api::offline(&home.node).page_summary(&home.page(&id)).awaited, None);
+        assert_eq!(Api::offline(&home.node).page_row(&home.page(&id)).condition.awaited_seal, None);
     }
     assert_ne!(ours, theirs);
 }

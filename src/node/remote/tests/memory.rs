@@ -2,11 +2,11 @@
 
 use super::{capacity::large, network::TestNetwork, *};
 use crate::{
+    control::remarks,
     daemon::api::Api,
     limits::{ROOM_WAIT_MAX, TOO_LARGE},
     node::memory::for_page_log,
     sync::Event,
-    text::pages as remarks,
 };
 
 /// Enough for a page of 300 entries, but not for two of them or for 600 entries.
@@ -72,7 +72,9 @@ fn a_stored_page_beyond_the_limit_is_left_alone() {
         assert!(narrow.node.page(&small).is_some() && narrow.node.page(&huge).is_none());
         let expect = "club.ct. is too large for a 32-bit machine, and is not served\n";
         assert!(notices(&narrow).contains(expect), "{}", notices(&narrow));
-        assert_eq!(remarks::of(&narrow.node.damaged()[0].summary()), TOO_LARGE);
+        let row = narrow.node.damaged()[0].row().described();
+        assert!(row.is_too_large());
+        assert_eq!(remarks::of(&row.summary), TOO_LARGE);
         assert!(narrow.node.pages_to_refetch().is_empty());
         let fetched = Replica::stash(&*narrow.node, &huge, Some(&huge_raw.genesis), &[]);
         assert!(fetched.unwrap_err().starts_with(expect));

@@ -324,7 +324,7 @@ fn authors_see_that_an_operation_was_superseded() {
         let raw = key(who).public().raw();
         let inbox = Api::offline(&home.node).awaiting(raw, home.node.now()).unwrap();
         let pages = inbox.pages.into_iter();
-        pages.flat_map(|page| page.superseded).collect::<Vec<Superseded>>()
+        pages.flat_map(|page| page.superseded_rows()).collect::<Vec<Superseded>>()
     };
     let lost = home.pass(&id, 201, &[])[0].id().to_string();
     clock.fetch_add(1, Ordering::Relaxed);
@@ -366,7 +366,7 @@ fn a_host_reports_its_seal_dated_ahead() {
     let said = Api::offline(&home.node).status().stale;
     assert!(said.len() == 1 && said[0].contains(&expect), "{said:?}");
     assert!(said[0].contains("is served as stale") && !said[0].contains("out of date"), "{said:?}");
-    assert!(attestations::report(Api::offline(&home.node), &page).freshness.contains(&expect));
+    assert!(attestations::report(Api::offline(&home.node), &page).1.to_string().contains(&expect));
 }
 
 /// A clock ahead of those of peers stops seals for an hour, however often they report the

@@ -13,6 +13,7 @@ use rustix::{
 };
 
 use super::filter::{Filter, SIGNAL_SCOPE_VERSION};
+use crate::os::confinement::Gap;
 
 /// The means of confinement.
 #[derive(Clone, Copy, Debug)]
@@ -50,44 +51,15 @@ impl Support {
         })
     }
 
-    /// The access that tasks have here although confinement should prevent it, with cause and remedy. One text for each missing means.
-    pub fn warnings(&self) -> Vec<String> {
-        let files = match self.landlock {
-            Some(_) => None,
-            None if self.is_landlock_forbidden => Some(
-                "The service or container forbids Landlock. Install the djdns.service of this version, or allow the \
-                 landlock_* system calls",
-            ),
-            None => Some(
-                "This kernel has no Landlock. It needs Linux 5.13 or newer, with landlock in the boot option lsm=",
-            ),
-        };
-        let files = files.map(|cause| {
-            format!(
-                "agents' tasks can read and change all files of the daemon's user, including keys\n{cause}"
-            )
-        });
-        let signals = match self.landlock >= Some(SIGNAL_SCOPE_VERSION) {
-            true => "",
-            false => "signal the daemon, ",
-        };
+    /// The means that are missing.
+    pub fn gaps(&self) -> Vec<Gap> {
+        let is_forbidden = self.is_landlock_forbidden;
+        let files = self.landlock.is_none().then_some(Gap::Landlock { is_forbidden });
+        let can_signal = self.landlock < Some(SIGNAL_SCOPE_VERSION);
         let calls = match self {
-            Support { has_filter: false, .. } => Some(format!(
-                "agents' tasks can use the control socket and stop the daemon, and --no-network has no effect\n\
-                 They can also {signals}change the modes and times of files, and connect to the daemon's ports\n\
-                 seccomp filters are not available. They need x86-64 or 64-bit ARM, and a service or container \
-                 that allows the seccomp system call"
-            )),
-            Support { can_supervise: false, .. } => Some(format!(
-                "agents' tasks can {signals}change modes and times of files, and use the daemon's ports\n\
-                 djdns cannot supervise their system calls. That needs Linux 5.6, kernel.yama.ptrace_scope below 2, \
-                 and no other seccomp supervisor"
-            )),
-            Support { can_connect: false, .. } => Some(
-                "agents' tasks can connect to the daemon's TCP ports, unless they have --no-network\n\
-                 The service or container forbids the system call pidfd_getfd"
-                    .to_owned(),
-            ),
+            Support { has_filter: false, .. } => Some(Gap::Filter { can_signal }),
+            Support { can_supervise: false, .. } => Some(Gap::Supervision { can_signal }),
+            Support { can_connect: false, .. } => Some(Gap::Connections),
             _ => None,
         };
         files.into_iter().chain(calls).collect()
@@ -139,7 +111,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn warnings_name_only_what_is_missing() {
+    fn gaps_name_only_what_is_missing() {
         let full = Support {
             landlock: Some(1),
             is_landlock_forbidden: false,
@@ -147,19 +119,18 @@ mod tests {
             can_supervise: true,
             can_connect: true,
         };
-        assert!(full.warnings().is_empty());
-        let only = |support: Support| {
-            let [warning] = &support.warnings()[..] else { panic!("{support:?}") };
-            assert!(warning.lines().next().unwrap().len() <= 100, "{warning}");
-            warning.clone()
-        };
-        assert!(only(Support { landlock: None, ..full }).contains("Linux 5.13"));
+        assert_eq!(full.gaps(), []);
         let forbidden = Support { landlock: None, is_landlock_forbidden: true, ..full };
-        assert!(only(forbidden).contains("djdns.service"));
-        assert!(only(Support { can_connect: false, ..full }).contains("pidfd_getfd"));
+        assert_eq!(forbidden.gaps(), [Gap::Landlock { is_forbidden: true }]);
+        assert_eq!(Support { can_connect: false, ..full }.gaps(), [Gap::Connections]);
         let unsupervised = Support { can_supervise: false, can_connect: false, ..full };
-        assert!(only(unsupervised).contains("signal the daemon"));
-        assert!(!only(Support { landlock: Some(6), ..unsupervised }).contains("signal"));
-        assert!(only(Support { has_filter: false, ..unsupervised }).contains("control socket"));
+        assert_eq!(unsupervised.gaps(), [Gap::Supervision { can_signal: true }]);
+        let scoped = Support { landlock: Some(6), ..unsupervised };
+        assert_eq!(scoped.gaps(), [Gap::Supervision { can_signal: false }]);
+        let bare = Support { landlock: None, has_filter: false, ..unsupervised };
+        assert_eq!(
+            bare.gaps(),
+            [Gap::Landlock { is_forbidden: false }, Gap::Filter { can_signal: true }]
+        );
     }
 }

@@ -1,0 +1,166 @@
+//! Reports about pages, with data in place of the sentences of the released reports.
+//!
+//! The sentence fields of each report are empty on the wire. [`crate::text::report`] fills them in.
+
+use serde::{Deserialize, Serialize};
+
+use super::problem::{FetchProgress, PeerProblem, Problem, StaleReason};
+use crate::{
+    control::{
+        excerpt::Excerpt,
+        history::Decided,
+        light::LightReport,
+        peers::{JoinState, PostponedSeal},
+        replacement::Comparison,
+        report::{FieldReport, PageReport, PageSummary, Verified},
+    },
+    id::Id,
+    page::name::Name,
+    store::Notice,
+    sync::light_copy::Staleness,
+};
+
+/// The response to a request about pages inside [`Request::AsData`](crate::control::request::Request::AsData).
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub enum PageAnswer {
+    Details(Box<PageDetails>),
+    /// With the details of the page for an overview.
+    Excerpt(Box<Excerpt>, Option<Box<PageDetails>>),
+    Chosen(Box<ChosenPage>),
+    Attestations(Box<FieldReport>, Freshness),
+    /// `cut` is the torn end that was removed from the log when it was opened.
+    Verified {
+        report: Box<Verified>,
+        cut: Option<Notice>,
+        fork: Option<Box<Problem>>,
+    },
+    Joining(JoinProgress),
+    Compared(Box<Comparison>, Option<JoinProgress>),
+    LightCopies(Vec<(LightReport, Option<Staleness>)>),
+    /// `before` is the earlier choice, which is true for a light copy.
+    CopyChosen {
+        before: Option<bool>,
+        copy: Option<CopyState>,
+    },
+}
+
+/// A page in a list.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub struct PageRow {
+    pub summary: PageSummary,
+    pub condition: Condition,
+}
+
+/// A page with its participants.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct PageDetails {
+    pub report: PageReport,
+    pub condition: Condition,
+    pub freshness: Freshness,
+}
+
+/// A page after the user has chosen a seal of its fork (T4).
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct ChosenPage {
+    pub page: PageRow,
+    pub at: Decided,
+    /// The number of stored seals that were dropped.
+    pub gone: u64,
+}
+
+/// The defects of this machine's copy of a page.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub struct Condition {
+    pub damage: Option<PageDamage>,
+    /// The id and height of the seal that the user chose at a fork, until it arrives (T4).
+    pub awaited_seal: Option<(Id, u64)>,
+}
+
+/// Why the log of a page cannot be used. A `fault` is the error of the store or of the page's rules, as a repair stores it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum PageDamage {
+    Unreadable {
+        fault: String,
+    },
+    InRepair {
+        fault: String,
+        height: u64,
+    },
+    /// The log is sound, but the page does not fit in memory.
+    TooLarge,
+}
+
+/// Whether a page counts as current, and why (T6).
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Freshness {
+    pub reason: FreshnessReason,
+    pub postponed: Option<PostponedSeal>,
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub enum FreshnessReason {
+    Stale(StaleReason),
+    Demonstration,
+    /// No node can seal the page yet.
+    Unsealable,
+    /// Nodes with enough power confirm the newest seal.
+    Confirmed,
+}
+
+/// How far a page is after the daemon has waited some seconds for it.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub enum JoinProgress {
+    /// A light copy is here, as the user chose.
+    LightCopy,
+    /// The page is here. Until it is in sync, open proposals may be missing.
+    Fetched {
+        is_in_sync: bool,
+    },
+    Running(FetchProgress),
+    /// Peers have the page, but it cannot be stored now. `trusted_as` is `None` for a page that is only compared.
+    Delayed {
+        trusted_as: Option<Name>,
+        cause: FetchProgress,
+    },
+    /// No connected peer has the page. `unreached` is about a node that may have it.
+    Wanted {
+        progress: FetchProgress,
+        unreached: Option<PeerProblem>,
+    },
+}
+
+/// The copy that a node has after a choice between a light copy and the whole page (N12).
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub enum CopyState {
+    Light,
+    LightOnceFetched,
+    /// A light copy has replaced the whole page.
+    Shrunk,
+    Whole,
+    /// With the progress, if a light copy answers meanwhile.
+    WholeOnceFetched(Option<JoinProgress>),
+    /// A light copy was requested for a join, but the whole page is here.
+    AlreadyWhole(Name),
+}
+
+impl PageRow {
+    pub fn is_too_large(&self) -> bool {
+        self.condition.damage == Some(PageDamage::TooLarge)
+    }
+}
+
+impl Freshness {
+    pub fn is_fresh(&self) -> bool {
+        !matches!(self.reason, FreshnessReason::Stale(_))
+    }
+}
+
+impl JoinProgress {
+    pub(crate) fn state(&self) -> JoinState {
+        match self {
+            JoinProgress::LightCopy | JoinProgress::Fetched { .. } => JoinState::Fetched,
+            JoinProgress::Running(_) => JoinState::Fetching,
+            JoinProgress::Delayed { .. } | JoinProgress::Wanted { .. } => JoinState::Wanted,
+        }
+    }
+}

@@ -1,0 +1,223 @@
+//! Fills in the sentence fields of released reports from the data of [`crate::api`].
+//!
+//! This runs in the client's process. The daemon does it only for a caller that sends a released request.
+
+use std::fmt::{self, Display, Formatter};
+
+use crate::{
+    api::{
+        inbox::{self, PageInbox},
+        page::{
+            ChosenPage, Condition, CopyState, Freshness, FreshnessReason, JoinProgress, PageAnswer,
+            PageDamage, PageDetails, PageRow,
+        },
+        status::{NodeStatus, WaitingProposal},
+    },
+    control::{
+        excerpt::Excerpt,
+        light::{LightAnswer, LightReport},
+        peers::Joining,
+        replacement::Comparison,
+        report::{
+            Chosen, FieldReport, PageReport, PageSummary, Rival, Superseded, Verified, Waiting,
+        },
+        request::Answer,
+        shell_word::typed,
+    },
+    limits::TOO_LARGE,
+    sync::light_copy::Staleness,
+    util::plural::texts,
+};
+
+impl Answer {
+    /// The released answer, if this answer has data in its place.
+    pub(crate) fn described(self) -> Answer {
+        let Answer::PageData(answer) = self else { return self };
+        match *answer {
+            PageAnswer::Details(details) => Answer::Page(details.described()),
+            PageAnswer::Excerpt(excerpt, details) => {
+                let page = details.map(|details| details.described());
+                Answer::Excerpt(Box::new(Excerpt { page, ..*excerpt }))
+            }
+            PageAnswer::Chosen(chosen) => Answer::Chosen(chosen.described()),
+            PageAnswer::Attestations(report, freshness) => {
+                Answer::Field(FieldReport { freshness: freshness.to_string(), ..*report })
+            }
+            PageAnswer::Verified { report, cut, fork } => Answer::Verified(Verified {
+                cut: cut.map(|cut| cut.to_string()),
+                forked: fork.map(|fork| fork.to_string()),
+                ..*report
+            }),
+            PageAnswer::Joining(progress) => Answer::Joining(progress.described()),
+            PageAnswer::Compared(comparison, fetch) => {
+                let fetch = fetch.map(JoinProgress::described);
+                Answer::Compared(Some(Comparison { fetch, ..*comparison }))
+            }
+            PageAnswer::LightCopies(copies) => {
+                Answer::Light(LightAnswer::Copies(copies.into_iter().map(light_copy).collect()))
+            }
+            PageAnswer::CopyChosen { before, copy } => {
+                let words = copy.map(|copy| copy.to_string()).unwrap_or_default();
+                Answer::Light(LightAnswer::Chosen { before, words })
+            }
+        }
+    }
+}
+
+fn light_copy((mut report, stale): (LightReport, Option<Staleness>)) -> LightReport {
+    report.light.stale = stale.map(|reason| reason.to_string());
+    report
+}
+
+impl Condition {
+    fn describe(&self, summary: &mut PageSummary) {
+        summary.damaged = self.damage.as_ref().map(PageDamage::to_string);
+        summary.awaited = self.awaited_seal();
+    }
+
+    /// The seal that the page waits for, in a few words.
+    pub(crate) fn awaited_seal(&self) -> Option<String> {
+        let (seal, height) = self.awaited_seal?;
+        Some(format!("waits for the seal {} at height {height}", seal.short()))
+    }
+}
+
+impl PageRow {
+    /// The row with the sentences in its summary.
+    pub fn described(mut self) -> PageRow {
+        self.condition.describe(&mut self.summary);
+        self
+    }
+
+    pub fn into_summary(self) -> PageSummary {
+        self.described().summary
+    }
+}
+
+impl PageDetails {
+    pub fn described(mut self) -> PageReport {
+        self.condition.describe(&mut self.report.summary);
+        PageReport { freshness: self.freshness.to_string(), ..self.report }
+    }
+}
+
+impl ChosenPage {
+    pub fn described(self) -> Chosen {
+        Chosen { page: self.page.into_summary(), at: self.at, gone: self.gone }
+    }
+}
+
+impl JoinProgress {
+    fn described(self) -> Joining {
+        Joining { state: self.state().into(), words: self.to_string() }
+    }
+}
+
+impl NodeStatus {
+    /// The proposals that wait for votes.
+    pub fn waiting_rows(&self) -> Vec<Waiting> {
+        let row = |one: &WaitingProposal| Waiting {
+            page: one.selector.clone(),
+            id: one.id.to_string(),
+            change: one.subject.to_string(),
+            reason: one.cause.to_string(),
+            awaited: texts(&one.awaited),
+            awaited_more: one.awaited_more,
+            awaited_away: one.awaited_away.clone(),
+        };
+        self.waiting.iter().map(row).chain(self.older_waiting.iter().cloned()).collect()
+    }
+}
+
+impl PageInbox {
+    pub(crate) fn superseded_rows(&self) -> Vec<Superseded> {
+        let row = |one: &inbox::Superseded| Superseded {
+            page: self.name.to_string(),
+            id: one.id.to_string(),
+            change: one.subject.to_string(),
+            by: Rival {
+                id: one.by.to_string(),
+                author: one.by_author.map(|key| key.to_string()).unwrap_or_default(),
+                change: one.by_subject.as_ref().map(ToString::to_string).unwrap_or_default(),
+            },
+            height: one.sealed.map(|(height, _)| height),
+            time: one.sealed.map(|(_, time)| time.0),
+        };
+        self.superseded.iter().map(row).collect()
+    }
+}
+
+/// A few words that may follow "damaged", except for a page that is too large.
+impl Display for PageDamage {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        match self {
+            PageDamage::Unreadable { fault } => f.write_str(fault),
+            PageDamage::InRepair { fault, height } => {
+                write!(f, "{fault}; being repaired up to height {height}")
+            }
+            PageDamage::TooLarge => f.write_str(TOO_LARGE),
+        }
+    }
+}
+
+impl Display for Freshness {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        use FreshnessReason::*;
+        match &self.reason {
+            Stale(reason) => write!(f, "{reason}"),
+            Demonstration => write!(f, "demonstration pages are always up to date"),
+            Unsealable => write!(f, "no node can seal the page yet, so there is no newer seal"),
+            Confirmed => write!(
+                f,
+                "nodes with enough voting power confirm that this machine has the newest seal"
+            ),
+        }?;
+        self.postponed.map_or(Ok(()), |seal| write!(f, "; {}", seal.words()))
+    }
+}
+
+impl Display for JoinProgress {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        use JoinProgress::*;
+        match self {
+            LightCopy => {
+                write!(f, "a light copy is here. Peers send its names when queries need them")
+            }
+            Fetched { is_in_sync: true } => write!(f, "the page is here, and is kept in sync"),
+            Fetched { is_in_sync: false } => {
+                write!(f, "the page is here. Its open proposals are still being fetched")
+            }
+            Running(progress) => write!(f, "{progress}. `djdns status` shows the progress"),
+            Delayed { trusted_as: None, cause } => write!(f, "{cause}"),
+            Delayed { trusted_as: Some(name), cause } => write!(
+                f,
+                "{cause}. Names below {name} do not resolve until then. `djdns page forget {name} --untrust` \
+                 withdraws the trust"
+            ),
+            Wanted { progress, unreached: None } => write!(f, "{progress}"),
+            Wanted { progress, unreached: Some(problem) } => write!(f, "{progress}; {problem}"),
+        }
+    }
+}
+
+impl Display for CopyState {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        use CopyState::*;
+        match self {
+            Light => write!(f, "a light copy"),
+            LightOnceFetched => write!(f, "a light copy, once it is fetched"),
+            Shrunk => write!(f, "a light copy. The whole page is deleted here"),
+            Whole => write!(f, "the whole page"),
+            WholeOnceFetched(None) => write!(f, "the whole page, once it is fetched"),
+            WholeOnceFetched(Some(progress)) => write!(
+                f,
+                "the whole page, once it is fetched: {progress}\nThe light copy answers until then"
+            ),
+            AlreadyWhole(name) => write!(
+                f,
+                "{name} is here already, and stays whole\nTo shrink it: `djdns page follow {} --light`",
+                typed(name)
+            ),
+        }
+    }
+}
