@@ -5,7 +5,6 @@ use serde::{Deserialize, Serialize};
 use super::problem::{Problem, StaleReason};
 use crate::{
     api::proposal::Proposal,
-    dns::forward::dnssec::Chain,
     id::Id,
     page::{
         name::{Name, Owner},
@@ -234,7 +233,28 @@ pub enum Reason {
     },
     Problem(Problem),
     /// The result of validating the address of a name outside the pages.
-    Dnssec(Chain),
+    Dnssec {
+        verdict: Verdict,
+        /// The verified zones from the root down, each with the tags of its keys. A zone without keys is proved to be unsigned.
+        zones: Vec<(Name, Vec<u16>)>,
+    },
+}
+
+/// The result of DNSSEC validation.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub enum Verdict {
+    Secure,
+    /// The answer is given without AD.
+    Insecure,
+    /// A rule names the upstream resolvers, so the answer is not validated.
+    Ruled,
+    /// The name belongs to a private network, so the answer needs no signature.
+    Private,
+    /// `cause` is the validator's error, as it prints.
+    Bogus {
+        cause: String,
+    },
+    Unanswered,
 }
 
 impl Explained {

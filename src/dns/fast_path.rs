@@ -210,7 +210,7 @@ fn write<const CAPACITY: usize>(
     }
     let is_authoritative = !matches!(data, PageData::Elsewhere(..));
     let [_, _, asked, flags, ..] = *query.header;
-    // Only for clients that ask by AD or DO (RFC 6840 section 5.7).
+    // Only for clients that ask by AD or DO (T8; RFC 6840 section 5.7).
     let is_authentic = (flags & AD != 0 || query.opt.is_some_and(|opt| opt.dnssec_ok))
         && is_authoritative
         && at.page.is_authentic(query.path, at.cut, at.ttl_max);

@@ -1,12 +1,9 @@
 //! The sentences about DNSSEC validation.
 
-use crate::{
-    dns::forward::dnssec::{Chain, Link, Verdict},
-    util::plural::texts,
-};
+use crate::{api::lookup::Verdict, page::name::Name, util::plural::texts};
 
 /// The verdict on a name, and then a line for each zone on the way.
-pub(super) fn chain(Chain { links, verdict }: &Chain) -> String {
+pub(super) fn chain(verdict: &Verdict, zones: &[(Name, Vec<u16>)]) -> String {
     let verdict = match verdict {
         Verdict::Secure => "secure, so the answer has the AD flag".to_owned(),
         Verdict::Insecure => "insecure, so the answer has no AD flag".to_owned(),
@@ -14,12 +11,12 @@ pub(super) fn chain(Chain { links, verdict }: &Chain) -> String {
             "not validated, because a rule names the resolvers of this name".to_owned()
         }
         Verdict::Private => "not validated, because the name is private".to_owned(),
-        Verdict::Bogus(bogus) => format!("bogus, so the answer is SERVFAIL: {bogus}"),
+        Verdict::Bogus { cause } => format!("bogus, so the answer is SERVFAIL: {cause}"),
         Verdict::Unanswered => "not validated, because no upstream resolver answers".to_owned(),
     };
-    let link = |(n, Link { zone, keys }): (usize, &Link)| {
+    let link = |(n, (zone, keys)): (usize, &(Name, Vec<u16>))| {
         let tags = texts(keys).join(", ");
-        match n.checked_sub(1).map(|above| &links[above].zone) {
+        match n.checked_sub(1).map(|above| &zones[above].0) {
             None => format!("\nthe root zone has the keys {tags}, verified by the trust anchor"),
             Some(above) if keys.is_empty() => format!("\n{zone} is unsigned, as proved by {above}"),
             Some(above) => {
@@ -27,7 +24,7 @@ pub(super) fn chain(Chain { links, verdict }: &Chain) -> String {
             }
         }
     };
-    format!("DNSSEC: {verdict}{}", links.iter().enumerate().map(link).collect::<String>())
+    format!("DNSSEC: {verdict}{}", zones.iter().enumerate().map(link).collect::<String>())
 }
 
 pub(super) fn stripped(upstream: &str, source: &str) -> String {

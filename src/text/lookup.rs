@@ -113,7 +113,7 @@ fn sentence(
             typed(page)
         ),
         Reason::Extended(text) => text.clone(),
-        Reason::Dnssec(chain) => super::dnssec::chain(chain),
+        Reason::Dnssec { verdict, zones } => super::dnssec::chain(verdict, zones),
         Reason::Inherited { page, owner } => {
             let what = if owner.is_wildcard() { "wildcard" } else { "delegation or DNAME at" };
             format!("the {what} `{owner}` of {page} provides the answer for this name")

@@ -7,11 +7,15 @@ use super::{
 };
 use crate::{
     api::{
-        lookup::{AnswerStatus, Explained, Reason, Step},
+        lookup::{AnswerStatus, Explained, Reason, Step, Verdict},
         problem::{Problem, ProblemKind},
         proposal::{Proposal as Reported, ProposalState},
     },
-    dns::{Answer, Rcode, query_name::QueryName},
+    dns::{
+        Answer, Rcode,
+        forward::dnssec::{self, Chain},
+        query_name::QueryName,
+    },
     features,
     governance::{Governance, Proposal, State, operation::Register},
     node::{Node, forks, select::locate},
@@ -144,9 +148,24 @@ fn upstream_answer(api: Api<'_>, answer: &Answer, path: &QueryName) -> Option<Ve
     let asked = Some(daemon.upstreams()).filter(|asked| !asked.defaults.is_empty())?;
     let mut reasons = Vec::from_iter(unlinked_page(api.node, path));
     reasons.push(Reason::Upstreams { upstreams: asked.defaults, from: asked.from });
-    reasons.extend(daemon.chain(path).map(Reason::Dnssec));
+    reasons.extend(daemon.chain(path).map(validation));
     reasons.extend(daemon.upstream_problems().into_iter().map(Reason::Problem));
     Some(reasons)
+}
+
+fn validation(Chain { links, verdict }: Chain) -> Reason {
+    let verdict = match verdict {
+        dnssec::Verdict::Secure => Verdict::Secure,
+        dnssec::Verdict::Insecure => Verdict::Insecure,
+        dnssec::Verdict::Ruled => Verdict::Ruled,
+        dnssec::Verdict::Private => Verdict::Private,
+        dnssec::Verdict::Bogus(bogus) => Verdict::Bogus { cause: bogus.to_string() },
+        dnssec::Verdict::Unanswered => Verdict::Unanswered,
+    };
+    Reason::Dnssec {
+        verdict,
+        zones: links.into_iter().map(|link| (link.zone, link.keys)).collect(),
+    }
 }
 
 /// A stored page that would answer the name if a link led to it.

@@ -8,7 +8,6 @@
 use std::{fmt, sync::Arc};
 
 use hickory_proto::dnssec::TrustAnchors;
-use serde::{Deserialize, Serialize};
 
 use crate::{
     dns::{Special, answer::ExtendedError, icann, query_name::QueryName},
@@ -72,7 +71,7 @@ impl fmt::Debug for Validation {
 }
 
 /// Why the records of a name and type are not accepted.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Bogus {
     pub name: Name,
     pub rtype: RecordType,
@@ -80,7 +79,7 @@ pub struct Bogus {
 }
 
 /// What is wrong with a record set.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Fault {
     /// The zone is signed, and the records are not.
     Unsigned,
@@ -144,7 +143,7 @@ impl fmt::Display for Bogus {
 }
 
 /// The chain of trust of a name.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Chain {
     /// The verified zones, from the root down.
     pub links: Vec<Link>,
@@ -152,7 +151,7 @@ pub struct Chain {
 }
 
 /// A zone in a chain of trust.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Link {
     pub zone: Name,
     /// The tags of its keys. Without keys, the zone above proves that it is unsigned.
@@ -160,7 +159,7 @@ pub struct Link {
 }
 
 /// The result of validating an answer.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Verdict {
     Secure,
     /// The answer is given without AD.

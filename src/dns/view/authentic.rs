@@ -189,8 +189,10 @@ mod tests {
         flag(view, text, 0x20)
     }
 
+    /// T8 accepts: a sealed answer of a real, fresh page.
+    /// T8 refuses: a stale page, a demonstration, and a query without AD or DO.
     #[test]
-    fn t8_only_real_and_fresh_pages_are_authentic() {
+    fn only_real_and_fresh_pages_are_authentic() {
         let view = club();
         assert!(["www.ours", "absent.ours", "ours"].iter().all(|text| has_ad(&view, text)));
         assert!(has_ad(&view, "www.ours.djdns.alt"));
@@ -203,7 +205,7 @@ mod tests {
     }
 
     #[test]
-    fn t8_every_link_has_to_be_sealed_fresh_and_real() {
+    fn every_link_has_to_be_sealed_fresh_and_real() {
         let link = || Some((RecordType::PAGE, id("sub.ours").as_bytes().to_vec()));
         let view = with_page(&club(), "sub.ours", PageKind::Real);
         let view = with(&view, ("sub.ours", "www"), address(), false);
@@ -218,7 +220,7 @@ mod tests {
     }
 
     #[test]
-    fn t8_soft_change_affects_only_its_own_answers() {
+    fn soft_change_affects_only_its_own_answers() {
         let names = ["ours", "www.ours", "hosts.ours", "a.hosts.ours", "b.hosts.ours", "x.ours"];
         let check = |owner: &str, record: Option<(RecordType, Vec<u8>)>, expect: &[&str]| {
             let soft = with(&club(), ("ours", owner), record.clone(), true);
@@ -237,7 +239,7 @@ mod tests {
     }
 
     #[test]
-    fn t8_alias_is_as_authentic_as_its_target() {
+    fn alias_is_as_authentic_as_its_target() {
         let check = |view: &View, target: &str| {
             has_ad(&with(view, ("ours", "to"), alias(target), false), "to.ours")
         };

@@ -1,5 +1,7 @@
 //! Verifies small zones that are signed here. `tests/dnssec` compares whole hierarchies with Unbound.
 
+use std::time::UNIX_EPOCH;
+
 use data_encoding::BASE64;
 use ed25519_dalek::{Signer, SigningKey};
 use hickory_proto::dnssec::rdata::DNSKEY;
@@ -11,16 +13,18 @@ use super::{
     zone::{Below, Zone},
     *,
 };
-use crate::{
-    dns::{
-        Rcode,
-        forward::reply::{Kept, Record},
-    },
-    system,
+use crate::dns::{
+    Rcode,
+    forward::reply::{Kept, Record},
 };
 
 const ED25519: u8 = 15;
 const DAY: i64 = 86_400;
+
+/// hickory compares signatures with the real clock.
+fn now() -> u64 {
+    UNIX_EPOCH.elapsed().unwrap().as_secs()
+}
 
 fn path(text: &str) -> QueryName {
     QueryName::from(&Name::parse(text).unwrap())
@@ -50,7 +54,7 @@ impl Signing {
     /// A record and its signature, which lasts for two days around `shift` seconds from now.
     fn sign_at(&self, owner: &str, rtype: RecordType, rdata: &[u8], shift: i64) -> Vec<Record> {
         let (name, ttl) = (path(owner), 300u32);
-        let date = |days: i64| ((system::now() as i64 + shift + days * DAY) as u32).to_be_bytes();
+        let date = |days: i64| ((now() as i64 + shift + days * DAY) as u32).to_be_bytes();
         let labels = name.labels() as u8 - u8::from(owner.starts_with('*'));
         let (code, seconds, zone) = (rtype.0.to_be_bytes(), ttl.to_be_bytes(), path(self.0));
         let head: [&[u8]; 7] =
@@ -89,7 +93,7 @@ impl Signing {
     fn anchor(&self) -> Validation {
         let key = BASE64.encode(self.1.verifying_key().as_bytes());
         let text = format!("; a comment\n. IN DNSKEY 257 3 {ED25519} {key} ; keytag\n");
-        Validation::new(Some(&text), system::now).unwrap()
+        Validation::new(Some(&text), now).unwrap()
     }
 }
 
@@ -99,13 +103,13 @@ fn answer(records: Vec<Record>) -> Kept {
 
 fn root() -> (Signing, Zone) {
     let signing = Signing::new(".", 1);
-    let (zone, _) = Zone::root(&signing.anchor().anchors, &signing.keys(), system::now()).unwrap();
+    let (zone, _) = Zone::root(&signing.anchor().anchors, &signing.keys(), now()).unwrap();
     (signing, zone)
 }
 
 fn verify(zone: &Zone, records: &[Record], authority: &[Record]) -> Result<Presence, Fault> {
     let set = RecordSet::find(records, &records[0].owner, records[0].rtype).unwrap();
-    zone.verify(&set, authority, system::now()).map(|it| it.presence).map_err(|bogus| bogus.fault)
+    zone.verify(&set, authority, now()).map(|it| it.presence).map_err(|bogus| bogus.fault)
 }
 
 #[test]
@@ -128,7 +132,7 @@ fn ttl_ends_with_the_signature() {
     let (signing, zone) = root();
     let records = signing.sign_at("www", RecordType::A, &[192, 0, 2, 1], 100 - DAY);
     let set = RecordSet::find(&records, &records[0].owner, RecordType::A).unwrap();
-    assert!(zone.verify(&set, &[], system::now()).unwrap().ttl <= 100);
+    assert!(zone.verify(&set, &[], now()).unwrap().ttl <= 100);
 }
 
 #[test]
@@ -142,22 +146,21 @@ fn names_in_record_data_are_signed_in_lower_case() {
 #[test]
 fn keys_need_an_anchor_and_a_signature() {
     let (signing, _) = root();
-    let fault = |kept: &Kept| {
-        Zone::root(&signing.anchor().anchors, kept, system::now()).err().map(|it| it.fault)
-    };
+    let fault =
+        |kept: &Kept| Zone::root(&signing.anchor().anchors, kept, now()).err().map(|it| it.fault);
     assert_eq!(fault(&Signing::new(".", 2).keys()), Some(Fault::NoTrustedKey));
     assert_eq!(fault(&answer(signing.keys().answer[..1].to_vec())), Some(Fault::Unsigned));
-    assert!(matches!(Validation::new(Some(""), system::now), Err(AnchorError::NoRootKey)));
-    assert!(matches!(Validation::new(Some("a b"), system::now), Err(AnchorError::Syntax(_))));
+    assert!(matches!(Validation::new(Some(""), now), Err(AnchorError::NoRootKey)));
+    assert!(matches!(Validation::new(Some("a b"), now), Err(AnchorError::Syntax(_))));
 }
 
 #[test]
 fn child_is_unsigned_only_by_a_proof() {
     let ((signing, zone), child) = (root(), Signing::new("org", 3));
-    let below = |kept: &Kept| zone.below(&path("org"), kept, system::now()).map(|(it, _)| it);
+    let below = |kept: &Kept| zone.below(&path("org"), kept, now()).map(|(it, _)| it);
     let digest = |algorithm| answer(signing.sign("org", RecordType::DS, &child.digest(algorithm)));
     let Ok(Below::Signed(digests)) = below(&digest(ED25519)) else { panic!("it is signed") };
-    let keys = |of: &Signing| zone.child(&path("org"), &digests, &of.keys(), system::now());
+    let keys = |of: &Signing| zone.child(&path("org"), &digests, &of.keys(), now());
     assert_eq!(keys(&child).unwrap().0.tags, [u16::from_be_bytes(child.tag())]);
     assert_eq!(keys(&Signing::new("org", 4)).err().unwrap().fault, Fault::NoTrustedKey);
     assert!(matches!(below(&digest(200)), Ok(Below::Unsigned)));
@@ -194,7 +197,7 @@ fn denial_needs_both_gaps() {
         [signing.gap(".", "a", &[RecordType::SOA]), signing.gap("a", "m", &[RecordType::NS])];
     let deny = |name: &str, gaps: &[Vec<Record>]| {
         let kept = signing.denial(Rcode::NXDOMAIN, gaps);
-        zone.deny(&path(name), RecordType::A, &kept, system::now()).is_ok()
+        zone.deny(&path(name), RecordType::A, &kept, now()).is_ok()
     };
     assert!(deny("b", &gaps));
     assert!(!deny("b", &gaps[1..]), "a wildcard may exist");
