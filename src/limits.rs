@@ -173,20 +173,25 @@ pub const FIELD_SEATS_NAMED_MAX: usize = 5;
 
 /// Bytes of a signed envelope without its body: kind, page id, signature and the heads of each.
 pub const ENVELOPE_BYTES: usize = 128;
-/// Bytes of one petition, without its envelope (G13, choice: a petition asks for a few records; a
-/// full inbox then takes 16 MiB).
+/// Bytes of one petition, without its envelope (G13, choice: a petition asks for a few records).
 pub const PETITION_BYTES_MAX: usize = 16 * KIB;
 /// Bytes of one refusal of a petition, without its envelope: two ids and a reason.
 pub const REFUSAL_BYTES_MAX: usize = 2 * KIB;
-/// Petitions of one key that wait on one page at a time (G13, choice: their author gets answers
+/// Requests of one key that wait on one page at a time (G13, choice: their author gets answers
 /// before sending more).
 pub const PETITIONS_PER_KEY_MAX: usize = 4;
-/// Petitions from one address (for IPv6: one /64, as a customer gets) that wait on one page at a
-/// time (G13, choice: a household, and a registrar's first users, behind one address).
+/// Places that one address (for IPv6: one /64, as a customer gets) may take in an inbox, however few are
+/// free (G13, choice: a household behind one address).
 pub const PETITIONS_PER_ADDRESS_MAX: usize = 16;
-/// Petitions in the inbox of one page, including decided and expired ones (G13, choice: more than
+/// Petitions of strangers in the inbox of one page, including decided and expired ones (G13, choice: more than
 /// moderators read in 14 days).
-pub const PETITIONS_MAX: usize = 1000;
+pub const PETITIONS_MAX: usize = 2000;
+/// The further petitions in an inbox by which owners ask about their own names, and those of one owner that wait (G13,
+/// choice: four requests of the greatest size).
+pub(crate) const OWNERS_PETITIONS_MAX: usize = 1000;
+pub(crate) const PETITIONS_PER_OWNER_MAX: usize = 64;
+/// Bytes of a waiting petition that take one place (G13, choice: the waiting petitions to a page then take 24 MiB at most).
+pub(crate) const PETITION_PLACE_BYTES: usize = 8 * KIB;
 /// How long a petition waits after its arrival, by the node's own clock (G13).
 pub const PETITION_LIFE: Duration = Duration::from_secs(14 * 24 * 3600);
 /// How far ahead of the node's clock a petition may be dated: one hour, as for attestations (T7).

@@ -60,6 +60,7 @@ pub mod missing_pages;
 mod page_beacons;
 mod partings;
 pub(crate) mod petition_delivery;
+mod petition_polls;
 mod port_mapping;
 mod public_address;
 mod queue;
@@ -294,6 +295,7 @@ impl Shared {
         runtime.spawn(self.clone().maintain_relaying());
         runtime.spawn(self.clone().keep_subpages());
         runtime.spawn(last_heard::keep_asking(self.me.clone()));
+        runtime.spawn(self.clone().poll_petitions());
         runtime.spawn(async move { self.deliver_petitions().await });
     }
 

@@ -82,6 +82,7 @@ pub use serve::{Handed, answer};
 pub use crate::page::trie_codec;
 
 pub mod outbox;
+pub(crate) mod petition_stages;
 
 #[doc(hidden)]
 pub use self::{Replica as Ledger, delta_codec as pack, trie_codec as parts};

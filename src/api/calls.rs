@@ -8,7 +8,7 @@ use super::{
     lookup::{Explained, Lookup},
     page::PageRow,
     peers::PeerList,
-    petition::{Petition, PetitionList},
+    petition::{Petition, PetitionList, RequestDraft},
     proposal::{ProposalList, Voted},
     status::NodeStatus,
 };
@@ -246,6 +246,9 @@ declare_calls! {
         = ProposalRequest::Petition { prefix: prefix.into() }, ProposalAnswer::Petition(one, signed) => (one.described(), signed);
     petitions(page: &str, all: bool) -> PetitionList
         = ProposalRequest::Petitions { page: page.into(), all }, ProposalAnswer::Petitions(list) => list.described();
+    draft_request(page: &str, author: RawKey, owners: Vec<Owner>) -> RequestDraft
+        = ProposalRequest::DraftRequest { page: page.into(), author, owners }, ProposalAnswer::RequestDraft(draft) => draft;
+    fetch_for_request(name: Name, page: Id) -> Option<super::page::JoinProgress> = ProposalRequest::FetchForRequest { name, page }, ProposalAnswer::Fetched(joining) => joining;
     own_petitions() -> Vec<Petition> = ProposalRequest::OwnPetitions, ProposalAnswer::Petitions(list) => list.described().petitions;
 }
 

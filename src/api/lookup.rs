@@ -106,6 +106,8 @@ pub enum Note {
     Offline,
     /// No upstream resolver was queried, because no daemon runs.
     NoDaemon,
+    /// A light copy has no entry for the name, but cannot see whether names are below it.
+    MayBeAbsent,
 }
 
 /// A page on the path from the anchor to a name.

@@ -3,7 +3,11 @@
 use serde::{Deserialize, Serialize};
 
 use super::people::{OwnProposal, Setback};
-use crate::{id::Id, key::PublicKey, page::name::Name};
+use crate::{
+    id::Id,
+    key::PublicKey,
+    page::name::{Name, Owner},
+};
 
 /// The current news of one club.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -29,6 +33,8 @@ pub enum NewsKind {
     Join { name: String },
     /// A person who is not a member asks for a name.
     Request,
+    /// The reader's request to a page has an answer. `name` is the request's first name, and `more` counts the others.
+    Answered { name: Owner, more: usize, answer: RequestAnswer },
     /// The reader's proposal will soon expire.
     Expiring,
     /// The reader's proposal has failed, or needs more than before.
@@ -38,6 +44,19 @@ pub enum NewsKind {
     Decided { result: Verdict, is_partial: bool },
     /// A change waits for its seal, and too few machines are online. `offline` has some members whose machines are missing.
     MachineNeeded { own: Option<OwnMachine>, offline: Vec<PublicKey> },
+}
+
+/// The answer to a request.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum RequestAnswer {
+    /// A participant has proposed it, and the vote is open.
+    Proposed,
+    Granted,
+    /// A participant has refused it, for this reason.
+    Refused(String),
+    /// Its proposal has failed.
+    Rejected,
+    Expired,
 }
 
 /// How a proposal was decided.
@@ -69,6 +88,9 @@ impl NewsKind {
             NewsKind::Vote => "vote",
             NewsKind::Join { .. } => "join",
             NewsKind::Request => "request",
+            NewsKind::Answered { answer: RequestAnswer::Proposed, .. } => "proposed",
+            NewsKind::Answered { answer: RequestAnswer::Granted, .. } => "granted",
+            NewsKind::Answered { .. } => "refused",
             NewsKind::Expiring => "expiring",
             NewsKind::Setback(own)
                 if own.setback.awaits_votes() || own.setback == Setback::Blocked =>
@@ -83,6 +105,6 @@ impl NewsKind {
 
     /// Whether the reader has something to do.
     pub fn is_waiting(&self) -> bool {
-        !matches!(self, NewsKind::Decided { .. })
+        !matches!(self, NewsKind::Decided { .. } | NewsKind::Answered { .. })
     }
 }

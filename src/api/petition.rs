@@ -10,7 +10,10 @@ use super::{change::Subject, proposal::ProposalState};
 use crate::{
     id::Id,
     key::PublicKey,
-    page::name::{Name, Owner},
+    page::{
+        entry::RecordSet,
+        name::{Name, Owner},
+    },
     text::change::diff::Line,
 };
 
@@ -60,6 +63,30 @@ pub struct Petition {
     /// When the seal is due that makes an accepted participant final.
     pub(crate) final_from: Option<u64>,
     pub(crate) responses: Vec<HostResponse>,
+    /// The petitions of the request that are here, the first too. `owner` and `purpose` are the first's, and `lines` has all.
+    pub(crate) parts: Vec<RequestPart>,
+    /// Whether all parts are here and fit together.
+    pub(crate) is_whole: bool,
+}
+
+/// One petition of a request.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RequestPart {
+    pub id: Id,
+    pub owner: Owner,
+}
+
+/// What a person needs to know about a page to sign a request.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct RequestDraft {
+    pub page: Id,
+    pub name: Name,
+    /// Whether the author is a participant.
+    pub takes_part: bool,
+    /// The present records of each name in the call.
+    pub entries: Vec<Vec<RecordSet>>,
+    /// The date of the author's newest petition on this node, or 0.
+    pub newest: u64,
 }
 
 /// The petitions to one page.
@@ -192,6 +219,8 @@ impl Petition {
                 set,
                 removed,
             }),
+            parts: vec![RequestPart { id: Id::from_bytes([id; 32]), owner: owner.clone() }],
+            is_whole: true,
             owner,
             lines: vec![Line::of_report("+ friend 3600 A 192.0.2.7")],
             link: None,

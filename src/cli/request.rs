@@ -2,7 +2,7 @@
 //!
 //! Participants of a page do not petition it: they propose.
 
-use std::collections::BTreeSet;
+use std::{collections::BTreeSet, path::PathBuf};
 
 use clap::{Args, Subcommand};
 
@@ -11,17 +11,18 @@ use super::{
     context::Context,
     output::{self, Paint},
     propose::RecordArgs,
-    requests,
+    requests, zone,
 };
 use crate::{
     api::petition::Origin,
     client::{
-        Change, ClientError, Petition, RequestOptions, Result, petition::page_id,
+        Change, ClientError, NewRecord, Petition, RequestOptions, Result,
+        petition::{Requested, page_id},
         signing::Acquaintances,
     },
     control::{report::PetitionReport, request::PageSelector},
     id::Id,
-    page::record::RecordType,
+    page::{name::Name, record::RecordType},
     text::bare,
 };
 
@@ -31,13 +32,19 @@ use crate::{
 /// instead. They see the petition in `djdns inbox`, and propose what it asks for with `djdns propose PAGE
 /// --from-request ID`, or refuse it. After 14 days it expires.
 ///
-/// The page has to be on this machine: `djdns page join NAME PAGE-ID` fetches it. If other nodes host the
-/// page, the daemon sends them the petition, and `djdns request status` shows their responses.
+/// One request can hold several changes, of up to 16 names: add them with --and, or write them into a zone
+/// file for `apply`.
+///
+/// The page has to be on this machine, whole or as a light copy. --page-id fetches it, without trusting it for
+/// your own lookups. If other nodes host the page, the daemon sends them the petition. `djdns request status`
+/// and `djdns watch` report the decision.
 #[derive(Args)]
 #[command(
     subcommand_negates_reqs = true,
     override_usage = "djdns request <PAGE> set [OPTIONS] <OWNER> <TYPE> <RDATA>...\n       \
-                      djdns request <PAGE> delete [OPTIONS] <OWNER> [TYPE]\n       \
+                      djdns request <PAGE> add [OPTIONS] <OWNER> <TYPE> <RDATA>...\n       \
+                      djdns request <PAGE> delete [OPTIONS] <OWNER> [TYPE] [RDATA]...\n       \
+                      djdns request <PAGE> apply [OPTIONS] <FILE>\n       \
                       djdns request <PAGE> link [OPTIONS] <LABEL> <PAGE-ID>\n       \
                       djdns request status [ID]\n       \
                       djdns request refuse --reason <TEXT> <ID>",
@@ -70,9 +77,33 @@ enum Action {
         #[command(flatten)]
         message: Message,
     },
-    /// Request to delete all records at a name, or only the records of one type.
+    /// Request one more record at a name.
     #[command(
-        override_usage = "djdns request <PAGE> delete [OPTIONS] <OWNER> [TYPE]",
+        override_usage = "djdns request <PAGE> add [OPTIONS] <OWNER> <TYPE> <RDATA>...",
+        after_help = "EXAMPLE\n  djdns request ff.ct add shop A 192.0.2.8 --and 'set www.shop CNAME shop' --as zoe"
+    )]
+    Add {
+        #[command(flatten)]
+        record: RecordArgs,
+        #[command(flatten)]
+        message: Message,
+    },
+    /// Request the records in a few lines of a zone file.
+    ///
+    /// Each name in the file gets exactly the records of the file. Other names stay as they are.
+    #[command(
+        override_usage = "djdns request <PAGE> apply [OPTIONS] <FILE>",
+        after_help = "EXAMPLE\n  djdns request ff.ct apply shop.zone --as zoe"
+    )]
+    Apply {
+        /// The zone file (RFC 1035), with names relative to the page; `-` is standard input
+        file: PathBuf,
+        #[command(flatten)]
+        message: Message,
+    },
+    /// Request to delete all records at a name, the records of one type, or one record.
+    #[command(
+        override_usage = "djdns request <PAGE> delete [OPTIONS] <OWNER> [TYPE] [RDATA]...",
         after_help = "EXAMPLE\n  djdns request ff.ct delete shop.brickwindows CNAME --as zoe"
     )]
     Delete {
@@ -81,6 +112,9 @@ enum Action {
         /// Only records of this type
         #[arg(value_name = "TYPE")]
         rtype: Option<RecordType>,
+        /// Only the record with this data
+        #[arg(value_parser = args::data_word)]
+        rdata: Vec<String>,
         #[command(flatten)]
         message: Message,
     },
@@ -130,6 +164,47 @@ struct Message {
     /// A message for the participants of the page
     #[arg(long, value_name = "TEXT", default_value = "")]
     words: String,
+    /// One more change in the same request, such as 'add shop AAAA 2001:db8::7': set, add, delete or link
+    #[arg(long, value_name = "CHANGE", value_parser = further_change)]
+    and: Vec<Requested>,
+    /// Fetch the page with this id as a light copy, without trusting it for your own lookups. PAGE is its name
+    #[arg(long, value_name = "PAGE-ID", value_parser = page_id, id = "page-id")]
+    page_id: Option<Id>,
+}
+
+/// Reads the value of `--and`. The data is written as in a zone file.
+fn further_change(text: &str) -> Result<Requested, String> {
+    fn next(text: &str) -> (&str, &str) {
+        let (word, rest) = text.trim().split_once(char::is_whitespace).unwrap_or((text.trim(), ""));
+        (word, rest.trim())
+    }
+    let (verb, rest) = next(text);
+    let (name, rest) = next(rest);
+    let (word, rest) = next(rest);
+    let rtype = || word.parse::<RecordType>().map_err(|refusal| refusal.to_string());
+    let record = || {
+        let words = rest.split_whitespace().map(str::to_owned);
+        let data = if rest.contains('"') { vec![rest.to_owned()] } else { words.collect() };
+        rtype().map(|rtype| NewRecord { name: name.to_owned(), rtype, data, ttl: None })
+    };
+    let name = name.to_owned();
+    Ok(match verb {
+        "set" if !rest.is_empty() => Requested::Change(Change::Set(record()?)),
+        "add" if !rest.is_empty() => Requested::Change(Change::Add(record()?)),
+        "delete" if !rest.is_empty() => Requested::Remove(record()?),
+        "delete" if !name.is_empty() => {
+            let rtype = (!word.is_empty()).then(rtype).transpose()?;
+            Requested::Change(Change::Delete { name, rtype })
+        }
+        "link" if rest.is_empty() && !word.is_empty() => {
+            Requested::Change(Change::Link { label: name, subpage: word.to_owned() })
+        }
+        _ => {
+            return Err("expected `set NAME TYPE DATA`, `add NAME TYPE DATA`, \
+                        `delete NAME [TYPE [DATA]]` or `link LABEL PAGE-ID`"
+                .to_owned());
+        }
+    })
 }
 
 impl Request {
@@ -146,18 +221,28 @@ impl Request {
                 show(context, &petition)
             }
             (Some(page), Action::Set { record, message }) => {
-                send(context, &page, &Change::Set(record.record()?), author, message)
+                let change = Requested::Change(Change::Set(record.record()?));
+                send(context, &page, change, author, message)
             }
-            (Some(page), Action::Delete { owner, rtype, message }) => {
-                send(context, &page, &Change::Delete { name: owner, rtype }, author, message)
+            (Some(page), Action::Add { record, message }) => {
+                let change = Requested::Change(Change::Add(record.record()?));
+                send(context, &page, change, author, message)
             }
-            (Some(page), Action::Link { label, subpage, message }) => send(
-                context,
-                &page,
-                &Change::Link { label, subpage: subpage.to_string() },
-                author,
-                message,
-            ),
+            (Some(page), Action::Apply { file, message }) => {
+                let change = Requested::Zone { text: zone::read(&file)?, file };
+                send(context, &page, change, author, message)
+            }
+            (Some(page), Action::Delete { owner: name, rtype, rdata: data, message }) => {
+                let change = match rtype.filter(|_| !data.is_empty()) {
+                    Some(rtype) => Requested::Remove(NewRecord { name, rtype, data, ttl: None }),
+                    None => Requested::Change(Change::Delete { name, rtype }),
+                };
+                send(context, &page, change, author, message)
+            }
+            (Some(page), Action::Link { label, subpage, message }) => {
+                let change = Change::Link { label, subpage: subpage.to_string() };
+                send(context, &page, Requested::Change(change), author, message)
+            }
             (None, _) => {
                 Err(ClientError::invalid("the page is missing. Write `djdns request PAGE set …`"))
             }
@@ -168,21 +253,27 @@ impl Request {
     }
 }
 
-/// Sends a petition, and prints its id.
+/// Sends a request, and prints its id.
 fn send(
     context: &mut Context,
     page: &str,
-    change: &Change,
+    change: Requested,
     author: Author,
     message: Message,
 ) -> Result<()> {
     let options = RequestOptions { key: author.key, message: message.words };
-    let report = context.request(page, change, &options)?;
+    if let Some(id) = message.page_id {
+        let name = Name::parse(page).map_err(ClientError::invalid)?;
+        context.fetch_for_request(&name, id)?;
+    }
+    let page = message.page_id.map_or_else(|| page.to_owned(), |id| id.to_string());
+    let changes: Vec<Requested> = [change].into_iter().chain(message.and).collect();
+    let report = context.request_changes(&page, &changes, &options)?;
     if context.json {
         return output::print_json(&PetitionReport::from(&report));
     }
     output::print(&format!("{}\n", report.id))?;
-    let (change, page, id) = (&report.purpose, &report.page, report.id.short());
+    let (change, page, id) = (&report.summary, &report.page, report.id.short());
     let awaits = match report.origin {
         Origin::Sent => format!("The daemon sends it to the nodes that host {page}"),
         _ => format!("It waits for the participants of {page}"),

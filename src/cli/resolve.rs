@@ -10,7 +10,7 @@ use super::{
     table::{Table, label, text},
 };
 use crate::{
-    api::lookup::{AnswerRecord, Forwarded, Lookup, Origin, Step},
+    api::lookup::{AnswerRecord, Forwarded, Lookup, Note, Origin, Step},
     client::{ClientError, ResponseCode, Result},
     control::request::Failure,
     page::{name::Name, record::RecordType},
@@ -155,6 +155,8 @@ fn judge(context: &Context, resolution: &Lookup) -> Result<()> {
                 context.note(format!(
                     "{name} is delegated to {servers}, and this command does not query those servers"
                 ));
+            } else if resolution.notes.iter().any(|note| matches!(note, Note::MayBeAbsent)) {
+                context.note(format!("{name} has no records of its own{notes}"));
             } else if resolution.records.is_empty() {
                 context.note(format!("{name} exists and has no {rtype} record{notes}"));
             } else if !resolution.notes.is_empty() {
@@ -181,7 +183,7 @@ fn judge(context: &Context, resolution: &Lookup) -> Result<()> {
 mod tests {
     use super::*;
     use crate::{
-        api::lookup::{AnswerStatus, Note, Proof},
+        api::lookup::{AnswerStatus, Proof},
         id::Id,
     };
 

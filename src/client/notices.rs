@@ -11,7 +11,7 @@ use super::{Client, Result, keys::ring::Keyring, signing::Acquaintances};
 use crate::{
     api::{
         calls,
-        news::{ClubNews, NewsItem},
+        news::{ClubNews, NewsItem, NewsKind},
     },
     key::PublicKey,
     text::{news::Notice, sentence::Reader},
@@ -47,7 +47,9 @@ impl Client {
         let (people, mut notices) = (Acquaintances::of(self), Vec::new());
         for (club, item) in items {
             let call = calls::reviews(&club.page_id.to_string(), vec![item.id], Vec::new());
-            let review = self.call(call)?.pop();
+            // The page of the reader's own request may be a light copy, which has no reviews.
+            let is_answer = matches!(item.kind, NewsKind::Answered { .. });
+            let review = if is_answer { None } else { self.call(call)?.pop() };
             let author = review.as_ref().map(|review| review.author.as_str());
             let own = author.filter(|author| keys.iter().any(|key| key.to_string() == *author));
             let reader = Reader { people: people.people(), own };

@@ -1,16 +1,28 @@
 //! Petitions: requests to a page by people who are not its participants (G13).
 
+mod changes;
+
+pub(crate) use changes::Requested;
+
 use super::{
-    Change, Client, ClientError, NewRecord, Petition, PetitionList, Result, parse, propose::entry,
-    signing,
+    Change, Client, ClientError, Petition, PetitionList, PetitionState, Result, dht_entry, parse,
+    propose::entry, signing,
 };
 use crate::{
-    api::calls,
-    control::shell_word::typed,
-    governance::petition::{Asking, Petition as SignedPetition, Refusal, Refusing, edit::Edit},
+    api::{calls, error::{action::ActionError, proposal::ProposalError}, petition::RequestDraft},
+    control::{peers::JoinState, request::Failure, shell_word::typed},
+    governance::petition::{
+        Petition as SignedPetition, Refusal, Refusing,
+        edit::Edit,
+        request::{self, Wanted},
+    },
     id::Id,
     key::SecretKey,
-    page::{entry::Rdata, name::Owner},
+    limits::{JOIN_LOOKED_EVERY, JOIN_PATIENCE, MEETING_TIME, PETITION_AHEAD_MAX},
+    page::{
+        entry::Rdata,
+        name::{Name, Owner},
+    },
     system,
 };
 
@@ -36,39 +48,30 @@ impl Client {
         change: &Change,
         options: &RequestOptions,
     ) -> Result<Petition> {
+        self.request_changes(page, &[Requested::Change(change.clone())], options)
+    }
+
+    /// Sends one request for several changes, with one petition for each name that they change.
+    pub(crate) fn request_changes(
+        &mut self,
+        page: &str,
+        requested: &[Requested],
+        options: &RequestOptions,
+    ) -> Result<Petition> {
         let key = signing::signer(self, options.key.as_deref())?;
-        let draft = signing::drafted(self, page, &key.public(), Vec::new(), 0)?;
-        if draft.takes_part {
-            let (key, name) = (key.public().to_string(), draft.name.to_string());
-            return Err(ClientError::AlreadyParticipant {
-                key,
-                page: name,
-                command_page: typed(page).to_string(),
-            });
+        let name = self.draft_request(page, &key, Vec::new())?.name;
+        let steps = changes::steps(self, &name, requested)?;
+        let owners: Vec<Owner> = steps.iter().map(|(owner, _)| owner.clone()).collect();
+        let draft = self.draft_request(page, &key, owners.clone())?;
+        let mut wanted = Vec::new();
+        for ((owner, steps), seen) in steps.into_iter().zip(&draft.entries) {
+            wanted.extend(changes::wanted(&name, owner, seen, &steps)?);
         }
-        let adds = matches!(change, Change::Add(_));
-        let petitioner = Petitioner { page, key, message: &options.message, adds };
-        match change {
-            Change::Set(record) | Change::Add(record) => {
-                let NewRecord { name, rtype, data, ttl } = record;
-                let owner = entry::owner(self, &draft.name, name)?;
-                let data = entry::typed(self, *rtype, data, &draft.name)?;
-                let edit = if adds { entry::add } else { entry::set };
-                petitioner.submit(self, owner, |sets| edit(sets, *rtype, *ttl, data.clone()))
-            }
-            Change::Delete { name, rtype } => {
-                let owner = entry::owner(self, &draft.name, name)?;
-                petitioner.submit(self, owner, |sets| entry::delete(sets, *rtype))
-            }
-            Change::Link { label, subpage } => {
-                let subpage = page_id(subpage).map_err(ClientError::invalid)?;
-                let owner = entry::owner(self, &draft.name, label)?;
-                petitioner.submit(self, owner, |sets| entry::link(sets, subpage))
-            }
-            _ => Err(ClientError::invalid(
-                "a petition can only set, add or delete records, or link a subpage",
-            )),
+        if wanted.is_empty() {
+            let name = owners.first().map(Owner::to_string).unwrap_or_default();
+            return Err(ClientError::Unchanged { name });
         }
+        self.send_wanted(&draft, &key, &options.message, &wanted)
     }
 
     /// Sends a petition for any edit of the records at `owner`.
@@ -80,7 +83,81 @@ impl Client {
         message: &str,
         edit: &dyn Fn(&mut entry::Sets) -> Result<()>,
     ) -> Result<Petition> {
-        Petitioner { page, key, message, adds: false }.submit(self, owner, edit)
+        let draft = self.draft_request(page, &key, vec![owner.clone()])?;
+        let seen = draft.entries.first().ok_or(ClientError::UnexpectedResponse)?;
+        let mut sets = seen.clone();
+        edit(&mut sets)?;
+        if sets == *seen {
+            return Err(ClientError::Unchanged { name: owner.to_string() });
+        }
+        let sets = entry::checked(&draft.name, &owner, seen, sets)?;
+        let wanted = Wanted { owner, edit: Edit::between(seen, &sets, false), sets };
+        self.send_wanted(&draft, &key, message, &[wanted])
+    }
+
+    /// The present records of the names that a request is to change.
+    ///
+    /// # Errors
+    /// [`ClientError::AlreadyParticipant`], or if the page or these records are not on this machine.
+    pub(crate) fn draft_request(
+        &mut self,
+        page: &str,
+        key: &SecretKey,
+        owners: Vec<Owner>,
+    ) -> Result<RequestDraft> {
+        let draft =
+            self.call_about_proposals(calls::draft_request(page, key.public().raw(), owners))?;
+        if draft.takes_part {
+            return Err(ClientError::AlreadyParticipant {
+                key: key.public().to_string(),
+                page: draft.name.to_string(),
+                command_page: typed(page).to_string(),
+            });
+        }
+        Ok(draft)
+    }
+
+    /// Signs and submits the petitions of a request. `wanted` is not empty.
+    pub(crate) fn send_wanted(
+        &mut self,
+        draft: &RequestDraft,
+        key: &SecretKey,
+        message: &str,
+        wanted: &[Wanted],
+    ) -> Result<Petition> {
+        // Of an owner's requests only a newer one counts (G13). A date from a wrong clock is not followed.
+        let (now, next) = (system::now(), draft.newest.saturating_add(1));
+        let created = if next < now + PETITION_AHEAD_MAX.as_secs() { now.max(next) } else { now };
+        let petitions =
+            request::sign(&draft.page, key, created, message, wanted).map_err(|refusal| {
+                ClientError::refused(format!("the petition is not valid: {refusal}"))
+            })?;
+        let mut report = Err(ClientError::UnexpectedResponse);
+        for petition in petitions {
+            let signed = Rdata(petition.bytes().into());
+            report = Ok(self.call_about_proposals(calls::send_petition(signed))?);
+        }
+        report
+    }
+
+    /// Fetches a page for requests, as a light copy, and waits up to a minute for it. The page is not trusted for its name.
+    pub(crate) fn fetch_for_request(&mut self, name: &Name, page: Id) -> Result<()> {
+        let patience = MEETING_TIME.saturating_sub(JOIN_PATIENCE);
+        let gives_up_at = system::ticks() + patience.as_millis() as u64;
+        loop {
+            let is_searching = self.daemon_runs()? && dht_entry::permit(self, Some(page), false);
+            let joining =
+                self.call_about_proposals(calls::fetch_for_request(name.clone(), page))?;
+            let Some(joining) = joining.filter(|it| it.state() != JoinState::Fetched) else {
+                return Ok(());
+            };
+            let is_expected = is_searching || joining.state() == JoinState::Fetching;
+            if !is_expected || system::ticks() >= gives_up_at {
+                let (name, progress) = (name.clone(), Box::new(joining));
+                return Err(Failure::from(ProposalError::NotArrived { name, progress }).into());
+            }
+            system::pause(JOIN_LOOKED_EVERY);
+        }
     }
 
     /// Refuses a petition, as a participant of its page. `id` is its id, or the first six or more digits.
@@ -106,16 +183,23 @@ impl Client {
         key: &SecretKey,
     ) -> Result<Petition> {
         check_reason(reason)?;
-        let (_, petition) = self.signed_petition(id)?;
-        let refusing = Refusing {
-            participant: key.public().raw(),
-            petition: petition.id(),
-            words: reason.to_owned(),
-        };
-        let refusal = Refusal::sign(&petition.page(), &refusing, key).map_err(|refusal| {
-            ClientError::refused(format!("the petition cannot be refused: {refusal}"))
-        })?;
-        self.call_about_proposals(calls::refuse_petition(Rdata(refusal.bytes().into())))
+        let mut report = self.petition(id)?;
+        let is_waiting = report.state == PetitionState::Waiting && report.parts.len() > 1;
+        let mut results = Vec::new();
+        for part in std::mem::take(&mut report.parts) {
+            let (participant, words) = (key.public().raw(), reason.to_owned());
+            let refusing = Refusing { participant, petition: part.id, words };
+            let refusal = Refusal::sign(&report.page_id, &refusing, key).map_err(|refusal| {
+                ClientError::refused(format!("the petition cannot be refused: {refusal}"))
+            })?;
+            match self.call_about_proposals(calls::refuse_petition(Rdata(refusal.bytes().into()))) {
+                // Version 0.3 decides each part by itself.
+                Err(error) if !is_waiting => return Err(error),
+                result => results.push(result),
+            }
+        }
+        let last = results.into_iter().max_by_key(Result::is_ok);
+        last.unwrap_or(Err(ClientError::UnexpectedResponse))
     }
 
     /// Lists the waiting petitions to a page. With `all`, also the decided and expired petitions.
@@ -140,6 +224,28 @@ impl Client {
     /// If this node has no such petition.
     pub fn petition(&mut self, id: &str) -> Result<Petition> {
         Ok(self.signed_petition(id)?.0)
+    }
+
+    /// Finds a request by the id of any part, and verifies the signatures of all parts.
+    ///
+    /// # Errors
+    /// If a part is missing, or the parts do not fit together.
+    pub(crate) fn signed_request(&mut self, id: &str) -> Result<(Petition, Vec<SignedPetition>)> {
+        let (report, named) = self.signed_petition(id)?;
+        let mut parts = Vec::new();
+        for part in &report.parts {
+            let is_named = part.id == named.id();
+            parts.push(if is_named {
+                named.clone()
+            } else {
+                self.signed_petition(&part.id.to_string())?.1
+            });
+        }
+        let mut requests = request::group(parts, |part| part).into_iter();
+        match (requests.next(), requests.next()) {
+            (Some(request), None) if request.is_whole => Ok((report, request.parts)),
+            _ => Err(ActionError::IncompleteRequest { request: report.id }.into()),
+        }
     }
 
     /// Finds a petition, and verifies its author's signature.
@@ -170,41 +276,4 @@ fn check_reason(reason: &str) -> Result<()> {
 pub(crate) fn page_id(text: &str) -> Result<Id, String> {
     Id::from_hex(text)
         .ok_or_else(|| format!("`{text}` is not a page id: expected 64 digits 0-9 a-f"))
-}
-
-/// A page, and the identity that petitions it.
-struct Petitioner<'a> {
-    page: &'a str,
-    key: SecretKey,
-    message: &'a str,
-    /// Whether the edit adds a record, also to records that appear while the petition waits.
-    adds: bool,
-}
-
-impl Petitioner<'_> {
-    /// Signs and submits a petition for an edit of the entry at `owner`.
-    fn submit(
-        &self,
-        client: &mut Client,
-        owner: Owner,
-        edit: impl Fn(&mut entry::Sets) -> Result<()>,
-    ) -> Result<Petition> {
-        let draft =
-            signing::drafted(client, self.page, &self.key.public(), vec![owner.clone()], 0)?;
-        let entry = entry::edited(&draft, owner, edit)?;
-        let (_, seen) = draft.entries.first().ok_or(ClientError::UnexpectedResponse)?;
-        let words = Edit::between(seen, &entry.sets, self.adds).words(self.message);
-        let asking = Asking {
-            author: self.key.public().raw(),
-            owner: entry.owner,
-            sets: entry.sets,
-            created: system::now(),
-            words,
-        };
-        let petition =
-            SignedPetition::sign(&draft.page, &asking, &self.key).map_err(|refusal| {
-                ClientError::refused(format!("the petition is not valid: {refusal}"))
-            })?;
-        client.call_about_proposals(calls::send_petition(Rdata(petition.bytes().into())))
-    }
 }

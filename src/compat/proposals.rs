@@ -40,6 +40,7 @@ pub fn answer(answer: ProposalAnswer) -> Answer {
         ProposalAnswer::Petitions(list) => {
             Answer::Petitions { petitions: reports(&list.petitions), page: list.page }
         }
+        newer => Answer::Decisions(newer),
     }
 }
 

@@ -5,11 +5,16 @@ use serde::{Deserialize, Serialize};
 use crate::{
     api::{
         inbox::Inbox,
-        petition::{Petition, PetitionList},
+        page::JoinProgress,
+        petition::{Petition, PetitionList, RequestDraft},
         proposal::ProposalList,
     },
+    id::Id,
     key::RawKey,
-    page::entry::Rdata,
+    page::{
+        entry::Rdata,
+        name::{Name, Owner},
+    },
 };
 
 /// `page` is a page's name, or the first digits of its id.
@@ -53,6 +58,17 @@ pub enum ProposalRequest {
     },
     /// Petitions to any page that were made on this machine.
     OwnPetitions,
+    /// The present records of the names that a request is to change. The page may be a light copy.
+    DraftRequest {
+        page: String,
+        author: RawKey,
+        owners: Vec<Owner>,
+    },
+    /// Fetches a page for a request, without trusting it.
+    FetchForRequest {
+        name: Name,
+        page: Id,
+    },
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -64,4 +80,7 @@ pub enum ProposalAnswer {
     /// A petition, and the statement of its author.
     Petition(Box<Petition>, Rdata),
     Petitions(PetitionList),
+    RequestDraft(RequestDraft),
+    /// `None` if the page was here before.
+    Fetched(Option<JoinProgress>),
 }

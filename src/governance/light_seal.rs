@@ -223,6 +223,17 @@ impl LightSeal {
         leaves.chain([parameters_key()]).collect()
     }
 
+    /// The participants that have signed seals or founded the page, the most recent signers first. Some may have left.
+    pub(crate) fn known_participants(&self) -> impl Iterator<Item = PublicKey> {
+        let keys = self.signers.seats.iter().map(|seat| &seat.key).chain(&self.others);
+        keys.map(|key| PublicKey::admitted_before(*key))
+    }
+
+    /// The nodes that have signed the seal.
+    pub(crate) fn signing_nodes(&self) -> impl Iterator<Item = PublicKey> {
+        self.nodes.iter().filter_map(|key| PublicKey::admit(*key).ok())
+    }
+
     /// The seal with the seats in these verified leaves of its own state. None if the state is malformed.
     pub fn with_seats(&self, leaves: BTreeMap<Id, &[u8]>) -> Option<LightSeal> {
         let roster = KnownRoster::of(&Roll::of_leaves(leaves).ok()?);

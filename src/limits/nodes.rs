@@ -444,12 +444,14 @@ pub const NOTE_BYTES_MAX: usize = 4 * MIB;
 pub const PETITION_HOSTS_MAX: usize = 8;
 /// Petitions to one page that this node keeps for delivery, including decided and expired ones
 /// (choice).
-pub const PETITIONS_SENT_MAX: usize = 256;
+pub const PETITIONS_SENT_MAX: usize = 2000;
+/// Requests that one host gets in a row (choice: a new petition waits for no more of them).
+pub(crate) const PETITION_ERRANDS_MAX: usize = 16;
 /// Pause after a host did not answer, at first and at most (choice): it doubles each time.
 pub const PETITION_RETRY: Duration = Duration::from_secs(60);
 pub const PETITION_RETRY_MAX: Duration = Duration::from_secs(3600);
-/// Interval at which a host is asked for the state of a delivered petition (choice: moderators are
-/// people).
+/// Interval at which each host is asked for the state of each delivered petition, even without a connection (choice:
+/// connected hosts report a decision within seconds).
 pub const PETITION_FATE_INTERVAL: Duration = Duration::from_secs(600);
 /// The longest time for a host's answer about one (choice: it writes a file).
 pub const PETITION_ANSWER_PATIENCE: Duration = Duration::from_secs(10);

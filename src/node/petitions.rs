@@ -4,8 +4,11 @@ pub(crate) mod decided;
 pub(crate) mod early;
 pub mod hosts;
 pub mod inbox;
+mod light_outbox;
 pub mod outbox;
+pub(crate) mod polls;
 pub(crate) mod requested;
+mod taken_up;
 
 use std::fmt::Display;
 

@@ -27,6 +27,8 @@ pub enum Family {
     Probes,
     /// Requests for the last attestations of nodes (S8).
     LastHeard,
+    /// Requests for the stages of many petitions (G13).
+    Stages,
 }
 
 /// Whether a peer understands a family; `None` before its first answer, for which all other requests wait.

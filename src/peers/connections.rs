@@ -93,6 +93,9 @@ impl ConnectionHandler for PeerConnections {
         if last_heard::Request::is_one(&request) {
             return self.0.node.serve_heard(&request);
         }
+        if sync::petition_stages::Request::is_one(&request) {
+            return crate::node::petitions::polls::answer(&self.0.node, &request);
+        }
         if let Some(answer) = features::answer_peer(&self.0.node, peer, &request) {
             return answer;
         }

@@ -134,6 +134,7 @@ impl Driver {
 
     fn handle(&mut self, input: Input) {
         let outputs = self.engine.handle(moment(), input, &*self.shared.node);
+        self.shared.set_served_copies(self.engine.served_light_copies());
         for output in outputs {
             self.shared.clone().execute(output);
         }

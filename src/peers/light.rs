@@ -1,14 +1,21 @@
 //! Lets queries wait for the buckets of light copies (N12).
 
-use std::{collections::BTreeMap, pin::pin, sync::Mutex, time::Duration};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    pin::pin,
+    sync::Mutex,
+    time::Duration,
+};
 
 use tokio::{sync::Semaphore, time::timeout};
 
-use super::{Shared, lock};
+use super::{Peers, Shared, lock};
 use crate::{
     dns::{Lacking, PageView, View},
     id::Id,
-    limits::{LIGHT_WANTED_MAX, MISS_HOPE, MISS_PATIENCE, MISS_SOUGHT, MISS_WAITING_MAX},
+    limits::{
+        JOIN_PATIENCE, LIGHT_WANTED_MAX, MISS_HOPE, MISS_PATIENCE, MISS_SOUGHT, MISS_WAITING_MAX,
+    },
     page::entry_key,
     sync::Pace,
     system,
@@ -20,6 +27,8 @@ pub(super) struct WantedBuckets {
     /// By page and key.
     requested: Mutex<BTreeMap<(Id, Id), Requested>>,
     waiting: Semaphore,
+    /// The light copies whose page a connected peer has.
+    served: Mutex<BTreeSet<Id>>,
 }
 
 /// When a bucket was first requested from the engine, and when a query requests it again.
@@ -30,7 +39,8 @@ struct Requested {
 
 impl Default for WantedBuckets {
     fn default() -> WantedBuckets {
-        WantedBuckets { requested: Mutex::default(), waiting: Semaphore::new(MISS_WAITING_MAX) }
+        let (requested, served) = Default::default();
+        WantedBuckets { requested, waiting: Semaphore::new(MISS_WAITING_MAX), served }
     }
 }
 
@@ -45,7 +55,48 @@ fn is_missing(view: &View, page: &Id, key: &Id) -> bool {
     view.page(page).and_then(PageView::buckets).is_some_and(|buckets| !buckets.covers(key))
 }
 
+impl Peers {
+    /// Fetches the buckets of these keys, and waits some seconds for them. Must not be called on a thread of a runtime.
+    pub(crate) fn fetch_buckets(&self, page: &Id, keys: &[Id]) {
+        let shared = &self.shared;
+        let missing = keys.iter().filter(|key| is_missing(&shared.view.load(), page, key));
+        missing.for_each(|key| shared.queue.want_bucket(*page, *key));
+        let arrival = async {
+            for key in keys {
+                shared.bucket_arrival(page, key).await;
+            }
+        };
+        if shared.may_get_buckets(page) {
+            // The caller sees which buckets are missing.
+            let _ = shared.runtime.block_on(async { timeout(JOIN_PATIENCE, arrival).await });
+        }
+    }
+}
+
 impl Shared {
+    /// Notes for which light copies a connected peer has the page.
+    pub(super) fn set_served_copies(&self, pages: BTreeSet<Id>) {
+        *lock(&self.buckets.served) = pages;
+    }
+
+    /// Whether a peer can send buckets of a page. A node that has just started is still finding its peers.
+    fn may_get_buckets(&self, page: &Id) -> bool {
+        lock(&self.buckets.served).contains(page)
+            || system::tick() < self.node.opened_at + MISS_HOPE
+    }
+
+    async fn bucket_arrival(&self, page: &Id, key: &Id) {
+        loop {
+            let mut changed = pin!(self.node.light.changed.notified());
+            changed.as_mut().enable();
+            if !is_missing(&self.view.load(), page, key) {
+                lock(&self.buckets.requested).remove(&(*page, *key));
+                return;
+            }
+            changed.await;
+        }
+    }
+
     /// Requests the bucket of a name. Returns whether it can be expected soon.
     pub(super) fn want_bucket(&self, lacking: &Lacking) -> bool {
         let (view, now, page) = (self.view.load(), system::tick(), lacking.page);
@@ -76,25 +127,14 @@ impl Shared {
         }
         let is_young = is_within(request.first, MISS_HOPE);
         drop(requested);
-        let has_peers = self.network().is_some_and(|network| !network.peers().is_empty());
-        is_young && (has_peers || is_within(self.node.opened_at, MISS_HOPE))
+        is_young && self.may_get_buckets(&page)
     }
 
     /// Waits until the bucket of a name is no longer missing. False if that takes too long, or too many queries wait.
     pub(super) async fn wait_for_bucket(&self, lacking: &Lacking) -> bool {
         let Ok(_permit) = self.buckets.waiting.try_acquire() else { return false };
         let Some(key) = missing_key(&self.view.load(), lacking) else { return true };
-        let arrival = async {
-            loop {
-                let mut changed = pin!(self.node.light.changed.notified());
-                changed.as_mut().enable();
-                if !is_missing(&self.view.load(), &lacking.page, &key) {
-                    lock(&self.buckets.requested).remove(&(lacking.page, key));
-                    return;
-                }
-                changed.await;
-            }
-        };
+        let arrival = self.bucket_arrival(&lacking.page, &key);
         timeout(MISS_PATIENCE, arrival).await.is_ok()
     }
 }

@@ -25,19 +25,15 @@ use crate::{
     id::Id,
     key::PublicKey,
     limits::*,
-    network::{AskError, Network},
+    network::AskError,
     node::petitions::{
-        decided, early, inbox,
+        early, inbox,
         outbox::{self, Delivery},
     },
     runtime::spawn_blocking,
     sync::{Input, Known, outbox::Errand},
     system,
 };
-
-/// How often connected hosts are asked whether a request to join was refused there, while one waits here (choice: a
-/// person is waiting, and the question has 70 bytes).
-const REFUSALS_ASKED_EVERY: Duration = Duration::from_secs(10);
 
 /// All requests that are due for one host.
 #[derive(Default)]
@@ -117,7 +113,6 @@ impl Shared {
     /// Sends due petitions and requests at intervals. A slow host does not delay others.
     pub(crate) async fn deliver_petitions(self: Arc<Self>) {
         let mut tasks = HostTasks::new(PETITION_HOSTS_MAX);
-        let mut refusals_asked: Option<u64> = None;
         loop {
             let looking = self.clone();
             let busy = tasks.busy();
@@ -125,25 +120,11 @@ impl Shared {
                 early::release(&looking.node, looking.node.now());
                 outbox::due(&looking.node, &busy, looking.node.now())
             };
-            let mut due = spawn_blocking(due).await.unwrap_or_default();
-            if refusals_asked.is_none_or(|asked| {
-                Duration::from_millis(system::ticks() - asked) >= REFUSALS_ASKED_EVERY
-            }) {
-                let looking = self.clone();
-                let questions = move || decided::questions(&looking.node, looking.node.now());
-                let questions = spawn_blocking(questions).await.unwrap_or_default();
-                refusals_asked = (!questions.is_empty()).then(system::ticks);
-                let peers = self.network().map(Network::peers).unwrap_or_default();
-                let asked = questions
-                    .into_iter()
-                    .filter(|errand| peers.iter().any(|peer| peer.key == errand.host));
-                due.extend(asked.map(|errand| Delivery { errand, beacon: None }));
-            }
+            let due = spawn_blocking(due).await.unwrap_or_default();
             self.start_tasks(due, &mut tasks);
             let looking = self.clone();
             let pause = spawn_blocking(move || looking.until_due()).await;
             let pause = pause.unwrap_or(PETITIONS_LOOKED_EVERY).max(tasks.rest());
-            let pause = refusals_asked.map_or(pause, |_| pause.min(REFUSALS_ASKED_EVERY));
             // New petitions and questions about them wake this task at once.
             let woken = timeout(pause, self.node.outboxes.woken());
             tokio::select! {
@@ -160,6 +141,8 @@ impl Shared {
         loop {
             self.changed_pages.wake.notified().await;
             sleep(PETITIONS_ASKING_REST).await;
+            // Hosts that are named later are asked about waiting petitions too.
+            self.node.outboxes.undecided.notify_one();
             let (shared, pages) =
                 (self.clone(), std::mem::take(&mut *lock(&self.changed_pages.pages)));
             let has_any = move || {
@@ -197,30 +180,34 @@ impl Shared {
     }
 
     async fn ask_host(self: Arc<Self>, host: PublicKey, requests: HostRequests) {
-        let Some(network) = self.network().cloned() else { return };
-        if !self.clone().can_connect(&network, host, requests.beacon).await {
-            return;
+        if self.clone().can_connect(host, requests.beacon).await {
+            self.send_petition_errands(requests.errands).await;
         }
-        for errand in requests.errands {
+    }
+
+    /// Sends requests to a connected host, one after the other. Returns whether it could be reached throughout.
+    pub(super) async fn send_petition_errands(self: &Arc<Self>, errands: Vec<Errand>) -> bool {
+        let Some(network) = self.network().cloned() else { return false };
+        for errand in errands {
             let (bytes, most) = (errand.request.encode(), errand.request.answer_bytes_max());
-            let answer = network.ask(&host, bytes, most, PETITION_ANSWER_PATIENCE).await;
+            let answer = network.ask(&errand.host, bytes, most, PETITION_ANSWER_PATIENCE).await;
             let is_there = !is_unreachable(&answer);
             let shared = self.clone();
             let handle = move || shared.handle_answer(&errand, answer.ok().as_deref());
             if spawn_blocking(handle).await.is_err() || !is_there {
-                return;
+                return false;
             }
         }
+        true
     }
 
     /// Whether a host is connected, or can be.
-    async fn can_connect(
+    pub(super) async fn can_connect(
         self: Arc<Self>,
-        network: &Network,
         host: PublicKey,
         beacon: Option<Beacon>,
     ) -> bool {
-        if network.peers().iter().any(|peer| peer.key == host) {
+        if self.connected_peers().iter().any(|peer| peer.key == host) {
             return true;
         }
         let shared = self.clone();

@@ -448,6 +448,13 @@ impl SyncEngine {
         }
     }
 
+    /// The light copies whose page a connected peer has.
+    pub(crate) fn served_light_copies(&self) -> BTreeSet<Id> {
+        let served =
+            self.pages.iter().filter(|(_, it)| it.light.is_held() && !it.context.peers.is_empty());
+        served.map(|(id, _)| *id).collect()
+    }
+
     /// Lets pages be light copies (N12), if the replica can store them.
     pub(crate) fn enable_light_copies(&mut self) {
         self.manager.has_light_copies = true;

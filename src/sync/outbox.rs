@@ -4,11 +4,14 @@
 //! final. Answers are not signed, except for a refusal, which a participant signs. Times are arguments, by this
 //! node's clock. Storage and transport are elsewhere.
 
-use std::collections::BTreeMap;
+use std::{cmp::Reverse, collections::BTreeMap, time::Duration};
 
 use serde::{Deserialize, Serialize};
 
-use super::message::{PetitionAnswer, PetitionStateRequest, Request};
+use super::{
+    message::{PetitionAnswer, PetitionStateRequest, Request},
+    petition_stages::Stage,
+};
 use crate::{
     forwarding::retries::{Pauses, Retries},
     governance::petition::{Petition, PetitionRefusal, Refusal},
@@ -40,6 +43,8 @@ pub struct Sent {
     words: BTreeMap<PublicKey, Word>,
     /// When each host is asked next. Not stored: after a restart all are asked again.
     tries: Retries,
+    /// How far its proposal is, as hosts claim. Not stored.
+    stage: Option<Stage>,
 }
 
 /// The last answer of a host.
@@ -124,7 +129,7 @@ impl Outbox {
         }
         dropped.iter().for_each(|id| _ = self.rows.remove(id));
         let (words, tries) = Default::default();
-        self.restore(Sent { petition, kept: now, words, tries });
+        self.restore(Sent { petition, kept: now, words, tries, stage: None });
         Ok(dropped)
     }
 
@@ -150,15 +155,22 @@ impl Outbox {
 
     /// The requests to these hosts that are due now, which count as sent. Hosts with the most seats come first.
     /// Pauses grow while a host does not answer. Requests to `busy` hosts, with an earlier one under way, stay due.
+    /// So do the requests about older petitions, if a host would get many.
     pub fn due(&mut self, hosts: &[PublicKey], busy: &[PublicKey], now: u64) -> Vec<Errand> {
-        let mut errands = Vec::new();
-        for row in self.rows.values_mut().filter(|row| !row.is_over(now)) {
-            let asked = hosts.iter().take(PETITION_HOSTS_MAX);
-            for host in asked.filter(|host| !busy.contains(host)) {
-                let Some(request) = row.question(host).filter(|_| row.tries.is_due(host, now))
-                else {
+        let (mut errands, mut counts) = (Vec::new(), [0; PETITION_HOSTS_MAX]);
+        let mut rows: Vec<&mut Sent> =
+            self.rows.values_mut().filter(|row| row.is_delivered_on(now)).collect();
+        rows.sort_by_key(|row| Reverse(row.kept));
+        for row in rows {
+            for (host, count) in hosts.iter().zip(&mut counts) {
+                if *count == PETITION_ERRANDS_MAX
+                    || busy.contains(host)
+                    || !row.tries.is_due(host, now)
+                {
                     continue;
-                };
+                }
+                let Some(request) = row.question(host) else { continue };
+                *count += 1;
                 row.tries.asked(host, PAUSES, now);
                 let (page, petition) = (row.petition.page(), row.petition.id());
                 errands.push(Errand { page, petition, host: *host, request });
@@ -170,7 +182,7 @@ impl Outbox {
 
     /// When the next request to these hosts is due.
     pub fn next(&self, hosts: &[PublicKey], now: u64) -> Option<u64> {
-        let rows = self.rows.values().filter(|row| !row.is_over(now));
+        let rows = self.rows.values().filter(|row| row.is_delivered_on(now));
         let open = |row: &Sent| {
             let hosts = hosts.iter().take(PETITION_HOSTS_MAX);
             let hosts = hosts.filter(|host| row.question(host).is_some());
@@ -199,11 +211,51 @@ impl Outbox {
         page: &Page,
         now: u64,
     ) -> bool {
+        self.told_if(errand, answer, |refusal| refusal.judge(page).is_ok(), now)
+    }
+
+    /// Takes the stage that a host claims for a petition. Returns whether the host has a new answer to request 12.
+    pub(crate) fn staged(
+        &mut self,
+        petition: &Id,
+        host: &PublicKey,
+        stage: Stage,
+        now: u64,
+    ) -> bool {
+        let Some(row) = self.rows.get_mut(petition) else { return false };
+        let has_moved = stage.is_taken_up() && row.stage < Some(stage);
+        if has_moved {
+            row.stage = Some(stage);
+        }
+        let Some(word) = row.words.get_mut(host) else { return stage != Stage::Unknown };
+        let is_same = match word.answer {
+            PetitionAnswer::Waiting(_) => stage == Stage::Waiting,
+            // Another operation may have taken the place of the first.
+            PetitionAnswer::TakenUp(_) => stage.is_taken_up() && !has_moved,
+            PetitionAnswer::Refused(_) => true,
+            PetitionAnswer::Expired(_) => stage == Stage::Expired,
+            PetitionAnswer::Unknown(_) | PetitionAnswer::NotTaken(_) => {
+                return stage > Stage::Waiting;
+            }
+        };
+        if is_same {
+            word.at = now;
+        }
+        !is_same
+    }
+
+    /// [`Outbox::told`] without the whole page. `may_refuse` checks the author of a refusal.
+    pub(crate) fn told_if(
+        &mut self,
+        errand: &Errand,
+        answer: Option<PetitionAnswer>,
+        may_refuse: impl Fn(&Refusal) -> bool,
+        now: u64,
+    ) -> bool {
         let Some(row) = self.rows.get_mut(&errand.petition) else { return false };
         let is_proved = |answer: &PetitionAnswer| match answer {
-            PetitionAnswer::Refused(bytes) => Refusal::admit(&bytes.0).is_ok_and(|refusal| {
-                refusal.petition() == errand.petition && refusal.judge(page).is_ok()
-            }),
+            PetitionAnswer::Refused(bytes) => Refusal::admit(&bytes.0)
+                .is_ok_and(|refusal| refusal.petition() == errand.petition && may_refuse(&refusal)),
             _ => true,
         };
         let Some(answer) = answer.filter(is_proved) else { return false };
@@ -215,7 +267,9 @@ impl Outbox {
         let pause = match answer {
             // The host has lost the petition, and gets it again later.
             PetitionAnswer::Unknown(_) => PETITION_RETRY,
-            PetitionAnswer::NotTaken(_) => PETITION_RETRY_MAX,
+            // Places become free as moderators decide.
+            PetitionAnswer::NotTaken(_) => Duration::from_secs(now.saturating_sub(row.kept))
+                .clamp(PETITION_RETRY, PETITION_RETRY_MAX),
             _ => PETITION_FATE_INTERVAL,
         };
         row.tries.settle(&errand.host, pause, PAUSES, now);
@@ -232,10 +286,11 @@ impl Sent {
             PetitionAnswer::Refused(bytes) => Refusal::reopen(&bytes.0).ok(),
             _ => None,
         };
-        let taken = answers().find_map(|answer| match answer {
-            PetitionAnswer::TakenUp(operation) => Some(SentFate::TakenUp(*operation)),
+        let taken = self.words.values().filter_map(|word| match word.answer {
+            PetitionAnswer::TakenUp(operation) => Some((word.at, operation)),
             _ => None,
         });
+        let taken = taken.max().map(|(_, operation)| SentFate::TakenUp(operation));
         let waits = |answer: &PetitionAnswer| match answer {
             PetitionAnswer::Waiting(received) => !is_past(*received, now),
             _ => false,
@@ -273,9 +328,37 @@ impl Sent {
     }
 
     /// Whether its state is final.
-    fn is_over(&self, now: u64) -> bool {
-        let fate = self.fate(now);
-        matches!(fate, SentFate::TakenUp(_) | SentFate::Refused(_) | SentFate::Expired)
+    pub(crate) fn is_over(&self, now: u64) -> bool {
+        self.has_answer(|it| matches!(it, PetitionAnswer::TakenUp(_) | PetitionAnswer::Refused(_)))
+            || self.fate(now) == SentFate::Expired
+    }
+
+    /// Whether hosts still get it. While the vote is open, a machine that approves by a rule needs the petition itself.
+    fn is_delivered_on(&self, now: u64) -> bool {
+        !self.is_over(now) || self.stage == Some(Stage::Proposed) && now < self.expires()
+    }
+
+    /// Whether the decision, or the result of the vote, is still to come.
+    pub(crate) fn awaits_news(&self, now: u64) -> bool {
+        let is_voted_on = self.has_answer(|it| matches!(it, PetitionAnswer::TakenUp(_)))
+            && !matches!(self.stage, Some(Stage::Rejected | Stage::Final))
+            && now < self.expires();
+        is_voted_on || !self.is_over(now) && self.words.keys().any(|host| self.is_held_by(host))
+    }
+
+    /// Whether a host has it, and has not refused it.
+    pub(crate) fn is_held_by(&self, host: &PublicKey) -> bool {
+        let answer = self.words.get(host).map(|word| &word.answer);
+        matches!(answer, Some(PetitionAnswer::Waiting(_) | PetitionAnswer::TakenUp(_)))
+    }
+
+    /// How far its proposal is, as hosts claim.
+    pub(crate) fn stage(&self) -> Option<Stage> {
+        self.stage
+    }
+
+    fn has_answer(&self, is_meant: impl Fn(&PetitionAnswer) -> bool) -> bool {
+        self.words.values().any(|word| is_meant(&word.answer))
     }
 
     /// The next request to a host; none once its answer is final.
@@ -317,7 +400,7 @@ impl Sent {
         };
         let words = words.into_iter().map(word).collect::<Result<_, SentRefusal>>()?;
         let petition = Petition::reopen(&petition.0)?;
-        Ok(Sent { petition, kept, words, tries: Retries::default() })
+        Ok(Sent { petition, kept, words, tries: Retries::default(), stage: None })
     }
 }
 

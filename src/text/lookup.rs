@@ -47,6 +47,7 @@ impl Lookup {
             match note {
                 Note::Extended(text) => text.as_str(),
                 Note::NoPage => "no page has this name",
+                Note::MayBeAbsent => "a light copy cannot tell whether there are names below it",
                 Note::Offline => "`--offline` does not query upstream resolvers",
                 Note::NoDaemon => {
                     "only a running daemon queries upstream resolvers (`djdns serve`)"

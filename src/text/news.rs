@@ -10,7 +10,7 @@ use super::{
     sentence::{Reader, Text, Word, count, words},
 };
 use crate::{
-    api::news::{ClubNews, NewsItem, NewsKind, OwnMachine, Verdict},
+    api::news::{ClubNews, NewsItem, NewsKind, OwnMachine, RequestAnswer, Verdict},
     control::shell_word::typed_page,
     util::plural::agree,
 };
@@ -61,6 +61,9 @@ impl Notice {
             ("vote", "proposal", "waits for a vote", "wait for a vote"),
             ("join", "request", "to join waits", "to join wait"),
             ("request", "request", "for a name waits", "for names wait"),
+            ("proposed", "request", "of yours is being voted on", "of yours are being voted on"),
+            ("granted", "request", "of yours was granted", "of yours were granted"),
+            ("refused", "request", "of yours was not granted", "of yours were not granted"),
             ("expiring", "proposal", "is about to expire", "are about to expire"),
             ("delayed", "proposal", "has to wait longer", "have to wait longer"),
             ("accepted", "proposal", "was accepted", "were accepted"),
@@ -129,6 +132,26 @@ fn sentences(
         NewsKind::Request => with_summary("A request waits"),
         NewsKind::Join { name } if name.is_empty() => "A person asks to join.".into(),
         NewsKind::Join { name } => words![Word::Quoted(name.clone()), " asks to join."],
+        NewsKind::Answered { name, more, answer } => {
+            let others = Some(*more).filter(|more| *more > 0);
+            let others =
+                others.map(|more| format!(" and {more} more {}", agree(more, "name", "names")));
+            let end: Text = match answer {
+                RequestAnswer::Proposed => " was proposed, and needs more votes.".into(),
+                RequestAnswer::Granted => " was granted.".into(),
+                RequestAnswer::Refused(reason) => {
+                    words![" was refused: ", cut(Word::Quoted(reason.clone()).into()), "."]
+                }
+                RequestAnswer::Rejected => " was proposed, but not accepted.".into(),
+                RequestAnswer::Expired => " expired without a decision.".into(),
+            };
+            words![
+                "Your request for ",
+                Word::Quoted(name.to_string()),
+                others.unwrap_or_default(),
+                end
+            ]
+        }
         NewsKind::Expiring => words![proposal, " is about to expire. It still needs votes."],
         NewsKind::Setback(own) => {
             let mut sentences: Vec<String> = setback(own).into_iter().take(3).map(cut).collect();

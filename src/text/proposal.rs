@@ -145,7 +145,18 @@ impl Proposal {
 impl Petition {
     /// Fills in the fields that are not sent.
     fn describe(&mut self) {
-        (self.summary, self.diff) = (self.purpose.to_string(), strings(self.lines.clone()));
+        (self.summary, self.diff) = (self.asks_to(), strings(self.lines.clone()));
+    }
+
+    /// The request in one line.
+    pub(crate) fn asks_to(&self) -> String {
+        let purpose = match self.parts.len().saturating_sub(1) {
+            0 => self.purpose.to_string(),
+            more => {
+                format!("{}, and change {more} more {}", self.purpose, agree(more, "name", "names"))
+            }
+        };
+        if self.is_whole { purpose } else { purpose + " (incomplete)" }
     }
 
     pub(crate) fn described(mut self) -> Petition {

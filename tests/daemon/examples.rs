@@ -89,6 +89,7 @@ const BEFORE: &[(&[&str], &str)] = &[
     (&["frank"], "djdns -q key new frank"),
     (&["zoe"], "djdns -q key new zoe"),
     (&["host", "peers", "attest", "lend", "seal"], "djdns -q host ff.ct --as alice"),
+    (&["shop.zone"], "echo 'shop 300 A 192.0.2.8' > shop.zone"),
     (&["ff.ct.zone"], "djdns -q page export ff.ct > ff.ct.zone"),
     (&["friends.zone"], "printf 'www A 192.0.2.1\\n' > friends.zone"),
 ];

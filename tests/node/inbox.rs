@@ -327,7 +327,7 @@ fn invalid_petitions_are_refused() {
     };
     let refused = FailureKind::Refused;
     let fifth = petition(&page, &key(9), "friend4", &["600 A 192.0.2.20"]);
-    check(&fifth, refused, "4 petitions from this key are already pending");
+    check(&fifth, refused, "petitions from this key are already pending");
     let participant = petition(&page, &key(1), "friend", &["600 A 192.0.2.20"]);
     check(&participant, refused, "participants propose");
     let nowhere = petition(&Id::ZERO, &key(9), "friend", &["600 A 192.0.2.20"]);

@@ -180,6 +180,10 @@ pub(crate) enum ActionError {
         page: String,
         newest: Option<String>,
     },
+    /// Parts of a request are missing, or do not fit together.
+    IncompleteRequest {
+        request: Id,
+    },
     PetitionOfOtherPage {
         petition: Id,
         its_page: Box<(Name, Id)>,

@@ -1,6 +1,10 @@
 //! Failures of proposals and petitions on the node.
 
-use crate::{control::request::Failure, id::Id, page::name::Name};
+use crate::{
+    control::request::Failure,
+    id::Id,
+    page::name::{Name, Owner},
+};
 
 /// Why a proposal or a petition cannot be found, undone or taken.
 #[derive(Clone, Debug, thiserror::Error)]
@@ -19,6 +23,16 @@ pub(crate) enum ProposalError {
     NoPetition { prefix: String },
     /// A petition replaces all records of a name that may have changed since.
     PetitionOutdated { owner: String, petition: Id },
+    /// A page that is to be fetched for a request was founded for another name.
+    OtherName { page: Id, name: Name, its_name: Name },
+    /// A page has to be fetched for a request, and no daemon with peers runs.
+    NoPeersForRequest { page: Id },
+    /// The page of a request is still being sought.
+    NotArrived { name: Name, progress: Box<crate::api::page::JoinProgress> },
+    /// A light copy does not have the present records of a requested name.
+    NoBucket { page: Name, owner: Owner },
+    /// The file of the petitions from light copies is full.
+    ManyLightPetitions { max: usize },
     /// This node only seals the page, so it takes no petitions.
     NotHosted { page: Id },
     /// A petition is for a page that has a successor.

@@ -11,7 +11,7 @@ use std::{
 use super::items;
 use crate::{
     api::{
-        news::{ClubNews, NewsItem},
+        news::{ClubNews, NewsItem, NewsKind},
         user_files::UserFile,
     },
     client::user_files::{id_lines, ids},
@@ -50,7 +50,9 @@ impl Sent {
     pub fn unsent<'n>(&mut self, clubs: &'n [ClubNews]) -> Vec<(&'n ClubNews, &'n NewsItem)> {
         for club in clubs {
             if self.insert(club.page_id) {
-                for item in club.items.iter().filter(|item| !item.kind.is_waiting()) {
+                for item in
+                    club.items.iter().filter(|it| matches!(it.kind, NewsKind::Decided { .. }))
+                {
                     self.add(item);
                 }
             }
@@ -89,7 +91,7 @@ impl Sent {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{api::news::NewsKind, page::name::Name};
+    use crate::page::name::Name;
 
     fn votes(numbers: std::ops::Range<usize>) -> [ClubNews; 1] {
         let item =

@@ -47,13 +47,29 @@ pub fn edited(
     if sets == *before {
         return Err(ClientError::Unchanged { name: owner.to_string() });
     }
+    let sets = checked(&draft.name, &owner, before, sets)?;
+    Ok(SetEntry { owner, parent: *parent, sets })
+}
+
+/// Checks the records that are to replace `before`.
+///
+/// # Errors
+/// When they change a link, or are not valid (P8).
+pub(crate) fn checked(
+    page: &Name,
+    owner: &Owner,
+    before: &[RecordSet],
+    sets: Sets,
+) -> Result<Sets> {
     if let Some(present) = linked(before).filter(|present| linked(&sets) != Some(*present)) {
         return Err(taken(&present));
     }
-    let sets = RecordSets::admit(sets, &owner, &draft.name).map_err(|cause| {
-        ActionError::InvalidEntry { name: draft.name.clone(), owner: owner.clone(), cause }
+    let sets = RecordSets::admit(sets, owner, page).map_err(|cause| ActionError::InvalidEntry {
+        name: page.clone(),
+        owner: owner.clone(),
+        cause,
     })?;
-    Ok(SetEntry { owner, parent: *parent, sets: sets.into_vec() })
+    Ok(sets.into_vec())
 }
 
 /// Parses an owner name, relative to a page or whole.

@@ -13,7 +13,11 @@ use super::{
     survey,
 };
 use crate::{
-    api::news::{ClubNews, NewsItem, NewsKind, OwnMachine, Verdict},
+    api::{
+        news::{ClubNews, NewsItem, NewsKind, OwnMachine, RequestAnswer, Verdict},
+        petition::{Petition, PetitionState},
+        proposal::ProposalState,
+    },
     control::request::Failure,
     governance::{
         Governance, Proposal, State,
@@ -31,6 +35,8 @@ use crate::{
 const WAIT_MAX: Duration = Duration::from_secs(60);
 /// Seconds before its expiry at which a proposal is news (choice: time to remind friends).
 const EXPIRY_WARNING: u64 = 3 * 86_400;
+/// Seconds after a request's expiry for which its answer is news (choice: a proposal is open for 30 days).
+const ANSWER_KEPT: u64 = 30 * 86_400;
 /// Seconds that a daemon has to find its peers before a machine counts as missing (choice).
 const PEER_SEARCH: u64 = 60;
 /// The most clubs, and the most proposals of each (choice: far more than a person reads).
@@ -80,7 +86,45 @@ pub(crate) fn of(api: Api<'_>, keys: &[PublicKey]) -> Result<Vec<ClubNews>, Fail
             break;
         }
     }
+    add_answers(node, keys, &mut clubs)?;
     Ok(clubs)
+}
+
+/// Adds the answers to the requests that these keys have made on this machine.
+fn add_answers(node: &Node, keys: &[PublicKey], clubs: &mut Vec<ClubNews>) -> Result<(), Failure> {
+    let now = node.now();
+    let mut own = petitions::list_own(node, now)?.petitions;
+    own.retain(|request| {
+        keys.contains(&request.author)
+            && request.joins_as.is_none()
+            && now < request.expires_at.saturating_add(ANSWER_KEPT)
+    });
+    for request in own.into_iter().take(ITEMS_MAX) {
+        let Some(answer) = answer(&request) else { continue };
+        let Petition { id, page, page_id, owner: name, parts, .. } = request;
+        let more = parts.len().saturating_sub(1);
+        let item = NewsItem { id, kind: NewsKind::Answered { name, more, answer } };
+        match clubs.iter_mut().find(|club| club.page_id == page_id) {
+            Some(club) => club.items.push(item),
+            None => clubs.push(ClubNews { page, page_id, items: vec![item] }),
+        }
+    }
+    Ok(())
+}
+
+fn answer(request: &Petition) -> Option<RequestAnswer> {
+    use ProposalState::*;
+    Some(match (request.state, request.proposal_state) {
+        (PetitionState::Refused, _) => RequestAnswer::Refused(request.reason.clone()),
+        (PetitionState::Expired, _) => RequestAnswer::Expired,
+        (PetitionState::TakenUp, Some(Ratified | Passed | Sealed)) => RequestAnswer::Granted,
+        (PetitionState::TakenUp, Some(Open)) => RequestAnswer::Proposed,
+        // An outvoted proposal may be one of several that grant the request.
+        (PetitionState::TakenUp, Some(Defeated | Faulty | Superseded | Expired | Dropped)) => {
+            RequestAnswer::Rejected
+        }
+        _ => return None,
+    })
 }
 
 /// The news about open and recently ended proposals. A batch counts as one proposal.

@@ -13,7 +13,7 @@ use crate::{
         Node,
         petitions::{inbox, outbox, requested},
     },
-    page::entry::RecordSets,
+    page::{entry::RecordSets, name::Name},
     sync::outbox::SentFate,
 };
 
@@ -21,13 +21,13 @@ use crate::{
 ///
 /// Without an edit, or with one that no longer fits the entry, it is the whole entry of the petition.
 pub(super) fn shown_change(
-    page: &Governance,
+    page: &Name,
     petition: &Petition,
     edit: Option<&Edit>,
     before: RecordSets,
 ) -> EntryChange {
     let asking = petition.asking();
-    let admit = |sets| RecordSets::admit(sets, &asking.owner, page.page().name()).ok();
+    let admit = |sets| RecordSets::admit(sets, &asking.owner, page).ok();
     let edited = |before: &RecordSets| admit(edit?.apply(&asking.sets, &before.clone().into_vec()));
     let whole = || admit(asking.sets.clone()).unwrap_or_default();
     let (before, after) = match edited(&before).unwrap_or_else(whole) {
@@ -54,7 +54,7 @@ pub(super) fn diff(
         Some(proposal) => operations::at_version(page, owner, proposal.operation().change.parent()),
         None => page.ratified(owner).0,
     };
-    let entry = shown_change(page, petition, edit, before);
+    let entry = shown_change(page.page().name(), petition, edit, before);
     let grant = operations::grant(page, &entry);
     Diff { id: petition.id(), entry, lists_unchanged: false, grant, site: None }
 }

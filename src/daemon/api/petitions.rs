@@ -1,6 +1,8 @@
 //! The answers about petitions (G13).
 //!
-//! A petition is in the inbox of a host or the outbox of a sender.
+//! A petition is in the inbox of a host or the outbox of a sender. The petitions of one request are reported as one.
+
+pub(super) mod light;
 
 use std::{cmp::Reverse, time::Duration};
 
@@ -16,6 +18,7 @@ use crate::{
         inbox::{Inbox, PageInbox},
         petition::{
             HostResponse, Origin, Petition as Reported, PetitionList, PetitionState, Purpose,
+            RequestDraft, RequestPart,
         },
         proposal::ProposalState,
     },
@@ -27,7 +30,7 @@ use crate::{
             Petition, Refusal,
             edit::Edit,
             inbox::{Fate, Row, Source},
-            request::Words,
+            request::{self, Request, Words},
         },
         seal::quorum,
     },
@@ -38,14 +41,15 @@ use crate::{
         Node,
         petitions::{
             decided,
-            hosts::{is_elsewhere, other_hosts},
+            hosts::{self, Addressee, is_elsewhere, other_hosts},
             inbox, outbox, requested,
         },
     },
-    page::{entry::Rdata, record::RecordType},
+    page::{entry::Rdata, name::Owner, record::RecordType},
     sync::{
         message::PetitionAnswer,
         outbox::{Sent, SentFate},
+        petition_stages::Stage,
     },
     text::change::diff::full,
 };
@@ -53,15 +57,53 @@ use crate::{
 #[doc(hidden)]
 pub use crate::compat::paths::petitions::*;
 
+/// What a person needs to sign a request to a page, which may be a light copy.
+pub(crate) fn draft(
+    api: Api<'_>,
+    page: &str,
+    author: RawKey,
+    owners: &[Owner],
+) -> Result<RequestDraft, Failure> {
+    let (node, now) = (api.node, api.node.now());
+    let author = PublicKey::admit(author).map_err(Failure::refused)?;
+    let (draft, received) = match node.select(&page.to_owned()) {
+        Ok(page) => {
+            let draft = RequestDraft {
+                page: page.page().id(),
+                name: page.page().name().clone(),
+                takes_part: page.page().roster().power(&author).is_some(),
+                entries: owners.iter().map(|owner| page.ratified(owner).0.into_vec()).collect(),
+                newest: 0,
+            };
+            (draft, inbox::rows(node, &page.page().id(), true, now)?)
+        }
+        Err(failure) => {
+            let copy = node.select_light_copy(page).ok_or(failure)?;
+            (light::draft(api, copy, &author, owners)?, Vec::new())
+        }
+    };
+    let sent = outbox::rows(node, &draft.page, true, now)?;
+    let known =
+        sent.iter().map(|row| &row.petition).chain(received.iter().map(|row| &row.petition));
+    let dates = known.filter(|one| one.author() == author).map(|one| one.asking().created);
+    Ok(RequestDraft { newest: dates.max().unwrap_or_default(), ..draft })
+}
+
 /// Accepts a petition made on this machine. It waits here if this node hosts the page or none does, and is sent to all others
 /// that do, now or later.
 pub(crate) fn submit(node: &Node, petition: &Rdata, now: u64) -> Result<ProposalAnswer, Failure> {
+    if let Ok(petition) = Petition::admit(&petition.0)
+        && let Some(Addressee::Light(copy)) = Addressee::of(node, &petition.page())
+    {
+        light::send(node, &copy, &petition, now)?;
+        return answer_of_sent(node, &Addressee::Light(copy), &petition, now);
+    }
     let (page, petition) = inbox::judged(node, &petition.0)?;
     node.note_used(&petition.page());
     if is_elsewhere(node, &page) {
         return send(node, &page, &petition, now);
     }
-    let row = inbox::put(node, &petition, now)?;
+    inbox::put(node, &page, &petition, now)?;
     // A host may have been named meanwhile, and the inbox searched before this petition was in it.
     let page = node.page(&petition.page()).unwrap_or(page);
     if !other_hosts(node, &page).is_empty()
@@ -70,7 +112,7 @@ pub(crate) fn submit(node: &Node, petition: &Rdata, now: u64) -> Result<Proposal
         inbox::take_back(node, &petition)?;
         return Err(failure);
     }
-    answer(node, &page, &row, now)
+    answer(node, &page, &petition, now)
 }
 
 /// Puts a petition into the outbox, for the hosts of its page.
@@ -80,7 +122,8 @@ pub(crate) fn send(
     petition: &Petition,
     now: u64,
 ) -> Result<ProposalAnswer, Failure> {
-    Ok(answer_of_sent(page, &outbox::put(node, petition, now)?, now))
+    outbox::put(node, petition, now)?;
+    answer_of_sent(node, &Addressee::Whole(Box::new(page.clone())), petition, now)
 }
 
 /// The petition whose id starts with `prefix`, on any page.
@@ -89,9 +132,14 @@ pub(crate) fn find(node: &Node, prefix: &str, now: u64) -> Result<ProposalAnswer
     for page in node.pages() {
         let rows = inbox::with_prefix(node, &page.page().id(), prefix)?;
         for row in &rows {
-            found.push(answer(node, &page, row, now)?);
+            found.push(answer(node, &page, &row.petition, now)?);
         }
         found.extend(find_sent(node, &page, prefix, now)?);
+    }
+    for page in hosts::petitioned_copies(node).into_iter().map(Addressee::Light) {
+        for row in outbox::hurried(node, &page.id(), prefix)? {
+            found.push(answer_of_sent(node, &page, &row.petition, now)?);
+        }
     }
     match (found.len(), found.pop()) {
         (1, Some(only)) => Ok(only),
@@ -121,7 +169,8 @@ pub(crate) fn find_sent(
     now: u64,
 ) -> Result<Vec<ProposalAnswer>, Failure> {
     let rows = sent_only(node, outbox::hurried(node, &page.page().id(), prefix)?)?;
-    Ok(rows.iter().map(|row| answer_of_sent(page, row, now)).collect())
+    let page = Addressee::Whole(Box::new(page.clone()));
+    rows.iter().map(|row| answer_of_sent(node, &page, &row.petition, now)).collect()
 }
 
 /// The sent petitions that are not in an inbox here as well.
@@ -150,18 +199,33 @@ pub(crate) fn list_sent(
     all: bool,
     now: u64,
 ) -> Result<Vec<Reported>, Failure> {
-    let mut rows = sent_only(node, outbox::rows(node, &page.page().id(), all, now)?)?;
-    rows.retain(|row| all || !inbox::has_joined(page, &row.petition));
-    Ok(rows.iter().map(|row| report_of_sent(page, row, now)).collect())
+    let rows = sent_only(node, outbox::rows(node, &page.page().id(), true, now)?)?;
+    let is_listed =
+        |row: &Sent| all || !row.is_over(now) && !inbox::has_joined(page, &row.petition);
+    let mut requests = request::group(rows, |row| &row.petition);
+    requests.retain(|request| request.parts.iter().any(is_listed));
+    Ok(requests.iter().map(|request| report_of_sent(page, request, now)).collect())
 }
 
 /// The petitions made on this machine, to any page, newest first.
 pub(crate) fn list_own(node: &Node, now: u64) -> Result<PetitionList, Failure> {
     let mut own = Vec::new();
     for page in survey::in_order(node) {
-        let local = |one: &Reported| one.origin == Origin::Local;
-        own.extend(petitions(node, &page, true, now)?.into_iter().filter(local));
+        // Most inboxes have only the petitions of other machines.
+        let rows = inbox::rows(node, &page.page().id(), true, now)?;
+        if rows.iter().any(|row| row.source == Source::Local) {
+            for request in inbox::requests(node, &page, true, now)? {
+                if request.parts.iter().any(|row| row.source == Source::Local) {
+                    own.push(report(node, &page, &request, now)?);
+                }
+            }
+        }
         own.extend(list_sent(node, &page, true, now)?);
+    }
+    for copy in hosts::petitioned_copies(node) {
+        let requests =
+            request::group(outbox::rows(node, &copy.id(), true, now)?, |it| &it.petition);
+        own.extend(requests.iter().map(|request| light::report(&copy, request, now)));
     }
     own.sort_by_key(|petition| (Reverse(petition.received), petition.id));
     Ok(PetitionList { page: String::new(), petitions: own })
@@ -170,7 +234,7 @@ pub(crate) fn list_own(node: &Node, now: u64) -> Result<PetitionList, Failure> {
 /// Records a participant's refusal of a petition.
 pub(crate) fn decline(node: &Node, refusal: &Rdata, now: u64) -> Result<ProposalAnswer, Failure> {
     let (page, row) = inbox::decline(node, &refusal.0, now)?;
-    answer(node, &page, &row, now)
+    answer(node, &page, &row.petition, now)
 }
 
 impl Api<'_> {
@@ -240,23 +304,71 @@ pub(super) fn petitions(
     all: bool,
     now: u64,
 ) -> Result<Vec<Reported>, Failure> {
-    let mut rows = inbox::rows(node, &page.page().id(), all, now)?;
-    rows.retain(|row| all || !inbox::is_answered(node, page, row));
-    let reports = rows.iter().map(|row| row_report(node, page, row, now));
+    let requests = inbox::requests(node, page, all, now)?;
+    let reports = requests.iter().map(|request| report(node, page, request, now));
     let mut reports = reports.collect::<Result<Vec<Reported>, Failure>>()?;
     // Another host may have reported a decision.
     reports.retain(|report| all || report.state == PetitionState::Waiting);
     Ok(reports)
 }
 
-fn answer(node: &Node, page: &Governance, row: &Row, now: u64) -> Result<ProposalAnswer, Failure> {
-    let signed = Rdata(row.petition.bytes().into());
-    Ok(ProposalAnswer::Petition(Box::new(row_report(node, page, row, now)?), signed))
+/// The request that a petition in an inbox is a part of, and that petition.
+fn answer(
+    node: &Node,
+    page: &Governance,
+    petition: &Petition,
+    now: u64,
+) -> Result<ProposalAnswer, Failure> {
+    let request = inbox::request_of(node, page, &petition.id(), now)?;
+    let report = report(node, page, &request.ok_or_else(|| gone(petition))?, now)?;
+    Ok(ProposalAnswer::Petition(Box::new(report), Rdata(petition.bytes().into())))
 }
 
-fn answer_of_sent(page: &Governance, row: &Sent, now: u64) -> ProposalAnswer {
-    let signed = Rdata(row.petition.bytes().into());
-    ProposalAnswer::Petition(Box::new(report_of_sent(page, row, now)), signed)
+/// The same for a petition in an outbox.
+fn answer_of_sent(
+    node: &Node,
+    page: &Addressee,
+    petition: &Petition,
+    now: u64,
+) -> Result<ProposalAnswer, Failure> {
+    let request = outbox::request_of(node, petition)?.ok_or_else(|| gone(petition))?;
+    let report = match page {
+        Addressee::Whole(page) => report_of_sent(page, &request, now),
+        Addressee::Light(copy) => light::report(copy, &request, now),
+    };
+    Ok(ProposalAnswer::Petition(Box::new(report), Rdata(petition.bytes().into())))
+}
+
+fn gone(petition: &Petition) -> ProposalError {
+    ProposalError::NoPetition { prefix: petition.id().short() }
+}
+
+fn report(
+    node: &Node,
+    page: &Governance,
+    request: &Request<Row>,
+    now: u64,
+) -> Result<Reported, Failure> {
+    let parts = request.parts.iter().map(|row| row_report(node, page, row, now));
+    Ok(merged(request, parts.collect::<Result<_, Failure>>()?))
+}
+
+/// One report from the reports of a request's parts. A request is as far as its least advanced part.
+fn merged<T>(request: &Request<T>, mut reports: Vec<Reported>) -> Reported {
+    use PetitionState::*;
+    let order = [Refused, NotTaken, OnItsWay, Expired, Waiting, TakenUp];
+    let rank = |report: &Reported| {
+        let is_accepted =
+            matches!(report.proposal_state, Some(ProposalState::Ratified | ProposalState::Sealed));
+        (order.iter().position(|state| *state == report.state), is_accepted)
+    };
+    let least = (0..reports.len()).min_by_key(|place| rank(&reports[*place])).unwrap_or_default();
+    let (owner, purpose) = (reports[0].owner.clone(), reports[0].purpose.clone());
+    let link = reports.iter().find_map(|report| report.link);
+    let lines = reports.iter_mut().flat_map(|report| std::mem::take(&mut report.lines)).collect();
+    let parts = reports.iter_mut().flat_map(|report| std::mem::take(&mut report.parts)).collect();
+    let (id, is_whole) = (request.id, request.is_whole);
+    Reported { id, owner, purpose, link, lines, parts, is_whole, ..reports.swap_remove(least) }
 }
 
 /// Reports a petition in an inbox. One that was made here may have been decided at another host of the page.
@@ -291,9 +403,28 @@ fn row_report(node: &Node, page: &Governance, row: &Row, now: u64) -> Result<Rep
     Ok(report)
 }
 
-fn report_of_sent(page: &Governance, row: &Sent, now: u64) -> Reported {
-    let fate = row.fate(now);
-    let (state, operation, refusal) = match &fate {
+fn report_of_sent(page: &Governance, request: &Request<Sent>, now: u64) -> Reported {
+    let part = |row: &Sent| {
+        let (fate, edit) = (row.fate(now), Words::read(row.petition.asking()).edit);
+        let report =
+            with_progress(page, &row.petition, edit.as_ref(), sent_progress(row, &fate), now);
+        Reported { proposal_state: report.proposal_state.or(claimed_state(row)), ..report }
+    };
+    merged(request, request.parts.iter().map(part).collect())
+}
+
+/// The state of a sent petition's proposal, as its hosts claim.
+fn claimed_state(row: &Sent) -> Option<ProposalState> {
+    Some(match row.stage()? {
+        Stage::Rejected => ProposalState::Defeated,
+        Stage::Accepted => ProposalState::Ratified,
+        Stage::Final => ProposalState::Sealed,
+        _ => ProposalState::Open,
+    })
+}
+
+fn sent_progress<'a>(row: &Sent, fate: &'a SentFate) -> Progress<'a> {
+    let (state, operation, refusal) = match fate {
         SentFate::OnItsWay => (PetitionState::OnItsWay, None, None),
         SentFate::NotTaken(_) => (PetitionState::NotTaken, None, None),
         SentFate::Waiting => (PetitionState::Waiting, None, None),
@@ -302,9 +433,7 @@ fn report_of_sent(page: &Governance, row: &Sent, now: u64) -> Reported {
         SentFate::Expired => (PetitionState::Expired, None, None),
     };
     let (received, expires, responses) = (row.kept, row.expires(), responses(row).collect());
-    let progress =
-        Progress { origin: Origin::Sent, state, received, operation, refusal, expires, responses };
-    with_progress(page, &row.petition, Edit::read(row.petition.asking()).1.as_ref(), progress, now)
+    Progress { origin: Origin::Sent, state, received, operation, refusal, expires, responses }
 }
 
 fn responses(sent: &Sent) -> impl Iterator<Item = HostResponse> {
@@ -355,14 +484,10 @@ pub(crate) fn with_progress(
         Some(name) => (Purpose::Join(name.clone()), Vec::new(), None, ""),
         None => {
             let diff = petition_changes::diff(page, petition, edit, operation);
-            let EntryChange { before, after, .. } = &diff.entry;
-            let is_new = before.as_ref().and_then(|old| old.get(RecordType::PAGE))
-                != after.get(RecordType::PAGE);
-            let link = after.page_link().filter(|_| is_new).map(|link| link.page);
             (
                 Purpose::Records(Subject::of_entry(&diff.entry)),
                 full(&diff),
-                link,
+                new_link(&diff.entry),
                 Words::read(asking).message,
             )
         }
@@ -391,9 +516,17 @@ pub(crate) fn with_progress(
         expires_in: Duration::from_secs(status.expires.saturating_sub(now)),
         origin: status.origin,
         responses: status.responses,
+        parts: vec![RequestPart { id: petition.id(), owner: asking.owner.clone() }],
+        is_whole: true,
         summary: String::new(),
         diff: Vec::new(),
     }
+}
+
+/// The subpage that a change links.
+fn new_link(EntryChange { before, after, .. }: &EntryChange) -> Option<Id> {
+    let old = before.as_ref().and_then(|old| old.get(RecordType::PAGE));
+    after.page_link().filter(|_| old != after.get(RecordType::PAGE)).map(|link| link.page)
 }
 
 /// When an accepted change of participants becomes final. `None` while too few of them have named a node.
@@ -409,331 +542,4 @@ fn final_from(page: &Governance, operation: &Id) -> Option<u64> {
 }
 
 #[cfg(test)]
-mod tests {
-    use std::{net::IpAddr, path::Path, sync::Arc};
-
-    use super::*;
-    use crate::{
-        control::request::Answer,
-        governance::{
-            ballot::{Ballot, Choice},
-            operation::{Change, NewParticipant, Operation, RosterChange, SetRoster, accept},
-            petition::{Asking, Joining, Refusing},
-            presence::Presence,
-            statement::{Body, Statement},
-        },
-        key::SecretKey,
-        limits::{PETITION_FATE_INTERVAL, PETITIONS_PER_ADDRESS_MAX, PETITIONS_PER_KEY_MAX},
-        node::{env::Environment, log::replay::PageLog},
-        page::{
-            Page,
-            genesis::{Parameters, RawGenesis},
-            name::{Name, Owner},
-            roster_rows,
-        },
-        store::fake::{FakeDisk, Survival},
-    };
-
-    const NOW: u64 = 1_800_000_000;
-
-    fn key(n: u8) -> SecretKey {
-        SecretKey::from_seed(&[n; 32])
-    }
-
-    /// The node with key number `n`, on this disk.
-    fn node(n: u8, disk: &FakeDisk) -> Arc<Node> {
-        let surroundings = Environment {
-            disk: Arc::new(disk.clone()),
-            milliseconds: Arc::new(|| NOW * 1000),
-            ticks: Arc::new(|| 0),
-            random: Arc::new(move || [n; 32]),
-            demonstration: false,
-            ends_with_process: false,
-        };
-        Node::open_in(surroundings, Path::new("/data"), "a test", &mut |_, _, _| {}).unwrap()
-    }
-
-    /// Stores a page of participants 1 and 2. The first named node 7.
-    fn hold(node: &Node) -> Id {
-        hold_since(node, NOW - 9)
-    }
-
-    fn hold_since(node: &Node, created: u64) -> Id {
-        let page = hold_unhosted(node, created);
-        name_host(node, &page, 1, 7);
-        page
-    }
-
-    /// Stores a page of participants 1 and 2, who named no node.
-    fn hold_unhosted(node: &Node, created: u64) -> Id {
-        let roster = roster_rows([1, 2].map(|n| (key(n).public(), 1)));
-        let name = Name::parse("ff.ct").unwrap();
-        let raw = RawGenesis::new(name, roster, Parameters::default(), created, Id::ZERO);
-        let (page, raw) = Page::found(raw, []).unwrap();
-        node.admit_page(PageLog { raw, ..PageLog::default() }, &mut |_, _, _| {}).unwrap();
-        page.id()
-    }
-
-    /// Notifies `node` that a participant named the node with key number `host`.
-    fn name_host(node: &Node, page: &Id, participant: u8, host: u8) {
-        let said = Presence {
-            node: vec![key(host).public().raw()],
-            ..Presence::new(key(participant).public().raw(), 1)
-        };
-        let said = Statement::sign(page, Body::Presence(said), &key(participant)).unwrap();
-        node.submit(&[said]).unwrap();
-    }
-
-    fn petition(page: &Id, by: u8, words: usize) -> Petition {
-        let asking = Asking {
-            author: key(by).public().raw(),
-            owner: Owner::parse("friend", &Name::parse("ff.ct").unwrap()).unwrap(),
-            sets: Vec::new(),
-            created: NOW,
-            words: words.to_string(),
-        };
-        Petition::sign(page, &asking, &key(by)).unwrap()
-    }
-
-    fn state(answer: Result<Answer, Failure>) -> (String, String, usize) {
-        match answer.unwrap() {
-            Answer::Petition { petition, .. } => {
-                (petition.source, petition.state, petition.hosts.len())
-            }
-            other => panic!("{other:?}"),
-        }
-    }
-
-    /// Delivers what is due from one node to the other, as the network would.
-    fn carry(from: &Node, to: &Node, now: u64) -> usize {
-        let deliveries = outbox::due(from, &[], now);
-        for outbox::Delivery { errand, .. } in &deliveries {
-            let address: IpAddr = [192, 0, 2, 1].into();
-            let answer = match &errand.request {
-                crate::sync::message::Request::Petition(bytes) => {
-                    inbox::hand_in(to, address, &bytes.0, now)
-                }
-                _ => inbox::fate(to, &errand.page, &errand.petition, now),
-            };
-            let bytes = crate::page::codec::encode(&answer);
-            assert_eq!(outbox::told(from, errand, Some(&bytes), now), Ok(()));
-        }
-        deliveries.len()
-    }
-
-    /// G13 accepts: a petition made on a node that is no host reaches a host, and its outcome comes back.
-    #[test]
-    fn a_petition_reaches_its_host_and_is_answered() {
-        let disks = [FakeDisk::new(), FakeDisk::new()];
-        let (host, mine) = (node(7, &disks[0]), node(8, &disks[1]));
-        let page = hold(&host);
-        assert_eq!(hold(&mine), page);
-        let asked = petition(&page, 9, 1);
-        let bytes = Rdata(asked.bytes().into());
-        let sent = |state: &str, hosts| ("sent".to_owned(), state.to_owned(), hosts);
-        assert_eq!(state(ask(&mine, &bytes, NOW)), sent("on its way", 0));
-        drop(mine);
-        // The petition survives a crash.
-        let mine = node(8, &disks[1].reboot(Survival::all().next().unwrap()));
-        let listed = |node: &Node, all: bool| {
-            let page = node.page(&page).unwrap();
-            let sources = |answer| match answer {
-                Answer::Petitions { petitions, .. } => {
-                    petitions.into_iter().map(|one| one.source).collect::<Vec<String>>()
-                }
-                other => panic!("{other:?}"),
-            };
-            (sources(of(node, &page, all, NOW).unwrap()), sources(own(node, NOW).unwrap()))
-        };
-        let sent_from_here = vec!["sent".to_owned()];
-        assert_eq!(listed(&mine, false), (sent_from_here.clone(), sent_from_here.clone()));
-        let prefix = asked.id().to_string();
-        let status = |now| state(one(&mine, &prefix, now));
-        assert_eq!(status(NOW), sent("on its way", 0));
-        assert_eq!(carry(&mine, &host, NOW), 1);
-        assert_eq!(status(NOW), sent("waiting", 1));
-        let of_host = state(one(&host, &prefix, NOW));
-        assert_eq!(of_host, ("192.0.2.1".to_owned(), "waiting".to_owned(), 0));
-        let said = Refusing {
-            participant: key(1).public().raw(),
-            petition: asked.id(),
-            words: "ours".to_owned(),
-        };
-        let refusal = Refusal::sign(&page, &said, &key(1)).unwrap();
-        refuse(&host, &Rdata(refusal.bytes().into()), NOW).unwrap();
-        let later = NOW + PETITION_FATE_INTERVAL.as_secs();
-        assert_eq!(carry(&mine, &host, later), 1);
-        assert_eq!(status(later), sent("refused", 1));
-        assert_eq!(listed(&mine, false), (vec![], sent_from_here.clone()), "it is decided");
-        assert_eq!(listed(&mine, true).0, sent_from_here);
-        assert_eq!(listed(&host, true), (vec!["192.0.2.1".to_owned()], vec![]));
-        assert_eq!((carry(&mine, &host, later + 9999), outbox::next(&mine, later)), (0, None));
-    }
-
-    /// G13 accepts: a petition made on a host of the page reaches the other hosts, and the first decision counts.
-    #[test]
-    fn a_host_sends_its_petitions_to_the_others() {
-        let (host, mine) = (node(7, &FakeDisk::new()), node(8, &FakeDisk::new()));
-        let page = hold(&host);
-        hold(&mine);
-        [&host, &mine].iter().for_each(|node| name_host(node, &page, 2, 8));
-        let asked = petition(&page, 9, 1);
-        let local = |state: &str, hosts| ("local".to_owned(), state.to_owned(), hosts);
-        let bytes = Rdata(asked.bytes().into());
-        assert_eq!(state(ask(&mine, &bytes, NOW)), local("waiting", 0));
-        assert!(ask(&mine, &bytes, NOW).is_err(), "it is known");
-        assert_eq!(carry(&mine, &host, NOW), 1);
-        let status = |node: &Node, now| state(one(node, &asked.id().to_string(), now));
-        assert_eq!(status(&mine, NOW), local("waiting", 1));
-        assert_eq!(status(&host, NOW).1, "waiting");
-        let waiting = |node: &Node, now| {
-            let page = node.page(&page).unwrap();
-            let listed = match of(node, &page, false, now).unwrap() {
-                Answer::Petitions { petitions, .. } => petitions.len(),
-                other => panic!("{other:?}"),
-            };
-            (listed, inbox::waiting(node, &page, now).unwrap())
-        };
-        assert_eq!(waiting(&mine, NOW), (1, 1), "it is listed once");
-        let said = Refusing {
-            participant: key(1).public().raw(),
-            petition: asked.id(),
-            words: "ours".to_owned(),
-        };
-        let refusal = Refusal::sign(&page, &said, &key(1)).unwrap();
-        refuse(&host, &Rdata(refusal.bytes().into()), NOW).unwrap();
-        let later = NOW + PETITION_FATE_INTERVAL.as_secs();
-        assert_eq!(carry(&mine, &host, later), 1);
-        assert_eq!(status(&mine, later), local("refused", 1));
-        assert_eq!(waiting(&mine, later), (0, 0));
-    }
-
-    /// G13 accepts: a petition is sent once another node hosts the page.
-    #[test]
-    fn petitions_wait_for_the_first_other_host() {
-        for is_host in [false, true] {
-            let disk = FakeDisk::new();
-            let (host, mine) = (node(7, &FakeDisk::new()), node(8, &disk));
-            let page = hold_unhosted(&host, NOW - 9);
-            assert_eq!(hold_unhosted(&mine, NOW - 9), page);
-            if is_host {
-                [&host, &mine].iter().for_each(|node| name_host(node, &page, 2, 8));
-            }
-            let [asked, refused] = [1, 2].map(|words| petition(&page, 9, words));
-            let local = |state: &str, hosts| ("local".to_owned(), state.to_owned(), hosts);
-            for petition in [&asked, &refused] {
-                let bytes = Rdata(petition.bytes().into());
-                assert_eq!(state(ask(&mine, &bytes, NOW)), local("waiting", 0));
-            }
-            let said = Refusing {
-                participant: key(2).public().raw(),
-                petition: refused.id(),
-                words: "ours".to_owned(),
-            };
-            let refusal = Refusal::sign(&page, &said, &key(2)).unwrap();
-            refuse(&mine, &Rdata(refusal.bytes().into()), NOW).unwrap();
-            assert_eq!((carry(&mine, &host, NOW), outbox::next(&mine, NOW)), (0, None));
-            drop(mine);
-            let mine = node(8, &disk.reboot(Survival::all().next().unwrap()));
-            [&host, &mine].iter().for_each(|node| name_host(node, &page, 1, 7));
-            let status = |node: &Node, id: Id| state(one(node, &id.to_string(), NOW));
-            assert_eq!(carry(&mine, &host, NOW), 1, "the other one is decided");
-            assert_eq!(status(&mine, asked.id()), local("waiting", 1));
-            assert_eq!(status(&host, asked.id()).1, "waiting");
-            assert!(one(&host, &refused.id().to_string(), NOW).is_err());
-        }
-    }
-
-    /// G13 refuses: petitions to a page that its participants founded again.
-    #[test]
-    fn a_renewed_page_sends_petitions_to_its_successor() {
-        let host = node(7, &FakeDisk::new());
-        let page = hold(&host);
-        let [before, after] = [1, 2].map(|words| petition(&page, 9, words));
-        let hand = |petition: &Petition| {
-            inbox::hand_in(&host, [192, 0, 2, 1].into(), petition.bytes(), NOW)
-        };
-        assert_eq!(hand(&before), PetitionAnswer::Waiting(NOW));
-        let next = hold_since(&host, NOW - 1);
-        host.set_anchor(&Name::parse("ff.ct").unwrap(), Some(next)).unwrap();
-        for answer in [inbox::fate(&host, &page, &before.id(), NOW), hand(&after)] {
-            match answer {
-                PetitionAnswer::NotTaken(why) => {
-                    assert!(why.contains("`djdns page invite ff.ct.`"), "{why}");
-                }
-                other => panic!("{other:?}"),
-            }
-        }
-    }
-
-    #[test]
-    fn a_request_that_any_node_proposed_is_taken_up() {
-        let mine = node(8, &FakeDisk::new());
-        let page = hold(&mine);
-        let (acceptance, name) = (accept(&page, &key(9)), "zoe".to_owned());
-        let asking = Joining { acceptance, name }.asking(key(9).public().raw(), NOW);
-        let asked = Petition::sign(&page, &asking, &key(9)).unwrap();
-        let found = |answer: Result<Answer, Failure>| match answer.unwrap() {
-            Answer::Petition { petition, .. } => (petition.state, petition.final_from),
-            other => panic!("{other:?}"),
-        };
-        let bytes = Rdata(asked.bytes().into());
-        assert_eq!(found(ask(&mine, &bytes, NOW)), ("on its way".to_owned(), None));
-
-        let held = mine.page(&page).unwrap();
-        let (author, parent) = (key(1).public().raw(), held.version_for_newcomer());
-        let new = NewParticipant { key: key(9).public().raw(), power: 1, acceptance };
-        let change = Change::SetRoster(SetRoster { parent, change: RosterChange::Add(new) });
-        let operation = Operation { author, slot: 0, base: page, change };
-        let operation = Statement::sign(&page, Body::Operation(operation), &key(1)).unwrap();
-        let rows = vec![(operation.id(), Choice::Approve)];
-        let ballot = |n| {
-            let (voter, rows) = (key(n).public().raw(), rows.clone());
-            let ballot = Ballot { voter, sequence: 1, rows, reason: String::new() };
-            Statement::sign(&page, Body::Ballot(ballot), &key(n)).unwrap()
-        };
-        // Enough seats have a node, so the next seal makes it final.
-        let seated = Presence {
-            node: vec![key(7).public().raw()],
-            ..Presence::new(key(2).public().raw(), 1)
-        };
-        let seated = Statement::sign(&page, Body::Presence(seated), &key(2)).unwrap();
-        mine.submit(&[operation, ballot(1), ballot(2), seated]).unwrap();
-        let prefix = asked.id().to_string();
-        assert_eq!(found(one(&mine, &prefix, NOW)), ("taken up".to_owned(), Some(NOW - 9 + 60)));
-    }
-
-    /// G13 refuses: petitions of a peer beyond the limits of its key and address, and those to a node that
-    /// is no host.
-    #[test]
-    fn petitions_of_peers_have_limits() {
-        let (host, mine) = (node(7, &FakeDisk::new()), node(8, &FakeDisk::new()));
-        let page = hold(&host);
-        hold(&mine);
-        let hand = |by: u8, words: usize, last: u8| {
-            let bytes = petition(&page, by, words).bytes().to_vec();
-            inbox::hand_in(&host, [192, 0, 2, last].into(), &bytes, NOW)
-        };
-        let is_full = |answer: PetitionAnswer, expect: &str| match answer {
-            PetitionAnswer::NotTaken(why) => assert!(why.contains(expect), "{why}"),
-            other => panic!("{other:?}"),
-        };
-        for n in 0..PETITIONS_PER_ADDRESS_MAX {
-            let by = 20 + (n / PETITIONS_PER_KEY_MAX) as u8;
-            assert_eq!(hand(by, n, 1), PetitionAnswer::Waiting(NOW), "{n}");
-        }
-        assert_eq!(hand(20, 0, 1), PetitionAnswer::Waiting(NOW), "the same again is known");
-        is_full(hand(20, 99, 2), "from this key are already pending");
-        is_full(hand(99, 99, 1), "from this address are already pending");
-        assert_eq!(hand(99, 99, 2), PetitionAnswer::Waiting(NOW));
-        is_full(hand(1, 0, 2), "is a participant of this page");
-        let bytes = petition(&page, 9, 0).bytes().to_vec();
-        is_full(
-            inbox::hand_in(&mine, [192, 0, 2, 1].into(), &bytes, NOW),
-            "does not host the page",
-        );
-        is_full(inbox::hand_in(&host, [192, 0, 2, 1].into(), b"rubbish", NOW), "refused");
-        let unknown = inbox::fate(&host, &page, &Id::ZERO, NOW);
-        assert_eq!(unknown, PetitionAnswer::Unknown(Id::ZERO));
-    }
-}
+mod tests;

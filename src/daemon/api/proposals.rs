@@ -45,6 +45,12 @@ pub(super) fn handle(api: Api<'_>, request: ProposalRequest) -> Result<ProposalA
         ProposalRequest::Petitions { page, all } => {
             ProposalAnswer::Petitions(petitions::list(node, &node.select(&page)?, all, now)?)
         }
+        ProposalRequest::DraftRequest { page, author, owners } => {
+            ProposalAnswer::RequestDraft(petitions::draft(api, &page, author, &owners)?)
+        }
+        ProposalRequest::FetchForRequest { name, page } => {
+            ProposalAnswer::Fetched(petitions::light::fetch(api, name, page)?)
+        }
         ProposalRequest::OwnPetitions => ProposalAnswer::Petitions(petitions::list_own(node, now)?),
     })
 }

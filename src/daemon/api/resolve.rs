@@ -52,7 +52,12 @@ pub fn resolve(api: Api<'_>, name: &Name, rtype: RecordType, offline: bool) -> L
     let mut notes: Vec<Note> = answer.errors.iter().map(note).collect();
     notes.extend(is_left.then_some(if offline { Note::Offline } else { Note::NoDaemon }));
     let (forwarded, pages) = (forwarded(&answer), steps(api, &view, name));
-    let status = if answer.answer.is_empty() && answer.rcode != Rcode::NOERROR {
+    let may_be_absent = answer.answer.is_empty()
+        && answer.rcode == Rcode::NOERROR
+        && answer.authoritative
+        && pages.last().is_some_and(|page| has_no_light_entry(api, page, name));
+    notes.extend(may_be_absent.then_some(Note::MayBeAbsent));
+    let status = if may_be_absent || answer.answer.is_empty() && answer.rcode != Rcode::NOERROR {
         AnswerStatus::NotFound
     } else if forwarded.is_some() {
         AnswerStatus::OutsidePages
@@ -75,6 +80,13 @@ pub fn resolve(api: Api<'_>, name: &Name, rtype: RecordType, offline: bool) -> L
         referral: referral(&answer),
         notes,
     }
+}
+
+/// Whether a page is a light copy without an entry for a name below its apex.
+fn has_no_light_entry(api: Api<'_>, page: &Step, name: &Name) -> bool {
+    let copy = api.node.light_copy(&page.page).filter(|_| page.is_light);
+    let owner = name.relative_to(&page.name).ok().filter(|owner| !owner.is_apex());
+    copy.zip(owner).is_some_and(|(copy, owner)| copy.sets(&owner).is_none_or(|it| it.is_empty()))
 }
 
 pub(super) fn code(rcode: Rcode) -> ResponseCode {

@@ -3,14 +3,17 @@
 //! Callers pass the time, by the node's own clock: petitions are no part of the page's state, so no
 //! two nodes need agree on them. Callers also store the inbox.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use super::{Petition, PetitionRefusal, Refusal};
+use super::{
+    Petition, PetitionRefusal, Refusal,
+    request::{RequestKey, Words},
+};
 pub use crate::forwarding::quota::Source;
 use crate::{
-    forwarding::quota::{OverQuota, Shares, Tally},
+    forwarding::quota::Shares,
     governance::{operation::Change, statement::Statement},
     id::Id,
     limits::*,
@@ -24,6 +27,10 @@ use crate::{
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Inbox {
     rows: BTreeMap<Id, Row>,
+    /// The petitions in the places that are kept for owners.
+    of_owners: BTreeSet<Id>,
+    /// The version of its entry with which each petition was last compared.
+    examined: BTreeMap<Id, Id>,
 }
 
 /// One petition and its outcome.
@@ -106,17 +113,27 @@ impl Inbox {
         source: Source,
         now: u64,
     ) -> Result<Vec<Id>, InboxRefusal> {
+        self.admit_as(petition, source, false, now)
+    }
+
+    /// [`Inbox::admit`]. If its author owns the name, the petition takes a place that strangers cannot take.
+    pub(crate) fn admit_as(
+        &mut self,
+        petition: Petition,
+        source: Source,
+        is_owners: bool,
+        now: u64,
+    ) -> Result<Vec<Id>, InboxRefusal> {
         if let Some(row) = self.rows.get(&petition.id()) {
             return Err(InboxRefusal::Known(row.fate(now).word()));
         }
         check_date(petition.asking().created, now)?;
-        self.check_quotas(&petition, source, now)?;
-        let dropped = self.to_evict(now).ok_or(InboxRefusal::Full)?;
+        self.check_quotas(&petition, source, is_owners, now)?;
+        let dropped = self.to_evict(is_owners, now).ok_or(InboxRefusal::Full)?;
         for id in &dropped {
-            self.rows.remove(id);
+            self.remove(id);
         }
-        let row = Row { petition, source, received: now, verdict: None };
-        self.rows.insert(row.petition.id(), row);
+        self.restore_as(Row { petition, source, received: now, verdict: None }, is_owners);
         Ok(dropped)
     }
 
@@ -181,9 +198,33 @@ impl Inbox {
         self.rows.insert(row.petition.id(), row);
     }
 
+    /// [`Inbox::restore`] for a row whose author may own the name.
+    pub(crate) fn restore_as(&mut self, row: Row, is_owners: bool) {
+        self.of_owners.extend(is_owners.then(|| row.petition.id()));
+        self.restore(row);
+    }
+
     /// Drops a row.
     pub fn remove(&mut self, petition: &Id) {
         self.rows.remove(petition);
+        self.of_owners.remove(petition);
+        self.examined.remove(petition);
+    }
+
+    /// Notes that a petition is compared with this version of its entry. Returns whether that is the first time.
+    pub(crate) fn examine(&mut self, petition: &Id, version: Id) -> bool {
+        self.examined.insert(*petition, version) != Some(version)
+    }
+
+    /// All rows, in no meaningful order.
+    pub(crate) fn iter(&self) -> impl Iterator<Item = &Row> {
+        self.rows.values()
+    }
+
+    /// A value that changes whenever a petition is decided.
+    pub(crate) fn mark(&self) -> Id {
+        let decided = self.rows.iter().filter(|(_, row)| row.verdict.is_some());
+        Id::hash(&decided.map(|(id, _)| &id.as_bytes()[..]).collect::<Vec<&[u8]>>())
     }
 
     /// The row of a petition.
@@ -206,35 +247,60 @@ impl Inbox {
         }
     }
 
+    /// The rows of owners, or of strangers.
+    fn rows_of(&self, is_owners: bool) -> impl Iterator<Item = (&Id, &Row)> {
+        self.rows.iter().filter(move |(id, _)| self.of_owners.contains(*id) == is_owners)
+    }
+
     fn check_quotas(
         &self,
         petition: &Petition,
         source: Source,
+        is_owners: bool,
         now: u64,
     ) -> Result<(), InboxRefusal> {
-        // The control socket has no address to count by, and a user who may write to it could also remove the inbox.
-        let mut tally = Tally::default();
-        for row in self.rows.values().filter(|row| row.fate(now) == Fate::Waiting) {
-            tally.add(&row.petition.author(), row.source, 1);
+        let (author, group) = (petition.author(), source.group());
+        let (mut taken, mut of_address, mut of_key) = (0, 0, Vec::new());
+        for (_, row) in self.rows_of(is_owners).filter(|(_, row)| row.waits(now)) {
+            taken += places(&row.petition);
+            // The control socket has no address to count by, and a user who may write to it could also remove the inbox.
+            if group.is_some() && row.source.group() == group {
+                of_address += places(&row.petition);
+            }
+            of_key.extend(Some(&row.petition).filter(|other| other.author() == author));
         }
-        let shares =
-            Shares { per_key: PETITIONS_PER_KEY_MAX, per_address: PETITIONS_PER_ADDRESS_MAX };
-        tally.check(shares, &petition.author(), source).map_err(|over| match over {
-            OverQuota::Key => InboxRefusal::KeyQuota,
-            OverQuota::Address => InboxRefusal::AddressQuota,
-        })
+        let free = rows_max(is_owners).saturating_sub(taken);
+        let is_over_key_quota = if is_owners {
+            // A share of the free places, so that a few owners cannot shut out the others.
+            let share = (free / 8).clamp(1, PETITIONS_PER_OWNER_MAX);
+            of_key.iter().map(|other| places(other)).sum::<usize>() >= share
+        } else {
+            exceeds_requests(petition, &of_key)
+        };
+        let per_address = Shares::of_free(free).per_address.max(PETITIONS_PER_ADDRESS_MAX);
+        if is_over_key_quota {
+            Err(InboxRefusal::KeyQuota)
+        } else if !is_owners && of_address >= per_address {
+            Err(InboxRefusal::AddressQuota)
+        } else if places(petition) > free {
+            Err(InboxRefusal::Full)
+        } else {
+            Ok(())
+        }
     }
 
-    /// The petitions to drop so that one more fits; `None` when all of them still wait.
-    fn to_evict(&self, now: u64) -> Option<Vec<Id>> {
-        let missing = (self.rows.len() + 1).saturating_sub(PETITIONS_MAX);
+    /// The petitions to drop so that one more fits; `None` when all of them still wait. Strangers never push out the decided
+    /// petitions of owners, which could then be sent again.
+    fn to_evict(&self, is_owners: bool, now: u64) -> Option<Vec<Id>> {
+        let of_owners = self.of_owners.len();
+        let count = if is_owners { of_owners } else { self.rows.len() - of_owners };
+        let missing = (count + 1).saturating_sub(rows_max(is_owners));
         if missing == 0 {
             return Some(Vec::new());
         }
         let mut over: Vec<(bool, u64, Id)> = self
-            .rows
-            .iter()
-            .filter(|(_, row)| row.fate(now) != Fate::Waiting)
+            .rows_of(is_owners)
+            .filter(|(_, row)| !row.waits(now))
             .map(|(id, row)| (!row.is_past(now), row.received, *id))
             .collect();
         over.sort_unstable();
@@ -243,7 +309,31 @@ impl Inbox {
     }
 }
 
+fn rows_max(is_owners: bool) -> usize {
+    if is_owners { OWNERS_PETITIONS_MAX } else { PETITIONS_MAX }
+}
+
+fn places(petition: &Petition) -> usize {
+    petition.bytes().len().div_ceil(PETITION_PLACE_BYTES)
+}
+
+/// Whether a petition begins one request too many, or is one part too many. `waiting` are the petitions of its author.
+fn exceeds_requests(petition: &Petition, waiting: &[&Petition]) -> bool {
+    let mut requests: BTreeMap<RequestKey, usize> = BTreeMap::new();
+    for other in waiting {
+        *requests.entry(RequestKey::of(other)).or_default() += 1;
+    }
+    match requests.get(&RequestKey::of(petition)) {
+        Some(parts) => Words::read(petition.asking()).part.is_none_or(|part| *parts >= part.count),
+        None => requests.len() >= PETITIONS_PER_KEY_MAX,
+    }
+}
+
 impl Row {
+    pub(crate) fn waits(&self, now: u64) -> bool {
+        self.verdict.is_none() && !self.is_past(now)
+    }
+
     /// The petition's state at `now`.
     pub fn fate(&self, now: u64) -> Fate {
         match &self.verdict {

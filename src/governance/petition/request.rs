@@ -1,7 +1,7 @@
 //! A request: the petitions that one author made together, one for each name (G13).
 //!
 //! Each part of a request says in its words which part it is, and has a digest of all parts. So the id of the first part
-//! stands for the whole request, and nobody can exchange a part after a moderator has read it.
+//! stands for the whole request, and its author cannot exchange a part after a moderator has read it.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -173,7 +173,7 @@ fn digest<'a>(
     let parts: Vec<_> = parts
         .map(|(owner, sets, message, edit)| (owner, sets, message, edit.to_string()))
         .collect();
-    let hash = Id::hash(&[b"djdns request", &codec::encode(&parts)]);
+    let hash = Id::hash(&[b"djdns/request", &codec::encode(&parts)]);
     hash.as_bytes()[..16].iter().fold(0, |digest, byte| digest << 8 | u128::from(*byte))
 }
 

@@ -3,9 +3,13 @@
 //! An inbox is read from disk when it is first needed. Every change is on disk before it is in
 //! memory. [`crate::governance::petition::inbox`] decides which petitions are kept.
 
-use std::{collections::BTreeMap, net::IpAddr, sync::Mutex};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    net::IpAddr,
+    sync::Mutex,
+};
 
-use super::{decided, hosts, outbox, read_rows, requested};
+use super::{decided, hosts, outbox, read_rows, requested, taken_up};
 use crate::{
     api::error::proposal::ProposalError,
     control::request::Failure,
@@ -13,18 +17,24 @@ use crate::{
         Governance, Proposal, State,
         history::Outcome,
         operation::{Change, RosterChange, SetRoster},
+        owners,
         petition::{
             Petition, Refusal,
-            inbox::{Fate, Inbox, InboxRefusal, Row, Source},
+            inbox::{Fate, Inbox, InboxRefusal, Row, Source, Verdict},
             is_namesake,
+            request::{self, Request, RequestKey},
         },
         statement::Statement,
     },
     id::Id,
+    key::PublicKey,
     node::{Node, sentence},
     page::entry::Rdata,
     store::PetitionBox,
-    sync::message::PetitionAnswer,
+    sync::{
+        message::PetitionAnswer,
+        petition_stages::{Response, Stage},
+    },
     util::mutex::lock,
 };
 
@@ -40,10 +50,14 @@ impl Inboxes {
 }
 
 /// Keeps a petition of this machine in the inbox of its page.
-pub(crate) fn put(node: &Node, petition: &Petition, now: u64) -> Result<Row, Failure> {
+pub(crate) fn put(
+    node: &Node,
+    page: &Governance,
+    petition: &Petition,
+    now: u64,
+) -> Result<(), Failure> {
     with_inbox(node, &petition.page(), |inbox| {
-        admit(node, inbox, petition, Source::Local, now)?;
-        row(inbox, &petition.id()).cloned()
+        admit(node, page, inbox, petition, Source::Local, now)
     })
 }
 
@@ -71,11 +85,7 @@ pub fn hand_in(node: &Node, from: IpAddr, bytes: &[u8], now: u64) -> PetitionAns
             if inbox.row(&petition.id()).is_none() {
                 check_current(node, &page)?;
                 check_chosen(node, &page)?;
-                admit(node, inbox, &petition, Source::Address(from), now)?;
-                if petition.has_joining_form() {
-                    // Another host may have refused it.
-                    node.outboxes.wake();
-                }
+                admit(node, &page, inbox, &petition, Source::Address(from), now)?;
             }
             Ok(answer_about(inbox, &petition.id(), now))
         })?;
@@ -87,10 +97,142 @@ pub fn hand_in(node: &Node, from: IpAddr, bytes: &[u8], now: u64) -> PetitionAns
 /// The outcome of a petition, as a peer is answered.
 pub fn fate(node: &Node, page: &Id, petition: &Id, now: u64) -> PetitionAnswer {
     let known = held(node, page).and_then(|held| {
-        let answer = with_inbox(node, page, |inbox| Ok(answer_about(inbox, petition, now)))?;
+        let answer = with_inbox(node, page, |inbox| {
+            settle_authors(node, &held, inbox, &[*petition], now);
+            Ok(answer_about(inbox, petition, now))
+        })?;
         Ok(unless_renewed(node, &held, answer))
     });
     known.unwrap_or(PetitionAnswer::Unknown(*petition))
+}
+
+/// How far petitions are, as a peer is answered.
+pub(super) fn stages(
+    node: &Node,
+    page: &Governance,
+    petitions: &[Id],
+) -> Result<Response, Failure> {
+    let (now, is_current) = (node.now(), check_current(node, page).is_ok());
+    with_inbox(node, &page.page().id(), |inbox| {
+        settle_authors(node, page, inbox, petitions, now);
+        let stage = |row: &Row| match row.fate(now) {
+            Fate::Waiting if is_current => Stage::Waiting,
+            Fate::Waiting => Stage::Unknown,
+            Fate::TakenUp(operation) => taken_up::stage(page, &row.petition, &operation),
+            Fate::Refused(_) => Stage::Refused,
+            Fate::Expired => Stage::Expired,
+        };
+        let stages = petitions.iter().map(|id| inbox.row(id).map_or(Stage::Unknown, stage));
+        Ok(Response { mark: inbox.mark(), stages: stages.collect() })
+    })
+}
+
+/// Adopts the decision that another host reports about a petition that waits here.
+///
+/// A refusal is signed. An operation has to be here, and has to change a name of the request.
+pub(super) fn adopt(
+    node: &Node,
+    page: &Governance,
+    petition: &Id,
+    answer: &PetitionAnswer,
+    now: u64,
+) {
+    let id = page.page().id();
+    // After a failure the petition still waits, and the host is asked again.
+    let _ = match answer {
+        PetitionAnswer::Refused(refusal) => decline(node, &refusal.0, now).map(drop),
+        PetitionAnswer::TakenUp(operation) => with_inbox(node, &id, |inbox| {
+            let Some(row) = inbox.row(petition).filter(|row| row.waits(now)) else { return Ok(()) };
+            let statement = node.stored_statement(&id, operation);
+            let change = statement.as_ref().and_then(Statement::as_operation).map(|it| &it.change);
+            let Some(Change::SetEntry(set)) = change else { return Ok(()) };
+            if parts_of(inbox, &row.petition).any(|part| part.petition.asking().owner == set.owner)
+            {
+                mark_taken_up(node, inbox, petition, *operation)?;
+            }
+            Ok(())
+        }),
+        _ => Ok(()),
+    };
+}
+
+/// Records which petitions of the authors of `petitions` the page shows as taken up.
+fn settle_authors(node: &Node, page: &Governance, inbox: &mut Inbox, petitions: &[Id], now: u64) {
+    let rows = petitions.iter().filter_map(|id| inbox.row(id));
+    let authors: BTreeSet<PublicKey> = rows.map(|row| row.petition.author()).collect();
+    settle(node, page, inbox, |author| authors.contains(author), now);
+}
+
+/// Records which petitions of some authors the page shows as taken up.
+fn settle(
+    node: &Node,
+    page: &Governance,
+    inbox: &mut Inbox,
+    is_meant: impl Fn(&PublicKey) -> bool,
+    now: u64,
+) {
+    let rows = inbox.iter().filter(|row| now < row.expires() && is_meant(&row.petition.author()));
+    let rows = rows.cloned().collect();
+    for (petition, operation) in taken_up::find(node, page, inbox, rows, now) {
+        // Lists and answers go on while the disk is full.
+        if let Err(failure) = mark_taken_up(node, inbox, &petition, operation) {
+            inbox.examine(&petition, Id::ZERO);
+            tracing::debug!(%petition, %failure, "cannot record that a petition was taken up");
+        }
+    }
+}
+
+fn mark_taken_up(
+    node: &Node,
+    inbox: &mut Inbox,
+    petition: &Id,
+    operation: Id,
+) -> Result<(), Failure> {
+    let after = Row { verdict: Some(Verdict::TakenUp(operation)), ..row(inbox, petition)?.clone() };
+    write(node, &after)?;
+    inbox.restore(after);
+    node.change_counter.raise();
+    Ok(())
+}
+
+fn parts_of<'a>(inbox: &'a Inbox, petition: &Petition) -> impl Iterator<Item = &'a Row> + use<'a> {
+    let (author, key) = (petition.author(), RequestKey::of(petition));
+    inbox
+        .iter()
+        .filter(move |row| row.petition.author() == author && RequestKey::of(&row.petition) == key)
+}
+
+/// The request that a petition in the inbox is a part of.
+pub(crate) fn request_of(
+    node: &Node,
+    page: &Governance,
+    petition: &Id,
+    now: u64,
+) -> Result<Option<Request<Row>>, Failure> {
+    with_inbox(node, &page.page().id(), |inbox| {
+        settle_authors(node, page, inbox, &[*petition], now);
+        let parts = inbox.row(petition).into_iter().flat_map(|row| parts_of(inbox, &row.petition));
+        Ok(request::group(parts.cloned(), |row| &row.petition).pop())
+    })
+}
+
+/// The requests to a page in the order of their arrival: those that wait for a participant, or `all`.
+pub(crate) fn requests(
+    node: &Node,
+    page: &Governance,
+    all: bool,
+    now: u64,
+) -> Result<Vec<Request<Row>>, Failure> {
+    let id = page.page().id();
+    with_inbox(node, &id, |inbox| {
+        settle(node, page, inbox, |_| true, now);
+        Ok(())
+    })?;
+    let mut requests = request::group(rows(node, &id, true, now)?, |row| &row.petition);
+    let waits = |row: &Row| row.waits(now) && !is_answered(node, page, row);
+    let is_refused = |row: &Row| matches!(row.verdict, Some(Verdict::Refused(_)));
+    requests.retain(|it| all || it.parts.iter().any(waits) && !it.parts.iter().any(is_refused));
+    Ok(requests)
 }
 
 /// Checks a petition against its page, which has to be here.
@@ -142,21 +284,31 @@ fn unless_renewed(node: &Node, page: &Governance, answer: PetitionAnswer) -> Pet
 /// Takes a petition into an inbox, on disk first.
 fn admit(
     node: &Node,
+    page: &Governance,
     inbox: &mut Inbox,
     petition: &Petition,
     source: Source,
     now: u64,
 ) -> Result<(), Failure> {
-    let mut after = inbox.clone();
+    // What was granted no longer counts against the author's quota.
+    settle(node, page, inbox, |author| *author == petition.author(), now);
+    let (mut after, is_owners) = (inbox.clone(), is_owners(page, petition));
     // Dropped petitions are removed first, so that the files never exceed their limit.
-    for id in after.admit(petition.clone(), source, now).map_err(refused)? {
+    for id in after.admit_as(petition.clone(), source, is_owners, now).map_err(refused)? {
         node.store.remove_letter(PetitionBox::Inbox, &petition.page(), &id).map_err(sentence)?;
         inbox.remove(&id);
     }
     keep(node, &after, &petition.id())?;
     *inbox = after;
     node.change_counter.raise();
+    // Another host may have decided it.
+    node.outboxes.undecided.notify_one();
     Ok(())
+}
+
+/// Whether the author of a petition owns its name.
+fn is_owners(page: &Governance, petition: &Petition) -> bool {
+    owners::recorded_key(page, &petition.asking().owner) == Some(petition.author())
 }
 
 fn refused(reason: impl std::fmt::Display) -> Failure {
@@ -266,17 +418,22 @@ pub(crate) fn proposed(page: &Governance, petition: &Petition) -> Option<Id> {
     page.proposals().find(adds).map(|proposal| proposal.statement().id())
 }
 
-/// How many petitions to a page wait.
+/// How many requests to a page wait.
 ///
 /// # Errors
 /// [`Failure`] when the inbox cannot be read.
 pub fn waiting(node: &Node, page: &Governance, now: u64) -> Result<usize, Failure> {
-    let mut rows = rows(node, &page.page().id(), false, now)?;
-    rows.retain(|row| !is_answered(node, page, row));
-    let mut count = rows.len();
-    for row in rows.iter().filter(|row| row.source == Source::Local) {
-        let sent = outbox::row(node, &row.petition.page(), &row.petition.id())?;
-        count -= usize::from(outbox::fate(row, sent.as_ref(), now) != Fate::Waiting);
+    let mut count = 0;
+    for request in requests(node, page, false, now)? {
+        let mut waits = false;
+        for row in &request.parts {
+            let sent = match row.source {
+                Source::Local => outbox::row(node, &row.petition.page(), &row.petition.id())?,
+                Source::Address(_) => None,
+            };
+            waits |= outbox::fate(row, sent.as_ref(), now) == Fate::Waiting;
+        }
+        count += usize::from(waits);
     }
     Ok(count)
 }
@@ -341,6 +498,7 @@ pub(crate) fn decline(node: &Node, bytes: &[u8], now: u64) -> Result<(Governance
         after.refuse(refusal.clone(), now).map_err(undecidable)?;
         keep(node, &after, &refusal.petition())?;
         *inbox = after;
+        node.change_counter.raise();
         row(inbox, &refusal.petition()).cloned()
     })?;
     Ok((page, row))
@@ -373,18 +531,22 @@ fn with_inbox<T>(
 
 fn read(node: &Node, page: &Id) -> Result<Inbox, Failure> {
     let rows = read_rows(node, PetitionBox::Inbox, page, Row::decode, |row| &row.petition)?;
-    let mut inbox = Inbox::default();
+    let (mut inbox, page) = (Inbox::default(), node.page(page));
     for row in rows {
-        inbox.restore(row);
+        let is_owners = page.as_ref().is_some_and(|page| is_owners(page, &row.petition));
+        inbox.restore_as(row, is_owners);
     }
     Ok(inbox)
 }
 
 /// Writes one row of an inbox to disk.
 fn keep(node: &Node, inbox: &Inbox, petition: &Id) -> Result<(), Failure> {
-    let row = row(inbox, petition)?;
+    write(node, row(inbox, petition)?)
+}
+
+fn write(node: &Node, row: &Row) -> Result<(), Failure> {
     node.store
-        .put_letter(PetitionBox::Inbox, &row.petition.page(), petition, &row.encode())
+        .put_letter(PetitionBox::Inbox, &row.petition.page(), &row.petition.id(), &row.encode())
         .map_err(sentence)
 }
 

@@ -11,16 +11,17 @@ use std::{
 
 use tokio::sync::Notify;
 
-use super::{hosts::other_hosts, inbox, read_rows};
+use super::{hosts::Addressee, inbox, light_outbox, read_rows};
 use crate::{
     api::problem::StorageProblem,
-    beacon::{Beacon, beacons_of},
+    beacon::Beacon,
     control::request::Failure,
     governance::{
         Governance,
         petition::{
             Petition,
             inbox::{Fate, Row, Source},
+            request::{self, Request, RequestKey},
         },
     },
     id::Id,
@@ -28,8 +29,8 @@ use crate::{
     node::{Node, sentence},
     store::PetitionBox,
     sync::{
-        message::PetitionAnswer,
         outbox::{Errand, Outbox, OutboxRefusal, Sent, SentFate},
+        petition_stages::Stage,
     },
     util::mutex::lock,
 };
@@ -42,6 +43,8 @@ pub struct Outboxes {
     searched: Mutex<BTreeSet<Id>>,
     /// Notified when something is due earlier than [`next`] returned.
     news: Notify,
+    /// Notified when [`super::polls`] may have a new petition to ask about.
+    pub(crate) undecided: Notify,
     /// Guards the file of [`super::early`].
     pub(super) early: Mutex<()>,
 }
@@ -118,7 +121,10 @@ fn keep(node: &Node, petition: &Petition, now: u64) -> Result<Result<(), OutboxR
             Err(refusal) => return Ok(Err(refusal)),
         };
         if let Some(dropped) = dropped {
-            node.store.remove_letter(PetitionBox::Outbox, &page, &dropped).map_err(sentence)?;
+            let letter = node.store.remove_letter(PetitionBox::Outbox, &page, &dropped);
+            if !light_outbox::remove(node, &dropped)? && node.page(&page).is_some() {
+                letter.map_err(sentence)?;
+            }
             outbox.remove(&dropped);
         }
         write(node, &after, &petition.id())?;
@@ -161,6 +167,19 @@ pub(crate) fn row(node: &Node, page: &Id, petition: &Id) -> Result<Option<Sent>,
     with_outbox(node, page, |outbox| Ok(outbox.row(petition).cloned()))
 }
 
+/// The request that a sent petition is a part of.
+pub(crate) fn request_of(
+    node: &Node,
+    petition: &Petition,
+) -> Result<Option<Request<Sent>>, Failure> {
+    let (author, key) = (petition.author(), RequestKey::of(petition));
+    with_outbox(node, &petition.page(), |outbox| {
+        let own = outbox.rows().filter(|row| row.petition.author() == author);
+        let parts = own.filter(|row| RequestKey::of(&row.petition) == key).cloned();
+        Ok(request::group(parts, |row| &row.petition).pop())
+    })
+}
+
 /// The decision about a petition in an inbox here, if another host was the first to report one.
 pub(crate) fn fate(row: &Row, sent: Option<&Sent>, now: u64) -> Fate {
     let undecided = match row.fate(now) {
@@ -186,20 +205,21 @@ pub fn met(node: &Node, host: &PublicKey) {
 /// Questions that are due now, and count as asked. Hosts that are `busy` with an earlier one get none.
 pub fn due(node: &Node, busy: &[PublicKey], now: u64) -> Vec<Delivery> {
     let mut deliveries = Vec::new();
-    for page in node.pages() {
-        let hosts = other_hosts(node, &page);
+    for page in Addressee::all(node) {
+        let hosts = page.other_hosts(node);
         if hosts.is_empty() {
-            node.outboxes.searched().remove(&page.page().id());
+            node.outboxes.searched().remove(&page.id());
             continue;
         }
-        noted(node, share_earlier(node, &page, now));
-        let errands =
-            with_outbox(node, &page.page().id(), |outbox| Ok(outbox.due(&hosts, busy, now)));
+        if let Addressee::Whole(page) = &page {
+            noted(node, share_earlier(node, page, now));
+        }
+        let errands = with_outbox(node, &page.id(), |outbox| Ok(outbox.due(&hosts, busy, now)));
         let errands = noted(node, errands);
         if errands.is_empty() {
             continue;
         }
-        let beacons = beacons_of(&page, &mut node.verified());
+        let beacons = page.beacons(node);
         deliveries.extend(errands.into_iter().map(|errand| {
             let beacon = beacons.iter().find(|beacon| beacon.key() == errand.host).cloned();
             Delivery { errand, beacon }
@@ -211,15 +231,15 @@ pub fn due(node: &Node, busy: &[PublicKey], now: u64) -> Vec<Delivery> {
 /// When the next question is due, in seconds since 1970. A petition that is kept meanwhile may be due
 /// earlier.
 pub fn next(node: &Node, now: u64) -> Option<u64> {
-    let next = |page: Governance| {
-        let hosts = other_hosts(node, &page);
+    let next = |page: Addressee| {
+        let hosts = page.other_hosts(node);
         if hosts.is_empty() {
             return None;
         }
-        let next = with_outbox(node, &page.page().id(), |outbox| Ok(outbox.next(&hosts, now)));
+        let next = with_outbox(node, &page.id(), |outbox| Ok(outbox.next(&hosts, now)));
         noted(node, next)
     };
-    node.pages().into_iter().filter_map(next).min()
+    Addressee::all(node).into_iter().filter_map(next).min()
 }
 
 /// Takes in a host's answer; `None` if it was not reached or gave none. Invalid bytes are an error, since
@@ -230,23 +250,41 @@ pub fn next(node: &Node, now: u64) -> Option<u64> {
 pub fn told(node: &Node, errand: &Errand, answer: Option<&[u8]>, now: u64) -> Result<(), String> {
     let answer = answer.map(|bytes| errand.request.read_petition(bytes)).transpose();
     let answer = answer.map_err(|refusal| refusal.to_string())?;
-    let Some(page) = node.page(&errand.page) else { return Ok(()) };
-    if let Some(PetitionAnswer::Refused(refusal)) = &answer
-        && matches!(row(node, &errand.page, &errand.petition), Ok(None))
-    {
-        // This is the response to a question of `decided`. The inbox checks the refusal, and may have it already.
-        let _ = inbox::decline(node, &refusal.0, now);
+    let Some(page) = Addressee::of(node, &errand.page) else { return Ok(()) };
+    if let (Addressee::Whole(page), Some(answer)) = (&page, &answer) {
+        inbox::adopt(node, page, &errand.petition, answer, now);
     }
     let kept = with_outbox(node, &errand.page, |outbox| {
-        let mut after = outbox.clone();
-        if after.told(errand, answer, page.page(), now) {
-            write(node, &after, &errand.petition)?;
+        let Some(before) = outbox.row(&errand.petition).cloned() else { return Ok(()) };
+        let is_known = before
+            .words()
+            .any(|(host, word)| *host == errand.host && Some(&word.answer) == answer.as_ref());
+        if outbox.told_if(errand, answer, |refusal| page.may_refuse(refusal), now) && !is_known {
+            write(node, outbox, &errand.petition).inspect_err(|_| outbox.restore(before))?;
+            node.change_counter.raise();
+            node.outboxes.undecided.notify_one();
         }
-        *outbox = after;
         Ok(())
     });
     noted(node, kept);
     Ok(())
+}
+
+/// Takes in the stages that a host claims. Returns the petitions about which it has a new answer.
+pub(crate) fn staged(node: &Node, page: &Id, host: &PublicKey, stages: &[(Id, Stage)]) -> Vec<Id> {
+    let now = node.now();
+    let changed: Vec<Id> = noted(
+        node,
+        with_outbox(node, page, |outbox| {
+            let changed = stages.iter().filter(|(id, stage)| outbox.staged(id, host, *stage, now));
+            Ok(changed.map(|(id, _)| *id).collect())
+        }),
+    );
+    if !changed.is_empty() {
+        node.change_counter.raise();
+        node.outboxes.wake();
+    }
+    changed
 }
 
 /// Turns an error of this node's disk into a notice, so that the other pages go on.
@@ -272,7 +310,12 @@ fn with_outbox<T>(
 }
 
 fn read(node: &Node, page: &Id) -> Result<Outbox, Failure> {
-    let rows = read_rows(node, PetitionBox::Outbox, page, Sent::decode, |row| &row.petition)?;
+    let mut rows = light_outbox::read(node);
+    rows.retain(|row| row.petition.page() == *page);
+    // A light copy may have become whole. The rows in the page's directory are then the newer ones.
+    if !is_light(node, page) {
+        rows.extend(read_rows(node, PetitionBox::Outbox, page, Sent::decode, |row| &row.petition)?);
+    }
     let mut outbox = Outbox::default();
     for row in rows {
         outbox.restore(row);
@@ -280,9 +323,16 @@ fn read(node: &Node, page: &Id) -> Result<Outbox, Failure> {
     Ok(outbox)
 }
 
+fn is_light(node: &Node, page: &Id) -> bool {
+    node.has_light_copy(page) && node.page(page).is_none()
+}
+
 /// Writes one row of an outbox to disk.
 fn write(node: &Node, outbox: &Outbox, petition: &Id) -> Result<(), Failure> {
     let Some(row) = outbox.row(petition) else { return Ok(()) };
+    if is_light(node, &row.petition.page()) {
+        return light_outbox::put(node, row);
+    }
     let letter = row.encode();
     node.store
         .put_letter(PetitionBox::Outbox, &row.petition.page(), petition, &letter)

@@ -22,7 +22,7 @@ use crate::{
 };
 
 /// The versions of an entry that are compared with a petition (choice: more changes than a name gets while a petition waits).
-const VERSIONS_MAX: usize = 16;
+pub(super) const VERSIONS_MAX: usize = 16;
 
 /// The requested change. `None` if the entry has changed so that the petition's meaning is unknown.
 pub(crate) fn edit(node: &Node, page: &Governance, row: &Row) -> Option<Edit> {
@@ -68,7 +68,7 @@ fn replaced_by(node: &Node, page: &Governance, operation: &Id) -> Option<(Id, Ve
 }
 
 /// When this node stored a statement, in seconds since 1970.
-fn stored_at(node: &Node, page: &Id, statement: &Id) -> Option<u64> {
+pub(super) fn stored_at(node: &Node, page: &Id, statement: &Id) -> Option<u64> {
     let records = node.store.change_with(page, statement)?;
     let note = records.iter().find(|record| record.kind == NOTE)?;
     Some(Note::read(&note.bytes)?.time)

@@ -31,6 +31,7 @@ files! {
     COPIES = "copies" Choice Framed(*b"djdnsco1"), Always, "the choices of light copies";
     ANNOUNCED = "announced" Choice Framed(*b"djdnsan1"), Always, "the pages to announce";
     JOINS = "joins" Choice Framed(*b"djdnsjo1"), Always, "the requests to join";
+    REQUESTS = "requests" Choice Framed(*b"djdnsrq1"), Always, "the requests from light copies";
     DHT = "dht" Choice Framed(*b"djdnsdh1"), Always, "the consent to join the DHT";
     PEERS = "peers" Cache Framed(*b"djdnspe1"), Always, "the known peers";
     MET = "met" Cache Framed(*b"djdnsme1"), Always, "whether this node has had a peer";

@@ -173,6 +173,35 @@ fn hosts_that_lost_the_petition_get_it_again() {
     assert_eq!(asked(&outbox.due(&hosts, &[], later + RETRY)), [(host(7), true)]);
 }
 
+#[test]
+fn a_new_petition_goes_out_before_a_backlog() {
+    let mut outbox = Outbox::default();
+    for number in 0..40 {
+        outbox.keep(petition(number), NOW + number).unwrap();
+    }
+    let errands = outbox.due(&[host(10)], &[], NOW + 40);
+    assert_eq!((errands.len(), errands[0].petition), (PETITION_ERRANDS_MAX, petition(39).id()));
+    assert_eq!(outbox.next(&[host(10)], NOW + 40), Some(NOW + 40));
+}
+
+/// G13 accepts: delivery to a late host while the vote is open.
+#[test]
+fn a_new_stage_is_worth_a_question() {
+    let (mut outbox, page, hosts) = (outbox(), page(), [host(10), host(11)]);
+    let errand = outbox.due(&hosts[..1], &[], NOW).remove(0);
+    let id = errand.petition;
+    outbox.told(&errand, Some(PetitionAnswer::Waiting(NOW)), &page, NOW);
+    assert!(!outbox.staged(&id, &hosts[0], Stage::Waiting, NOW));
+    assert!(outbox.staged(&id, &hosts[0], Stage::Proposed, NOW));
+    outbox.told(&errand, Some(PetitionAnswer::TakenUp(Id::ZERO)), &page, NOW);
+    assert!(!outbox.staged(&id, &hosts[0], Stage::Proposed, NOW));
+    assert_eq!(asked(&outbox.due(&hosts, &[], NOW)).len(), 1);
+    assert!(outbox.row(&id).unwrap().awaits_news(NOW));
+    assert!(outbox.staged(&id, &hosts[0], Stage::Final, NOW));
+    assert!(!outbox.row(&id).unwrap().awaits_news(NOW));
+    assert_eq!(outbox.next(&hosts, NOW), None);
+}
+
 /// P5 accepts: the maximum number of petitions, sent to the maximum number of hosts.
 /// P5 refuses: one more, unless a decided one makes space.
 #[test]

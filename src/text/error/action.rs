@@ -269,6 +269,11 @@ impl Display for ActionError {
                 "{OVERWRITES}\nTo undo the later changes first, run `djdns propose {} revert {newest}`",
                 typed(page)
             ),
+            IncompleteRequest { request } => format!(
+                "the request {0} is incomplete: some of its names have not arrived, or do not belong to it\n\
+                 Wait for them, or refuse it with `djdns request refuse {0} --reason TEXT`",
+                request.short()
+            ),
             PetitionOfOtherPage { petition, its_page, name, id } => format!(
                 "the petition {0} is for the page {3} ({1}), not for {name} ({2})\n\
                  To propose it there: `djdns propose {1} --from-request {0}`",

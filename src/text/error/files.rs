@@ -32,6 +32,7 @@ const CONSEQUENCES: Consequences = &[
     (&["copies"], "Trusted pages are fetched whole, until you run `djdns page follow PAGE --light` again"),
     (&["announced"], "Only hosted pages are announced in the DHT, until you run `djdns page follow PAGE --announce` again"),
     (&["joins"], "Requests for pages that have not arrived are not sent, until you run `djdns join` again"),
+    (&["requests"], "These requests are no longer sent or listed. Hosts that have them still decide them"),
     (&["dht"], "The node stays out of the public DHT until the next `found`, `page invite`, `join`, `connect` or `host`"),
     (&["peers"], "Peers are discovered again"),
     (&["met"], "The node assumes that it has had a peer"),

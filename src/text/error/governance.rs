@@ -120,16 +120,16 @@ impl Display for InboxRefusal {
             }
             KeyQuota => write!(
                 f,
-                "{PETITIONS_PER_KEY_MAX} petitions from this key are already pending on this page: wait until one is decided"
+                "too many petitions from this key are already pending on this page: wait until one is decided"
             ),
             AddressQuota => write!(
                 f,
-                "{PETITIONS_PER_ADDRESS_MAX} petitions from this address are already pending on this page: wait until one \
+                "too many petitions from this address are already pending on this page: wait until one \
                  is decided"
             ),
             Full => write!(
                 f,
-                "{PETITIONS_MAX} petitions are already pending on this page: its participants must decide some first"
+                "too many petitions are already pending on this page: its participants must decide some first"
             ),
             TooOld(seconds) => write!(
                 f,

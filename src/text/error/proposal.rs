@@ -50,6 +50,32 @@ impl Display for ProposalError {
                  Propose the change yourself, or ask for a new petition. Then run `djdns request refuse {}`",
                 petition.short()
             ),
+            OtherName { page, name, its_name } => write!(
+                f,
+                "the page {} is {its_name}, not {name}\nCheck the page's name and id",
+                page.short()
+            ),
+            NoPeersForRequest { page } => write!(
+                f,
+                "the page {} is not on this machine, and only a daemon with peers can fetch it\n\
+                 Start one with `djdns serve`",
+                page.short()
+            ),
+            NotArrived { name, progress } => write!(
+                f,
+                "the page {name} has not arrived: {progress}\n\
+                 Nothing was requested. Run this command again later, or `djdns connect` to one of the page's nodes first"
+            ),
+            NoBucket { page, owner } => write!(
+                f,
+                "the light copy of {page} does not have the present records of `{owner}`, and no peer has sent them\n\
+                 Nothing was requested. `djdns peers` shows whether a peer has the page"
+            ),
+            ManyLightPetitions { max } => write!(
+                f,
+                "{max} petitions from light copies are waiting for a decision\n\
+                 Wait until some are decided, or fetch the whole page with `djdns page follow PAGE --whole`"
+            ),
             NotHosted { page } => write!(
                 f,
                 "this node only seals the page, and keeps no petitions for it\n\

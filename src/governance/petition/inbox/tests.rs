@@ -162,14 +162,56 @@ fn as_many_petitions_wait_as_their_quotas_allow() {
     assert_eq!(after, Ok(vec![]), "what expired waits no longer");
 
     let mut inbox = Inbox::default();
-    let max = PETITIONS_PER_ADDRESS_MAX as u16;
+    // That is a quarter of the places that are then free.
+    let max = PETITIONS_MAX as u16 / 5;
     for n in 0..=max {
         let admitted = inbox.admit(petition(n, 0, START), from(1), START);
         assert_eq!(admitted.is_ok(), n < max, "{n} from one address: {admitted:?}");
     }
     inbox.admit(petition(max, 0, START), from(2), START).unwrap();
-    for n in max + 1..3 * max {
+    for n in max + 1..max + 40 {
         inbox.admit(petition(n, 0, START), Source::Local, START).unwrap();
+    }
+}
+
+/// G13 accepts: the petitions of owners, while thousands of keys ask from the same and from other addresses.
+/// G13 refuses: strangers beyond their places, and an owner beyond a share.
+#[test]
+fn owners_get_through_a_flood_of_keys() {
+    let mut inbox = Inbox::default();
+    let decided = petition(9000, 0, START);
+    inbox.admit_as(decided.clone(), from(1), true, START).unwrap();
+    inbox.refuse(refusal(&decided.id()), START).unwrap();
+    let mut admits = |n: u16, source| inbox.admit(petition(n, 0, START), source, START).is_ok();
+    assert_eq!((0..1000).filter(|n| admits(*n, from(1))).count(), 400);
+    assert_eq!((1000..2700).filter(|n| admits(*n, from(2 + (n % 200) as u8))).count(), 1600);
+    assert_eq!(inbox.admit(petition(2700, 0, START), from(250), START), Err(InboxRefusal::Full));
+    assert!(inbox.row(&decided.id()).is_some(), "it cannot be replayed");
+    let mut admits = |by: u16, n| inbox.admit_as(petition(by, n, START), from(1), true, START);
+    assert_eq!((0..70).filter(|n| admits(8000, *n).is_ok()).count(), PETITIONS_PER_OWNER_MAX);
+    assert!((5000..5100).all(|by| admits(by, 0) == Ok(vec![])));
+}
+
+/// G13 accepts: four requests of one key, each with all its parts.
+/// G13 refuses: a fifth request, and more parts than a request announces.
+#[test]
+fn the_parts_of_a_request_count_once_for_a_key() {
+    use crate::governance::petition::{edit::Edit, request};
+    let wanted = |n: u8| request::Wanted {
+        owner: Owner::parse(&format!("n{n}"), &Name::parse("ff.ct").unwrap()).unwrap(),
+        sets: sets(n),
+        edit: Edit::between(&[], &sets(n), false),
+    };
+    let wanted: Vec<_> = (0..6).map(wanted).collect();
+    let parts = |created| request::sign(&page(), &key(1), created, "", &wanted).unwrap();
+    let mut inbox = Inbox::default();
+    for part in (START..START + 4).flat_map(parts) {
+        assert_eq!(inbox.admit(part, from(1), START), Ok(vec![]));
+    }
+    let surplus = Asking { sets: sets(99), ..parts(START)[0].asking().clone() };
+    for refused in [parts(START + 4).remove(0), Petition::sign(&page(), &surplus, &key(1)).unwrap()]
+    {
+        assert_eq!(inbox.admit(refused, from(1), START), Err(InboxRefusal::KeyQuota));
     }
 }
 
@@ -183,7 +225,7 @@ fn an_address_is_one_of_ipv4_or_a_64_of_ipv6() {
     assert_eq!(Source::Local.group(), None);
 }
 
-/// P5 refuses: another petition when a thousand wait; a waiting one is never dropped.
+/// P5 refuses: another petition when all places are taken; a waiting one is never dropped.
 #[test]
 fn a_full_inbox_drops_expired_then_decided_rows() {
     let mut inbox = Inbox::default();
@@ -296,7 +338,7 @@ fn invariant_bounds_hold(inbox: &Inbox, now: u64) {
     let mut groups = BTreeMap::<_, usize>::new();
     let addresses = waiting().filter_map(|row| row.source.group());
     addresses.for_each(|group| *groups.entry(group).or_default() += 1);
-    assert!(groups.values().all(|count| *count <= PETITIONS_PER_ADDRESS_MAX));
+    assert!(groups.values().all(|count| *count <= PETITIONS_MAX / 5));
 }
 
 /// A petition that waited before a step, and was not decided by it, is still in the inbox.

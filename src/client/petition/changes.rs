@@ -1,0 +1,145 @@
+//! Turns the changes that a person requests into one edit for each name (G13).
+
+use std::{collections::BTreeSet, path::PathBuf};
+
+use super::page_id;
+use crate::{
+    client::{
+        Change, Client, ClientError, NewRecord, Result,
+        pages::zone,
+        propose::entry::{self, Sets},
+    },
+    governance::petition::{
+        edit::Edit,
+        request::{PARTS_MAX, Wanted},
+    },
+    id::Id,
+    page::{
+        entry::Rdata,
+        name::{Name, Owner},
+        record::RecordType,
+    },
+};
+
+/// One of the changes in a request.
+#[derive(Clone, Debug)]
+pub(crate) enum Requested {
+    /// `Set`, `Add`, `Delete` or `Link`. Records of one name and type that a request sets add up.
+    Change(Change),
+    /// Deletes one record.
+    Remove(NewRecord),
+    /// Gives each name in a zone file exactly the records of the file.
+    Zone { file: PathBuf, text: Vec<u8> },
+}
+
+/// A change of one entry, with its arguments parsed.
+pub(super) enum Step {
+    Set(RecordType, Option<u32>, Rdata),
+    Add(RecordType, Option<u32>, Rdata),
+    Remove(RecordType, Rdata),
+    Delete(Option<RecordType>),
+    Link(Id),
+    Replace(Sets),
+}
+
+/// The steps for each name, in the order of the changes. A name comes before the names below it.
+pub(super) fn steps(
+    client: &mut Client,
+    page: &Name,
+    changes: &[Requested],
+) -> Result<Vec<(Owner, Vec<Step>)>> {
+    let mut names: Vec<(Owner, Vec<Step>)> = Vec::new();
+    for change in changes {
+        for (owner, step) in parse(client, page, change)? {
+            match names.iter_mut().find(|(known, _)| *known == owner) {
+                Some((_, steps)) => steps.push(step),
+                None => names.push((owner, vec![step])),
+            }
+            if names.len() > PARTS_MAX {
+                return Err(ClientError::refused(format!(
+                    "one request can hold at most {PARTS_MAX} names\n\
+                     Nothing was requested. Divide the names among several requests"
+                )));
+            }
+        }
+    }
+    names.sort_by_key(|(owner, _)| std::iter::successors(owner.parent(), Owner::parent).count());
+    Ok(names)
+}
+
+fn parse(client: &mut Client, page: &Name, change: &Requested) -> Result<Vec<(Owner, Step)>> {
+    let data = |record: &NewRecord| entry::typed(client, record.rtype, &record.data, page);
+    let (name, step) = match change {
+        Requested::Change(Change::Set(record)) => {
+            (&record.name, Step::Set(record.rtype, record.ttl, data(record)?))
+        }
+        Requested::Change(Change::Add(record)) => {
+            (&record.name, Step::Add(record.rtype, record.ttl, data(record)?))
+        }
+        Requested::Remove(record) => (&record.name, Step::Remove(record.rtype, data(record)?)),
+        Requested::Change(Change::Delete { name, rtype }) => (name, Step::Delete(*rtype)),
+        Requested::Change(Change::Link { label, subpage }) => {
+            (label, Step::Link(page_id(subpage).map_err(ClientError::invalid)?))
+        }
+        Requested::Change(_) => {
+            return Err(ClientError::invalid(
+                "a petition can only set, add or delete records, or link a subpage",
+            ));
+        }
+        Requested::Zone { file, text } => {
+            let contents = zone::parse(client, file, text, page)?;
+            zone::report(client, &contents);
+            if contents.entries.is_empty() {
+                let file = file.display();
+                return Err(ClientError::refused(format!(
+                    "{file} has no records of {page}\nNothing was requested"
+                )));
+            }
+            let entries = contents.entries.into_iter();
+            return Ok(entries
+                .map(|(owner, sets)| (owner, Step::Replace(sets.into_vec())))
+                .collect());
+        }
+    };
+    Ok(vec![(entry::owner(client, page, name)?, step)])
+}
+
+/// The petition's content for one name. `None` if the steps change nothing.
+pub(super) fn wanted(
+    page: &Name,
+    owner: Owner,
+    seen: &Sets,
+    steps: &[Step],
+) -> Result<Option<Wanted>> {
+    let (mut sets, mut replaced) = (seen.clone(), BTreeSet::new());
+    for step in steps {
+        match step {
+            Step::Set(rtype, ttl, data) if replaced.insert(*rtype) => {
+                entry::set(&mut sets, *rtype, *ttl, data.clone())?;
+            }
+            Step::Set(rtype, ttl, data) | Step::Add(rtype, ttl, data) => {
+                entry::add(&mut sets, *rtype, *ttl, data.clone())?;
+            }
+            Step::Remove(rtype, data) => remove(&mut sets, &owner, *rtype, data)?,
+            Step::Delete(rtype) => entry::delete(&mut sets, *rtype)?,
+            Step::Link(subpage) => entry::link(&mut sets, *subpage)?,
+            Step::Replace(new) => sets.clone_from(new),
+        }
+    }
+    if sets == *seen {
+        return Ok(None);
+    }
+    let sets = entry::checked(page, &owner, seen, sets)?;
+    let adds = steps.iter().all(|step| matches!(step, Step::Add(..)));
+    Ok(Some(Wanted { owner, edit: Edit::between(seen, &sets, adds), sets }))
+}
+
+fn remove(sets: &mut Sets, owner: &Owner, rtype: RecordType, data: &Rdata) -> Result<()> {
+    let set = sets.iter_mut().find(|set| set.rtype == rtype && set.rdata.contains(data));
+    let set = set.ok_or_else(|| {
+        ClientError::not_found(format!("`{owner}` has no {rtype} record with this data to delete"))
+    })?;
+    set.rdata.retain(|other| other != data);
+    sets.retain(|set| !set.rdata.is_empty());
+    Ok(())
+}

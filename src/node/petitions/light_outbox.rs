@@ -1,0 +1,55 @@
+//! Stores the petitions that were sent from light copies, which have no directory of their own (G13).
+//!
+//! One file holds the rows of all pages. Callers hold the lock of the outboxes.
+
+use crate::{
+    api::error::proposal::ProposalError,
+    control::request::Failure,
+    id::Id,
+    limits::PETITION_LIFE,
+    node::{Node, sentence},
+    page::{codec, entry::Rdata},
+    store::files,
+    sync::outbox::Sent,
+};
+
+/// The most rows (choice: each answer of a host rewrites the file).
+pub(crate) const ROWS_MAX: usize = 256;
+
+/// All rows, oldest first.
+pub(super) fn read(node: &Node) -> Vec<Sent> {
+    let bytes = node.store.load(files::REQUESTS);
+    let rows: Vec<Rdata> = codec::reader::from_slice(&bytes).unwrap_or_default();
+    rows.iter().filter_map(|row| Sent::decode(&row.0).ok()).collect()
+}
+
+/// Adds or replaces a row. A full file loses its oldest row that needs no delivery any more.
+pub(super) fn put(node: &Node, row: &Sent) -> Result<(), Failure> {
+    let (mut rows, now) = (read(node), node.now());
+    match rows.iter().position(|stored| stored.petition.id() == row.petition.id()) {
+        Some(place) => rows[place] = row.clone(),
+        None => rows.push(row.clone()),
+    }
+    if rows.len() > ROWS_MAX {
+        let is_old = |row: &Sent| now.saturating_sub(row.kept) >= PETITION_LIFE.as_secs();
+        let oldest = rows.iter().position(|row| row.is_over(now) || is_old(row));
+        rows.remove(oldest.ok_or(ProposalError::ManyLightPetitions { max: ROWS_MAX })?);
+    }
+    write(node, &rows)
+}
+
+/// Removes a row. Returns whether there was one.
+pub(super) fn remove(node: &Node, petition: &Id) -> Result<bool, Failure> {
+    let mut rows = read(node);
+    let Some(place) = rows.iter().position(|row| row.petition.id() == *petition) else {
+        return Ok(false);
+    };
+    rows.remove(place);
+    write(node, &rows).map(|()| true)
+}
+
+fn write(node: &Node, rows: &[Sent]) -> Result<(), Failure> {
+    let rows: Vec<Rdata> = rows.iter().map(|row| Rdata(row.encode().into())).collect();
+    let bytes = rmp_serde::to_vec(&rows).map_err(Failure::refused)?;
+    node.store.save(files::REQUESTS, &bytes).map_err(sentence)
+}

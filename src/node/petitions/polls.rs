@@ -1,0 +1,87 @@
+//! Decides which petitions the hosts of a page are asked about, and answers such questions (G13).
+//!
+//! A requester waits for the decision. A host waits for the decisions that other hosts have recorded.
+
+use super::{
+    hosts::{self, Addressee},
+    inbox, outbox,
+};
+use crate::{
+    governance::{history::Outcome, petition::inbox::Fate},
+    id::Id,
+    key::PublicKey,
+    limits::PETITION_HOSTS_MAX,
+    node::Node,
+    sync::{
+        outbox::{Sent, SentFate},
+        petition_stages::{Request, Response, Stage},
+    },
+};
+
+/// The undecided petitions to one page.
+#[derive(Clone)]
+pub(crate) struct Poll {
+    pub page: Addressee,
+    pub hosts: Vec<PublicKey>,
+    /// The petitions that were sent from here, newest first.
+    pub sent: Vec<Id>,
+    /// The hosts that have any of them.
+    pub holders: Vec<PublicKey>,
+    /// The petitions that wait in the inbox: requests to join, and then the others, each newest first.
+    pub received: Vec<Id>,
+}
+
+/// The pages with undecided petitions and other hosts.
+pub(crate) fn due(node: &Node, now: u64) -> Vec<Poll> {
+    let poll = |page: Addressee| {
+        let mut hosts = page.other_hosts(node);
+        hosts.truncate(PETITION_HOSTS_MAX);
+        if hosts.is_empty() {
+            return None;
+        }
+        // An unreadable outbox or inbox is reported when it is opened.
+        let mut sent = outbox::rows(node, &page.id(), true, now).unwrap_or_default();
+        sent.retain(|row| row.awaits_news(now) && !shows_result(&page, row, now));
+        sent.sort_by_key(|row| std::cmp::Reverse(row.kept));
+        let is_holder = |host: &PublicKey| sent.iter().any(|row| row.is_held_by(host));
+        let holders = hosts.iter().copied().filter(is_holder).collect();
+        let sent: Vec<Id> = sent.iter().map(|row| row.petition.id()).collect();
+        let received = received(node, &page, now);
+        (!sent.is_empty() || !received.is_empty()).then_some(Poll {
+            page,
+            hosts,
+            sent,
+            holders,
+            received,
+        })
+    };
+    Addressee::all(node).into_iter().filter_map(poll).collect()
+}
+
+/// Whether the page itself shows that a sent petition was granted.
+fn shows_result(page: &Addressee, row: &Sent, now: u64) -> bool {
+    let Addressee::Whole(page) = page else { return false };
+    let is_sealed = |operation| matches!(page.outcome(&operation), Some(Outcome::Sealed(_)));
+    inbox::has_joined(page, &row.petition)
+        || matches!(row.fate(now), SentFate::TakenUp(operation) if is_sealed(operation))
+}
+
+fn received(node: &Node, page: &Addressee, now: u64) -> Vec<Id> {
+    let Addressee::Whole(page) = page else { return Vec::new() };
+    if !hosts::is_host(node, page) {
+        return Vec::new();
+    }
+    let requests = inbox::requests(node, page, false, now).unwrap_or_default();
+    let rows = requests.into_iter().rev().flat_map(|request| request.parts);
+    let mut rows: Vec<_> = rows.filter(|row| row.fate(now) == Fate::Waiting).collect();
+    rows.sort_by_key(|row| !row.petition.has_joining_form());
+    rows.iter().map(|row| row.petition.id()).collect()
+}
+
+/// Answers request 32. `None` if it is malformed.
+pub(crate) fn answer(node: &Node, request: &[u8]) -> Option<Vec<u8>> {
+    let Request { page, petitions } = Request::decode(request)?;
+    let known = node.page(&page).and_then(|page| inbox::stages(node, &page, &petitions).ok());
+    let unknown = || Response { mark: Id::ZERO, stages: vec![Stage::Unknown; petitions.len()] };
+    Some(known.unwrap_or_else(unknown).encode())
+}

@@ -1,0 +1,156 @@
+//! Sees on a page that a participant has taken up a request, on whichever node (G13).
+//!
+//! The proposer's ballot cites the request. An operation without a citation counts once the page has what was requested.
+
+use super::requested::{VERSIONS_MAX, stored_at};
+use crate::{
+    governance::{
+        Governance, Proposal, State,
+        history::Outcome,
+        operation::Register,
+        owners,
+        petition::{
+            Petition,
+            citation::Citation,
+            inbox::{Fate, Inbox, Row},
+            request::{self, Request, Words},
+        },
+        statement::Statement,
+    },
+    id::{Id, Kind},
+    node::Node,
+    page::origin_version,
+    sync::petition_stages::Stage,
+};
+
+/// The petitions among `rows` that the page shows as taken up, each with its operation. `rows` has all parts of its requests.
+pub(super) fn find(
+    node: &Node,
+    page: &Governance,
+    inbox: &mut Inbox,
+    rows: Vec<Row>,
+    now: u64,
+) -> Vec<(Id, Id)> {
+    let mut found = Vec::new();
+    for request in request::group(rows, |row| &row.petition) {
+        let open = request.parts.iter().filter(|row| is_open(page, row, now));
+        let mut operation_of = |row: &Row| {
+            open_operation(page, &request, row)
+                .or_else(|| written(node, page, inbox, &request, row))
+        };
+        let open: Vec<(&Row, Option<Id>)> = open.map(|row| (row, operation_of(row))).collect();
+        let earlier = request.parts.iter().find_map(|row| match row.fate(now) {
+            Fate::TakenUp(operation) if !has_lost(page, &operation) => Some(operation),
+            _ => None,
+        });
+        let of_request = open.iter().find_map(|(_, operation)| *operation).or(earlier);
+        for (row, operation) in open {
+            // A part that changes nothing any more gets no operation of its own.
+            let operation = operation.or(of_request.filter(|_| is_present(page, &row.petition)));
+            let is_new = |operation: &Id| row.fate(now) != Fate::TakenUp(*operation);
+            found.extend(operation.filter(is_new).map(|operation| (row.petition.id(), operation)));
+        }
+    }
+    found
+}
+
+/// How far the operation is that has taken up a petition.
+pub(super) fn stage(page: &Governance, petition: &Petition, operation: &Id) -> Stage {
+    match (page.proposal(operation).map(|open| page.state(open)), page.outcome(operation)) {
+        (Some(State::Ratified | State::Passed), _) => Stage::Accepted,
+        (Some(State::Defeated | State::Faulty(_)), _) => Stage::Rejected,
+        (Some(_), _) => Stage::Proposed,
+        (None, Some(Outcome::Sealed(_))) => Stage::Final,
+        (None, Some(_)) => Stage::Rejected,
+        (None, None) if page.version(&register(petition)) == *operation => Stage::Final,
+        (None, None) => Stage::Proposed,
+    }
+}
+
+/// Whether a request for records waits, or was taken up by an operation that another operation may have replaced.
+fn is_open(page: &Governance, row: &Row, now: u64) -> bool {
+    !row.petition.has_joining_form()
+        && match row.fate(now) {
+            Fate::Waiting => true,
+            Fate::TakenUp(operation) => now < row.expires() && has_lost(page, &operation),
+            Fate::Refused(_) | Fate::Expired => false,
+        }
+}
+
+fn has_lost(page: &Governance, operation: &Id) -> bool {
+    match page.proposal(operation) {
+        Some(open) => !matches!(page.state(open), State::Open | State::Ratified | State::Waiting),
+        None => !matches!(page.outcome(operation), None | Some(Outcome::Sealed(_))),
+    }
+}
+
+fn register(petition: &Petition) -> Register {
+    Register::Entry(petition.asking().owner.clone())
+}
+
+fn cites(ballot: &Statement, request: &Request<Row>) -> bool {
+    let citation = ballot.as_ballot().and_then(|ballot| Citation::read(&ballot.reason));
+    citation.is_some_and(|(citation, _)| {
+        request.parts.iter().any(|row| row.petition.id() == citation.request)
+    })
+}
+
+/// An unsealed operation on the petition's name, whose proposer cites the request.
+fn open_operation(page: &Governance, request: &Request<Row>, row: &Row) -> Option<Id> {
+    let is_citing = |open: &&Proposal| {
+        open.cast_of(&open.statement().author()).is_some_and(|cast| cites(&cast.ballot, request))
+    };
+    let register = register(&row.petition);
+    let citing = page.proposals_on(&register).filter(is_citing).map(|open| open.statement().id());
+    // Only a waiting petition is taken up by an operation that has lost already.
+    let best = citing.min_by_key(|operation| has_lost(page, operation));
+    best.filter(|operation| row.verdict.is_none() || !has_lost(page, operation))
+}
+
+/// The version of the petition's entry that was written for the request. The log is read once for each present version.
+fn written(
+    node: &Node,
+    page: &Governance,
+    inbox: &mut Inbox,
+    request: &Request<Row>,
+    row: &Row,
+) -> Option<Id> {
+    let (id, petition) = (page.page().id(), &row.petition);
+    let (owner, present) = (&petition.asking().owner, page.version(&register(petition)));
+    if present == origin_version(&id, owner) || !inbox.examine(&petition.id(), present) {
+        return None;
+    }
+    let parent =
+        |version: &Id| Some(node.stored_statement(&id, version)?.as_operation()?.change.parent());
+    let is_citing = |version: &Id| {
+        let mut records = node.store.change_with(&id, version).into_iter().flatten();
+        records.any(|record| {
+            record.kind == Kind::Ballot as u8
+                && Statement::reopen(&record.bytes).is_ok_and(|ballot| cites(&ballot, request))
+        })
+    };
+    // The operation may be here before the petition, whose author's clock may be ahead.
+    let since = row.received.min(petition.asking().created).saturating_sub(CLOCKS_APART);
+    let is_recent = |version: &Id| stored_at(node, &id, version).is_some_and(|time| time >= since);
+    let versions = std::iter::successors(Some(present), parent).take(VERSIONS_MAX);
+    versions.take_while(is_recent).find(is_citing).or_else(|| {
+        // Two people may ask for the same records, but only one of them gets the name.
+        let is_granted = is_present(page, petition)
+            && stored_at(node, &id, &present).is_some_and(|time| time > row.received)
+            && owners::recorded_key(page, owner).is_none_or(|key| key == petition.author());
+        is_granted.then_some(present)
+    })
+}
+
+/// Seconds by which the clocks of a requester and a host may differ.
+const CLOCKS_APART: u64 = crate::limits::PETITION_AHEAD_MAX.as_secs();
+
+/// Whether the page has what a petition requests.
+fn is_present(page: &Governance, petition: &Petition) -> bool {
+    let asking = petition.asking();
+    let present = page.ratified(&asking.owner).0.into_vec();
+    match Words::read(asking).edit {
+        Some(edit) => edit.apply(&asking.sets, &present) == present,
+        None => asking.sets == present,
+    }
+}

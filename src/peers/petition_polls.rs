@@ -1,0 +1,154 @@
+//! Asks the hosts of pages about undecided petitions, so that a decision is known everywhere within seconds (G13).
+//!
+//! One request 32 covers all petitions to a page. A host of version 0.3 gets request 12 for the newest petitions instead.
+
+use std::{
+    collections::BTreeMap,
+    sync::{Arc, Mutex},
+    time::Duration,
+};
+
+use tokio::time::timeout;
+
+use super::{Shared, ability::Family, lock, petition_delivery::HostTasks};
+use crate::{
+    id::Id,
+    key::PublicKey,
+    limits::{PETITION_ANSWER_PATIENCE, PETITION_HOSTS_MAX},
+    node::petitions::{
+        outbox,
+        polls::{self, Poll},
+    },
+    runtime::spawn_blocking,
+    sync::{
+        message::{self, PetitionStateRequest},
+        outbox::Errand,
+        petition_stages::{IDS_MAX, RESPONSE_BYTES_MAX, Request, Response, Stage},
+    },
+};
+
+/// The interval of the questions (choice: a person is waiting, and a question has about 70 bytes).
+const POLLED_EVERY: Duration = Duration::from_secs(10);
+/// A requester without a connection to a host tries to connect in one of so many rounds (choice: twice a minute).
+const CONNECT_ROUNDS: u64 = 3;
+/// The sent and the received petitions about which a host of version 0.3 is asked (choice: as many as it takes from one
+/// address, and from one key).
+const OLDER_SENT_MAX: usize = 16;
+const OLDER_RECEIVED_MAX: usize = 4;
+
+/// For each host and page, a digest of the host's mark and of the received petitions that it was last asked about.
+type Marks = Arc<Mutex<BTreeMap<(PublicKey, Id), Id>>>;
+
+impl Shared {
+    /// Asks at intervals while any petition is undecided, and sleeps otherwise.
+    pub(crate) async fn poll_petitions(self: Arc<Self>) {
+        let (mut tasks, marks) = (HostTasks::new(PETITION_HOSTS_MAX), Marks::default());
+        for round in 0_u64.. {
+            let node = self.node.clone();
+            let due = spawn_blocking(move || polls::due(&node, node.now())).await;
+            let due = due.unwrap_or_default();
+            lock(&marks).retain(|(host, page), _| {
+                due.iter().any(|poll| poll.page.id() == *page && poll.hosts.contains(host))
+            });
+            if due.is_empty() {
+                self.node.outboxes.undecided.notified().await;
+                continue;
+            }
+            let mut by_host: BTreeMap<PublicKey, Vec<Poll>> = BTreeMap::new();
+            let peers = self.connected_peers();
+            let is_connected = |host: &PublicKey| peers.iter().any(|peer| peer.key == *host);
+            for poll in &due {
+                let connects =
+                    round.is_multiple_of(CONNECT_ROUNDS) && !poll.holders.iter().any(is_connected);
+                for host in &poll.hosts {
+                    if is_connected(host) || connects && poll.holders.contains(host) {
+                        by_host.entry(*host).or_default().push(poll.clone());
+                    }
+                }
+            }
+            for (host, polls) in by_host {
+                tasks.begin(host, self.clone().poll_host(host, polls, marks.clone()));
+            }
+            let ending = async {
+                loop {
+                    tasks.ended().await;
+                }
+            };
+            let _: Result<(), _> = timeout(POLLED_EVERY, ending).await;
+        }
+    }
+
+    async fn poll_host(self: Arc<Self>, host: PublicKey, polls: Vec<Poll>, marks: Marks) {
+        for poll in polls {
+            let is_connected = self.connected_peers().iter().any(|peer| peer.key == host);
+            if !is_connected {
+                let (node, page) = (self.node.clone(), poll.page.clone());
+                let beacons = spawn_blocking(move || page.beacons(&node)).await;
+                let beacon = beacons.into_iter().flatten().find(|beacon| beacon.key() == host);
+                if !self.clone().can_connect(host, beacon).await {
+                    return;
+                }
+            }
+            if self.poll_page(host, &poll, &marks).await.is_none() {
+                let sent = poll.sent.iter().take(OLDER_SENT_MAX);
+                let newest = sent.chain(poll.received.iter().take(OLDER_RECEIVED_MAX));
+                self.ask_fates(host, poll.page.id(), newest.copied().collect()).await;
+            }
+        }
+    }
+
+    /// `None` if the host does not answer request 32.
+    async fn poll_page(
+        self: &Arc<Self>,
+        host: PublicKey,
+        poll: &Poll,
+        marks: &Marks,
+    ) -> Option<()> {
+        let page = poll.page.id();
+        let Response { mark, stages } = self.ask_stages(host, page, &poll.sent).await?;
+        let node = self.node.clone();
+        let stages: Vec<(Id, Stage)> = poll.sent.iter().copied().zip(stages).collect();
+        let changed = spawn_blocking(move || outbox::staged(&node, &page, &host, &stages)).await;
+        self.ask_fates(host, page, changed.unwrap_or_default()).await;
+
+        let ids = poll.received.iter().chain([&mark]);
+        let digest = Id::hash(&ids.map(|id| &id.as_bytes()[..]).collect::<Vec<&[u8]>>());
+        let is_known = lock(marks).get(&(host, page)) == Some(&digest);
+        if is_known || poll.received.is_empty() {
+            return Some(());
+        }
+        let stages = self.ask_stages(host, page, &poll.received).await?.stages;
+        let decided = poll.received.iter().zip(stages);
+        let decided = decided.filter(|(_, stage)| *stage == Stage::Refused || stage.is_taken_up());
+        let decided: Vec<Id> = decided.map(|(id, _)| *id).collect();
+        if self.ask_fates(host, page, decided).await {
+            lock(marks).insert((host, page), digest);
+        }
+        Some(())
+    }
+
+    /// Sends one request even without petitions, for the host's mark.
+    async fn ask_stages(&self, host: PublicKey, page: Id, petitions: &[Id]) -> Option<Response> {
+        let mut all = Response { mark: Id::ZERO, stages: Vec::new() };
+        for first in (0..petitions.len().max(1)).step_by(IDS_MAX) {
+            let some = petitions.iter().skip(first).take(IDS_MAX).copied().collect();
+            let request = Request { page, petitions: some };
+            let (bytes, patience) = (request.encode(), PETITION_ANSWER_PATIENCE);
+            let asked = self.ask_newer(&host, Family::Stages, bytes, RESPONSE_BYTES_MAX, patience);
+            let response = request.read(&asked.await?)?;
+            all.mark = response.mark;
+            all.stages.extend(response.stages);
+        }
+        Some(all)
+    }
+
+    /// Sends request 12 for each petition. Returns whether the host could be reached throughout.
+    async fn ask_fates(self: &Arc<Self>, host: PublicKey, page: Id, petitions: Vec<Id>) -> bool {
+        let errand = |petition| {
+            let request = message::Request::Fate(PetitionStateRequest { page, petition });
+            Errand { page, petition, host, request }
+        };
+        let errands: Vec<Errand> = petitions.into_iter().map(errand).collect();
+        self.send_petition_errands(errands).await
+    }
+}

@@ -1,0 +1,117 @@
+//! Request 32, which asks a host how far many petitions are (G13).
+//!
+//! It continues the tags of [`super::message::Request`]. The response is the host's claim, and only says which petitions are worth a
+//! request 12.
+
+use serde::{Deserialize, Serialize};
+
+use crate::{
+    id::Id,
+    limits::REQUEST_BYTES_MAX,
+    page::{
+        codec::{self, tagged},
+        entry::Rdata,
+    },
+};
+
+/// The most petitions in one request (choice: half of a request's bytes).
+pub(crate) const IDS_MAX: usize = 1024;
+pub(crate) const RESPONSE_BYTES_MAX: usize = IDS_MAX + 64;
+
+/// How far a petition is at a host. Of the stages of its proposal, a greater stage overrules a lesser.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Stage {
+    Unknown,
+    Waiting,
+    Expired,
+    Refused,
+    Proposed,
+    /// Its proposal was defeated, or has ended without a seal.
+    Rejected,
+    Accepted,
+    Final,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Request {
+    pub page: Id,
+    pub petitions: Vec<Id>,
+}
+
+tagged! {
+    pub enum RawRequest {
+        32 => Stages(Request),
+    }
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Response {
+    /// Changes whenever the host decides a petition to the page.
+    pub mark: Id,
+    /// One for each requested petition.
+    pub stages: Vec<Stage>,
+}
+
+impl Stage {
+    /// In the order of their octets.
+    const ALL: [Stage; 8] = {
+        use Stage::*;
+        [Unknown, Waiting, Expired, Refused, Proposed, Rejected, Accepted, Final]
+    };
+
+    /// Whether a participant has proposed the petition.
+    pub fn is_taken_up(self) -> bool {
+        self >= Stage::Proposed
+    }
+}
+
+impl Request {
+    /// Whether bytes begin like such a request.
+    pub fn is_one(bytes: &[u8]) -> bool {
+        matches!(bytes, [0x92, 32, ..])
+    }
+
+    pub fn encode(&self) -> Vec<u8> {
+        codec::encode(&RawRequest::Stages(self.clone()))
+    }
+
+    /// Reads a request. `None` if it is malformed or names too many petitions.
+    pub fn decode(bytes: &[u8]) -> Option<Request> {
+        let RawRequest::Stages(request) = codec::decode(bytes, REQUEST_BYTES_MAX).ok()?;
+        (request.petitions.len() <= IDS_MAX).then_some(request)
+    }
+
+    /// Reads the response to this request. `None` if it is malformed. A stage of a later version is unknown.
+    pub fn read(&self, bytes: &[u8]) -> Option<Response> {
+        let (mark, octets): (Id, Rdata) = codec::decode(bytes, RESPONSE_BYTES_MAX).ok()?;
+        let stage =
+            |octet: &u8| Stage::ALL.get(usize::from(*octet)).map_or(Stage::Unknown, |it| *it);
+        let stages: Vec<Stage> = octets.0.iter().map(stage).collect();
+        (stages.len() == self.petitions.len()).then_some(Response { mark, stages })
+    }
+}
+
+impl Response {
+    pub fn encode(&self) -> Vec<u8> {
+        codec::encode(&(self.mark, Rdata(self.stages.iter().map(|stage| *stage as u8).collect())))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// G13 refuses: a request for too many petitions, and a response with another number of stages.
+    #[test]
+    fn stages_come_back_for_each_petition() {
+        let request = |count| Request { page: Id::ZERO, petitions: vec![Id::ZERO; count] };
+        let most = request(IDS_MAX);
+        assert!(Request::is_one(&most.encode()));
+        assert_eq!(Request::decode(&most.encode()), Some(most.clone()));
+        assert_eq!(Request::decode(&request(IDS_MAX + 1).encode()), None);
+        let stages = Stage::ALL.into_iter().cycle().take(IDS_MAX).collect();
+        let response = Response { mark: Id::hash(&[b"mark"]), stages };
+        assert_eq!(request(1).read(&response.encode()), None);
+        assert_eq!(most.read(&response.encode()), Some(response));
+    }
+}
