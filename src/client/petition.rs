@@ -9,7 +9,11 @@ use super::{
     propose::entry, signing,
 };
 use crate::{
-    api::{calls, error::{action::ActionError, proposal::ProposalError}, petition::RequestDraft},
+    api::{
+        calls,
+        error::{action::ActionError, proposal::ProposalError},
+        petition::RequestDraft,
+    },
     control::{peers::JoinState, request::Failure, shell_word::typed},
     governance::petition::{
         Petition as SignedPetition, Refusal, Refusing,

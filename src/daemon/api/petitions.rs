@@ -408,7 +408,12 @@ fn report_of_sent(page: &Governance, request: &Request<Sent>, now: u64) -> Repor
         let (fate, edit) = (row.fate(now), Words::read(row.petition.asking()).edit);
         let report =
             with_progress(page, &row.petition, edit.as_ref(), sent_progress(row, &fate), now);
-        Reported { proposal_state: report.proposal_state.or(claimed_state(row)), ..report }
+        // The operation that was sealed in its place may grant the request too. Its hosts know that.
+        let own = report.proposal_state;
+        let certain = own.filter(|state| *state != ProposalState::Superseded);
+        let claimed =
+            claimed_state(row).filter(|it| own.is_none() || *it != ProposalState::Defeated);
+        Reported { proposal_state: certain.or(claimed).or(own), ..report }
     };
     merged(request, request.parts.iter().map(part).collect())
 }

@@ -357,8 +357,12 @@ impl<'a> Reviewer<'a> {
         let (mut entries, mut diffs) = (Vec::new(), Vec::new());
         for Stored { petition, edit, operation } in &parts {
             let (ratified, edit) = (page.ratified(&petition.asking().owner).0, edit.as_ref());
-            entries
-                .push(Found::Entry(petition_changes::shown_change(page.page().name(), petition, edit, ratified)));
+            entries.push(Found::Entry(petition_changes::shown_change(
+                page.page().name(),
+                petition,
+                edit,
+                ratified,
+            )));
             diffs.push(petition_changes::diff(page, petition, edit, *operation));
         }
         let mut ranked = batch::rank(self, &petition.author(), &entries);

@@ -1,4 +1,4 @@
-//! Approving a petition changes only what it requests, also after the name has changed.
+//! Requests between daemons: their delivery, the news of the decision, and what approving them changes.
 
 use djdns::{limits::REASON_BYTES_MAX, system};
 
@@ -79,4 +79,40 @@ fn history_shows_what_a_petition_without_edit_changes() {
     [&one, &two].iter().for_each(|node| node.says(&["status"], "1 request waits"));
     one.approves(&one.requests("delete shop A", &message));
     assert_eq!(one.shop(), ["\"hello\""]);
+}
+
+/// G13 accepts: requests from a light copy of a page that is not trusted. The requester and the other host hear of the
+/// decisions without being asked to look.
+#[test]
+fn a_light_copy_requests_and_hears_the_decisions() {
+    let (one, two) = hosts();
+    let has_two_hosts = "2 of 2 participants";
+    one.says(&["--details", "page", "show", "ourclub"], has_two_hosts);
+    let page = one.types(&["page", "show", "ourclub", "--json"]);
+    let page: serde_json::Value = serde_json::from_str(&page).expect("JSON");
+    let page = page["page_id"].as_str().expect("an id");
+    let mut three = Node::start(&[&one.reached_at, &two.reached_at]);
+    three.types(&["key", "new", "zoe"]);
+    let granted = three.requests(&format!("set shop A 192.0.2.7 --page-id {page}"), "please");
+    let two_names = ["set", "bank", "A", "192.0.2.8", "--and", "set www.bank CNAME bank"];
+    let refused = three.types(&[&["request", "ourclub"][..], &two_names].concat());
+    assert!(three.types(&["page", "list"]).contains("light copy"));
+    assert!(
+        three.try_types(&["resolve", "www.ourclub", "--offline"]).is_err(),
+        "it is not trusted"
+    );
+    for host in [&one, &two] {
+        host.says(&["requests", "ourclub"], "www.bank");
+        host.says(&["status"], "2 requests wait");
+    }
+    three.end();
+    one.approves(&granted);
+    two.types(&["request", "refuse", refused.trim(), "--reason", "no banks", "--as", "demo:bob"]);
+    two.says(&["request", "status", &granted], "taken up");
+    three.run(&[&one.reached_at, &two.reached_at]);
+    three.says(&["request", "status"], "no banks");
+    three.says(&["request", "status"], "sealed");
+    let notices = three.types(&["watch", "--once", "--no-desktop"]);
+    assert!(notices.contains("was granted") && notices.contains("no banks"), "{notices}");
+    one.says(&["requests", "ourclub", "--all"], "no banks");
 }

@@ -198,6 +198,53 @@ fn a_host_sends_its_petitions_to_the_others() {
     assert_eq!(waiting(&mine, later), (0, 0));
 }
 
+/// G13 accepts: a proposal that cites a request takes it up on a host that was not notified.
+/// G13 refuses: the same proposal for another key's request of the same records, and a host's claim of an unknown operation.
+#[test]
+fn a_citation_takes_up_a_request_on_any_host() {
+    use crate::{
+        governance::{
+            operation::{Register, SetEntry},
+            petition::citation::Citation,
+        },
+        node::petitions::polls,
+        page::entry::RecordSet,
+        sync::{message::PetitionStateRequest, outbox::Errand, petition_stages},
+    };
+    let host = node(7, &FakeDisk::new());
+    let page = hold(&host);
+    let rdata = vec![Rdata([192, 0, 2, 7].into())];
+    let sets = vec![RecordSet { rtype: RecordType::A, ttl: 60, rdata }];
+    let [asked, copied] = [9, 10].map(|by| {
+        let asking = Asking { sets: sets.clone(), ..petition(&page, by, 0).asking().clone() };
+        let signed = Petition::sign(&page, &asking, &key(by)).unwrap();
+        inbox::hand_in(&host, [192, 0, 2, 1].into(), signed.bytes(), NOW);
+        signed
+    });
+    let question = petition_stages::Request { page, petitions: vec![asked.id(), copied.id()] };
+    let stages = || question.read(&polls::answer(&host, &question.encode()).unwrap()).unwrap();
+    let before = stages();
+    assert_eq!(before.stages, [Stage::Waiting; 2]);
+
+    let (held, owner) = (host.page(&page).unwrap(), asked.asking().owner.clone());
+    let parent = held.version(&Register::Entry(owner.clone()));
+    let change = Change::SetEntry(SetEntry { owner, parent, sets });
+    let operation = Operation { author: key(1).public().raw(), slot: 0, base: page, change };
+    let operation = Statement::sign(&page, Body::Operation(operation), &key(1)).unwrap();
+    let (rows, reason) = (vec![(operation.id(), Choice::Approve)], Citation::of(&asked).reason(""));
+    let ballot = Ballot { voter: key(1).public().raw(), sequence: 1, rows, reason };
+    let ballot = Statement::sign(&page, Body::Ballot(ballot), &key(1)).unwrap();
+    host.submit(&[operation, ballot]).unwrap();
+    let request =
+        crate::sync::message::Request::Fate(PetitionStateRequest { page, petition: copied.id() });
+    let errand = Errand { page, petition: copied.id(), host: key(8).public(), request };
+    let claim = crate::page::codec::encode(&PetitionAnswer::TakenUp(Id::ZERO));
+    assert_eq!(outbox::told(&host, &errand, Some(&claim), NOW), Ok(()));
+    let after = stages();
+    assert!(after.stages[0].is_taken_up() && after.mark != before.mark, "{after:?}");
+    assert_eq!(after.stages[1], Stage::Waiting);
+}
+
 /// G13 accepts: a petition is sent once another node hosts the page.
 #[test]
 fn petitions_wait_for_the_first_other_host() {
