@@ -191,9 +191,9 @@ pub use crate::api::machines::{MemberMachine, MemberMachines, RemovedMachine};
 
 #[doc(inline)]
 pub use crate::api::problem::{
-    BindFailure, BindReason, DaemonProblem, FetchProgress, HeldBack, LogDamage, MemoryLimit,
-    NameProblem, Outage, PeerProblem, Problem, ProblemArea, ProblemKind, Remedy, RestoreStep,
-    SettingProblem, Severity, StaleReason, StorageProblem,
+    BindFailure, BindReason, DaemonProblem, FetchProgress, HeldBack, LiteralPath, LogDamage,
+    MemoryLimit, NameProblem, Outage, PeerProblem, Problem, ProblemArea, ProblemKind, Remedy,
+    RestoreStep, SettingProblem, Severity, StaleReason, StorageProblem,
 };
 
 #[doc(inline)]
@@ -201,4 +201,5 @@ pub use crate::{
     id::Id,
     key::PublicKey,
     page::{name::Name, record::RecordType},
+    time::Timestamp,
 };

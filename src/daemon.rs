@@ -50,6 +50,7 @@ use crate::{
     system,
     text::error::daemon::DEMONSTRATION_ROOT,
     text::problem,
+    time::Timestamp,
     util::{mutex::lock, plural::joined},
 };
 
@@ -458,8 +459,10 @@ fn reload(config: &LiveConfig) -> String {
         }
         Err(refusal) => {
             tracing::error!("configuration not reloaded: {refusal}");
-            let problem =
-                DaemonProblem::NotReloaded { at: system::now(), cause: refusal.to_string() };
+            let problem = DaemonProblem::NotReloaded {
+                at: Timestamp(system::now()),
+                cause: refusal.to_string(),
+            };
             (format!("configuration not reloaded: {refusal}"), Some(problem.into()))
         }
     };

@@ -6,10 +6,8 @@
 mod tick;
 mod timestamp;
 
-pub(crate) use self::{
-    tick::{Clock, Tick},
-    timestamp::Timestamp,
-};
+pub(crate) use self::tick::{Clock, Tick};
+pub use self::timestamp::Timestamp;
 use crate::util::plural::counted;
 
 /// A time in UTC as in RFC 3339, without fractions of a second.

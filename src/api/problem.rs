@@ -1,6 +1,6 @@
 //! The problems of a node. `djdns status`, `/health` and the console show one list of them.
 //!
-//! Dates are seconds since 1970 (UTC). A selector names a page in a command: by its name, or by its id if the name is
+//! A selector names a page in a command: by its name, or by its id if the name is
 //! ambiguous. A `cause` is the error of the system, of a library or of a lower layer, as it prints.
 
 mod daemon;
@@ -29,6 +29,7 @@ use crate::{
     os::confinement::Gap,
     page::name::Name,
     store::files::Loss,
+    time::Timestamp,
 };
 
 /// Something that needs attention. `Display` describes it, with its cause and remedy.
@@ -134,13 +135,19 @@ pub enum ProblemKind {
     /// A node voted for two seals of one height.
     NodeVotedTwice { node: PublicKey, page: Name, height: u64 },
     /// The clock has jumped forward, and nothing has confirmed the new time.
-    ClockUnconfirmed { now: u64, jump: Duration },
+    ClockUnconfirmed { now: Timestamp, jump: Duration },
     /// The newest seal of a page is dated later than this machine's clock.
-    SealAfterClock { page: Name, sealed: u64, now: u64 },
+    SealAfterClock { page: Name, sealed: Timestamp, now: Timestamp },
     /// A seal is dated so far ahead that the page has to be renewed.
     SealFarAhead { page: Name, ahead: Duration },
     /// A published beacon of this node expires soon, has expired, or is dated too far ahead.
-    BeaconExpiring { page: Name, owner: String, expires: u64, is_expired: bool, is_misdated: bool },
+    BeaconExpiring {
+        page: Name,
+        owner: String,
+        expires: Timestamp,
+        is_expired: bool,
+        is_misdated: bool,
+    },
     /// A claimed name cannot follow this machine's addresses.
     NameNotUpdated { name: Name, reason: NameProblem },
     /// This machine cannot change the page of a claimed name.
@@ -190,7 +197,7 @@ pub enum ProblemKind {
     /// Other nodes are not found or not reached.
     Peers(PeerProblem),
     /// A seal is held back until its date: by peers if `is_here`, or else by this node.
-    SealPostponed { page: Name, sealed: u64, is_here: bool, votes_expire: bool },
+    SealPostponed { page: Name, sealed: Timestamp, is_here: bool, votes_expire: bool },
     /// This machine's clock differs from the clocks of most peers.
     ClockDiffers { by: Duration, is_behind: bool },
     /// The daemon did not get port 53, which it tries by default, and answers on `instead`.
@@ -258,9 +265,9 @@ pub struct Outage {
     /// The resolvers, as the configuration writes them.
     pub upstreams: Vec<String>,
     /// The date since which all of them fail.
-    pub since: u64,
+    pub since: Timestamp,
     /// The date of the report.
-    pub now: u64,
+    pub now: Timestamp,
     /// Their last errors.
     pub errors: Vec<String>,
 }

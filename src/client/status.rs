@@ -205,13 +205,13 @@ fn unused_settings(client: &Client, status: &NodeStatus) -> Vec<SettingProblem> 
     if !config.as_ref().is_ok_and(|config| config.data_dir.as_deref() == Some(dir)) {
         let literal = paths::unexpanded(Path::new(""), dir, &environment);
         notices.extend(
-            literal.map(|error| SettingProblem::LiteralDirectory { is_for_keys: false, error }),
+            literal.map(|path| SettingProblem::LiteralDirectory { is_for_keys: false, path }),
         );
     }
     let keys = environment("DJDNS_KEYS").unwrap_or_default();
     let literal = paths::unexpanded(Path::new(""), Path::new(&keys), &environment);
     notices
-        .extend(literal.map(|error| SettingProblem::LiteralDirectory { is_for_keys: true, error }));
+        .extend(literal.map(|path| SettingProblem::LiteralDirectory { is_for_keys: true, path }));
     match config {
         _ if status.daemon.is_some() => {}
         Ok(config) => notices.extend(config.problems(&environment)),

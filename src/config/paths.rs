@@ -9,7 +9,10 @@ use std::{
 };
 
 use super::{Environment, directories, set};
-use crate::os::{platform::Platform, users};
+use crate::{
+    api::problem::LiteralPath,
+    os::{platform::Platform, users},
+};
 
 /// The path that the user means. `base` is the directory of relative paths.
 pub(crate) fn resolve(base: &Path, path: &Path, env: Environment<'_>) -> PathBuf {
@@ -22,17 +25,18 @@ pub(crate) fn resolve(base: &Path, path: &Path, env: Environment<'_>) -> PathBuf
     }
 }
 
-/// Why [`resolve`] leaves `~` or a variable in a path, and what to do. `None` if it does not.
-pub(crate) fn unexpanded(base: &Path, path: &Path, env: Environment<'_>) -> Option<String> {
-    let literal = base.join(path);
-    let head = format!("`{}` is taken literally", path.display());
+/// Why [`resolve`] leaves `~` or a variable in a path. `None` if it does not.
+pub(crate) fn unexpanded(base: &Path, path: &Path, env: Environment<'_>) -> Option<LiteralPath> {
+    let (literal, text) = (base.join(path), |path: &Path| path.display().to_string());
     match expand(Platform::CURRENT, path, env) {
-        Err(why) => Some(format!("{head}, because {why}\nWrite the full path")),
-        Ok(expanded) if expanded != path && literal.symlink_metadata().is_ok() => Some(format!(
-            "{head}, because {} exists\nStop djdns, and move that path to {}",
-            std::path::absolute(&literal).unwrap_or(literal).display(),
-            base.join(expanded).display()
-        )),
+        Err(cause) => Some(LiteralPath::Unknown { path: text(path), cause }),
+        Ok(expanded) if expanded != path && literal.symlink_metadata().is_ok() => {
+            Some(LiteralPath::Exists {
+                path: text(path),
+                literal: text(&std::path::absolute(&literal).unwrap_or(literal)),
+                expanded: text(&base.join(expanded)),
+            })
+        }
         Ok(_) => None,
     }
 }
@@ -178,7 +182,7 @@ mod tests {
         ] {
             let (base, path) = (Path::new("/none"), Path::new(written));
             assert_eq!(resolve(base, path, &env), Path::new(meant));
-            let said = unexpanded(base, path, &env).unwrap_or_default();
+            let said = unexpanded(base, path, &env).map(|it| it.to_string()).unwrap_or_default();
             assert!(said.contains(reason) && said.is_empty() == reason.is_empty(), "{said}");
         }
     }
@@ -191,7 +195,7 @@ mod tests {
             std::fs::create_dir_all(dir.path().join(path)).unwrap();
             assert_eq!(resolve(dir.path(), path, &env), dir.path().join(path));
             let advice = format!("move that path to {}", dir.path().join("/h/djdns").display());
-            assert!(unexpanded(dir.path(), path, &env).unwrap().ends_with(&advice));
+            assert!(unexpanded(dir.path(), path, &env).unwrap().to_string().ends_with(&advice));
         }
     }
 }

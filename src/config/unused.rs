@@ -19,7 +19,7 @@ use super::{
     system_dns::{self, Reason},
     upstream::{Address, Domain, TopLevel},
 };
-use crate::{api::problem::SettingProblem, page::name::Name};
+use crate::{api::problem::SettingProblem, page::name::Name, text::problem::no_host_name};
 
 type Text = Spanned<String>;
 type List = Spanned<Vec<Text>>;
@@ -128,7 +128,10 @@ fn find(text: &str, config: &Config, base: &Path, env: Environment<'_>) -> Vec<F
     };
     let files = [&written.data_dir, &written.tls_cert, &written.tls_key, &transfer.secret_file];
     for path in files.into_iter().flatten() {
-        note(path, paths::unexpanded(base, Path::new(path.get_ref()), env));
+        note(
+            path,
+            paths::unexpanded(base, Path::new(path.get_ref()), env).map(|it| it.to_string()),
+        );
     }
     for prefix in written.allow.iter().chain(&transfer.allow) {
         note(prefix, network_without_length(prefix.get_ref()));
@@ -138,7 +141,15 @@ fn find(text: &str, config: &Config, base: &Path, env: Environment<'_>) -> Vec<F
     }
     let bootstrap = peers.dht_bootstrap.iter().flat_map(Spanned::get_ref);
     for host in peers.contact.iter().chain(bootstrap).chain(&peers.public_address) {
-        note(host, host.get_ref().parse::<Contact>().ok().as_ref().and_then(contact));
+        note(
+            host,
+            host.get_ref()
+                .parse::<Contact>()
+                .ok()
+                .as_ref()
+                .and_then(unusable_name)
+                .map(no_host_name),
+        );
     }
     for page in written.public.keys() {
         let key = page.get_ref();
@@ -229,17 +240,10 @@ fn top_level(text: &str) -> Option<String> {
     })
 }
 
-/// Why a peer can never be found by this name.
-pub(crate) fn contact(contact: &Contact) -> Option<String> {
+/// The name of a contact, if no peer can ever be found by it.
+pub(crate) fn unusable_name(contact: &Contact) -> Option<&Name> {
     let Contact::Host(name, _) = contact else { return None };
-    (!is_ordinary(name)).then(|| {
-        format!(
-            "`{}` is neither an address nor a host name\n\
-             List each peer separately, such as \"192.0.2.7\" or \
-             \"node.example\"",
-            name.to_string().trim_end_matches('.')
-        )
-    })
+    (!is_ordinary(name)).then_some(name)
 }
 
 #[cfg(test)]

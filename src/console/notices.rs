@@ -96,7 +96,7 @@ fn subject(kind: &ProblemKind) -> String {
         PageAlmostTooLarge { page, .. } => format!("large {page}"),
         SealPending(progress) => format!("not final {}", progress.page),
         SealBlocked(obstacle) => format!("blocked {} {:?}", obstacle.page, obstacle.shortfall),
-        SealAfterClock { page, sealed, .. } => format!("after the clock {page} {sealed}"),
+        SealAfterClock { page, sealed, .. } => format!("after the clock {page} {}", sealed.0),
         SealFarAhead { page, .. } => format!("far ahead {page}"),
         // The jump in days, because it is measured again for each report.
         ClockUnconfirmed { jump, .. } => format!("clock jump {}", jump.as_secs() / 86_400),
@@ -104,7 +104,7 @@ fn subject(kind: &ProblemKind) -> String {
         AddressLost { name, address, .. } => format!("address lost {name} {address}"),
         SiteIncomplete { site, .. } => format!("incomplete {site}"),
         QueryUnanswered { outage } | UpstreamDown { outage, .. } | RuleDown { outage, .. } => {
-            format!("outage {:?} {}", outage.upstreams, outage.since)
+            format!("outage {:?} {}", outage.upstreams, outage.since.0)
         }
         LogLinesDropped { .. } => "log lines dropped".to_owned(),
         other => format!("{other:?}"),

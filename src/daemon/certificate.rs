@@ -41,6 +41,7 @@ use crate::{
     },
     store::disk::sync_dir,
     text_file,
+    time::Timestamp,
     util::mutex::lock,
 };
 
@@ -131,10 +132,14 @@ impl CertificateInfo {
         let &CertificateInfo { ref file, begins, ends, is_own, .. } = self;
         let file = file.display().to_string();
         if begins > now {
-            return Some(DaemonProblem::CertificateEarly { file, begins });
+            return Some(DaemonProblem::CertificateEarly { file, begins: Timestamp(begins) });
         }
         let is_due = !is_own && ends < now.saturating_add(DNS_CERTIFICATE_TOLD.as_secs());
-        is_due.then_some(DaemonProblem::CertificateExpiring { file, ends, is_expired: ends < now })
+        is_due.then_some(DaemonProblem::CertificateExpiring {
+            file,
+            ends: Timestamp(ends),
+            is_expired: ends < now,
+        })
     }
 }
 
@@ -203,7 +208,7 @@ impl Certificate {
     /// Records why the renewal failed, for `djdns status`.
     pub fn note(&self, fault: Option<&CertificateFault>, now: u64) {
         let problem = |fault: &CertificateFault| DaemonProblem::CertificateNotRenewed {
-            at: now,
+            at: Timestamp(now),
             cause: fault.to_string(),
         };
         *lock(&self.fault) = fault.map(problem);

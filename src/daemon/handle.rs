@@ -41,6 +41,7 @@ use crate::{
     peers::{Peers, handle::PeersHandle},
     runtime::Spawner,
     system,
+    time::Timestamp,
     util::mutex::lock,
     util::plural::texts,
 };
@@ -452,7 +453,7 @@ fn outage(servers: &[&Server], clock: Clock) -> Outage {
     let mut errors: Vec<String> =
         servers.iter().filter_map(|server| server.last_error.clone()).collect();
     errors.dedup();
-    Outage { upstreams, since: clock.date(since), now: clock.now, errors }
+    Outage { upstreams, since: Timestamp(clock.date(since)), now: Timestamp(clock.now), errors }
 }
 
 /// Whether an upstream failed this many times in a row. SERVFAIL does not count: a broken zone

@@ -38,13 +38,13 @@ impl Start {
         let http = [Some(options.http), options.config.content.door()];
         let http = http.into_iter().flatten().filter_map(HttpListen::address);
         let mut listeners = bound.iter().copied().chain(options.encrypted.all()).chain(http);
-        let peers = options.peers.iter().filter_map(unused::contact);
+        let peers = options.peers.iter().filter_map(unused::unusable_name).cloned();
         Start {
             config: options.config.clone(),
             features: features::Settings::load(&options.config).unwrap_or_default(),
             is_reachable: listeners.any(|address| !address.ip().to_canonical().is_loopback()),
             is_encrypted: !options.encrypted.is_empty(),
-            problems: peers.map(|error| SettingProblem::PeerArgument { error }).collect(),
+            problems: peers.map(|name| SettingProblem::PeerArgument { name }).collect(),
         }
     }
 

@@ -26,6 +26,7 @@ use crate::{
     page::{entry::RecordSets, name::Owner, record::RecordType},
     store::files,
     sync::Group,
+    time::Timestamp,
     util::{mutex::lock, octets},
 };
 
@@ -128,8 +129,8 @@ impl Evidence {
 struct Row {
     ip: IpAddr,
     scope: Scope,
-    /// In seconds since 1970 (UTC). `None` for a current address.
-    lost_at: Option<u64>,
+    /// `None` for a current address.
+    lost_at: Option<Timestamp>,
 }
 
 /// The current and the lost addresses of this machine, the oldest first.
@@ -138,7 +139,7 @@ struct History(Vec<Row>);
 
 impl History {
     /// Adds the present addresses. An address is lost when another has taken its place, and no interface has it.
-    fn note(&mut self, addresses: &Addresses, interfaces: &[IpAddr], now: u64) {
+    fn note(&mut self, addresses: &Addresses, interfaces: &[IpAddr], now: Timestamp) {
         let present = [Scope::Public, Scope::Lan].into_iter().flat_map(|scope| {
             let known = addresses.of(scope).into_iter().filter_map(Reading::known);
             known.map(move |ip| Row { ip, scope, lost_at: None })
@@ -147,7 +148,7 @@ impl History {
         let is_here =
             |ip: IpAddr| interfaces.contains(&ip) || present.iter().any(|row| row.ip == ip);
         self.0.retain(|row| {
-            row.lost_at.is_none_or(|at| !is_here(row.ip) && now < at + LOST_ADDRESS_LIFE.as_secs())
+            row.lost_at.is_none_or(|at| !is_here(row.ip) && now < at + LOST_ADDRESS_LIFE)
         });
         for new in &present {
             let is_replaced = |old: &&mut Row| {
@@ -164,7 +165,7 @@ impl History {
     }
 
     /// Each lost address, with the time of the loss and the address that has its place now.
-    fn lost(&self) -> BTreeMap<IpAddr, (u64, IpAddr)> {
+    fn lost(&self) -> BTreeMap<IpAddr, (Timestamp, IpAddr)> {
         let successor = |old: &Row| {
             let mut current = self.0.iter().rev().filter(|row| row.lost_at.is_none());
             current.find(|row| row.scope == old.scope && row.ip.is_ipv4() == old.ip.is_ipv4())
@@ -175,7 +176,7 @@ impl History {
     fn write(&self) -> String {
         let line = |Row { ip, scope, lost_at }: &Row| {
             let scope = if *scope == Scope::Lan { "lan" } else { "public" };
-            format!("{ip} {scope} {}\n", lost_at.unwrap_or_default())
+            format!("{ip} {scope} {}\n", lost_at.unwrap_or_default().0)
         };
         self.0.iter().map(line).collect()
     }
@@ -187,7 +188,7 @@ impl History {
             let ip = words.next()?.parse().ok()?;
             let scope = if words.next()? == "lan" { Scope::Lan } else { Scope::Public };
             let lost_at = u64::from(words.next()?.parse::<u32>().ok()?);
-            Some(Row { ip, scope, lost_at: Some(lost_at).filter(|at| *at > 0) })
+            Some(Row { ip, scope, lost_at: (lost_at > 0).then_some(Timestamp(lost_at)) })
         };
         History(text.lines().filter_map(row).collect())
     }
@@ -198,8 +199,7 @@ pub(crate) struct OutdatedName {
     pub page: Governance,
     pub owner: Owner,
     pub address: IpAddr,
-    /// In seconds since 1970 (UTC).
-    pub lost_at: u64,
+    pub lost_at: Timestamp,
     /// The address that this machine has in its place.
     pub successor: IpAddr,
 }
@@ -228,7 +228,7 @@ fn with_history<T>(node: &Node, call: impl FnOnce(&mut History) -> T) -> T {
 pub(crate) fn note(node: &Node, addresses: &Addresses, interfaces: &[IpAddr]) -> bool {
     with_history(node, |history| {
         let before = history.clone();
-        history.note(addresses, interfaces, node.now());
+        history.note(addresses, interfaces, node.timestamp());
         if *history != before
             && let Err(error) = node.store.save(files::ADDRESSES, history.write().as_bytes())
         {
@@ -336,8 +336,8 @@ mod tests {
         let mut history = History::default();
         let mut check = |interfaces: &[&str], now, expect: &[(&str, u64, &str)]| {
             let evidence = machine(interfaces);
-            history.note(&evidence.addresses(), &evidence.interfaces, now);
-            let expect = expect.iter().map(|(old, at, new)| (ip(old), (*at, ip(new))));
+            history.note(&evidence.addresses(), &evidence.interfaces, Timestamp(now));
+            let expect = expect.iter().map(|(old, at, new)| (ip(old), (Timestamp(*at), ip(new))));
             assert_eq!(history.lost(), expect.collect(), "{interfaces:?}");
             assert_eq!(History::read(&history.write()), history);
         };
@@ -349,7 +349,7 @@ mod tests {
         check(&["10.0.0.1"], 5 + LOST_ADDRESS_LIFE.as_secs(), &[]);
         for n in 0..200 {
             let evidence = machine(&[&format!("10.0.1.{n}")]);
-            history.note(&evidence.addresses(), &evidence.interfaces, 9);
+            history.note(&evidence.addresses(), &evidence.interfaces, Timestamp(9));
         }
         assert_eq!(history.0.len(), LOST_ADDRESSES_MAX);
     }

@@ -22,6 +22,7 @@ use crate::{
     network::{Network, PeerLook},
     page::name::Name,
     sync::{Beside, Known, PeerReport, Postponed, Progress},
+    time::Timestamp,
 };
 
 impl Peers {
@@ -280,7 +281,8 @@ fn alongside(progress: &Progress, unheard: &BTreeSet<PublicKey>) -> Alongside {
 
 fn postponed_problem(page: Name, seal: &PostponedSeal, now: u64) -> Problem {
     // From 30 days on, statements made before the seal have expired where it counts (T7, G10).
-    let (sealed, is_here, votes_expire) = (seal.time, seal.here, has_expired(now, seal.time));
+    let (sealed, is_here, votes_expire) =
+        (Timestamp(seal.time), seal.here, has_expired(now, seal.time));
     Problem::new(ProblemKind::SealPostponed { page, sealed, is_here, votes_expire })
 }
 

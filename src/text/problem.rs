@@ -5,6 +5,8 @@ mod pages;
 mod peers;
 mod storage;
 
+pub(crate) use daemon::no_host_name;
+
 use std::fmt::{self, Display, Formatter};
 
 use crate::{
@@ -20,7 +22,7 @@ use crate::{
     page::name::Name,
     store::files::Declared,
     text::{bare, error::files::consequence},
-    time::{date, lasted, since},
+    time::{lasted, since},
     util::plural::{agree, counted, size},
 };
 
@@ -368,19 +370,16 @@ fn sentence(kind: &ProblemKind, command: &str) -> String {
              The node is dishonest, or two nodes have its key. Changes become final without that node"
         ),
         ClockUnconfirmed { now, jump } => format!(
-            "this machine's clock says {}, an unconfirmed jump of {}\n\
+            "this machine's clock says {now}, an unconfirmed jump of {}\n\
              Changes still become final, with dates counted from {}\n\
              If the clock is wrong, set it. If it is right, connect to a peer or run {command}",
-            date(*now),
             lasted(jump.as_secs()),
-            date(now.saturating_sub(jump.as_secs()))
+            *now - *jump
         ),
         SealAfterClock { page, sealed, now } => format!(
-            "the newest final state of {page} is dated {}, but this machine's clock says {}\n\
+            "the newest final state of {page} is dated {sealed}, but this machine's clock says {now}\n\
              One of the two times is wrong: check the clock\n\
-             Changes still become final here, but peers accept them only after that date",
-            date(*sealed),
-            date(*now)
+             Changes still become final here, but peers accept them only after that date"
         ),
         SealFarAhead { page, ahead } => format!(
             "{page} has a seal dated {} ahead, and peers accept no later seal until then\n\
@@ -396,9 +395,8 @@ fn sentence(kind: &ProblemKind, command: &str) -> String {
                 "Propose"
             };
             format!(
-                "the beacon of this node at `{owner}` of {page} {verb} on {}\n\
-                 {advice} a new beacon with {command}",
-                date(*expires)
+                "the beacon of this node at `{owner}` of {page} {verb} on {expires}\n\
+                 {advice} a new beacon with {command}"
             )
         }
         NameNotUpdated { name, reason } => format!("{name} may be out of date: {reason}"),
@@ -478,14 +476,13 @@ fn sentence(kind: &ProblemKind, command: &str) -> String {
         RuleDown { domain, outage } => format!("names below {domain} do not resolve: {outage}"),
         PageNotInSync { page, cause } => format!("{} is not in sync: {cause}", bare(page)),
         SealPostponed { page, sealed, is_here, votes_expire } => {
-            let date = date(*sealed);
             let state = if *is_here {
                 format!(
-                    "is ahead of its peers: they accept its newest final state, dated {date}, only at that time"
+                    "is ahead of its peers: they accept its newest final state, dated {sealed}, only at that time"
                 )
             } else {
                 format!(
-                    "is behind: its newest final state, dated {date}, is accepted here only at that time"
+                    "is behind: its newest final state, dated {sealed}, is accepted here only at that time"
                 )
             };
             let meanwhile = if *votes_expire {
@@ -574,7 +571,7 @@ impl Display for Outage {
             [one] => write!(f, "{one} has not responded")?,
             several => write!(f, "none of {} has responded", several.join(", "))?,
         }
-        write!(f, " since {} ({})", since(self.since, self.now), self.errors.join("; "))
+        write!(f, " since {} ({})", since(self.since.0, self.now.0), self.errors.join("; "))
     }
 }
 

@@ -1,6 +1,7 @@
 //! Points on the wall clock.
 
 use std::{
+    fmt,
     ops::{Add, Sub},
     time::Duration,
 };
@@ -18,6 +19,13 @@ impl Timestamp {
     /// The time that has passed since `earlier`. Zero if `earlier` is later, as after the clock was set back.
     pub fn since(self, earlier: Timestamp) -> Duration {
         Duration::from_secs(self.0.saturating_sub(earlier.0))
+    }
+}
+
+/// In UTC as in RFC 3339, without fractions of a second.
+impl fmt::Display for Timestamp {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.pad(&super::date(self.0))
     }
 }
 

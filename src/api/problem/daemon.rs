@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 use crate::{
     os::port_owner::{self, Holder},
     page::name::Name,
+    time::Timestamp,
 };
 
 /// A part of the daemon that does not work.
@@ -20,13 +21,13 @@ pub enum DaemonProblem {
     /// The connections to peers could not be started.
     NoPeers { cause: String },
     /// The configuration was refused at this date, so the previous configuration stays in force.
-    NotReloaded { at: u64, cause: String },
+    NotReloaded { at: Timestamp, cause: String },
     /// The certificate of encrypted DNS could not be renewed at this date.
-    CertificateNotRenewed { at: u64, cause: String },
+    CertificateNotRenewed { at: Timestamp, cause: String },
     /// The certificate of encrypted DNS is not valid yet.
-    CertificateEarly { file: String, begins: u64 },
+    CertificateEarly { file: String, begins: Timestamp },
     /// The certificate of encrypted DNS expires soon, or has expired.
-    CertificateExpiring { file: String, ends: u64, is_expired: bool },
+    CertificateExpiring { file: String, ends: Timestamp, is_expired: bool },
     /// A secondary does not accept NOTIFY, or its request was refused.
     Secondary { address: String, cause: String },
 }
@@ -80,16 +81,26 @@ impl BindFailure {
     }
 }
 
+/// A path whose `~` or variable is not expanded.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub enum LiteralPath {
+    /// The variable or the user is unknown.
+    Unknown { path: String, cause: String },
+    /// The path exists as it is written, at `literal`. It was meant to be at `expanded`.
+    Exists { path: String, literal: String, expanded: String },
+}
+
 /// A setting or a file of this machine that has no effect.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub enum SettingProblem {
     /// The configuration is invalid, or a line of it has no effect. `djdns config check` prints the same error.
     InFile { error: String },
-    /// The argument `--peer` has no effect.
-    PeerArgument { error: String },
+    /// The argument `--peer` has this name, which is no host name.
+    PeerArgument { name: Name },
     /// The data directory, or the key directory if `is_for_keys`, has a `~` or a variable that is taken literally.
-    LiteralDirectory { is_for_keys: bool, error: String },
+    LiteralDirectory { is_for_keys: bool, path: LiteralPath },
     /// These settings have changed, and a reload does not apply them.
     RestartNeeded { settings: Vec<String> },
     /// `allow` is set, but djdns listens only on localhost.

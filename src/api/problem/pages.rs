@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::{
     governance::attestations::Stale, id::Id, key::PublicKey, page::name::Name,
-    sync::light_copy::Staleness,
+    sync::light_copy::Staleness, time::Timestamp,
 };
 
 /// Why this node does not sign a seal that it could sign (S5, S6).
@@ -42,7 +42,7 @@ pub enum StaleReason {
     /// The seal that the user chose at a fork has not arrived.
     AwaitsChosenSeal { seal: Id, height: u64 },
     /// Its newest seal is dated in the future.
-    Ahead { height: u64, sealed: u64 },
+    Ahead { height: u64, sealed: Timestamp },
     /// Too few nodes confirm its newest seal. `last_seen` is a node that has a newer seal, if no such node is connected.
     Unconfirmed { reason: Stale, last_seen: Option<(PublicKey, Duration)> },
     /// It is a light copy.

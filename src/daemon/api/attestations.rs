@@ -18,6 +18,7 @@ use crate::{
     limits::{BASIS_POINTS, FIELD_ROWS_MAX, FIELD_SEATS_NAMED_MAX, SEAL_AHEAD},
     node::Node,
     page::Head,
+    time::Timestamp,
 };
 
 /// The answer to `djdns attestations`.
@@ -58,7 +59,7 @@ pub fn stale(api: Api<'_>, page: &Governance, picture: &Picture) -> Option<Stale
         let attestations::Freshness::Stale(reason) = picture.freshness else { return None };
         if is_ahead(node, page) {
             let Head { height, time, .. } = page.page().head();
-            return Some(StaleReason::Ahead { height, sealed: time });
+            return Some(StaleReason::Ahead { height, sealed: Timestamp(time) });
         }
         let last_seen =
             matches!(reason, Stale::Behind(_)).then(|| last_seen(api, picture)).flatten();

@@ -17,6 +17,7 @@ use crate::{
     limits::{BEACON_LIFE, BEACON_REMINDED},
     node::{Node, select},
     page::name::Name,
+    time::Timestamp,
 };
 
 impl Api<'_> {
@@ -72,7 +73,7 @@ pub(crate) fn problems(node: &Node) -> Vec<Problem> {
             }
             let (page, owner) = (page.page().name().clone(), owner.to_string());
             let remedy = Remedy::PublishBeacon { page: page.clone(), owner: owner.clone() };
-            let (expires, is_expired) = (beacon.expires(), beacon.is_expired(now));
+            let (expires, is_expired) = (Timestamp(beacon.expires()), beacon.is_expired(now));
             let kind =
                 ProblemKind::BeaconExpiring { page, owner, expires, is_expired, is_misdated };
             problems.push(Problem::new(kind).with(remedy));

@@ -6,6 +6,7 @@ use super::{quorum::Seats, survey::Survey};
 use crate::{
     api::problem::{Problem, ProblemKind, Remedy},
     governance::{Governance, sealing::is_far_ahead},
+    time::Timestamp,
 };
 
 pub(super) fn problems(survey: &Survey<'_>) -> Vec<Problem> {
@@ -19,7 +20,8 @@ fn unconfirmed(survey: &Survey<'_>) -> Option<Problem> {
     let node = survey.node;
     let hosted = survey.own.iter().filter(|page| page.is_named(&node.key()));
     let lag = hosted.map(|page| node.clock_lag(page)).max().filter(|lag| *lag > 0)?;
-    let kind = ProblemKind::ClockUnconfirmed { now: node.now(), jump: Duration::from_secs(lag) };
+    let kind =
+        ProblemKind::ClockUnconfirmed { now: node.timestamp(), jump: Duration::from_secs(lag) };
     Some(Problem::new(kind).with(Remedy::ConfirmClock))
 }
 
@@ -34,8 +36,8 @@ fn after_clock(survey: &Survey<'_>, page: &Governance) -> Option<Problem> {
     {
         return None;
     }
-    let (page, sealed) = (page.page().name().clone(), page.page().head().time);
-    Some(Problem::new(ProblemKind::SealAfterClock { page, sealed, now }))
+    let (page, sealed) = (page.page().name().clone(), Timestamp(page.page().head().time));
+    Some(Problem::new(ProblemKind::SealAfterClock { page, sealed, now: Timestamp(now) }))
 }
 
 /// The newest seal of a page, here or on a peer, is dated far ahead.

@@ -1,7 +1,5 @@
 //! The responses to `djdns name`, and what the status says about names and addresses (U1).
 
-use std::time::Duration;
-
 use super::Api;
 use crate::{
     api::error::claim::ClaimError,
@@ -278,7 +276,7 @@ fn lost_address(node: &Node, outdated: &OutdatedName) -> Option<Problem> {
     let kind = ProblemKind::AddressLost {
         name: owner.at(page.page().name()).ok()?,
         address: *address,
-        ago: Duration::from_secs(node.now().saturating_sub(*lost_at)),
+        ago: node.timestamp().since(*lost_at),
         can_be_claimed: owner.label_count() == 1 && !owner.is_wildcard(),
     };
     Some(Problem::new(kind).with(Remedy::SetAddress {

@@ -14,6 +14,7 @@ use crate::{
         name::{Name, Owner},
         rdata::SiteRecord,
     },
+    time::Timestamp,
 };
 
 /// A request about sites.
@@ -53,8 +54,8 @@ pub enum SiteAnswer {
 pub struct SiteVersion {
     pub(crate) record: SiteRecord,
     pub state: VersionState,
-    /// When this node stopped serving it, in seconds since 1970.
-    pub replaced: Option<u64>,
+    /// When this node stopped serving it.
+    pub replaced: Option<Timestamp>,
     /// The key of the member who published it.
     pub author: Option<String>,
     /// Whether this machine has all its files.

@@ -21,6 +21,7 @@ use crate::{
     id::Id,
     node::{Node, sentence},
     page::{codec, name::Owner, rdata::SiteRecord, record::RecordType},
+    time::Timestamp,
     util::mutex::lock,
 };
 
@@ -58,8 +59,8 @@ pub(crate) struct SitePlan {
     pub hosted: Vec<SiteRecord>,
     /// The versions of open proposals.
     pub proposed: Vec<SiteRecord>,
-    /// When the next unused version expires, in seconds since 1970.
-    pub next_expiry: Option<u64>,
+    /// When the next unused version expires.
+    pub next_expiry: Option<Timestamp>,
 }
 
 impl Node {
@@ -170,7 +171,7 @@ impl Node {
         // Without these files it is unknown which sites the user wants.
         let keeps_all = self.store.is_lost(SITE_VERSIONS) || !self.are_choices_known();
         let mut kept = self.kept_sites();
-        let (listed, now) = (self.listed_sites(), self.expiry_time());
+        let (listed, now) = (self.listed_sites(), Timestamp(self.expiry_time()));
         let hosted = retention::to_fetch(&listed, self.site_settings().host_bytes_max());
         let mut next_expiry = None;
         if let Some(kept) = &mut *kept {
@@ -178,7 +179,7 @@ impl Node {
             let (unloaded, loaded): (Vec<Version>, Vec<Version>) =
                 kept.versions.iter().cloned().partition(|one| is_unloaded(one.page));
             let mut versions = retention::update(&loaded, &listed, now);
-            versions.extend(unloaded.into_iter().filter(|one| one.unused_since == 0));
+            versions.extend(unloaded.into_iter().filter(|one| one.unused().is_none()));
             if versions != kept.versions
                 && let Err(error) = self.save_site_versions(&versions)
             {
@@ -190,7 +191,7 @@ impl Node {
                 self.site_store().keep(&priorities, keeps_all);
             }
             let expiries = versions.iter().filter_map(Version::expires).filter(|at| *at > now);
-            next_expiry = expiries.min().map(|at| at + self.now().saturating_sub(now));
+            next_expiry = expiries.min().map(|at| at + self.timestamp().since(now));
             *kept = Kept { versions, priorities: Some(priorities) };
         }
         let proposed = listed.iter().filter(|one| one.proposal.is_some()).map(|one| one.record);
@@ -221,7 +222,7 @@ impl Node {
                 |one: &Version| (one.page, &one.owner, one.record) == (page, &owner, record);
             let old = versions.iter().position(is_same).map(|at| versions.remove(at));
             let (was_served, unused_since) =
-                (old.is_some_and(|old| old.was_served), self.expiry_time());
+                (old.is_some_and(|old| old.was_served), Timestamp(self.expiry_time()));
             let is_own = true;
             versions.insert(0, Version { page, owner, record, is_own, was_served, unused_since });
             *priorities = None;

@@ -8,6 +8,7 @@ use super::limits::{SITE_DRAFT_NEEDED, SITE_PREVIOUS_KEPT, SITE_UNUSED_KEPT, SIT
 use crate::{
     id::Id,
     page::{name::Owner, rdata::SiteRecord},
+    time::Timestamp,
 };
 
 /// A version that a page serves or that an open proposal names.
@@ -32,9 +33,12 @@ pub(crate) struct Version {
     pub is_own: bool,
     /// Whether it is or was the site of its name.
     pub was_served: bool,
-    /// Since when no page lists it, in seconds since 1970. 0 while it is listed.
-    pub unused_since: u64,
+    /// Since when no page lists it, or [`LISTED`].
+    pub unused_since: Timestamp,
 }
+
+/// The stored value of [`Version::unused_since`] while a page lists the version.
+const LISTED: Timestamp = Timestamp(0);
 
 /// The order of eviction when the disk space for sites is used up: the lowest priority first.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -49,10 +53,15 @@ pub(crate) enum Priority {
 }
 
 impl Version {
+    /// Since when no page lists it.
+    pub(crate) fn unused(&self) -> Option<Timestamp> {
+        Some(self.unused_since).filter(|since| *since != LISTED)
+    }
+
     /// The priority of its parts. `hosted` is the result of [`to_fetch`].
-    pub(crate) fn priority(&self, hosted: &[SiteRecord], now: u64) -> Priority {
-        let is_recent = !self.was_served && now < self.unused_since + SITE_DRAFT_NEEDED.as_secs();
-        let is_previous = self.unused_since > 0 && !is_recent;
+    pub(crate) fn priority(&self, hosted: &[SiteRecord], now: Timestamp) -> Priority {
+        let is_recent = !self.was_served && now < self.unused_since + SITE_DRAFT_NEEDED;
+        let is_previous = self.unused().is_some() && !is_recent;
         match self.is_own || hosted.contains(&self.record) {
             _ if is_previous => Priority::Previous,
             true => Priority::Needed,
@@ -61,8 +70,8 @@ impl Version {
     }
 
     /// When an unused version is removed, unless it is the last one before the served version.
-    pub(crate) fn expires(&self) -> Option<u64> {
-        (self.unused_since > 0).then(|| self.unused_since + SITE_UNUSED_KEPT.as_secs())
+    pub(crate) fn expires(&self) -> Option<Timestamp> {
+        self.unused().map(|since| since + SITE_UNUSED_KEPT)
     }
 }
 
@@ -70,7 +79,7 @@ impl Version {
 ///
 /// A name keeps its last [`SITE_PREVIOUS_KEPT`] served versions, and as many that were published here and never served.
 /// They expire after [`SITE_UNUSED_KEPT`], except the version before the served one.
-pub(crate) fn update(known: &[Version], listed: &[Listed], now: u64) -> Vec<Version> {
+pub(crate) fn update(known: &[Version], listed: &[Listed], now: Timestamp) -> Vec<Version> {
     let mut rest: BTreeMap<_, _> =
         known.iter().map(|one| ((one.page, &one.owner, one.record), one)).collect();
     let mut listed: Vec<&Listed> = listed.iter().collect();
@@ -92,15 +101,15 @@ pub(crate) fn update(known: &[Version], listed: &[Listed], now: u64) -> Vec<Vers
                 record: *record,
                 is_own: old.is_some_and(|old| old.is_own),
                 was_served: proposal.is_none() || old.is_some_and(|old| old.was_served),
-                unused_since: 0,
+                unused_since: LISTED,
             });
         }
     }
     let mut counts: BTreeMap<_, usize> = BTreeMap::new();
     for old in known.iter().filter(|one| rest.contains_key(&(one.page, &one.owner, one.record))) {
         // A time in the future comes from a wrong clock.
-        let since = if old.unused_since == 0 { now } else { old.unused_since.min(now) };
-        let version = Version { unused_since: since.max(1), ..old.clone() };
+        let since = old.unused().map_or(now, |since| since.min(now));
+        let version = Version { unused_since: since.max(Timestamp(1)), ..old.clone() };
         let newer = counts.entry((old.page, &old.owner, old.was_served)).or_default();
         let is_last = old.was_served && *newer == 0 && served.contains(&(old.page, &old.owner));
         let is_young = version.expires().is_some_and(|expires| now < expires);
@@ -135,7 +144,9 @@ pub(crate) fn to_fetch(listed: &[Listed], bytes_max: u64) -> Vec<SiteRecord> {
 mod tests {
     use super::*;
 
-    const DAY: u64 = 86_400;
+    fn day(number: u64) -> Timestamp {
+        Timestamp(number * 86_400)
+    }
 
     /// A version is identified by its number of bytes.
     fn listed(bytes: u64, is_proposed: bool) -> Listed {
@@ -152,28 +163,31 @@ mod tests {
     fn a_name_keeps_two_previous_versions() {
         let mut known = Vec::new();
         for version in 1..=4 {
-            known = update(&known, &[listed(version, false)], DAY);
+            known = update(&known, &[listed(version, false)], day(1));
         }
         assert_eq!(numbers(&known), [4, 3, 2]);
-        assert_eq!(update(&known, &[listed(4, false)], 30 * DAY), known);
-        assert_eq!(known[1].priority(&[], DAY), Priority::Previous);
-        assert_eq!(numbers(&update(&known, &[listed(3, false)], 2 * DAY)), [3, 4, 2]);
-        known = update(&known, &[listed(4, false)], 400 * DAY);
+        assert_eq!(update(&known, &[listed(4, false)], day(30)), known);
+        assert_eq!(known[1].priority(&[], day(1)), Priority::Previous);
+        assert_eq!(numbers(&update(&known, &[listed(3, false)], day(2))), [3, 4, 2]);
+        known = update(&known, &[listed(4, false)], day(400));
         assert_eq!(numbers(&known), [4, 3]);
-        known = update(&known, &[], 401 * DAY);
+        known = update(&known, &[], day(401));
         assert_eq!(numbers(&known), [4]);
-        assert_eq!(update(&known, &[], 431 * DAY), []);
+        assert_eq!(update(&known, &[], day(431)), []);
     }
 
     #[test]
     fn only_its_publisher_keeps_a_rejected_version() {
-        let mut known = update(&[], &[listed(2, true), listed(1, false)], DAY);
-        assert_eq!(numbers(&update(&known, &[listed(1, false)], DAY)), [1]);
+        let mut known = update(&[], &[listed(2, true), listed(1, false)], day(1));
+        assert_eq!(numbers(&update(&known, &[listed(1, false)], day(1))), [1]);
         known[1].is_own = true;
-        known = update(&known, &[listed(1, false)], DAY);
-        assert_eq!((numbers(&known), known[1].priority(&[], DAY)), (vec![1, 2], Priority::Needed));
-        assert_eq!(known[1].priority(&[], 2 * DAY), Priority::Previous);
-        assert_eq!(numbers(&update(&known, &[listed(1, false)], 31 * DAY)), [1]);
+        known = update(&known, &[listed(1, false)], day(1));
+        assert_eq!(
+            (numbers(&known), known[1].priority(&[], day(1))),
+            (vec![1, 2], Priority::Needed)
+        );
+        assert_eq!(known[1].priority(&[], day(2)), Priority::Previous);
+        assert_eq!(numbers(&update(&known, &[listed(1, false)], day(31))), [1]);
     }
 
     #[test]

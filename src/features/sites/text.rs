@@ -22,7 +22,7 @@ use crate::{
         record::RecordType,
     },
     text::{bare, change::diff, error::files::Consequences, shortened},
-    time::lasted,
+    time::{Timestamp, lasted},
     util::plural::{agree, counted, size},
 };
 
@@ -51,7 +51,7 @@ impl SiteVersion {
         let mut facts =
             Vec::from_iter(self.author.as_deref().map(|key| format!("by {}", name(key))));
         facts.extend([counted(self.record.files, "file"), size(self.record.bytes)]);
-        let age = self.replaced.map(|replaced| lasted(now.saturating_sub(replaced)));
+        let age = self.replaced.map(|replaced| lasted(Timestamp(now).since(replaced).as_secs()));
         facts.extend(age.map(|age| format!("replaced {age} ago")));
         facts.extend((!self.is_complete).then(|| "needs files from other machines".to_owned()));
         facts.join(", ")

@@ -7,11 +7,11 @@ use std::{
 
 use crate::{
     api::{
-        problem::{BindFailure, BindReason, DaemonProblem, SettingProblem},
+        problem::{BindFailure, BindReason, DaemonProblem, LiteralPath, SettingProblem},
         upstream::{LeftOut, Reason},
     },
     os::{platform::Platform, port_owner},
-    time::date,
+    page::name::Name,
 };
 
 impl Display for DaemonProblem {
@@ -39,28 +39,48 @@ impl Display for DaemonProblem {
             ),
             NotReloaded { at, cause } => write!(
                 f,
-                "the configuration was not reloaded ({}), so the previous configuration stays in force: {cause}",
-                date(*at)
+                "the configuration was not reloaded ({at}), so the previous configuration stays in force: {cause}"
             ),
             CertificateNotRenewed { at, cause } => {
-                write!(f, "the certificate was not renewed ({}): {cause}", date(*at))
+                write!(f, "the certificate was not renewed ({at}): {cause}")
             }
             CertificateEarly { file, begins } => write!(
                 f,
-                "the certificate {file} is not valid before {}\n\
-                 Clients refuse it until then. Check this machine's clock",
-                date(*begins)
+                "the certificate {file} is not valid before {begins}\n\
+                 Clients refuse it until then. Check this machine's clock"
             ),
             CertificateExpiring { file, ends, is_expired } => {
                 let (verb, then) = if *is_expired { ("expired", "") } else { ("expires", " then") };
                 write!(
                     f,
-                    "the certificate {file} {verb} at {}, and clients refuse it{then}\n\
-                     Renew it, then run `systemctl reload djdns`",
-                    date(*ends)
+                    "the certificate {file} {verb} at {ends}, and clients refuse it{then}\n\
+                     Renew it, then run `systemctl reload djdns`"
                 )
             }
             Secondary { cause, .. } => cause.fmt(f),
+        }
+    }
+}
+
+/// Why a peer can never be found by this name.
+pub(crate) fn no_host_name(name: &Name) -> String {
+    format!(
+        "`{}` is neither an address nor a host name\n\
+         List each peer separately, such as \"192.0.2.7\" or \"node.example\"",
+        name.to_string().trim_end_matches('.')
+    )
+}
+
+impl Display for LiteralPath {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        match self {
+            LiteralPath::Unknown { path, cause } => {
+                write!(f, "`{path}` is taken literally, because {cause}\nWrite the full path")
+            }
+            LiteralPath::Exists { path, literal, expanded } => write!(
+                f,
+                "`{path}` is taken literally, because {literal} exists\nStop djdns, and move that path to {expanded}"
+            ),
         }
     }
 }
@@ -70,9 +90,9 @@ impl Display for SettingProblem {
         use SettingProblem::*;
         match self {
             InFile { error } => error.fmt(f),
-            PeerArgument { error } => write!(f, "--peer: {error}"),
-            LiteralDirectory { is_for_keys, error } => {
-                write!(f, "the {} directory {error}", if *is_for_keys { "key" } else { "data" })
+            PeerArgument { name } => write!(f, "--peer: {}", no_host_name(name)),
+            LiteralDirectory { is_for_keys, path } => {
+                write!(f, "the {} directory {path}", if *is_for_keys { "key" } else { "data" })
             }
             RestartNeeded { settings } => write!(f, "changed settings need a restart: {}", settings.join(", ")),
             AllowUnused => f.write_str(

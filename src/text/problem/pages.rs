@@ -6,7 +6,7 @@ use crate::{
     api::problem::{FetchProgress, HeldBack, NameProblem, PeerProblem, StaleReason},
     control::shell_word::typed_page,
     page::name::Name,
-    time::{date, lasted},
+    time::lasted,
     util::plural::progress_percent,
 };
 
@@ -66,8 +66,7 @@ impl Display for StaleReason {
             }
             Ahead { height, sealed } => write!(
                 f,
-                "its newest seal, at height {height}, is dated {}, and peers will not accept it before then",
-                date(*sealed)
+                "its newest seal, at height {height}, is dated {sealed}, and peers will not accept it before then"
             ),
             Unconfirmed { reason, last_seen: None } => reason.fmt(f),
             Unconfirmed { reason, last_seen: Some((node, ago)) } => write!(

@@ -104,7 +104,7 @@ async fn follow_pages(sites: Arc<Sites>, hosted: watch::Sender<Vec<SiteRecord>>)
             .clamp(SITE_KEEPING_REST, CONTENT_COPIES_REST);
         let rested = sleep(rest);
         let changed = node.next_site_change();
-        match plan.next_expiry.map(|at| Duration::from_secs(at.saturating_sub(node.now()))) {
+        match plan.next_expiry.map(|at| at.since(node.timestamp())) {
             Some(left) => _ = timeout(left, changed).await,
             None => changed.await,
         }

@@ -22,6 +22,7 @@ use crate::{
         rdata::SiteRecord,
         record::RecordType,
     },
+    time::Timestamp,
 };
 
 /// The served version of a name, the previous versions from the newest on, and the versions that were never served.
@@ -29,13 +30,10 @@ pub(super) fn list(node: &Node, name: &Name) -> Result<Vec<SiteVersion>, Failure
     let place = place(node, name)?;
     let page = node.select(&place.page.to_string())?;
     let published = published(node, &page, &place.owner);
-    let mut found: Vec<(SiteRecord, VersionState, Option<u64>)> = Vec::new();
+    let mut found: Vec<(SiteRecord, VersionState, Option<Timestamp>)> = Vec::new();
     found.extend(page.ratified(&place.owner).0.site().map(|it| (it, VersionState::Served, None)));
     let kept = node.kept_site_versions(place.page, &place.owner);
-    let since = |record: SiteRecord| {
-        let version = kept.iter().find(|version| version.record == record)?;
-        Some(version.unused_since).filter(|since| *since > 0)
-    };
+    let since = |record: SiteRecord| kept.iter().find(|version| version.record == record)?.unused();
     // Other machines keep these versions, even if this machine never had them.
     let recent = published.iter().map(|(record, _)| *record).take(1 + SITE_PREVIOUS_KEPT);
     let served = kept.iter().filter(|version| version.was_served).map(|version| version.record);
