@@ -360,8 +360,9 @@ impl Settings {
 
     /// Applies them. Returns the names of the changes, for the message of a reload.
     pub(crate) fn apply(&self, node: &Node) -> Vec<&'static str> {
-        let sites = node.set_site_settings(self.sites).then_some("the limits of sites");
         let public = node.set_public_settings(self.public.as_ref()).then_some("gateway");
+        // This also has the sites of a gateway's new pages fetched.
+        let sites = node.set_site_settings(self.sites).then_some("the limits of sites");
         sites.into_iter().chain(public).collect()
     }
 

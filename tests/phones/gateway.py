@@ -6,7 +6,7 @@
     ann.run("share", 8096, "--at", "films.ourclub", "--gateway", gateway.admission)
     phone.chromium.open(url("films"))
 
-`App` is the web application of tests/web/app.py.
+`App`, with its `Handler`, is the web application of tests/web/app.py.
 """
 
 import functools
@@ -26,7 +26,7 @@ from nodes import ROOT
 from other_hosts import append
 
 sys.path.append(str(ROOT / "tests/web"))
-from app import App
+from app import App, Handler
 
 DOMAIN = "club.example"
 PORT = 8056

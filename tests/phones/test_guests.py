@@ -1,12 +1,16 @@
 """A club's gateway is set up step by step. Guests then open its sites, and nothing else (W6)."""
 
+import http.client
+import itertools
 import socket
+import socketserver
+import threading
 import time
 import urllib.parse
 
 import lab
 import nodes
-from gateway import DOMAIN, PORT, App, Gateway, host, url
+from gateway import DOMAIN, PORT, App, Gateway, Handler, host, url
 from site_helpers import FILM, publish
 
 LINKS = b"""<title>Our club</title><link rel=stylesheet href=site.css>
@@ -58,7 +62,7 @@ class Guests(lab.Test):
         self.assert_fails("DNS", f"*.{DOMAIN} has no address")
         self.gateway.add_records(records)
         self.assert_fails("Caddy", "nothing answers")
-        self.gateway.start_caddy("nobody")
+        self.gateway.start_caddy("daemon")
         self.assert_fails("certificate", "is not trusted")
         self.gateway.authority.trust_on(self.server)
         printed = self.server.run("gateway")
@@ -88,7 +92,7 @@ class Guests(lab.Test):
 
     def test_a_guest_does_not_open_a_members_service(self):
         self.share(self.ann, "films", "--gateway", self.gateway.admission)
-        for user in ("nobody", "root"):
+        for user in ("daemon", "root"):
             self.gateway.start_caddy(user)
             page = self.phone.chromium.open(url("films"))
             self.assertIn("has no valid pass", page.text, user)
@@ -120,14 +124,19 @@ class Guests(lab.Test):
         self.assertIn(f"also at {DOMAIN}", self.ann.run("share", "list"))
 
     def test_withdrawn_consent_ends_open_streams(self):
-        connection = self.gateway.connect(self.phone, host("wiki"))
-        connection.request("GET", "/events")
-        response = connection.getresponse()
-        self.assertEqual(response.readline(), b"data: first\n")
+        """Caddy 2.6 ends a broken response like a whole response, so only the gateway's own port shows the break."""
+        with self.server.network():
+            direct = http.client.HTTPConnection("127.0.0.1", PORT, timeout=lab.PATIENCE)
+            direct.connect()
+        responses = []
+        for connection in (self.gateway.connect(self.phone, host("wiki")), direct):
+            connection.request("GET", "/events", headers={"Host": host("wiki")})
+            responses.append(connection.getresponse())
+            self.assertEqual(responses[-1].read(13), b"data: first\n\n")
         self.share(self.ann, "wiki", "--public")
         began = time.monotonic()
-        with self.assertRaises(Exception):
-            response.read()
+        self.assertEqual(responses[0].read(), b"")
+        self.assertRaises(http.client.IncompleteRead, responses[1].read)
         self.assertLess(time.monotonic() - began, 10)
 
     def test_an_application_sees_its_public_address(self):
@@ -139,6 +148,21 @@ class Guests(lab.Test):
         for written, seen in (("https://www.ourclub/a", url("www", "/a")), ("http://127.0.0.1:8096/b", url("wiki", "/b"))):
             query = urllib.parse.urlencode({"status": 302, "Location": written})
             self.assertEqual(self.phone.curl(url("wiki", f"/reply?{query}")).headers["location"], seen)
+
+    def test_a_refused_public_host_is_reported(self):
+        class Picky(Handler):
+            def serve_page(self):
+                self.respond(b"", status=400 if DOMAIN in self.headers["Host"] else 200)
+
+        with self.ann.network():
+            picky = socketserver.ThreadingTCPServer(("127.0.0.1", 8098), Picky)
+        picky.requests, picky.numbers, picky.daemon_threads = [], itertools.count(), True
+        threading.Thread(target=picky.serve_forever, daemon=True).start()
+        for place in (8098, "http://127.0.0.1:8098"):
+            shared = self.ann.execute("djdns", "share", place, "--at", "picky.ourclub", "--gateway", self.gateway.admission)
+            self.assertIn(f"Add {host('picky')} to the application's allowed hosts", shared.stderr)
+        refused = self.ann.execute("djdns", "share", 8098, "--at", "picky.ourclub", "--gateway", DOMAIN, check=False)
+        self.assertIn("DOMAIN=KEY", refused.stderr)
 
     def test_a_hostile_site_does_not_drive_a_service(self):
         browser = self.phone.chromium
@@ -197,7 +221,7 @@ class Guests(lab.Test):
         for number in range(300):
             held.append(self.gateway.connect(attacker, host("wiki")))
             slow = "POST /echo HTTP/1.1\r\nContent-Length: 9999" if number % 2 else "GET /bytes/9999999999 HTTP/1.1"
-            held[-1].sock.sendall(f"{slow}\r\nHost: {host('wiki')}\r\n\r\nx"[:None if number % 2 else -1].encode())
+            held[-1].sock.sendall(f"{slow}\r\nHost: {host('wiki')}\r\n\r\n".encode())
         lab.wait_for(lambda: attacker.curl(url("www")).status == 503, "the limit of one address", seconds=10)
         with self.server.network():
             for _ in range(700):

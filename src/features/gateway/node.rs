@@ -7,7 +7,7 @@ use std::sync::{Arc, Mutex};
 use arc_swap::ArcSwapOption;
 
 use super::public::PublicSettings;
-use crate::node::Node;
+use crate::{node::Node, page::Page};
 
 /// The state that the gateway keeps in a node.
 #[derive(Default)]
@@ -21,6 +21,12 @@ impl Node {
     /// `None` unless this machine is a public gateway.
     pub(crate) fn public_settings(&self) -> Option<Arc<PublicSettings>> {
         self.features.gateway.public.load_full()
+    }
+
+    /// Whether the public gateway serves a page. Its sites then have to be here while their publishers are away.
+    pub(crate) fn serves_publicly(&self, page: &Page) -> bool {
+        self.public_settings().is_some_and(|it| it.pages.contains(page.name()))
+            && self.is_linked(page)
     }
 
     /// Returns whether the domain or the pages have changed.

@@ -55,6 +55,13 @@ pub enum ServiceFault {
     RedirectLoop,
     /// The application responds with an error.
     Rejected(Rejection),
+    /// The application responds with an error only under the host of an admitted public gateway.
+    RefusesGateway {
+        /// That host.
+        host: String,
+        /// The HTTP status.
+        status: u16,
+    },
 }
 
 /// Why the proxy of a URL has no response of the application for a visitor.
@@ -177,6 +184,9 @@ impl ServiceFault {
     /// Whether no connection was made.
     pub(crate) fn is_of_connection(&self) -> bool {
         use ServiceFault::*;
-        !matches!(self, NoResponse | NeedsTls(_) | RedirectLoop | Rejected(_))
+        !matches!(
+            self,
+            NoResponse | NeedsTls(_) | RedirectLoop | Rejected(_) | RefusesGateway { .. }
+        )
     }
 }

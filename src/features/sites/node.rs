@@ -134,7 +134,7 @@ impl Node {
         let mut all = Vec::new();
         for page in &listing {
             // The user's choice can change while the page stays the same.
-            let is_hosted = self.is_hosted(page);
+            let is_hosted = self.is_hosted(page) || self.serves_publicly(page.page());
             let listed = pages.get(&page.page().id()).into_iter().flat_map(|sites| &sites.listed);
             all.extend(listed.map(|one| Listed { is_hosted, ..one.clone() }));
         }

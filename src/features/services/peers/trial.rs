@@ -27,9 +27,9 @@ use crate::{
 };
 
 /// The gateway's two addresses: a scheme, and what follows the name. The port is the default of the visitor's gateway.
-const ADDRESSES: [Address; 2] = [("http", ".localhost:8055"), ("https", "")];
+const ADDRESSES: [Address<'static>; 2] = [("http", ".localhost:8055"), ("https", "")];
 
-type Address = (&'static str, &'static str);
+type Address<'a> = (&'static str, &'a str);
 
 /// The last response of a visit.
 struct Page {
@@ -110,6 +110,14 @@ impl Trial {
         let worse = usize::from(receptions[1] < receptions[0]);
         let reception = receptions[worse];
         if reception == Reception::Page {
+            for gateway in &self.share.gateways {
+                let suffix = format!(".{}", gateway.domain.to_host());
+                let status = self.visit(proxy, ("https", &suffix)).await?.status;
+                if Reception::of(status) != Reception::Page {
+                    let host = gateway.host_of(&self.share.name);
+                    return Ok(Visit::Fails(ServiceFault::RefusesGateway { host, status }));
+                }
+            }
             let skips_login = pages[1].is_login && !pages[0].is_login;
             return Ok(if skips_login { Visit::SkipsLogin } else { Visit::Works });
         }
@@ -148,7 +156,7 @@ impl Trial {
     }
 
     /// Opens the front page under one address.
-    async fn visit(&self, proxy: &Proxy, (scheme, suffix): Address) -> Result<Page, Failure> {
+    async fn visit(&self, proxy: &Proxy, (scheme, suffix): Address<'_>) -> Result<Page, Failure> {
         let visitor = Identity {
             node: self.node,
             is_guest: false,
@@ -156,6 +164,8 @@ impl Trial {
             member: None,
             name: None,
         };
+        let hosts: Vec<String> =
+            self.share.gateways.iter().map(|gateway| gateway.host_of(&self.share.name)).collect();
         let (mut path, mut visited, mut has_cookie) = ("/".to_owned(), Vec::new(), false);
         loop {
             let request = Request::get(&path)
@@ -165,7 +175,7 @@ impl Trial {
                 .header("x-forwarded-proto", scheme);
             let (mut head, body) =
                 request.body(full("")).map_err(|_| Failure::Closed)?.into_parts();
-            let translation = Translation::new(&head.headers, &self.share.name, &[], proxy);
+            let translation = Translation::new(&head.headers, &self.share.name, &hosts, proxy);
             translation.rewrite_request(&mut head, &visitor, false);
             if self.share.proxy.is_none() {
                 head.headers.remove("djdns-node");

@@ -39,6 +39,9 @@ impl Visit {
             Visit::Fails(NoResponse) => "no HTTP response",
             Visit::Fails(NeedsTls(_)) => "needs TLS",
             Visit::Fails(RedirectLoop) => "redirects to itself",
+            Visit::Fails(RefusesGateway { status, .. }) => {
+                return format!("status {status} at the gateway");
+            }
             Visit::Fails(Rejected(it)) => {
                 let only = match (it.below_localhost, it.with_https) {
                     (true, false) => " below .localhost",
@@ -107,6 +110,10 @@ impl ServiceFault {
                  Turn off the application's redirect to https, since djdns encrypts the visit already"
             ),
             Rejected(rejection) => rejection.explain(share),
+            RefusesGateway { host, status } => format!(
+                "visitors of https://{host} get status {status}, because the application refuses this host name\n\
+                 Add {host} to the application's allowed hosts"
+            ),
         }
     }
 
