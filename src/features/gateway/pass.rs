@@ -60,8 +60,8 @@ pub(crate) enum PassRefusal {
     NotAMember,
     /// The member has used a newer pass.
     Replaced,
-    /// The request has valid passes of two members, or too many passes. A site has set such cookies.
-    Ambiguous,
+    /// The request has more than [`PASSES_TRIED_MAX`] passes. A site has set such cookies.
+    TooManyPasses,
     /// [`PASS_MEMBERS_MAX`] other members have a pass.
     TooManyMembers,
     /// The list of passes is lost, so a replaced pass cannot be recognised.
@@ -168,7 +168,7 @@ impl Register {
         now: Timestamp,
     ) -> Result<Bearer, PassRefusal> {
         if passes.len() > PASSES_TRIED_MAX {
-            return Err(PassRefusal::Ambiguous);
+            return Err(PassRefusal::TooManyPasses);
         }
         let (mut bearers, mut refusal) = (Vec::new(), PassRefusal::Absent);
         for pass in passes {
@@ -177,10 +177,9 @@ impl Register {
                 Err(reason) => refusal = refusal.max(reason),
             }
         }
-        // Otherwise a member's site could make its visitors use services in that member's name.
-        if bearers.windows(2).any(|pair| pair[0].key != pair[1].key) {
-            return Err(PassRefusal::Ambiguous);
-        }
+        // Browsers send cookies with longer paths first, so at the domain itself the gateway's own cookie is last.
+        let last = bearers.last().ok_or(refusal)?.key;
+        bearers.retain(|bearer| bearer.key == last);
         bearers.into_iter().max_by_key(|bearer| bearer.issued).ok_or(refusal)
     }
 

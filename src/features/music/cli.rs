@@ -292,9 +292,9 @@ struct PlayerJson {
 }
 
 fn player(context: &mut Context) -> Result<()> {
+    let scope = context.daemon_runs()?.then(|| context.gateway_scope()).flatten();
+    let gateway = scope.map(|scope| format!("https://{}", scope.domain.to_host()));
     let PlayerLogin { address, user, password } = context.music_player()?;
-    let gateway =
-        context.gateway_scope().map(|scope| format!("https://{}", scope.domain.to_host()));
     let url = |address: SocketAddr| format!("http://{address}");
     let servers: Vec<String> = address.into_iter().flat_map(for_other_devices).map(url).collect();
     if context.json {
@@ -326,7 +326,7 @@ fn player(context: &mut Context) -> Result<()> {
     if servers.is_empty() && gateway.is_none() {
         context.note(
             "only this machine can use this address\n\
-             For devices on your network, set `allow` and `listen` in [content] in the configuration. \
+             For devices on your network, list them in `allow` in the configuration, and start the daemon with `--content 0.0.0.0:8054`\n\
              If your club has a gateway, a phone can use it: see `djdns gateway pass --help`",
         );
     }

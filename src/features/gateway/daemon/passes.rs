@@ -47,20 +47,26 @@ impl Passes {
         headers: &HeaderMap,
         page: Id,
     ) -> Option<Holder> {
-        let bearer = self.admit(in_cookies(headers)).await.ok()?;
+        let bearer = self.admit(in_cookies(headers), Some(page)).await.ok()?;
         let (node, domain, key) = (self.node.clone(), settings.domain.clone(), bearer.key);
-        let bearer =
-            bearer.pages.contains(&page).then(|| Bearer { pages: vec![page], ..bearer })?;
         let ended = move || until_ended(node.clone(), domain.clone(), bearer.clone());
         Some(Holder { key, ended: Arc::new(ended) })
     }
 
-    /// Decides on the passes of one request.
-    pub(super) async fn admit(&self, passes: Vec<Pass>) -> Result<Bearer, PassRefusal> {
+    /// Decides on the passes of one request, for one served page or for any.
+    pub(super) async fn admit(
+        &self,
+        passes: Vec<Pass>,
+        page: Option<Id>,
+    ) -> Result<Bearer, PassRefusal> {
         if passes.is_empty() {
             return Err(PassRefusal::Absent);
         }
-        let admit = move |node: &Node, scope: &Scope| node.admit_passes(scope, &passes);
+        let admit = move |node: &Node, scope: &Scope| {
+            let mut scope = scope.clone();
+            scope.pages.retain(|id| page.is_none_or(|page| page == *id));
+            node.admit_passes(&scope, &passes)
+        };
         check(self.node.clone(), admit).await.unwrap_or(Err(PassRefusal::Unavailable))
     }
 }

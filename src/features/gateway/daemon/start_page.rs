@@ -50,7 +50,7 @@ pub(super) async fn answer(
     }
     match (request.method(), request.uri().path()) {
         (&Method::GET | &Method::HEAD, "/") => {
-            let bearer = passes.admit(in_cookies(request.headers())).await;
+            let bearer = passes.admit(in_cookies(request.headers()), None).await;
             start_page(passes.clone(), settings.clone(), bearer).await
         }
         (&Method::POST, view::PASS_PATH) => take_pass(passes, domain, request).await,
@@ -120,14 +120,13 @@ async fn take_pass(passes: &Passes, domain: &Name, request: Request<Incoming>) -
         return view::refused(domain, PassRefusal::Invalid);
     };
     // The held pass is checked first, because the new pass may end it.
-    let held = passes.admit(in_cookies(&head.headers)).await;
-    let bearer = match passes.admit(vec![new]).await {
+    let held = passes.admit(in_cookies(&head.headers), None).await;
+    let bearer = match passes.admit(vec![new], None).await {
         Ok(bearer) => bearer,
         Err(refusal) => return view::refused(domain, refusal),
     };
     // Any site can lead the browser to a link with another member's pass.
-    let is_other = held.map_or_else(|it| it == PassRefusal::Ambiguous, |it| it.key != bearer.key);
-    if is_other && field("replace").is_none() {
+    if held.is_ok_and(|held| held.key != bearer.key) && field("replace").is_none() {
         return view::confirmation(&new);
     }
     let mut response = to_start_page();

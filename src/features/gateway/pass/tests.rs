@@ -78,14 +78,14 @@ fn a_newer_pass_ends_the_older_passes() {
 }
 
 #[test]
-fn planted_cookies_neither_hide_nor_swap_a_pass() {
+fn cookies_before_a_pass_do_not_hide_it() {
     let (register, own) = (Register::default(), pass(ANN, NOW));
     let mut passes = vec![pass(STRANGER, NOW); PASSES_TRIED_MAX - 1];
     passes.push(own);
     assert_eq!(admit(&register, &passes), Ok(bearer(ANN, NOW)));
     passes.push(own);
-    assert_eq!(admit(&register, &passes), Err(Ambiguous));
-    assert_eq!(admit(&register, &[pass(BEN, NOW), own]), Err(Ambiguous));
+    assert_eq!(admit(&register, &passes), Err(TooManyPasses));
+    assert_eq!(admit(&register, &[pass(BEN, NOW + SECOND), own]), Ok(bearer(ANN, NOW)));
 }
 
 #[test]

@@ -11,7 +11,7 @@ use crate::{
 pub(crate) fn advice(expires: Timestamp) -> String {
     format!(
         "Scan the code with your phone's camera, or open the link there.\n\
-         Anyone who has the code can use the club's services as you, but cannot vote.\n\
+         Anyone who has the code can use the club's services and music, but cannot vote.\n\
          The pass lasts until {}. Its first use ends your older passes.",
         &date(expires.0)[..10]
     )
@@ -29,7 +29,7 @@ impl Display for PassRefusal {
             Expired => "The pass has expired.",
             NotAMember => "The pass belongs to a key that is not a member of this club.",
             Replaced => "The pass has ended, because a newer pass of the same member was used.",
-            Ambiguous => {
+            TooManyPasses => {
                 "A site has put other passes into this browser. Delete the browser's cookies for this domain."
             }
             TooManyMembers => "This gateway cannot take passes of more members.",

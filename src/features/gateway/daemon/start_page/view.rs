@@ -135,7 +135,7 @@ fn music(domain: &Name, password: &str) -> Markup {
     html! {
         h2 { "Music" }
         div .card {
-            p { "Enter this in a music player for Subsonic. The password ends with your pass, and can only listen." }
+            p { "Enter this in a Subsonic music player. The password is only for listening, and ends with your pass." }
             dl {
                 dt { "Server" } dd { code #server { "https://" (domain.to_host()) } }
                 dt { "User" } dd { code #user { (USER) } }
@@ -157,7 +157,7 @@ pub(super) fn confirmation(pass: &Pass) -> Response<Body> {
     let content = html! {
         h1 { (title) }
         form .card method="post" action=(PASS_PATH) {
-            p { "This browser has a pass already. With the new pass, services take you for another member." }
+            p { "This browser has a pass already. The new pass belongs to another member." }
             p { "Continue only if you have just scanned a code yourself." }
             input type="hidden" name="pass" value=(pass.to_string());
             button name="replace" value="yes" { "Use the new pass" }

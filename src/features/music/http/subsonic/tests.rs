@@ -490,3 +490,20 @@ fn a_damaged_file_is_reported_and_kept() {
     assert_eq!(lock(&player.machine.files).remove(&PlayerFile::Stars), Some(None));
     player.ok(&star);
 }
+
+#[test]
+fn a_read_only_server_shares_no_saved_data() {
+    let owner = Player::new();
+    let song = owner.id("song", "one");
+    owner.ok(&format!("star?id={song}"));
+    let saved = lock(&owner.machine.files).clone();
+    let guest = Player { state: State::read_only(owner.machine.clone()), machine: owner.machine };
+    assert_eq!(guest.names("getStarred", "/starred/song"), "");
+    assert_eq!(guest.code(&format!("unstar?id={song}")), Some(50));
+    assert_eq!(guest.code("createPlaylist?name=A"), Some(50));
+    guest.ok(&format!("scrobble?id={song}"));
+    guest.ok(&format!("scrobble?id={song}&submission=false"));
+    assert_eq!(guest.names("getNowPlaying", "/nowPlaying/entry"), "");
+    assert_eq!(guest.ok("getUser")["user"]["playlistRole"], false);
+    assert_eq!(*lock(&guest.machine.files), saved);
+}
