@@ -9,6 +9,7 @@ pub mod inbox;
 pub mod lookup;
 pub mod machines;
 pub mod news;
+pub mod owners;
 pub mod page;
 pub mod peers;
 pub mod people;

@@ -66,6 +66,7 @@
 //! | G12 | `client::pages::survival` | built |
 //! | G13 | `governance::petition`, `governance::petition::inbox`, `sync::outbox`, `node::petitions::outbox`, `node::petitions::inbox` | built |
 //! | G14 | `governance::founding`, `control::admissions`, `daemon::api::admissions`, `client::founding` | built |
+//! | G15 | `governance::owners`, `governance::owners::plan`, `governance::owners::rule`, `governance::owners::direct`, `client::notices::approver` | built |
 //! | S1 | `governance::seal`, `governance::apply_seal`, `governance::covered`, `node::append_seal` | built |
 //! | S2 | `governance::seal`, `governance::speakers`, `governance::rounds` | built |
 //! | S3 | `governance::seal`, `governance::rounds`, `governance::rounds::timers`, `node::page_peers` | built |

@@ -5,6 +5,7 @@ pub mod claim;
 pub mod client;
 pub mod daemon;
 pub mod note;
+pub mod owner;
 pub mod page;
 pub mod peer;
 pub mod proposal;

@@ -20,6 +20,8 @@ pub(crate) enum UserFile {
     Presences,
     /// The notices that the user dismissed in the console.
     Dismissed,
+    /// The requests of owners that the watcher has approved, for its limits.
+    Approvals,
     /// Where notices go after the start at login.
     NoticeSettings,
     /// The notices that a channel has sent, by the first bytes of the channel's hash.
@@ -28,12 +30,13 @@ pub(crate) enum UserFile {
 
 impl UserFile {
     /// All files with a fixed name.
-    pub const FIXED: [UserFile; 6] = [
+    pub const FIXED: [UserFile; 7] = [
         UserFile::People,
         UserFile::Joining,
         UserFile::Recovery,
         UserFile::Presences,
         UserFile::Dismissed,
+        UserFile::Approvals,
         UserFile::NoticeSettings,
     ];
 
@@ -45,6 +48,7 @@ impl UserFile {
             UserFile::Recovery => "recovery".into(),
             UserFile::Presences => "presences".into(),
             UserFile::Dismissed => "dismissed".into(),
+            UserFile::Approvals => "approvals".into(),
             UserFile::NoticeSettings => format!("{NOTICES}/login.json"),
             UserFile::SentNotices(hash) => {
                 format!("{NOTICES}/sent-{:08x}", u32::from_be_bytes(hash))

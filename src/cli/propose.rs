@@ -296,8 +296,12 @@ impl Propose {
                 show(context, &page, &proposal)
             }
             (None, Some(petition)) => {
-                let proposal = context.propose_petition(&page, &petition, &options)?;
-                show(context, &page, &proposal)
+                let key =
+                    crate::client::participant::signer(context, &page, options.key.as_deref())?;
+                match context.propose_request(&page, &petition, &options, &key)? {
+                    (proposal, None) => show(context, &page, &proposal),
+                    (_, Some(proposed)) => batch::show(context, &proposed, false),
+                }
             }
             (Some(_), Some(_)) => Err(ClientError::invalid(
                 "--from-request proposes exactly what the petition asks for. Do not name another change",

@@ -4,11 +4,13 @@ use std::{env, path::PathBuf};
 
 use clap::Args;
 
-use super::{context::Context, output};
+use super::{args, context::Context, output};
 use crate::{
     client::{
         Client, ClientError, Result,
-        notices::{channel::Channel, settings::NoticeSettings, watcher::Watcher},
+        notices::{
+            approver::Approver, channel::Channel, settings::NoticeSettings, watcher::Watcher,
+        },
     },
     os::autostart,
     text::news::Notice,
@@ -20,10 +22,15 @@ use crate::{
 /// to expire, and when your machine is needed to make a change final. Each notice is sent once, and many notices at once
 /// become one summary. Without a key, the notices are for all members of the clubs on this machine.
 ///
+/// With --approve-owners, your key also approves each request by which a name's owner changes the records of that name. A new
+/// name, a link, a handover, NS, DNAME, a wildcard, and the first request after a change by the moderators still wait for a
+/// person. A change still needs as many votes as before, so enough moderators have to run this.
+///
 /// This command runs until you press Ctrl-C. `djdns autostart` runs it in the background, now and at each login.
 #[derive(Args)]
 #[command(
-    after_help = "EXAMPLE\n  djdns watch\n  djdns watch --url https://ntfy.sh/ourclub-k3v9q2x7m4"
+    after_help = "EXAMPLE\n  djdns watch\n  djdns watch --url https://ntfy.sh/ourclub-k3v9q2x7m4\n  \
+                  djdns watch --approve-owners ff.ct --as alice"
 )]
 pub struct Watch {
     #[command(flatten)]
@@ -34,6 +41,12 @@ pub struct Watch {
     /// Send the notices that are new now, and exit
     #[arg(long)]
     once: bool,
+    /// Approve the requests to this page by which owners change their own names
+    #[arg(long, value_name = "PAGE", value_parser = args::page, conflicts_with = "login")]
+    approve_owners: Option<String>,
+    /// The key that approves [default: your only key that is a participant]
+    #[arg(long = "as", value_name = "KEY", requires = "approve_owners")]
+    key: Option<String>,
     /// Run as the watcher of `djdns autostart`, for the keys in this directory
     #[arg(long, value_name = "DIR", hide = true)]
     login: Option<PathBuf>,
@@ -92,10 +105,14 @@ impl Watch {
         let mut channels = vec![Channel::Output];
         channels.extend((!self.no_desktop).then_some(Channel::Desktop));
         let settings = self.targets.applied_to(NoticeSettings::default());
+        let approver =
+            self.approve_owners.map(|page| Approver::new(context, &page, self.key.as_deref()));
+        let approver = approver.transpose()?;
         if self.once {
-            return Watcher::new(context, settings, channels)?.run_once(&mut show);
+            let watcher = Watcher::new(context, settings, channels)?;
+            return watcher.with_approver(approver).run_once(&mut show);
         }
         context.note("waiting for news of your clubs. Press Ctrl-C to stop");
-        Watcher::new(context, settings, channels)?.run(&mut show)
+        Watcher::new(context, settings, channels)?.with_approver(approver).run(&mut show)
     }
 }

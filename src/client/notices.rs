@@ -1,5 +1,6 @@
 //! Notices about the user's clubs: reads the news, and sends each item once through each channel.
 
+pub(crate) mod approver;
 pub(crate) mod channel;
 mod pace;
 mod post;

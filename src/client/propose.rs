@@ -5,8 +5,9 @@ pub(super) mod change;
 pub(crate) mod diff;
 pub(crate) mod edit;
 pub(crate) mod entry;
-mod from_petition;
+pub(crate) mod from_petition;
 mod open_already;
+mod owners;
 mod proposer;
 mod removal;
 pub(crate) mod retry;
@@ -57,6 +58,9 @@ impl Client {
 
     /// Proposes exactly what a petition requests. `id` is the petition's id, or its first six or more digits.
     ///
+    /// The record of the name's owner changes in the same batch, and [`Client::vote`] on the returned proposal covers it. For a
+    /// request of several names, the proposal is the change of the first name, and [`Client::proposals`] lists the batch.
+    ///
     /// # Errors
     /// If the petition is unknown, already decided, or for another page. Otherwise as [`Client::propose`].
     pub fn propose_petition(
@@ -77,12 +81,23 @@ impl Client {
         options: &ProposeOptions,
         key: &SecretKey,
     ) -> Result<Proposal> {
+        Ok(self.propose_request(page, id, options, key)?.0)
+    }
+
+    /// [`Client::propose_petition_with`], and the batch if the request changes several names.
+    pub(crate) fn propose_request(
+        &mut self,
+        page: &str,
+        id: &str,
+        options: &ProposeOptions,
+        key: &SecretKey,
+    ) -> Result<(Proposal, Option<apply::ProposedBatch>)> {
         let proposer = Proposer::of(self, page, key.clone(), options.approval())?;
-        let proposal = from_petition::propose(self, proposer, id)?;
+        let (proposal, batch) = from_petition::propose(self, proposer, id)?;
         if proposal.track == 2 {
             self.close_founding_if_full(page, key)?;
         }
-        Ok(proposal)
+        Ok((proposal, batch))
     }
 
     /// Proposes to remove the signing participant from a page, and approves that.

@@ -10,7 +10,11 @@ use super::{
 use crate::{
     api::{
         calls,
-        error::action::{ActionError, FullSlots, MoreSlots, Sealing},
+        error::{
+            action::{ActionError, FullSlots, MoreSlots, Sealing},
+            owner::OwnerNote,
+        },
+        owners,
         proposal::ProposalState,
     },
     control::{
@@ -495,11 +499,28 @@ pub(crate) fn cast(
     choice: Choice,
     reason: &str,
 ) -> Result<()> {
+    let targets = with_companions(client, page, targets);
     let made = submit_made(client, &mut |client| {
         let draft = draft(client, page, &key.public(), Vec::new(), 0)?;
-        ballots(&draft, key, targets.to_vec(), choice, reason)
+        ballots(&draft, key, targets.clone(), choice, reason)
     });
     made.map(drop)
+}
+
+/// The targets of a vote, with the changes of owners' records that belong to them (G15).
+fn with_companions(client: &mut Client, page: &str, targets: &[Id]) -> Vec<Id> {
+    let mut all = targets.to_vec();
+    // A longer list comes from a program, which has listed all operations.
+    if targets.len() <= BALLOT_ROWS_MAX {
+        let found = client.call_optional(owners::calls::companions(page, targets.to_vec()));
+        for companion in found.unwrap_or_default() {
+            all.push(companion.id);
+            if companion.before != companion.after {
+                client.note(OwnerNote::VoteCovers(companion));
+            }
+        }
+    }
+    all
 }
 
 fn sign(page: &Id, body: Body, key: &SecretKey) -> Result<Statement> {

@@ -228,6 +228,8 @@ pub enum Request {
     People(crate::api::people::PeopleRequest),
     /// Proposals, petitions and the inbox as data.
     Decisions(super::proposals::ProposalRequest),
+    /// A request about the owners of names (G15).
+    Owners(crate::api::owners::OwnersRequest),
     /// A released request, whose response may have data in place of sentences.
     AsData(Box<Request>),
 }
@@ -371,6 +373,7 @@ pub enum Answer {
     News(Vec<crate::api::news::ClubNews>),
     People(crate::api::people::PeopleAnswer),
     Decisions(super::proposals::ProposalAnswer),
+    Owners(crate::api::owners::OwnersAnswer),
     PageRows(Vec<PageRow>),
     PageData(Box<PageAnswer>),
 }

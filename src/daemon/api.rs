@@ -28,6 +28,7 @@ mod newcomers;
 pub(crate) mod news;
 pub(crate) mod open_already;
 pub(crate) mod operations;
+mod owners;
 mod people;
 mod petition_changes;
 pub mod petitions;

@@ -17,8 +17,12 @@ use crate::{
     time::Timestamp,
 };
 
+pub(crate) mod direct;
 pub(crate) mod plan;
 mod registry;
+pub(crate) mod rule;
+#[cfg(test)]
+mod tests;
 
 pub(crate) use registry::{OpenChange, Registry};
 
@@ -61,7 +65,7 @@ pub(crate) struct OwnerRecord {
 }
 
 impl Standing {
-    /// Whether the author owns the name. `None` if nobody does.
+    /// Whether the author owns the name. `None` if it has no owner.
     pub(crate) fn is_from_owner(self) -> Option<bool> {
         match self {
             Standing::FromOwner

@@ -7,6 +7,7 @@ pub mod daemon;
 pub mod files;
 pub mod governance;
 pub mod note;
+pub mod owner;
 pub mod page;
 pub mod peer;
 pub mod proposal;

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use super::{
+    approver::Approver,
     channel::{Channel, Show},
     pace::{Pace, Step},
     post,
@@ -41,6 +42,7 @@ pub(crate) struct Watcher<'c> {
     outlets: Vec<Outlet>,
     /// Held by the watcher of the login, which follows the stored settings.
     login: Option<Lock>,
+    approver: Option<Approver>,
 }
 
 impl<'c> Watcher<'c> {
@@ -55,7 +57,12 @@ impl<'c> Watcher<'c> {
             client.disconnect();
         }
         let outlets = outlets(client, &settings, channels)?;
-        Ok(Watcher { client, settings, outlets, login: None })
+        Ok(Watcher { client, settings, outlets, login: None, approver: None })
+    }
+
+    /// Also approves the requests of owners.
+    pub fn with_approver(self, approver: Option<Approver>) -> Watcher<'c> {
+        Watcher { approver, ..self }
     }
 
     /// The watcher of the login. `None` if it runs already.
@@ -67,11 +74,14 @@ impl<'c> Watcher<'c> {
             Err(LockError::Io(error)) => return Err(ClientError::file("written", &file, &error)),
         };
         let settings = NoticeSettings::default();
-        Ok(Some(Watcher { client, settings, outlets: Vec::new(), login }))
+        Ok(Some(Watcher { client, settings, outlets: Vec::new(), login, approver: None }))
     }
 
     /// Sends what is new now. Needs no daemon. Fails if a channel has failed.
     pub fn run_once(&mut self, show: Show<'_>) -> Result<()> {
+        if let Some(approver) = &mut self.approver {
+            approver.approve(self.client, false)?;
+        }
         let (keys, clubs) = self.read_news()?;
         let mut result = Ok(());
         for outlet in &mut self.outlets {
@@ -111,6 +121,7 @@ impl<'c> Watcher<'c> {
 
     /// Sends what is due. Returns the milliseconds until more is due.
     fn round(&mut self, show: Show<'_>) -> Result<u64> {
+        let mut timeout = self.approver.as_mut().map_or(u64::MAX, |one| one.round(self.client));
         // A small club makes nothing final until a new key has a machine. After a failure, the next round tries again.
         let _ = self.client.finish_key_replacements();
         if self.login.is_some() {
@@ -122,7 +133,6 @@ impl<'c> Watcher<'c> {
         }
         self.client.merge_machines_silently();
         let (keys, clubs) = self.read_news()?;
-        let mut timeout = u64::MAX;
         for outlet in &mut self.outlets {
             timeout = timeout.min(outlet.send(self.client, &clubs, &keys, false, show)?);
         }
@@ -141,6 +151,9 @@ impl<'c> Watcher<'c> {
         if let Some(club) = club {
             let id = self.client.call(calls::page(club))?.summary.page_id;
             clubs.retain(|news| news.page_id.to_string() == id);
+        }
+        if let Some(approver) = &self.approver {
+            clubs.iter_mut().for_each(|news| news.items.retain(|item| !approver.handles(&item.id)));
         }
         Ok((keys, clubs))
     }

@@ -5,6 +5,7 @@ use std::path::Path;
 use super::{
     diff::{self, Difference, Differing},
     open_already::{self, Approved},
+    owners,
 };
 use crate::{
     client::{
@@ -71,6 +72,13 @@ pub struct NameChange {
     /// Removed records with `-`, then added records with `+`.
     pub diff: Vec<String>,
     pub(crate) lines: Vec<Line>,
+}
+
+impl NameChange {
+    pub(super) fn of(entry: &Differing) -> NameChange {
+        let lines = entry.lines();
+        NameChange { name: entry.owner.to_string(), diff: texts(&lines), lines }
+    }
 }
 
 /// Options of [`Client::apply_zone`].
@@ -179,6 +187,7 @@ pub fn offer(
             named => Some(signing::identity(client, named)?),
         },
     };
+    owners::follow(client, page, name, &or_demo(author)?, &mut difference)?;
     let groups = difference.groups_from(0);
     let open = match key.filter(|_| !difference.entries.is_empty()) {
         Some(key) => {
@@ -188,15 +197,11 @@ pub fn offer(
     };
     let free = free_slots(client, page, author, difference.entries.len())?;
     let fits = difference.fitting(free.fits);
-    let change = |entry: &Differing| {
-        let lines = entry.lines();
-        NameChange { name: entry.owner.to_string(), diff: texts(&lines), lines }
-    };
     let mut applied = ProposedBatch {
         page: name.clone(),
         batches: open.batch.into_iter().collect(),
         proposals: open.operations.clone(),
-        changes: open.entries.iter().chain(&difference.entries).map(change).collect(),
+        changes: open.entries.iter().chain(&difference.entries).map(NameChange::of).collect(),
         left_out: difference.entries.len() - fits,
         groups,
         groups_left_out: difference.groups_from(fits),
@@ -237,9 +242,7 @@ pub fn free_slots(
     author: Option<PublicKey>,
     changes: usize,
 ) -> Result<FreeSlots> {
-    let Some(author) = author.or_else(|| Some(demo::key(demo::NAMES[0])?.public())) else {
-        return Err(ClientError::UnexpectedResponse);
-    };
+    let author = or_demo(author)?;
     let slots = changes.min(OPEN_OPERATIONS_MAX as usize) + 1;
     let draft = signing::drafted(client, page, &author, Vec::new(), slots)?;
     let fits = signing::usable(&draft).min(changes);
@@ -249,6 +252,11 @@ pub fn free_slots(
     let wanted = u32::try_from(wanted).unwrap_or(OPEN_OPERATIONS_MAX);
     let raise = (fits < changes).then(|| signing::more_slots(page, &draft, wanted).to_string());
     Ok(FreeSlots { fits, raise })
+}
+
+fn or_demo(author: Option<PublicKey>) -> Result<PublicKey> {
+    let author = author.or_else(|| Some(demo::key(demo::NAMES[0])?.public()));
+    author.ok_or(ClientError::UnexpectedResponse)
 }
 
 /// Reports the first changed records that will be proposed.

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::entry;
 use crate::{
     api::error::action::ActionError,
+    governance::owners::recorded_name,
     id::Id,
     page::{
         change::ChangeKind,
@@ -64,7 +65,7 @@ impl Difference {
     }
 }
 
-/// Compares a page's contents with a zone file's.
+/// Compares a page's contents with a zone file's. A file without any record of an owner leaves the owners as they are.
 ///
 /// # Errors
 /// If the file needs a change of a link.
@@ -74,6 +75,9 @@ pub fn compare(
     zone: Vec<(Owner, RecordSets)>,
 ) -> Result<Difference, ActionError> {
     let mut present: BTreeMap<Owner, Vec<RecordSet>> = present.into_iter().collect();
+    if !zone.iter().any(|(owner, _)| recorded_name(owner).is_some()) {
+        present.retain(|owner, _| recorded_name(owner).is_none());
+    }
     let mut difference = Difference::default();
     for (owner, after) in zone {
         let before = present.remove(&owner).unwrap_or_default();

@@ -1,5 +1,6 @@
 //! Edits of one entry's record sets, for `set`, `add`, `delete` and `link`.
 
+pub(crate) use crate::governance::owners::plan::linked;
 use crate::{
     api::error::action::ActionError,
     beacon::{Code, texts_of_record},
@@ -205,12 +206,6 @@ fn taken(present: &Id) -> ClientError {
         "the subpage {present} is linked here\nLink another subpage with `relink`, or remove the link with \
          `unlink`; both need more votes"
     ))
-}
-
-/// The subpage that these record sets link to.
-pub fn linked(sets: &[RecordSet]) -> Option<Id> {
-    let set = sets.iter().find(|set| set.rtype == RecordType::PAGE)?;
-    PageLink::from_rdata(&set.rdata.first()?.0).map(|link| link.page)
 }
 
 /// The record set of this type; an empty one is added if there is none.

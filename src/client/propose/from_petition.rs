@@ -1,62 +1,204 @@
-//! Proposes what a petition requests (G13).
+//! Proposes what requests ask for, with the records of their names' owners (G13, G15).
 
-use super::{entry, proposer::Proposer};
+use std::collections::BTreeMap;
+
+use super::{
+    apply::{NameChange, ProposedBatch},
+    diff::Differing,
+    entry,
+    proposer::Proposer,
+};
 use crate::{
-    api::{calls, error::action::ActionError},
-    client::{Client, ClientError, PetitionState, Proposal, ProposalState, Result, signing},
-    governance::{
-        operation::{NewParticipant, Replacement, RosterChange},
-        petition::{Joining, Petition, edit::Edit},
+    api::{
+        calls,
+        error::{
+            action::ActionError,
+            owner::{OwnerError, OwnerNote},
+        },
+        owners,
     },
+    client::{
+        Client, ClientError, ErrorKind, PetitionState, Proposal, ProposalState, Result, signing,
+    },
+    control::request::Draft,
+    governance::{
+        operation::{Change, NewParticipant, Replacement, RosterChange, SetEntry},
+        owners::{
+            Registry, Standing,
+            plan::{self, Plan, Verified},
+            recorded_name,
+        },
+        petition::{Joining, Petition, citation::Citation, edit::Edit},
+        statement::Statement,
+    },
+    id::Id,
+    key::SecretKey,
+    page::name::Owner,
 };
 
-/// Proposes the change that a petition requests. Other changes of the entry since then stay.
+/// The result of granting requests together.
+pub(crate) struct Grants {
+    /// `None` if at most one operation was new.
+    pub batch: Option<Id>,
+    /// For each request, in the given order: its operations, or why it is left out.
+    pub results: Vec<(Id, Result<Vec<Id>>)>,
+}
+
+/// The statements that grant some requests.
+#[derive(Default)]
+pub(crate) struct Signed {
+    pub statements: Vec<Statement>,
+    batch: Option<Id>,
+    /// The new or equal open operation for each changed entry.
+    operations: BTreeMap<Owner, Id>,
+}
+
+/// A request that is approved, with the entries that it changes.
+pub(crate) struct Cited {
+    citation: Citation,
+    names: Vec<Owner>,
+}
+
+/// Submitted requests.
+struct Proposed {
+    registry: Registry,
+    plan: Plan,
+    signed: Signed,
+}
+
+impl Client {
+    /// Proposes requests for records as one batch. With `approval` as its reason, the key also approves each of them.
+    ///
+    /// # Errors
+    /// If nothing could be submitted. The failure of a single request is in the result.
+    pub(crate) fn grant_requests(
+        &mut self,
+        page: &str,
+        ids: &[Id],
+        key: &SecretKey,
+        approval: Option<&str>,
+    ) -> Result<Grants> {
+        let proposer = Proposer::of(self, page, key.clone(), approval.map(str::to_owned))?;
+        let draft = signing::draft(self, page, &key.public(), Vec::new(), 0)?;
+        let (mut requests, mut failures) = (Vec::new(), Vec::new());
+        for id in ids {
+            let parts = waiting(self, &proposer, &draft, &id.to_string());
+            match parts.and_then(|parts| verified(self, &proposer, parts)) {
+                Ok(request) => {
+                    requests.push(request);
+                    failures.push(None);
+                }
+                Err(error) if error.kind() == ErrorKind::Unreachable => return Err(error),
+                Err(error) => failures.push(Some(error)),
+            }
+        }
+        let proposed = submit(self, &proposer, draft.page, &requests)?;
+        let mut planned = (0..requests.len()).map(|n| proposed.result(&proposer, &requests, n));
+        let result = |(id, failure): (&Id, Option<ClientError>)| {
+            Some((*id, failure.map(Err).or_else(|| planned.next())?))
+        };
+        let results = ids.iter().zip(failures).filter_map(result).collect();
+        Ok(Grants { batch: proposed.signed.batch, results })
+    }
+}
+
+/// Proposes the change that a request asks for. Other changes of its entries since then stay.
+///
+/// Returns the first operation, and the batch if the request changes several names.
 ///
 /// # Errors
-/// When there is no such petition, it is decided, or it is for another page; or the node's refusal.
-pub fn propose(client: &mut Client, proposer: Proposer, prefix: &str) -> Result<Proposal> {
-    let (report, petition) = client.signed_petition(prefix)?;
+/// When there is no such request, it is decided, or it is for another page; or the node's refusal.
+pub(super) fn propose(
+    client: &mut Client,
+    proposer: Proposer,
+    prefix: &str,
+) -> Result<(Proposal, Option<ProposedBatch>)> {
     let draft = signing::draft(client, &proposer.page, &proposer.key.public(), Vec::new(), 0)?;
-    if petition.page() != draft.page {
+    let parts = waiting(client, &proposer, &draft, prefix)?;
+    if let [petition] = &parts[..]
+        && let Some(joining) = petition.joining()
+    {
+        return Ok((admit(client, proposer, petition, &joining)?, None));
+    }
+    let requests = [verified(client, &proposer, parts)?];
+    let proposed = submit(client, &proposer, draft.page, &requests)?;
+    let operations = proposed.result(&proposer, &requests, 0)?;
+    let request = requests[0].id;
+    match proposed.plan.results[0].as_ref().map(|granted| granted.standing) {
+        Ok(Standing::NotFromOwner(owner)) => {
+            client.warn(OwnerNote::NotFromOwner { request, owner });
+        }
+        Ok(Standing::Outdated) => client.warn(OwnerNote::Outdated { request }),
+        _ => {}
+    }
+    let first = client.proposal(&proposer.page, operations.first().copied().unwrap_or_default())?;
+    let names = proposed.plan.changes.keys().filter(|name| recorded_name(name).is_none()).count();
+    let is_batch = names > 1 || operations.len() > 2;
+    Ok((first, is_batch.then(|| proposed.batch(&proposer, operations))))
+}
+
+/// The verified parts of a request to this page that can still be granted.
+fn waiting(
+    client: &mut Client,
+    proposer: &Proposer,
+    draft: &Draft,
+    prefix: &str,
+) -> Result<Vec<Petition>> {
+    let (report, first) = client.signed_petition(prefix)?;
+    let parts = vec![first];
+    if parts.iter().any(|part| part.page() != draft.page) {
         return Err(ActionError::PetitionOfOtherPage {
             petition: report.id,
             its_page: Box::new((report.page, report.page_id)),
-            name: draft.name,
+            name: draft.name.clone(),
             id: draft.page,
         }
         .into());
     }
-    // The node refuses it, too, but only after the operation was signed.
     if report.state != PetitionState::Waiting && !report.has_lapsed() {
         let is_open = report.proposal_state == Some(ProposalState::Open);
-        let (page, open_proposal) = (proposer.page, report.proposal.filter(|_| is_open));
+        let (page, open_proposal) = (proposer.page.clone(), report.proposal.filter(|_| is_open));
         return Err(
             ActionError::PetitionDecided { page, state: report.state, open_proposal }.into()
         );
     }
-    let proposer = Proposer { petition: Some(petition.id()), ..proposer };
-    let asking = petition.asking();
-    if let Some(joining) = petition.joining() {
-        client.check_may_admit(&proposer.page, &proposer.key.public())?;
-        // The operation has only a key. The other participants read the name with this vote.
-        let said = |reason: String| Joining::vote_reason(&joining.name, &reason);
-        let proposer = Proposer { approval: proposer.approval.map(said), ..proposer };
-        if let Some(lost) = petition.lost_key() {
-            let keys =
-                Replacement { old: lost.raw(), new: asking.author, acceptance: joining.acceptance };
-            return proposer.change_roster(client, &RosterChange::Replace(keys));
+    Ok(parts)
+}
+
+/// Proposes to add the author of a request to join, or to replace a lost key with the author's.
+fn admit(
+    client: &mut Client,
+    proposer: Proposer,
+    petition: &Petition,
+    joining: &Joining,
+) -> Result<Proposal> {
+    client.check_may_admit(&proposer.page, &proposer.key.public())?;
+    // The operation has only a key. The other participants read the name with this vote.
+    let approval = proposer.approval.as_ref().map(|own| Joining::vote_reason(&joining.name, own));
+    let proposer = Proposer { approval, petition: Some(petition.id()), ..proposer };
+    let (key, acceptance) = (petition.asking().author, joining.acceptance);
+    let change = match petition.lost_key() {
+        Some(lost) => RosterChange::Replace(Replacement { old: lost.raw(), new: key, acceptance }),
+        None => RosterChange::Add(NewParticipant { key, power: 1, acceptance }),
+    };
+    proposer.change_roster(client, &change)
+}
+
+/// Finds the edit of each part, and checks the subpages that the parts link.
+fn verified(client: &mut Client, proposer: &Proposer, parts: Vec<Petition>) -> Result<Verified> {
+    let mut edited = Vec::new();
+    for part in parts {
+        if part.joining().is_some() {
+            let (page, request) = (proposer.page.clone(), part.id());
+            return Err(OwnerError::JoinInBatch { page, request }.into());
         }
-        let new = NewParticipant { key: asking.author, power: 1, acceptance: joining.acceptance };
-        return proposer.change_roster(client, &RosterChange::Add(new));
+        if let Some(subpage) = entry::linked(&part.asking().sets) {
+            proposer.subpage(client, &part.asking().owner, &subpage.to_string())?;
+        }
+        let edit = requested_edit(client, &part)?;
+        edited.push((part, edit));
     }
-    if let Some(subpage) = entry::linked(&asking.sets) {
-        proposer.subpage(client, &asking.owner, &subpage.to_string())?;
-    }
-    let edit = requested_edit(client, &petition)?;
-    proposer.change_entry(client, asking.owner.clone(), |sets: &mut entry::Sets| {
-        *sets = edit.apply(&asking.sets, sets);
-        Ok(())
-    })
+    Verified::new(edited).ok_or(ClientError::UnexpectedResponse)
 }
 
 /// The edit that a petition states, or else the edit that the node finds in the entry's history.
@@ -68,4 +210,123 @@ fn requested_edit(client: &mut Client, petition: &Petition) -> Result<Edit> {
     client
         .call_or_explain(call, "cannot tell what the petition changes")?
         .map_err(ClientError::refused)
+}
+
+/// Plans the requests on the present page, and submits those that fit.
+fn submit(
+    client: &mut Client,
+    proposer: &Proposer,
+    page: Id,
+    requests: &[Verified],
+) -> Result<Proposed> {
+    let names: Vec<Owner> = requests.iter().flat_map(Verified::names).cloned().collect();
+    let registry =
+        client.call_or_explain(owners::calls::registry(page, names), "knows no owners")?;
+    let mut plan = plan::plan(&registry, requests, usize::MAX);
+    let (key, wanted, mut signed) = (&proposer.key, plan.changes.len(), Signed::default());
+    if wanted > 0 {
+        signing::submit_made(client, &mut |client| {
+            let draft =
+                signing::draft_names(client, &proposer.page, &key.public(), Vec::new(), wanted)?;
+            if draft.slots.len() < plan.changes.len() {
+                plan = plan::plan(&registry, requests, draft.slots.len());
+            }
+            let granted = requests.iter().zip(&plan.results).filter_map(|(request, result)| {
+                let granted = result.as_ref().ok()?;
+                Some(Cited::new(request, granted.standing, granted.names.clone(), false))
+            });
+            let (cited, approval) = (granted.collect(), proposer.approval.as_deref());
+            signed = sign(&draft, key, &registry, plan.changes.values(), cited, approval)?;
+            Ok(signed.statements.clone())
+        })?;
+    }
+    Ok(Proposed { registry, plan, signed })
+}
+
+/// Signs an operation for each change without an equal open operation, their batch, and a ballot for each request.
+///
+/// `draft` has a slot for each new operation. Without `approval`, there are no ballots.
+pub(crate) fn sign<'a>(
+    draft: &Draft,
+    key: &SecretKey,
+    registry: &Registry,
+    changes: impl Iterator<Item = &'a SetEntry>,
+    requests: Vec<Cited>,
+    approval: Option<&str>,
+) -> Result<Signed> {
+    let (mut signed, mut slots) = (Signed::default(), draft.slots.iter());
+    for change in changes {
+        let id = if let Some(open) = registry.equal_open(change) {
+            open.id
+        } else {
+            let slot = *slots.next().ok_or(ClientError::UnexpectedResponse)?;
+            let operation = signing::operation(draft, key, slot, Change::SetEntry(change.clone()))?;
+            let id = operation.id();
+            signed.statements.push(operation);
+            id
+        };
+        signed.operations.insert(change.owner.clone(), id);
+    }
+    // The ballots name the operations, so a busy moderator without a slot for a batch can do without.
+    if signed.statements.len() > 1 && !draft.batch_slots.is_empty() {
+        let new = signed.statements.iter().map(Statement::id).collect();
+        let batches = signing::batches(draft, key, new)?;
+        signed.batch = batches.first().map(Statement::id);
+        signed.statements.extend(batches);
+    }
+    if let Some(reason) = approval {
+        let rows = |cited: Cited| (cited.citation, signed.operations_at(&cited.names));
+        let rows: Vec<(Citation, Vec<Id>)> = requests.into_iter().map(rows).collect();
+        signed.statements.extend(signing::citing_ballots(draft, key, &rows, reason)?);
+    }
+    Ok(signed)
+}
+
+impl Cited {
+    pub fn new(request: &Verified, standing: Standing, names: Vec<Owner>, by_rule: bool) -> Cited {
+        let from_owner = standing.is_from_owner();
+        Cited {
+            citation: Citation { from_owner, by_rule, ..Citation::of(&request.parts[0].0) },
+            names,
+        }
+    }
+}
+
+impl Signed {
+    fn operations_at(&self, names: &[Owner]) -> Vec<Id> {
+        names.iter().filter_map(|name| self.operations.get(name)).copied().collect()
+    }
+}
+
+impl Proposed {
+    /// The operations of the request at this position, or why it is left out.
+    fn result(&self, proposer: &Proposer, requests: &[Verified], n: usize) -> Result<Vec<Id>> {
+        let granted = self.plan.results[n].as_ref().map_err(|obstacle| OwnerError::LeftOut {
+            page: proposer.page.clone(),
+            request: requests[n].id,
+            obstacle: Box::new(obstacle.clone()),
+        })?;
+        Ok(self.signed.operations_at(&granted.names))
+    }
+
+    fn batch(&self, proposer: &Proposer, proposals: Vec<Id>) -> ProposedBatch {
+        let change = |change: &SetEntry| {
+            let (owner, after) = (change.owner.clone(), change.sets.clone());
+            NameChange::of(&Differing { before: self.registry.sets(&owner).to_vec(), owner, after })
+        };
+        let batches = Vec::from_iter(self.signed.batch);
+        ProposedBatch {
+            page: proposer.name.clone(),
+            changes: self.plan.changes.values().map(change).collect(),
+            left_out: 0,
+            vote_on: if batches.is_empty() { proposals.clone() } else { batches.clone() },
+            batches,
+            groups: proposals.len(),
+            proposals,
+            kept_links: Vec::new(),
+            raise: None,
+            has_voted: proposer.approval.is_some(),
+            groups_left_out: 0,
+        }
+    }
 }

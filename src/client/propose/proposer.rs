@@ -1,8 +1,14 @@
 //! Signs and submits one proposal, with the proposer's approval.
 
-use super::{entry, track2};
+use super::{entry, owners::ended_record, track2};
 use crate::{
-    api::{error::note::ActionNote, people::calls},
+    api::{
+        error::{
+            note::ActionNote,
+            owner::{OwnerError, OwnerNote},
+        },
+        people::calls,
+    },
     client::{
         Client, ClientError, Proposal, ProposeOptions, Result,
         pages::lookup::{self, Meant},
@@ -11,7 +17,8 @@ use crate::{
     control::request::{Draft, PageSelector},
     governance::{
         ballot::Choice,
-        operation::{Change, RosterChange},
+        operation::{Change, RosterChange, Track},
+        owners::record_name,
         statement::Statement,
     },
     id::Id,
@@ -30,7 +37,7 @@ pub struct Proposer {
     pub key: SecretKey,
     /// The reason of the proposer's approval; `None` if the proposer does not vote.
     pub approval: Option<String>,
-    /// The petition that the operation takes up.
+    /// The request to join that the operation takes up.
     pub petition: Option<Id>,
     /// Whether a change of the roster builds only on changes that have their votes.
     pub is_independent: bool,
@@ -127,7 +134,8 @@ impl Proposer {
         self.propose(client, signing::draft, owners, build)
     }
 
-    /// Signs and submits one operation with the proposer's approval, or approves an equal one that is open.
+    /// Signs and submits one operation with the proposer's approval, or approves an equal one that is open. A removed name
+    /// loses its owner with it (G15).
     fn propose(
         &self,
         client: &mut Client,
@@ -142,9 +150,11 @@ impl Proposer {
                 return Ok(open);
             }
         }
+        let record = owners.first().and_then(|name| record_name(name, &self.name));
+        let names: Vec<Owner> = owners.iter().cloned().chain(record).collect();
         let made = signing::submit_made_for(client, self.petition, &mut |client| {
             let key = self.key.public();
-            let draft = drafting(client, &self.page, &key, owners.to_vec(), 1)?;
+            let draft = drafting(client, &self.page, &key, names.clone(), 2)?;
             let slot = draft.slots.first().copied().unwrap_or_default();
             let mut change = build(&draft)?;
             if let Change::SetRoster(set) = &mut change {
@@ -157,15 +167,37 @@ impl Proposer {
                 // An older daemon names a parent only in the draft.
                 set.parent = client.call_optional(call).unwrap_or(set.parent);
             }
-            let operation = signing::operation(&draft, &self.key, slot, change)?;
-            let id = operation.id();
-            let mut statements = vec![operation];
+            let (ended, track) = (ended_record(&draft, &change), change.track());
+            let mut statements = vec![signing::operation(&draft, &self.key, slot, change)?];
+            if let Some(ended) = ended {
+                let no_slot = || OwnerError::NoSlotForOwner { name: names[0].clone() };
+                let slot = *draft.slots.get(1).ok_or_else(no_slot)?;
+                statements.push(signing::operation(
+                    &draft,
+                    &self.key,
+                    slot,
+                    Change::SetEntry(ended),
+                )?);
+            }
+            let ids: Vec<Id> = statements.iter().map(Statement::id).collect();
+            // The voters see a change of Track 2 by itself.
+            if ids.len() > 1 && track == Track::One {
+                statements.extend(signing::batches(&draft, &self.key, ids.clone())?);
+            }
             if let Some(reason) = &self.approval {
-                let choice = Choice::Approve;
-                statements.extend(signing::ballots(&draft, &self.key, vec![id], choice, reason)?);
+                statements.extend(signing::ballots(
+                    &draft,
+                    &self.key,
+                    ids,
+                    Choice::Approve,
+                    reason,
+                )?);
             }
             Ok(statements)
         })?;
+        if made.get(1).is_some_and(|second| second.as_operation().is_some()) {
+            client.note(OwnerNote::OwnerRemoved { name: names[0].clone() });
+        }
         client.proposal(&self.page, made.first().map(Statement::id).unwrap_or_default())
     }
 }

@@ -12,6 +12,7 @@ use crate::{
         notices::settings::NoticeSettings,
         presence::merge,
     },
+    governance::owners::rule::Approvals,
     id::Id,
     text_file,
 };
@@ -28,6 +29,7 @@ impl UserFile {
             UserFile::Joining => has_rows(|line| Reminder::parse(line).is_some()),
             UserFile::Recovery => copies::parse(bytes).is_some(),
             UserFile::Presences => merge::is_intact(bytes),
+            UserFile::Approvals => has_rows(Approvals::is_line),
             UserFile::NoticeSettings => NoticeSettings::parse(bytes).is_some(),
             UserFile::Dismissed | UserFile::SentNotices(_) => {
                 has_rows(|line| Id::from_hex(line).is_some())

@@ -26,6 +26,8 @@ fn user(home: &Path) -> Client {
     let friend = crate::key::SecretKey::from_seed(&[1; 32]).public();
     client.write_user_file(UserFile::People, format!("{friend} ben\n").as_bytes()).unwrap();
     client.write_user_file(UserFile::NoticeSettings, br#"{"club":"club"}"#).unwrap();
+    let approval = format!("9 {page} {page} {page} {page} 7 {page}\n");
+    client.write_user_file(UserFile::Approvals, approval.as_bytes()).unwrap();
     for file in [UserFile::Dismissed, SENT] {
         client.write_user_file(file, &id_lines(&[page])).unwrap();
     }

@@ -222,6 +222,7 @@ impl NodeSession {
                 Answer::ChangeCount(super::news::await_change(&node, known, milliseconds))
             }
             Request::News { keys } => Answer::News(super::news::of(api, &keys)?),
+            Request::Owners(request) => Answer::Owners(super::owners::handle(&node, request)?),
             Request::People(request) => Answer::People(super::people::handle(api, request)?),
             Request::OfferedPages { keys } => Answer::OfferedPages(offered_pages(api, keys)?),
             Request::Stage { genesis, entries, said } => self.stage(genesis, entries, said)?,

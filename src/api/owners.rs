@@ -1,0 +1,42 @@
+//! Requests and responses about the owners of names (G15).
+
+pub mod calls;
+
+use serde::{Deserialize, Serialize};
+
+use crate::{
+    governance::{
+        owners::{Registry, direct::Companion},
+        petition::edit::Edit,
+    },
+    id::Id,
+    key::PublicKey,
+    page::{entry::Rdata, name::Owner},
+};
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub enum OwnersRequest {
+    Registry { page: Id, names: Vec<Owner> },
+    Undecided { page: Id },
+    Companions { page: String, operations: Vec<Id> },
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub enum OwnersAnswer {
+    Registry(Box<Registry>),
+    Undecided(Box<OwnersRequests>),
+    Companions(Vec<Companion>),
+}
+
+/// The undecided requests to a page whose authors are recorded as owners.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct OwnersRequests {
+    /// The signed petitions, each with the edit that the node finds for it.
+    pub petitions: Vec<(Rdata, Edit)>,
+    /// Covers the names of these petitions.
+    pub registry: Registry,
+    /// The participants who have a machine.
+    pub moderators: Vec<PublicKey>,
+    /// Whether requests from other machines arrive at this node.
+    pub receives_requests: bool,
+}

@@ -1,0 +1,19 @@
+//! The calls about the owners of names (G15). Version 0.3 does not know them.
+
+use super::{OwnersAnswer, OwnersRequest, OwnersRequests};
+use crate::{
+    api::calls::declare_calls,
+    control::request::{Answer, Request},
+    governance::owners::{Registry, direct::Companion},
+    id::Id,
+    page::name::Owner,
+};
+
+declare_calls! {
+    within Request::Owners, Answer::Owners;
+    registry(page: Id, names: Vec<Owner>) -> Registry
+        = OwnersRequest::Registry { page, names }, OwnersAnswer::Registry(registry) => *registry;
+    undecided(page: Id) -> OwnersRequests = OwnersRequest::Undecided { page }, OwnersAnswer::Undecided(all) => *all;
+    companions(page: &str, operations: Vec<Id>) -> Vec<Companion>
+        = OwnersRequest::Companions { page: page.into(), operations }, OwnersAnswer::Companions(all) => all;
+}

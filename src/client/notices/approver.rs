@@ -1,0 +1,248 @@
+//! Approves the requests of owners with a moderator's key, in each round of the watcher (G15).
+
+use std::{
+    collections::{HashMap, HashSet},
+    time::Duration,
+};
+
+use crate::{
+    api::{
+        error::owner::OwnerNote,
+        owners::{OwnersRequests, calls},
+        user_files::UserFile,
+    },
+    client::{
+        Client, ClientError, Result, participant,
+        propose::from_petition::{self, Cited},
+        signing,
+    },
+    governance::{
+        operation::SetEntry,
+        owners::{
+            Standing,
+            plan::Verified,
+            rule::{self, Approvals, Decision, Reason, Rule},
+        },
+        petition::{Petition, edit::Edit, request},
+    },
+    id::Id,
+    key::SecretKey,
+    page::{entry::Rdata, name::Name},
+    store::lock::{Lock, LockError},
+    system,
+    text::error::action::WATCHER,
+    time::{self, Timestamp},
+};
+
+/// The pause after a failure, and while another watcher of the same user approves (choice).
+const RETRY_PAUSE: Duration = Duration::from_secs(2);
+/// The rule leaves this share of a moderator's slots to her own proposals (choice: a quarter).
+const SLOTS_LEFT_DIVISOR: usize = 4;
+
+pub(crate) struct Approver {
+    page: Id,
+    name: Name,
+    key: SecretKey,
+    /// When each request was first found fit for a proposal, in milliseconds since the machine's start.
+    fit_since: HashMap<Id, u64>,
+    /// The requests that were reported as waiting for a person.
+    reported: HashSet<Id>,
+    /// The requests that need no person, and so no notice.
+    handled: HashSet<Id>,
+    has_warned_of_hosting: bool,
+    is_failing: bool,
+}
+
+/// A request with the changes that the rule has derived from it.
+type Due<'a> = (&'a Verified, Vec<SetEntry>);
+
+impl Approver {
+    /// Unlocks the key, which has to be a participant of the page.
+    pub fn new(client: &mut Client, page: &str, key: Option<&str>) -> Result<Approver> {
+        let key = participant::signer(client, page, key)?;
+        let draft = signing::draft(client, page, &key.public(), Vec::new(), 0)?;
+        client.disconnect();
+        Ok(Approver {
+            page: draft.page,
+            name: draft.name,
+            key,
+            fit_since: HashMap::new(),
+            reported: HashSet::new(),
+            handled: HashSet::new(),
+            has_warned_of_hosting: false,
+            is_failing: false,
+        })
+    }
+
+    pub fn handles(&self, request: &Id) -> bool {
+        self.handled.contains(request)
+    }
+
+    /// Approves what is due, and returns the milliseconds until more is due. A lasting failure is reported once.
+    pub fn round(&mut self, client: &mut Client) -> u64 {
+        let result = self.approve(client, true);
+        let was_failing = std::mem::replace(&mut self.is_failing, result.is_err());
+        result.unwrap_or_else(|error| {
+            self.handled.clear();
+            client.disconnect();
+            if !was_failing {
+                client.warn(format!(
+                    "{error}\nOwners' requests are approved again when that is solved"
+                ));
+            }
+            time::millis(RETRY_PAUSE)
+        })
+    }
+
+    /// Approves what is due. Without `takes_turns`, it does not wait for another moderator to propose.
+    pub fn approve(&mut self, client: &mut Client, takes_turns: bool) -> Result<u64> {
+        let OwnersRequests { petitions, registry, moderators, receives_requests } =
+            client.call_or_explain(calls::undecided(self.page), "knows no owners")?;
+        if !receives_requests && !std::mem::replace(&mut self.has_warned_of_hosting, true) {
+            client.warn(OwnerNote::NoRequestsArrive { page: self.name.clone() });
+        }
+        let requests = verified(&self.page, petitions);
+        let ids: HashSet<Id> = requests.iter().map(|request| request.id).collect();
+        self.fit_since.retain(|id, _| ids.contains(id));
+        self.reported.retain(|id| ids.contains(id));
+        self.handled = ids;
+        if requests.is_empty() {
+            return Ok(u64::MAX);
+        }
+        let file = client.create_notices_dir()?.join("approvals.lock");
+        let _lock = match Lock::take(&file, WATCHER) {
+            Ok(lock) => lock,
+            Err(LockError::Held(_)) => return Ok(0),
+            Err(LockError::Io(error)) => return Err(ClientError::file("written", &file, &error)),
+        };
+        let stored = client.read_user_file(UserFile::Approvals);
+        let approvals = Approvals::parse(&String::from_utf8_lossy(&stored));
+        let (voter, now) = (self.key.public(), Timestamp(system::now()));
+        let rule = Rule { registry: &registry, voter, now };
+        let (mut due, mut timeout, clock) =
+            (Vec::new(), u64::MAX, system::milliseconds_since_boot());
+        for (request, decision) in requests.iter().zip(rule.decide(&requests, &approvals)) {
+            match decision {
+                Decision::Approve { changes, is_proposed } => {
+                    let since = *self.fit_since.entry(request.id).or_insert(clock);
+                    let turn = since + time::millis(rule::turn(&request.id, &voter, &moderators));
+                    if takes_turns && !is_proposed && clock < turn {
+                        timeout = timeout.min(turn - clock);
+                    } else {
+                        due.push((request, changes));
+                    }
+                }
+                Decision::Wait => {}
+                Decision::Person(reason) => self.leave_to_person(client, request.id, reason),
+            }
+        }
+        if !due.is_empty() {
+            self.submit(client, &rule, due, approvals)?;
+        }
+        Ok(timeout)
+    }
+
+    fn leave_to_person(&mut self, client: &Client, request: Id, reason: Reason) {
+        self.handled.remove(&request);
+        // A request that was just applied is outdated, until the node has noticed.
+        let may_be_applied =
+            reason == Reason::Standing(Standing::Outdated) && self.fit_since.contains_key(&request);
+        if !may_be_applied && self.reported.insert(request) {
+            client.note(OwnerNote::NeedsPerson { page: self.name.clone(), request, reason });
+        }
+    }
+
+    /// Signs and submits the requests that have free slots. The others are due again after the next seal.
+    fn submit(
+        &self,
+        client: &mut Client,
+        rule: &Rule<'_>,
+        mut due: Vec<Due<'_>>,
+        before: Approvals,
+    ) -> Result<()> {
+        let (page, voter) = (self.page.to_string(), self.key.public());
+        let new = |changes: &[SetEntry]| {
+            changes.iter().filter(|change| rule.registry.equal_open(change).is_none()).count()
+        };
+        let draft = signing::draft(client, &page, &voter, Vec::new(), 0)?;
+        let left = signing::parameter(&draft, "open_operations_max") as usize / SLOTS_LEFT_DIVISOR;
+        let wanted = due.iter().map(|(_, changes)| new(changes)).sum::<usize>() + left + 1;
+        let draft = signing::drafted(client, &page, &voter, Vec::new(), wanted)?;
+        let mut free = signing::usable(&draft).saturating_sub(left);
+        due.retain(|(_, changes)| free.checked_sub(new(changes)).map(|rest| free = rest).is_some());
+        if due.is_empty() {
+            return Ok(());
+        }
+        // Stored first, so that neither a crash nor a full disk lifts the limits.
+        let mut approvals = before.clone();
+        due.iter().for_each(|(request, _)| rule.remember(request, &mut approvals));
+        if approvals != before {
+            client.write_user_file(UserFile::Approvals, approvals.to_string().as_bytes())?;
+        }
+        signing::submit_made(client, &mut |client| {
+            let draft = signing::drafted(client, &page, &voter, Vec::new(), wanted)?;
+            let cite = |(request, changes): &Due<'_>| {
+                let names = changes.iter().map(|change| change.owner.clone()).collect();
+                Cited::new(request, Standing::FromOwner, names, true)
+            };
+            let (changes, cited) =
+                (due.iter().flat_map(|(_, changes)| changes), due.iter().map(cite).collect());
+            Ok(from_petition::sign(&draft, &self.key, rule.registry, changes, cited, Some(""))?
+                .statements)
+        })?;
+        for (request, _) in due {
+            let (page, name) =
+                (self.name.clone(), request.names().next().cloned().unwrap_or_default());
+            client.note(OwnerNote::Approved { page, request: request.id, name });
+        }
+        Ok(())
+    }
+}
+
+/// The whole requests to this page whose signatures are right. The node's edit counts only for a petition that states none.
+fn verified(page: &Id, petitions: Vec<(Rdata, Edit)>) -> Vec<Verified> {
+    let checked = petitions.into_iter().filter_map(|(bytes, found)| {
+        let petition =
+            Petition::admit(&bytes.0).ok().filter(|petition| petition.page() == *page)?;
+        let edit = Edit::read(petition.asking()).1.unwrap_or(found);
+        Some((petition, edit))
+    });
+    let whole = request::group(checked, |(petition, _)| petition).into_iter();
+    whole
+        .filter(|request| request.is_whole)
+        .filter_map(|request| Verified::new(request.parts))
+        .collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{governance::petition::request::Wanted, page::name::Owner};
+
+    /// G15 refuses: a forged request, a request to another page, and a request with a missing part.
+    #[test]
+    fn the_rule_checks_signatures_itself() {
+        let sets =
+            crate::governance::owners::OwnerRecord::bare(SecretKey::from_seed(&[1; 32]).public())
+                .sets();
+        let edit = Edit::between(&[], &sets, false);
+        let wanted = [&b"\x04shop"[..], b"\x03www\x04shop"].map(|name| Wanted {
+            owner: Owner::from_wire(name).unwrap(),
+            sets: sets.clone(),
+            edit: edit.clone(),
+        });
+        let parts =
+            request::sign(&Id::ZERO, &SecretKey::from_seed(&[9; 32]), 7, "", &wanted).unwrap();
+        let [first, second] = [0, 1].map(|n| parts[n].bytes().to_vec());
+        let count = |page: Id, parts: &[&[u8]]| {
+            let sent = parts.iter().map(|bytes| (Rdata((*bytes).into()), edit.clone()));
+            verified(&page, sent.collect()).len()
+        };
+        assert_eq!(count(Id::ZERO, &[&first, &second]), 1);
+        assert_eq!(count(Id::hash(&[b"other"]), &[&first, &second]), 0);
+        assert_eq!(count(Id::ZERO, &[&first]), 0);
+        let mut forged = second;
+        *forged.last_mut().unwrap() ^= 1;
+        assert_eq!(count(Id::ZERO, &[&first, &forged]), 0);
+    }
+}

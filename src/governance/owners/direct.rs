@@ -1,0 +1,119 @@
+//! What becomes of owners when participants change a page without a request (G15).
+
+use std::collections::BTreeSet;
+
+use super::{OwnerRecord, is_within, recorded_name};
+use crate::{
+    governance::{
+        Governance, Proposal, State,
+        operation::{Change, Register},
+        petition::citation::Citation,
+    },
+    id::Id,
+    key::PublicKey,
+    page::{entry::RecordSet, name::Owner},
+};
+
+/// The change of an owner's record that belongs to a change of the owned name.
+#[derive(Clone, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
+pub struct Companion {
+    pub id: Id,
+    pub name: Owner,
+    pub before: Option<PublicKey>,
+    pub after: Option<PublicKey>,
+}
+
+/// Whether a change of a name ends the record of its owner: it removes the name, or uses a removed name again.
+pub(crate) fn ends_record(had_records: bool, has_records: bool, is_original: bool) -> bool {
+    if had_records { !has_records } else { has_records && !is_original }
+}
+
+/// The record of an owner that a zone file or a revert writes. Its date never goes back, and only a request renews its state.
+pub(crate) fn rewritten(before: &[RecordSet], after: Vec<RecordSet>) -> Vec<RecordSet> {
+    match (OwnerRecord::read(before), OwnerRecord::read(&after)) {
+        (Some(old), Some(new)) if old.key != new.key => {
+            OwnerRecord { date: old.date.max(new.date), ..OwnerRecord::bare(new.key) }.sets()
+        }
+        (Some(old), Some(new)) if new.date <= old.date => before.to_vec(),
+        _ => after,
+    }
+}
+
+/// The open changes of owners' records that a vote on these operations also covers.
+///
+/// A proposer cannot hide another change in this way. A companion only removes the owner of a name that is removed or unused,
+/// records the cited requester of a new name, or renews the record of the same owner.
+pub(crate) fn companions(page: &Governance, operations: &[Id]) -> Vec<Companion> {
+    let name_of = |proposal: &Proposal| match proposal.register() {
+        Register::Entry(name) => Some(name),
+        Register::Roster => None,
+    };
+    let voted: Vec<(&Proposal, Owner)> = operations
+        .iter()
+        .filter_map(|id| page.proposal(id))
+        .filter_map(|proposal| Some((proposal, name_of(proposal)?)))
+        .collect();
+    if voted.is_empty() {
+        return Vec::new();
+    }
+    let named: BTreeSet<&Id> = operations.iter().collect();
+    let companion = |record: &Proposal| {
+        let (id, at) = (record.statement().id(), name_of(record)?);
+        let (name, sets) = (recorded_name(&at)?, record.sets()?);
+        let key = |sets: &[RecordSet]| OwnerRecord::read(sets).map(|record| record.key);
+        let (before, after) = (key(page.ratified(&at).0.as_slice()), key(sets.as_slice()));
+        let is_ratified = page.state(record) == State::Ratified;
+        let belongs = |(change, changed): &(&Proposal, Owner)| {
+            // If both are ratified, the present records say nothing about the change. A withdrawal still has to cover both.
+            let is_with_it = is_ratified && page.state(change) == State::Ratified;
+            let is_unused = page.ratified(&name).0.is_empty();
+            let is_harmless = match after {
+                None => {
+                    sets.is_empty()
+                        && *changed == name
+                        && (removes(change) || is_unused || is_with_it)
+                }
+                Some(_) if before == after => true,
+                Some(_) => {
+                    *changed == name
+                        && is_unused
+                        && requester(change).is_none_or(|key| after == Some(key))
+                }
+            };
+            is_harmless && is_within(changed, &name) && are_together(page, change, record)
+        };
+        (!named.contains(&id) && voted.iter().any(belongs)).then_some(Companion {
+            id,
+            name,
+            before,
+            after,
+        })
+    };
+    page.proposals().filter_map(companion).collect()
+}
+
+fn removes(proposal: &Proposal) -> bool {
+    match &proposal.operation().change {
+        Change::SetEntry(set) => set.sets.is_empty(),
+        Change::SetLink(link) => link.page.is_empty(),
+        Change::SetRoster(_) => false,
+    }
+}
+
+/// The requester whom the proposer's ballot cites.
+fn requester(proposal: &Proposal) -> Option<PublicKey> {
+    let ballot = proposal.cast_of(&proposal.statement().author())?.ballot.as_ballot()?;
+    Some(Citation::read(&ballot.reason)?.0.requester)
+}
+
+/// Whether one author proposed two operations together: in one batch, or with one ballot.
+fn are_together(page: &Governance, one: &Proposal, other: &Proposal) -> bool {
+    let author = one.statement().author();
+    let batches = |proposal: &Proposal| page.batches_of.get(&proposal.statement().id());
+    let ballot = |proposal: &Proposal| proposal.cast_of(&author).map(|cast| cast.ballot.id());
+    let shares_batch = batches(one)
+        .zip(batches(other))
+        .is_some_and(|(these, those)| these.iter().any(|batch| those.contains(batch)));
+    author == other.statement().author()
+        && (shares_batch || ballot(one).is_some() && ballot(one) == ballot(other))
+}

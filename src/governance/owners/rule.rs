@@ -1,0 +1,300 @@
+//! Decides which requests of owners a moderator's machine approves without a person (G15).
+//!
+//! Each moderator derives the changes from the owner's signed request, and votes only for operations that equal them. What a
+//! proposer says about an operation plays no part.
+
+use std::{collections::BTreeSet, fmt, time::Duration};
+
+use super::{
+    OpenChange, Registry, Standing, is_within,
+    plan::{self, Obstacle, Verified},
+    record_name, recorded_name,
+    registry::Holding,
+};
+use crate::{
+    governance::operation::SetEntry,
+    id::Id,
+    key::PublicKey,
+    page::{entry::RecordSet, entry_key, name::Owner, record::RecordType},
+    time::Timestamp,
+};
+
+/// The time over which approvals are counted.
+const WINDOW: Duration = Duration::from_secs(3600);
+/// Approvals for one owner in that time (choice: enough to set up a service by trial and error).
+pub(crate) const PER_OWNER_MAX: usize = 20;
+/// Approvals for all owners in that time (choice: a large provider moves its customers).
+pub(crate) const TOTAL_MAX: usize = 1000;
+/// Records at one name, and the bytes of their data (choice: mail with two large DKIM keys).
+pub(crate) const RECORDS_MAX: usize = 32;
+pub(crate) const DATA_BYTES_MAX: usize = 4096;
+/// Approvals that are remembered (choice: more than one window, in less than a megabyte).
+const REMEMBERED_MAX: usize = 2048;
+/// The time that a moderator leaves to the moderator before her, and the most turns that she waits (choice: a proposal spreads
+/// faster, and the whole wait is short).
+const TURN: Duration = Duration::from_millis(750);
+const TURNS_MAX: usize = 4;
+
+/// What the rule does about a request.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Decision {
+    /// Vote for these changes. Those without an equal open operation have to be proposed first.
+    Approve {
+        changes: Vec<SetEntry>,
+        is_proposed: bool,
+    },
+    /// Nothing yet: this voter has voted, or another change of the name is undecided.
+    Wait,
+    Person(Reason),
+}
+
+/// Why a request needs a person.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Reason {
+    /// Its standing is not [`Standing::FromOwner`].
+    Standing(Standing),
+    NewName(Owner),
+    Wildcard(Owner),
+    /// The name has or gets a link, a delegation or a DNAME.
+    Redirects(Owner, RecordType),
+    RemovesName(Owner),
+    TooLarge(Owner),
+    /// The moderators changed this owned name after its owner's last request.
+    Moderated(Owner),
+    /// A participant has voted against it.
+    Opposed,
+    OwnerRate,
+    TotalRate,
+    Impossible(Obstacle),
+}
+
+/// One approval of a change of one owned name.
+#[derive(Clone, Debug, PartialEq, Eq)]
+struct Approval {
+    time: Timestamp,
+    /// A hash of the page and the voter.
+    scope: Id,
+    request: Id,
+    /// The bytes of the owner's key.
+    owner: Id,
+    /// The entry key of the owner's record, and that record's date and version before the change.
+    record: Id,
+    date: Timestamp,
+    version: Id,
+}
+
+/// The approvals that one machine remembers, oldest first.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Approvals(Vec<Approval>);
+
+/// The rule of one voter at one moment.
+pub(crate) struct Rule<'a> {
+    pub registry: &'a Registry,
+    pub voter: PublicKey,
+    pub now: Timestamp,
+}
+
+impl Rule<'_> {
+    /// One decision for each request. Of the requests for one owned name, only the oldest that needs no person is approved.
+    pub fn decide(&self, requests: &[Verified], approvals: &Approvals) -> Vec<Decision> {
+        let mut scratch = self.registry.clone();
+        let derived: Vec<_> =
+            requests.iter().map(|request| self.derive(&mut scratch, request, approvals)).collect();
+        // Moderators who got two requests in different orders must not wait for each other.
+        let is_requested =
+            |open: &OpenChange| derived.iter().flatten().flatten().any(|change| open.makes(change));
+        let undecided =
+            self.registry.open.iter().filter(|open| open.is_alive && !is_requested(open));
+        let mut busy: Vec<Owner> = undecided
+            .map(|open| recorded_name(&open.name).unwrap_or_else(|| open.name.clone()))
+            .collect();
+        let mut order: Vec<usize> = (0..requests.len()).collect();
+        order.sort_by_key(|n| (requests[*n].date, requests[*n].id));
+        let (mut decisions, mut counted) =
+            (vec![Decision::Wait; requests.len()], approvals.clone());
+        for n in order {
+            let (request, owned) = (&requests[n], self.holdings(&requests[n]));
+            if owned.iter().any(|held| busy.iter().any(|name| is_within(name, &held.name))) {
+                continue;
+            }
+            let checked = derived[n].clone().and_then(|changes| {
+                self.check_rate(request, &counted)?;
+                Ok(self.vote(changes))
+            });
+            if checked.is_ok() {
+                busy.extend(owned.into_iter().map(|held| held.name));
+                self.remember(request, &mut counted);
+            }
+            decisions[n] = checked.unwrap_or_else(Decision::Person);
+        }
+        decisions
+    }
+
+    /// Notes that a request is approved now. It counts once, however often that happens.
+    pub fn remember(&self, request: &Verified, approvals: &mut Approvals) {
+        if !self.has_approved(request, approvals) {
+            approvals
+                .0
+                .extend(self.holdings(request).iter().map(|held| self.approval(request, held)));
+            approvals.0.drain(..approvals.0.len().saturating_sub(REMEMBERED_MAX));
+        }
+    }
+
+    /// The changes that a request makes, unless its kind needs a person.
+    fn derive(
+        &self,
+        scratch: &mut Registry,
+        request: &Verified,
+        approvals: &Approvals,
+    ) -> Result<Vec<SetEntry>, Reason> {
+        let standing = self.registry.standing_of(request.parts.iter().map(|(part, _)| part));
+        if let Some(other) = standing.filter(|standing| *standing != Standing::FromOwner) {
+            return Err(Reason::Standing(other));
+        }
+        let owned = self.holdings(request);
+        let is_moderated = |held: &&Holding| {
+            !self.registry.is_untouched(held) || self.is_rolled_back(request, held, approvals)
+        };
+        if let Some(held) = owned.iter().find(is_moderated) {
+            return Err(Reason::Moderated(held.name.clone()));
+        }
+        let changes = plan::changes(scratch, request).map_err(Reason::Impossible)?;
+        for change in changes.iter().filter(|change| recorded_name(&change.owner).is_none()) {
+            let name = &change.owner;
+            let has_record = record_name(name, &self.registry.name)
+                .is_some_and(|record| !self.registry.sets(&record).is_empty());
+            if has_record && change.sets.is_empty() {
+                return Err(Reason::RemovesName(name.clone()));
+            }
+            check_entry(name, self.registry.sets(name), &change.sets)?;
+        }
+        let mut opposed = self.registry.open.iter().filter(|open| open.is_opposed);
+        if opposed.any(|open| changes.iter().any(|change| open.makes(change))) {
+            return Err(Reason::Opposed);
+        }
+        Ok(changes)
+    }
+
+    /// Whether a participant has restored an earlier record of the owner, as a revert of version 0.3 does.
+    fn is_rolled_back(&self, request: &Verified, held: &Holding, approvals: &Approvals) -> bool {
+        let now = self.approval(request, held);
+        approvals.0.iter().any(|then| {
+            (then.scope, then.record) == (now.scope, now.record)
+                && now.date <= then.date
+                && now.version != then.version
+        })
+    }
+
+    fn check_rate(&self, request: &Verified, approvals: &Approvals) -> Result<(), Reason> {
+        if self.has_approved(request, approvals) {
+            return Ok(());
+        }
+        let (scope, owner) = (self.scope(), Id::from_bytes(*request.author.as_bytes()));
+        let recent = || approvals.0.iter().filter(|one| self.now.since(one.time) < WINDOW);
+        if recent().filter(|one| (one.scope, one.owner) == (scope, owner)).count() >= PER_OWNER_MAX
+        {
+            return Err(Reason::OwnerRate);
+        }
+        if recent().count() >= TOTAL_MAX { Err(Reason::TotalRate) } else { Ok(()) }
+    }
+
+    /// All moderators vote for the equal operations with the smallest ids, so that their votes add up.
+    fn vote(&self, changes: Vec<SetEntry>) -> Decision {
+        let open: Vec<_> = changes.iter().map(|change| self.registry.equal_open(change)).collect();
+        if open.iter().all(|open| open.is_some_and(|open| open.voters.contains(&self.voter))) {
+            return Decision::Wait;
+        }
+        let is_proposed = open.iter().all(Option::is_some);
+        Decision::Approve { changes, is_proposed }
+    }
+
+    /// The owned names that a request concerns.
+    fn holdings(&self, request: &Verified) -> Vec<Holding> {
+        let mut seen = BTreeSet::new();
+        let owned = request.names().filter_map(|name| self.registry.holding(name));
+        owned.filter(|held| seen.insert(held.name.clone())).collect()
+    }
+
+    fn has_approved(&self, request: &Verified, approvals: &Approvals) -> bool {
+        let scope = self.scope();
+        approvals.0.iter().any(|one| (one.scope, one.request) == (scope, request.id))
+    }
+
+    fn approval(&self, request: &Verified, held: &Holding) -> Approval {
+        let record = record_name(&held.name, &self.registry.name).unwrap_or_default();
+        Approval {
+            time: self.now,
+            scope: self.scope(),
+            request: request.id,
+            owner: Id::from_bytes(*request.author.as_bytes()),
+            record: entry_key(&record),
+            date: held.record.date,
+            version: self.registry.version(&record),
+        }
+    }
+
+    fn scope(&self) -> Id {
+        Id::hash(&[self.registry.page.as_bytes(), self.voter.as_bytes()])
+    }
+}
+
+fn check_entry(name: &Owner, before: &[RecordSet], after: &[RecordSet]) -> Result<(), Reason> {
+    const REDIRECTING: [RecordType; 3] = [RecordType::PAGE, RecordType::NS, RecordType::DNAME];
+    let data = || after.iter().flat_map(|set| &set.rdata);
+    if let Some(set) = before.iter().chain(after).find(|set| REDIRECTING.contains(&set.rtype)) {
+        Err(Reason::Redirects(name.clone(), set.rtype))
+    } else if name.is_wildcard() {
+        Err(Reason::Wildcard(name.clone()))
+    } else if before.is_empty() {
+        Err(Reason::NewName(name.clone()))
+    } else if data().count() > RECORDS_MAX
+        || data().map(|data| data.0.len()).sum::<usize>() > DATA_BYTES_MAX
+    {
+        Err(Reason::TooLarge(name.clone()))
+    } else {
+        Ok(())
+    }
+}
+
+/// How long a voter leaves it to other moderators to propose a request. Each request has its own order of moderators.
+pub(crate) fn turn(request: &Id, voter: &PublicKey, moderators: &[PublicKey]) -> Duration {
+    let rank = |key: &PublicKey| Id::hash(&[request.as_bytes(), key.as_bytes()]);
+    let own = rank(voter);
+    TURN * moderators.iter().filter(|other| rank(other) < own).take(TURNS_MAX).count() as u32
+}
+
+impl Approvals {
+    /// Reads one approval from each line. Damaged lines are skipped.
+    pub fn parse(text: &str) -> Approvals {
+        Approvals(text.lines().filter_map(Approval::parse).collect())
+    }
+
+    pub fn is_line(line: &str) -> bool {
+        Approval::parse(line).is_some()
+    }
+}
+
+impl Approval {
+    fn parse(line: &str) -> Option<Approval> {
+        let words: Vec<&str> = line.split(' ').collect();
+        let [time, scope, request, owner, record, date, version] = words[..] else { return None };
+        Some(Approval {
+            time: Timestamp(time.parse().ok()?),
+            scope: Id::from_hex(scope)?,
+            request: Id::from_hex(request)?,
+            owner: Id::from_hex(owner)?,
+            record: Id::from_hex(record)?,
+            date: Timestamp(date.parse().ok()?),
+            version: Id::from_hex(version)?,
+        })
+    }
+}
+
+impl fmt::Display for Approvals {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.0.iter().try_for_each(|one| {
+            let Approval { time, scope, request, owner, record, date, version } = one;
+            writeln!(f, "{} {scope} {request} {owner} {record} {} {version}", time.0, date.0)
+        })
+    }
+}
