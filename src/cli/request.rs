@@ -18,7 +18,7 @@ use crate::{
     client::{
         Change, ClientError, NewRecord, Petition, RequestOptions, Result,
         petition::{Requested, page_id},
-        signing::Acquaintances,
+        signing::{self, Acquaintances},
     },
     control::{report::PetitionReport, request::PageSelector},
     id::Id,
@@ -46,6 +46,8 @@ use crate::{
                       djdns request <PAGE> delete [OPTIONS] <OWNER> [TYPE] [RDATA]...\n       \
                       djdns request <PAGE> apply [OPTIONS] <FILE>\n       \
                       djdns request <PAGE> link [OPTIONS] <LABEL> <PAGE-ID>\n       \
+                      djdns request <PAGE> hand-over [OPTIONS] <NAME> <KEY>\n       \
+                      djdns request <PAGE> give-up [OPTIONS] <NAME>\n       \
                       djdns request status [ID]\n       \
                       djdns request refuse --reason <TEXT> <ID>",
     after_help = "EXAMPLE\n  djdns request ff.ct set friend A 192.0.2.7 --words 'for our club' \
@@ -129,6 +131,33 @@ enum Action {
         /// The id of your page, 64 digits
         #[arg(value_name = "PAGE-ID", value_parser = page_id)]
         subpage: Id,
+        #[command(flatten)]
+        message: Message,
+    },
+    /// Hand a name that you own over to another key, with the names below it.
+    ///
+    /// The records stay. A person has to approve this.
+    #[command(
+        override_usage = "djdns request <PAGE> hand-over [OPTIONS] <NAME> <KEY>",
+        after_help = "EXAMPLE\n  djdns request ff.ct hand-over friend z6Mk… --as zoe"
+    )]
+    HandOver {
+        /// The name, relative to the page
+        name: String,
+        /// The key of the new owner
+        #[arg(value_name = "KEY")]
+        heir: String,
+        #[command(flatten)]
+        message: Message,
+    },
+    /// Give up a name that you own. Its records and the names below it are deleted, and the name is free again.
+    #[command(
+        override_usage = "djdns request <PAGE> give-up [OPTIONS] <NAME>",
+        after_help = "EXAMPLE\n  djdns request ff.ct give-up friend --as zoe"
+    )]
+    GiveUp {
+        /// The name, relative to the page
+        name: String,
         #[command(flatten)]
         message: Message,
     },
@@ -242,6 +271,13 @@ impl Request {
             (Some(page), Action::Link { label, subpage, message }) => {
                 let change = Change::Link { label, subpage: subpage.to_string() };
                 send(context, &page, Requested::Change(change), author, message)
+            }
+            (Some(page), Action::HandOver { name, heir, message }) => {
+                let heir = Some(signing::public_key(context, &heir)?);
+                send(context, &page, Requested::Owner { name, heir }, author, message)
+            }
+            (Some(page), Action::GiveUp { name, message }) => {
+                send(context, &page, Requested::Owner { name, heir: None }, author, message)
             }
             (None, _) => {
                 Err(ClientError::invalid("the page is missing. Write `djdns request PAGE set …`"))

@@ -69,7 +69,7 @@ impl Client {
         let draft = self.draft_request(page, &key, owners.clone())?;
         let mut wanted = Vec::new();
         for ((owner, steps), seen) in steps.into_iter().zip(&draft.entries) {
-            wanted.extend(changes::wanted(&name, owner, seen, &steps)?);
+            wanted.extend(changes::wanted(&name, &key.public(), owner, seen, &steps)?);
         }
         if wanted.is_empty() {
             let name = owners.first().map(Owner::to_string).unwrap_or_default();

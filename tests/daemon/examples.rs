@@ -62,6 +62,8 @@ const ELSEWHERE: &[&str] = &[
     "djdns key code",
     "djdns key replace",
     "www.ourclub",
+    // This needs an owned name: tests/cli/owners.md runs it.
+    "give-up",
     // These keep running, and may post to a server.
     "djdns watch",
     "djdns autostart",

@@ -4,16 +4,21 @@ use std::{collections::BTreeSet, path::PathBuf};
 
 use super::page_id;
 use crate::{
+    api::error::owner::OwnerError,
     client::{
         Change, Client, ClientError, NewRecord, Result,
         pages::zone,
         propose::entry::{self, Sets},
     },
-    governance::petition::{
-        edit::Edit,
-        request::{PARTS_MAX, Wanted},
+    governance::{
+        owners::{OwnerRecord, record_name, recorded_name},
+        petition::{
+            edit::Edit,
+            request::{PARTS_MAX, Wanted},
+        },
     },
     id::Id,
+    key::PublicKey,
     page::{
         entry::Rdata,
         name::{Name, Owner},
@@ -30,6 +35,8 @@ pub(crate) enum Requested {
     Remove(NewRecord),
     /// Gives each name in a zone file exactly the records of the file.
     Zone { file: PathBuf, text: Vec<u8> },
+    /// Hands the author's name over to another key, or gives it up (G15).
+    Owner { name: String, heir: Option<PublicKey> },
 }
 
 /// A change of one entry, with its arguments parsed.
@@ -40,6 +47,8 @@ pub(super) enum Step {
     Delete(Option<RecordType>),
     Link(Id),
     Replace(Sets),
+    /// At the record of an owner: the new owner.
+    Owner(Option<PublicKey>),
 }
 
 /// The steps for each name, in the order of the changes. A name comes before the names below it.
@@ -86,6 +95,12 @@ fn parse(client: &mut Client, page: &Name, change: &Requested) -> Result<Vec<(Ow
                 "a petition can only set, add or delete records, or link a subpage",
             ));
         }
+        Requested::Owner { name, heir } => {
+            let name = entry::owner(client, page, name)?;
+            let record =
+                record_name(&name, page).ok_or(OwnerError::NotOwner { name, owner: None })?;
+            return Ok(vec![(record, Step::Owner(*heir))]);
+        }
         Requested::Zone { file, text } => {
             let contents = zone::parse(client, file, text, page)?;
             zone::report(client, &contents);
@@ -107,6 +122,7 @@ fn parse(client: &mut Client, page: &Name, change: &Requested) -> Result<Vec<(Ow
 /// The petition's content for one name. `None` if the steps change nothing.
 pub(super) fn wanted(
     page: &Name,
+    author: &PublicKey,
     owner: Owner,
     seen: &Sets,
     steps: &[Step],
@@ -124,6 +140,7 @@ pub(super) fn wanted(
             Step::Delete(rtype) => entry::delete(&mut sets, *rtype)?,
             Step::Link(subpage) => entry::link(&mut sets, *subpage)?,
             Step::Replace(new) => sets.clone_from(new),
+            Step::Owner(heir) => sets = handed_over(&owner, seen, author, *heir)?,
         }
     }
     if sets == *seen {
@@ -132,6 +149,24 @@ pub(super) fn wanted(
     let sets = entry::checked(page, &owner, seen, sets)?;
     let adds = steps.iter().all(|step| matches!(step, Step::Add(..)));
     Ok(Some(Wanted { owner, edit: Edit::between(seen, &sets, adds), sets }))
+}
+
+/// The record of an owner with which the author hands a name over, or gives it up.
+fn handed_over(
+    record: &Owner,
+    seen: &Sets,
+    author: &PublicKey,
+    heir: Option<PublicKey>,
+) -> Result<Sets> {
+    let name = recorded_name(record).unwrap_or_default();
+    let owner = OwnerRecord::read(seen).map(|record| record.key);
+    if owner != Some(*author) {
+        return Err(OwnerError::NotOwner { name, owner }.into());
+    }
+    if heir == owner {
+        return Err(OwnerError::AlreadyOwner { name }.into());
+    }
+    Ok(heir.map_or(Vec::new(), |heir| OwnerRecord::bare(heir).sets()))
 }
 
 fn remove(sets: &mut Sets, owner: &Owner, rtype: RecordType, data: &Rdata) -> Result<()> {

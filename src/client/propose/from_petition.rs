@@ -144,8 +144,7 @@ fn waiting(
     draft: &Draft,
     prefix: &str,
 ) -> Result<Vec<Petition>> {
-    let (report, first) = client.signed_petition(prefix)?;
-    let parts = vec![first];
+    let (report, parts) = client.signed_request(prefix)?;
     if parts.iter().any(|part| part.page() != draft.page) {
         return Err(ActionError::PetitionOfOtherPage {
             petition: report.id,

@@ -6,10 +6,7 @@ use crate::{
     governance::{
         Governance, State,
         owners::{Registry, direct, recorded_key},
-        petition::{
-            inbox::{Fate, Row},
-            request,
-        },
+        petition::inbox::{Fate, Row},
     },
     node::{
         Node,
@@ -44,8 +41,7 @@ fn undecided(node: &Node, page: &Governance) -> Result<OwnersRequests, Failure> 
     let is_refused = |row: &Row| matches!(row.fate(now), Fate::Refused(_));
     let is_from_owner =
         |row: &Row| recorded_key(page, &row.petition.asking().owner) == Some(row.petition.author());
-    let rows = inbox::rows(node, &page.page().id(), true, now)?;
-    let rows: Vec<Row> = request::group(rows, |row| &row.petition)
+    let rows: Vec<Row> = inbox::requests(node, page, true, now)?
         .into_iter()
         .map(|request| request.parts)
         .filter(|parts| parts.iter().any(is_undecided) && !parts.iter().any(is_refused))
