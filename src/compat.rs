@@ -7,5 +7,6 @@ pub mod peers;
 mod petitions;
 pub mod proposals;
 pub mod review;
+mod secondaries;
 mod serve;
 pub mod status;

@@ -29,6 +29,7 @@ pub(crate) mod light;
 pub(crate) mod paths;
 pub(crate) mod patterns;
 pub mod peers;
+pub(crate) mod public;
 pub(crate) mod public_address;
 pub(crate) mod relay;
 pub mod resolv_conf;
@@ -56,6 +57,7 @@ use crate::{
 };
 use door::HttpListen;
 use peers::Peers;
+use public::PublicSettings;
 use public_address::PublicAddress;
 use settings::Origin;
 use system_dns::Reason;
@@ -159,13 +161,18 @@ impl Config {
     /// Any [`TransferError`](transfer::TransferError).
     pub fn transfer_rules(&self) -> Result<Option<Rules>, transfer::TransferError> {
         let public = || self.public.keys().map(|zone| (zone.0.clone(), self.nameservers(&zone.0)));
-        Ok(self.transfer.rules()?.map(|rules| rules.with_public(public().collect())))
+        // If the file cannot be read again, its limit is unknown, and the key may copy nothing.
+        let pages = || PublicSettings::load(self).map_or(Some(Default::default()), |it| it.pages());
+        let rules = self.transfer.rules()?;
+        Ok(rules.map(|rules| rules.with_public(public().collect()).with_pages(pages())))
     }
 
     /// The nameservers of a zone that is made of this page.
     pub fn nameservers(&self, page: &Name) -> Nameservers {
-        let servers = self.public.get(&Domain(page.clone()));
-        Nameservers::new(servers.map_or_else(Vec::new, |servers| servers.0.clone()))
+        let domain = Domain(page.clone());
+        let Some(servers) = self.public.get(&domain) else { return Nameservers::default() };
+        let soa = PublicSettings::load(self).unwrap_or_default().soa(&domain);
+        Nameservers::new(servers.0.clone()).with_soa(soa)
     }
 
     /// Reads `file`, or else the user's file, or else the system's.
@@ -262,6 +269,11 @@ impl Config {
                 content.remove(*name);
             }
         }
+        if let Some(DeValue::Table(transfer)) =
+            table.get_mut().get_mut("transfer").map(Spanned::get_mut)
+        {
+            transfer.remove(public::PAGES);
+        }
         for section in ["rules", "overrides"] {
             table.get_mut().remove(section);
         }
@@ -269,6 +281,7 @@ impl Config {
         PublicAddress::in_text(text).map_err(refused)?;
         relay::RelaySettings::parse(text).map_err(refused)?;
         light::parse(text).map_err(refused)?;
+        PublicSettings::parse(text).map_err(refused)?;
         features::Settings::parse(text).map_err(refused)?;
         http_names::parse(text).map_err(refused)?;
         dnssec::parse(text).map_err(refused)?;

@@ -220,7 +220,7 @@ pub(crate) fn serve_with(
         hours::watch(node, &daemon);
         config.set_daemon(daemon.clone());
         config.clone().follow_machine(shared);
-        config.transfers.clone().follow(shared);
+        config.transfers.clone().follow(shared, started_peers.clone());
         let dns = addresses.clone();
         let _features =
             features::serve(shared, node, &daemon, &started_peers, &config, sockets, dns)?;

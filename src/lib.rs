@@ -27,7 +27,7 @@
 //! layer 0  limits, time, id, key, text_file,  pure: no clock, no randomness, no runtime, no files,
 //!          util, forwarding, page,            no sockets
 //!          governance, beacon, sync, content,
-//!          features
+//!          secondary, features
 //! ```
 //!
 //! Music, sites, services, the web gateway, agents, updates and the set-up of the system each have a folder in `src/features`. A
@@ -180,6 +180,7 @@ pub(crate) mod os;
 pub mod page;
 pub(crate) mod peers;
 pub(crate) mod runtime;
+pub(crate) mod secondary;
 #[doc(hidden)]
 pub mod simulation;
 #[doc(hidden)]

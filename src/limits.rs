@@ -400,8 +400,8 @@ pub const DNS_TLS_HANDSHAKES_MAX: usize = 64;
 /// Queries in flight on one connection of DoH or DoQ; further ones wait (RFC 9113 section 6.5.2: no
 /// fewer than 100).
 pub const DNS_STREAMS_MAX: u32 = 100;
-/// Bytes of a query by DoH or DoQ (choice: as over UDP).
-pub const DNS_STREAM_QUERY_BYTES_MAX: usize = DNS_UDP_QUERY_BYTES_MAX;
+/// Bytes of a query by DoH or DoQ (choice: three times the longest with a name, a cookie and space for extensions).
+pub const DNS_STREAM_QUERY_BYTES_MAX: usize = 2048;
 /// Bytes of a refused DoH request that are read and discarded, so that its client can read the
 /// reason (choice: the size of requests sent by mistake).
 pub const DNS_HTTP_REFUSED_BYTES_MAX: usize = MIB;
@@ -461,9 +461,9 @@ pub const DNS_UDP_SEND_BYTES: usize = 4 * MIB;
 /// Datagrams that are received and answered together (choice: more give no measurable gain, and the
 /// first waits for the last).
 pub const DNS_UDP_BATCH: usize = 64;
-/// Bytes of a UDP query; a longer one is cut off, and malformed (choice: three times the longest
-/// with a name, a cookie and space for extensions).
-pub const DNS_UDP_QUERY_BYTES_MAX: usize = 2048;
+/// Bytes of a UDP message. A longer query is malformed, and a longer update is sent back to TCP (choice: the largest
+/// payload size that clients commonly use, RFC 6891 section 6.2.5).
+pub const DNS_UDP_QUERY_BYTES_MAX: usize = 4096;
 /// The longest that a worker repeats an answer from the forwarder's cache before it reads the cache again; also at most
 /// a tenth of its TTL (choice: the cache learns in time which names to refresh).
 pub const DNS_REPLIES_HELD: Duration = Duration::from_secs(10);
@@ -529,6 +529,18 @@ pub const REFUSAL_SAID_EVERY: Duration = Duration::from_secs(60);
 pub const REFUSALS_SAID_MAX: usize = 32;
 /// How long a refusal to a secondary is reported (choice: it asks again each hour, by the SOA).
 pub const MIRROR_REFUSED_TOLD: Duration = Duration::from_secs(3600);
+/// How long a secondary may keep an old serial before it is reported (choice: it was asked five times by then).
+pub(crate) const SECONDARY_LAG: Duration = Duration::from_secs(10);
+/// Interval at which a secondary that is up to date is asked for its serial (choice: the SOA's default refresh).
+pub(crate) const SERIAL_CHECK_INTERVAL: Duration = Duration::from_secs(3600);
+/// Bytes of all subpages that the zone of a public domain takes (choice: as many as a host keeps, about 150,000 names).
+pub(crate) const PUBLIC_SUBPAGES_BYTES_MAX: usize = 16 * MIB;
+/// Bytes of the subpages' names that are kept for the next start (choice: they fit a small file, about 35,000 names).
+pub(crate) const PUBLIC_SAVED_BYTES_MAX: usize = 3 * MIB;
+/// Missing subpages of public domains that are requested at a time (choice: most searches stay free for queries).
+pub(crate) const PUBLIC_FETCHES_MAX: usize = 4;
+/// The longest pause before a public domain looks again for a missing page (choice: as long as a TTL of a moving address).
+pub(crate) const PUBLIC_RETRY_MAX: Duration = Duration::from_secs(60);
 
 /// Bytes of one frame of a page's log: the largest genesis and space for the heads of records.
 /// Larger changes are refused before they are written.

@@ -103,6 +103,7 @@ pub(crate) mod select;
 pub(crate) mod state;
 pub(crate) mod stored_files;
 pub(crate) mod submit;
+pub(crate) mod transferred;
 pub(crate) mod verify;
 
 #[doc(hidden)]

@@ -16,6 +16,7 @@ pub mod quorum;
 pub mod recovery;
 pub mod report;
 pub mod review;
+pub mod secondaries;
 pub mod sentence;
 pub mod simulation;
 pub mod trace;

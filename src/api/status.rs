@@ -10,11 +10,12 @@ use super::{
 use crate::{
     control::{
         report::{Away, Counted, Waiting},
-        running::{EncryptedDoors, Mirror, Rule, UpstreamReport},
+        running::{EncryptedDoors, Rule, UpstreamReport},
     },
     id::Id,
     key::PublicKey,
     page::name::Name,
+    secondary::SecondaryState,
 };
 
 /// The state of a node, and its problems. All is well if there are none.
@@ -29,7 +30,7 @@ pub struct NodeStatus {
     pub encrypted: Option<Box<EncryptedDoors>>,
     pub http: Option<SocketAddr>,
     /// The secondaries that get NOTIFY. `None` if zone transfers are off.
-    pub secondaries: Option<Vec<Mirror>>,
+    pub secondaries: Option<Vec<SecondaryState>>,
     /// `None` without a daemon.
     pub upstreams: Option<Upstreams>,
     /// `None` without a daemon, or if peers are off.

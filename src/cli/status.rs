@@ -16,18 +16,14 @@ use crate::{
     },
     client::{Attendance, NodeContact, Result, UserStatus, signing::Acquaintances, text::short},
     control::{
-        connections::Connections,
-        light::LightReport,
-        machines::PageMachines,
-        plain_text::list_item,
-        report,
-        review::Votes,
-        running::{EncryptedDoors, Mirror},
+        connections::Connections, light::LightReport, machines::PageMachines,
+        plain_text::list_item, report, review::Votes, running::EncryptedDoors,
         shell_word::typed_page,
     },
     features,
     id::Id,
     page::outside_use::OutsideUse,
+    secondary::SecondaryState,
     system,
     text::{
         bare,
@@ -331,8 +327,8 @@ fn unsealed(problem: &Problem, pages: &[PageMachines], known: &Acquaintances) ->
 }
 
 /// The secondaries that are notified of changes.
-fn secondaries(mirrors: &[Mirror]) -> String {
-    let sound = mirrors.iter().filter(|mirror| mirror.troubles.is_empty());
+fn secondaries(mirrors: &[SecondaryState]) -> String {
+    let sound = mirrors.iter().filter(|mirror| mirror.problems.is_empty());
     let sound: Vec<String> = sound
         .map(|mirror| match mirror.pages {
             0 => mirror.address.clone(),

@@ -77,6 +77,8 @@ impl Client {
         read.check_reach().map_err(ClientError::refused)?;
         let mut unused = texts(read.unused(&environment));
         unused.extend(texts(read.overlooked_files(&environment)));
+        let dns = [&read.dns, &read.dot, &read.doh, &read.doq].map(Vec::as_slice).concat();
+        unused.extend(texts(read.open_resolver(&dns)));
         // systemd sets this for the check before a reload, which a file that older versions accepted has to pass.
         let is_reload = environment("MAINPID").is_some();
         if !unused.is_empty() && !is_reload {
@@ -143,8 +145,12 @@ fn report(
         let servers = settings.upstreams.for_name(suffix.0.wire());
         row(&format!("rules.\"{}\"", suffix.0), texts(servers), &config.origin());
     }
+    let public_settings = config::public::PublicSettings::load(config).unwrap_or_default();
     for (page, servers) in &config.public {
         row(&format!("public.\"{}\"", page.0), texts(&servers.0), &config.origin());
+        for setting in public_settings.soa_rows(page) {
+            row(&setting.name, setting.value, &config.origin());
+        }
     }
     for (name, addresses) in &config.overrides {
         row(&format!("overrides.\"{}\"", name.0), texts(&addresses.0), &config.origin());
@@ -212,6 +218,8 @@ fn report(
     row("transfer.secret-file", secret, &origin(transfer.secret_file.is_some()));
     row("transfer.allow", texts(&transfer.allow), &origin(!transfer.allow.is_empty()));
     row("transfer.notify", texts(&transfer.notify), &origin(!transfer.notify.is_empty()));
+    let pages = public_settings.pages_row();
+    row(&pages.name, pages.value, &origin(pages.is_set));
     let mut notes = Vec::new();
     match &settings.nobody {
         Some(nothing) => notes.push(nothing.to_string()),

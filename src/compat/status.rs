@@ -41,7 +41,7 @@ pub(crate) fn report(status: NodeStatus) -> Status {
         encrypted: status.encrypted,
         http: status.http.map(|address| address.to_string()),
         doors: sentences(&[Daemon]),
-        mirrors: status.secondaries,
+        mirrors: status.secondaries.map(|all| all.into_iter().map(Into::into).collect()),
         forwarding: status.upstreams.map(|upstreams| forwarding(upstreams, problems)),
         peers: status.peers.map(|peers| neighbourhood(&peers, sentences(&[Peers]))),
         query_log: problems.iter().any(|problem| problem.kind == ProblemKind::QueryLogOn),

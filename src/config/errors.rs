@@ -37,7 +37,7 @@ const PEERS: [&str; 7] =
     ["listen", "contact", "lan", "port-mapping", "public-address", "dht", "dht-bootstrap"];
 
 /// The settings of `[transfer]`.
-const TRANSFER: [&str; 5] = ["key", "algorithm", "secret-file", "allow", "notify"];
+const TRANSFER: [&str; 6] = ["key", "algorithm", "secret-file", "allow", "notify", "pages"];
 
 /// The settings of `[content]`.
 const CONTENT: [&str; 4] = ["listen", "max-size", "upload", "download"];
@@ -183,7 +183,9 @@ pub fn plain(message: &str, text: &str, line: usize) -> String {
     }
     let names =
         section.filter(|section| !["peers", "content", "gateway", "transfer"].contains(section));
-    if names.is_some() && key.contains('.') && message.starts_with("invalid type") {
+    // In [public] the part after the dot is read as a setting of a domain's table.
+    let is_split = message.starts_with("invalid type") || message.starts_with("unknown field");
+    if names.is_some() && key.contains('.') && is_split {
         return format!("a name with dots needs quotes: \"{key}\" = [...]");
     }
     if let Some(unknown) = quoted(message, "unknown field ") {
@@ -203,6 +205,9 @@ pub fn plain(message: &str, text: &str, line: usize) -> String {
                 crate::features::Settings::GATEWAY_NAMES,
                 "setting of [gateway]",
             ),
+            Some("public") => {
+                unknown_among(unknown, &super::public::NAMES, "setting of a public domain")
+            }
             Some("transfer") => unknown_among(unknown, &TRANSFER, "setting of [transfer]"),
             _ => {
                 let all: Vec<&str> = SETTINGS.iter().chain(&SECTIONS).copied().collect();
@@ -279,6 +284,7 @@ pub fn line_of(text: &str, setting: &str) -> Option<usize> {
 fn header(line: &str) -> Option<&str> {
     let rest = line.trim_start().strip_prefix('[')?;
     let name = rest.split_once(']')?.0.trim();
+    let name = if name.starts_with("public.") { "public" } else { name };
     SECTIONS.contains(&name).then_some(name)
 }
 

@@ -39,8 +39,7 @@ impl TryFrom<String> for Domain {
 }
 
 /// The public nameservers of a page, each once.
-#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
-#[serde(try_from = "Vec<String>")]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PublicServers(pub Vec<Name>);
 
 impl TryFrom<Vec<String>> for PublicServers {

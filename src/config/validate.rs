@@ -1,7 +1,9 @@
-//! Checks that addresses for other machines come with a list of allowed clients.
+//! Checks that addresses for other machines come with a list of allowed clients, and that the list limits them.
+
+use std::net::SocketAddr;
 
 use super::{Config, ConfigError, door::HttpListen, errors, file};
-use crate::dns::Access;
+use crate::{api::problem::SettingProblem, dns::Access};
 
 impl Config {
     /// Refuses an address that other machines can reach, if `allow` is empty. `djdns serve` refuses it,
@@ -37,6 +39,13 @@ impl Config {
         }
         Ok(())
     }
+
+    /// The problem if `allow` lets much of the internet query DNS on one of these addresses (RFC 5358).
+    pub(crate) fn open_resolver(&self, dns: &[SocketAddr]) -> Option<SettingProblem> {
+        let address = *dns.iter().find(|address| !address.ip().to_canonical().is_loopback())?;
+        let prefix = self.allow.iter().find(|prefix| prefix.is_much_of_the_internet())?;
+        Some(SettingProblem::OpenResolver { prefix: prefix.to_string(), address })
+    }
 }
 
 #[cfg(test)]
@@ -44,6 +53,24 @@ mod tests {
     use std::fs;
 
     use super::*;
+
+    #[test]
+    fn only_a_wide_prefix_makes_an_open_resolver() {
+        let check = |prefixes: &str, address: &str, expect: bool| {
+            for prefix in prefixes.split(' ') {
+                let config = Config { allow: vec![prefix.parse().unwrap()], ..Config::default() };
+                let found = config.open_resolver(&[address.parse().unwrap()]);
+                assert_eq!(found.is_some(), expect, "{prefix}");
+            }
+        };
+        check("0.0.0.0/0 128.0.0.0/1 8.0.0.0/7 ::/0 ::/1 2000::/3 2a00::/12", "0.0.0.0:53", true);
+        check(
+            "10.0.0.0/8 100.64.0.0/10 192.0.2.0/24 fc00::/7 fe80::/10 2001:db8::/32",
+            "[::]:53",
+            false,
+        );
+        check("0.0.0.0/0", "127.0.0.1:53", false);
+    }
 
     #[test]
     fn public_addresses_need_allowed_clients() {

@@ -17,14 +17,14 @@ use super::{
     secondaries::Notifier, unused_settings::UnusedSettings,
 };
 use crate::{
-    api::problem::{DaemonProblem, Outage, Problem, ProblemKind, SettingProblem},
+    api::problem::{Outage, Problem, ProblemKind, SettingProblem},
     api::status::Upstreams,
     api::upstream::LeftOut,
     beacon::Beacon,
     config::settings::Settings,
     control::{
         files::SYSTEM_RECORD,
-        running::{EncryptedDoors, Mirror, Rule, UpstreamReport},
+        running::{EncryptedDoors, Rule, UpstreamReport},
     },
     dns::{
         Answer, Forward, QueryObserver, Rcode, Resolver, Upstream, View,
@@ -40,6 +40,7 @@ use crate::{
     page::name::Name,
     peers::{Peers, handle::PeersHandle},
     runtime::Spawner,
+    secondary::SecondaryState,
     system,
     time::Timestamp,
     util::mutex::lock,
@@ -185,10 +186,8 @@ impl DaemonHandle {
                 .flat_map(|one| one.problems(system::now()))
                 .map(Problem::from),
         );
-        for Mirror { address, troubles, .. } in self.mirrors().into_iter().flatten() {
-            let problem = |cause| DaemonProblem::Secondary { address: address.clone(), cause };
-            problems.extend(troubles.into_iter().map(problem).map(Problem::from));
-        }
+        let of_transfers = self.notifier().into_iter().flat_map(|notifier| notifier.problems());
+        problems.extend(of_transfers.map(Problem::from));
         problems.extend(features::listener_problems(self));
         problems.extend(log_output::problem());
         problems
@@ -235,8 +234,8 @@ impl DaemonHandle {
     }
 
     /// The state of each secondary that gets NOTIFY. `None` if zone transfers are off.
-    pub fn mirrors(&self) -> Option<Vec<Mirror>> {
-        self.notifier().and_then(|notifier| notifier.mirrors())
+    pub(crate) fn secondaries(&self) -> Option<Vec<SecondaryState>> {
+        self.notifier()?.states()
     }
 
     pub fn set_http(&self, address: Option<SocketAddr>) {

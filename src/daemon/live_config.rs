@@ -171,7 +171,7 @@ impl LiveConfig {
             access: Arc::new(ArcSwap::from_pointee(access)),
             forward: Forward::new(self::rules(&settings), ambient),
             transfers,
-            start: Start::new(options, &[dns_addresses, web].concat()),
+            start: Start::new(options, dns_addresses, web),
             http_names,
             defers_hosts,
             state: Mutex::new(State {
@@ -222,8 +222,8 @@ impl LiveConfig {
         let before = self.transfers.notifier.transfers.rules();
         let is_same =
             (&config.transfer, &config.public) == (&state.config.transfer, &state.config.public);
-        if is_same && before != rules {
-            reloaded.changed.push("the secret of [transfer]");
+        if is_same && let (Some(before), Some(rules)) = (&before, &rules) {
+            reloaded.changed.extend(before.difference(rules));
         }
         self.transfers.apply(rules, config.transfer.notify.clone());
         self.access.store(Arc::new(access));

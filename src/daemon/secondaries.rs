@@ -1,117 +1,174 @@
 //! Provides sealed pages to secondaries, the DNS servers that copy them by zone transfer.
 //!
-//! The pages are read on the shared runtime, so that queries do not wait. [`Notifier`] sends NOTIFY for
-//! new seals.
+//! The pages are read on the shared runtime, so that queries do not wait. Each name has one zone: the page that the user
+//! means, or a public domain with its subpages ([`Domains`]). [`Notifier`] sends NOTIFY for new serials.
 
 use std::{
-    collections::BTreeSet,
+    collections::{BTreeMap, BTreeSet},
+    iter::successors,
     net::SocketAddr,
-    sync::{Arc, Mutex, MutexGuard},
+    sync::{Arc, Mutex},
 };
 
-use tokio::sync::Notify;
+use tokio::{sync::Notify, time::timeout};
 
 use crate::{
-    dns::transfer::{Rules, Sealed},
+    dns::{
+        Fetch, Transfers,
+        transfer::{Rules, Sealed},
+    },
     governance::Governance,
     id::Id,
-    node::Node,
+    limits::{NOTIFY_FIRST_WAIT, PUBLIC_RETRY_MAX},
+    node::{Node, transferred::Meant},
+    page::name::Name,
     runtime::{Spawner, spawn_blocking},
     util::mutex::lock,
 };
 
+mod domains;
 mod notifier;
 
+use domains::Domains;
 pub use notifier::Notifier;
 
 /// Zone transfers and NOTIFY for this node's pages.
 pub struct TransferService {
     node: Arc<Node>,
     pub notifier: Arc<Notifier>,
+    pending: Arc<Pending>,
+}
+
+/// Work for the task that reads the pages.
+#[derive(Default)]
+struct Pending {
     changed: Mutex<Changed>,
     woken: Notify,
 }
 
-/// Pages that have changed since the last look.
+/// What has changed since the last look.
 #[derive(Default)]
 struct Changed {
     pages: BTreeSet<Id>,
     all: bool,
+    /// Serials that secondaries have, and that are higher than the zone's.
+    higher_serials: Vec<(Name, u32)>,
+}
+
+/// The state of the task that reads the pages.
+#[derive(Default)]
+struct Zones {
+    /// The name of each stored page, which is still needed when the page is gone.
+    names: BTreeMap<Id, Name>,
+    domains: Domains,
+}
+
+impl Pending {
+    fn add(&self, change: impl FnOnce(&mut Changed)) {
+        change(&mut lock(&self.changed));
+        self.woken.notify_one();
+    }
 }
 
 impl TransferService {
     /// Starts without rules: no secondary may transfer anything.
     pub fn new(node: &Arc<Node>) -> Arc<TransferService> {
-        Arc::new(TransferService {
-            node: node.clone(),
-            notifier: Notifier::new(),
-            changed: Mutex::default(),
-            woken: Notify::new(),
-        })
+        let pending = Arc::<Pending>::default();
+        let notifier = Notifier::new(pending.clone());
+        Arc::new(TransferService { node: node.clone(), notifier, pending })
     }
 
     /// Sets the rules of transfers, and the addresses that get NOTIFY.
     pub fn apply(&self, rules: Option<Rules>, secondaries: Vec<SocketAddr>) {
         self.notifier.apply(rules, secondaries);
-        self.changed().all = true;
-        self.woken.notify_one();
+        self.pending.add(|changed| changed.all = true);
     }
 
-    /// Follows the pages on `runtime`, and runs the notifier on the current runtime.
-    pub fn follow(self: Arc<Self>, runtime: &Spawner) {
-        let service = self.clone();
-        let listener = move |page: &Id| {
-            service.changed().pages.insert(*page);
-            service.woken.notify_one();
-        };
+    /// Follows the pages on `runtime`, and runs the notifier on the current runtime. `fetch` gets missing subpages.
+    pub fn follow(self: Arc<Self>, runtime: &Spawner, fetch: Arc<dyn Fetch>) {
+        let pending = self.pending.clone();
+        let listener = move |page: &Id| pending.add(|changed| changed.pages.extend([*page]));
         self.node.on_change_for_secondaries(Box::new(listener));
         tokio::spawn(self.notifier.clone().run());
-        runtime.spawn(self.follow_changes());
+        runtime.spawn(self.follow_changes(fetch));
     }
 
-    fn changed(&self) -> MutexGuard<'_, Changed> {
-        lock(&self.changed)
-    }
-
-    async fn follow_changes(self: Arc<Self>) {
-        let transfers = &self.notifier.transfers;
+    async fn follow_changes(self: Arc<Self>, fetch: Arc<dyn Fetch>) {
+        let (mut zones, mut pause) = (Zones::default(), NOTIFY_FIRST_WAIT);
         loop {
-            self.woken.notified().await;
-            let changed = std::mem::take(&mut *self.changed());
-            if transfers.rules().is_none() {
-                // Without rules no state is kept for transfers.
-                self.notifier.forget(&transfers.keep(|_| false));
-                continue;
+            let woken = self.pending.woken.notified();
+            if !zones.domains.is_waiting() {
+                pause = NOTIFY_FIRST_WAIT;
+                woken.await;
+            } else if timeout(pause, woken).await.is_err() {
+                pause = PUBLIC_RETRY_MAX.min(pause * 2);
             }
+            let changed = std::mem::take(&mut *lock(&self.pending.changed));
+            let Some(rules) = self.notifier.transfers.rules() else {
+                // Without rules no state is kept for transfers.
+                self.notifier.forget(&self.notifier.transfers.keep(|_| false));
+                self.notifier.set_domain_problems(Vec::new());
+                zones = Zones::default();
+                continue;
+            };
             let service = self.clone();
-            let _ = spawn_blocking(move || service.read_pages(&changed)).await;
+            let read = move || {
+                service.read_pages(&mut zones, &rules, &changed);
+                zones
+            };
+            zones = spawn_blocking(read).await.unwrap_or_default();
+            zones.domains.request_missing(&*fetch);
         }
     }
 
-    fn read_pages(&self, changed: &Changed) {
-        let transfers = &self.notifier.transfers;
-        let pages = match changed.all {
-            true => self.node.pages(),
-            false => changed.pages.iter().filter_map(|id| self.node.page(id)).collect(),
+    fn read_pages(&self, zones: &mut Zones, rules: &Rules, changed: &Changed) {
+        let touched = self.touched_names(&mut zones.names, changed);
+        zones.domains.update(&self.node, &self.notifier, rules, &touched, changed);
+        // A link or an anchor decides which page a name below it means.
+        let is_below = |name: &&Name| {
+            successors(name.parent(), Name::parent).any(|above| touched.contains(&above))
+        };
+        let names: BTreeSet<&Name> =
+            zones.names.values().filter(is_below).chain(&touched).collect();
+        for name in names.into_iter().filter(|name| !rules.is_domain(name)) {
+            let page = match rules.covers(name).then(|| self.node.meant_page(name)) {
+                Some(Meant::Page(id)) => self.node.page(&id),
+                _ => None,
+            };
+            match page.filter(|page| page.page().name() == name) {
+                Some(page) => self.put(&page),
+                None => self.notifier.withdraw(name),
+            }
+        }
+    }
+
+    /// The names of the changed pages. Brings `names` up to date.
+    fn touched_names(&self, names: &mut BTreeMap<Id, Name>, changed: &Changed) -> BTreeSet<Name> {
+        let mut touched = BTreeSet::new();
+        let pages: Vec<Governance> = if changed.all {
+            touched.extend(std::mem::take(names).into_values());
+            self.node.pages()
+        } else {
+            touched.extend(changed.pages.iter().filter_map(|id| names.remove(id)));
+            changed.pages.iter().filter_map(|id| self.node.page(id)).collect()
         };
         for page in pages.iter().map(Governance::page) {
-            // A zone's serial has 32 bits and wraps around (RFC 1982).
-            let sealed = Sealed { serial: page.height() as u32, state: page.state().clone() };
-            let serial = sealed.serial;
-            let stood = self.node.decisions(&page.id()).into_iter().map(|one| one.stood);
-            let other = stood.max().filter(|stood| *stood > 0).map(|stood| stood as u32);
-            if transfers.put(page.id(), page.name(), sealed, other) {
-                self.notifier.begin(page.name(), serial);
-            }
+            names.insert(page.id(), page.name().clone());
+            touched.insert(page.name().clone());
         }
-        // Most changes remove no page, and then need no pass over all zones.
-        if changed.all || pages.len() < changed.pages.len() {
-            let held: BTreeSet<Id> = pages.iter().map(|page| page.page().id()).collect();
-            let gone = transfers.keep(|id| {
-                let is_looked_at = changed.all || changed.pages.contains(id);
-                !is_looked_at || held.contains(id)
-            });
-            self.notifier.forget(&gone);
+        touched
+    }
+
+    /// Offers a page that is no public domain.
+    fn put(&self, page: &Governance) {
+        let (page, transfers) = (page.page(), &self.notifier.transfers);
+        // A zone's serial has 32 bits and wraps around (RFC 1982).
+        let serial = page.height() as u32;
+        let stood = self.node.decisions(&page.id()).into_iter().map(|one| one.stood);
+        let other = stood.max().filter(|stood| *stood > 0).map(|stood| stood as u32);
+        let sealed = Sealed { serial, state: page.state().clone() };
+        if transfers.put(Transfers::key_of(page.name()), page.name(), sealed, other) {
+            self.notifier.begin(page.name(), serial);
         }
     }
 }

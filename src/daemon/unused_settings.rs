@@ -20,6 +20,8 @@ pub(super) struct Start {
     /// Whether other machines can reach a listener for clients.
     is_reachable: bool,
     is_encrypted: bool,
+    /// The addresses of DNS, with and without encryption.
+    dns: Vec<SocketAddr>,
     /// Options that have no effect.
     problems: Vec<SettingProblem>,
 }
@@ -33,17 +35,19 @@ pub(crate) struct UnusedSettings {
 }
 
 impl Start {
-    /// `bound` are the addresses for plain DNS, including sockets from systemd, and for sites.
-    pub fn new(options: &ServeOptions, bound: &[SocketAddr]) -> Start {
+    /// `plain` are the addresses for plain DNS, including sockets from systemd, and `web` those for sites.
+    pub fn new(options: &ServeOptions, plain: &[SocketAddr], web: &[SocketAddr]) -> Start {
+        let dns: Vec<SocketAddr> = plain.iter().copied().chain(options.encrypted.all()).collect();
         let http = [Some(options.http), options.config.content.door()];
         let http = http.into_iter().flatten().filter_map(HttpListen::address);
-        let mut listeners = bound.iter().copied().chain(options.encrypted.all()).chain(http);
+        let mut listeners = dns.iter().chain(web).copied().chain(http);
         let peers = options.peers.iter().filter_map(unused::unusable_name).cloned();
         Start {
             config: options.config.clone(),
             features: features::Settings::load(&options.config).unwrap_or_default(),
             is_reachable: listeners.any(|address| !address.ip().to_canonical().is_loopback()),
             is_encrypted: !options.encrypted.is_empty(),
+            dns,
             problems: peers.map(|name| SettingProblem::PeerArgument { name }).collect(),
         }
     }
@@ -64,6 +68,7 @@ impl Start {
         if !config.allow.is_empty() && !self.is_reachable {
             problems.push(SettingProblem::AllowUnused);
         }
+        problems.extend(config.open_resolver(&self.dns));
         if config.tls_cert.is_some() && !self.is_encrypted {
             problems.push(SettingProblem::CertificateUnused);
         }

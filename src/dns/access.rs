@@ -36,6 +36,18 @@ impl Prefix {
     pub fn contains(&self, address: IpAddr) -> bool {
         masked(address.to_canonical(), self.bits) == Some(self.first)
     }
+
+    /// Whether the prefix has more public addresses than an organisation has: more than a /8, or in IPv6 a /16.
+    pub(crate) fn is_much_of_the_internet(&self) -> bool {
+        match self.first {
+            IpAddr::V4(_) => self.bits < 8,
+            // Public addresses are in 2000::/3.
+            IpAddr::V6(first) => {
+                self.bits < 3 && first.is_unspecified()
+                    || self.bits < 16 && first.segments()[0] >> 13 == 1
+            }
+        }
+    }
 }
 
 impl FromStr for Prefix {

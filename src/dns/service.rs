@@ -35,13 +35,12 @@ use crate::{
         HOSTS_PATIENCE, HOSTS_POLL_INTERVAL, MISS_PAGES_ON_THE_WAY_MAX, MISS_PATIENCE,
         UDP_ANSWER_BYTES_MAX,
     },
-    page::credential::Credential,
 };
 
 mod signed;
 mod waiting;
 
-pub(crate) use signed::{Parsed, Route, Taken};
+pub(crate) use signed::{Parsed, Reader, Route, Taken};
 use waiting::Waiting;
 pub(super) use waiting::{Answering, Finished, Started};
 pub(crate) use waiting::{Job, JobResult, Work};
@@ -91,8 +90,8 @@ pub(crate) enum Via {
 pub(crate) struct Exchange {
     pub client: Client,
     pub signing: Signing,
-    /// The credential that has signed the query.
-    pub credential: Option<Arc<Credential>>,
+    /// Set if a credential has signed a query for one of its names.
+    pub reader: Option<Arc<Reader>>,
     /// The query has the AD flag.
     wants_ad: bool,
     /// For the latency.
@@ -233,6 +232,7 @@ impl Service {
             Route::Query => self.find_now(&query, &exchange).ok_or(Work::Query),
             Route::Answer(answer) => Ok(self.respond(&query, &answer, &exchange)),
             Route::Wait(work) => Err(work),
+            Route::TooLong => return self.too_long(&query, &exchange),
             Route::Transfer(transfer) => {
                 self.saw_transfer(&query, &exchange);
                 return Begun::Transfer(transfer);
@@ -251,7 +251,7 @@ impl Service {
     pub(super) fn exchange(&self, message: &[u8], client: Client) -> Exchange {
         let wants_ad = wire::has_ad(message);
         let arrival = self.arrival();
-        Exchange { client, signing: Signing::None, credential: None, wants_ad, arrival }
+        Exchange { client, signing: Signing::None, reader: None, wants_ad, arrival }
     }
 
     /// Counts a zone transfer as one answer.
@@ -360,7 +360,7 @@ impl Service {
     /// The response to a query. `None`: it depends on the hosts file, a missing page or an upstream resolver, and
     /// [`Service::find`] has to wait for it.
     fn find_now(&self, query: &Query<'_>, exchange: &Exchange) -> Option<Response> {
-        let view = exchange.view_of(self.0.views.load_full(), query);
+        let view = exchange.view_of(self.0.views.load_full());
         let mut answer = self.at_once(&view, query, exchange);
         if (view.awaits_hosts() && answer.needs_hosts()) || self.may_come(&answer, query) {
             return None;
@@ -377,9 +377,9 @@ impl Service {
 
     /// The response to a query, however long it takes.
     pub(super) async fn find(&self, query: &Query<'_>, exchange: &Exchange) -> Response {
-        let mut view = exchange.view_of(self.0.views.load_full(), query);
+        let mut view = exchange.view_of(self.0.views.load_full());
         if view.awaits_hosts() && self.at_once(&view, query, exchange).needs_hosts() {
-            view = exchange.view_of(Box::pin(self.view_with_hosts()).await, query);
+            view = exchange.view_of(Box::pin(self.view_with_hosts()).await);
         }
         let mut patience = None;
         let mut pages_left = MISS_PAGES_ON_THE_WAY_MAX;
@@ -405,7 +405,7 @@ impl Service {
                 () = patience => false,
             };
             pages_left = if has_come { pages_left - 1 } else { 0 };
-            view = exchange.view_of(self.0.views.load_full(), query);
+            view = exchange.view_of(self.0.views.load_full());
         }
     }
 
@@ -601,22 +601,6 @@ impl Begun {
             Begun::WouldBlock(_) => Ok(Reply::Later),
             Begun::Transfer(transfer) => Err(transfer),
         }
-    }
-}
-
-impl Exchange {
-    /// The view for this query. A credential reads its names from the page that it changes, also if this node serves
-    /// another page under that name, or none.
-    fn view_of(&self, view: Arc<View>, query: &Query<'_>) -> Arc<View> {
-        let (Some(credential), Some(question)) = (&self.credential, &query.question) else {
-            return view;
-        };
-        let Credential { page, zone, name, .. } = &**credential;
-        let is_served = || view.walk(zone).last().is_some_and(|served| served.meta().id == *page);
-        if question.path.cut_at(name.wire()).is_none() || view.page(page).is_none() || is_served() {
-            return view;
-        }
-        Arc::new(view.with_anchor(zone, *page))
     }
 }
 

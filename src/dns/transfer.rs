@@ -5,7 +5,11 @@
 //! module decides from bytes and an injected clock. The listeners send what it returns, and the daemon
 //! reports each new seal. A client with a credential for updates gets the unsealed state of its own page.
 
-use std::{collections::BTreeMap, net::IpAddr, sync::Arc};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    net::IpAddr,
+    sync::Arc,
+};
 
 use arc_swap::ArcSwap;
 use imbl::OrdMap;
@@ -14,7 +18,7 @@ use tokio::sync::Semaphore;
 use super::{
     Access, Answer, Client, Query, Rcode, Source, Transport, View,
     access::Prefix,
-    answer::{EDE_NOT_SUPPORTED, EDE_OTHER, EDE_PROHIBITED, Part},
+    answer::{EDE_NOT_READY, EDE_NOT_SUPPORTED, EDE_OTHER, EDE_PROHIBITED, Part},
     query::Question,
 };
 use crate::{
@@ -32,9 +36,12 @@ use crate::{
 mod ixfr;
 pub mod metrics;
 pub mod notify;
+pub(crate) mod public_serial;
+pub(crate) mod public_zone;
 mod records;
 pub mod refusal;
 pub mod secondaries;
+pub(crate) mod serial_checks;
 mod stream;
 #[cfg(test)]
 mod tests;
@@ -56,7 +63,7 @@ pub use self::{
 };
 
 use ixfr::Diff;
-use metrics::RunningTransfer;
+use metrics::{Event, RunningTransfer};
 use refusal::Refusal;
 use tsig::{Fault, Malformed, Signed, Signer, Signing};
 
@@ -68,12 +75,15 @@ pub struct Rules {
     access: Access,
     /// Of pages that are public domains.
     public: BTreeMap<Name, Nameservers>,
+    /// The pages that the key may transfer. `None`: all pages.
+    pages: Option<BTreeSet<Name>>,
 }
 
 impl Rules {
     /// Allows holders of the key on loopback or at an address within one of the prefixes.
     pub fn new(key: Key, allow: Vec<Prefix>) -> Rules {
-        Rules { key: Arc::new(key), access: Access::new(allow), public: BTreeMap::new() }
+        let (key, access) = (Arc::new(key), Access::new(allow));
+        Rules { key, access, public: BTreeMap::new(), pages: None }
     }
 
     /// Names the public nameservers of pages. They have copies of the zones, which these rules transfer.
@@ -82,8 +92,40 @@ impl Rules {
         Rules { public, ..self }
     }
 
+    /// Limits the key to these pages.
+    #[must_use]
+    pub(crate) fn with_pages(self, pages: Option<BTreeSet<Name>>) -> Rules {
+        Rules { pages, ..self }
+    }
+
+    /// Whether the key may transfer this page.
+    pub(crate) fn covers(&self, page: &Name) -> bool {
+        self.pages.as_ref().is_none_or(|pages| pages.contains(page))
+    }
+
+    /// The public domains that the key may transfer.
+    pub(crate) fn domains(&self) -> impl Iterator<Item = (&Name, &Nameservers)> {
+        self.public.iter().filter(|(name, _)| self.covers(name))
+    }
+
+    pub(crate) fn is_domain(&self, page: &Name) -> bool {
+        self.public.contains_key(page) && self.covers(page)
+    }
+
+    /// The setting in which other rules differ, as a reload names it.
+    pub(crate) fn difference(&self, other: &Rules) -> Option<&'static str> {
+        let rows = [
+            ("the secret of [transfer]", self.key != other.key),
+            ("transfer", self.pages != other.pages),
+            ("public", self.public != other.public),
+        ];
+        rows.into_iter().find(|(_, differs)| *differs).map(|(setting, _)| setting)
+    }
+
+    /// The nameservers of the closest public domain at or above a zone.
     fn servers(&self, zone: &ZoneHistory) -> Nameservers {
-        self.public.get(zone.name()).cloned().unwrap_or_default()
+        let mut above = std::iter::successors(Some(zone.name().clone()), Name::parent);
+        above.find_map(|name| self.public.get(&name)).cloned().unwrap_or_default()
     }
 
     /// The key that signs all messages.
@@ -152,6 +194,29 @@ impl Transfers {
         zones.insert(page, Arc::new(zone));
         self.shared.zones.store(Arc::new(zones));
         true
+    }
+
+    /// The key under which the daemon puts the one zone that has this name.
+    pub(crate) fn key_of(name: &Name) -> Id {
+        Id::hash(&[b"zone/", name.wire()])
+    }
+
+    /// Sets the newest state of a public domain, which has the names of its subpages. Unless the state `continues` the
+    /// earlier states, every secondary gets the whole zone.
+    pub(crate) fn put_domain(&self, name: &Name, now: Sealed, continues: bool) {
+        let (zones, key) = (self.shared.zones.load(), Transfers::key_of(name));
+        let mut zone = match zones.get(&key).filter(|_| continues) {
+            Some(zone) => zone.sealed(now),
+            None => ZoneHistory::new(name.clone(), now),
+        };
+        zone.has_subpages = true;
+        self.shared.zones.store(Arc::new(zones.update(key, Arc::new(zone))));
+    }
+
+    /// Drops the zone under [`Transfers::key_of`]. Returns whether there was one.
+    pub(crate) fn remove(&self, name: &Name) -> bool {
+        let rest = self.shared.zones.load().extract(&Transfers::key_of(name));
+        rest.map(|(_, rest)| self.shared.zones.store(Arc::new(rest))).is_some()
     }
 
     /// Drops the pages that are no longer stored, and returns their names.
@@ -293,6 +358,11 @@ impl Transfers {
             return Handled::Signed(signer);
         }
         let Some(zone) = self.zone(view, question).filter(|_| question.class == 1) else {
+            // The page's own SOA has a lower serial.
+            if self.has_rules(|rules| rules.is_domain(&question.path.to_name())) {
+                let answer = Answer::failed(Rcode::SERVFAIL, EDE_NOT_READY, NOT_READY);
+                return Handled::Answer(answer.into(), Signing::Signer(signer));
+            }
             self.refuse_page(client, question, &Refusal::NoPage);
             if !is_transfer {
                 return Handled::Signed(signer);
@@ -300,7 +370,7 @@ impl Transfers {
             let answer = Answer::failed(Rcode::NOTAUTH, EDE_OTHER, NO_PAGE);
             return Handled::Answer(answer.into(), Signing::Signer(signer));
         };
-        self.seen.asked(client.address, zone.name(), zone.now().serial);
+        self.seen.report(client.address, zone.name(), Event::Asked(zone.now().serial));
         let answer = match (question.qtype, client.transport) {
             (RecordType::AXFR, Transport::Udp) => {
                 self.refuse_page(client, question, &Refusal::Malformed);
@@ -373,6 +443,9 @@ impl Transfers {
     /// Finds the page of this name: the one that is served under it, otherwise the only one that is stored.
     fn zone(&self, view: &View, question: &Question<'_>) -> Option<Arc<ZoneHistory>> {
         let name = question.path.to_name();
+        if !self.has_rules(|rules| rules.covers(&name)) {
+            return None;
+        }
         let zones = self.shared.zones.load();
         // Marks the page as used: it may have no other queries here.
         let _ = view.place(&question.path, RecordType::SOA);
@@ -392,7 +465,9 @@ impl Rules {
 
 /// Text of the extended error for a name without a page.
 const NO_PAGE: &str =
-    "no page of this name is stored here, or several are stored and none is trusted";
+    "no page of this name is trusted or chosen here, or the key may not transfer it";
+/// The same for a public domain.
+const NOT_READY: &str = "the page of this domain is missing, or may be out of date";
 
 fn refused(text: &'static str) -> Answer<'static> {
     Answer::failed(Rcode::REFUSED, EDE_PROHIBITED, text)

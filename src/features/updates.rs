@@ -8,7 +8,7 @@ use crate::page::{
     Page,
     change::Change,
     credential::Credential,
-    entry::EntryRefusal,
+    entry::{EntryRefusal, RecordSets},
     name::{Name, Owner},
     record::RecordType,
 };
@@ -37,7 +37,7 @@ const CLASS_ANY: u16 = 255;
 /// One UPDATE message. All of it is applied, or nothing.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Update {
-    /// The name in the zone section: the name of a page.
+    /// The name in the zone section: the name of a page, or a name above it.
     pub zone: Name,
     pub prerequisites: Vec<Prerequisite>,
     /// In the order of the message.
@@ -154,6 +154,11 @@ pub(crate) trait Updates: Send + Sync {
     /// the calls, also if the result is never awaited.
     fn apply(&self, credential: Arc<Credential>, update: Update) -> Applying;
 
+    /// The unsealed entries of a credential's page that may answer a query for `name`. Waits for the node's lock.
+    fn unsealed(&self, _credential: &Credential, _name: &Name) -> Vec<(Owner, RecordSets)> {
+        Vec::new()
+    }
+
     /// The page `zone` with its changes that are not sealed yet, for a zone transfer. Its height is
     /// that of the newest seal, so an incremental transfer from that height is not empty. Waits
     /// for the node's lock.
@@ -180,6 +185,29 @@ impl Update {
                 .map(Prerequisite::read)
                 .collect::<Result<_, _>>()?,
             changes: changes.into_iter().map(Change::read).collect::<Result<_, _>>()?,
+        })
+    }
+
+    /// The name of the page that the sender means. A zone above the credential's page stands for that page: the public
+    /// DNS shows a claimed name as a part of its domain, and ddclient sends `.` for a zone of one label.
+    ///
+    /// # Errors
+    /// The zone is above the credential's page, and a name is outside that page.
+    pub(crate) fn page<'a>(
+        &'a self,
+        credential: &'a Credential,
+    ) -> Result<&'a Name, UpdateRefusal> {
+        let page = &credential.zone;
+        if self.zone == *page || !page.is_at_or_below(&self.zone) {
+            return Ok(&self.zone);
+        }
+        let required = self.prerequisites.iter().map(Prerequisite::name);
+        let mut names = required.chain(self.changes.iter().map(Change::name));
+        names.find(|name| !name.is_at_or_below(page)).map_or(Ok(page), |name| {
+            Err(UpdateRefusal::OutsideGrant {
+                name: name.clone(),
+                granted: credential.name.clone(),
+            })
         })
     }
 }

@@ -157,6 +157,7 @@ impl Node {
         {
             state.behind.pages.remove(id);
             state.of(id).held_back = None;
+            self.notify_secondaries(id);
             self.save_behind(&state.behind.pages);
         }
     }
@@ -183,6 +184,7 @@ impl Node {
                 self.update_journal(page).map_err(Failure::refused)?;
                 state.behind.pages.remove(&id);
                 self.save_behind(&state.behind.pages);
+                self.notify_secondaries(&id);
                 state.of(&id).seal_at(Some(0));
                 self.seal_in(&mut state, &id, self.now());
             }

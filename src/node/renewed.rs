@@ -29,7 +29,7 @@ impl Node {
 }
 
 /// Whether only participants of the old page founded the next one, and later. A date after `now` shows no order.
-fn is_renewed(old: &Page, next: &Page, now: u64) -> bool {
+pub(super) fn is_renewed(old: &Page, next: &Page, now: u64) -> bool {
     let mut founders = next.genesis().roster().iter();
     let created = old.genesis().raw().created;
     let is_later = next.genesis().raw().created > created || created > now;

@@ -44,12 +44,34 @@ pub fn ns_rdata() -> Vec<u8> {
 
 /// The nameservers of a zone that is made of a page: this machine, or public ones that copy it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Nameservers(Vec<Name>);
+pub struct Nameservers(Vec<Name>, SoaFields);
+
+/// The fields of a public domain's SOA that the operator may set.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct SoaFields {
+    /// `None`: `hostmaster` below the zone (RFC 2142 section 7).
+    pub mailbox: Option<Name>,
+    /// REFRESH, RETRY, EXPIRE and MINIMUM, in seconds.
+    pub timers: [u32; 4],
+}
+
+impl Default for SoaFields {
+    fn default() -> SoaFields {
+        let [refresh, retry, expire] = TIMERS;
+        SoaFields { mailbox: None, timers: [refresh, retry, expire, NEGATIVE_TTL.as_secs() as u32] }
+    }
+}
 
 impl Nameservers {
     /// These servers. Without any, every copy of the page is its own server.
     pub fn new(servers: Vec<Name>) -> Nameservers {
-        Nameservers(servers)
+        Nameservers(servers, SoaFields::default())
+    }
+
+    /// Sets the mailbox and the timers, which count only for public servers.
+    #[must_use]
+    pub(crate) fn with_soa(self, fields: SoaFields) -> Nameservers {
+        Nameservers(self.0, fields)
     }
 
     /// Whether they are public.
@@ -57,17 +79,14 @@ impl Nameservers {
         !self.0.is_empty()
     }
 
-    /// The data of the zone's SOA: the first server is its primary, and `hostmaster` below the zone its mailbox (RFC 2142
-    /// section 7).
+    /// The data of the zone's SOA. The first server is its primary.
     pub fn soa_rdata(&self, zone: &Name, serial: u32) -> Vec<u8> {
-        let made = soa_rdata(serial);
-        match self.0.first() {
-            None => made.to_vec(),
-            Some(first) => {
-                let numbers = &made[SERVER.len() + MAILBOX.len()..];
-                [first.wire(), b"\x0ahostmaster", zone.wire(), numbers].concat()
-            }
-        }
+        let Some(first) = self.0.first() else { return soa_rdata(serial).to_vec() };
+        let SoaFields { mailbox, timers } = &self.1;
+        let hostmaster = || [b"\x0ahostmaster", zone.wire()].concat();
+        let mailbox = mailbox.as_ref().map_or_else(hostmaster, |name| name.wire().to_vec());
+        let timers = timers.map(u32::to_be_bytes);
+        [first.wire(), &mailbox, &serial.to_be_bytes(), timers.as_flattened()].concat()
     }
 
     /// The data of each NS.

@@ -22,6 +22,7 @@ pub const LAYERS: [&[&str]; 9] = [
         "beacon",
         "sync",
         "content",
+        "secondary",
         "features",
     ],
     &["store", "os", "runtime"],

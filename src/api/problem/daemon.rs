@@ -4,6 +4,7 @@ use std::{io, net::SocketAddr};
 
 use serde::{Deserialize, Serialize};
 
+pub use crate::secondary::{SecondaryFault, SecondaryProblem};
 use crate::{
     os::port_owner::{self, Holder},
     page::name::Name,
@@ -28,8 +29,14 @@ pub enum DaemonProblem {
     CertificateEarly { file: String, begins: Timestamp },
     /// The certificate of encrypted DNS expires soon, or has expired.
     CertificateExpiring { file: String, ends: Timestamp, is_expired: bool },
-    /// A secondary does not accept NOTIFY, or its request was refused.
-    Secondary { address: String, cause: String },
+    /// A secondary does not accept NOTIFY or the newest serial, or its request was refused.
+    Secondary(SecondaryProblem),
+    /// Pages with the name of a public domain are stored, but the user has not chosen exactly one of them.
+    DomainAmbiguous { domain: Name },
+    /// The page of a public domain is missing or may be out of date, so secondaries get no changes.
+    DomainHeldBack { domain: Name },
+    /// Secondaries get no changes of `subpage` and of `more` other subpages of a public domain.
+    SubpageNotTransferred { subpage: Name, more: usize, is_too_large: bool },
 }
 
 /// An address that cannot be bound.
@@ -105,6 +112,8 @@ pub enum SettingProblem {
     RestartNeeded { settings: Vec<String> },
     /// `allow` is set, but djdns listens only on localhost.
     AllowUnused,
+    /// `allow` has this prefix, so much of the internet may send queries to this address.
+    OpenResolver { prefix: String, address: SocketAddr },
     /// `tls-cert` is set, but encrypted DNS is off.
     CertificateUnused,
     /// A page answers the domain of a rule.

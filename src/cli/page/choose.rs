@@ -29,8 +29,8 @@ use crate::{
 /// A node that sealed the history that was not chosen does not seal these heights again. If the page needs that node's
 /// signature, let the participants name another node with `djdns host`.
 ///
-/// Secondaries (DNS servers that copy the page) may have records of the other history. Transfer the
-/// zone again there: `knotc zone-retransfer`, `nsd-control force_transfer` or `rndc retransfer`.
+/// Secondaries (DNS servers that copy the page) may have records of the other history. Unless the page is a
+/// public domain, transfer the zone again there: `knotc zone-retransfer`, `nsd-control force_transfer` or `rndc retransfer`.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns page choose ff.ct 3fa2c1")]
 pub struct Choose {

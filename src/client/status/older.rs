@@ -11,9 +11,11 @@ use crate::{
     control::{
         peers::Neighbourhood,
         report::{Anchor, Status},
-        running::Forwarding,
+        running::{Forwarding, Mirror},
     },
     limits::TOO_LARGE,
+    secondary::{SecondaryFault, SecondaryProblem, SecondaryState},
+    time::Timestamp,
 };
 
 pub(crate) fn read(status: Status) -> Result<NodeStatus> {
@@ -26,7 +28,7 @@ pub(crate) fn read(status: Status) -> Result<NodeStatus> {
         dns: field::addresses(&status.dns),
         encrypted: status.encrypted,
         http: status.http.and_then(|address| address.parse().ok()),
-        secondaries: status.mirrors,
+        secondaries: status.mirrors.map(|all| all.into_iter().map(secondary).collect()),
         upstreams: status.forwarding.map(upstreams),
         peers: status.peers.map(peers),
         resolves: status.resolves,
@@ -48,6 +50,16 @@ pub(crate) fn page_row(mut row: PageRow) -> PageRow {
         row.condition.damage = Some(PageDamage::TooLarge);
     }
     row
+}
+
+fn secondary(Mirror { address, pages, troubles }: Mirror) -> SecondaryState {
+    let problem = |sentence| SecondaryProblem {
+        address: address.clone(),
+        fault: SecondaryFault::Foreign { sentence },
+        since: None,
+        now: Timestamp::default(),
+    };
+    SecondaryState { problems: troubles.into_iter().map(problem).collect(), address, pages }
 }
 
 fn upstreams(Forwarding { from, upstreams, usual, rules, left_out, .. }: Forwarding) -> Upstreams {

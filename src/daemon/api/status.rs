@@ -55,7 +55,7 @@ impl Api<'_> {
             dns: daemon.map(|daemon| daemon.dns.clone()).unwrap_or_default(),
             encrypted: daemon.and_then(DaemonHandle::encrypted).map(Box::new),
             http: daemon.and_then(DaemonHandle::http),
-            secondaries: daemon.and_then(DaemonHandle::mirrors),
+            secondaries: daemon.and_then(DaemonHandle::secondaries),
             upstreams: daemon.map(DaemonHandle::upstreams),
             peers: survey.peers.clone(),
             resolves: root.is_some() && survey.missing_anchors().next().is_none(),

@@ -1,6 +1,6 @@
-//! Sends NOTIFY (RFC 1996) to secondaries when a page has a new seal.
+//! Sends NOTIFY (RFC 1996) to secondaries when a zone has a new serial, and asks them for their serials.
 //!
-//! It runs as a task of the runtime that answers DNS. [`Secondaries`] decides what to send and
+//! It runs as a task of the runtime that answers DNS. [`Secondaries`] and [`SerialChecks`] decide what to send and
 //! which problems to report.
 
 use std::{
@@ -12,10 +12,17 @@ use std::{
 
 use tokio::{net::UdpSocket, sync::Notify, time::sleep};
 
+use super::Pending;
 use crate::{
+    api::problem::DaemonProblem,
     control::running::{Mirror, MirrorStats},
-    dns::transfer::{Moment, Rules, Secondaries, Transfers, secondaries::MirrorState},
+    dns::transfer::{
+        Moment, Rules, Secondaries, Transfers,
+        metrics::Event,
+        serial_checks::{Finding, SerialChecks},
+    },
     page::name::Name,
+    secondary::{SecondaryFault, SecondaryReport, SecondaryState},
     system,
     util::mutex::lock,
 };
@@ -23,7 +30,12 @@ use crate::{
 /// Sends NOTIFY, and tracks the state of each secondary.
 pub struct Notifier {
     pub transfers: Transfers,
+    /// Lock it before `checks`.
     secondaries: Mutex<Secondaries>,
+    checks: Mutex<SerialChecks>,
+    domain_problems: Mutex<Vec<DaemonProblem>>,
+    /// Gets the higher serials of secondaries.
+    pending: Arc<Pending>,
     /// Wakes the task when there may be something to send.
     woken: Notify,
 }
@@ -35,13 +47,14 @@ fn moment() -> Moment {
 
 impl Notifier {
     /// Starts without secondaries.
-    pub fn new() -> Arc<Notifier> {
+    pub(super) fn new(pending: Arc<Pending>) -> Arc<Notifier> {
         let transfers = Transfers::new(system::now);
+        let (secondaries, checks, domain_problems, woken) = Default::default();
         let notifier =
-            Arc::new(Notifier { transfers, secondaries: Mutex::default(), woken: Notify::new() });
+            Arc::new(Notifier { transfers, secondaries, checks, domain_problems, pending, woken });
         let weak = Arc::downgrade(&notifier);
-        notifier.transfers.seen().tell(Box::new(move |from, page, outcome| {
-            weak.upgrade().inspect(|notifier| notifier.record_transfer(from, page, outcome));
+        notifier.transfers.seen().observe(Box::new(move |from, page, event| {
+            weak.upgrade().inspect(|notifier| notifier.record_transfer(from, page, event));
         }));
         notifier
     }
@@ -49,36 +62,55 @@ impl Notifier {
     /// Sets the rules of transfers and the secondaries. Each gets NOTIFY for the newest seal of
     /// every page.
     pub fn apply(&self, rules: Option<Rules>, addresses: Vec<SocketAddr>) {
-        self.transfers.set_rules(rules);
+        self.transfers.set_rules(rules.clone());
         {
             // The lock is held throughout, so that no new seal is missed.
             let mut secondaries = self.secondaries();
+            lock(&self.checks).set_secondaries(&addresses);
             *secondaries = Secondaries::new(addresses);
             let now = system::ticks();
-            let newest = self.transfers.newest();
+            let mut newest = self.transfers.newest();
+            newest.retain(|(page, _)| rules.as_ref().is_some_and(|rules| rules.covers(page)));
             newest.iter().for_each(|(page, serial)| secondaries.begin(page, *serial, now));
         }
         self.woken.notify_one();
     }
 
-    /// Announces a new seal of a page.
+    /// Announces a new serial of a page.
     pub fn begin(&self, page: &Name, serial: u32) {
+        lock(&self.checks).set_newest(page, serial);
         self.secondaries().begin(page, serial, system::ticks());
         self.woken.notify_one();
     }
 
     /// Forgets pages that were removed.
     pub fn forget(&self, pages: &[Name]) {
-        let mut secondaries = self.secondaries();
-        pages.iter().for_each(|page| secondaries.forget(page));
+        for page in pages {
+            self.secondaries().forget(page);
+            lock(&self.checks).forget(page);
+        }
     }
 
-    /// Records a transfer request of a secondary: the serial that it got, or why it was refused.
-    fn record_transfer(&self, from: IpAddr, page: &Name, outcome: Result<u32, (usize, String)>) {
-        match outcome {
-            Ok(serial) => self.secondaries().asked(from, page, serial, system::ticks()),
-            Err((reason, why)) => {
-                self.secondaries().refused(from, page, (reason, &why), system::ticks());
+    /// Ends the transfers of a page, if it is offered.
+    pub(super) fn withdraw(&self, page: &Name) {
+        if self.transfers.remove(page) {
+            self.forget(std::slice::from_ref(page));
+        }
+    }
+
+    pub(super) fn set_domain_problems(&self, problems: Vec<DaemonProblem>) {
+        *lock(&self.domain_problems) = problems;
+    }
+
+    fn record_transfer(&self, from: IpAddr, page: &Name, event: Event<'_>) {
+        let now = system::tick();
+        match event {
+            Event::Asked(serial) => self.secondaries().asked(from, page, serial, now.0),
+            Event::Transferred(serial) => lock(&self.checks).transferred(from, page, serial, now),
+            Event::Refused(refusal) => {
+                let fault =
+                    SecondaryFault::Refused { page: page.clone(), from, refusal: refusal.clone() };
+                self.secondaries().note_refusal(from, page, (refusal.index(), fault), now.0);
             }
         }
         self.woken.notify_one();
@@ -89,20 +121,27 @@ impl Notifier {
     }
 
     /// The state of each secondary. `None` if zone transfers are off.
-    pub fn mirrors(&self) -> Option<Vec<Mirror>> {
-        let rules = self.transfers.rules()?;
-        let states = self.secondaries().states(moment(), rules.key());
-        let mirror = |state: MirrorState| Mirror {
-            address: state.mirror.to_string(),
-            pages: state.pages as u64,
-            troubles: state.troubles,
-        };
-        Some(states.into_iter().map(mirror).collect())
+    pub(crate) fn states(&self) -> Option<Vec<SecondaryState>> {
+        let (rules, now) = (self.transfers.rules()?, moment());
+        let mut states = self.secondaries().all(now, rules.key());
+        for (address, state) in &mut states {
+            state.problems.extend(lock(&self.checks).problem(*address, now));
+        }
+        Some(states.into_iter().map(|(_, state)| state).collect())
     }
 
-    /// The same as numbers, with counts of transfers and refusals.
+    /// The problems of public domains and of secondaries.
+    pub(crate) fn problems(&self) -> Vec<DaemonProblem> {
+        let mut problems = lock(&self.domain_problems).clone();
+        let states = self.states().into_iter().flatten();
+        problems.extend(states.flat_map(|state| state.problems).map(DaemonProblem::Secondary));
+        problems
+    }
+
+    /// The state of each secondary, with counts of transfers and refusals.
     pub fn numbers(&self) -> Option<MirrorStats> {
-        let (mirrors, counted) = (self.mirrors()?, self.transfers.seen().counted());
+        let mirrors = self.states()?.into_iter().map(Mirror::from).collect();
+        let counted = self.transfers.seen().counted();
         let named = |list: Vec<(&'static str, u64)>| {
             list.into_iter().map(|(word, count)| (word.to_owned(), count)).collect()
         };
@@ -127,7 +166,9 @@ impl Notifier {
             }
         };
         loop {
-            let wait = self.secondaries().next().map(|due| due.saturating_sub(system::ticks()));
+            let next_check = lock(&self.checks).next().map(|due| due.0);
+            let due = self.secondaries().next().into_iter().chain(next_check).min();
+            let wait = due.map(|due| due.saturating_sub(system::ticks()));
             let (mut one, mut other) = ([0; NOTIFY_ANSWER], [0; NOTIFY_ANSWER]);
             tokio::select! {
                 () = self.woken.notified() => {}
@@ -141,12 +182,14 @@ impl Notifier {
 
     /// Sends due messages, and logs changes.
     async fn send_due(&self, v4: &UdpSocket, v6: Option<&UdpSocket>) {
-        let Some(rules) = self.transfers.rules() else { return self.secondaries().clear() };
-        let id = || u16::from_be_bytes(system::random());
-        let (messages, lines) = {
-            let (now, mut secondaries) = (moment(), self.secondaries());
-            (secondaries.due(now, rules.key(), id), secondaries.lines(now, rules.key()))
+        let Some(rules) = self.transfers.rules() else {
+            lock(&self.checks).set_secondaries(&[]);
+            return self.secondaries().clear();
         };
+        let (now, id) = (moment(), || u16::from_be_bytes(system::random()));
+        let mut messages = self.secondaries().due(now, rules.key(), id);
+        messages.extend(lock(&self.checks).due(now, rules.key(), id));
+        let reports = self.secondaries().reports(now, rules.key());
         for (mirror, message) in messages {
             let socket = if mirror.is_ipv4() { Some(v4) } else { v6 };
             if let Some(socket) = socket {
@@ -154,10 +197,10 @@ impl Notifier {
                 let _ = socket.send_to(&message, mirror).await;
             }
         }
-        for line in lines {
-            match line.is_trouble {
-                true => tracing::warn!("{}", line.sentence),
-                false => tracing::info!("{}", line.sentence),
+        for report in reports {
+            match report {
+                SecondaryReport::Problem(_) => tracing::warn!("{report}"),
+                SecondaryReport::Accepts { .. } => tracing::info!("{report}"),
             }
         }
     }
@@ -165,12 +208,23 @@ impl Notifier {
     fn handle_answer(&self, heard: io::Result<(usize, SocketAddr)>, buffer: &[u8]) {
         let (Ok((len, from)), Some(rules)) = (heard, self.transfers.rules()) else { return };
         let message = buffer.get(..len).unwrap_or_default();
-        self.secondaries().heard(from, message, moment(), rules.key());
+        let now = moment();
+        let accepted = self.secondaries().receive(from, message, now, rules.key());
+        if let Some(page) = accepted {
+            return lock(&self.checks).accepted(from, page, system::tick());
+        }
+        let finding = lock(&self.checks).receive(from, message, now, rules.key());
+        match finding {
+            Some(Finding::Ahead(page, serial)) => {
+                self.pending.add(|changed| changed.higher_serials.push((page, serial)));
+            }
+            Some(Finding::Problem(problem)) => tracing::warn!("{problem}"),
+            None => {}
+        }
     }
 }
 
-/// The buffer for an answer to NOTIFY, in bytes (choice: twice the longest of two names and a
-/// signature).
+/// The buffer for a secondary's answer, in bytes (choice: more than the payload size in the query for a serial).
 const NOTIFY_ANSWER: usize = 2048;
 
 fn bind(ip: IpAddr) -> io::Result<UdpSocket> {

@@ -3,17 +3,23 @@
 //! A message is signed with the transfer key of the secondaries, or with a key that a feature knows. Once its signature is
 //! verified, every response to it is signed.
 
+use std::sync::{Arc, OnceLock};
+
 use hickory_proto::rr::RData;
 use hickory_server::server::Request;
 
-use super::{Exchange, Service, Via, waiting::Work};
-use crate::dns::{
-    Answer, Client, Query, Rcode,
-    answer::EDE_NOT_SUPPORTED,
-    transfer::{
-        Handled, Transfer, Transfers,
-        tsig::{self, Malformed, Signed, Signing},
+use super::{Begun, Exchange, Service, Via, waiting::Work};
+use crate::{
+    dns::{
+        Answer, Client, Query, Rcode, View,
+        answer::EDE_NOT_SUPPORTED,
+        transfer::{
+            Handled, Transfer, Transfers,
+            tsig::{self, Malformed, Signed, Signing},
+        },
     },
+    limits::{DNS_UDP_QUERY_BYTES_MAX, TTL_SECONDS_MAX},
+    page::{credential::Credential, entry::RecordSets, name::Owner},
 };
 
 /// The way in which a message is handled.
@@ -23,6 +29,15 @@ pub(crate) enum Route {
     Answer(Box<Answer<'static>>),
     Transfer(Box<Transfer>),
     Wait(Work),
+    /// It is an update whose datagram was cut off.
+    TooLong,
+}
+
+/// A credential that queries one of its names.
+pub(crate) struct Reader {
+    pub credential: Arc<Credential>,
+    /// The unsealed entries that may answer the query. The view has them only with shortened TTLs (G9).
+    pub unsealed: OnceLock<Vec<(Owner, RecordSets)>>,
 }
 
 /// A parsed message. `request` is `None` if hickory could not parse all of it.
@@ -56,6 +71,7 @@ impl Service {
             // The FORMERR is signed if the signature can be read.
             None => match tsig::take(message) {
                 Ok(Some(signed)) => Ok(Some(signed)),
+                _ if query.is_update() && is_cut_off(message, via) => return Route::TooLong,
                 _ if query.is_update() => Err(Malformed),
                 _ => return Route::Query,
             },
@@ -67,6 +83,19 @@ impl Service {
             Some(transfers) => self.of_secondary(transfers, taken, parsed, exchange),
             None => self.0.features.route(taken, parsed, exchange),
         }
+    }
+
+    /// Sends the client to TCP. A client that ignores TC must not take the response for a success.
+    #[cold]
+    pub(super) fn too_long(&self, query: &Query<'_>, exchange: &Exchange) -> Begun {
+        let text = "the update is too long for UDP: send it over TCP";
+        let answer = Answer::failed(Rcode::REFUSED, EDE_NOT_SUPPORTED, text);
+        let response = self.respond(query, &answer, exchange);
+        let mut bytes = response.write(query);
+        if let Some(flags) = bytes.get_mut(2) {
+            *flags |= 0x02;
+        }
+        Begun::Now(bytes, response.source)
     }
 
     /// Whether a message has the transfer key, or may come from a secondary whose key is wrong.
@@ -124,6 +153,27 @@ impl Route {
         let answer = Answer::failed(Rcode::REFUSED, EDE_NOT_SUPPORTED, "zone transfers need TCP");
         Route::Answer(Box::new(answer))
     }
+}
+
+impl Exchange {
+    /// The view for this query. A credential reads its names as it wrote them: from the page that it changes, also if
+    /// this node serves another page under that name, and with their full TTLs.
+    #[inline]
+    pub(super) fn view_of(&self, view: Arc<View>) -> Arc<View> {
+        let Some(Reader { credential, unsealed }) = self.reader.as_deref() else { return view };
+        if view.page(&credential.page).is_none() {
+            return view;
+        }
+        let entries = unsealed.get().into_iter().flatten();
+        let entries = entries.map(|(owner, sets)| (owner, sets, Some(TTL_SECONDS_MAX)));
+        let view = view.with_anchor(&credential.zone, credential.page);
+        Arc::new(view.with_entries(&credential.page, entries))
+    }
+}
+
+/// Whether a message has filled the buffer for a datagram.
+fn is_cut_off(message: &[u8], via: Via) -> bool {
+    matches!(via, Via::Datagram(_)) && message.len() >= DNS_UDP_QUERY_BYTES_MAX
 }
 
 /// The serial that an IXFR client has, from the SOA in the authority section (RFC 1995 section 3).

@@ -47,6 +47,8 @@ pub(crate) enum JobResult {
     /// The answer, and how it is signed if that has changed since the message was routed.
     Answer(Box<Answer<'static>>, Option<Signing>),
     Transfer(Box<Transfer>),
+    /// The message is now answered like any query.
+    Query,
 }
 
 /// The response to a message that has waited.
@@ -127,25 +129,24 @@ impl Waiting {
     async fn finish(&self, work: Work) -> Finished {
         let Waiting { service, exchange, .. } = self;
         let query = self.query.with_raw(&self.question);
-        match work {
-            Work::Query => {
-                let response = service.find(&query, exchange).await;
-                let bytes = service.write(&query, &response, exchange.client, &exchange.signing);
-                Finished::Response(bytes, response.source)
-            }
-            Work::Job(job) => match job.run(&query, exchange.client).await {
+        if let Work::Job(job) = work {
+            match job.run(&query, exchange.client).await {
+                JobResult::Query => {}
                 JobResult::Answer(answer, signing) => {
                     let response = service.respond(&query, &answer, exchange);
                     let signing = signing.as_ref().unwrap_or(&exchange.signing);
                     let bytes = service.write(&query, &response, exchange.client, signing);
-                    Finished::Response(bytes, answer.source)
+                    return Finished::Response(bytes, answer.source);
                 }
                 JobResult::Transfer(transfer) => {
                     service.saw_transfer(&query, exchange);
-                    Finished::Transfer(transfer)
+                    return Finished::Transfer(transfer);
                 }
-            },
+            }
         }
+        let response = service.find(&query, exchange).await;
+        let bytes = service.write(&query, &response, exchange.client, &exchange.signing);
+        Finished::Response(bytes, response.source)
     }
 
     fn failed(&self, code: u16, text: &'static str) -> Finished {

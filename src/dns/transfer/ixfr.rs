@@ -10,6 +10,7 @@ use crate::{
     id::Id,
     limits::{TRANSFER_PAST_BYTES_MAX, TRANSFER_PAST_MAX, TRANSFER_PATH_BYTES},
     page::{Page, name::Name, trie::Trie},
+    secondary::is_newer,
 };
 
 /// The newest sealed state of a page, and earlier ones within limits.
@@ -21,6 +22,8 @@ pub struct ZoneHistory {
     past: Vec<Past>,
     /// Highest serial of another history of the page that a secondary may hold.
     other: Option<u32>,
+    /// Whether the states have the names of the subpages too, so that links are not delegated.
+    pub(super) has_subpages: bool,
 }
 
 #[doc(hidden)]
@@ -30,7 +33,7 @@ pub type Zone = ZoneHistory;
 /// The state of a page at one seal.
 #[derive(Clone)]
 pub struct Sealed {
-    /// The SOA serial: the seal's height (P8).
+    /// The SOA serial: the seal's height (P8), except for a public domain.
     pub serial: u32,
     pub state: Trie,
 }
@@ -54,7 +57,7 @@ pub enum Diff {
 impl ZoneHistory {
     /// Creates the history of a page that starts with this state.
     pub fn new(name: Name, now: Sealed) -> ZoneHistory {
-        ZoneHistory { name, now, past: Vec::new(), other: None }
+        ZoneHistory { name, now, past: Vec::new(), other: None, has_subpages: false }
     }
 
     /// Marks serials up to `other` as possibly from another history.
@@ -90,7 +93,7 @@ impl ZoneHistory {
             kept += 1;
         }
         past.drain(..past.len() - kept);
-        ZoneHistory { name: self.name.clone(), now: new, past, other: self.other }
+        ZoneHistory { name: self.name.clone(), now: new, past, ..*self }
     }
 
     /// The page's name.
@@ -128,11 +131,6 @@ impl ZoneHistory {
             false => Diff::Changes(past.sealed.clone(), keys.into()),
         }
     }
-}
-
-/// Whether a serial is newer than another (RFC 1982 section 3.2).
-fn is_newer(one: u32, other: u32) -> bool {
-    (one.wrapping_sub(other) as i32) > 0
 }
 
 #[cfg(test)]

@@ -25,6 +25,19 @@ use crate::{
 /// sentence. Refusals over UDP are not reported, because their source address may be forged.
 pub type Listener = Box<dyn Fn(IpAddr, &Name, Result<u32, (usize, String)>) + Send + Sync>;
 
+/// [`Listener`] with plain data.
+type Observer = Box<dyn Fn(IpAddr, &Name, Event<'_>) + Send + Sync>;
+
+/// A request of a client for a page.
+#[derive(Clone, Copy)]
+pub(crate) enum Event<'r> {
+    /// It is accepted, and the page has this serial.
+    Asked(u32),
+    /// The last message of a transfer with this serial is built.
+    Transferred(u32),
+    Refused(&'r Refusal),
+}
+
 /// Counters of transfer requests.
 #[derive(Default)]
 pub struct TransferMetrics {
@@ -32,7 +45,7 @@ pub struct TransferMetrics {
     refusals: [AtomicU64; Refusal::WORDS.len()],
     bytes: AtomicU64,
     recent: Mutex<RecentRefusals>,
-    listener: OnceLock<Listener>,
+    observer: OnceLock<Observer>,
 }
 
 #[doc(hidden)]
@@ -81,14 +94,13 @@ pub struct Counted {
 }
 
 impl TransferMetrics {
-    /// Sets the listener. Returns false if there is one already.
-    pub fn tell(&self, listener: Listener) -> bool {
-        self.listener.set(listener).is_ok()
+    /// Sets the observer. Returns false if there is one already.
+    pub(crate) fn observe(&self, observer: Observer) -> bool {
+        self.observer.set(observer).is_ok()
     }
 
-    /// Reports an authorized request for a page or its SOA.
-    pub(super) fn asked(&self, from: IpAddr, page: &Name, serial: u32) {
-        self.listener.get().inspect(|listener| listener(from.to_canonical(), page, Ok(serial)));
+    pub(super) fn report(&self, from: IpAddr, page: &Name, event: Event<'_>) {
+        self.observer.get().inspect(|observer| observer(from.to_canonical(), page, event));
     }
 
     /// Counts an answer that has the SOA alone: the client asked for no more, or is up to date.
@@ -101,20 +113,11 @@ impl TransferMetrics {
     pub(super) fn refused(&self, client: Client, page: &Name, refusal: &Refusal, now: u64) {
         add(&self.refusals[refusal.index()], 1);
         let from = client.address.to_canonical();
-        let is_due = {
-            let mut recent = lock(&self.recent);
-            recent.is_due(from, refusal, now)
-        };
-        let listener = self.listener.get().filter(|_| client.transport != Transport::Udp);
-        if !is_due && listener.is_none() {
-            return;
+        if lock(&self.recent).is_due(from, refusal, now) {
+            tracing::warn!("refused to transfer {page} to {from}: {refusal}");
         }
-        let sentence = format!("refused to transfer {page} to {from}: {refusal}");
-        if is_due {
-            tracing::warn!("{sentence}");
-        }
-        if let Some(listener) = listener {
-            listener(from, page, Err((refusal.index(), sentence)));
+        if client.transport != Transport::Udp {
+            self.report(from, page, Event::Refused(refusal));
         }
     }
 
@@ -172,6 +175,7 @@ impl RunningTransfer {
     pub(super) fn end(&mut self) {
         let Some((page, serial, end)) = self.what.take() else { return };
         add(&self.seen.ends[end as usize], 1);
+        self.seen.report(self.to, &page, Event::Transferred(serial));
         let (to, records, bytes) = (self.to, self.records, traffic_size(self.bytes));
         tracing::info!(
             "transferred {page} with serial {serial} to {to} ({}, {records} records, {bytes})",

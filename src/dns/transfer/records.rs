@@ -3,14 +3,16 @@
 //! Records that would make other software refuse the whole zone are left out, as in the zone file, where they
 //! are comments. Records below a DNAME are left out too. Delegations without a reachable server stay, because
 //! this server answers them as well. A subpage becomes a delegation to the synthetic name server, so that a
-//! secondary of the parent page alone does not deny names in the subpage.
+//! secondary of the parent page alone does not deny names in the subpage. The zone of a public domain has the
+//! subpage's names instead.
 
+use super::ixfr::ZoneHistory;
 use crate::{
     id::Id,
     page::{
         Page,
         apex::{self, Nameservers},
-        entry::{Entry, RecordSets},
+        entry::{Entry, Rdata, RecordSets},
         entry_key,
         name::{Name, Owner},
         record::RecordType,
@@ -38,6 +40,16 @@ pub struct Contents<'z> {
     servers: &'z Nameservers,
     /// Whether a DNAME at the apex hides everything below it.
     is_apex_alias: bool,
+    has_subpages: bool,
+}
+
+/// Whether a record is a key or a key's digest. Zone files leave these out with the signatures, but they are valid in a zone
+/// without signatures. A key of a private algorithm has more syntax, which pages do not check (RFC 4034 appendix A.1.1).
+fn is_key(rtype: RecordType, data: &[u8]) -> bool {
+    match rtype {
+        RecordType::DNSKEY | RecordType::CDNSKEY => !matches!(data.get(3), Some(253 | 254)),
+        _ => rtype == RecordType::CDS,
+    }
 }
 
 /// The SOA of a page with this serial (P8).
@@ -60,16 +72,10 @@ fn entry(value: &[u8]) -> Option<Entry> {
     Page::entry_of(value).map(Entry::decode_admitted)
 }
 
-/// Owner and key of the synthetic name server. Its addresses are records of the root page.
-fn server_key() -> Option<(Owner, Id)> {
-    let owner = Owner::from_wire(zonefile::server()).ok()?;
-    let key = entry_key(&owner);
-    Some((owner, key))
-}
-
 impl<'z> Contents<'z> {
-    pub fn new(page: &'z Name, state: &'z Trie, servers: &'z Nameservers) -> Contents<'z> {
-        let mut contents = Contents { page, state, servers, is_apex_alias: false };
+    pub fn new(zone: &'z ZoneHistory, state: &'z Trie, servers: &'z Nameservers) -> Contents<'z> {
+        let (page, has_subpages) = (zone.name(), zone.has_subpages);
+        let mut contents = Contents { page, state, servers, is_apex_alias: false, has_subpages };
         contents.is_apex_alias = contents.is_alias(&Owner::apex());
         contents
     }
@@ -80,17 +86,24 @@ impl<'z> Contents<'z> {
         entry.is_some_and(|entry| entry.sets.get(RecordType::DNAME).is_some())
     }
 
-    /// The addresses of the synthetic name server, if this is the root page.
-    pub fn server(&self) -> Vec<Item> {
-        match server_key() {
-            Some((_, key)) if self.page.is_root() => self.at(&key),
-            _ => Vec::new(),
+    /// Owner and key of the synthetic name server, if it lies in the zone: in a root page without public nameservers.
+    fn server_key(&self) -> Option<(Owner, Id)> {
+        if !self.page.is_root() || self.servers.are_public() {
+            return None;
         }
+        let owner = Owner::from_wire(zonefile::server()).ok()?;
+        let key = entry_key(&owner);
+        Some((owner, key))
+    }
+
+    /// The addresses of the synthetic name server, if it lies in the zone.
+    pub fn server(&self) -> Vec<Item> {
+        self.server_key().map_or_else(Vec::new, |(_, key)| self.at(&key))
     }
 
     /// Records of the next `count` entries after a key, and the key of the last.
     pub fn after(&self, key: Option<&Id>, count: usize) -> Option<(Vec<Item>, Id)> {
-        let server = server_key().filter(|_| self.page.is_root());
+        let server = self.server_key();
         let (mut items, mut last) = (Vec::new(), None);
         for (key, value) in self.state.after(key).take(count) {
             last = Some(*key);
@@ -110,7 +123,7 @@ impl<'z> Contents<'z> {
         if let Some(entry) = &entry {
             self.push(&entry.owner, &entry.sets, &mut items);
         }
-        let server = server_key().filter(|(_, server)| self.page.is_root() && server == key);
+        let server = self.server_key().filter(|(_, server)| server == key);
         if let Some((owner, _)) = server {
             self.push_server(&owner, entry.as_ref().map(|entry| &entry.sets), &mut items);
         }
@@ -133,12 +146,14 @@ impl<'z> Contents<'z> {
         if self.is_hidden(owner) {
             return;
         }
-        if sets.get(RecordType::PAGE).is_some() {
+        if !self.has_subpages && sets.get(RecordType::PAGE).is_some() {
             items.extend(nameservers(owner.wire(), self.servers));
         }
         for set in sets.iter() {
-            let taken =
-                |data: &&_| !zonefile::refused_alone(self.page, owner, sets, set.rtype, data);
+            let taken = |data: &&Rdata| {
+                is_key(set.rtype, &data.0)
+                    || !zonefile::refused_alone(self.page, owner, sets, set.rtype, data)
+            };
             items.extend(set.rdata.iter().filter(taken).map(|data| Item {
                 owner: owner.wire().into(),
                 rtype: set.rtype,

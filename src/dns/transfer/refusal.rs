@@ -6,21 +6,7 @@ use std::net::IpAddr;
 
 use super::tsig::{Fault, Key, Signed};
 use crate::limits::{REFUSAL_SAID_EVERY, REFUSALS_SAID_MAX};
-
-/// Why a request for a page or its SOA is refused, with a remedy for the operator.
-#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum Refusal {
-    NotAllowed,
-    Unsigned { key: String, algorithm: String },
-    OtherSecret(String),
-    UnknownKey { came: String, key: String },
-    OtherAlgorithm { came: String, key: String, algorithm: String },
-    OtherTime(i64),
-    Shortened,
-    Malformed,
-    NoPage,
-    Busy,
-}
+pub use crate::secondary::Refusal;
 
 impl Refusal {
     /// Names of the refusals in metrics.

@@ -6,7 +6,7 @@
 //! loses the race against the signed answer.
 //!
 //! The state of a secondary is logged once it has answered everything, and again when it changes. The module
-//! does no I/O: messages and times are arguments, and messages and log lines are returned.
+//! does no I/O: messages and times are arguments, and messages and reports are returned.
 
 use std::{
     collections::BTreeMap,
@@ -16,13 +16,14 @@ use std::{
 
 use super::{
     notify::{Messages, Notifier, NotifyOutcome, Unsigned},
-    tsig::{Fault, Key},
+    tsig::Key,
 };
 use crate::{
     dns::Rcode,
     limits::{MIRROR_REFUSED_TOLD, NOTIFY_CALM, NOTIFY_SILENCE, NOTIFY_UNSIGNED_TAKEN},
     page::name::Name,
-    time::since,
+    secondary::{SecondaryFault, SecondaryProblem, SecondaryReport, SecondaryState},
+    time::Timestamp,
 };
 
 /// A point in time on both clocks.
@@ -35,10 +36,16 @@ pub struct Moment {
 }
 
 impl Moment {
-    /// Formats an earlier tick as a time of day and an age.
-    fn since(self, ticks: u64) -> String {
-        let ago = self.ticks.saturating_sub(ticks) / 1000;
-        since(self.seconds.saturating_sub(ago), self.seconds)
+    /// A problem of a secondary, which began at an earlier tick.
+    pub(super) fn problem(
+        self,
+        address: SocketAddr,
+        fault: SecondaryFault,
+        since: Option<u64>,
+    ) -> SecondaryProblem {
+        let date = |ticks| self.seconds.saturating_sub(self.ticks.saturating_sub(ticks) / 1000);
+        let (since, now) = (since.map(date).map(Timestamp), Timestamp(self.seconds));
+        SecondaryProblem { address: address.to_string(), fault, since, now }
     }
 }
 
@@ -83,9 +90,9 @@ struct LastRefusal {
     since: u64,
     last: u64,
     page: Name,
-    /// Index of the reason, which stays the same when details in the sentence differ.
+    /// Index of the reason, which stays the same when details differ.
     reason: usize,
-    why: String,
+    fault: SecondaryFault,
 }
 
 /// Whether a secondary accepts notifications.
@@ -191,34 +198,46 @@ impl Secondaries {
         }
     }
 
-    /// Records a refused request, with the index of the reason and the sentence for the operator.
-    pub fn refused(&mut self, from: IpAddr, page: &Name, (reason, why): (usize, &str), now: u64) {
+    /// Records a refused request, with the index of the reason.
+    pub(crate) fn note_refusal(
+        &mut self,
+        from: IpAddr,
+        page: &Name,
+        (reason, fault): (usize, SecondaryFault),
+        now: u64,
+    ) {
         for secondary in self.secondaries.iter_mut().filter(|(one, _)| one.ip() == from) {
             let before = secondary.1.refused.take().filter(|before| before.reason == reason);
             let since = before.map_or(now, |before| before.since);
-            let (page, why) = (page.clone(), why.to_owned());
-            secondary.1.refused = Some(LastRefusal { since, last: now, page, reason, why });
+            let (page, fault) = (page.clone(), fault.clone());
+            secondary.1.refused = Some(LastRefusal { since, last: now, page, reason, fault });
         }
     }
 
-    /// Handles a message that was received from an address.
-    pub fn heard(&mut self, from: SocketAddr, message: &[u8], now: Moment, key: &Key) {
+    /// Handles a message that was received from an address. Returns the page whose NOTIFY the message accepts.
+    pub(crate) fn receive(
+        &mut self,
+        from: SocketAddr,
+        message: &[u8],
+        now: Moment,
+        key: &Key,
+    ) -> Option<Name> {
         let heard = self.notifier.heard(from, message, now.seconds, key);
-        let Some(secondary) = self.secondaries.get_mut(&from) else { return };
+        let secondary = self.secondaries.get_mut(&from)?;
         let (page, rcode, is_signed) = match heard {
-            NotifyOutcome::Nothing => return,
+            NotifyOutcome::Nothing => return None,
             NotifyOutcome::Unsigned(page, answer) if is_taken(answer) => {
                 self.notifier.end(from, &page);
                 (page, answer.rcode, false)
             }
             NotifyOutcome::Unsigned(_, answer) => {
                 secondary.unsigned = Some((answer.rcode, answer.error));
-                return;
+                return None;
             }
             NotifyOutcome::Answered(page, rcode) => (page, rcode, true),
         };
         let answer = PageAnswer { answered: Some(rcode), requested: false };
-        secondary.pages.insert(page, answer);
+        secondary.pages.insert(page.clone(), answer);
         secondary.last_activity = now.ticks;
         let is_busy = self.notifier.waits_for(from);
         let since = if is_signed { Some(now.ticks) } else { secondary.silent_since };
@@ -226,6 +245,7 @@ impl Secondaries {
         if is_signed || !is_busy {
             secondary.unsigned = None;
         }
+        (rcode == Rcode::NOERROR).then_some(page)
     }
 
     /// Returns the notifications that are due, signed.
@@ -233,9 +253,9 @@ impl Secondaries {
         self.notifier.due(now.ticks, now.seconds, key, id)
     }
 
-    /// Returns log lines for the secondaries whose state has changed since it was last reported.
-    pub fn lines(&mut self, now: Moment, key: &Key) -> Vec<Line> {
-        let mut lines = Vec::new();
+    /// Reports the secondaries whose state has changed since it was last reported.
+    pub(crate) fn reports(&mut self, now: Moment, key: &Key) -> Vec<SecondaryReport> {
+        let mut reports = Vec::new();
         for (address, secondary) in &mut self.secondaries {
             let is_busy = self.notifier.waits_for(*address);
             let due = secondary.due(is_busy);
@@ -244,11 +264,17 @@ impl Secondaries {
             }
             secondary.reported = secondary.standing(now.ticks);
             secondary.reported_since = secondary.silent_since.unwrap_or(now.ticks);
-            if let Some(sentence) = secondary.sentence(*address, now, key, false) {
-                lines.push(Line { is_trouble: secondary.reported.is_trouble(), sentence });
+            if let Standing::Takes { pages, told: notified } = secondary.reported {
+                let address = address.to_string();
+                reports.push(SecondaryReport::Accepts { address, pages, notified });
             }
+            // Only a silence has lasted for a while when it is reported.
+            let is_silent = matches!(secondary.reported, Standing::Silent { .. });
+            let since = is_silent.then_some(secondary.reported_since);
+            let problem = secondary.fault(key).map(|fault| now.problem(*address, fault, since));
+            reports.extend(problem.map(SecondaryReport::Problem));
         }
-        lines
+        reports
     }
 
     /// Ticks at which the next message or log line is due, if any.
@@ -260,15 +286,18 @@ impl Secondaries {
     }
 
     /// The state of each secondary.
-    pub fn states(&self, now: Moment, key: &Key) -> Vec<MirrorState> {
+    pub(crate) fn all(&self, now: Moment, key: &Key) -> Vec<(SocketAddr, SecondaryState)> {
+        let shown_for = MIRROR_REFUSED_TOLD.as_millis() as u64;
         let state = |(address, secondary): (&SocketAddr, &Secondary)| {
-            let trouble = secondary.trouble(*address, now, key);
+            let reported = secondary.fault(key).map(|fault| (fault, secondary.reported_since));
+            let refused = secondary.refused.as_ref().filter(|one| now.ticks < one.last + shown_for);
+            let faults =
+                reported.into_iter().chain(refused.map(|one| (one.fault.clone(), one.since)));
+            let problems = faults.map(|(fault, since)| now.problem(*address, fault, Some(since)));
             let took = |answer: &&PageAnswer| answer.answered == Some(Rcode::NOERROR);
-            MirrorState {
-                mirror: *address,
-                pages: secondary.pages.values().filter(took).count(),
-                troubles: trouble.into_iter().chain(secondary.refusal(now)).collect(),
-            }
+            let pages = secondary.pages.values().filter(took).count() as u64;
+            let problems = problems.collect();
+            (*address, SecondaryState { address: address.to_string(), pages, problems })
         };
         self.secondaries.iter().map(state).collect()
     }
@@ -313,78 +342,24 @@ impl Secondary {
         (self.standing(due) != self.reported).then_some(due)
     }
 
-    /// Describes the state that was reported last, dated if `is_dated`.
-    fn sentence(
-        &self,
-        address: SocketAddr,
-        now: Moment,
-        key: &Key,
-        is_dated: bool,
-    ) -> Option<String> {
-        let start = now.since(self.reported_since);
-        let since = if is_dated { format!(" since {start}") } else { String::new() };
-        let says = match &self.reported {
-            Standing::Unknown => return None,
-            Standing::Takes { pages, told } if pages == told => match told {
-                1 => "accepts NOTIFY for 1 page".to_owned(),
-                told => format!("accepts NOTIFY for all {told} pages"),
-            },
-            Standing::Takes { pages, told } => format!(
-                "accepts NOTIFY for {pages} of {told} pages. It has no zones for the remaining pages, so it gets no \
-                 more NOTIFY for them"
-            ),
-            Standing::TakesNone { told, rcode } => format!(
-                "rejects NOTIFY for every page ({told} so far, {rcode}){since}. Add zones for them there, \
-                 or allow NOTIFY from this machine"
-            ),
-            Standing::Fails { page, more, rcode } => {
-                let more = if *more == 0 { String::new() } else { format!(" and {more} more") };
-                format!(
-                    "fails on NOTIFY for {page}{more} ({rcode}){since}. See the secondary's log for the cause"
-                )
+    /// What is wrong in the state that was reported last.
+    fn fault(&self, key: &Key) -> Option<SecondaryFault> {
+        Some(match self.reported.clone() {
+            Standing::Unknown | Standing::Takes { .. } => return None,
+            Standing::TakesNone { told, rcode } => {
+                SecondaryFault::RejectsAll { pages: told, rcode: rcode.0 }
             }
-            Standing::Silent { unsigned } => silent(&start, *unsigned, key),
-        };
-        Some(format!("the secondary {address} {says}"))
-    }
-
-    /// The current problem with its start, if there is one.
-    fn trouble(&self, address: SocketAddr, now: Moment, key: &Key) -> Option<String> {
-        self.sentence(address, now, key, true).filter(|_| self.reported.is_trouble())
-    }
-
-    /// The last refusal, while it is recent.
-    fn refusal(&self, now: Moment) -> Option<String> {
-        let shown_for = MIRROR_REFUSED_TOLD.as_millis() as u64;
-        let refused = self.refused.as_ref().filter(|one| now.ticks < one.last + shown_for)?;
-        Some(format!("{} (since {})", refused.why, now.since(refused.since)))
-    }
-}
-
-/// Describes a secondary that does not answer, or not with a valid signature.
-fn silent(since: &str, unsigned: Option<(Rcode, Option<u16>)>, key: &Key) -> String {
-    let called = key.called();
-    let Some((rcode, error)) = unsigned else {
-        return format!(
-            "has not responded since {since}. If it no longer exists, remove it from `notify` in [transfer]"
-        );
-    };
-    let is = |fault: Fault| error == Some(fault as u16);
-    let why = if is(Fault::BadSignature) {
-        format!("its secret for the key {called} differs (BADSIG)")
-    } else if is(Fault::BadKey) {
-        format!("it has no key {called} for {} (BADKEY)", key.algorithm())
-    } else if is(Fault::BadTime) {
-        "its clock or this machine's clock is wrong (BADTIME)".into()
-    } else {
-        format!("check that it has the key {called} with the same secret")
-    };
-    format!("responds with {rcode} and no valid signature since {since}: {why}")
-}
-
-impl Standing {
-    fn is_trouble(&self) -> bool {
-        !matches!(self, Standing::Unknown | Standing::Takes { .. })
+            Standing::Fails { page, more, rcode } => {
+                SecondaryFault::Fails { page, more, rcode: rcode.0 }
+            }
+            Standing::Silent { unsigned: None } => SecondaryFault::Silent,
+            Standing::Silent { unsigned: Some((rcode, error)) } => SecondaryFault::Unsigned {
+                rcode: rcode.0,
+                error,
+                key: key.called(),
+                algorithm: key.algorithm().to_string(),
+            },
+        })
     }
 }
 

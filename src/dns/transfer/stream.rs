@@ -78,7 +78,7 @@ impl Transfer {
         let now = zone.now();
         let mut items = VecDeque::from([soa(&servers, zone.name(), now.serial)]);
         items.extend(nameservers(&[], &servers));
-        items.extend(Contents::new(zone.name(), &now.state, &servers).server());
+        items.extend(Contents::new(&zone, &now.state, &servers).server());
         let zone = (zone.clone(), servers);
         Transfer::begin(query, zone, items, Stage::Entries(None), signer, running)
     }
@@ -92,7 +92,7 @@ impl Transfer {
         running: RunningTransfer,
     ) -> Self {
         let reaches_down = |sealed: &Sealed| {
-            let contents = Contents::new(zone.name(), &sealed.state, &servers);
+            let contents = Contents::new(&zone, &sealed.state, &servers);
             keys.iter().any(|key| contents.reaches_down(key))
         };
         // A DNAME hides or reveals records whose own entries have not changed, so the whole page is sent.
@@ -221,7 +221,7 @@ impl Transfer {
     fn go_on(&mut self) -> Option<()> {
         let (name, servers) = (self.zone.name(), &self.servers);
         let soa = soa(servers, name, self.zone.now().serial);
-        let now = Contents::new(name, &self.zone.now().state, servers);
+        let now = Contents::new(&self.zone, &self.zone.now().state, servers);
         self.stage = match std::mem::replace(&mut self.stage, Stage::Done) {
             Stage::Done => return None,
             Stage::Entries(last) => match now.after(last.as_ref(), TRANSFER_BATCH) {
@@ -235,7 +235,7 @@ impl Transfer {
                 }
             },
             Stage::Gone(old, keys, at) => {
-                let before = Contents::new(name, &old.state, servers);
+                let before = Contents::new(&self.zone, &old.state, servers);
                 for key in part(&keys, at) {
                     self.items.extend(lacking(before.at(key), &now.at(key)));
                 }
@@ -248,7 +248,7 @@ impl Transfer {
                 }
             }
             Stage::New(old, keys, at) => {
-                let before = Contents::new(name, &old.state, servers);
+                let before = Contents::new(&self.zone, &old.state, servers);
                 for key in part(&keys, at) {
                     self.items.extend(lacking(now.at(key), &before.at(key)));
                 }

@@ -378,3 +378,32 @@ fn a_credential_gets_only_the_granted_records() {
     let granted = ["a.ct. 60 A 192.0.2.2", "b.a.ct. 60 A 192.0.2.3"];
     assert_eq!(found, [granted[0], granted[1], "ct. 3600 NS localhost.", &soa, &soa]);
 }
+
+#[test]
+fn a_limited_key_gets_only_its_pages() {
+    let transfers = transfers();
+    put(&transfers, "ct", 1, &["a 60 A 192.0.2.1"]);
+    put(&transfers, "club", 1, &["a 60 A 192.0.2.1"]);
+    let pages = BTreeSet::from([Name::parse("ct").unwrap()]);
+    transfers.set_rules(Some(Rules::new(key(), Vec::new()).with_pages(Some(pages))));
+    assert_eq!(transferred(&transfers, "ct", None).len(), 4);
+    assert_eq!(transferred(&transfers, "club", None), ["NOTAUTH 0"]);
+}
+
+#[test]
+fn no_zone_of_a_public_domain_names_localhost() {
+    let (transfers, name) = (transfers(), Name::parse("ct").unwrap());
+    let servers = Nameservers::new(vec![Name::parse("ns.example.net").unwrap()]);
+    let public = BTreeMap::from([(name.clone(), servers)]);
+    transfers.set_rules(Some(Rules::new(key(), Vec::new()).with_public(public)));
+    assert_eq!(transferred(&transfers, "ct", None), ["SERVFAIL 0"], "its page is missing");
+    let link = format!("p 60 PAGE {}", Id::hash(&[b"x"]));
+    let lines = [link.as_str(), "@ 60 CDS 1 13 200 00ff"];
+    transfers.put_domain(&name, Sealed { serial: 9, state: state("ct", &lines) }, false);
+    put(&transfers, "p.ct", 1, &lines);
+    for (zone, delegations) in [("ct", 0), ("p.ct", 1)] {
+        let found = transferred(&transfers, zone, None).join("\n");
+        assert_eq!(found.matches(" NS ns.example.net.").count(), 1 + delegations, "{found}");
+        assert!(!found.contains("localhost") && found.contains(" CDS "), "{found}");
+    }
+}

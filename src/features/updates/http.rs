@@ -4,7 +4,7 @@
 //! the log.
 
 use std::{
-    net::IpAddr,
+    net::{IpAddr, Ipv6Addr},
     sync::{Arc, Mutex},
 };
 
@@ -22,6 +22,7 @@ use super::{
     limits::{DYNDNS_ADDRESSES_MAX, DYNDNS_HOSTS_MAX, DYNDNS_TTL},
 };
 use crate::{
+    beacon::scope::is_global,
     http::{Answering, Endpoint, plain, proxy::Proxied},
     id::Id,
     limits::REFUSAL_SAID_EVERY,
@@ -60,6 +61,10 @@ enum Refusal {
     TooManyHosts,
     #[error("`myip` must list 1 to {DYNDNS_ADDRESSES_MAX} addresses, separated by commas")]
     Address,
+    #[error(
+        "`myip` is missing, and the request does not come from a public address. Add the public address to the URL as `myip`"
+    )]
+    InnerAddress,
     #[error("{1}")]
     Update(usize, UpdateRefusal),
 }
@@ -115,7 +120,7 @@ impl Dyndns {
         }
         let hosts: Option<Vec<Name>> = hosts.iter().map(|host| Name::parse(host).ok()).collect();
         let hosts = hosts.filter(|hosts| !hosts.is_empty()).ok_or(Refusal::Hostname)?;
-        let addresses = addresses(request, client).ok_or(Refusal::Address)?;
+        let addresses = addresses(request, client)?;
         let update = update(&credential.zone, &hosts, &addresses);
         let word = match self.updates.apply(credential, update).await {
             Ok(Outcome::Changed) => "good",
@@ -169,19 +174,32 @@ fn list(request: &Request<Bytes>, names: &[&str]) -> Option<Vec<String>> {
     values
 }
 
-/// The addresses to set, IPv4 first. Without `myip` it is the client's address, unless that is a proxy's or loopback.
-fn addresses(request: &Request<Bytes>, client: IpAddr) -> Option<Vec<IpAddr>> {
+/// The addresses to set, IPv4 first. Without `myip` it is the client's address, if that is public and not a proxy's.
+fn addresses(request: &Request<Bytes>, client: IpAddr) -> Result<Vec<IpAddr>, Refusal> {
     let Some(values) = list(request, &["myip", "myipv4", "myipv6"]) else {
-        let is_known = !client.is_loopback() && request.extensions().get::<Proxied>().is_none();
-        return is_known.then(|| vec![client]);
+        let client = client.to_canonical();
+        let is_public = is_global(client) && request.extensions().get::<Proxied>().is_none();
+        return is_public.then(|| vec![client]).ok_or(Refusal::InnerAddress);
     };
-    let parsed = values.iter().map(|value| Some(value.parse::<IpAddr>().ok()?.to_canonical()));
-    let mut addresses = parsed.collect::<Option<Vec<IpAddr>>>()?;
+    let parsed = values.iter().map(|value| address(value).ok_or(Refusal::Address));
+    let mut addresses = parsed.collect::<Result<Vec<IpAddr>, _>>()?;
     // Routers send zeros for a family in which they have no address.
     addresses.retain(|address| !address.is_unspecified());
     addresses.order();
     addresses.dedup();
-    (1..=DYNDNS_ADDRESSES_MAX).contains(&addresses.len()).then_some(addresses)
+    let is_valid = (1..=DYNDNS_ADDRESSES_MAX).contains(&addresses.len());
+    is_valid.then_some(addresses).ok_or(Refusal::Address)
+}
+
+/// Reads a value of `myip`. An IPv6 address may have a prefix length. A network's prefix names no host, and counts as `::`.
+fn address(value: &str) -> Option<IpAddr> {
+    let Some((address, length)) = value.split_once('/') else {
+        return Some(value.parse::<IpAddr>().ok()?.to_canonical());
+    };
+    let address: Ipv6Addr = address.parse().ok()?;
+    let length: u32 = length.parse().ok().filter(|length| *length <= 128)?;
+    let is_network = address.to_bits().checked_shl(length) == Some(0);
+    Some(if is_network { Ipv6Addr::UNSPECIFIED } else { address }.to_canonical())
 }
 
 /// Replaces the record sets of the families that `addresses` has. The other family stays.
@@ -219,7 +237,7 @@ impl Refusal {
             }
             Refusal::Hostname => (StatusCode::OK, "notfqdn", 1),
             Refusal::TooManyHosts => (StatusCode::OK, "numhost", 1),
-            Refusal::Address => (StatusCode::OK, "badagent", 1),
+            Refusal::Address | Refusal::InnerAddress => (StatusCode::OK, "badagent", 1),
             Refusal::Update(
                 hosts,
                 UpdateRefusal::Busy
@@ -243,5 +261,30 @@ impl Refusal {
             headers.insert(header::ALLOW, HeaderValue::from_static("GET, POST"));
         }
         response
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn no_inner_address_or_prefix_is_published() {
+        for (query, client, expect) in [
+            ("", "198.51.100.7", Some("198.51.100.7")),
+            ("", "2001:db8::7", Some("2001:db8::7")),
+            ("", "192.168.1.1", None),
+            ("", "::ffff:100.64.0.1", None),
+            ("", "fe80::1", None),
+            ("myip=192.168.1.9", "192.168.1.1", Some("192.168.1.9")),
+            ("myip=192.0.2.1,2001:db8:0:100::/56", "192.168.1.1", Some("192.0.2.1")),
+            ("myipv6=2001:db8::1%2F64,2001:db8::/128", "::1", Some("2001:db8::,2001:db8::1")),
+            ("myip=2001:db8::/56", "198.51.100.7", None),
+            ("myip=192.0.2.1,2001:db8::/129", "::1", None),
+        ] {
+            let request = Request::get(format!("/nic/update?{query}")).body(Bytes::new()).unwrap();
+            let found = addresses(&request, client.parse().unwrap()).ok();
+            assert_eq!(found.map(|all| joined(all, ",")).as_deref(), expect, "{query} {client}");
+        }
     }
 }

@@ -34,7 +34,13 @@ use crate::{
         state::State,
         submit::check_not_forked,
     },
-    page::{Changes, Page, change::Change, credential::Credential, name::Name},
+    page::{
+        Changes, Page,
+        change::Change,
+        credential::Credential,
+        entry::RecordSets,
+        name::{Name, Owner},
+    },
     store::Record,
     system,
     util::sort::Order as _,
@@ -100,6 +106,21 @@ impl Node {
         Ok(page.page().changed(&changes))
     }
 
+    /// The unsealed entries at and above a name, and the wildcards that may match it.
+    fn unsealed_entries(&self, page: &Id, name: &Name) -> Option<Vec<(Owner, RecordSets)>> {
+        let page = self.page(page)?;
+        let path = std::iter::successors(name.relative_to(page.page().name()).ok(), Owner::parent);
+        let owners = path.flat_map(|owner| {
+            let wildcard = Owner::from_wire(&[b"\x01*", owner.wire()].concat());
+            wildcard.into_iter().chain([owner])
+        });
+        let unsealed = |owner: Owner| {
+            let (sets, is_soft) = page.ratified(&owner);
+            is_soft.then_some((owner, sets))
+        };
+        Some(owners.filter_map(unsealed).collect())
+    }
+
     /// Applies as many of the first jobs as one write takes, and returns their results: at least one.
     fn commit_update(&self, page: &Id, jobs: &[Job]) -> Vec<Applied> {
         let mut waits = 0;
@@ -131,7 +152,7 @@ impl Node {
         for Job { update, credential } in jobs {
             let credential = credential.as_deref();
             let evaluated = credential
-                .map_or(Ok(()), |held| self.check_credential(&state, held, &update.zone))
+                .map_or(Ok(()), |held| self.check_credential(&state, held, update.page(held)?))
                 .and_then(|()| edits.evaluate(update, credential));
             results.push(match evaluated {
                 Err(refusal) => Err(refusal),

@@ -60,7 +60,7 @@ impl Node {
     }
 
     /// [`Node::is_hosted`] while the node is locked.
-    pub(super) fn is_hosted_in(&self, state: &State, page: &Governance) -> bool {
+    pub(crate) fn is_hosted_in(&self, state: &State, page: &Governance) -> bool {
         let id = page.page().id();
         page.seating().includes(&self.key())
             && match self.page_choice_in(state, &id) {

@@ -36,6 +36,8 @@ files! {
     PEERS = "peers" Cache Framed(*b"djdnspe1"), Always, "the known peers";
     MET = "met" Cache Framed(*b"djdnsme1"), Always, "whether this node has had a peer";
     ASKED = "asked" Cache Framed(*b"djdnsas1"), Always, "the times of the last queries";
+    SERIALS = "serials" Cache Framed(*b"djdnsse1"), Always, "the serials of public domains";
+    PUBLIC_NAMES = "public-names" Cache Framed(*b"djdnspn1"), Always, "the transferred names of their subpages";
     BEHIND = "behind" Cache Framed(*b"djdnsbh1"), Never, "the pages on which this node may be behind";
     RECALL = "recall" Cache Framed(*b"djdnsrc1"), Never, "whether the directory was restored or copied";
     OLD_MACHINE = "old-machine" Cache Framed(*b"djdnsom1"), Never, "what the machine of a restored backup had";

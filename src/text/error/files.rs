@@ -37,6 +37,8 @@ const CONSEQUENCES: Consequences = &[
     (&["peers"], "Peers are discovered again"),
     (&["met"], "The node assumes that it has had a peer"),
     (&["asked"], "Pages that queries brought count as just queried"),
+    (&["serials"], "The serials continue from the clock, or above those of the secondaries"),
+    (&["public-names"], "Secondaries lose the names of subpages that are missing here"),
     (&["behind"], "The node may be behind on every page"),
     (&["recall"], "The directory counts as a copy"),
     (&["old-machine"], "`djdns status` no longer lists the steps after a restore"),

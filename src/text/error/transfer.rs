@@ -35,7 +35,10 @@ impl Display for Refusal {
                 write!(f, "its MAC is truncated (BADTRUNC). Configure it to send the full MAC")
             }
             Malformed => write!(f, "its request or signature is malformed (FORMERR)"),
-            NoPage => write!(f, "no page of that name is stored here. See `djdns page list`"),
+            NoPage => write!(
+                f,
+                "no page of that name is stored here, or `pages` in [transfer] leaves it out. See `djdns page list`"
+            ),
             Busy => write!(
                 f,
                 "{TRANSFERS_MAX} transfers are running, which is the limit. The client must retry later"

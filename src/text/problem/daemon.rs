@@ -10,8 +10,11 @@ use crate::{
         problem::{BindFailure, BindReason, DaemonProblem, LiteralPath, SettingProblem},
         upstream::{LeftOut, Reason},
     },
+    control::shell_word::typed,
+    limits::PUBLIC_SUBPAGES_BYTES_MAX,
     os::{platform::Platform, port_owner},
     page::name::Name,
+    util::plural::size,
 };
 
 impl Display for DaemonProblem {
@@ -57,7 +60,33 @@ impl Display for DaemonProblem {
                      Renew it, then run `systemctl reload djdns`"
                 )
             }
-            Secondary { cause, .. } => cause.fmt(f),
+            Secondary(problem) => problem.fmt(f),
+            DomainAmbiguous { domain } => write!(
+                f,
+                "the public domain {domain} is not transferred: it is not clear which page of that name you mean\n\
+                 Choose the page: `djdns page join {} PAGE-ID`. `djdns page list` shows the ids",
+                typed(domain)
+            ),
+            DomainHeldBack { domain } => write!(
+                f,
+                "secondaries get no changes of the public domain {domain} while its page is missing or may be behind\n\
+                 They serve their last copy until it expires"
+            ),
+            SubpageNotTransferred { subpage, more, is_too_large } => {
+                let more = if *more == 0 { String::new() } else { format!(" and {more} more") };
+                writeln!(
+                    f,
+                    "secondaries get no changes of the subpage {subpage}{more}, and keep its last names"
+                )?;
+                if *is_too_large {
+                    let limit = size(PUBLIC_SUBPAGES_BYTES_MAX as u64);
+                    return write!(
+                        f,
+                        "The subpages of a public domain may have {limit} together. Unlink a large subpage"
+                    );
+                }
+                f.write_str("This machine has no complete and current copy. It is fetched when a node that has it is online")
+            }
         }
     }
 }
@@ -97,6 +126,11 @@ impl Display for SettingProblem {
             RestartNeeded { settings } => write!(f, "changed settings need a restart: {}", settings.join(", ")),
             AllowUnused => f.write_str(
                 "`allow` has no effect: djdns listens only on localhost. Add an address of this machine to `dns`",
+            ),
+            OpenResolver { prefix, address } => write!(
+                f,
+                "`allow` has {prefix}, so {address} is an open resolver, which strangers can use for attacks\n\
+                 List only your own networks. Secondaries need only the `allow` of [transfer]"
             ),
             CertificateUnused => {
                 f.write_str("`tls-cert` has no effect: encrypted DNS is off. Set `dot`, `doh` or `doq`")

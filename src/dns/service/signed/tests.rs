@@ -367,3 +367,12 @@ async fn no_damaged_update_is_left_unanswered() {
         assert!(Message::from_vec(&response).is_ok(), "{at} {bits}: {response:02x?}");
     }
 }
+
+#[tokio::test]
+async fn a_cut_off_update_is_sent_to_tcp() {
+    let server = Server::new();
+    let long = |octets| sign(add("home.ct", RecordType(65_400), &vec![7; octets]), NOW);
+    server.expect(&long(3000), UDP, "NOERROR signed").await;
+    server.expect(&long(5000)[..DNS_UDP_QUERY_BYTES_MAX], UDP, "REFUSED tc").await;
+    assert_eq!(server.applied(), 1);
+}

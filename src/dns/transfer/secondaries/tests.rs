@@ -4,7 +4,7 @@ use std::sync::atomic::{AtomicU16, Ordering};
 
 use super::*;
 use crate::{
-    dns::transfer::tsig::{self, Algorithm},
+    dns::transfer::tsig::{self, Algorithm, Fault},
     limits::NOTIFY_SILENCE,
 };
 

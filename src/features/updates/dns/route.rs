@@ -1,22 +1,24 @@
 //! Routes the messages of clients that have a credential: updates, zone transfers and queries (U3).
 
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use futures_util::future::BoxFuture;
+use tokio::task::spawn_blocking;
 
 use super::{Holder, Rejection, UpdateService, read, replays::Origin};
 use crate::{
     dns::{
         Answer, Client, Query, Source,
         answer::CLASS_IN,
-        service::{Exchange, Job, JobResult, Parsed, Route, Taken, Via, Work},
+        service::{Exchange, Job, JobResult, Parsed, Reader, Route, Taken, Via, Work},
         transfer::{
             Transfers,
             metrics::RunningTransfer,
             tsig::{Malformed, Signing},
         },
     },
-    features::updates::Update,
+    features::updates::{Update, Updates},
+    page::name::Name,
 };
 
 /// An update with a valid signature.
@@ -33,6 +35,13 @@ struct SignedTransfer {
     holder: Holder,
     transfers: Transfers,
     running: RunningTransfer,
+}
+
+/// A query of a credential for one of its names, which waits for the name's unsealed records.
+struct SignedQuery {
+    updates: Arc<dyn Updates>,
+    reader: Arc<Reader>,
+    name: Name,
 }
 
 impl UpdateService {
@@ -88,8 +97,16 @@ impl UpdateService {
             && query.fault.is_none()
             && query.question.as_ref().is_some_and(|question| question.class == CLASS_IN);
         let Some(transfers) = transfers.filter(|_| is_transfer).cloned() else {
-            exchange.credential = Some(holder.credential);
-            return Ok(Route::Query);
+            let name = query.question.as_ref().map(|question| question.path.to_name());
+            let Some(name) = name.filter(|name| name.is_at_or_below(&holder.credential.name))
+            else {
+                return Ok(Route::Query);
+            };
+            let reader =
+                Arc::new(Reader { credential: holder.credential, unsealed: OnceLock::new() });
+            exchange.reader = Some(reader.clone());
+            let job = SignedQuery { updates: self.updates.clone(), reader, name };
+            return Ok(Route::Wait(Work::Job(Box::new(job))));
         };
         if via != Via::Stream {
             return Ok(Route::needs_tcp());
@@ -126,6 +143,20 @@ impl Job for SignedUpdate {
                 ),
             };
             JobResult::Answer(Box::new(answer), signing)
+        })
+    }
+}
+
+impl Job for SignedQuery {
+    fn run<'q>(self: Box<Self>, _: &'q Query<'_>, _: Client) -> BoxFuture<'q, JobResult> {
+        let SignedQuery { updates, reader, name } = *self;
+        let read = move || {
+            reader.unsealed.get_or_init(|| updates.unsealed(&reader.credential, &name));
+        };
+        Box::pin(async move {
+            // Without these records the answer has shorter TTLs.
+            let _ = spawn_blocking(read).await;
+            JobResult::Query
         })
     }
 }

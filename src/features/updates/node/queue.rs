@@ -18,7 +18,12 @@ use crate::{
     },
     id::Id,
     node::Node,
-    page::{Page, credential::Credential, name::Name},
+    page::{
+        Page,
+        credential::Credential,
+        entry::RecordSets,
+        name::{Name, Owner},
+    },
     runtime::{Spawner, spawn_blocking},
     store::files,
 };
@@ -104,6 +109,10 @@ impl Updates for UpdateQueue {
         // A full queue drops the sender, which ends the wait.
         let _ = self.sender.try_send((page, Job { update, credential: Some(credential) }, sender));
         Box::pin(async move { result.await.unwrap_or(Err(UpdateRefusal::Busy)) })
+    }
+
+    fn unsealed(&self, credential: &Credential, name: &Name) -> Vec<(Owner, RecordSets)> {
+        self.node.unsealed_entries(&credential.page, name).unwrap_or_default()
     }
 
     fn current(&self, credential: &Credential, zone: &Name) -> Result<Page, UpdateRefusal> {

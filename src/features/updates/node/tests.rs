@@ -226,3 +226,20 @@ fn a_full_chain_is_sealed_early() {
     assert_eq!((home.page().page().height(), home.page().operation_count()), (1, 2));
     assert_eq!(home.page().evidence().count(), 0);
 }
+
+/// U2 accepts: a zone above the credential's page, if all names are in that page.
+#[test]
+fn a_zone_above_the_page_stands_for_the_page() {
+    let home = Home::new();
+    let send = |text: &str| {
+        let update = Update { zone: Name::root(), ..message(text).unwrap() };
+        let job = Job { update, credential: Some(home.credential.clone()) };
+        home.node.commit_update(&home.key.page(), &[job]).remove(0)
+    };
+    assert_eq!(send("nas.home IN A 3600 192.0.2.1"), Ok(Outcome::Changed));
+    let refusal = UpdateRefusal::OutsideGrant { name: name("club"), granted: name("home") };
+    assert_eq!(send("nas.home ANY A; club IN A 60 192.0.2.1"), Err(refusal));
+    let unsealed = home.node.unsealed_entries(&home.key.page(), &name("nas.home")).unwrap();
+    let ttls = unsealed.iter().flat_map(|(_, sets)| sets.iter()).map(|set| set.ttl);
+    assert!(ttls.eq([3600]));
+}

@@ -1,0 +1,69 @@
+//! The released methods that take or return the state of secondaries as sentences.
+
+use std::net::{IpAddr, SocketAddr};
+
+use crate::{
+    control::running::Mirror,
+    daemon::handle::DaemonHandle,
+    dns::transfer::{
+        Key, Moment, Secondaries, TransferMetrics,
+        metrics::{Event, Listener},
+        secondaries::{Line, MirrorState},
+    },
+    page::name::Name,
+    secondary::{SecondaryFault, SecondaryReport, SecondaryState},
+    text::secondaries::refused,
+    util::plural::texts,
+};
+
+impl Secondaries {
+    /// Records a refused request, with the index of the reason and the sentence for the operator.
+    pub fn refused(&mut self, from: IpAddr, page: &Name, (reason, why): (usize, &str), now: u64) {
+        let fault = SecondaryFault::Foreign { sentence: why.to_owned() };
+        self.note_refusal(from, page, (reason, fault), now);
+    }
+
+    /// Handles a message that was received from an address.
+    pub fn heard(&mut self, from: SocketAddr, message: &[u8], now: Moment, key: &Key) {
+        self.receive(from, message, now, key);
+    }
+
+    /// Returns log lines for the secondaries whose state has changed since it was last reported.
+    pub fn lines(&mut self, now: Moment, key: &Key) -> Vec<Line> {
+        let line = |report: SecondaryReport| Line {
+            is_trouble: matches!(report, SecondaryReport::Problem(_)),
+            sentence: report.to_string(),
+        };
+        self.reports(now, key).into_iter().map(line).collect()
+    }
+
+    /// The state of each secondary.
+    pub fn states(&self, now: Moment, key: &Key) -> Vec<MirrorState> {
+        let state = |(mirror, state): (SocketAddr, SecondaryState)| MirrorState {
+            mirror,
+            pages: state.pages as usize,
+            troubles: texts(state.problems),
+        };
+        self.all(now, key).into_iter().map(state).collect()
+    }
+}
+
+impl TransferMetrics {
+    /// Sets the listener. Returns false if there is one already.
+    pub fn tell(&self, listener: Listener) -> bool {
+        self.observe(Box::new(move |from, page, event| match event {
+            Event::Asked(serial) => listener(from, page, Ok(serial)),
+            Event::Transferred(_) => {}
+            Event::Refused(refusal) => {
+                listener(from, page, Err((refusal.index(), refused(page, from, refusal))));
+            }
+        }))
+    }
+}
+
+impl DaemonHandle {
+    /// The state of each secondary that gets NOTIFY. `None` if zone transfers are off.
+    pub fn mirrors(&self) -> Option<Vec<Mirror>> {
+        Some(self.secondaries()?.into_iter().map(Mirror::from).collect())
+    }
+}

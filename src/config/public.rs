@@ -1,0 +1,260 @@
+//! The table form of a domain in `[public]`, which sets its SOA, and the setting `pages` of `[transfer]`.
+//!
+//! They are read separately from [`Config`], whose fields are part of the library's released interface.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    fmt,
+};
+
+use serde::{
+    Deserialize, Deserializer,
+    de::{
+        self, MapAccess, SeqAccess,
+        value::{MapAccessDeserializer, SeqAccessDeserializer},
+    },
+};
+
+use super::{
+    Config, ConfigError, SettingRow, file,
+    upstream::{Domain, PublicServers},
+};
+use crate::{
+    page::{apex::SoaFields, name::Name},
+    util::plural::texts,
+};
+
+/// The settings of a domain's table. The timers are in the order of the SOA.
+pub(super) const NAMES: [&str; 6] =
+    ["nameservers", "mailbox", "refresh", "retry", "expire", "negative-ttl"];
+/// The setting of `[transfer]`.
+pub(super) const PAGES: &str = "pages";
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+pub(crate) struct PublicSettings {
+    public: BTreeMap<Domain, Entry>,
+    transfer: Transfer,
+}
+
+#[derive(Default, Deserialize)]
+struct Transfer {
+    pages: Option<Pages>,
+}
+
+#[derive(Deserialize)]
+#[serde(try_from = "Vec<Domain>")]
+struct Pages(BTreeSet<Name>);
+
+/// A domain: a list of nameservers, or a table.
+struct Entry {
+    servers: PublicServers,
+    soa: SoaFields,
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields, rename_all = "kebab-case")]
+struct Table {
+    nameservers: Option<PublicServers>,
+    mailbox: Option<Mailbox>,
+    refresh: Option<Seconds>,
+    retry: Option<Seconds>,
+    expire: Option<Seconds>,
+    negative_ttl: Option<Seconds>,
+}
+
+/// An email address as the SOA has it: the part before `@` is one label.
+#[derive(Deserialize)]
+#[serde(try_from = "String")]
+struct Mailbox(Name);
+
+#[derive(Deserialize)]
+#[serde(try_from = "toml::Value")]
+struct Seconds(u32);
+
+impl PublicSettings {
+    pub(crate) fn load(config: &Config) -> Result<PublicSettings, ConfigError> {
+        file::load_settings(config, PublicSettings::parse)
+    }
+
+    pub(super) fn parse(text: &str) -> Result<PublicSettings, toml::de::Error> {
+        toml::from_str(text)
+    }
+
+    /// The pages that the transfer key may copy. `None`: all pages.
+    pub(super) fn pages(&self) -> Option<BTreeSet<Name>> {
+        self.transfer.pages.as_ref().map(|pages| pages.0.clone())
+    }
+
+    pub(super) fn soa(&self, domain: &Domain) -> SoaFields {
+        self.public.get(domain).map(|entry| entry.soa.clone()).unwrap_or_default()
+    }
+
+    /// The settings of a domain's SOA that differ from the defaults.
+    pub(crate) fn soa_rows(&self, domain: &Domain) -> Vec<SettingRow> {
+        let values = |soa: SoaFields| {
+            let timers = soa.timers.map(|seconds| seconds.to_string());
+            [soa.mailbox.map(|name| name.to_string()).unwrap_or_default()].into_iter().chain(timers)
+        };
+        let rows =
+            NAMES[1..].iter().zip(values(self.soa(domain)).zip(values(SoaFields::default())));
+        let row = |(name, (value, _))| SettingRow {
+            name: format!("public.\"{}\".{name}", domain.0),
+            value: vec![value],
+            is_set: true,
+        };
+        rows.filter(|(_, (value, default))| value != default).map(row).collect()
+    }
+
+    pub(crate) fn pages_row(&self) -> SettingRow {
+        let (name, pages) = (format!("transfer.{PAGES}"), self.pages());
+        let is_set = pages.is_some();
+        SettingRow { name, value: pages.map_or_else(|| vec!["all".to_owned()], texts), is_set }
+    }
+}
+
+impl TryFrom<Vec<Domain>> for Pages {
+    type Error = &'static str;
+
+    fn try_from(names: Vec<Domain>) -> Result<Pages, &'static str> {
+        if names.is_empty() {
+            return Err(
+                "`pages` is empty. List the pages that the key may copy, or remove the line for all pages",
+            );
+        }
+        Ok(Pages(names.into_iter().map(|name| name.0).collect()))
+    }
+}
+
+impl TryFrom<String> for Mailbox {
+    type Error = String;
+
+    fn try_from(text: String) -> Result<Mailbox, String> {
+        let name = text.rsplit_once('@').and_then(|(user, domain)| {
+            let Domain(domain) = Domain::try_from(domain.to_owned()).ok()?;
+            let length = u8::try_from(user.len()).ok().filter(|length| (1..64).contains(length))?;
+            let is_plain =
+                user.bytes().all(|byte| byte.is_ascii_graphic() && !b"@:<".contains(&byte));
+            let wire = [&[length][..], user.as_bytes(), domain.wire()].concat();
+            Name::from_wire(&wire).ok().filter(|_| is_plain && !domain.is_root())
+        });
+        name.map(Mailbox)
+            .ok_or_else(|| format!("`{text}` is not an email address, such as dns@example.org"))
+    }
+}
+
+impl TryFrom<toml::Value> for Seconds {
+    type Error = String;
+
+    fn try_from(value: toml::Value) -> Result<Seconds, String> {
+        // The highest TTL (RFC 2181 section 8).
+        let seconds = value.as_integer().and_then(|seconds| i32::try_from(seconds).ok());
+        let seconds = seconds.filter(|seconds| *seconds > 0).map(i32::cast_unsigned);
+        seconds.map(Seconds).ok_or_else(|| {
+            format!("expected a number of seconds from 1 to {}, without quotes or a unit", i32::MAX)
+        })
+    }
+}
+
+impl TryFrom<Table> for Entry {
+    type Error = String;
+
+    fn try_from(table: Table) -> Result<Entry, String> {
+        let servers = table.nameservers.ok_or(
+            "a public domain needs its nameservers, as in `nameservers = [\"ns1.example.net\"]`",
+        )?;
+        let mut timers = SoaFields::default().timers;
+        let written = [table.refresh, table.retry, table.expire, table.negative_ttl];
+        for (timer, written) in timers.iter_mut().zip(written) {
+            *timer = written.map_or(*timer, |seconds| seconds.0);
+        }
+        let [refresh, retry, expire, _] = timers;
+        if expire <= refresh + retry {
+            return Err(format!(
+                "`expire` is {expire} s, so secondaries would drop the domain after one failed refresh\n\
+                 It must be longer than `refresh` and `retry` together, which are {} s",
+                refresh + retry
+            ));
+        }
+        Ok(Entry { servers, soa: SoaFields { mailbox: table.mailbox.map(|name| name.0), timers } })
+    }
+}
+
+impl<'de> Deserialize<'de> for Entry {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Entry, D::Error> {
+        deserializer.deserialize_any(ListOrTable)
+    }
+}
+
+impl<'de> Deserialize<'de> for PublicServers {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<PublicServers, D::Error> {
+        Entry::deserialize(deserializer).map(|entry| entry.servers)
+    }
+}
+
+struct ListOrTable;
+
+impl<'de> de::Visitor<'de> for ListOrTable {
+    type Value = Entry;
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("a sequence")
+    }
+
+    fn visit_seq<A: SeqAccess<'de>>(self, list: A) -> Result<Entry, A::Error> {
+        let names = Vec::<String>::deserialize(SeqAccessDeserializer::new(list))?;
+        let servers = PublicServers::try_from(names).map_err(de::Error::custom)?;
+        Ok(Entry { servers, soa: SoaFields::default() })
+    }
+
+    fn visit_map<A: MapAccess<'de>>(self, table: A) -> Result<Entry, A::Error> {
+        Entry::try_from(Table::deserialize(MapAccessDeserializer::new(table))?)
+            .map_err(de::Error::custom)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::page::{rdata, record::RecordType};
+
+    const TABLE: &str = "[public.\"example.org\"]\nnameservers = [\"ns1.example.net\"]\n";
+
+    #[test]
+    fn a_table_sets_the_mailbox_and_the_timers() {
+        let dir = tempfile::tempdir().unwrap();
+        let file = dir.path().join("djdns.toml");
+        let text = "mailbox = \"ann.lee@example.net\"\nretry = 300\nnegative-ttl = 900";
+        std::fs::write(&file, format!("{TABLE}{text}")).unwrap();
+        let config = Config::load(Some(&file), &|_| None).unwrap();
+        let (name, mut text) = (Name::parse("example.org").unwrap(), String::new());
+        let soa = config.nameservers(&name).soa_rdata(&name, 7);
+        rdata::write_text(RecordType::SOA, &soa, rdata::Style::Mnemonic, &mut text);
+        assert_eq!(text, r"ns1.example.net. ann\.lee.example.net. 7 3600 300 604800 900");
+        let rows = PublicSettings::load(&config).unwrap().soa_rows(&Domain(name));
+        assert_eq!((rows.len(), &*rows[1].name), (3, "public.\"example.org.\".retry"));
+    }
+
+    #[test]
+    fn wrong_settings_say_what_to_write() {
+        for (text, expect) in [
+            (format!("{TABLE}mailbox = \"example.org\""), "is not an email address"),
+            (format!("{TABLE}mailbox = \"a b@example.org\""), "is not an email address"),
+            (format!("{TABLE}refresh = \"1h\""), "a number of seconds"),
+            (format!("{TABLE}retry = 0"), "a number of seconds"),
+            (format!("{TABLE}expire = 4200"), "longer than `refresh` and `retry`"),
+            (format!("{TABLE}refesh = 60"), "Did you mean `refresh`?"),
+            (format!("{TABLE}allow = []"), "Move it above the first section"),
+            ("[public.\"example.org\"]\nretry = 60".into(), "needs its nameservers"),
+            (
+                "[public]\nexample.org = [\"ns1.example.net\"]".into(),
+                "a name with dots needs quotes",
+            ),
+            ("[transfer]\npages = []".into(), "`pages` is empty"),
+            ("[transfer]\npage = [\"a\"]".into(), "Did you mean `pages`?"),
+        ] {
+            let (_, message) = Config::parse(&text).unwrap_err();
+            assert!(message.contains(expect), "{text}: {message}");
+        }
+    }
+}

@@ -1,0 +1,209 @@
+//! Keeps the zones of public domains up to date, and stores what has to outlast a restart.
+//!
+//! The file `serials` has each domain's serial, and `public-names` the names of its subpages.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::{Serialize, de::DeserializeOwned};
+
+use super::{Changed, Notifier};
+use crate::{
+    api::problem::DaemonProblem,
+    dns::{
+        Fetch, Lacking,
+        transfer::{
+            Rules, Sealed,
+            public_serial::Serial,
+            public_zone::{self, Absence, PublicZone},
+        },
+    },
+    limits::{NOTE_BYTES_MAX, PUBLIC_FETCHES_MAX, PUBLIC_SAVED_BYTES_MAX},
+    node::{Node, sentence, transferred::Meant},
+    page::{apex::Nameservers, codec, entry::Rdata, name::Name},
+    store::files::{self, Declared},
+};
+
+/// The public domains that the transfer key covers.
+#[derive(Default)]
+pub(super) struct Domains {
+    all: BTreeMap<Name, Domain>,
+    /// The number of requests for missing subpages, so that each subpage gets its turn.
+    requests: usize,
+}
+
+struct Domain {
+    zone: PublicZone,
+    serial: Option<Serial>,
+    /// The SOA and NS with which the zone is offered. `None` while it is not offered.
+    offered: Option<Nameservers>,
+    /// Why the domain's page was not read.
+    problem: Option<DaemonProblem>,
+}
+
+impl Domains {
+    /// Reads the domains that the pages with the `touched` names concern, and offers their new serials.
+    pub(super) fn update(
+        &mut self,
+        node: &Node,
+        notifier: &Notifier,
+        rules: &Rules,
+        touched: &BTreeSet<Name>,
+        changed: &Changed,
+    ) {
+        for (name, _) in self.all.extract_if(.., |name, _| !rules.is_domain(name)) {
+            notifier.withdraw(&name);
+        }
+        let (mut offers, mut has_new_names) = (Vec::new(), false);
+        for (name, servers) in rules.domains() {
+            let domain = self.all.entry(name.clone()).or_insert_with(|| Domain::load(node, name));
+            let is_related =
+                |other: &Name| other.is_at_or_below(name) || name.is_at_or_below(other);
+            let mut change = public_zone::Changed::Nothing;
+            if changed.all || domain.is_waiting() || touched.iter().any(is_related) {
+                change = domain.read(node, notifier, name);
+            }
+            has_new_names |= change == public_zone::Changed::Subpages;
+            // An incremental transfer has no changes of the NS records.
+            let continues = domain.offered.as_ref() == Some(servers);
+            let (now, before) = (node.timestamp(), domain.serial);
+            if change != public_zone::Changed::Nothing || domain.offered.is_some() && !continues {
+                domain.serial = Some(before.map_or(Serial::first(now), |serial| serial.next(now)));
+                domain.offered = Some(servers.clone());
+            }
+            let mut is_raised = false;
+            for (_, theirs) in changed.higher_serials.iter().filter(|(page, _)| page == name) {
+                let offered = domain.serial.filter(|_| domain.offered.is_some());
+                if let Some(raised) = offered.and_then(|serial| serial.above(*theirs, now)) {
+                    tracing::info!(
+                        "a secondary has serial {theirs} of {name}, so the serial is now {}",
+                        raised.number
+                    );
+                    (domain.serial, is_raised) = (Some(raised), true);
+                }
+            }
+            if let Some(serial) = domain.serial.filter(|serial| Some(*serial) != before) {
+                let sealed = Sealed { serial: serial.number, state: domain.zone.state().clone() };
+                offers.push((name, sealed, continues && !is_raised));
+            }
+        }
+        // No secondary gets a serial before it is stored.
+        if !offers.is_empty() {
+            self.save(node, has_new_names);
+        }
+        for (name, sealed, continues) in offers {
+            let serial = sealed.serial;
+            notifier.transfers.put_domain(name, sealed, continues);
+            notifier.begin(name, serial);
+        }
+        notifier.set_domain_problems(self.all.values().flat_map(Domain::problems).collect());
+    }
+
+    /// Whether a page is missing whose return may come without notice.
+    pub(super) fn is_waiting(&self) -> bool {
+        self.all.values().any(Domain::is_waiting)
+    }
+
+    /// Requests the next few missing subpages. A host keeps only some subpages by itself.
+    pub(super) fn request_missing(&mut self, fetch: &dyn Fetch) {
+        let missing: Vec<Lacking> =
+            self.all.values().flat_map(|domain| domain.absent(Absence::Missing)).collect();
+        for _ in 0..missing.len().min(PUBLIC_FETCHES_MAX) {
+            self.requests = self.requests.wrapping_add(1);
+            fetch.is_worth_waiting(&missing[self.requests % missing.len()]);
+        }
+    }
+
+    fn save(&self, node: &Node, has_new_names: bool) {
+        let serials = self.all.iter().filter_map(|(name, domain)| {
+            domain.serial.map(|Serial { number, lead }| (name, (number, lead)))
+        });
+        save(node, files::SERIALS, &serials.collect::<Vec<_>>());
+        if !has_new_names {
+            return;
+        }
+        let (mut bytes, mut rows) = (0, Vec::new());
+        for (name, domain) in &self.all {
+            let entries = domain.zone.subpage_entries().take_while(|entry| {
+                bytes += entry.len();
+                bytes <= PUBLIC_SAVED_BYTES_MAX
+            });
+            rows.push((name, entries.map(|entry| Rdata(entry.into())).collect::<Vec<_>>()));
+        }
+        save(node, files::PUBLIC_NAMES, &rows);
+    }
+}
+
+impl Domain {
+    fn load(node: &Node, name: &Name) -> Domain {
+        let entries: Option<Vec<Rdata>> = load(node, files::PUBLIC_NAMES, name);
+        let serial = load(node, files::SERIALS, name).map(|(number, lead)| Serial { number, lead });
+        let zone = PublicZone::new(name.clone(), &entries.unwrap_or_default());
+        Domain { zone, serial, offered: None, problem: None }
+    }
+
+    /// Takes the newest seals into the zone. A zone that is not offered yet counts as changed.
+    fn read(&mut self, node: &Node, notifier: &Notifier, name: &Name) -> public_zone::Changed {
+        let (meant, domain) = (node.meant_page(name), name.clone());
+        let Meant::Page(id) = meant else {
+            self.problem =
+                (meant == Meant::Unclear).then_some(DaemonProblem::DomainAmbiguous { domain });
+            self.offered = None;
+            notifier.withdraw(name);
+            return public_zone::Changed::Nothing;
+        };
+        let Some(page) = node.current_page(&id).filter(|page| page.name() == name) else {
+            if self.offered.is_none() {
+                // Before a reload the name may have been offered as an ordinary page.
+                notifier.withdraw(name);
+            }
+            self.problem = Some(DaemonProblem::DomainHeldBack { domain });
+            return public_zone::Changed::Nothing;
+        };
+        self.problem = None;
+        let change = self.zone.update(&page, &|id| node.current_page(id));
+        if self.offered.is_some() { change } else { change.max(public_zone::Changed::Page) }
+    }
+
+    fn absent(&self, absence: Absence) -> impl Iterator<Item = Lacking> {
+        let is_it =
+            move |(_, other): &(Lacking, Absence)| self.offered.is_some() && *other == absence;
+        self.zone.absent().filter(is_it).map(|(subpage, _)| subpage)
+    }
+
+    fn is_waiting(&self) -> bool {
+        matches!(self.problem, Some(DaemonProblem::DomainHeldBack { .. }))
+            || self.absent(Absence::Missing).next().is_some()
+    }
+
+    fn problems(&self) -> impl Iterator<Item = DaemonProblem> {
+        let of_subpages = [Absence::Missing, Absence::TooLarge].into_iter().filter_map(|absence| {
+            let mut absent = self.absent(absence);
+            let (subpage, is_too_large) = (absent.next()?.name, absence == Absence::TooLarge);
+            Some(DaemonProblem::SubpageNotTransferred {
+                subpage,
+                more: absent.count(),
+                is_too_large,
+            })
+        });
+        self.problem.clone().into_iter().chain(of_subpages)
+    }
+}
+
+/// A domain's row in a file.
+fn load<T: Serialize + DeserializeOwned>(
+    node: &Node,
+    file: &'static Declared,
+    domain: &Name,
+) -> Option<T> {
+    let rows: Vec<(Name, T)> = codec::decode(&node.store.load(file), NOTE_BYTES_MAX).ok()?;
+    rows.into_iter().find(|(name, _)| name == domain).map(|(_, row)| row)
+}
+
+/// A full disk does not stop the transfers: the next serial follows the clock.
+fn save<T: Serialize>(node: &Node, file: &'static Declared, rows: &[(&Name, T)]) {
+    let content = codec::encode(rows);
+    if let Err(error) = node.store.save(file, &content) {
+        tracing::debug!("cannot save the file `{}`: {}", file.name, sentence(error));
+        node.store.save_later(file, &content);
+    }
+}

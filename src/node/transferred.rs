@@ -1,0 +1,60 @@
+//! Decides which page secondaries get under a name. Anyone can found a page of any name, and queries can bring it here.
+
+use super::{Node, name_source::responsible_page, renewed::is_renewed, retention::choice::Choice};
+use crate::{
+    control::replacement::NameSource,
+    governance::Governance,
+    id::Id,
+    page::{Page, name::Name},
+};
+
+/// The page that the user means by a name.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Meant {
+    /// It may be missing or damaged.
+    Page(Id),
+    /// Pages of this name are stored, but the user chose none of them, or several.
+    Unclear,
+    Nothing,
+}
+
+impl Node {
+    /// The page that the name leads to (T2), or else the page of this name that the user chose. While the public DNS
+    /// hides the name, a link from the root page comes last.
+    pub(crate) fn meant_page(&self, name: &Name) -> Meant {
+        let is_hidden = self.view.load().collides(name);
+        let state = self.state();
+        let has_name = |source| matches!(source, NameSource::Anchor | NameSource::Link);
+        let linked = responsible_page(&state, name).filter(|(_, source)| has_name(*source));
+        let linked = linked.map(|(id, _)| Meant::Page(id));
+        if let Some(linked) = linked.filter(|_| !is_hidden) {
+            return linked;
+        }
+        let is_chosen =
+            |page: &&Governance| self.page_choice_in(&state, &page.page().id()) == Choice::User;
+        let chosen: Vec<&Governance> = state.named(name).filter(is_chosen).collect();
+        let is_replaced = |old: &Page| {
+            let mut others = chosen.iter().map(|next| next.page());
+            others.any(|next| next.id() != old.id() && is_renewed(old, next, self.now()))
+        };
+        let mut left = chosen.clone();
+        left.retain(|page| !is_replaced(page.page()));
+        if left.len() > 1 {
+            left.retain(|page| self.is_hosted_in(&state, page));
+        }
+        match left[..] {
+            [page] => Meant::Page(page.page().id()),
+            _ if state.named(name).next().is_none() => linked.unwrap_or(Meant::Nothing),
+            _ => linked.filter(|_| chosen.is_empty()).unwrap_or(Meant::Unclear),
+        }
+    }
+
+    /// A page, unless secondaries may have a later seal of it from this node: it is being repaired, or was restored and
+    /// has not been compared with a peer.
+    pub(crate) fn current_page(&self, id: &Id) -> Option<Page> {
+        let state = self.state();
+        let page = state.page(id)?;
+        (!state.is_in_repair(id) && self.behind_problem(&state, page).is_none())
+            .then(|| page.page().clone())
+    }
+}

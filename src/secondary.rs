@@ -1,0 +1,82 @@
+//! The state of secondaries, as plain data. `dns::transfer` finds it, and `text` describes it.
+
+use std::net::IpAddr;
+
+use serde::{Deserialize, Serialize};
+
+use crate::{page::name::Name, time::Timestamp};
+
+/// A secondary that gets NOTIFY.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SecondaryState {
+    pub address: String,
+    /// The number of pages for which it accepts NOTIFY.
+    pub pages: u64,
+    pub problems: Vec<SecondaryProblem>,
+}
+
+/// A problem of a secondary.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct SecondaryProblem {
+    /// The address in `notify`.
+    pub address: String,
+    /// What is wrong.
+    pub fault: SecondaryFault,
+    /// When the problem began. `None` for a new problem in the log.
+    pub since: Option<Timestamp>,
+    /// The time of this report.
+    pub now: Timestamp,
+}
+
+/// What is wrong with a secondary. `rcode` is a DNS response code.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub enum SecondaryFault {
+    /// It does not respond to NOTIFY.
+    Silent,
+    /// It responds without a valid signature by the key. `error` is the TSIG error.
+    Unsigned { rcode: u16, error: Option<u16>, key: String, algorithm: String },
+    /// It rejects NOTIFY for all pages of which it was notified.
+    RejectsAll { pages: usize, rcode: u16 },
+    /// It responds with an error to NOTIFY for `page` and for `more` other pages.
+    Fails { page: Name, more: usize, rcode: u16 },
+    /// A request from its address was refused.
+    Refused { page: Name, from: IpAddr, refusal: Refusal },
+    /// It does not take the newest serial of `page` and of `more` other pages. Without `serial` it has no copy.
+    OtherSerial { page: Name, more: usize, serial: Option<u32>, newest: u32 },
+    /// A problem that a program or daemon of version 0.3 has described.
+    Foreign { sentence: String },
+}
+
+/// A change of a secondary's state, for the log.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) enum SecondaryReport {
+    /// It accepts NOTIFY for `pages` of the `notified` pages.
+    Accepts {
+        address: String,
+        pages: usize,
+        notified: usize,
+    },
+    Problem(SecondaryProblem),
+}
+
+/// Why a request for a page or its SOA is refused.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
+pub enum Refusal {
+    NotAllowed,
+    Unsigned { key: String, algorithm: String },
+    OtherSecret(String),
+    UnknownKey { came: String, key: String },
+    OtherAlgorithm { came: String, key: String, algorithm: String },
+    OtherTime(i64),
+    Shortened,
+    Malformed,
+    NoPage,
+    Busy,
+}
+
+/// Whether a serial is newer than another (RFC 1982 section 3.2).
+pub(crate) fn is_newer(serial: u32, other: u32) -> bool {
+    serial.wrapping_sub(other).cast_signed() > 0
+}

@@ -1,0 +1,113 @@
+//! The sentences about secondaries.
+
+use std::{
+    fmt::{self, Display, Formatter},
+    net::IpAddr,
+};
+
+use crate::{
+    control::running::Mirror,
+    dns::{Rcode, transfer::tsig::Fault},
+    page::name::Name,
+    secondary::{
+        Refusal, SecondaryFault, SecondaryProblem, SecondaryReport, SecondaryState, is_newer,
+    },
+    time,
+    util::plural::texts,
+};
+
+impl Display for SecondaryProblem {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        use SecondaryFault::*;
+        let start = self.since.map(|since| time::since(since.0, self.now.0));
+        let since = start.as_ref().map(|start| format!(" since {start}")).unwrap_or_default();
+        let aside = start.map(|start| format!(" (since {start})")).unwrap_or_default();
+        let pages = |page: &Name, more: &usize| match more {
+            0 => page.to_string(),
+            more => format!("{page} and {more} more"),
+        };
+        let predicate = match &self.fault {
+            Refused { page, from, refusal } => {
+                return write!(f, "{}{aside}", refused(page, *from, refusal));
+            }
+            Foreign { sentence } => return write!(f, "{sentence}{aside}"),
+            Silent => format!(
+                "has not responded{since}. If it no longer exists, remove it from `notify` in [transfer]"
+            ),
+            Unsigned { rcode, error, key, algorithm } => format!(
+                "responds with {} and no valid signature{since}: {}",
+                Rcode(*rcode),
+                signature_advice(*error, key, algorithm)
+            ),
+            RejectsAll { pages, rcode } => format!(
+                "rejects NOTIFY for every page ({pages} so far, {}){since}. Add zones for them there, \
+                 or allow NOTIFY from this machine",
+                Rcode(*rcode)
+            ),
+            Fails { page, more, rcode } => format!(
+                "fails on NOTIFY for {} ({}){since}. See the secondary's log for the cause",
+                pages(page, more),
+                Rcode(*rcode)
+            ),
+            OtherSerial { page, more, serial: Some(serial), newest }
+                if is_newer(*serial, *newest) =>
+            {
+                format!(
+                    "ignores changes of {}{since}: its serial {serial} is higher than this machine's serial {newest}\n\
+                     Force a transfer there: `knotc zone-retransfer`, `nsd-control force_transfer` or `rndc retransfer`",
+                    pages(page, more)
+                )
+            }
+            OtherSerial { page, more, serial, newest } => format!(
+                "is behind on {}{since}: it has {}, and this machine has serial {newest}\n\
+                 Check that it can reach this machine over TCP, and see the secondary's log",
+                pages(page, more),
+                serial.map_or("no copy".to_owned(), |serial| format!("serial {serial}"))
+            ),
+        };
+        write!(f, "the secondary {} {predicate}", self.address)
+    }
+}
+
+impl Display for SecondaryReport {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        let (address, pages, notified) = match self {
+            SecondaryReport::Problem(problem) => return problem.fmt(f),
+            SecondaryReport::Accepts { address, pages, notified } => (address, pages, notified),
+        };
+        write!(f, "the secondary {address} accepts NOTIFY for ")?;
+        match notified {
+            _ if pages != notified => write!(
+                f,
+                "{pages} of {notified} pages. It has no zones for the remaining pages, so it gets no more NOTIFY for them"
+            ),
+            1 => f.write_str("1 page"),
+            _ => write!(f, "all {notified} pages"),
+        }
+    }
+}
+
+/// The released report, which `djdns stats` has too.
+impl From<SecondaryState> for Mirror {
+    fn from(SecondaryState { address, pages, problems }: SecondaryState) -> Mirror {
+        Mirror { address, pages, troubles: texts(problems) }
+    }
+}
+
+pub(crate) fn refused(page: &Name, from: IpAddr, refusal: &Refusal) -> String {
+    format!("refused to transfer {page} to {from}: {refusal}")
+}
+
+/// What to check after a response with this TSIG error.
+fn signature_advice(error: Option<u16>, key: &str, algorithm: &str) -> String {
+    let is = |fault: Fault| error == Some(fault as u16);
+    if is(Fault::BadSignature) {
+        format!("its secret for the key {key} differs (BADSIG)")
+    } else if is(Fault::BadKey) {
+        format!("it has no key {key} for {algorithm} (BADKEY)")
+    } else if is(Fault::BadTime) {
+        "its clock or this machine's clock is wrong (BADTIME)".into()
+    } else {
+        format!("check that it has the key {key} with the same secret")
+    }
+}
