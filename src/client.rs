@@ -193,7 +193,8 @@ pub use crate::api::machines::{MemberMachine, MemberMachines, RemovedMachine};
 pub use crate::api::problem::{
     BindFailure, BindReason, DaemonProblem, FetchProgress, HeldBack, LiteralPath, LogDamage,
     MemoryLimit, NameProblem, Outage, PeerProblem, Problem, ProblemArea, ProblemKind, Remedy,
-    RestoreStep, SecondaryFault, SecondaryProblem, SettingProblem, Severity, StaleReason, StorageProblem,
+    RestoreStep, SecondaryFault, SecondaryProblem, SettingProblem, Severity, StaleReason,
+    StorageProblem,
 };
 
 #[doc(inline)]

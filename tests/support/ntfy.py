@@ -1,29 +1,15 @@
-"""The ntfy server, which passes notices on to phones. Running this file installs it in target/, from conda-forge.
-
-Debian 12 has no package of it. Without micromamba, the conda client py-rattler from PyPI installs it.
-"""
+"""The ntfy server, which passes notices on to phones. Running this file installs it in target/, from conda-forge."""
 
 import json
 import pathlib
-import shutil
 import subprocess
-import sys
-import tempfile
 
+import conda
 from nodes import wait_for
 
 VERSION = "2.21.0"
 FOLDER = pathlib.Path(__file__).resolve().parents[2] / f"target/ntfy-{VERSION}"
 PROGRAM = FOLDER / "bin/ntfy"
-RATTLER = """
-import asyncio, sys, rattler
-
-async def install(package, folder):
-    records = await rattler.solve(["conda-forge"], [package], virtual_packages=rattler.VirtualPackage.detect())
-    await rattler.install(records, folder, show_progress=False)
-
-asyncio.run(install(*sys.argv[1:]))
-"""
 
 
 class Server:
@@ -54,16 +40,5 @@ class Server:
         return [(message.get("title"), message["message"]) for message in map(json.loads, lines)]
 
 
-def install():
-    package = f"ntfy=={VERSION}"
-    if shutil.which("micromamba"):
-        subprocess.run(["micromamba", "create", "-q", "-y", "-p", FOLDER, "-c", "conda-forge", package], check=True)
-        return
-    with tempfile.TemporaryDirectory() as venv:
-        subprocess.run([sys.executable, "-m", "venv", venv], check=True)
-        subprocess.run([f"{venv}/bin/pip", "install", "-q", "py-rattler==0.28.0"], check=True)
-        subprocess.run([f"{venv}/bin/python", "-c", RATTLER, package, FOLDER], check=True)
-
-
 if __name__ == "__main__" and not PROGRAM.exists():
-    install()
+    conda.install(FOLDER, f"ntfy=={VERSION}")
