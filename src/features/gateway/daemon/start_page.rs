@@ -4,7 +4,7 @@ mod view;
 
 use std::{net::IpAddr, sync::Arc};
 
-use http_body_util::{BodyExt, Limited};
+use http_body_util::{BodyExt, Collected, Limited};
 use hyper::{
     Method, Request, Response, StatusCode,
     body::Incoming,
@@ -112,7 +112,7 @@ fn overview(
 async fn take_pass(passes: &Passes, domain: &Name, request: Request<Incoming>) -> Response<Body> {
     let (head, body) = request.into_parts();
     let form = timeout(WEB_HEAD_TIME, Limited::new(body, PASS_FORM_BYTES_MAX).collect()).await;
-    let form = form.ok().and_then(Result::ok).map(|form| form.to_bytes()).unwrap_or_default();
+    let form = form.ok().and_then(Result::ok).map(Collected::to_bytes).unwrap_or_default();
     let field = |name: &str| {
         form_urlencoded::parse(&form).find(|(known, _)| known == name).map(|(_, value)| value)
     };
