@@ -217,11 +217,12 @@ class Guests(lab.Test):
 
     def test_slow_and_many_connections_leave_room(self):
         """One address begins 300 uploads and downloads that it never finishes. On the machine, 700 connections send half a request."""
-        attacker, held = self.gateway.phone("attacker"), []
-        for number in range(300):
-            held.append(self.gateway.connect(attacker, host("wiki")))
+        attacker = self.gateway.phone("attacker")
+        # The requests are sent together, because the gateway refuses a request that has waited 15 s for a stream.
+        held = [self.gateway.connect(attacker, host("wiki")) for _ in range(300)]
+        for number, connection in enumerate(held):
             slow = "POST /echo HTTP/1.1\r\nContent-Length: 9999" if number % 2 else "GET /bytes/9999999999 HTTP/1.1"
-            held[-1].sock.sendall(f"{slow}\r\nHost: {host('wiki')}\r\n\r\n".encode())
+            connection.sock.sendall(f"{slow}\r\nHost: {host('wiki')}\r\n\r\n".encode())
         lab.wait_for(lambda: attacker.curl(url("www")).status == 503, "the limit of one address", seconds=10)
         with self.server.network():
             for _ in range(700):
