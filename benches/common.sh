@@ -21,6 +21,7 @@ need() {
             awk) packages+=(mawk) ;;
             callgrind_annotate) packages+=(valgrind) ;;
             dig) packages+=(bind9-dnsutils) ;;
+            dnssec-signzone) packages+=(bind9-utils) ;;
             ip | tc) packages+=(iproute2) ;;
             kdig) packages+=(knot-dnsutils) ;;
             knotc | knotd) packages+=(knot) ;;
@@ -181,7 +182,7 @@ $3
 CONF
 }
 
-# Configures Unbound with one thread and no validation, since djdns does not validate either. $1 has further
+# Configures Unbound with one thread. It validates only if `anchor` is set, as djdns does not by default. $1 has further
 # server options, $2 the rest of its configuration.
 write_unbound() {
     cat > "$scratch/unbound.conf" <<CONF
@@ -192,7 +193,7 @@ server:
     pidfile: "$scratch/unbound.pid"
     use-syslog: no
     num-threads: 1
-    module-config: "iterator"
+    module-config: "${anchor:+validator }iterator"
 $1
 remote-control:
     control-enable: no

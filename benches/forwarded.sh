@@ -3,6 +3,7 @@
 #
 #     benches/forwarded.sh                  five rounds of each, in alternation; medians and ratios
 #     ROUNDS=7 SECONDS_EACH=10 benches/forwarded.sh
+#     DNSSEC=1 benches/forwarded.sh         both validate, and the zone is signed with ALGORITHM [ECDSAP256SHA256]
 #
 # djdns and Unbound forward to the same NSD with 10,000 names. First, each is asked once for all names to fill
 # its cache. Then dnsperf asks at random, with 200 unanswered queries. Every other round uses EDNS. dnsperf can
@@ -10,7 +11,7 @@
 # once for 7,000 new names, 20 at a time. `bench.` is in no page and is not a special name.
 #
 # The server has one core and everything else another. Everything uses loopback, high ports and a temporary
-# directory. Needs nsd, unbound and dnsperf (Debian packages of the same names).
+# directory. Needs nsd, unbound and dnsperf (Debian packages of the same names), and bind9-utils and dig for DNSSEC.
 . "$(dirname "$0")/common.sh"
 
 names=${NAMES:-10000}
@@ -19,7 +20,7 @@ each=${SECONDS_EACH:-5}
 server_core=${SERVER_CORE:-0}
 client_core=${CLIENT_CORE:-1}
 port=${PORT:-25310}
-new=7000
+new=${NEW_NAMES:-7000}
 
 need nsd unbound dnsperf taskset awk
 need_djdns
@@ -47,8 +48,30 @@ awk -v names="$names" 'BEGIN { for (i = 1; i <= names; i++) printf "n%07d.bench 
 
 write_nsd "$port" bench. 'database: ""'
 
-# Unbound's defaults, except for one thread, no validation (djdns does not validate either) and a sufficient
-# cache.
+# Signs the zone $1 in the file $2 with new keys, and prints the file of its key-signing key.
+sign() (
+    cd "$scratch"
+    dnssec-keygen -q -a "${ALGORITHM:-ECDSAP256SHA256}" "$1" > /dev/null
+    dnssec-keygen -q -a "${ALGORITHM:-ECDSAP256SHA256}" -f KSK "$1" | sed "s|.*|$scratch/&.key|"
+    dnssec-signzone -q -S -P -o "$1" -f "$2.signed" "$2" > /dev/null
+    mv "$2.signed" "$2"
+)
+anchor=
+touch "$scratch/djdns.toml"
+if [ -n "${DNSSEC:-}" ]; then
+    need dnssec-signzone dig
+    key=$(sign bench. zone)
+    {
+        printf '$TTL 86400\n. SOA ns.bench. host.bench. 1 3600 600 86400 3600\n. NS ns.bench.\n'
+        printf 'bench. NS ns.bench.\nns.bench. A 127.0.0.1\n'
+        dnssec-dsfromkey -2 "$key"
+    } > "$scratch/root"
+    anchor=$(sign . root)
+    printf 'zone:\n    name: "."\n    zonefile: "%s/root"\n' "$scratch" >> "$scratch/nsd.conf"
+    printf 'dnssec = true\ntrust-anchor-file = "%s"\n' "$anchor" > "$scratch/djdns.toml"
+fi
+
+# Unbound's defaults, except for one thread, a sufficient cache, and validation only if djdns validates.
 write_unbound "    interface: 127.0.0.1
     port: $((port + 1))
     do-not-query-localhost: no
@@ -57,7 +80,8 @@ write_unbound "    interface: 127.0.0.1
     rrset-cache-size: 64m
     outgoing-range: 4096
     num-queries-per-thread: 2048
-    so-rcvbuf: 1m" "forward-zone:
+    so-rcvbuf: 1m
+    ${anchor:+trust-anchor-file: $anchor}" "forward-zone:
     name: \".\"
     forward-addr: 127.0.0.1@$port"
 
@@ -93,8 +117,15 @@ measure() {
 }
 
 start_on "$client_core" "$scratch/nsd.log" nsd -d -c "$scratch/nsd.conf"
+# A validator that starts before NSD remembers for a while that the root has no keys.
+for ((tries = 0; ${#anchor} > 0; tries++)); do
+    ! dig +short +time=1 -p "$port" @127.0.0.1 bench. SOA | grep -q '^ns' || break
+    [ "$tries" -lt 100 ] || fail "NSD does not answer: $(tail -n 3 "$scratch/nsd.log")"
+    sleep 0.2
+done
 start_on "$server_core" "$scratch/unbound.log" unbound -d -c "$scratch/unbound.conf"
-serve_on "$server_core" "$scratch" serve --listen off --http off --dns "127.0.0.1:$((port + 2))" --upstream "127.0.0.1:$port"
+serve_on "$server_core" "$scratch" --config "$scratch/djdns.toml" serve --listen off --http off \
+    --dns "127.0.0.1:$((port + 2))" --upstream "127.0.0.1:$port"
 
 # Prints answers per second at the port $1 with the own load generator, for $2 seconds. One name in ten is absent.
 peak() {
@@ -106,6 +137,9 @@ peak() {
 awk -v names="$names" 'BEGIN { for (i = 1; i <= names; i++) printf "x%07d.bench A\n", i }' >> "$scratch/every"
 warm "$((port + 1))"
 warm "$((port + 2))"
+for validator in ${anchor:+$((port + 1)) $((port + 2))}; do
+    dig -p "$validator" @127.0.0.1 n0000001.bench | grep -q 'flags:.* ad' || fail "port $validator does not validate"
+done
 
 # Measures both servers with one kind of query. $1 is its name, and $2 the function that measures.
 compare() {
@@ -119,7 +153,7 @@ compare() {
     printf 'round %d, %s: unbound %.0f/s, djdns %.0f/s\n' "$round" "$kind" "$unbound" "$ours"
 }
 
-echo "$names names, $rounds rounds of $each s, $(unbound -V | head -n 1)"
+echo "$names names, $rounds rounds of $each s, ${anchor:+with validation, }$(unbound -V | head -n 1)"
 for ((round = 1; round <= rounds; round++)); do
     edns=()
     [ $((round % 2)) -eq 0 ] || edns=(-e)

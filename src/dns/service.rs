@@ -517,7 +517,9 @@ impl Service {
             .by_options(query, client)
             .or_else(|| if is_signed { None } else { of_feature() })
             .unwrap_or_else(|| Answer::of(view, query));
-        // That includes the SOA and NS of a demonstration root.
+        // That page need not be trusted here.
+        answer.authentic &= !is_signed;
+        // They also get the SOA and NS of a demonstration root.
         if is_signed
             && answer.outside.is_some_and(|name| name.labels() == 0)
             && answer.source == Source::Page

@@ -18,6 +18,7 @@ import dns.rdatatype
 import dns.rrset
 
 import lab
+import nodes
 
 DJDNS = "127.0.0.1"
 # A resolver that does not validate, and Unbound as a validating forwarder to that resolver.
@@ -168,7 +169,7 @@ class Hierarchy:
         (self.folder / address).write_text(f'server:\nusername: ""\npidfile: ""\nchroot: ""\n{settings}\nremote-control:\ncontrol-enable: no\n')
         log = open(self.folder / f"{address}.log", "w")
         self.servers[address] = self.home.spawn(program, "-d", "-c", self.folder / address, stdout=log, stderr=log)
-        assert lab.poll(lambda: self.answers(address), 20, 0.05), (self.folder / f"{address}.log").read_text()
+        assert nodes.poll(lambda: self.answers(address), 20, 0.05), (self.folder / f"{address}.log").read_text()
 
     def answers(self, address):
         try:

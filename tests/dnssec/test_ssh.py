@@ -24,11 +24,12 @@ class Fingerprints(lab.Test):
     def has_ad(self, home, *query):
         return " ad" in home.execute("dig", "@127.0.0.1", *query).stdout.split(";; flags:")[1].split(";")[0]
 
-    def ssh(self, name):
+    def ssh(self, name, resolver="trust-ad"):
         """Logs in from Ben's machine, which knows no host key."""
         options = ["VerifyHostKeyDNS=yes", "StrictHostKeyChecking=yes", "UserKnownHostsFile=/dev/null", "BatchMode=yes"]
         options = [f"-o{option}" for option in options]
-        return self.ben.execute("ssh", "-v", "-F", "/dev/null", "-i", self.ann.folder / "user", *options, name, "echo", "in", check=False)
+        command = ["ssh", "-v", "-F", "/dev/null", "-i", self.ann.folder / "user", *options, name, "echo", "in"]
+        return self.ben.execute(*command, check=False, env={"RES_OPTIONS": resolver})
 
     def test_sealed_answers_have_ad_on_request(self):
         lab.wait_for(lambda: self.has_ad(self.ben, "shell.ourclub", "SSHFP"), "the seal")
@@ -40,9 +41,8 @@ class Fingerprints(lab.Test):
 
     def test_ssh_after_system_enable(self):
         self.ben.run("system", "enable")
-        resolv_conf = self.ben.path("/etc/resolv.conf")
-        print(resolv_conf.read_text(), self.ssh("shell.ourclub").stderr)
-        resolv_conf.write_text(resolv_conf.read_text() + "options edns0 trust-ad\n")
+        # glibc clears the flag without the option.
+        self.assertIn("found 1 insecure fingerprints in DNS", self.ssh("shell.ourclub", resolver="").stderr)
         done = self.ssh("shell.ourclub")
         self.assertIn("found 1 secure fingerprints in DNS", done.stderr)
         self.assertEqual(done.stdout, "in\n")
@@ -71,7 +71,8 @@ class Fingerprints(lab.Test):
         self.club.change("set", "_443._tcp.shell", "TLSA", f"3 1 1 {'ab' * 32}")
         lab.wait_for(lambda: self.has_ad(self.ben, "_443._tcp.shell.ourclub", "TLSA"), "the seal")
         self.ben.run("system", "https", "ourclub")
-        lab.wait_for(lambda: self.ben.execute("dig", "@127.0.0.1", "+short", "shell.ourclub").stdout.startswith("127."), "the gateway")
+        address = lambda: self.ben.execute("dig", "@127.0.0.1", "+short", "shell.ourclub").stdout.strip()
+        lab.wait_for(lambda: address() not in ("", self.ann.ipv4), "the gateway's address")
         self.assertFalse(self.has_ad(self.ben, "shell.ourclub", "A"))
         self.assertTrue(self.has_ad(self.ben, "shell.ourclub", "SSHFP"))
 

@@ -2,6 +2,7 @@
 
 import glob
 import re
+import signal
 import time
 
 import dns.rcode
@@ -31,8 +32,7 @@ def status():
 class SameVerdicts(lab.Test):
     @classmethod
     def setUpClass(cls):
-        cls.relay = Relay(home, "127.0.0.20")
-        world.configure(cls.relay.address)
+        world.configure(UPSTREAM)
 
     def differences(self, zone, questions=QUESTIONS):
         found = []
@@ -44,7 +44,9 @@ class SameVerdicts(lab.Test):
         return found
 
     def test_every_zone_has_the_verdicts_of_unbound(self):
-        found = [difference for zone in world.zones for difference in self.differences(zone)]
+        # The demonstration answers the other types of the root.
+        found = self.differences(".", "@ SOA; @ NS; @ DNSKEY; absent A; a.b.absent A")
+        found += [difference for zone in world.zones if zone != "." for difference in self.differences(zone)]
         self.assertFalse(found, "\n" + "\n".join(found))
 
     def test_verdicts_and_reasons(self):
@@ -80,12 +82,6 @@ class SameVerdicts(lab.Test):
         world.unbound("127.0.0.12", f'trust-anchor-file: "{world.anchor}"\nforward-zone:\nname: "."\nforward-addr: 127.0.0.1')
         for name in ("www.nsec.org", "absent.nsec3.org", "x.wild.nsec.org", "www.tree.nsec3.org"):
             self.assertEqual(world.ask(name, server="127.0.0.12").verdict, "secure", name)
-
-    def test_a_new_name_costs_one_query(self):
-        for name in ("new.wild.nsec.org.", "new.nsec3.org.", "a.b.new.wild.unsigned.org."):
-            self.relay.asked.clear()
-            world.ask(name)
-            self.assertEqual(self.relay.asked, {(name, "A"): 1})
 
     def test_key_rollovers(self):
         zone, steps = world.zones["roll.net."], iter(range(100))
@@ -126,6 +122,15 @@ class SameVerdicts(lab.Test):
         self.assertRegex(explain("www.expired.org"), r"bogus, .* the signature of expired\.org\. DNSKEY has expired")
         self.assertNotIn("DNSSEC", status())
         self.assertNotIn("expired.org", home.log.read_text())
+
+    def test_a_new_name_costs_one_query(self):
+        relay = Relay(home, "127.0.0.20")
+        world.configure(relay.address)
+        for name in ("wild.nsec.org.", "absent.nsec3.org.", "a.b.wild.unsigned.org."):
+            world.ask(f"first.{name}")
+            relay.asked.clear()
+            self.assertNotEqual(world.ask(f"new.{name}").verdict, "bogus")
+            self.assertEqual(relay.asked, {(f"new.{name}", "A"): 1})
 
 
 class WrongUpstreams(lab.Test):
@@ -216,11 +221,11 @@ class WrongUpstreams(lab.Test):
         self.assertEqual(world.ask("www.forged.org").verdict, "insecure")
         file = home.folder / ".config/djdns/djdns.toml"
         file.write_text(file.read_text().replace("dnssec = false", "dnssec = true"))
-        home.daemon.send_signal(1)
+        home.daemon.send_signal(signal.SIGHUP)
         lab.wait_for(lambda: world.ask("www.forged.org").verdict == "bogus", "the reload")
         # Debian's file has the keys of the public root.
         file.write_text(file.read_text().replace(str(world.anchor), "/usr/share/dns/root.key"))
-        home.daemon.send_signal(1)
+        home.daemon.send_signal(signal.SIGHUP)
         lab.wait_for(lambda: "no key of the root zone matches the trust anchor" in status(), "the problem")
         file.write_text(file.read_text().replace("root.key", "root.hints"))
         self.assertIn("line 4: the trust anchor file", " ".join(home.execute("djdns", "config", "check", check=False).stderr.split()))
