@@ -281,7 +281,7 @@ fn removal(console: &mut Console<'_>, page: &OpenPage, name: &Owner, title: &str
     let (form, owner) = (console.form("remove"), &name.to_string());
     // Only participants remove many names at once.
     let below = page.seats.first().and_then(|_| console.client.names_below(page.id(), name).ok());
-    let below = texts(&below.unwrap_or_default());
+    let below = texts(below.unwrap_or_default());
     html! {
         form .card .editor method="post" action="do" {
             header { h2 { "Remove the name" } }

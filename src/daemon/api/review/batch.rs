@@ -48,7 +48,7 @@ fn kind(found: &Found, changed: &Changed<'_>) -> Option<EffectKind> {
     if let Some(name) = recorded_name(&entry.owner) {
         let goes_with = |name: &&EntryChange| {
             let is_new =
-                |entry: &EntryChange| entry.before.as_ref().is_some_and(|it| it.is_empty());
+                |entry: &EntryChange| entry.before.as_ref().is_some_and(RecordSets::is_empty);
             is_new(entry) && is_new(name) || entry.after.is_empty() && name.after.is_empty()
         };
         let is_routine = changed.get(&name).is_some_and(goes_with);

@@ -1,6 +1,6 @@
 //! Finds who asked for proposed changes, in the ballots that cite requests, and checks that against the inbox (G13).
 
-use std::collections::{HashMap, HashSet};
+use std::collections::{BTreeMap, HashMap, HashSet};
 
 use super::{Found, Reviewer};
 use crate::{
@@ -8,6 +8,7 @@ use crate::{
     governance::{
         Governance, Proposal,
         ballot::Choice,
+        operation::Register,
         owners::{OwnerRecord, recorded_key, recorded_name},
         petition::{
             Petition,
@@ -29,8 +30,8 @@ use crate::{
 #[derive(Default)]
 pub(super) struct Held {
     requests: HashMap<Id, Request<Row>>,
-    /// The request that an operation has taken up.
-    taken_up: HashMap<Id, Id>,
+    /// The requests for each name that are not refused, each with the operation that has taken it up.
+    wanted: HashMap<Owner, Vec<(Id, Option<Id>)>>,
     /// The petitions of each author for each name, oldest first.
     by_name: HashMap<(RawKey, Owner), Vec<Petition>>,
 }
@@ -47,10 +48,12 @@ impl Held {
                 continue;
             }
             for Row { petition, verdict, .. } in &request.parts {
-                if let Some(Verdict::TakenUp(operation)) = verdict {
-                    held.taken_up.insert(*operation, request.id);
-                }
                 let asking = petition.asking();
+                held.wanted.entry(asking.owner.clone()).or_default().extend(match verdict {
+                    None => Some((request.id, None)),
+                    Some(Verdict::TakenUp(operation)) => Some((request.id, Some(*operation))),
+                    Some(Verdict::Refused(_)) => None,
+                });
                 let name = (asking.author, asking.owner.clone());
                 held.by_name.entry(name).or_default().push(petition.clone());
             }
@@ -146,13 +149,17 @@ impl Reviewer<'_> {
             }
         }
         // A proposal without a vote, or by version 0.3, cites nothing.
-        for id in ids.iter().filter(|id| self.page.proposal(id).is_some()) {
-            let held = self.held();
-            let request = held.taken_up.get(id).and_then(|request| held.requests.get(request));
-            if let Some(request) = request.filter(|request| cited.insert(request.id)) {
-                let citation = Citation::of(&request.parts[0].petition);
-                all.listed.extend(self.requested(citation, None, (vec![*id], Vec::new()), tense));
+        let mut uncited: BTreeMap<Id, Vec<Id>> = BTreeMap::new();
+        for id in ids.iter().filter(|_| cited.is_empty()) {
+            let Some(Register::Entry(name)) = self.page.proposal(id).map(Proposal::register) else { continue };
+            let wanted = self.held().wanted.get(&name).into_iter().flatten();
+            for (request, _) in wanted.filter(|(_, taken_by)| taken_by.is_none_or(|by| by == *id)) {
+                uncited.entry(*request).or_default().push(*id);
             }
+        }
+        for (request, ids) in uncited {
+            let citation = Citation::of(&self.held().requests[&request].parts[0].petition);
+            all.listed.extend(self.requested(citation, None, (ids, Vec::new()), tense));
         }
         all.listed.order_by_key(|one| (one.from_owner != Some(false), one.names.first().cloned()));
         all.more = all.listed.len().saturating_sub(REVIEW_REQUESTS_MAX);
