@@ -77,6 +77,7 @@ pub(crate) mod keys;
 mod lookup;
 mod machines;
 mod maintenance;
+pub(crate) mod moderation;
 mod monitoring;
 mod names;
 mod notes;

@@ -31,6 +31,7 @@ mod peers;
 pub(crate) mod proposals;
 pub(crate) mod records;
 pub(crate) mod recovery;
+mod requests;
 pub(crate) mod response;
 mod setbacks;
 mod this_machine;
@@ -167,6 +168,11 @@ impl Fields {
     /// The first field of this name without blanks around it, or an empty text.
     pub fn get(&self, name: &str) -> &str {
         self.0.iter().find(|(known, _)| known == name).map_or("", |(_, value)| value.trim())
+    }
+
+    /// Every field of this name.
+    pub fn all<'f>(&'f self, name: &'f str) -> impl Iterator<Item = &'f str> {
+        self.0.iter().filter(move |(known, _)| known == name).map(|(_, value)| value.as_str())
     }
 
     /// The first field of this name as it was typed.

@@ -15,6 +15,7 @@ pub mod proposal;
 pub mod quorum;
 pub mod recovery;
 pub mod report;
+pub mod request;
 pub mod review;
 pub mod secondaries;
 pub mod sentence;

@@ -2,12 +2,15 @@
 //!
 //! The fields that serde skips repeat other fields for the library's users. [`crate::text::proposal`] fills them in.
 
+pub(crate) mod mark;
+
 use std::{net::IpAddr, time::Duration};
 
 use serde::{Deserialize, Serialize};
 
 use super::{change::Subject, proposal::ProposalState};
 use crate::{
+    governance::owners::Standing,
     id::Id,
     key::PublicKey,
     page::{
@@ -67,6 +70,12 @@ pub struct Petition {
     pub(crate) parts: Vec<RequestPart>,
     /// Whether all parts are here and fit together.
     pub(crate) is_whole: bool,
+    /// How its author stands to the names. Only in a host's lists, while a request for records waits.
+    #[serde(default)]
+    pub(crate) standing: Option<Standing>,
+    /// Some of the other waiting requests for its names, the requests of other keys first.
+    #[serde(default)]
+    pub(crate) related: Vec<mark::Related>,
 }
 
 /// One petition of a request.
@@ -190,6 +199,15 @@ impl Petition {
 
 #[cfg(test)]
 impl Petition {
+    /// A waiting request of the key with the seed `author`.
+    pub(crate) fn example_for(id: u8, author: u8, name: &str, standing: Standing) -> Petition {
+        let example = Petition::example(id, PetitionState::Waiting);
+        let owner = Owner::parse(name, &example.page).unwrap();
+        let parts = vec![RequestPart { id: example.id, owner: owner.clone() }];
+        let author = crate::key::SecretKey::from_seed(&[author; 32]).public();
+        Petition { author, owner, parts, standing: Some(standing), ..example }
+    }
+
     /// A stranger's petition to ff.ct.
     pub(crate) fn example(id: u8, state: PetitionState) -> Petition {
         use crate::page::record::RecordType;
@@ -221,6 +239,8 @@ impl Petition {
             }),
             parts: vec![RequestPart { id: Id::from_bytes([id; 32]), owner: owner.clone() }],
             is_whole: true,
+            standing: None,
+            related: Vec::new(),
             owner,
             lines: vec![Line::of_report("+ friend 3600 A 192.0.2.7")],
             link: None,

@@ -176,6 +176,9 @@ fn next_steps(page: &PageInbox, called: &str, style: Style) -> String {
             "propose the requested change: djdns propose {name} --from-request {id}"
         ));
     }
+    if page.petitions.iter().filter(|petition| petition.standing.is_some()).count() > 1 {
+        steps.push(format!("decide many requests at once: djdns requests {name} --approve"));
+    }
     steps.into_iter().map(|step| style.paint(Paint::Dim, &step) + "\n").collect()
 }
 

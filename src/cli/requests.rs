@@ -2,11 +2,12 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
-use clap::Args;
+use clap::{ArgGroup, Args};
 use serde::Serialize;
 
+use self::decide::Decision;
 use super::{
-    args,
+    args::{self, Author},
     context::Context,
     output::{self, Paint, Style, clean},
     proposals::diff_line,
@@ -14,73 +15,171 @@ use super::{
     table::{Table, text},
 };
 use crate::{
-    api::petition::HostResponse,
+    api::petition::{HostResponse, mark::Mark},
     client::{
-        Id, Petition, PetitionState, ProposalState, Result, review::Reviews, signing::Acquaintances,
+        Id, Petition, PetitionList, PetitionState, ProposalState, Result, SignOptions,
+        moderation::Filter,
+        propose::entry,
+        review::Reviews,
+        signing::{self, Acquaintances},
     },
     control::{report::PetitionReport, request::PageSelector, shell_word::typed_page},
     system,
-    text::review::Review,
+    text::{request, review::Review},
     time::{self, left as time_left},
+    util::plural::{counted, texts},
 };
 
-/// Show the petitions to a page, which are requests by people who are not participants.
+mod decide;
+
+/// Show the requests to a page by people who are not participants, and decide many at once.
 ///
-/// Each has its author, the requested change, a message, and the time until it expires. Propose what a
-/// petition asks for with `djdns propose PAGE --from-request ID`, or refuse it with `djdns request refuse
-/// ID`. Petitions that you made yourself are listed by `djdns request status`.
+/// A request is also called a petition. Each has its author, the requested change, a message, and the time until it
+/// expires. Requests for one name are listed together. Your own requests are listed by `djdns request status`.
+///
+/// --approve proposes the listed requests as one batch with your vote, and prints its id. It takes only new names and
+/// requests from the owner, unless you give ids or --only. --refuse refuses the listed requests. Without ids, both
+/// show the list and ask first. If a request cannot be decided, the other requests still are, and the command fails.
 #[derive(Args)]
-#[command(after_help = "EXAMPLE\n  djdns requests ff.ct --follow")]
+#[command(
+    group = ArgGroup::new("decision").conflicts_with_all(["all", "follow"]),
+    after_help = "EXAMPLE\n  djdns requests ff.ct --follow\n  djdns requests ff.ct --only new --approve --yes --as alice"
+)]
 pub struct Requests {
     /// The page: its name, or the first digits of its id
     #[arg(value_name = "PAGE", value_parser = args::page)]
     page: PageSelector,
+    /// Only these requests: their ids, or their first six or more digits
+    #[arg(value_name = "ID", value_parser = args::prefix)]
+    ids: Vec<String>,
+    /// Only requests with this mark
+    #[arg(long, value_name = "MARK", value_parser = Mark::ALL.map(Mark::word))]
+    only: Option<String>,
+    /// Only requests for this name, or for names below it
+    #[arg(long, value_name = "NAME")]
+    name: Option<String>,
+    /// Only requests by this key
+    #[arg(long, value_name = "KEY")]
+    by: Option<String>,
+    /// Only requests with this text in their names, records or message
+    #[arg(long, value_name = "TEXT")]
+    find: Option<String>,
+    /// Only the first N requests
+    #[arg(short = 'n', long, value_name = "N", conflicts_with = "follow")]
+    limit: Option<usize>,
     /// Also show petitions that were decided or have expired
     #[arg(long)]
     all: bool,
     /// Wait for new petitions and show them, until Ctrl-C; in JSON, one petition per line
     #[arg(long)]
     follow: bool,
+    /// Propose the requests as one batch, with your vote
+    #[arg(long, group = "decision")]
+    approve: bool,
+    /// Refuse the requests
+    #[arg(long, group = "decision", requires = "reason")]
+    refuse: bool,
+    /// The reason for a refusal, which the requesters read, or for your vote
+    #[arg(long, value_name = "TEXT", requires = "decision")]
+    reason: Option<String>,
+    /// Decide without showing the list and asking
+    #[arg(long, requires = "decision")]
+    yes: bool,
+    #[command(flatten)]
+    author: Author,
 }
 
 /// The JSON output of `requests`.
 #[derive(Serialize)]
 struct Listing {
     page: String,
-    petitions: Vec<PetitionReport>,
+    petitions: Vec<Marked>,
+}
+
+/// A request in JSON, with what a moderator sorts it by.
+#[derive(Serialize)]
+struct Marked {
+    #[serde(flatten)]
+    report: PetitionReport,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    mark: Option<&'static str>,
+    /// Other requests for its names.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    related: Vec<String>,
+}
+
+impl From<&Petition> for Marked {
+    fn from(petition: &Petition) -> Marked {
+        let related = texts(petition.related.iter().map(|other| other.id));
+        Marked { report: petition.into(), mark: petition.mark().map(Mark::word), related }
+    }
 }
 
 /// Pause between two requests of `--follow` (choice: short for a person).
 const FOLLOW_PAUSE: Duration = Duration::from_secs(2);
 
+/// A longer list ends with the number of requests for each mark (choice: a list that fills a screen).
+const COUNTED_FROM: usize = 5;
+
 impl Requests {
     pub fn run(self, context: &mut Context) -> Result<()> {
+        let filter = self.filter(context)?;
         if self.follow {
-            return self.follow(context);
+            return self.follow(context, &filter);
         }
-        let listing = context.petitions(&self.page, self.all)?;
+        let PetitionList { page, mut petitions } = context.petitions(&self.page, self.all)?;
+        filter.check_ids(&petitions)?;
+        let (total, limit) = (petitions.len(), self.limit.unwrap_or(usize::MAX));
+        petitions.retain(|petition| filter.matches(petition));
+        if self.approve || self.refuse {
+            let options = SignOptions { key: self.author.key, reason: self.reason };
+            let decision = Decision { is_approval: self.approve, options, limit, yes: self.yes };
+            return decision.run(context, &self.page, &filter, petitions);
+        }
+        petitions.truncate(limit);
         if context.json {
-            let petitions = output::reports(&listing.petitions);
-            return output::print_json(&Listing { page: listing.page, petitions });
+            let petitions = petitions.iter().map(Marked::from).collect();
+            return output::print_json(&Listing { page, petitions });
         }
-        if listing.petitions.is_empty() {
-            context.note(format!("{} has no petitions", listing.page));
+        if petitions.is_empty() {
+            let which = if total == 0 { "" } else { " that match" };
+            context.note(format!("{page} has no petitions{which}"));
             return Ok(());
         }
         let known = Acquaintances::with_keys(context);
-        let text = render(&listing.petitions, &known, context.style, true);
-        context.print_paged(&text)
+        context.print_paged(&render(&petitions, &known, context.style, true))?;
+        let counts = request::counts(&petitions);
+        if petitions.len() > COUNTED_FROM && !counts.is_empty() {
+            context.note(format!("{} ({counts})", counted(petitions.len(), "request")));
+        }
+        Ok(())
+    }
+
+    fn filter(&self, context: &mut Context) -> Result<Filter> {
+        let name = self.name.as_ref().map(|name| {
+            let page = context.page_name(&self.page)?;
+            entry::owner(context, &page, name)
+        });
+        Ok(Filter {
+            name: name.transpose()?,
+            author: self.by.as_ref().map(|key| signing::key_named(context, key)).transpose()?,
+            ids: self.ids.clone(),
+            mark: self.only.as_deref().and_then(Mark::parse),
+            text: self.find.clone().unwrap_or_default(),
+        })
     }
 
     /// Shows present petitions, then new ones, until interrupted.
-    fn follow(self, context: &mut Context) -> Result<()> {
+    fn follow(self, context: &mut Context, filter: &Filter) -> Result<()> {
         let known = Acquaintances::with_keys(context);
         let mut seen = BTreeMap::new();
         loop {
             let is_first = seen.is_empty();
-            let new = news(&mut seen, context.petitions(&self.page, self.all)?.petitions);
+            let mut petitions = context.petitions(&self.page, self.all)?.petitions;
+            petitions.retain(|petition| filter.matches(petition));
+            let new = news(&mut seen, petitions);
             if context.json {
-                new.iter().try_for_each(|one| output::print_json(&PetitionReport::from(one)))?;
+                new.iter().try_for_each(|one| output::print_json(&Marked::from(one)))?;
             } else if !new.is_empty() {
                 output::print(&render(&new, &known, context.style, is_first))?;
             }
@@ -123,7 +222,7 @@ pub fn render_reviewed(
             text(petition.state.word()).painted(state_paint(petition.state)),
             text(left),
             text(known.person(&petition.author)),
-            text(petition.purpose.to_string()),
+            text(petition.asks_to()),
         ]);
     }
     let (head, rows) = table.lines(style);
@@ -146,6 +245,7 @@ fn details(
     for line in sentences::records(petition.id, &petition.lines, review) {
         out += &format!("    {}\n", diff_line(&line, style));
     }
+    out += &sentences::notes(&request::notes(petition), "    ", known, style);
     if !petition.message.is_empty() {
         out +=
             &format!("    {}: {}\n", known.person(&petition.author), one_line(&petition.message));

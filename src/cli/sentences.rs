@@ -9,7 +9,7 @@ use crate::{
     text::{
         change::diff::{self, Line},
         review::Review,
-        sentence::{Text, words},
+        sentence::{Note, Text, words},
     },
 };
 
@@ -37,14 +37,20 @@ pub fn paragraph(review: &Review, known: &Acquaintances, style: Style) -> String
     for part in review.description.parts(review.tense) {
         out += &format!("  {}\n", words!["* ", part].line(reader));
     }
-    for note in &review.description.notes {
-        let paint = if note.is_warning { Paint::Notice } else { Paint::Plain };
-        out += &format!("  {}\n", style.paint(paint, &note.line(reader)));
-    }
+    out += &notes(&review.description.notes, "  ", known, style);
     for detail in features::review::details(review) {
         out += &format!("  {}\n", line(&detail, known));
     }
     out
+}
+
+/// An indented line for each note.
+pub fn notes(notes: &[Note], indent: &str, known: &Acquaintances, style: Style) -> String {
+    let line = |note: &Note| {
+        let paint = if note.is_warning { Paint::Notice } else { Paint::Plain };
+        format!("{indent}{}\n", style.paint(paint, &note.line(known.reader())))
+    };
+    notes.iter().map(line).collect()
 }
 
 /// The lines of a diff that add something to its review. Without the diff as data, all lines.

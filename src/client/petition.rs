@@ -267,7 +267,7 @@ impl Client {
     }
 }
 
-fn check_reason(reason: &str) -> Result<()> {
+pub(super) fn check_reason(reason: &str) -> Result<()> {
     match reason.trim().is_empty() {
         true => Err(ClientError::invalid(
             "the reason is empty. Give a reason for the petition's author to read",

@@ -72,6 +72,11 @@ impl Form {
         self.refused.as_ref().map_or(default, |form| form.input.exact(field))
     }
 
+    /// Whether the refused form had this value in one of the fields of this name.
+    pub fn has(&self, field: &str, value: &str) -> bool {
+        self.refused.as_ref().is_some_and(|form| form.input.all(field).any(|sent| sent == value))
+    }
+
     /// Whether the error is about this field. Unlike [`Form::error`], this leaves the error to the frame.
     pub fn is_about(&self, field: &str) -> bool {
         self.refused.as_ref().is_some_and(|form| form.field == Some(field))

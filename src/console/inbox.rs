@@ -97,6 +97,9 @@ pub fn view(console: &mut Console<'_>, query: &Fields) -> Result<View> {
     if !query.get("batch").is_empty() {
         return proposals::batch_view(console, query);
     }
+    if !query.get("requests").is_empty() {
+        return super::requests::view(console, query);
+    }
     if console.keys.is_none() {
         let text = "To vote with your keys, open the console with this command.";
         let main = html! {
@@ -144,6 +147,7 @@ fn of_page(console: &mut Console<'_>, waiting: &Waiting<'_>) -> Markup {
     html! {
         section .stack id={ "waiting-" (page.page_id.short()) } {
             h2 { a .page-name href=(link("page", &[("id", &id)])) { (plain(bare(&page.name.to_string()))) } }
+            (super::requests::offer(&id, &page.petitions))
             (proposals::cards(console, place, items))
             @if *more > 0 { p .dim { (number(*more)) " more will appear as you decide." } }
         }
@@ -246,7 +250,7 @@ fn own_request(console: &mut Console<'_>, one: &Petition) -> Markup {
     let title = html! {
         @match reviews.get(one.id) {
             Some(review) => { "You asked " (voice.aim(review)) }
-            None => { (plain(&one.purpose.to_string())) }
+            None => { (plain(&one.asks_to())) }
         }
     };
     let about = html! {

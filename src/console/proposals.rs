@@ -123,6 +123,7 @@ pub fn section(console: &mut Console<'_>, page: &PageSummary, seats: &[OwnKey]) 
         @if !items.is_empty() {
             section .stack #proposals {
                 h2 { "Proposals" }
+                (super::requests::offer(&page.page_id, &petitions))
                 (cards(console, place, &items))
                 @if unlisted > 0 {
                     p .dim { (number(unlisted)) " more are not shown. " a href="inbox" { "Votes" } " shows the next proposals as you decide." }

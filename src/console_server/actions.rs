@@ -8,6 +8,7 @@ mod people;
 mod record_fields;
 mod records;
 pub mod recovery;
+mod requests;
 mod start;
 mod undo;
 mod uploads;
@@ -30,6 +31,7 @@ const PARTS: &[fn(&mut Submission<'_>) -> Parsed] = &[
     start::parse,
     autostart::parse,
     recovery::parse,
+    requests::parse,
     votes::parse,
     undo::parse,
     dismissed::parse,

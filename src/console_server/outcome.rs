@@ -17,6 +17,11 @@ pub fn proposed(client: &mut Client, page: &str, id: Id) -> String {
     })
 }
 
+/// A headline, and what became of the proposal or batch.
+pub fn with_votes(client: &mut Client, page: &str, id: Id, headline: &str) -> String {
+    describe(client, page, id, headline, &|_| headline.into())
+}
+
 /// "You approved ben's proposal to …", and what became of the proposal or batch.
 pub fn voted(client: &mut Client, page: &str, id: Id, choice: Choice) -> String {
     let verb = match choice {

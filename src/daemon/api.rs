@@ -23,6 +23,7 @@ pub(crate) mod keys;
 mod light;
 mod lost_nodes;
 mod machines;
+mod marks;
 mod names;
 mod newcomers;
 pub(crate) mod news;

@@ -1,4 +1,4 @@
-"""Approving a request changes only what was requested."""
+"""Approving a request changes only what was requested, and a moderator decides many requests at once."""
 
 import lab
 from people import Person
@@ -24,6 +24,50 @@ class Requests(lab.Test):
         lab.wait_for(lambda: "hello" in home.run("page", "export", "ourclub"), "the text")
         self.assertIn("192.0.2.7", home.run("page", "export", "ourclub"))
         self.assertNotIn("waiting", home.run("requests", "ourclub"))
+
+    def test_one_click_decides_many_requests(self):
+        home, second = lab.Home("cleo"), lab.Home("dan")
+        club = lab.Club("registry", home, second)
+        for name, words in (("shop", "For my bakery"), ("blog", "<b>Poems</b>"), ("poker", "Best casino")):
+            keys = {"DJDNS_KEYS": str(home.folder / name)}
+            home.run("key", "new", name, env=keys)
+            below = ("--and", f"set www.{name} CNAME {name}")
+            home.run("request", "registry", "set", name, "A", "192.0.2.7", *below, "--words", words, env=keys)
+        cleo = Person(home, width=390)
+        cleo.click("Votes")
+        cleo.click("Decide 3 requests together")
+        cleo.sees("new name: 3", "<b>Poems</b>")
+        self.assertEqual(cleo.faults(), [])
+        cleo.screenshot("requests")
+        cleo.type("Name, address or words", "casino")
+        cleo.click("Filter")
+        cleo.no_longer_sees("For my bakery")
+        cleo.click("Refuse the selected")
+        cleo.sees("Enter a reason")
+        cleo.type("Reason", "No gambling")
+        cleo.click("Refuse the selected")
+        cleo.sees("You refused 1 request", "For my bakery")
+        cleo.click("Approve the selected")
+        cleo.sees("You approved 2 requests", "No request waits")
+
+        (batch,) = home.json("proposals", "registry")["batches"]
+        lab.wait_for(lambda: "For my bakery" in second.run("inbox") and "Poems" in second.run("proposals", "registry"), "the batch")
+        dan = Person(second)
+        dan.click("Votes")
+        dan.sees("for shop.registry and www.shop.registry", "For my bakery", "as the owner of shop.registry")
+        club.approve(batch["id"])
+        lab.wait_for(lambda: not home.json("proposals", "registry")["batches"], "the seal")
+        cleo.go(f"page?id={club.id}&show=history")
+        cleo.sees("signature checked", "For my bakery", "and dan agreed")
+
+        home.run("request", "registry", "set", "shop", "A", "192.0.2.66", env=keys)
+        cleo.go("inbox")
+        cleo.sees("This request is not from the owner")
+        cleo.go(f"page?id={club.id}&show=name&name=shop")
+        cleo.click("Also remove 1 name below it: www.shop")
+        cleo.click("Propose the removal")
+        cleo.sees("You proposed")
+        lab.wait_for(lambda: "remove www.shop.registry" in second.run("inbox"), "the removal")
 
 
 lab.main()

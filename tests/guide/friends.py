@@ -22,7 +22,7 @@ import lab
 import nodes
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-PERSON = "(?:ann|ben|cleo|dan|eve|fay)"
+PERSON = "(?:ann|ben|cleo|dan|eve|fay|zoe|max)"
 PEOPLE = f"{PERSON}(?: {PERSON})*"
 # The account that each friend has on their own computer.
 USER = pwd.getpwuid(65534)
@@ -31,6 +31,7 @@ ANSWERS = {
     r"Start it now and at each login\? \[Y/n\]": "y",
     r"Admit .*\? \[y/N\]": "y",
     r"Approve, reject, skip or quit\? \[a/r/S/q\]": "a",
+    r"(?:Approve|Refuse) \d+ requests?\? \[y/N\]": "y",
     r"by https\? .*\[y/N\]": "n",
 }
 # Like the real sudo, this passes on only a few variables, and does not search the user's PATH.
@@ -211,6 +212,17 @@ class Friends:
     @event(f"({PERSON}) has a request")
     def wait_for_requests(self, name, count=1):
         lab.wait_for(lambda: len(self.homes[name].json("admit", "ourclub")["waiting"]) == count, f"the requests at {name}'s")
+
+    @event(f"({PEOPLE}) sees? (\\d) requests?")
+    def wait_for_petitions(self, names, count):
+        for name in names.split():
+            waiting = lambda: self.homes[name].json("requests", "ourclub")["petitions"]
+            lab.wait_for(lambda: len(waiting()) == int(count), f"the requests at {name}'s")
+
+    @event(r'"(\S+)" is gone')
+    def wait_until_gone(self, name):
+        for home in self.homes.values():
+            lab.wait_for(lambda: home.execute("djdns", "resolve", name, check=False).returncode == 3, f"no {name} at {home.name}'s")
 
     @event(f"({PEOPLE}) approves?")
     def approve(self, names):

@@ -27,6 +27,8 @@ from friends import EVENTS, PEOPLE, Friends
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 GUIDE = [ROOT / f"docs/guide/{name}.md" for name in ("install", "club", "names", "sites", "every-program", "backups", "phones")]
+# tests/registry follows this page.
+REGISTRY = ROOT / "docs/guide/registry.md"
 README = ROOT / "README.md"
 
 COMMENT = r"<!-- (?P<kind>test|not run): (?P<comment>[^\n]+) -->\n"

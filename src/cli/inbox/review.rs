@@ -17,6 +17,7 @@ use crate::{
     },
     id::Id,
     key::{PublicKey, SecretKey},
+    text::{change::quoted, request},
     util::plural::counted,
 };
 
@@ -137,10 +138,17 @@ fn items(
             items.push(item);
         }
         for petition in &page.petitions {
-            items.push(Item {
-                is_petition: true,
-                ..item("request", petition.id, &petition.author, &petition.summary)
+            let mut item = item("request", petition.id, &petition.author, &petition.summary);
+            let notes = request::notes(petition).into_iter().map(|note| note.line(known.reader()));
+            let words = Some(&petition.message).filter(|words| !words.is_empty()).map(|words| {
+                format!(
+                    "{}: {}",
+                    known.person(&petition.author),
+                    sentences::line(&quoted(words), known)
+                )
             });
+            item.description.extend(notes.chain(words).map(|line| format!("\n{line}")));
+            items.push(Item { is_petition: true, ..item });
         }
     }
     items

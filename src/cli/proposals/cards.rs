@@ -16,6 +16,7 @@ use crate::{
     text::{
         change::{diff, quoted},
         proposal::states,
+        request,
         review::{Review, standing},
         sentence::{Word, words},
     },
@@ -79,6 +80,7 @@ impl Cards<'_> {
 
     fn petition(&self, petition: &Petition) -> Option<String> {
         let mut out = self.change(self.reviews.get(petition.id)?);
+        out += &sentences::notes(&request::notes(petition), "  ", self.known, self.style);
         if !petition.message.is_empty() {
             out += &self.remark(&petition.author.to_string(), &petition.message);
         }

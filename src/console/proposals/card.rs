@@ -8,10 +8,12 @@ use crate::{
     console::{
         Console,
         markup::{Tone, badge, bare, command, link, number, plain, sentence, time},
+        requests::mark_badge,
         ui::{avatar, fold, notice},
     },
     features,
     text::{
+        request,
         review::{Review, standing},
         sentence::{Word, words},
     },
@@ -35,9 +37,7 @@ impl Cards<'_, '_> {
             Item::Operation(one) => {
                 (one.author, one.subject.named(people), vec![(one.id, &one.lines[..])])
             }
-            Item::Petition(one) => {
-                (one.author, one.purpose.to_string(), vec![(one.id, &one.lines[..])])
-            }
+            Item::Petition(one) => (one.author, one.asks_to(), vec![(one.id, &one.lines[..])]),
             Item::Batch(batch) => {
                 let diffs = batch.first.iter().map(|one| (one.id, &one.lines[..])).collect();
                 (batch.author, format!("{} changes", batch.size()), diffs)
@@ -54,7 +54,9 @@ impl Cards<'_, '_> {
             }),
         };
         let needs_votes = votes.is_none_or(|votes| votes.needed.is_some());
-        let records = contents::records(review, &diffs);
+        // The lines of a request have all its names.
+        let is_several = matches!(item, Item::Petition(petition) if petition.parts.len() > 1);
+        let records = contents::records(review.filter(|_| !is_several), &diffs);
         html! {
             article .card .proposal id={ "p" (id.short()) } {
                 header {
@@ -78,6 +80,7 @@ impl Cards<'_, '_> {
                     // Without a sentence, the records are all that a voter can read.
                     None => { (records) }
                 }
+                @if let Item::Petition(petition) = item { (contents::notes(voice, &request::notes(petition), true)) }
                 @if let Item::Operation(operation) = item { (self.remarks(operation)) }
                 @if let Some(votes) = votes { (tally(voice, votes, author)) }
                 (forms::own_votes(voice, own))
@@ -186,7 +189,7 @@ pub fn state_badge(item: Item<'_>) -> Markup {
     };
     html! {
         @match item {
-            Item::Petition(_) => { (badge(Tone::Notice, "request")) }
+            Item::Petition(petition) => { (badge(Tone::Notice, "request")) " " (mark_badge(petition)) }
             Item::Operation(operation) => { @let (tone, words) = of(operation.state); (badge(tone, words)) }
             Item::Batch(batch) => {
                 @for (state, count) in &batch.states {

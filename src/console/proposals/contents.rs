@@ -14,6 +14,7 @@ use crate::{
     text::{
         change::diff::{self, Line},
         review::Review,
+        sentence::Note,
     },
 };
 
@@ -23,18 +24,22 @@ pub(crate) const CHECK: &str = "Check this before you vote";
 /// The parts that the sentence summarizes, and the notes. Every view of a sentence must show them.
 pub fn details(voice: Voice<'_>, review: &Review) -> Markup {
     let parts = review.description.parts(review.tense);
-    let notes = || review.description.notes.iter();
-    // Once a proposal has ended, its warnings ask for nothing.
-    let (tone, title) =
-        if review.tense == Tense::Wants { (Tone::Notice, CHECK) } else { (Tone::Dim, "") };
     html! {
         @if !parts.is_empty() { ul .parts { @for part in &parts { li { (voice.text(part)) } } } }
-        @if notes().any(|note| !note.is_warning) {
+        (notes(voice, &review.description.notes, review.tense == Tense::Wants))
+    }
+}
+
+/// The consequences as a list, and then the warnings. Once a proposal is not open, its warnings ask for nothing.
+pub fn notes(voice: Voice<'_>, notes: &[Note], is_open: bool) -> Markup {
+    let (tone, title) = if is_open { (Tone::Notice, CHECK) } else { (Tone::Dim, "") };
+    html! {
+        @if notes.iter().any(|note| !note.is_warning) {
             ul .consequences {
-                @for note in notes().filter(|note| !note.is_warning) { li { (icon(Icon::Info)) span { (voice.text(&note.text)) } } }
+                @for note in notes.iter().filter(|note| !note.is_warning) { li { (icon(Icon::Info)) span { (voice.text(&note.text)) } } }
             }
         }
-        @for note in notes().filter(|note| note.is_warning) {
+        @for note in notes.iter().filter(|note| note.is_warning) {
             (notice(tone, title, html! { p { (voice.text(&note.text)) } }))
         }
     }

@@ -6,7 +6,7 @@ use crate::{
     control::request::Failure,
     governance::{
         Governance,
-        petition::{Petition, edit::Edit, inbox::Fate},
+        petition::{Petition, edit::Edit, inbox::Fate, request::RequestKey},
     },
     id::Id,
     node::{
@@ -57,6 +57,29 @@ pub(super) fn diff(
     let entry = shown_change(page.page().name(), petition, edit, before);
     let grant = operations::grant(page, &entry);
     Diff { id: petition.id(), entry, lists_unchanged: false, grant, site: None }
+}
+
+/// The ids of the other petitions of a petition's request, as far as they are here.
+pub(super) fn other_parts(
+    node: &Node,
+    page: &Governance,
+    first: &Petition,
+) -> Result<Vec<Id>, Failure> {
+    let (key, now) = (RequestKey::of(first), node.now());
+    if matches!(key, RequestKey::Single(_)) {
+        return Ok(Vec::new());
+    }
+    let parts: Vec<Petition> = match inbox::request_of(node, page, &first.id(), now)? {
+        Some(request) => request.parts.into_iter().map(|row| row.petition).collect(),
+        None => {
+            let sent = outbox::rows(node, &page.page().id(), true, now)?;
+            sent.into_iter()
+                .map(|row| row.petition)
+                .filter(|it| RequestKey::of(it) == key)
+                .collect()
+        }
+    };
+    Ok(parts.iter().map(Petition::id).filter(|id| *id != first.id()).collect())
 }
 
 /// A petition in an inbox or an outbox.

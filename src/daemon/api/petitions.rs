@@ -7,7 +7,9 @@ pub(super) mod light;
 use std::{cmp::Reverse, time::Duration};
 
 use super::{
-    Api, batch, operations, petition_changes,
+    Api, batch,
+    marks::marked,
+    operations, petition_changes,
     quorum::{Attendance, Seats},
     removed, superseded, survey,
 };
@@ -187,7 +189,7 @@ pub(crate) fn list(
     all: bool,
     now: u64,
 ) -> Result<PetitionList, Failure> {
-    let mut petitions = petitions(node, page, all, now)?;
+    let mut petitions = marked(node, page, petitions(node, page, all, now)?, now)?;
     petitions.extend(list_sent(node, page, all, now)?);
     Ok(PetitionList { page: page.page().name().to_string(), petitions })
 }
@@ -277,7 +279,7 @@ impl Api<'_> {
                     .map(|proposal| operations::operation(&page, &seats, proposal))
                     .collect(),
                 more: open.len().saturating_sub(INBOX_OPERATIONS_MAX),
-                petitions: petitions(node, &page, false, now)?,
+                petitions: marked(node, &page, petitions(node, &page, false, now)?, now)?,
                 superseded: superseded::of(node, &page, &key, now),
             };
             if awaiting.ids().next().is_some() || !awaiting.superseded.is_empty() {
@@ -523,6 +525,8 @@ pub(crate) fn with_progress(
         responses: status.responses,
         parts: vec![RequestPart { id: petition.id(), owner: asking.owner.clone() }],
         is_whole: true,
+        standing: None,
+        related: Vec::new(),
         summary: String::new(),
         diff: Vec::new(),
     }

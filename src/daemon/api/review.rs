@@ -350,7 +350,7 @@ impl<'a> Reviewer<'a> {
             })));
         }
         let mut parts = Vec::new();
-        for part in self.held().parts(id).into_iter().flatten().skip(1) {
+        for part in petition_changes::other_parts(self.api.node, page, &petition)? {
             parts.extend(petition_changes::find(self.api.node, page, &part)?);
         }
         parts.insert(0, Stored { petition: petition.clone(), edit, operation });

@@ -136,6 +136,8 @@ fn part(copy: &LightCopy, row: &Sent, now: u64) -> Reported {
         responses: progress.responses,
         parts: vec![RequestPart { id, owner: asking.owner.clone() }],
         is_whole: true,
+        standing: None,
+        related: Vec::new(),
         summary: String::new(),
         diff: Vec::new(),
     }

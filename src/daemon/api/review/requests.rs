@@ -62,11 +62,6 @@ impl Held {
         held
     }
 
-    /// The ids of a request's petitions.
-    pub(super) fn parts(&self, request: &Id) -> Option<Vec<Id>> {
-        Some(self.requests.get(request)?.parts.iter().map(|row| row.petition.id()).collect())
-    }
-
     /// Whether a request asks for this change, or brings it about as the record of an owner.
     fn asks_for(&self, request: &Request<Row>, entry: &EntryChange) -> bool {
         let mut parts = request.parts.iter().map(|row| &row.petition);
@@ -127,7 +122,7 @@ pub(super) fn open_ballots<'a>(open: &[&'a Proposal]) -> Vec<&'a Statement> {
 }
 
 impl Reviewer<'_> {
-    pub(super) fn held(&self) -> &Held {
+    fn held(&self) -> &Held {
         self.held.get_or_init(|| Held::read(self.api.node, self.page))
     }
 
@@ -151,7 +146,9 @@ impl Reviewer<'_> {
         // A proposal without a vote, or by version 0.3, cites nothing.
         let mut uncited: BTreeMap<Id, Vec<Id>> = BTreeMap::new();
         for id in ids.iter().filter(|_| cited.is_empty()) {
-            let Some(Register::Entry(name)) = self.page.proposal(id).map(Proposal::register) else { continue };
+            let Some(Register::Entry(name)) = self.page.proposal(id).map(Proposal::register) else {
+                continue;
+            };
             let wanted = self.held().wanted.get(&name).into_iter().flatten();
             for (request, _) in wanted.filter(|(_, taken_by)| taken_by.is_none_or(|by| by == *id)) {
                 uncited.entry(*request).or_default().push(*id);

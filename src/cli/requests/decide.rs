@@ -1,0 +1,143 @@
+//! `djdns requests PAGE --approve` and `--refuse`: decides many requests with one command.
+
+use serde::Serialize;
+
+use super::render;
+use crate::{
+    cli::{
+        context::Context,
+        output::{self, clean},
+    },
+    client::{
+        ClientError, Id, Petition, Result, SignOptions,
+        moderation::{Decided, Filter},
+        signing::Acquaintances,
+    },
+    control::shell_word::typed,
+    text::request::counts,
+    util::plural::{agree, counted, texts},
+};
+
+/// The requests that are left out and listed with their cause (choice: a screen. `--json` has all).
+const FAILURES_SHOWN: usize = 10;
+
+pub(super) struct Decision {
+    pub is_approval: bool,
+    pub options: SignOptions,
+    pub limit: usize,
+    /// Whether the user wants no question.
+    pub yes: bool,
+}
+
+/// The JSON output.
+#[derive(Serialize)]
+struct Outcome {
+    batch: Option<String>,
+    decided: Vec<String>,
+    /// The requests that are decided only by their id or mark.
+    skipped: Vec<String>,
+    failed: Vec<Failed>,
+}
+
+#[derive(Serialize)]
+struct Failed {
+    id: String,
+    error: String,
+}
+
+impl Decision {
+    /// Decides the waiting requests that match `filter`.
+    pub(super) fn run(
+        &self,
+        context: &mut Context,
+        page: &str,
+        filter: &Filter,
+        matching: Vec<Petition>,
+    ) -> Result<()> {
+        let (mut chosen, skipped): (Vec<_>, Vec<_>) =
+            matching.into_iter().partition(|request| filter.includes(request, self.is_approval));
+        chosen.truncate(self.limit);
+        if !chosen.is_empty() && filter.ids.is_empty() && !self.yes {
+            self.confirm(context, &chosen)?;
+        }
+        let ids: Vec<Id> = chosen.iter().map(|request| request.id).collect();
+        let result = if ids.is_empty() {
+            Decided { batch: None, decided: Vec::new(), failed: Vec::new() }
+        } else if self.is_approval {
+            context.approve_requests(page, &ids, &self.options)?
+        } else {
+            context.refuse_requests(page, &ids, &self.options)?
+        };
+        if context.json {
+            let failed = result.failed.iter();
+            output::print_json(&Outcome {
+                batch: result.batch.map(|batch| batch.to_string()),
+                decided: texts(&result.decided),
+                skipped: texts(skipped.iter().map(|request| request.id)),
+                failed: failed
+                    .map(|(id, it)| Failed { id: id.to_string(), error: it.to_string() })
+                    .collect(),
+            })?;
+        } else {
+            self.show(context, page, &result, &skipped)?;
+        }
+        match result.failed.len() {
+            0 => Ok(()),
+            failed => Err(ClientError::refused(format!(
+                "{} {} left out",
+                counted(failed, "request"),
+                agree(failed, "was", "were")
+            ))),
+        }
+    }
+
+    /// Requests arrive at any time, so the user reads the very list that is decided.
+    fn confirm(&self, context: &mut Context, chosen: &[Petition]) -> Result<()> {
+        let (verb, requests) =
+            (if self.is_approval { "Approve" } else { "Refuse" }, counted(chosen.len(), "request"));
+        if context.json || !context.ui().can_confirm() {
+            return Err(ClientError::invalid(format!(
+                "nothing was decided, because no terminal can confirm {requests}\n\
+                 Name the requests by their ids, or add --yes to decide all that match"
+            )));
+        }
+        let known = Acquaintances::with_keys(context);
+        context.print_paged(&render(chosen, &known, context.style, true))?;
+        if !context.confirm(&format!("{verb} {requests}?"))? {
+            return Err(ClientError::refused("nothing was decided"));
+        }
+        Ok(())
+    }
+
+    fn show(
+        &self,
+        context: &Context,
+        page: &str,
+        result: &Decided,
+        skipped: &[Petition],
+    ) -> Result<()> {
+        for (id, error) in result.failed.iter().take(FAILURES_SHOWN) {
+            context.note(clean(&format!("{} is left out: {error}", id.short())));
+        }
+        let verb = if self.is_approval { "approved" } else { "refused" };
+        if !result.decided.is_empty() {
+            context.note(format!("you {verb} {}", counted(result.decided.len(), "request")));
+        } else if result.failed.is_empty() {
+            context.note(format!("no request was {verb}"));
+        }
+        if let Some(batch) = result.batch {
+            output::print(&format!("{batch}\n"))?;
+            let vote = format!("djdns vote {} {}", typed(page), batch.short());
+            context.note(format!("The other members vote on the batch with `{vote}`"));
+        }
+        if !skipped.is_empty() {
+            context.note(format!(
+                "{} still {} ({})\nDecide such a request by its id, or with --only",
+                counted(skipped.len(), "request"),
+                agree(skipped.len(), "waits", "wait"),
+                counts(skipped)
+            ));
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,137 @@
+//! The waiting requests of one page as a list, in which a moderator filters them and decides many at once.
+
+use maud::{Markup, html};
+
+use super::{
+    Console, Fields, View,
+    form::Input,
+    markup::{Tone, badge, bare, command, counted, link, number, plain},
+    proposals::{Voice, contents, details, hidden},
+    ui::{Icon, back_link, empty, field, icon, page_header},
+};
+use crate::{
+    api::petition::mark::Mark,
+    client::{Petition, PetitionList, Result, moderation::Filter},
+    text::{request, review::Review},
+};
+
+/// The requests in one view (choice: with their owners, they fit into the default number of slots).
+const SHOWN: usize = 100;
+
+/// The link to the list, if several requests for records wait.
+pub fn offer(page: &str, requests: &[Petition]) -> Markup {
+    let count = requests.iter().filter(|request| request.standing.is_some()).count();
+    html! {
+        @if count > 1 {
+            p { a .button .secondary href=(link("inbox", &[("requests", page)])) { "Decide " (counted(count, "request")) " together" } }
+        }
+    }
+}
+
+/// The mark of a request as a badge.
+pub fn mark_badge(request: &Petition) -> Markup {
+    let tone = |mark: Mark| match mark {
+        Mark::FromOwner => Tone::Good,
+        Mark::NotFromOwner => Tone::Bad,
+        Mark::Contested | Mark::Outdated | Mark::NoOwner => Tone::Notice,
+        Mark::New | Mark::Join => Tone::Dim,
+    };
+    let mark = request.mark().filter(|mark| *mark != Mark::Join);
+    html! { @if let Some(mark) = mark { (badge(tone(mark), mark.label())) } }
+}
+
+pub fn view(console: &mut Console<'_>, query: &Fields) -> Result<View> {
+    let (id, text) = (query.get("requests"), query.get("find").to_owned());
+    let PetitionList { page, mut petitions } = console.client.petitions(id, false)?;
+    petitions.retain(|request| request.standing.is_some());
+    let filter = Filter { mark: Mark::parse(query.get("only")), text, ..Filter::default() };
+    let matching: Vec<&Petition> = petitions.iter().filter(|one| filter.matches(one)).collect();
+    let shown = &matching[..matching.len().min(SHOWN)];
+    let reviews = console.client.reviews(id, shown.iter().map(|request| request.id));
+    let (seats, form, voice) = (console.seats(id), console.form("requests"), Voice::of(console));
+    let lead = html! { @if !petitions.is_empty() { (counted(petitions.len(), "request")) " (" (request::counts(&petitions)) ")" } };
+    let is_checked = |request: &Petition| {
+        let is_kept = || form.has("request", &request.id.to_string());
+        if form.is_refused() { is_kept() } else { filter.includes(request, true) }
+    };
+    let title = format!("Requests to {}", bare(&page));
+    let main = html! {
+        (back_link("inbox", "Votes"))
+        (page_header(&title, lead, html! {}))
+        (filters(id, &filter))
+        @if shown.is_empty() {
+            (empty(Icon::Success, if petitions.is_empty() { "No request waits" } else { "No request matches" }, "", html! {}))
+        } @else {
+            // The list must not change between reading and deciding.
+            form .card method="post" action="do" data-still {
+                button disabled hidden {}
+                (hidden("page", id)) (form.marker())
+                ul .rows {
+                    @for request in shown {
+                        (row(voice, request, reviews.get(request.id), (!seats.is_empty()).then(|| is_checked(request))))
+                    }
+                }
+                @if matching.len() > SHOWN { p .dim { (number(matching.len() - SHOWN)) " more will appear as you decide." } }
+                @if !seats.is_empty() {
+                    (form.input(Input::new("reason", "Reason").hint("Needed to refuse. The senders of refused requests can read it.")))
+                    (form.signature(&seats))
+                    div .buttons {
+                        button name="act" value="approve-requests" { (icon(Icon::Check)) "Approve the selected" }
+                        button .secondary name="act" value="refuse-requests" { (icon(Icon::Cross)) "Refuse the selected" }
+                    }
+                }
+            }
+        }
+        (command(&["requests", bare(&page)]))
+    };
+    Ok(View::new(super::markup::clean(&title), main))
+}
+
+fn filters(page: &str, filter: &Filter) -> Markup {
+    let marks = html! {
+        select name="only" {
+            option value="" { "all requests" }
+            @for mark in Mark::ALL.into_iter().filter(|mark| *mark != Mark::Join) {
+                option value=(mark.word()) selected[filter.mark == Some(mark)] { (mark.label()) }
+            }
+        }
+    };
+    html! {
+        form .find role="search" action="inbox" {
+            (hidden("requests", page))
+            (field("Name, address or words", html! { input type="search" name="find" value=(filter.text) autocomplete="off"; }, "", ""))
+            (field("Show", marks, "", ""))
+            button .secondary { (icon(Icon::Search)) "Filter" }
+        }
+    }
+}
+
+/// `is_checked` is `None` for a user who cannot decide.
+fn row(
+    voice: Voice<'_>,
+    request: &Petition,
+    review: Option<&Review>,
+    is_checked: Option<bool>,
+) -> Markup {
+    let sentence = review.map_or_else(|| plain(&request.summary), |review| voice.sentence(review));
+    // The badge says enough about a routine request.
+    let is_routine = request.mark() == Some(Mark::New) && request.related.is_empty();
+    html! {
+        li .row id={ "p" (request.id.short()) } {
+            div .row-text {
+                @match is_checked {
+                    Some(is_checked) => {
+                        label .check { input type="checkbox" name="request" value=(request.id) checked[is_checked]; span { (sentence) } }
+                    }
+                    None => { p { (sentence) } }
+                }
+                div .row-details {
+                    @if !request.message.is_empty() { blockquote { (plain(&request.message)) } }
+                    @if let Some(review) = review { (details(voice, review)) }
+                    @if !is_routine { (contents::notes(voice, &request::notes(request), true)) }
+                }
+            }
+            div .row-end { code { (request.id.short()) } (mark_badge(request)) }
+        }
+    }
+}

@@ -1,0 +1,82 @@
+//! Describes the marks of waiting requests, for moderators (G15).
+
+use super::sentence::{Note, Text, Word, number, words};
+use crate::{
+    api::petition::{Petition, mark::Mark},
+    governance::owners::Standing,
+    key::PublicKey,
+};
+
+impl Mark {
+    /// The mark as people read it.
+    pub(crate) fn label(self) -> &'static str {
+        match self {
+            Mark::New => "new name",
+            Mark::FromOwner => "from the owner",
+            Mark::Contested => "contested",
+            Mark::NoOwner => "without an owner",
+            Mark::NotFromOwner => "not from the owner",
+            Mark::Outdated => "outdated",
+            Mark::Join => "to join",
+        }
+    }
+}
+
+/// How many requests have each mark, as in `new name: 48, contested: 2`.
+pub(crate) fn counts(requests: &[Petition]) -> String {
+    let counted = Mark::ALL.into_iter().filter_map(|mark| {
+        let count = requests.iter().filter(|request| request.mark() == Some(mark)).count();
+        (count > 0).then(|| format!("{}: {}", mark.label(), number(count)))
+    });
+    counted.collect::<Vec<_>>().join(", ")
+}
+
+fn person(key: PublicKey) -> Word {
+    Word::Person(key.to_string())
+}
+
+/// How the author stands to the name, and who else has requested it.
+pub(crate) fn notes(request: &Petition) -> Vec<Note> {
+    let related = request.related.iter().map(|it| words![it.id.short(), " by ", person(it.author)]);
+    let related = (!request.related.is_empty()).then(|| Note {
+        text: words!["This name has other requests: ", Text::list(related, 0, "and"), "."],
+        is_warning: request.mark() == Some(Mark::Contested),
+    });
+    let incomplete = (!request.is_whole).then(|| Note {
+        text: words!["Some names of this request have not arrived. It cannot be approved yet."],
+        is_warning: true,
+    });
+    request.standing.map(of_standing).into_iter().chain(related).chain(incomplete).collect()
+}
+
+fn of_standing(standing: Standing) -> Note {
+    let text = match standing {
+        Standing::Free => words!["The name is free. The requester becomes its owner."],
+        Standing::FromOwner => words!["This request is from the owner."],
+        Standing::HandsOver(heir) => {
+            words!["This request is from the owner, who hands the name over to ", person(heir), "."]
+        }
+        Standing::GivesUp => {
+            words!["This request is from the owner, who gives up the name and all names below it."]
+        }
+        Standing::Outdated => {
+            words![
+                "This request is from the owner, but is not newer than the last applied request."
+            ]
+        }
+        Standing::Unowned => words!["The name is in use or near a name in use, and has no owner."],
+        Standing::CannotBeOwned => words!["This name cannot have an owner."],
+        Standing::NotFromOwner(owner) => {
+            words!["This request is not from the owner. The name belongs to ", person(owner), "."]
+        }
+        Standing::WritesOwner => {
+            words![
+                "This request changes who owns a name, and is not from the owner. It cannot be approved."
+            ]
+        }
+    };
+    Note {
+        text,
+        is_warning: standing == Standing::Outdated || standing.is_from_owner() == Some(false),
+    }
+}
