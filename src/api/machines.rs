@@ -6,6 +6,7 @@ use crate::{
     id::Id,
     key::PublicKey,
     page::name::Name,
+    time::Timestamp,
 };
 
 /// The name of a machine that was chosen for sealing before machines had names.
@@ -39,8 +40,8 @@ pub struct MemberMachine {
     pub is_this: bool,
     /// Whether the member chose it for sealing.
     pub seals: bool,
-    /// When it was added, in seconds since 1970 (UTC). `None`: it was only chosen for sealing.
-    pub added: Option<u64>,
+    /// When it was added. `None`: it was only chosen for sealing.
+    pub added: Option<Timestamp>,
 }
 
 impl MemberMachines {
@@ -49,10 +50,9 @@ impl MemberMachines {
         let mut machines = Vec::new();
         if let Some(presence) = &draft.presence {
             let list = MachineList::of(presence);
-            let listed = list
-                .machines
-                .iter()
-                .map(|Machine { node, name, added, .. }| (node, name.as_str(), Some(added / 1000)));
+            let listed = list.machines.iter().map(|Machine { node, name, added, .. }| {
+                (node, name.as_str(), Some(Timestamp(added / 1000)))
+            });
             let name = if presence.has_stamps() { SEALING_MACHINE } else { FIRST_MACHINE };
             let unlisted = presence.node.iter().filter(|node| list.get(node).is_none());
             let all = listed.chain(unlisted.map(|node| (node, name, None)));

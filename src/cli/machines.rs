@@ -126,7 +126,7 @@ impl<'a> ClubJson<'a> {
             node: machine.node.to_string(),
             this_machine: machine.is_this,
             seals: machine.seals,
-            added: machine.added,
+            added: machine.added.map(|added| added.0),
         };
         ClubJson {
             page: list.page.to_string(),

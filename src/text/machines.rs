@@ -4,7 +4,7 @@ use crate::{
     api::machines::{MemberMachine, MemberMachines, RemovedMachine},
     control::shell_word::typed_page,
     page::name::Name,
-    time,
+    time::{self, Timestamp},
 };
 
 /// The limit of a removal.
@@ -16,7 +16,9 @@ pub fn about(machine: &MemberMachine, now: u64) -> String {
     let role =
         if machine.seals { "makes changes final for you" } else { "votes and opens services" };
     match machine.added {
-        Some(added) => format!("{role}, added {} ago", time::lasted(now.saturating_sub(added))),
+        Some(added) => {
+            format!("{role}, added {} ago", time::lasted(Timestamp(now).since(added).as_secs()))
+        }
         None => role.to_owned(),
     }
 }

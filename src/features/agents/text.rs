@@ -167,3 +167,24 @@ impl Display for Gap {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn warnings_name_only_what_is_missing() {
+        for (gap, expect) in [
+            (Gap::Landlock { is_forbidden: false }, "Linux 5.13"),
+            (Gap::Landlock { is_forbidden: true }, "djdns.service"),
+            (Gap::Filter { can_signal: true }, "control socket"),
+            (Gap::Supervision { can_signal: true }, "signal the daemon"),
+            (Gap::Connections, "pidfd_getfd"),
+        ] {
+            let warning = gap.to_string();
+            assert!(warning.contains(expect), "{warning}");
+            assert!(warning.lines().next().unwrap().len() <= 100, "{warning}");
+        }
+        assert!(!Gap::Supervision { can_signal: false }.to_string().contains("signal"));
+    }
+}
