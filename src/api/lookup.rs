@@ -108,6 +108,8 @@ pub enum Note {
     NoDaemon,
     /// A light copy has no entry for the name, but cannot see whether names are below it.
     MayBeAbsent,
+    /// A light copy has applied a wildcard that other names between it and this name would hide.
+    FarWildcard,
 }
 
 /// A page on the path from the anchor to a name.
@@ -194,6 +196,8 @@ pub enum Reason {
         page: Name,
         has_records: bool,
     },
+    /// As [`Note::FarWildcard`].
+    FarWildcard,
     /// The text of an extended DNS error in the response (RFC 8914).
     Extended(String),
     /// A wildcard, delegation or DNAME provides the answer.

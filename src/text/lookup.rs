@@ -10,6 +10,8 @@ use crate::{
     control::shell_word::typed,
 };
 
+const FAR_WILDCARD: &str = "the answer comes from a wildcard further up. A light copy cannot tell whether other names hide that wildcard";
+
 /// The mnemonic.
 impl Display for ResponseCode {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
@@ -48,6 +50,7 @@ impl Lookup {
                 Note::Extended(text) => text.as_str(),
                 Note::NoPage => "no page has this name",
                 Note::MayBeAbsent => "a light copy cannot tell whether there are names below it",
+                Note::FarWildcard => FAR_WILDCARD,
                 Note::Offline => "`--offline` does not query upstream resolvers",
                 Note::NoDaemon => {
                     "only a running daemon queries upstream resolvers (`djdns serve`)"
@@ -113,6 +116,7 @@ fn sentence(
             if *has_records { "the answer is final" } else { "there are no records for this name" },
             typed(page)
         ),
+        Reason::FarWildcard => FAR_WILDCARD.to_owned(),
         Reason::Extended(text) => text.clone(),
         Reason::Dnssec { verdict, zones } => super::dnssec::chain(verdict, zones),
         Reason::Inherited { page, owner } => {

@@ -3,11 +3,11 @@
 use super::{
     Api, operations,
     quorum::{Attendance, Seats},
-    resolve::{code, source, steps},
+    resolve::{code, fetch, light_doubt, source, steps},
 };
 use crate::{
     api::{
-        lookup::{AnswerStatus, Explained, Reason, Step, Verdict},
+        lookup::{AnswerStatus, Explained, Note, Reason, Step, Verdict},
         problem::{Problem, ProblemKind},
         proposal::{Proposal as Reported, ProposalState},
     },
@@ -29,8 +29,13 @@ use crate::{
 /// Explains the answer for a name.
 pub fn explain(api: Api<'_>, name: &Name) -> Explained {
     let node = api.node;
-    let view = node.view().load_full();
     let Some(path) = QueryName::read(name.wire()) else { unreachable!("a name is a path") };
+    let mut view = node.view().load_full();
+    let lacking = Answer::look_up(&view, &path, RecordType::ANY).lacking;
+    if lacking.is_some_and(|lacking| view.is_light(&lacking.page)) {
+        fetch(api, &path, RecordType::ANY);
+        view = node.view().load_full();
+    }
     let answer = Answer::look_up(&view, &path, RecordType::ANY);
     let errors = answer.errors.iter().map(|error| Reason::Extended(error.text.to_string()));
     let (name, status) = (name.clone(), AnswerStatus::OutsidePages);
@@ -47,9 +52,11 @@ pub fn explain(api: Api<'_>, name: &Name) -> Explained {
         let has_records = !answer.answer.is_empty() || !answer.authoritative;
         let first = Reason::LightCopy { page: light.name.clone(), has_records };
         let status = if has_records { AnswerStatus::Final } else { AnswerStatus::NotFound };
+        let doubt = light_doubt(api, light, &explained.name, &answer);
+        let wildcard = matches!(doubt, Some(Note::FarWildcard)).then_some(Reason::FarWildcard);
         return Explained {
             status,
-            reasons: [first].into_iter().chain(errors).collect(),
+            reasons: [first].into_iter().chain(wildcard).chain(errors).collect(),
             ..explained
         };
     }

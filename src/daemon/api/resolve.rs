@@ -52,11 +52,9 @@ pub fn resolve(api: Api<'_>, name: &Name, rtype: RecordType, offline: bool) -> L
     let mut notes: Vec<Note> = answer.errors.iter().map(note).collect();
     notes.extend(is_left.then_some(if offline { Note::Offline } else { Note::NoDaemon }));
     let (forwarded, pages) = (forwarded(&answer), steps(api, &view, name));
-    let may_be_absent = answer.answer.is_empty()
-        && answer.rcode == Rcode::NOERROR
-        && answer.authoritative
-        && pages.last().is_some_and(|page| has_no_light_entry(api, page, name));
-    notes.extend(may_be_absent.then_some(Note::MayBeAbsent));
+    let doubt = pages.last().and_then(|page| light_doubt(api, page, name, &answer));
+    let may_be_absent = matches!(doubt, Some(Note::MayBeAbsent));
+    notes.extend(doubt);
     let status = if may_be_absent || answer.answer.is_empty() && answer.rcode != Rcode::NOERROR {
         AnswerStatus::NotFound
     } else if forwarded.is_some() {
@@ -82,11 +80,26 @@ pub fn resolve(api: Api<'_>, name: &Name, rtype: RecordType, offline: bool) -> L
     }
 }
 
-/// Whether a page is a light copy without an entry for a name below its apex.
-fn has_no_light_entry(api: Api<'_>, page: &Step, name: &Name) -> bool {
-    let copy = api.node.light_copy(&page.page).filter(|_| page.is_light);
-    let owner = name.relative_to(&page.name).ok().filter(|owner| !owner.is_apex());
-    copy.zip(owner).is_some_and(|(copy, owner)| copy.sets(&owner).is_none_or(|it| it.is_empty()))
+/// What a light copy cannot know about a name without an entry, because it does not see the names below a name (N12).
+pub(super) fn light_doubt(api: Api<'_>, page: &Step, name: &Name, answer: &Answer) -> Option<Note> {
+    let copy = api.node.light_copy(&page.page).filter(|_| page.is_light)?;
+    let owner = name.relative_to(&page.name).ok()?;
+    let has_entry =
+        |owner: &Owner| owner.is_apex() || copy.sets(owner).is_some_and(|sets| !sets.is_empty());
+    if copy.buckets.is_complete()
+        || has_entry(&owner)
+        || answer.rcode != Rcode::NOERROR
+        || !answer.authoritative
+    {
+        return None;
+    }
+    if answer.answer.is_empty() {
+        return Some(Note::MayBeAbsent);
+    }
+    let parent = owner.parent()?;
+    let wildcard = Owner::from_wire(&[b"\x01*", parent.wire()].concat()).ok()?;
+    let is_redirected = answer.answer.iter().any(|part| part.rtype == RecordType::DNAME);
+    (!has_entry(&parent) && !has_entry(&wildcard) && !is_redirected).then_some(Note::FarWildcard)
 }
 
 pub(super) fn code(rcode: Rcode) -> ResponseCode {

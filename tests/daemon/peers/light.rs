@@ -38,6 +38,23 @@ fn a_light_copy_answers_follows_and_becomes_whole() {
     assert!(two.types(&["page", "export", "club"]).contains("192.0.2.81"));
 }
 
+/// N12 refuses: the claim that an absent name exists.
+#[test]
+fn a_light_copy_says_only_what_it_knows() {
+    let one = Node::start(&[]);
+    let names: String = (0..3000).map(|n| format!("host{n} A 192.0.2.1\n")).collect();
+    let page = one.founds("club", &format!("{ZONE}{names}*.wild A 192.0.2.2\n"));
+    let two = Node::start(&[&one.reached_at]);
+    two.types(&["page", "join", "club", &page, "--light"]);
+    let json = |name: &str, rtype: &str| two.types(&["resolve", name, rtype, "--json"]);
+    assert!(two.types(&["explain", "absent.club"]).contains("there are no records"));
+    assert!(json("absent.club", "A").contains("cannot tell whether there are names below"));
+    assert!(!json("host7.club", "TXT").contains("cannot tell"));
+    assert!(!json("a.wild.club", "A").contains("cannot tell"));
+    assert!(json("a.b.wild.club", "A").contains("a wildcard further up"));
+    assert!(two.types(&["explain", "a.b.wild.club"]).contains("a wildcard further up"));
+}
+
 /// T2 refuses: an anchor that hides a light copy below the demonstration, without `--replace`.
 #[test]
 fn an_anchor_hides_no_light_copy_by_mistake() {

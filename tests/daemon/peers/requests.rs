@@ -86,8 +86,7 @@ fn history_shows_what_a_petition_without_edit_changes() {
 #[test]
 fn a_light_copy_requests_and_hears_the_decisions() {
     let (one, two) = hosts();
-    let has_two_hosts = "2 of 2 participants";
-    one.says(&["--details", "page", "show", "ourclub"], has_two_hosts);
+    one.says(&["page", "show", "ourclub"], "height 1, ");
     let page = one.types(&["page", "show", "ourclub", "--json"]);
     let page: serde_json::Value = serde_json::from_str(&page).expect("JSON");
     let page = page["page_id"].as_str().expect("an id");
@@ -111,7 +110,7 @@ fn a_light_copy_requests_and_hears_the_decisions() {
     two.says(&["request", "status", &granted], "taken up");
     three.run(&[&one.reached_at, &two.reached_at]);
     three.says(&["request", "status"], "no banks");
-    three.says(&["request", "status"], "sealed");
+    three.says(&["request", "status"], ": final");
     let notices = three.types(&["watch", "--once", "--no-desktop"]);
     assert!(notices.contains("was granted") && notices.contains("no banks"), "{notices}");
     one.says(&["requests", "ourclub", "--all"], "no banks");

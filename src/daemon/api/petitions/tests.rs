@@ -245,6 +245,33 @@ fn a_citation_takes_up_a_request_on_any_host() {
     assert_eq!(after.stages[1], Stage::Waiting);
 }
 
+/// G13 accepts: an owner's petition after a thousand keys have asked, from the same address.
+/// G13 refuses: most of these keys, also for the owner's name, and the owner's petition for another name.
+#[test]
+fn an_owner_gets_through_a_thousand_keys() {
+    use crate::page::zonefile;
+    let host = node(7, &FakeDisk::new());
+    let name = Name::parse("ff.ct").unwrap();
+    let zone = format!("friend 60 A 192.0.2.1\nfriend._owners 60 TXT \"{}\"\n", key(9).public());
+    let entries = zonefile::read(zone.as_bytes(), &name, &mut |_| {}).unwrap().entries;
+    let roster = roster_rows([1, 2].map(|n| (key(n).public(), 1)));
+    let raw = RawGenesis::new(name.clone(), roster, Parameters::default(), NOW - 9, Id::ZERO);
+    let (page, raw) = Page::found(raw, entries).unwrap();
+    host.admit_page(PageLog { raw, ..PageLog::default() }, &mut |_, _, _| {}).unwrap();
+    name_host(&host, &page.id(), 1, 7);
+    let waits = |key: SecretKey, owner: &str| {
+        let (author, owner) = (key.public().raw(), Owner::parse(owner, &name).unwrap());
+        let asking = Asking { author, owner, sets: Vec::new(), created: NOW, words: String::new() };
+        let petition = Petition::sign(&page.id(), &asking, &key).unwrap();
+        inbox::hand_in(&host, [192, 0, 2, 1].into(), petition.bytes(), NOW)
+            == PetitionAnswer::Waiting(NOW)
+    };
+    let stranger = |n: &u32| SecretKey::from_seed(Id::hash(&[&n.to_be_bytes()]).as_bytes());
+    assert_eq!((0..1000).filter(|n| waits(stranger(n), "friend")).count(), 400);
+    assert!(waits(key(9), "friend") && waits(key(9), "www.friend"));
+    assert!(!waits(key(9), "other"));
+}
+
 /// G13 accepts: a petition is sent once another node hosts the page.
 #[test]
 fn petitions_wait_for_the_first_other_host() {
