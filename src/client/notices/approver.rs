@@ -1,7 +1,7 @@
 //! Approves the requests of owners with a moderator's key, in each round of the watcher (G15).
 
 use std::{
-    collections::{HashMap, HashSet},
+    collections::{HashMap, HashSet, VecDeque},
     time::Duration,
 };
 
@@ -24,6 +24,7 @@ use crate::{
             rule::{self, Approvals, Decision, Reason, Rule},
         },
         petition::{Petition, edit::Edit, request},
+        statement::Statement,
     },
     id::Id,
     key::SecretKey,
@@ -38,6 +39,8 @@ use crate::{
 const RETRY_PAUSE: Duration = Duration::from_secs(2);
 /// The rule leaves this share of a moderator's slots to her own proposals (choice: a quarter).
 const SLOTS_LEFT_DIVISOR: usize = 4;
+/// The rule's own statements about which no notice is sent (choice: more than it signs in an hour).
+const SIGNED_MAX: usize = 8192;
 
 pub(crate) struct Approver {
     page: Id,
@@ -46,9 +49,11 @@ pub(crate) struct Approver {
     /// When each request was first found fit for a proposal, in milliseconds since the machine's start.
     fit_since: HashMap<Id, u64>,
     /// The requests that were reported as waiting for a person.
-    reported: HashSet<Id>,
+    reported: HashMap<Id, Reason>,
     /// The requests that need no person, and so no notice.
     handled: HashSet<Id>,
+    /// The ids of the newest statements that the rule has signed.
+    signed: VecDeque<Id>,
     has_warned_of_hosting: bool,
     is_failing: bool,
 }
@@ -67,15 +72,17 @@ impl Approver {
             name: draft.name,
             key,
             fit_since: HashMap::new(),
-            reported: HashSet::new(),
+            reported: HashMap::new(),
             handled: HashSet::new(),
+            signed: VecDeque::new(),
             has_warned_of_hosting: false,
             is_failing: false,
         })
     }
 
-    pub fn handles(&self, request: &Id) -> bool {
-        self.handled.contains(request)
+    /// Whether a request or a proposal is the rule's business, and no news for its moderator.
+    pub fn handles(&self, id: &Id) -> bool {
+        self.handled.contains(id) || self.signed.contains(id)
     }
 
     /// Approves what is due, and returns the milliseconds until more is due. A lasting failure is reported once.
@@ -104,7 +111,7 @@ impl Approver {
         let requests = verified(&self.page, petitions);
         let ids: HashSet<Id> = requests.iter().map(|request| request.id).collect();
         self.fit_since.retain(|id, _| ids.contains(id));
-        self.reported.retain(|id| ids.contains(id));
+        self.reported.retain(|id, _| ids.contains(id));
         self.handled = ids;
         if requests.is_empty() {
             return Ok(u64::MAX);
@@ -147,14 +154,16 @@ impl Approver {
         // A request that was just applied is outdated, until the node has noticed.
         let may_be_applied =
             reason == Reason::Standing(Standing::Outdated) && self.fit_since.contains_key(&request);
-        if !may_be_applied && self.reported.insert(request) {
+        if !may_be_applied
+            && self.reported.insert(request, reason.clone()).as_ref() != Some(&reason)
+        {
             client.note(OwnerNote::NeedsPerson { page: self.name.clone(), request, reason });
         }
     }
 
     /// Signs and submits the requests that have free slots. The others are due again after the next seal.
     fn submit(
-        &self,
+        &mut self,
         client: &mut Client,
         rule: &Rule<'_>,
         mut due: Vec<Due<'_>>,
@@ -179,7 +188,7 @@ impl Approver {
         if approvals != before {
             client.write_user_file(UserFile::Approvals, approvals.to_string().as_bytes())?;
         }
-        signing::submit_made(client, &mut |client| {
+        let made = signing::submit_made(client, &mut |client| {
             let draft = signing::drafted(client, &page, &voter, Vec::new(), wanted)?;
             let cite = |(request, changes): &Due<'_>| {
                 let names = changes.iter().map(|change| change.owner.clone()).collect();
@@ -190,6 +199,8 @@ impl Approver {
             Ok(from_petition::sign(&draft, &self.key, rule.registry, changes, cited, Some(""))?
                 .statements)
         })?;
+        self.signed.extend(made.iter().map(Statement::id));
+        self.signed.drain(..self.signed.len().saturating_sub(SIGNED_MAX));
         for (request, _) in due {
             let (page, name) =
                 (self.name.clone(), request.names().next().cloned().unwrap_or_default());

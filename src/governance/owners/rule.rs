@@ -43,7 +43,7 @@ pub(crate) enum Decision {
         changes: Vec<SetEntry>,
         is_proposed: bool,
     },
-    /// Nothing yet: this voter has voted, or another change of the name is undecided.
+    /// Nothing yet: this voter has voted, or an older request for the name comes first.
     Wait,
     Person(Reason),
 }
@@ -61,6 +61,8 @@ pub(crate) enum Reason {
     TooLarge(Owner),
     /// The moderators changed this owned name after its owner's last request.
     Moderated(Owner),
+    /// A proposal that is no such request changes this owned name, and is still open.
+    Undecided(Owner),
     /// A participant has voted against it.
     Opposed,
     OwnerRate,
@@ -105,16 +107,23 @@ impl Rule<'_> {
             |open: &OpenChange| derived.iter().flatten().flatten().any(|change| open.makes(change));
         let undecided =
             self.registry.open.iter().filter(|open| open.is_alive && !is_requested(open));
-        let mut busy: Vec<Owner> = undecided
+        let undecided: Vec<Owner> = undecided
             .map(|open| recorded_name(&open.name).unwrap_or_else(|| open.name.clone()))
             .collect();
+        let mut busy = BTreeSet::new();
         let mut order: Vec<usize> = (0..requests.len()).collect();
         order.sort_by_key(|n| (requests[*n].date, requests[*n].id));
         let (mut decisions, mut counted) =
             (vec![Decision::Wait; requests.len()], approvals.clone());
         for n in order {
             let (request, owned) = (&requests[n], self.holdings(&requests[n]));
-            if owned.iter().any(|held| busy.iter().any(|name| is_within(name, &held.name))) {
+            let is_undecided =
+                |held: &&Holding| undecided.iter().any(|name| is_within(name, &held.name));
+            if let Some(held) = owned.iter().find(is_undecided) {
+                decisions[n] = Decision::Person(Reason::Undecided(held.name.clone()));
+                continue;
+            }
+            if owned.iter().any(|held| busy.contains(&held.name)) {
                 continue;
             }
             let checked = derived[n].clone().and_then(|changes| {

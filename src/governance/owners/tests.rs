@@ -346,7 +346,7 @@ fn the_rule_votes_only_for_what_was_signed() {
         let (mut changes, forged) = (approved(club.decide(0, &request)).0, club.changes(forged));
         changes.retain(|change| change.owner != forged[0].owner);
         club.propose(0, changes.into_iter().chain(forged));
-        assert_eq!(club.decide(1, &request), Decision::Wait);
+        assert_eq!(club.decide(1, &request), Decision::Person(Reason::Undecided(name("shop"))));
     }
     let mut club = Club::new();
     let request = club.ask(ZOE, 5, "shop A 192.0.2.5");
@@ -397,7 +397,7 @@ fn a_moderators_change_stops_the_rule_once() {
             let open = club.propose(0, club.changes(lines));
             assert_eq!(
                 club.decide(2, &request),
-                Decision::Wait,
+                Decision::Person(Reason::Undecided(name("shop"))),
                 "the owner cannot overtake {lines}"
             );
             club.vote(1, &open, Choice::Approve);

@@ -138,6 +138,7 @@ fn why(reason: &Reason) -> String {
         Reason::Moderated(name) => {
             format!("the moderators have changed `{name}` since its owner's last request")
         }
+        Reason::Undecided(name) => format!("another proposal for `{name}` needs a decision first"),
         Reason::Opposed => "a moderator has voted against it".into(),
         Reason::OwnerRate => {
             format!("{PER_OWNER_MAX} requests of its owner were approved in the last hour")
