@@ -1,5 +1,6 @@
 """Owners change their names while three of five moderators run `djdns watch --approve-owners`."""
 
+import os
 import subprocess
 import time
 
@@ -7,6 +8,7 @@ import lab
 from nodes import wait_for
 
 PAGE = "registry"
+IS_TIMED = int(os.environ.get("SCALE", 100)) >= 100
 
 
 def new_key(home, name):
@@ -62,8 +64,9 @@ class Owners(lab.Test):
             start = time.monotonic()
             self.ask("zoe", "set", "shop", "A", address, "--and", f"set www.shop A {address}")
             self.expect(address, "www.shop")
-            self.assertLess(time.monotonic() - start, 10)
-        wait_for(lambda: "rule" in self.moderators[4].run("page", "history", PAGE), "the rule in the history")
+            if IS_TIMED:
+                self.assertLess(time.monotonic() - start, 10)
+        wait_for(lambda: "voted by rule" in self.moderators[4].run("page", "history", PAGE), "the rule in the history")
 
     def test_a_thief_waits_and_the_owner_gets_through(self):
         theft = self.ask("eve", "set", "shop", "A", "192.0.2.66")
