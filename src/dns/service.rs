@@ -562,7 +562,8 @@ impl Service {
         let Exchange { client, arrival, .. } = *exchange;
         let options = self.options(query, client);
         let response = Response::new(query, answer, client.transport, &options)
-            .with_ad(answer.has_ad(query, exchange.wants_ad));
+            // A credential reads its page whether or not the page is trusted.
+            .with_ad(answer.has_ad(query, exchange.wants_ad) && exchange.reader.is_none());
         if let Some(observer) = &self.0.observer {
             observer.answered(query, answer, client, response.is_truncated(), arrival);
         }

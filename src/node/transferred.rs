@@ -50,11 +50,13 @@ impl Node {
     }
 
     /// A page, unless secondaries may have a later seal of it from this node: it is being repaired, or was restored and
-    /// has not been compared with a peer.
+    /// has not been compared with a peer. Later seals of a history that the user has rejected do not count.
     pub(crate) fn current_page(&self, id: &Id) -> Option<Page> {
         let state = self.state();
         let page = state.page(id)?;
-        (!state.is_in_repair(id) && self.behind_problem(&state, page).is_none())
-            .then(|| page.page().clone())
+        let is_rolled_back =
+            || state.forks_of(id).decisions().any(|one| one.stood > page.page().height());
+        let is_behind = self.behind_problem(&state, page).is_some() && !is_rolled_back();
+        (!state.is_in_repair(id) && !is_behind).then(|| page.page().clone())
     }
 }

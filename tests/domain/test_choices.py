@@ -34,7 +34,8 @@ class Choices(lab.Test):
         page = self.eve.found("www 60 A 192.0.2.66\n")
         bundle = self.eve.folder / "page.bundle"
         self.eve.run("page", "export", page, "--format", "bundle", "-o", bundle)
-        self.ann.run("page", "import", bundle)
+        self.ann.run("page", "carry", bundle)
+        self.assertEqual(self.ann.json("page", "show", page)["name"], f"{DOMAIN}.")
         self.ann.stop()
         self.ann.start()
         self.ann.run("propose", self.page, "set", "later", "A", "192.0.2.2")

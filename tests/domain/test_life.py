@@ -34,11 +34,6 @@ class Life(lab.Test):
         self.serials.append(serial)
         lab.wait_for(lambda: min(self.knot.serial(), self.nsd.serial()) >= serial, "the serial at the secondaries")
 
-    def approve(self):
-        """Dan approves what is open. A link needs his vote."""
-        proposals = [row["id"] for row in self.ann.json("proposals", DOMAIN)["operations"] if row["state"] == "open"]
-        self.ann.run("vote", DOMAIN, *proposals, "--as", "dan")
-
     def test_the_domain_resolves(self):
         self.expect("www", "192.0.2.1")
         self.expect("@", "ns1.example.net. ns2.example.net.", "NS")
@@ -46,7 +41,6 @@ class Life(lab.Test):
 
     def test_a_claimed_name_stays_and_follows_its_updates(self):
         self.ann.run("name", "claim", HOME, "--as", "ann")
-        self.approve()
         type(self).secret = self.ann.json("name", "secret", HOME)
         lab.wait_for(lambda: not nsupdate(self.ann, self.secret, f"zone {HOME}", f"update add nas.{HOME} 3600 A 192.0.2.4"), "the grant")
         self.expect("nas.home", "192.0.2.4")
@@ -74,9 +68,8 @@ class Life(lab.Test):
         lab.wait_for(lambda: self.ben.run("page", "show", self.page, check=False), "the page at ben's")
         self.ben.run("key", "new", "ben")
         self.ben.run("name", "claim", BENS)
-        subpage = next(name["page_id"] for name in self.ben.json("name", "list")["names"])
+        subpage = next(name["page_id"] for name in self.ben.json("name", "list"))
         self.ann.propose("link", "ben", subpage)
-        self.approve()
         secret = self.ben.json("name", "secret", BENS)
         lab.wait_for(lambda: not nsupdate(self.ben, secret, f"zone {BENS}", f"update add {BENS} 60 A 192.0.2.6"), "the grant")
         self.expect("ben", "192.0.2.6")

@@ -77,7 +77,8 @@ class BadInput(lab.Test):
         with self.nothing_written():
             for sender, zone, code, reason in [
                 (other, HOME, "REFUSED", "the secret is for other."),
-                (secret, "ourclub", "REFUSED", "changes only by vote"),
+                (secret, "ourclub", "REFUSED", f"the secret is for {HOME}. and the names below it, not for x.ourclub."),
+                (other, "ourclub", "REFUSED", "changes only by vote"),
                 (secret, "example.org", "NOTAUTH", "is not a page on this node"),
             ]:
                 message = sender.message(zone)

@@ -88,8 +88,8 @@ class Addresses(lab.Test):
         ann.start()
         self.assertEqual(from_router(url), "good 203.0.113.9,2001:db8::9\n")
         self.assertEqual(records(ann, form["Domain"], "AAAA"), ["2001:db8::9"])
-        self.assertEqual(from_router(url.partition("&myip")[0]), "good 192.168.1.254\n")
-        self.assertEqual(self.secret.dyndns("hostname=home.ourclub&myip=192.168.1.254").text, "nochg 192.168.1.254\n")
+        self.assertEqual(from_router(url.partition("&myip")[0]), "badagent\n")
+        self.assertEqual(records(ann, form["Domain"], "A"), ["203.0.113.9"])
 
 
 class Certificates(lab.Test):
