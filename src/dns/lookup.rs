@@ -18,7 +18,7 @@ use super::{
     source::Source,
     special::{self, Local},
     suffix,
-    view::{AuthoritativePage, Authority, PageView, Trouble, View},
+    view::{AuthoritativePage, Authority, PageKind, PageView, Trouble, View},
 };
 use crate::{
     id::Id,
@@ -367,7 +367,7 @@ impl<'v> Search<'v> {
     fn leave_to_public_root(&mut self, at: &Position<'v, '_>) {
         let is_root = at.name.labels() == 0 && at.page.meta().name.is_root();
         let is_public = match self.qtype {
-            RecordType::NS | RecordType::SOA => at.page.is_demonstration(),
+            RecordType::NS | RecordType::SOA => at.page.kind() == PageKind::Demonstration,
             qtype => qtype == RecordType::DNSKEY,
         };
         if is_root && is_public && self.passed.is_empty() {

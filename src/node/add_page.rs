@@ -118,7 +118,7 @@ impl Node {
         if state.is_shown {
             let view = match early.unwrap_or_else(|| Some(built(&page))) {
                 Some(built) => with_page(&self.view.load(), built, &page),
-                None => super::publish::with_verified(&self.view.load(), &page),
+                None => super::publish::with_soft(&self.view.load(), &page),
             };
             self.view.store(Arc::new(view));
         }

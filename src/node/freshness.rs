@@ -7,6 +7,7 @@ use std::sync::Arc;
 
 use super::{Node, State};
 use crate::{
+    dns::view::PageKind,
     governance::{
         Governance,
         attestations::{Attestations, Picture},
@@ -108,8 +109,11 @@ impl Node {
         let Some(page) = &held.governance else { return };
         let freshness = held.count.freshness(&held.attestations, page, now);
         let fresh = freshness.is_fresh() && !is_stale;
-        if state.is_shown && shown.meta().fresh != fresh {
-            self.view.store(Arc::new(view.with_fresh(id, fresh)));
+        // The kind is set only here, so that no answer has AD before the freshness is known (T8).
+        let is_real = !page.page().is_demonstration();
+        let kind = if is_real { PageKind::Real } else { PageKind::Demonstration };
+        if state.is_shown && (shown.meta().fresh, shown.kind()) != (fresh, kind) {
+            self.view.store(Arc::new(view.with_fresh(id, fresh).with_kind(id, kind)));
         }
     }
 }

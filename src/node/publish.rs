@@ -6,7 +6,7 @@ use super::Node;
 use crate::{
     api::problem::{Problem, ProblemKind, Remedy},
     config::Config,
-    dns::{Overrides, PageMeta, PageView, Special, View, lookup, suffix, view::PageKind},
+    dns::{Overrides, PageMeta, PageView, Special, View, lookup, suffix},
     governance::Governance,
     id::Id,
     page::{
@@ -113,15 +113,13 @@ pub fn shows(shown: &PageView, page: &Governance) -> bool {
 
 /// The view with a page in its ratified state.
 pub fn with_page(view: &View, built: PageView, page: &Governance) -> View {
-    with_verified(&view.with_built(built), page)
+    with_soft(&view.with_built(built), page)
 }
 
-/// The view with the origin and the soft entries of a page whose names it has.
-pub(super) fn with_verified(view: &View, page: &Governance) -> View {
-    let kind =
-        if page.page().is_demonstration() { PageKind::Demonstration } else { PageKind::Real };
+/// The view with the soft entries of a page whose names it has.
+pub(super) fn with_soft(view: &View, page: &Governance) -> View {
     let soft: Vec<Owner> = page.soft_owners().cloned().collect();
-    with_entries(&view.with_kind(&page.page().id(), kind), page, &soft)
+    with_entries(view, page, &soft)
 }
 
 /// The view with the ratified record sets of these owners.

@@ -52,6 +52,17 @@ class Fingerprints(lab.Test):
         self.ben.start()
         lab.wait_for(lambda: self.ssh("shell.ourclub").stdout == "in\n", "the login")
 
+    def test_large_page_has_the_flag_after_a_start_from_its_image(self):
+        zone = self.ben.folder / "large.zone"
+        zone.write_text("$TTL 60\n" + "".join(f"n{n} A 192.0.2.1\n" for n in range(10_000)))
+        self.ben.run("page", "join", "large", self.ben.run("page", "create", "large", "--participant", "ben", "--zone", zone, "-q"))
+        self.ben.run("host", "large", "--name", "ben")
+        lab.wait_for(lambda: self.has_ad(self.ben, "n7.large"), "the flag")
+        self.ben.stop()
+        self.assertTrue(list(self.ben.folder.glob(".local/share/djdns/**/*image*")))
+        self.ben.start()
+        lab.wait_for(lambda: self.has_ad(self.ben, "n7.large"), "the flag")
+
     def test_change_without_a_seal_is_insecure(self):
         proposal = self.ann.run("propose", "ourclub", "set", "shell", "TXT", "changed", "-q")
         lab.wait_for(lambda: proposal[:8] in self.ben.run("proposals", "ourclub", "--json"), "the proposal")

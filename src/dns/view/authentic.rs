@@ -12,7 +12,7 @@ pub(in crate::dns) const UNTRUSTED_WAY: u32 = u32::MAX - 1;
 /// What is known about the origin of a page.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) enum PageKind {
-    /// Its log is not verified yet, or it is built in.
+    /// Its log or its freshness is not checked yet, or it is built in.
     #[default]
     Unverified,
     /// Its keys are public (P6).
@@ -71,8 +71,8 @@ impl View {
 }
 
 impl PageView {
-    pub(in crate::dns) fn is_demonstration(&self) -> bool {
-        self.trust.kind == PageKind::Demonstration
+    pub(crate) fn kind(&self) -> PageKind {
+        self.trust.kind
     }
 
     #[inline]

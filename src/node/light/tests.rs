@@ -47,6 +47,19 @@ fn is_subtrees(request: &Request) -> bool {
     matches!(request, Request::Subtrees(_))
 }
 
+/// T8 accepts: an entry of a light copy.
+/// T8 refuses: a name that a light copy takes for absent.
+#[test]
+fn only_entries_of_a_light_copy_are_authentic() {
+    let mut lab = Lab::with_light_copy(1, hosts(2000));
+    for (asked, expect) in [("n7.ct", true), ("absent.ct", false)] {
+        lab.ask(asked);
+        let (view, path) = (lab.node.view().load_full(), (&name(asked)).into());
+        let answer = crate::dns::Answer::look_up(&view, &path, RecordType::A);
+        assert_eq!((answer.authentic, answer.lacking), (expect, None), "{asked}");
+    }
+}
+
 #[test]
 fn a_name_takes_at_most_four_round_trips() {
     let mut lab = Lab::with_light_copy(1, hosts(3000));
