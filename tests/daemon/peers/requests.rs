@@ -32,7 +32,7 @@ impl Node {
     /// The data of the records at `shop`.
     fn shop(&self) -> Vec<String> {
         let zone = self.types(&["page", "export", "ourclub"]);
-        let lines = zone.lines().filter(|line| line.starts_with("shop"));
+        let lines = zone.lines().filter(|line| line.split_whitespace().next() == Some("shop"));
         lines.filter_map(|line| line.split_whitespace().last()).map(str::to_owned).collect()
     }
 }
