@@ -86,6 +86,15 @@ class Life(lab.Test):
         self.ann.expect_status("secondaries get no changes", False)
         self.expect_higher_serial()
 
+    def test_a_subpage_that_hosts_do_not_keep_is_fetched(self):
+        (self.ben.folder / "zone").write_text("".join(f"n{number} 60 TXT {'x' * 200}\n" for number in range(2000)))
+        page = self.ben.run("page", "create", f"big.{DOMAIN}", "--zone", "zone", "--participant", "ben", "--param", "seal_interval=1", "-q")
+        self.ben.run("host", page, "--as", "ben")
+        self.ann.propose("link", "big", page)
+        self.expect("n1999.big", f'"{"x" * 200}"', "TXT")
+        self.ben.run("propose", page, "set", "later", "A", "192.0.2.9", "--as", "ben")
+        self.expect("later.big", "192.0.2.9")
+
     def test_the_soa_can_be_set(self):
         self.ann.reconfigure(recipe("secondaries.md", "A public domain"), recipe("secondaries.md", "The SOA").replace("ns2", "ns3"))
         self.expect("@", "ns1.example.net. ns3.example.net.", "NS")

@@ -39,7 +39,8 @@ class Updaters(lab.Test):
         (cls.ann.folder / ".tofurc").write_text(f'provider_installation {{\nfilesystem_mirror {{\npath = "{TOFU}/plugins"\n}}\n}}\n')
         source = 'terraform {\nrequired_providers {\ndns = { source = "registry.terraform.io/hashicorp/dns" }\n}\n}\n'
         provider = recipe("updates.md", "Terraform and OpenTofu").replace("ID", cls.secret["id"]).replace("SECRET", cls.secret["secret"])
-        (cls.ann.folder / "provider.tf").write_text(source + provider)
+        cls.provider = source + provider
+        (cls.ann.folder / "provider.tf").write_text(cls.provider.replace('"tcp"', '"udp"'))
         cls.tofu("init")
 
     @classmethod
@@ -59,6 +60,7 @@ class Updaters(lab.Test):
         self.knot.expect("mx.home", "10 mail.example.net.", "MX")
 
     def test_opentofu_with_the_domain_as_zone_and_long_records(self):
+        (self.ann.folder / "provider.tf").write_text(self.provider)
         texts = ", ".join(f'"{letter * 250}"' for letter in "abcdefghijkl")
         self.apply(resource("dns_txt_record_set", DOMAIN, "long.home", 900, f"txt = [{texts}]"))
         self.knot.expect("a.home", "NXDOMAIN")
