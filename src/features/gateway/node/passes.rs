@@ -6,6 +6,7 @@ use crate::{
         pass::{self, Bearer, Pass, PassRefusal, Register, Scope},
         store::PASSES,
     },
+    governance::Governance,
     id::Id,
     key::{PublicKey, RawKey},
     node::Node,
@@ -75,7 +76,7 @@ impl Node {
     fn pages_of_member(&self, scope: &Scope, key: &PublicKey) -> Vec<Id> {
         let state = self.state();
         let takes_part = |id: &Id| {
-            let page = state.page(id).map(|held| held.page());
+            let page = state.page(id).map(Governance::page);
             page.is_some_and(|page| !page.is_demonstration() && page.roster().power(key).is_some())
         };
         scope.pages.iter().copied().filter(takes_part).collect()
