@@ -120,7 +120,9 @@ impl Rule<'_> {
             let is_undecided =
                 |held: &&Holding| undecided.iter().any(|name| is_within(name, &held.name));
             if let Some(held) = owned.iter().find(is_undecided) {
-                decisions[n] = Decision::Person(Reason::Undecided(held.name.clone()));
+                let opposed = derived[n].clone().err().filter(|reason| *reason == Reason::Opposed);
+                let reason = opposed.unwrap_or_else(|| Reason::Undecided(held.name.clone()));
+                decisions[n] = Decision::Person(reason);
                 continue;
             }
             if owned.iter().any(|held| busy.contains(&held.name)) {
