@@ -184,9 +184,12 @@ impl Reviewer<'_> {
         names.order_by_key(|name| (name.label_count(), name.clone()));
         names.dedup();
         // The page overrules the voter, as long as it has the owners from before the change.
-        let is_foreign = |name| recorded_key(self.page, name).is_some_and(|key| key != requester);
-        let is_foreign = tense == Tense::Wants && names.iter().any(is_foreign);
-        let from_owner = if is_foreign { Some(false) } else { citation.from_owner };
+        let owners = || names.iter().filter_map(|name| recorded_key(self.page, name));
+        let from_owner = match citation.from_owner {
+            cited if tense != Tense::Wants => cited,
+            _ if owners().any(|owner| owner != requester) => Some(false),
+            cited => cited.filter(|is_owner| !is_owner || owners().next().is_some()),
+        };
         let held = self.held();
         let verified = held.requests.get(&citation.request).and_then(|request| {
             let first = &request.parts[0].petition;
