@@ -185,6 +185,18 @@ class Guests(lab.Test):
             self.assertEqual(browser.page().status, 403)
         self.assertEqual([request for request in self.app.requests if "favicon" not in request], [])
 
+    def test_a_site_does_not_read_a_cached_response(self):
+        """The browser has one cache for all hosts below the domain, and many applications let every origin read their responses."""
+        browser = self.phone.chromium
+        target = url("wiki", "/reply?Cache-Control=max-age%3D600&Access-Control-Allow-Origin=*")
+        read = "return await fetch(args[0], {cache: 'force-cache'}).then(async it => (await it.text(), it.status), () => 'refused')"
+        self.app.requests.clear()
+        browser.open(url("wiki"))
+        self.assertEqual([browser.js(read, target) for _ in range(2)], [200, 200])
+        self.assertEqual(sum("/reply" in request for request in self.app.requests), 1, "the service itself uses the cache")
+        browser.open(url("www"))
+        self.assertEqual(browser.js(read, target), "refused")
+
     def test_only_the_clubs_names_are_served(self):
         self.club.change("set", "*.any", "CNAME", "www.ourclub.")
         self.club.change("set", "away", "CNAME", "www.other.")

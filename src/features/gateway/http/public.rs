@@ -134,15 +134,16 @@ impl PublicRouter {
         };
         let mut holder = None;
         if let Some(others) = cookies_without_pass(request.headers()) {
+            // A request waits for its check, and holds a connection meanwhile.
+            let Some(_waiting) = self.load.admit(Client::Unchecked(address)) else { return busy() };
             holder = self.backend.holder(&settings, request.headers(), found.page).await;
             request.headers_mut().remove(header::COOKIE);
             request.headers_mut().extend(others.map(|others| (header::COOKIE, others)));
         }
         let client = holder.as_ref().map_or(Client::Guest(address), |it| Client::Member(it.key));
         let Some(ticket) = self.load.admit(client).map(Arc::new) else { return busy() };
-        if matches!(found.destination, Destination::Service(_))
-            && timeout(PUBLIC_STREAM_PATIENCE, ticket.take_stream()).await.is_err()
-        {
+        let is_service = matches!(found.destination, Destination::Service(_));
+        if is_service && timeout(PUBLIC_STREAM_PATIENCE, ticket.take_stream()).await.is_err() {
             return busy();
         }
         let host = settings.host(name);
@@ -156,6 +157,11 @@ impl PublicRouter {
         let via = Via::Internet { holder, _ticket: ticket.clone() };
         let visitor = Visitor { via, ..proxy.clone() };
         let mut response = self.router.serve(request, &host, name, &found, &visitor, false).await;
+        if is_service {
+            // All hosts below the domain share the browser's cache. A site could read a cached response past the check of origins.
+            let initiator = HeaderValue::from_static("sec-fetch-site, origin");
+            response.headers_mut().append(header::VARY, initiator);
+        }
         let backend = self.backend.clone();
         let hosts =
             move |name: &Name| backend.look_up(&settings, name).map(|_| settings.host(name));

@@ -27,7 +27,7 @@ const ATTRIBUTES: [&str; 5] = ["href", "src", "action", "formaction", "url"];
 /// Returns the public host of a name, if the gateway serves it.
 pub(super) type Hosts = Arc<dyn Fn(&Name) -> Option<String> + Send + Sync>;
 
-/// Rewrites the redirect of a response, and its links if it is a whole HTML document.
+/// Rewrites the redirect of a response, and its links if it is a whole HTML document. A download stays as it is.
 pub(super) fn rewrite(response: &mut Response<Body>, hosts: Hosts) {
     let is_partial = response.status() == StatusCode::PARTIAL_CONTENT;
     let headers = response.headers_mut();
@@ -39,9 +39,12 @@ pub(super) fn rewrite(response: &mut Response<Body>, hosts: Hosts) {
             set(headers, name, &value);
         }
     }
-    let is_html = text(headers, "content-type")
-        .is_some_and(|kind| kind.to_ascii_lowercase().starts_with("text/html"));
-    if !is_html || is_partial || headers.contains_key(header::CONTENT_ENCODING) {
+    let begins = |name: &str, start: &str| {
+        text(headers, name).is_some_and(|value| value.to_ascii_lowercase().starts_with(start))
+    };
+    let is_shown =
+        begins("content-type", "text/html") && !begins("content-disposition", "attachment");
+    if !is_shown || is_partial || headers.contains_key(header::CONTENT_ENCODING) {
         return;
     }
     // The bytes depend on which names exist, so they are neither compared with a cached copy nor continued.
@@ -156,6 +159,17 @@ mod tests {
                 let result = rewritten(&html.replace('@', origin), part_bytes);
                 assert_eq!(result, html.replace('@', "https://public"), "{origin}");
             }
+        }
+    }
+
+    #[test]
+    fn a_download_is_not_rewritten() {
+        for (disposition, is_kept) in [("inline", false), ("Attachment; filename=a.html", true)] {
+            let response = Response::builder().header("content-type", "text/html");
+            let response = response.header("content-disposition", disposition).header("etag", "1");
+            let mut response = response.body(Body::default()).unwrap();
+            rewrite(&mut response, Arc::new(|_: &Name| None));
+            assert_eq!(response.headers().contains_key("etag"), is_kept);
         }
     }
 

@@ -15,6 +15,8 @@ use crate::{features::gateway::limits::public::*, key::PublicKey, util::mutex::l
 pub(super) enum Client {
     Guest(IpAddr),
     Member(PublicKey),
+    /// An address, while the passes of its request are checked. It is no guest, so that guests cannot shut members out.
+    Unchecked(IpAddr),
 }
 
 /// The open requests.
@@ -49,6 +51,7 @@ impl Load {
         let mut open = lock(&self.open);
         let (requests_max, streams) = match (client, open.of_guests) {
             (Client::Member(_), _) => (PUBLIC_CLIENT_REQUESTS_MAX, PUBLIC_MEMBER_STREAMS_MAX),
+            (Client::Unchecked(_), _) => (PUBLIC_CLIENT_REQUESTS_MAX, 0),
             (_, PUBLIC_GUEST_REQUESTS_MAX..) => return None,
             (_, PUBLIC_CROWDED_FROM..) => (PUBLIC_CROWDED_REQUESTS_MAX, PUBLIC_GUEST_STREAMS_MAX),
             _ => (PUBLIC_CLIENT_REQUESTS_MAX, PUBLIC_GUEST_STREAMS_MAX),
@@ -71,7 +74,7 @@ impl Ticket {
         let Ok(own) = self.own_streams.clone().acquire_owned().await else { return };
         let shared = match self.client {
             Client::Guest(_) => self.load.guest_streams.clone().acquire_owned().await.ok(),
-            Client::Member(_) => None,
+            Client::Member(_) | Client::Unchecked(_) => None,
         };
         let _ = self.stream.set((own, shared));
     }
@@ -110,6 +113,8 @@ mod tests {
         assert_eq!([0, 1, 32, 33].map(|number| held[number].len()), [128, 8, 8, 0]);
         let member = Client::Member(SecretKey::from_seed(&[1; 32]).public());
         assert_eq!(all_of(&load, member).len(), PUBLIC_CLIENT_REQUESTS_MAX);
+        let unchecked = Client::Unchecked([192, 0, 2, 0].into());
+        assert_eq!(all_of(&load, unchecked).len(), PUBLIC_CLIENT_REQUESTS_MAX);
         drop(held);
         let open = lock(&load.open);
         assert_eq!((open.clients.len(), open.of_guests), (0, 0));
