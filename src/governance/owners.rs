@@ -36,17 +36,17 @@ const STATE: &str = "state=";
 pub enum Standing {
     // In ascending need of attention. A request for several names has the greatest standing of its parts.
     FromOwner,
-    /// Granting the request makes its author the owner.
-    Free,
     /// From the owner, who gives the name to this key.
     HandsOver(PublicKey),
     /// From the owner. Granting the request removes the name, the names below it, and the owner.
     GivesUp,
+    /// Granting the request makes its author the owner.
+    Free,
     /// From the owner, but not newer than the owner's last applied request.
     Outdated,
     /// The name, or a name above or below it, has records but no owner. Granting the request records no owner.
     Unowned,
-    /// The apex, a wildcard, a name above another person's name, or a name that is too long for a record of its owner.
+    /// The apex or its attribute, a wildcard, a name above another person's name, or a name that is too long for a record of its owner.
     CannotBeOwned,
     /// This other key owns the name.
     NotFromOwner(PublicKey),

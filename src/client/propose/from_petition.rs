@@ -123,14 +123,6 @@ pub(super) fn propose(
     let requests = [verified(client, &proposer, parts)?];
     let proposed = submit(client, &proposer, draft.page, &requests)?;
     let operations = proposed.result(&proposer, &requests, 0)?;
-    let request = requests[0].id;
-    match proposed.plan.results[0].as_ref().map(|granted| granted.standing) {
-        Ok(Standing::NotFromOwner(owner)) => {
-            client.warn(OwnerNote::NotFromOwner { request, owner });
-        }
-        Ok(Standing::Outdated) => client.warn(OwnerNote::Outdated { request }),
-        _ => {}
-    }
     let first = client.proposal(&proposer.page, operations.first().copied().unwrap_or_default())?;
     let names = proposed.plan.changes.keys().filter(|name| recorded_name(name).is_none()).count();
     let is_batch = names > 1 || operations.len() > 2;
@@ -211,7 +203,7 @@ fn requested_edit(client: &mut Client, petition: &Petition) -> Result<Edit> {
         .map_err(ClientError::refused)
 }
 
-/// Plans the requests on the present page, and submits those that fit.
+/// Plans the requests on the present page, and submits those that fit. Warns of foreign and outdated requests among them.
 fn submit(
     client: &mut Client,
     proposer: &Proposer,
@@ -238,6 +230,15 @@ fn submit(
             signed = sign(&draft, key, &registry, plan.changes.values(), cited, approval)?;
             Ok(signed.statements.clone())
         })?;
+    }
+    for (request, result) in requests.iter().map(|request| request.id).zip(&plan.results) {
+        match result.as_ref().map(|granted| granted.standing) {
+            Ok(Standing::NotFromOwner(owner)) => {
+                client.warn(OwnerNote::NotFromOwner { request, owner });
+            }
+            Ok(Standing::Outdated) => client.warn(OwnerNote::Outdated { request }),
+            _ => {}
+        }
     }
     Ok(Proposed { registry, plan, signed })
 }

@@ -1,6 +1,6 @@
 //! Turns requests into the changes of one batch, with the records of their owners (G15).
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 
 use super::{OwnerRecord, Registry, Standing, is_within, record_name, recorded_name};
 use crate::{
@@ -35,7 +35,7 @@ pub(crate) enum Obstacle {
     WritesOwner(Owner),
     /// It hands this name over or gives it up, but a newer request of the owner was applied.
     OutdatedHandover(Owner),
-    /// This earlier request of the batch, by another key, takes the name.
+    /// This earlier request of the batch takes the name for another key, hands it over, or gives it up.
     Conflict {
         name: Owner,
         request: Id,
@@ -89,11 +89,13 @@ impl Verified {
     }
 }
 
-/// Plans requests in their order, with at most `slots` changes. `registry` has to cover all their names.
+/// Plans requests in their [`order`], with at most `slots` changes. `registry` has to cover all their names.
 pub(crate) fn plan(registry: &Registry, requests: &[Verified], slots: usize) -> Plan {
     let (mut planned, mut plan) = (registry.clone(), Plan::default());
-    for request in requests {
-        let earlier = requests.iter().zip(&plan.results);
+    let mut results: BTreeMap<usize, Result<Granted, Obstacle>> = BTreeMap::new();
+    for at in order(requests) {
+        let request = &requests[at];
+        let earlier = results.iter().map(|(other, result)| (&requests[*other], result));
         let result = conflict(request, earlier).map_or(Ok(()), Err).and_then(|()| {
             let mut step = Step { registry: &mut planned, before: Vec::new() };
             let result = step.grant(request).and_then(|granted| {
@@ -110,9 +112,21 @@ pub(crate) fn plan(registry: &Registry, requests: &[Verified], slots: usize) -> 
             let (parent, sets) = (registry.version(name), planned.sets(name).to_vec());
             plan.changes.insert(name.clone(), SetEntry { owner: name.clone(), parent, sets });
         }
-        plan.results.push(result);
+        results.insert(at, result);
     }
+    plan.results = results.into_values().collect();
     plan
+}
+
+/// The positions of the requests as given, but with each author's requests by date. An older request may have arrived later.
+fn order(requests: &[Verified]) -> Vec<usize> {
+    let mut by_date: Vec<usize> = (0..requests.len()).collect();
+    by_date.sort_by_key(|at| requests[*at].date);
+    let mut of_author: BTreeMap<PublicKey, VecDeque<usize>> = BTreeMap::new();
+    for at in by_date {
+        of_author.entry(requests[at].author).or_default().push_back(at);
+    }
+    requests.iter().filter_map(|request| of_author.get_mut(&request.author)?.pop_front()).collect()
 }
 
 /// The changes of one request by itself. `registry` is as before afterwards.
@@ -134,11 +148,15 @@ pub(super) fn changes(
 }
 
 /// The earlier request of another key that changes one of the same names, or the owner of a name above or below.
+///
+/// An author who has handed a name over, or has given it up, counts as another key.
 fn conflict<'a>(
     request: &Verified,
     earlier: impl Iterator<Item = (&'a Verified, &'a Result<Granted, Obstacle>)>,
 ) -> Option<Obstacle> {
-    let mut others = earlier.filter(|(other, _)| other.author != request.author);
+    let mut others = earlier.filter(|(other, _)| {
+        other.author != request.author || other.names().any(|name| recorded_name(name).is_some())
+    });
     others.find_map(|(other, result)| {
         let changed = &result.as_ref().ok()?.names;
         let name = request

@@ -60,6 +60,11 @@ fn path(name: &Owner) -> Vec<u8> {
     name.labels().rev().flat_map(with_length).collect()
 }
 
+/// Whether a name speaks for the whole page: an attribute of the apex such as `_dmarc` (RFC 8552), or a name below its wildcard.
+fn affects_apex(name: &Owner) -> bool {
+    name.labels().next_back().is_some_and(|top| top.starts_with(b"_") || top == b"*")
+}
+
 /// Whether a name in wire form is one of `tops`, or below one of them.
 fn is_below_any(mut wire: &[u8], tops: &HashSet<Vec<u8>>) -> bool {
     while let Some(length) = wire.first() {
@@ -163,6 +168,7 @@ impl Registry {
 
     fn standing_without_owner(&self, name: &Owner, author: &PublicKey) -> Standing {
         if record_name(name, &self.name).is_none()
+            || affects_apex(name)
             || self.holdings_below(name).any(|held| held.record.key != *author)
         {
             return Standing::CannotBeOwned;

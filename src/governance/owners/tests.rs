@@ -212,6 +212,12 @@ fn each_name_has_its_standing() {
         (ZOE, "users TXT a", Standing::CannotBeOwned),
         (ZOE, "@ TXT a", Standing::CannotBeOwned),
         (ZOE, "* TXT a", Standing::CannotBeOwned),
+        (ZOE, "_acme-challenge TXT a", Standing::CannotBeOwned),
+        (ZOE, "mail._domainkey TXT a", Standing::CannotBeOwned),
+        (ZOE, "a.* TXT a", Standing::CannotBeOwned),
+        (ZOE, "_dmarc.shop TXT a", Standing::FromOwner),
+        (ZOE, "bank TXT a|shop._owners", Standing::Free),
+        (ZOE, "bank TXT a|shop._owners TXT EVE", Standing::Free),
         (ZOE, &long, Standing::CannotBeOwned),
         (ZOE, "www TXT a", Standing::Unowned),
         (ZOE, "a.www TXT a", Standing::Unowned),
@@ -311,6 +317,23 @@ fn one_name_goes_to_one_key() {
     let open = club.propose(0, short.changes.into_values());
     let contested = Obstacle::Contested { name: name("a.blog"), proposal: open[1] };
     assert_eq!(club.obstacle(requests[2].clone()), contested);
+}
+
+/// G15 refuses: in one batch, an older request after a newer request, and a request after its author's handover.
+#[test]
+fn a_batch_takes_an_authors_requests_by_date() {
+    let club = Club::new();
+    let requests = [
+        club.ask(ZOE, 8, "shop A 192.0.2.8"),
+        club.ask(ZOE, 7, "shop._owners TXT EVE"),
+        club.ask(ZOE, 6, "shop A 192.0.2.6"),
+        club.ask(ZOE, 5, "shop A 192.0.2.5"),
+    ];
+    let plan = club.plan(&requests);
+    let conflict = Obstacle::Conflict { name: name("shop"), request: requests[1].id };
+    assert_eq!(plan.results[0], Err(conflict));
+    assert!(plan.results[1..].iter().all(Result::is_ok));
+    assert_eq!(plan.changes[&name("shop")].sets, entries("shop A 192.0.2.6")[0].1);
 }
 
 /// G15 accepts: two rules ratify an owner's change, and never apply an older request again.

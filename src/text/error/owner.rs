@@ -105,7 +105,10 @@ fn cause(obstacle: &Obstacle) -> String {
             format!("it changes the owner of `{name}`, who has made a newer request since")
         }
         Obstacle::Conflict { name, request } => {
-            format!("the request {} of another key takes `{name}`", request.short())
+            format!(
+                "the request {} of the same batch decides about `{name}` first",
+                request.short()
+            )
         }
         Obstacle::Contested { name, proposal } => {
             format!("the open proposal {} gives `{name}` to another key", proposal.short())
