@@ -129,9 +129,10 @@ pub(crate) mod console {
         console::{Console, FeatureView, Fields, Machine, OwnKey},
         console_server::submission::{Parsed, Submission},
         control::report::PageSummary,
-        page::{name::Name, record::RecordType},
+        page::name::Name,
         text::review::Review,
     };
+    pub(crate) use gateway::console::NameButtons;
 
     pub(crate) const VIEWS: &[FeatureView] =
         &[music::console::VIEW, sites::console::VIEW, gateway::console::passes::VIEW];
@@ -165,31 +166,6 @@ pub(crate) mod console {
     /// The buttons beside the name of a club. `seats` are the user's keys in it.
     pub(crate) fn club_buttons(club: &PageSummary, seats: &[OwnKey]) -> Markup {
         gateway::console::add_site(club, seats)
-    }
-
-    /// The buttons of names. It is made once for a view.
-    pub(crate) struct NameButtons {
-        gateway_port: Option<u16>,
-    }
-
-    impl NameButtons {
-        pub(crate) fn new(console: &mut Console<'_>) -> NameButtons {
-            NameButtons { gateway_port: gateway::console::gateway_port(console) }
-        }
-
-        /// The buttons in a table. `has`: whether the name has records of a type.
-        pub(crate) fn main(&self, name: &Name, has: &dyn Fn(RecordType) -> bool) -> Markup {
-            let opens = has(RecordType::SITE) || has(RecordType::SERVICE);
-            html! { @if opens { (gateway::console::open_link(name, self.gateway_port)) } }
-        }
-
-        /// The buttons in the name's own view.
-        pub(crate) fn all(&self, name: &Name, has: &dyn Fn(RecordType) -> bool) -> Markup {
-            html! {
-                (self.main(name, has))
-                @if has(RecordType::SITE) { (sites::console::versions_link(&name.to_host())) }
-            }
-        }
     }
 
     /// For the explanation of a name: the card of its destination in a browser, and remarks below its records.

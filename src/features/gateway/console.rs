@@ -12,7 +12,7 @@ use crate::{
     },
     control::report::PageSummary,
     features::sites::console::versions_link,
-    page::name::Name,
+    page::{name::Name, record::RecordType},
 };
 
 pub(crate) mod passes;
@@ -22,8 +22,33 @@ const LINKS_SHOWN: usize = 6;
 /// The sites and services in the fold below them (choice: a few screens).
 const LINKS_FOLDED: usize = 60;
 
+/// The buttons of names. It is made once for a view.
+pub(crate) struct NameButtons {
+    gateway_port: Option<u16>,
+}
+
+impl NameButtons {
+    pub(crate) fn new(console: &mut Console<'_>) -> NameButtons {
+        NameButtons { gateway_port: gateway_port(console) }
+    }
+
+    /// The buttons in a table. `has`: whether the name has records of a type.
+    pub(crate) fn main(&self, name: &Name, has: &dyn Fn(RecordType) -> bool) -> Markup {
+        let opens = has(RecordType::SITE) || has(RecordType::SERVICE);
+        html! { @if opens { (open_link(name, self.gateway_port)) } }
+    }
+
+    /// The buttons in the name's own view.
+    pub(crate) fn all(&self, name: &Name, has: &dyn Fn(RecordType) -> bool) -> Markup {
+        html! {
+            (self.main(name, has))
+            @if has(RecordType::SITE) { (versions_link(&name.to_host())) }
+        }
+    }
+}
+
 /// The port at which this browser opens sites as `NAME.localhost`.
-pub(crate) fn gateway_port(console: &mut Console<'_>) -> Option<u16> {
+fn gateway_port(console: &mut Console<'_>) -> Option<u16> {
     if !["127.0.0.1", "localhost", "[::1]"].contains(&console.host) {
         return None;
     }
@@ -31,7 +56,7 @@ pub(crate) fn gateway_port(console: &mut Console<'_>) -> Option<u16> {
 }
 
 /// The link that opens a site or an app in a new tab.
-pub(crate) fn open_link(name: &Name, port: Option<u16>) -> Markup {
+fn open_link(name: &Name, port: Option<u16>) -> Markup {
     html! {
         @if let Some(url) = port.and_then(|port| host::name_url(name, port)) {
             a .button .quiet .small href=(url) target="_blank" rel="noopener noreferrer" {
