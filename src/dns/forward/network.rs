@@ -593,7 +593,9 @@ async fn attempt(
         }
     };
     let took = Duration::from_millis((ambient.now)().saturating_sub(begun));
-    let result = result.and_then(|kept| match kept.is_answer() || kept.verdict().is_some() {
+    // CD asks for the unchecked records, so a verdict must not keep them from coming from another upstream.
+    let is_verdict = |kept: &Kept| !question.checking_disabled && kept.verdict().is_some();
+    let result = result.and_then(|kept| match kept.is_answer() || is_verdict(&kept) {
         true => Ok(kept),
         false => Err(ExchangeError::Refusal(kept.rcode)),
     });
