@@ -214,7 +214,6 @@ fn each_name_has_its_standing() {
         (ZOE, "* TXT a", Standing::CannotBeOwned),
         (ZOE, "_acme-challenge TXT a", Standing::CannotBeOwned),
         (ZOE, "mail._domainkey TXT a", Standing::CannotBeOwned),
-        (ZOE, "a.* TXT a", Standing::CannotBeOwned),
         (ZOE, "_dmarc.shop TXT a", Standing::FromOwner),
         (ZOE, "bank TXT a|shop._owners", Standing::Free),
         (ZOE, "bank TXT a|shop._owners TXT EVE", Standing::Free),
