@@ -60,9 +60,9 @@ fn path(name: &Owner) -> Vec<u8> {
     name.labels().rev().flat_map(with_length).collect()
 }
 
-/// Whether a name speaks for the whole page: an attribute of the apex such as `_dmarc` (RFC 8552), or a name below its wildcard.
+/// Whether a name speaks for the whole page: an attribute of the apex, such as `_dmarc` (RFC 8552).
 fn affects_apex(name: &Owner) -> bool {
-    name.labels().next_back().is_some_and(|top| top.starts_with(b"_") || top == b"*")
+    name.labels().next_back().is_some_and(|top| top.starts_with(b"_"))
 }
 
 /// Whether a name in wire form is one of `tops`, or below one of them.
