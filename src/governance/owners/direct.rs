@@ -60,8 +60,9 @@ pub(crate) fn companions(page: &Governance, operations: &[Id]) -> Vec<Companion>
     let companion = |record: &Proposal| {
         let (id, at) = (record.statement().id(), name_of(record)?);
         let (name, sets) = (recorded_name(&at)?, record.sets()?);
-        let key = |sets: &[RecordSet]| OwnerRecord::read(sets).map(|record| record.key);
-        let (before, after) = (key(page.ratified(&at).0.as_slice()), key(sets.as_slice()));
+        let records = [page.ratified(&at).0.as_slice(), sets.as_slice()].map(OwnerRecord::read);
+        let [before, after] = records.each_ref().map(|record| Some(record.as_ref()?.key));
+        let [old_date, new_date] = records.map(|record| Some(record?.date));
         let is_ratified = page.state(record) == State::Ratified;
         let belongs = |(change, changed): &(&Proposal, Owner)| {
             // If both are ratified, the present records say nothing about the change. A withdrawal still has to cover both.
@@ -73,7 +74,8 @@ pub(crate) fn companions(page: &Governance, operations: &[Id]) -> Vec<Companion>
                         && *changed == name
                         && (removes(change) || is_unused || is_with_it)
                 }
-                Some(_) if before == after => true,
+                // An earlier date would let old requests be replayed.
+                Some(_) if before == after => old_date <= new_date,
                 Some(_) => {
                     *changed == name
                         && is_unused

@@ -487,6 +487,7 @@ fn limits_of_rate_are_stored_and_end() {
 fn a_vote_covers_only_the_record_of_its_name() {
     let covered = |lines: &str| {
         let mut club = Club::new();
+        club.moderate("shop._owners TXT ZOE date=3");
         let changes = club.changes(lines);
         let voted =
             changes.iter().position(|change| recorded_name(&change.owner).is_none()).unwrap();
@@ -503,6 +504,7 @@ fn a_vote_covers_only_the_record_of_its_name() {
     for lines in [
         "shop TXT a|shop._owners TXT EVE",
         "shop TXT a|shop._owners",
+        "a.shop TXT a|shop._owners TXT ZOE date=2",
         "www.shop|shop._owners",
         "www TXT a|www._owners TXT EVE",
         "new TXT a|other._owners TXT EVE",
