@@ -170,8 +170,12 @@ impl Approver {
         before: Approvals,
     ) -> Result<()> {
         let (page, voter) = (self.page.to_string(), self.key.public());
+        // The votes go to whole proposals. Other equal operations are ignored.
+        let whole = due.iter().filter_map(|(_, changes)| rule.registry.equal_proposal(changes));
+        let mut registry = rule.registry.clone();
+        registry.open = whole.flatten().cloned().collect();
         let new = |changes: &[SetEntry]| {
-            changes.iter().filter(|change| rule.registry.equal_open(change).is_none()).count()
+            changes.iter().filter(|change| registry.equal_open(change).is_none()).count()
         };
         let draft = signing::draft(client, &page, &voter, Vec::new(), 0)?;
         let left = signing::parameter(&draft, "open_operations_max") as usize / SLOTS_LEFT_DIVISOR;
@@ -196,7 +200,7 @@ impl Approver {
             };
             let (changes, cited) =
                 (due.iter().flat_map(|(_, changes)| changes), due.iter().map(cite).collect());
-            Ok(from_petition::sign(&draft, &self.key, rule.registry, changes, cited, Some(""))?
+            Ok(from_petition::sign(&draft, &self.key, &registry, changes, cited, Some(""))?
                 .statements)
         })?;
         self.signed.extend(made.iter().map(Statement::id));

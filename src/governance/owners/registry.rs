@@ -37,6 +37,7 @@ pub struct Registry {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct OpenChange {
     pub id: Id,
+    pub author: PublicKey,
     pub name: Owner,
     /// `None` if it changes a link (G4).
     pub sets: Option<Vec<RecordSet>>,
@@ -113,6 +114,7 @@ impl Registry {
             let is_near = wanted.contains(name) || is_below_any(name.wire(), &tops);
             (is_near && change.parent() == page.version(&register)).then(|| OpenChange {
                 id: proposal.statement().id(),
+                author: proposal.statement().author(),
                 name: name.clone(),
                 sets: if let Change::SetEntry(set) = change {
                     Some(set.sets.clone())
@@ -262,6 +264,20 @@ impl Registry {
     /// The open operation with the smallest id that makes exactly this change.
     pub(crate) fn equal_open(&self, change: &SetEntry) -> Option<&OpenChange> {
         self.open.iter().find(|open| open.is_alive && open.makes(change))
+    }
+
+    /// Open operations of one author that make exactly these changes. Of several authors, the smallest id for the first change decides.
+    ///
+    /// Votes for operations of different authors could ratify one half of a request, and leave the other half open for good.
+    pub(crate) fn equal_proposal(&self, changes: &[SetEntry]) -> Option<Vec<&OpenChange>> {
+        let alive = || self.open.iter().filter(|open| open.is_alive);
+        let first = changes.first()?;
+        alive().filter(|open| open.makes(first)).find_map(|candidate| {
+            let of_author = |change: &SetEntry| {
+                alive().find(|open| open.author == candidate.author && open.makes(change))
+            };
+            changes.iter().map(of_author).collect()
+        })
     }
 }
 

@@ -38,7 +38,7 @@ const TURNS_MAX: usize = 4;
 /// What the rule does about a request.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Decision {
-    /// Vote for these changes. Those without an equal open operation have to be proposed first.
+    /// Vote for these changes. Unless one author has proposed all of them, they have to be proposed first.
     Approve {
         changes: Vec<SetEntry>,
         is_proposed: bool,
@@ -209,14 +209,15 @@ impl Rule<'_> {
         if recent().count() >= TOTAL_MAX { Err(Reason::TotalRate) } else { Ok(()) }
     }
 
-    /// All moderators vote for the equal operations with the smallest ids, so that their votes add up.
+    /// All moderators vote for the same proposal of these changes, so that their votes add up.
     fn vote(&self, changes: Vec<SetEntry>) -> Decision {
-        let open: Vec<_> = changes.iter().map(|change| self.registry.equal_open(change)).collect();
-        if open.iter().all(|open| open.is_some_and(|open| open.voters.contains(&self.voter))) {
+        let open = self.registry.equal_proposal(&changes);
+        let has_voted =
+            |open: &Vec<&OpenChange>| open.iter().all(|open| open.voters.contains(&self.voter));
+        if changes.is_empty() || open.as_ref().is_some_and(has_voted) {
             return Decision::Wait;
         }
-        let is_proposed = open.iter().all(Option::is_some);
-        Decision::Approve { changes, is_proposed }
+        Decision::Approve { changes, is_proposed: open.is_some() }
     }
 
     /// The owned names that a request concerns.

@@ -357,6 +357,24 @@ fn two_rules_apply_an_owners_change_once() {
     }
 }
 
+/// G15 accepts: rules that propose one request at the same time, and then vote for the operations of one author.
+#[test]
+fn rules_do_not_mix_the_proposals_of_authors() {
+    for date in 5..13 {
+        let mut club = Club::new();
+        let request = club.ask(ZOE, date, "shop A 192.0.2.5");
+        let changes = approved(club.decide(0, &request)).0;
+        club.propose(2, changes[..1].to_vec());
+        club.propose(3, changes[1..].to_vec());
+        assert!(!approved(club.decide(0, &request)).1);
+        let proposals = [0, 1].map(|by| club.propose(by, changes.clone()));
+        let registry = club.registry(std::slice::from_ref(&request));
+        let chosen = registry.equal_proposal(&changes).unwrap();
+        let chosen: Vec<Id> = chosen.iter().map(|open| open.id).collect();
+        assert_eq!(Some(&chosen), proposals.iter().min());
+    }
+}
+
 /// G15 refuses: a proposal that differs from what the owner signed, and a proposal that a person has rejected.
 #[test]
 fn the_rule_votes_only_for_what_was_signed() {
