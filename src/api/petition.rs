@@ -94,7 +94,7 @@ pub struct RequestDraft {
     pub takes_part: bool,
     /// The present records of each name in the call.
     pub entries: Vec<Vec<RecordSet>>,
-    /// The date of the author's newest petition on this node, or 0.
+    /// The newest date among the author's petitions on this node and her records as an owner, or 0.
     pub newest: u64,
 }
 

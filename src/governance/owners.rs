@@ -137,17 +137,22 @@ pub(crate) fn recorded_name(record: &Owner) -> Option<Owner> {
     (record.labels().next_back() == Some(&LABEL[1..])).then(|| Owner::from_wire(labels).ok())?
 }
 
-/// The key in the nearest record at or above a name. For `NAME._owners` it is the key of `NAME`.
+/// The key in the [`nearest_record`].
+pub(crate) fn recorded_key(page: &Governance, name: &Owner) -> Option<PublicKey> {
+    nearest_record(page, name).map(|record| record.key)
+}
+
+/// The nearest record at or above a name. For `NAME._owners` it is the record of `NAME`.
 ///
 /// It reads two entries for each label. Unlike [`Registry`], it does not look for other people's names below.
-pub(crate) fn recorded_key(page: &Governance, name: &Owner) -> Option<PublicKey> {
+pub(crate) fn nearest_record(page: &Governance, name: &Owner) -> Option<OwnerRecord> {
     upwards(&recorded_name(name).unwrap_or_else(|| name.clone())).find_map(|name| {
         let record = page.ratified(&record_name(&name, page.page().name())?).0;
-        let key = OwnerRecord::read(record.as_slice())?.key;
+        let record = OwnerRecord::read(record.as_slice())?;
         let origin = origin_version(&page.page().id(), &name);
         let is_deleted =
             page.ratified(&name).0.is_empty() && page.version(&Register::Entry(name)) != origin;
-        (!is_deleted).then_some(key)
+        (!is_deleted).then_some(record)
     })
 }
 

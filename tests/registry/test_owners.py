@@ -1,7 +1,6 @@
 """Owners change their names while three of five moderators run `djdns watch --approve-owners`."""
 
 import os
-import re
 import subprocess
 import time
 
@@ -91,9 +90,6 @@ class Owners(lab.Test):
         self.needs_person(handover, "it hands a name over")
         self.grant(handover)
         self.expect(self.keys["eve"], "shop._owners", "TXT")
-        # The heir's request has to be newer than the handover, and dates are whole seconds.
-        handed_over = int(re.search(r"date=(\d+)", self.answer("shop._owners", "TXT"))[1])
-        wait_for(lambda: time.time() >= handed_over + 1, "a later date")
         late = self.ask("zoe", "set", "shop", "TXT", "mine")
         self.ask("eve", "set", "shop", "A", "192.0.2.7")
         self.expect("192.0.2.7", "shop")

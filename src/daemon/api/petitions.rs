@@ -28,6 +28,7 @@ use crate::{
     governance::{
         Governance, Proposal, State,
         history::Outcome,
+        owners::nearest_record,
         petition::{
             Petition, Refusal,
             edit::Edit,
@@ -70,12 +71,15 @@ pub(crate) fn draft(
     let author = PublicKey::admit(author).map_err(Failure::refused)?;
     let (draft, received) = match node.select(&page.to_owned()) {
         Ok(page) => {
+            // After a handover the record has a date from the former owner's clock.
+            let records = owners.iter().filter_map(|owner| nearest_record(&page, owner));
+            let applied = records.filter(|record| record.key == author).map(|record| record.date.0);
             let draft = RequestDraft {
                 page: page.page().id(),
                 name: page.page().name().clone(),
                 takes_part: page.page().roster().power(&author).is_some(),
                 entries: owners.iter().map(|owner| page.ratified(owner).0.into_vec()).collect(),
-                newest: 0,
+                newest: applied.max().unwrap_or_default(),
             };
             (draft, inbox::rows(node, &page.page().id(), true, now)?)
         }
@@ -88,7 +92,7 @@ pub(crate) fn draft(
     let known =
         sent.iter().map(|row| &row.petition).chain(received.iter().map(|row| &row.petition));
     let dates = known.filter(|one| one.author() == author).map(|one| one.asking().created);
-    Ok(RequestDraft { newest: dates.max().unwrap_or_default(), ..draft })
+    Ok(RequestDraft { newest: dates.fold(draft.newest, u64::max), ..draft })
 }
 
 /// Accepts a petition made on this machine. It waits here if this node hosts the page or none does, and is sent to all others
