@@ -186,7 +186,7 @@ pub const PETITIONS_PER_ADDRESS_MAX: usize = 16;
 /// Petitions of strangers in the inbox of one page, including decided and expired ones (G13, choice: more than
 /// moderators read in 14 days).
 pub const PETITIONS_MAX: usize = 2000;
-/// The further petitions in an inbox by which owners ask about their own names, and those of one owner that wait (G13,
+/// The further petitions in an inbox by which owners ask about their own names, and one owner's waiting petitions (G13,
 /// choice: four requests of the greatest size).
 pub(crate) const OWNERS_PETITIONS_MAX: usize = 1000;
 pub(crate) const PETITIONS_PER_OWNER_MAX: usize = 64;

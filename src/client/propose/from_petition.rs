@@ -203,7 +203,7 @@ fn requested_edit(client: &mut Client, petition: &Petition) -> Result<Edit> {
         .map_err(ClientError::refused)
 }
 
-/// Plans the requests on the present page, and submits those that fit. Warns of foreign and outdated requests among them.
+/// Plans the requests on the present page, and submits the requests that fit. Warns of foreign and outdated requests among them.
 fn submit(
     client: &mut Client,
     proposer: &Proposer,

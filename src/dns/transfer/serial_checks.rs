@@ -1,4 +1,4 @@
-//! Asks secondaries for their serials, and finds those that do not take the newest serial.
+//! Asks secondaries for their serials, and finds the secondaries that do not take the newest serial.
 //!
 //! A secondary is asked after it has accepted a NOTIFY, with growing pauses until it is up to date, and then hourly. A
 //! secondary that signs the zone counts serials of its own, so it is judged by its transfers. The module does no I/O.

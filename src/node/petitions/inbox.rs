@@ -216,7 +216,7 @@ pub(crate) fn request_of(
     })
 }
 
-/// The requests to a page in the order of their arrival: those that wait for a participant, or `all`.
+/// The requests to a page in the order of their arrival: the requests that wait for a participant, or `all`.
 pub(crate) fn requests(
     node: &Node,
     page: &Governance,

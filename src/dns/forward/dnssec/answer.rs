@@ -60,7 +60,7 @@ impl Validator {
         }
     }
 
-    /// Validates the address of a name anew, and returns the zones that lead to the name.
+    /// Validates the address of a name again, and returns the zones that lead to the name.
     pub async fn explain(&self, network: &Network, name: &QueryName) -> Chain {
         let mut links = Vec::new();
         if network.has_rule(name) {
@@ -146,7 +146,7 @@ impl Validator {
             let data = RecordSet::all(&kept.answer, DNSSEC_SETS_MAX, is_data);
             let target = if let Some((label, set)) = redirection(kept, &name) {
                 let ttl = self.take(network, &set, kept, &mut checked).await?;
-                // The CNAME of a DNAME has no signature, so it is made anew (RFC 6672 section 5.3.1).
+                // The CNAME of a DNAME has no signature, so it is made again (RFC 6672 section 5.3.1).
                 let Some(target) = name.graft(label, &set.records[0].rdata) else {
                     rcode = Rcode::YXDOMAIN;
                     break;

@@ -8,7 +8,7 @@ pub(crate) const PUBLIC_CONNECTIONS_MAX: usize = 512;
 pub(crate) const PUBLIC_CLIENT_REQUESTS_MAX: usize = 128;
 /// Open requests of all guests (choice: the other connections are left to members, and to questions about certificates).
 pub(crate) const PUBLIC_GUEST_REQUESTS_MAX: usize = 384;
-/// Open requests of all guests from which on the gateway is crowded, and those of one guest then (choice: it takes 33 addresses to
+/// Open requests of all guests from which on the gateway is crowded, and the requests of one guest then (choice: it takes 33 addresses to
 /// shut other guests out).
 pub(crate) const PUBLIC_CROWDED_FROM: usize = 128;
 pub(crate) const PUBLIC_CROWDED_REQUESTS_MAX: usize = 8;
