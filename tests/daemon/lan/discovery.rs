@@ -235,27 +235,31 @@ fn a_dns_sd_flood_pauses_dns_sd() {
         sockets.join().unwrap().contains(":14E9 ")
     };
     let begun = Instant::now();
-    let wait_until = |expect: bool| {
-        while runs() != expect {
-            assert!(begun.elapsed() < PATIENCE, "DNS-SD does not come to run: {expect}");
-            system::pause(Duration::from_millis(50));
+    while !runs() {
+        assert!(begun.elapsed() < PATIENCE, "DNS-SD does not start");
+        system::pause(Duration::from_millis(50));
+    }
+    // One burst may go unnoticed: a busy receiver drops packets, and the records may fill memory that other tests have freed.
+    let (from, mut sent, mut next_burst) = (two.address, 0, Duration::ZERO);
+    while runs() {
+        assert!(begun.elapsed() < PATIENCE, "DNS-SD does not pause");
+        if begun.elapsed() >= next_burst {
+            let flood = two.spawn(move || {
+                let socket = Socket::new(Domain::IPV4, Type::DGRAM, None).unwrap();
+                socket.bind(&SocketAddr::from((from, 5353)).into()).unwrap();
+                socket.set_multicast_if_v4(&from).unwrap();
+                let group = SocketAddr::from(([224, 0, 0, 251], 5353)).into();
+                for packet in sent..sent + 600 {
+                    socket.send_to(&services(packet * 10..packet * 10 + 10), &group).unwrap();
+                    // The receiver's buffer is short.
+                    system::pause(Duration::from_millis(1));
+                }
+            });
+            flood.join().unwrap();
+            (sent, next_burst) = (sent + 600, begun.elapsed() + Duration::from_secs(3));
         }
-    };
-    wait_until(true);
-    let from = two.address;
-    let flood = two.spawn(move || {
-        let socket = Socket::new(Domain::IPV4, Type::DGRAM, None).unwrap();
-        socket.bind(&SocketAddr::from((from, 5353)).into()).unwrap();
-        socket.set_multicast_if_v4(&from).unwrap();
-        let group = SocketAddr::from(([224, 0, 0, 251], 5353)).into();
-        for packet in 0..600 {
-            socket.send_to(&services(packet * 10..packet * 10 + 10), &group).unwrap();
-            // The receiver's buffer is short.
-            system::pause(Duration::from_millis(1));
-        }
-    });
-    flood.join().unwrap();
-    wait_until(false);
+        system::pause(Duration::from_millis(50));
+    }
     drop(seeker);
 }
 
