@@ -623,6 +623,7 @@ pub(crate) fn serve(
     });
     let public = public.transpose().context("serving the public gateway")?;
     let _ = daemon.features.https.set(gateway::daemon::https::Https::start(node, gateway));
+    runtime.spawn(gateway::daemon::https::wait_for_address(node.clone(), daemon.clone()));
     services::handlers::trials::start(runtime, node, daemon);
     let launcher = agents::daemon::launch::Launcher { config: config.clone(), dns };
     runtime.spawn(agents::daemon::run(node.clone(), peers.clone(), launcher));

@@ -15,6 +15,7 @@ import subprocess
 import sys
 import tempfile
 import threading
+import time
 import urllib.request
 
 sys.dont_write_bytecode = True
@@ -107,6 +108,7 @@ def mock_netsh():
         for line in subprocess.Popen(["tail", "-f", log], stdout=subprocess.PIPE, text=True).stdout:
             netsh.append(line.split(" ", 1)[1].strip())
             if change := re.match(r"interface ipv4 (add|delete) address 1 (\S+)", netsh[-1]):
+                time.sleep(delays.pop() if delays else 0)
                 subprocess.run(["ip", "address", change[1], f"{change[2]}/32", "dev", "lo"], check=True)
 
     threading.Thread(target=follow, daemon=True).start()
@@ -301,6 +303,8 @@ def a_restart_restores_the_routes():
     if WINE:
         subprocess.run(["wineserver", "--kill"], check=True)
         subprocess.run(["ip", "address", "delete", f"{GATEWAY}/32", "dev", "lo"], check=True)
+        # The address comes after the daemon has started without it.
+        delays.append(12)
         boot()
         wait_for(lambda: "ourclub" in routed() and resolves("www.ourclub"), "the services after a restart")
         wait_for(site_opens, "the site after a restart")
@@ -333,7 +337,7 @@ def boot():
 
 program = os.path.abspath(sys.argv[1])
 if WINE:
-    netsh = []
+    netsh, delays = [], []
     use_nameserver("127.0.0.1")
     boot()
     mock_netsh()

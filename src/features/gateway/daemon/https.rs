@@ -5,7 +5,7 @@
 
 use std::{
     fmt, io,
-    net::{Ipv4Addr, SocketAddr},
+    net::{self, Ipv4Addr, SocketAddr},
     path::Path,
     sync::{Arc, Mutex},
 };
@@ -34,11 +34,14 @@ use crate::{
         Lookup,
         api::https::{HttpsProblem, HttpsReport, HttpsRequest},
         http::{Gateway, Scheme, Stream, Via, Visitor},
-        limits::https::{HTTPS_ACCEPT_RETRY, HTTPS_HANDSHAKE_TIMEOUT, HTTPS_HANDSHAKES_MAX},
+        limits::https::{
+            HTTPS_ACCEPT_RETRY, HTTPS_ADDRESS_INTERVAL, HTTPS_HANDSHAKE_TIMEOUT,
+            HTTPS_HANDSHAKES_MAX,
+        },
     },
     limits::TEXT_FILE_BYTES_MAX,
     node::Node,
-    os::port_helper,
+    os::{port_helper, sockets::is_address_missing},
     page::name::Name,
     runtime, system,
     util::mutex::lock,
@@ -63,6 +66,8 @@ pub(crate) struct Https {
 struct State {
     /// The address, and the tasks that accept connections on it. Dropping them closes the ports.
     listening: Option<(Ipv4Addr, JoinSet<()>)>,
+    /// The configured address, if its ports could not be opened.
+    closed: Option<Ipv4Addr>,
     problems: Vec<HttpsProblem>,
 }
 
@@ -107,6 +112,7 @@ impl Https {
                 Some((address, self.listen(address, label).map_err(|why| problems.push(why)).ok()?))
             });
         }
+        state.closed = address.filter(|_| state.listening.is_none());
         if state.listening.is_none() {
             signers.clear();
         }
@@ -176,6 +182,20 @@ impl Https {
             tasks.spawn(port.accept(listener, self.disconnect.clone()));
         }
         Ok(tasks)
+    }
+}
+
+/// Opens the ports once the machine has their address. While Windows or macOS starts, another service adds the address.
+pub(crate) async fn wait_for_address(node: Arc<Node>, daemon: Arc<DaemonHandle>) {
+    let is_missing = |address| {
+        net::TcpListener::bind((address, 0)).is_err_and(|error| is_address_missing(&error))
+    };
+    let closed = || daemon.https().and_then(|https| lock(&https.state).closed);
+    while closed().is_some_and(is_missing) {
+        sleep(HTTPS_ADDRESS_INTERVAL).await;
+    }
+    if closed().is_some() {
+        runtime::spawn_blocking(move || daemon.https().map(|https| https.reload(&node)));
     }
 }
 
