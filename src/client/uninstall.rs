@@ -108,7 +108,7 @@ impl Client {
         let failed = |error| ClientError::file("removed", &path, &error);
         let data_dir = path::absolute(self.data_dir()?).map_err(ClientError::refused)?;
         match item.kind {
-            ItemKind::Nameserver | ItemKind::HttpsRoot => drop(self.system_disable(system)?),
+            ItemKind::Nameserver | ItemKind::HttpsRoot => drop(self.system_uninstall(system)?),
             ItemKind::AtLogin => drop(self.remove_login_entries()?),
             ItemKind::Menu => menu::remove(&path).map_err(failed)?,
             // On Windows and macOS the daemon may have been the service, which has ended.

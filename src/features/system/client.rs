@@ -255,6 +255,14 @@ impl Client {
         Ok(SystemChange::Disabled { already: done.already, https: https? })
     }
 
+    /// [`Client::system_disable`] as a part of `djdns uninstall`, after which no daemon may start.
+    pub(crate) fn system_uninstall(&self, options: &SystemOptions) -> Result<SystemChange> {
+        match options.writable_machine()? {
+            Some(machine) => service::uninstall(self, &machine, options),
+            None => self.system_disable(options),
+        }
+    }
+
     /// Returns what [`Client::system_disable`] would change. `None` if there is nothing to undo.
     ///
     /// # Errors

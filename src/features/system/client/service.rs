@@ -172,7 +172,28 @@ pub(super) fn disable(
     machine: &Machine,
     options: &SystemOptions,
 ) -> Result<SystemChange> {
-    let steps = disabling(machine, options)?;
+    undo(client, machine, options, disabling(machine, options)?)
+}
+
+/// As [`disable`], but the user's own daemon is not started again, because it is about to be removed.
+pub(super) fn uninstall(
+    client: &Client,
+    machine: &Machine,
+    options: &SystemOptions,
+) -> Result<SystemChange> {
+    let mut steps = disabling(machine, options)?;
+    if let Some(steps) = &mut steps {
+        steps.retain(|step| !matches!(step, Step::StartUserDaemon(_)));
+    }
+    undo(client, machine, options, steps)
+}
+
+fn undo(
+    client: &Client,
+    machine: &Machine,
+    options: &SystemOptions,
+    steps: Option<Vec<Step>>,
+) -> Result<SystemChange> {
     // The folder of the service has the only record of the roots.
     let https = https::disable(client, machine, &[], options.force)?;
     if let Some(steps) = &steps {
