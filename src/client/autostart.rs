@@ -1,6 +1,7 @@
 //! Starts the user's daemon and `djdns watch`, now and at each login.
 
 use std::{
+    io,
     path::{self, Path, PathBuf},
     time::Duration,
 };
@@ -9,7 +10,7 @@ use super::{Client, ClientError, Result, session::service_dir};
 use crate::{
     api::error::action::ActionError,
     features, node,
-    os::autostart::{self, Program},
+    os::autostart::{self, Autostart, Program},
     system,
 };
 
@@ -44,7 +45,7 @@ impl Client {
         // The daemon needs the lock of the data directory.
         self.disconnect();
         let started =
-            autostart::enable(Program::Daemon, &command, true).map_err(|error| failed(&error))?;
+            self.enable_entry(Program::Daemon, &command, true).map_err(|error| failed(&error))?;
         for _ in 0..START_POLLS {
             if self.daemon_runs()? {
                 return Ok(StartedDaemon {
@@ -66,7 +67,7 @@ impl Client {
     /// Starts the daemon and `djdns watch`, now and at each login. A daemon of the system needs no entry, and a program that
     /// runs already is not started twice.
     pub(crate) fn start_at_login(&mut self, program: &Path) -> Result<()> {
-        let failed = |error: std::io::Error| {
+        let failed = |error: io::Error| {
             ClientError::refused(format!("cannot set up the start at login\nCause: {error}"))
         };
         let has_own_daemon = !self.uses_system_service()?;
@@ -74,13 +75,26 @@ impl Client {
             self.start_daemon(program)?;
         } else if has_own_daemon {
             let command = self.login_command(program, "serve", true)?;
-            autostart::enable(Program::Daemon, &command, false).map_err(failed)?;
+            self.enable_entry(Program::Daemon, &command, false).map_err(failed)?;
         }
         // A client finds the service on Linux only if no directory is named.
         let has_dir = !node::is_new(&self.data_dir()?);
         let mut command = self.login_command(program, "watch", has_dir)?;
         command.extend(["--login".to_owned(), self.login_argument(Program::Watcher)?]);
-        autostart::enable(Program::Watcher, &command, true).map(drop).map_err(failed)
+        self.enable_entry(Program::Watcher, &command, true).map(drop).map_err(failed)
+    }
+
+    /// Adds an entry. It replaces this client's entry for another copy of djdns, which the user may have moved or deleted.
+    fn enable_entry(
+        &self,
+        program: Program,
+        command: &[String],
+        now: bool,
+    ) -> io::Result<Autostart> {
+        if command.first().is_some_and(|path| autostart::entries(program, path).is_empty()) {
+            autostart::disable(program, &self.login_argument(program).map_err(io::Error::other)?)?;
+        }
+        autostart::enable(program, command, now)
     }
 
     /// Whether this client's daemon is a service of the system.

@@ -82,5 +82,13 @@ class Login(lab.Test):
         self.ann.run("propose", "ourclub", "set", "www", "A", "192.0.2.80")
         lab.wait_for(lambda: any("www.ourclub" in text for _, text in self.ntfy.messages("ben")), "the notice on ben's phone")
 
+    def test_entries_follow_a_program_that_has_moved(self):
+        files = list((self.ann.folder / ".config/autostart").iterdir())
+        before = [file.read_text() for file in files]
+        for file, text in zip(files, before):
+            file.write_text(re.sub('Exec="[^"]*"', 'Exec="/gone/djdns"', text))
+        self.ann.run("autostart")
+        self.assertEqual([file.read_text() for file in files], before)
+
 
 lab.main()
