@@ -19,7 +19,9 @@ use crate::{
     api::{
         calls,
         people::{OwnProposal, Setback},
-        problem::{PeerProblem, Problem, ProblemArea, ProblemKind, Remedy, SettingProblem},
+        problem::{
+            DaemonProblem, PeerProblem, Problem, ProblemArea, ProblemKind, Remedy, SettingProblem,
+        },
         status::NodeStatus,
     },
     config::paths,
@@ -116,7 +118,20 @@ impl Client {
     /// The problem if this machine's system refuses to send to other nodes.
     pub(crate) fn refused_sends(&mut self) -> Option<Problem> {
         self.node_problems().ok()?.problems.into_iter().find(|problem| {
-            matches!(problem.kind, ProblemKind::Peers(PeerProblem::SendsRefused { .. }))
+            matches!(
+                problem.kind,
+                ProblemKind::Peers(PeerProblem::SendsRefused { .. })
+                    | ProblemKind::Daemon(DaemonProblem::FirewallBlocks { is_outbound: true, .. })
+            )
+        })
+    }
+
+    /// [`Client::refused_sends`], or else a firewall rule that keeps other nodes out.
+    pub(crate) fn network_obstacle(&mut self) -> Option<Problem> {
+        self.refused_sends().or_else(|| {
+            self.node_problems().ok()?.problems.into_iter().find(|problem| {
+                matches!(problem.kind, ProblemKind::Daemon(DaemonProblem::FirewallBlocks { .. }))
+            })
         })
     }
 

@@ -11,7 +11,7 @@ use super::{
     ui::{Icon, icon},
 };
 use crate::{
-    api::problem::{PeerProblem, Problem, ProblemKind, Remedy, Severity},
+    api::problem::{DaemonProblem, PeerProblem, Problem, ProblemKind, Remedy, Severity},
     id::Id,
 };
 
@@ -73,6 +73,7 @@ pub fn tone(problem: &Problem) -> Tone {
                 | SiteInvalid { .. }
                 | UpstreamLoop { .. }
                 | SignaturesStripped { .. }
+                | Daemon(DaemonProblem::FirewallBlocks { .. })
                 | Peers(PeerProblem::SendsRefused { .. } | PeerProblem::BroadcastsRefused { .. })
         ),
     };

@@ -11,6 +11,8 @@ import lab
 import story
 from machines import HERE, Machine
 
+FIREWALL = r"HKLM\SYSTEM\CurrentControlSet\Services\SharedAccess\Parameters\FirewallPolicy\FirewallRules"
+
 
 class Terminal:
     """A command whose standard streams are a terminal, which wine turns into a console."""
@@ -139,7 +141,6 @@ class Process(lab.Test):
         self.assertFalse(self.machine.file(entry).exists())
 
     def test_status_names_a_block_rule_of_the_firewall(self):
-        key = r"HKLM\SYSTEM\CurrentControlSet\Services\SharedAccess\Parameters\FirewallPolicy\FirewallRules"
         self.machine.start()
         for action, program, blocks in [
             ("Block", r"c:\DJDNS.exe", True),
@@ -148,10 +149,23 @@ class Process(lab.Test):
             ("Allow", r"C:\djdns.exe", False),
         ]:
             rule = f"v2.10|Action={action}|Active=TRUE|Dir=In|Protocol=17|Profile=Public|App={program}|Name=cancelled|"
-            self.wine("reg", "add", key, "/v", "UDP Query User", "/d", rule, "/f")
+            self.wine("reg", "add", FIREWALL, "/v", "UDP Query User", "/d", rule, "/f")
             status = " ".join(self.machine.run("status", check=False).split())
             self.assertEqual('inbound rule "cancelled"' in status, blocks, status)
         self.machine.stop()
+
+    def test_join_names_a_block_rule_and_blames_no_friend(self):
+        friend = Machine("linux")
+        invitation = friend.run("found", "ourclub", "--friends", "1", "--name", "ann")
+        friend.stop()
+        rule = r"v2.10|Action=Block|Active=TRUE|Dir=Out|App=C:\djdns.exe|Name=company|"
+        self.wine("reg", "add", FIREWALL, "/v", "Out", "/d", rule, "/f")
+        self.addCleanup(self.wine, "reg", "delete", FIREWALL, "/v", "Out", "/f")
+        self.machine.start()
+        said = self.machine.execute("djdns", "join", invitation, "--name", "ben", check=False, timeout=story.PATIENCE).stderr
+        self.machine.stop()
+        self.assertIn('outbound rule "company"', said)
+        self.assertNotRegex(said, "cannot be reached|machine that is online")
 
     def test_programs_of_agents_do_not_run(self):
         new = ("agent", "new", "cat", "--capability", "copy", "--run", "/bin/cat")

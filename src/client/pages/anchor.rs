@@ -246,7 +246,7 @@ impl NewAnchor<'_> {
         while is_expected(client, trusted.state()) && system::tick() < gives_up_at {
             // The user can change the setting while the search continues.
             if refused.is_none() {
-                refused = client.refused_sends().inspect(|problem| client.warn(problem));
+                refused = client.network_obstacle().inspect(|problem| client.warn(problem));
             }
             // The node waits for the page, unless it cannot be stored.
             system::pause(JOIN_LOOKED_EVERY);
