@@ -10,6 +10,7 @@ use super::{
 use crate::{
     api::uninstall::{Installation, Item, ItemKind},
     client::Result,
+    os::platform::Platform,
     text::{
         capitalized,
         uninstall::{DATA_WARNING, KEYS_WARNING, LEAVE_FIRST, ROOT_FIRST},
@@ -42,6 +43,10 @@ fn content(console: &Console<'_>, installation: &Installation) -> Markup {
         installation.items.iter().partition(is_optional);
     let has = |kinds: &[ItemKind]| optional.iter().any(|item| kinds.contains(&item.kind));
     let form = console.form("uninstall");
+    let terminal = match Platform::CURRENT {
+        Platform::Windows => "a PowerShell that you have started with “Run as administrator”",
+        _ => "a terminal",
+    };
     let check = |name: &str, text: &str, warning: &str| {
         html! {
             label .check {
@@ -65,7 +70,7 @@ fn content(console: &Console<'_>, installation: &Installation) -> Markup {
         @if !optional.is_empty() { (ui::card("This stays, unless you delete it below", html! {}, rows(&optional))) }
         @if installation.needs_root_first() {
             (ui::notice(Tone::Notice, "An administrator has to begin", html! {
-                p { (ROOT_FIRST) " Paste this line into a terminal, and then reload this page." }
+                p { (ROOT_FIRST) " Paste this line into " (terminal) ", and then reload this page." }
                 (ui::copy_box("the line for the terminal", &installation.root_command()))
             }))
         } @else {

@@ -177,8 +177,9 @@ class Start(lab.Test):
         ann.click("Make https://www.ourclub work in every program")
         ann.click("Copy the line for the terminal")
         self.check(ann, "root-line")
-        # ann is root here.
-        home.execute("bash", "-c", 'sudo() { "$@"; }; ' + ann.clipboard())
+        # ann is root here. In a terminal, the line asks before it installs the root.
+        line = 'sudo() { "$@"; }; ' + ann.clipboard()
+        self.assertIn("[y/N]", home.execute("script", "-qec", line, "/dev/null", input="y\n", env={"SHELL": "/bin/bash"}).stdout)
         self.assertIn("We meet on Thursdays", home.curl("https://www.ourclub/").text)
         ann.sees("All programs on this machine can use the names")
         ann.until("the https link", "return document.querySelector('a.opens').href === 'https://www.ourclub/'")

@@ -425,7 +425,8 @@ fn with_sudo_command(error: ClientError) -> ClientError {
     if Platform::CURRENT == Platform::Windows {
         return ClientError::refused(
             "only an administrator can change this machine's settings\n\
-             Right-click Terminal or PowerShell, choose \"Run as administrator\", and repeat the command there",
+             Right-click Terminal or PowerShell, choose \"Run as administrator\", and repeat the command there\n\
+             If the administrator is another user, add --data-dir with your data directory, which `djdns status` shows",
         );
     }
     let words: Vec<String> = std::env::args().skip(1).collect();

@@ -40,10 +40,12 @@ pub fn machine(client: &mut Client) -> Option<Machine> {
     let other_port = status.dns.first().filter(|_| !status.dns.iter().any(has_port_53)).cloned();
     let (data_dir, from) = client.data_dir_from().ok()?;
     let labels = client.system_https_candidates(&options);
+    // The administrator of Windows may be another user, who has another default.
+    let names_dir = from != DEFAULT || Platform::CURRENT == Platform::Windows;
     let setup = Setup {
         platform: Platform::CURRENT,
         program: env::current_exe().ok()?.to_str()?.to_owned(),
-        data_dir: (from != DEFAULT).then(|| data_dir.display().to_string()),
+        data_dir: names_dir.then(|| data_dir.display().to_string()),
         asks_djdns,
         other_port,
         has_resolved: system.has_resolved,
@@ -78,12 +80,12 @@ impl Setup {
             }
             None => commands.push(self.as_root(&["enable"])),
         }
-        if !self.labels.is_empty() {
+        // `system enable` asks about https itself, and its answer may be no.
+        if commands.is_empty() && !self.labels.is_empty() {
             let labels = self.labels.iter().map(String::as_str);
             commands.push(self.as_root(&["https"].into_iter().chain(labels).collect::<Vec<_>>()));
         }
-        // Windows PowerShell 5.1 has no `&&`.
-        (commands.join(if self.platform == Platform::Windows { "; " } else { " && " }), false)
+        (commands.join(" && "), false)
     }
 
     /// A subcommand of `djdns system`.
@@ -130,18 +132,18 @@ mod tests {
             assert_eq!(needs_restart, line.contains("setcap") && !line.contains("&&"));
         };
         let allow = "sudo setcap cap_net_bind_service=+ep /usr/bin/djdns";
-        let (enable, https) = ("sudo djdns system enable", "sudo djdns system https ourclub");
+        let enable = "sudo djdns system enable";
         check(&|_| {}, allow);
-        check(&|s| s.platform = Platform::MacOs, &format!("{enable} && {https}"));
+        check(&|s| s.platform = Platform::MacOs, enable);
         check(
             &|s| {
                 (s.platform, s.program) = (Platform::Windows, r"C:\a b.exe".into());
             },
-            r"& C:\a b.exe system enable; & C:\a b.exe system https ourclub",
+            r"& C:\a b.exe system enable",
         );
-        check(&|s| s.other_port = None, &format!("{enable} && {https}"));
-        check(&|s| s.restart = Some("again"), &format!("{allow} && again && {enable} && {https}"));
-        let split = format!("{enable} --split --address 127.0.0.1:5300 && {https}");
+        check(&|s| s.other_port = None, enable);
+        check(&|s| s.restart = Some("again"), &format!("{allow} && again && {enable}"));
+        let split = format!("{enable} --split --address 127.0.0.1:5300");
         check(&|s| s.has_resolved = true, &split);
         check(&|s| (s.has_resolved, s.asks_djdns) = (true, true), &split);
         check(&|s| (s.has_resolved, s.asks_djdns, s.labels) = (true, true, Vec::new()), "");
