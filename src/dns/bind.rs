@@ -200,6 +200,7 @@ mod tests {
     }
 
     #[test]
+    #[cfg(all(target_os = "linux", not(feature = "portable")))]
     fn port_0_avoids_ports_that_other_servers_share() {
         let any = SocketAddr::from(([127, 0, 0, 1], 0));
         let servers: Vec<_> = (0..100).map(|_| bind_one_udp(any, true).unwrap()).collect();
