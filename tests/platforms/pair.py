@@ -19,10 +19,10 @@ class Pair:
         cls.linux, cls.other = cls.both = Machine("linux"), Machine(cls.platform, "filter")
 
     def assert_refused(self, reason, *words):
-        """The command fails with one sentence."""
+        """The command fails with one sentence, and at most one line of advice."""
         done = self.other.execute("djdns", *words, check=False)
         self.assertEqual((done.returncode, done.stdout), (1, ""), done.stderr)
-        self.assertRegex(done.stderr, rf"\Adjdns: [^.\n]*{reason}[^.\n]*\n\Z")
+        self.assertRegex(done.stderr, rf"\Adjdns: [^.\n]*{reason}[^.\n]*\n(.*\n)?\Z")
 
     def assert_range(self, machine, url, data):
         part = machine.get(url, "--range", "300000-300099")
