@@ -39,7 +39,8 @@ impl Network {
             if socket.send(&probe).await.is_err() {
                 return false;
             }
-            if let Ok(received) = timeout(PROBE_TIMEOUT, socket.recv(&mut response)).await {
+            let received = udp::next_response(&socket, &mut response);
+            if let Ok(received) = timeout(PROBE_TIMEOUT, received).await {
                 return received.is_ok() && response[1..].starts_with(&expected);
             }
         }

@@ -20,6 +20,7 @@ use std::{
 };
 
 use socket2::{SockRef, Socket};
+use tokio::io::Interest;
 
 #[cfg(target_os = "linux")]
 pub(crate) use self::linux::router_at;
@@ -67,6 +68,28 @@ pub(crate) async fn next_datagram(
     loop {
         match socket.recv_from(buffer).await {
             Err(error) if is_too_long(&error) || error.kind() == io::ErrorKind::ConnectionReset => {
+            }
+            received => return received,
+        }
+    }
+}
+
+/// Waits for a datagram on a connected socket. Fails if the other side's port is closed.
+///
+/// Wine reports a closed port only as readiness, which never ends. tokio's `recv` would retry forever, without yielding.
+pub(crate) async fn next_response(
+    socket: &tokio::net::UdpSocket,
+    buffer: &mut [u8],
+) -> io::Result<usize> {
+    loop {
+        let ready = socket.ready(Interest::READABLE | Interest::ERROR).await?;
+        match socket.try_recv(buffer) {
+            Err(error) if error.kind() == io::ErrorKind::WouldBlock => {
+                if ready.is_error() || ready.is_read_closed() {
+                    return Err(socket
+                        .take_error()?
+                        .unwrap_or(io::ErrorKind::ConnectionRefused.into()));
+                }
             }
             received => return received,
         }
@@ -122,6 +145,19 @@ mod tests {
         assert_eq!((length, from, local.is_some()), (5, client.local_addr().unwrap(), true));
         send(&server, b"response", from, local.as_ref());
         assert_eq!(client.recv_from(&mut [0; 16]).unwrap(), (8, queried));
+    }
+
+    #[tokio::test]
+    async fn a_closed_port_ends_the_wait_for_a_response() {
+        let server = UdpSocket::bind("127.0.0.1:0").unwrap();
+        let client = tokio::net::UdpSocket::bind("127.0.0.1:0").await.unwrap();
+        client.connect(server.local_addr().unwrap()).await.unwrap();
+        server.send_to(b"response", client.local_addr().unwrap()).unwrap();
+        assert_eq!(next_response(&client, &mut [0; 16]).await.unwrap(), 8);
+        // Unlike a closed socket, this one cannot live on in a child process of another test.
+        server.connect(server.local_addr().unwrap()).unwrap();
+        client.send(b"query").await.unwrap();
+        assert!(next_response(&client, &mut [0; 16]).await.is_err());
     }
 
     #[test]

@@ -14,6 +14,7 @@ use super::{NoMapping, check_outside};
 use crate::{
     id::Id,
     limits::{MAPPING_LEASE, MAPPING_TRANSMISSIONS, PCP_ERROR_LIFETIME_MAX},
+    os::udp,
 };
 
 #[cfg(any(test, feature = "fuzzing"))]
@@ -170,7 +171,8 @@ impl Client {
             socket.send(request).await.map_err(|_| NoMapping::NoRouter)?;
             let response = async {
                 loop {
-                    let length = socket.recv(&mut buffer).await.map_err(|_| NoMapping::NoRouter)?;
+                    let received = udp::next_response(&socket, &mut buffer).await;
+                    let length = received.map_err(|_| NoMapping::NoRouter)?;
                     if let Some(outcome) = read(&buffer[..length]) {
                         return outcome;
                     }
