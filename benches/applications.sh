@@ -15,15 +15,6 @@ in_own_namespace "$@"
 make_scratch
 rounds=${ROUNDS:-5} seconds=${SECONDS_EACH:-3}
 
-# Retries a command for up to 30 s.
-eventually() {
-    for _ in $(seq 300); do
-        "$@" > "$scratch/said" 2>&1 && return
-        sleep 0.1
-    done
-    fail "$*: $(cat "$scratch/said")"
-}
-
 # Starts Caddy at the port $1 with the directive $2. Sets `pid`.
 start_caddy() {
     printf '{\nadmin off\nauto_https off\n}\nhttp://:%s {\nbind 127.0.0.1\n%s\n}\n' "$1" "$2" > "$scratch/Caddyfile.$1"

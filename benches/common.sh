@@ -74,6 +74,15 @@ clean_up() {
     rm -rf "$scratch"
 }
 
+# Retries a command for up to 30 s.
+eventually() {
+    for _ in $(seq 300); do
+        "$@" > "$scratch/said" 2>&1 && return
+        sleep 0.1
+    done
+    fail "$*: $(cat "$scratch/said")"
+}
+
 now_us() { local t=$EPOCHREALTIME; printf '%s' "${t/[.,]/}"; }
 
 median() { sort -n | awk '{ v[NR] = $1 } END { m = int((NR + 1) / 2); print NR % 2 ? v[m] : (v[m] + v[m + 1]) / 2 }'; }

@@ -13,15 +13,6 @@ in_own_namespace "$@"
 make_scratch
 rounds=${ROUNDS:-3} bytes=$((${MEGABYTES:-500} * 1000000))
 
-# Retries a command for up to 30 s.
-eventually() {
-    for _ in $(seq 300); do
-        "$@" > "$scratch/said" 2>&1 && return
-        sleep 0.1
-    done
-    fail "$*: $(cat "$scratch/said")"
-}
-
 # This namespace is the visitor's machine, and the second is the sharing machine.
 unshare --net sleep infinity &
 holder=$!
