@@ -36,8 +36,10 @@ impl Ticket {
         Ticket(join(day, Id::hash(&[b"djdns/1/ticket/", &*seed, page.as_bytes(), &day])))
     }
 
-    pub fn has_expired(&self, now: Timestamp) -> bool {
-        u64::from(u16::from_be_bytes(day(&self.0))) < now.0 / DAY_SECONDS
+    /// Only the inviter can verify the last day. So a ticket that outlasts a new ticket by more than a day is not valid either.
+    pub fn is_valid(&self, now: Timestamp) -> bool {
+        let days = now.0 / DAY_SECONDS..=(now + BEACON_LIFE).0 / DAY_SECONDS + 1;
+        days.contains(&u64::from(u16::from_be_bytes(day(&self.0))))
     }
 
     pub fn proof_for(&self, holder: &PublicKey) -> Proof {
@@ -57,7 +59,7 @@ impl Proof {
         let ticket = Ticket::until(day(&self.0), inviter, page);
         // Comparing hashes reveals nothing about the expected proof through its duration.
         let [given, expected] = [*self, ticket.proof_for(holder)].map(|it| Id::hash(&[&it.0]));
-        given == expected && !ticket.has_expired(now)
+        given == expected && ticket.is_valid(now)
     }
 }
 
@@ -90,5 +92,16 @@ mod tests {
         let mut extended = proof;
         extended.0[0] += 1;
         assert!(!extended.holds(&ben.public(), &ann, &page, late));
+    }
+
+    /// D10 refuses: a ticket by which an inviter would stay trusted for longer than 60 days.
+    #[test]
+    fn an_inviter_cannot_choose_a_later_day() {
+        let (ann, now) = (SecretKey::from_seed(&[1; 32]), Timestamp(1_800_000_000));
+        let issued_after = |days: u64| {
+            Ticket::issue(&ann, &Id::ZERO, now + Duration::from_secs(days * DAY_SECONDS))
+        };
+        let valid = [0, 1, 2, 10_000].map(|days| issued_after(days).is_valid(now));
+        assert_eq!(valid, [true, true, false, false]);
     }
 }

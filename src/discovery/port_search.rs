@@ -118,7 +118,7 @@ struct Other {
 
 impl Ties {
     fn valid_ticket(&self, date: Timestamp) -> Option<Ticket> {
-        self.ticket.filter(|ticket| !ticket.has_expired(date))
+        self.ticket.filter(|ticket| ticket.is_valid(date))
     }
 
     /// Whether the user chose the other node, by its seat or by its invitation.
@@ -298,8 +298,11 @@ impl Search {
 
 /// Whether a search can connect two nodes, and may send to the other node.
 fn can_meet(own: Place, other: Place) -> bool {
+    // Some proxies and clouds use these ranges inside their own networks (RFC 2544, RFC 1112).
+    let is_reserved = matches!(other.address.ip().octets(), [198, 18 | 19, ..] | [240..=255, ..]);
     own.is_symmetric != other.is_symmetric
         && is_public(*other.address.ip())
+        && !is_reserved
         && other.address.port() >= INTRODUCTION_PORT_MIN
         && other.address.ip() != own.address.ip()
 }

@@ -24,8 +24,9 @@ impl Peers {
             shared.wait_for_change(JOIN_LOOKED_EVERY);
         }
         let introducers = if is_reachable() { Vec::new() } else { shared.introducer_addresses() };
-        let ticket = Ticket::issue(&shared.node.key, page, Timestamp(system::now()));
-        let ticket = shared.seen_address().filter(|_| !is_reachable()).map(|_| ticket);
+        // Even a reachable node may be behind another router when the invitation is used.
+        let issue = || Ticket::issue(&shared.node.key, page, Timestamp(system::now()));
+        let ticket = shared.dht.is_usable().then(issue);
         Hints { introducers, dht_nodes: shared.dht_nodes_to_hand_on(), ticket }
     }
 

@@ -208,7 +208,8 @@ fn only_public_addresses_are_searched() {
     };
     assert!(begins("192.0.2.2:1024", false) && !begins("192.0.2.2:1024", true));
     assert!(!begins("192.0.2.2:1023", false));
-    for ip in ["192.0.2.1", "10.0.0.1", "127.0.0.1", "169.254.0.1", "100.64.0.1", "224.0.0.1"] {
+    let near = ["192.0.2.1", "10.0.0.1", "127.0.0.1", "169.254.0.1", "100.64.0.1"];
+    for ip in near.into_iter().chain(["198.19.0.1", "224.0.0.1", "240.0.0.1"]) {
         assert!(!begins(&format!("{ip}:31415"), false), "{ip}");
     }
 }
