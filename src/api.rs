@@ -22,6 +22,7 @@ pub mod proposal;
 pub mod quorum;
 pub mod status;
 pub mod trace;
+pub mod tree;
 pub mod undo;
 pub mod uninstall;
 pub mod upstream;

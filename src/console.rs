@@ -13,6 +13,7 @@ mod charts;
 pub(crate) mod form;
 mod founding;
 mod frame;
+mod hierarchy;
 mod history;
 mod home;
 mod icon;

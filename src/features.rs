@@ -759,6 +759,7 @@ pub(crate) fn handle(
 ) -> Result<Answer, Failure> {
     Ok(match request {
         Request::Agent(request) => {
+            agents::handlers::fetch_page(api, &request)?;
             Answer::Agent(agents::handlers::handle(api.node, session.user, request)?)
         }
         Request::Content(request) => Answer::Content(music::handlers::handle(

@@ -78,6 +78,7 @@ pub(crate) mod key;
 mod last_heard;
 mod late;
 pub(crate) mod light;
+mod links;
 pub(crate) mod liveness;
 pub(crate) mod load;
 pub mod log;
@@ -173,6 +174,7 @@ pub struct Node {
     pub(crate) follower: follower::Follower,
     addresses: addresses::Cached,
     subpages: retention::subpages::Subpages,
+    trees: retention::trees::Trees,
     own_nodes: Mutex<own_nodes::OwnNodes>,
     watchlists: watchlists::Watchlists,
     dht_memory: dht_memory::Cached,
@@ -367,6 +369,7 @@ impl Node {
             follower: follower::Follower::default(),
             addresses: addresses::Cached::default(),
             subpages: retention::subpages::Subpages::default(),
+            trees: retention::trees::Trees::default(),
             own_nodes: Mutex::default(),
             watchlists: watchlists::Watchlists::default(),
             dht_memory: dht_memory::Cached::default(),

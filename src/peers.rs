@@ -53,6 +53,7 @@ mod invitations;
 mod known_peers;
 mod last_heard;
 mod light;
+mod link_hosts;
 mod local_beacon;
 mod log_limiter;
 mod memberships;
@@ -75,6 +76,7 @@ pub mod sightings;
 pub mod sockets;
 mod subpages;
 mod symmetric_router;
+mod trees;
 
 use duplicate_key::DuplicateKeys;
 pub use known_peers::remembered;
@@ -149,6 +151,10 @@ pub(crate) struct Shared {
     peer_joined: Notify,
     changed_pages: petition_delivery::ChangedPages,
     subpages: subpages::SubpageFetcher,
+    /// Wakes the task that fetches followed trees.
+    trees: Notify,
+    /// Wakes the queries that wait for the open statements of a page.
+    arrived: Notify,
 }
 
 /// Facts reported by the sync engine, with a condition variable for changes.
@@ -219,6 +225,8 @@ impl Peers {
             peer_joined: Notify::new(),
             changed_pages: petition_delivery::ChangedPages::default(),
             subpages: subpages::SubpageFetcher::default(),
+            trees: Notify::new(),
+            arrived: Notify::new(),
         });
         let network = {
             let _inside = runtime.enter();
@@ -298,6 +306,7 @@ impl Shared {
         features::start_peer_tasks(&self);
         runtime.spawn(self.clone().maintain_relaying());
         runtime.spawn(self.clone().keep_subpages());
+        runtime.spawn(self.clone().keep_trees());
         runtime.spawn(last_heard::keep_asking(self.me.clone()));
         runtime.spawn(self.clone().poll_petitions());
         runtime.spawn(async move { self.deliver_petitions().await });
@@ -377,6 +386,7 @@ impl Shared {
                 self.missing().found(&page);
                 self.subpages.due.notify_one();
                 self.page_added.notify_one();
+                self.trees.notify_one();
                 self.update_facts(|facts| {
                     facts.given_up.remove(&page);
                     facts.stuck.remove(&page);

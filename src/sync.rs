@@ -34,6 +34,7 @@ use crate::{
 };
 
 mod announce;
+pub(crate) mod arrival;
 mod book;
 mod catch_up;
 mod context;
@@ -43,11 +44,13 @@ mod engine;
 pub(crate) mod error;
 mod fork_search;
 mod future_seals;
+mod host_search;
 mod in_flight;
 pub(crate) mod introduction;
 pub(crate) mod last_heard;
 mod light;
 pub(crate) mod light_copy;
+pub(crate) mod link_hosts;
 pub(crate) mod membership;
 pub mod message;
 mod named_nodes;

@@ -23,6 +23,7 @@ pub mod secondaries;
 pub mod sentence;
 pub mod simulation;
 pub mod trace;
+pub mod tree;
 pub mod undo;
 pub mod uninstall;
 pub mod user_files;

@@ -96,6 +96,10 @@ pub enum ProblemKind {
     Storage(StorageProblem),
     /// No root page is configured.
     NoRoot,
+    /// A linked page is not stored here. `progress` is `None` without peers.
+    LinkedPageMissing { page: Id, name: Name, progress: Option<FetchProgress> },
+    /// Pages of a followed tree are missing or do not fit, or the tree has no page (N14).
+    TreeIncomplete(super::tree::TreeSummary),
     /// A trusted page is not stored here.
     PageMissing { page: Id, name: Name, is_out_of_space: bool, progress: Option<FetchProgress> },
     /// The log of a page is damaged, so the page is not served.

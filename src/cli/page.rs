@@ -20,6 +20,7 @@ pub mod invite;
 pub mod leave;
 pub mod light;
 mod renew;
+mod tree;
 
 /// Show, found, copy and trust pages.
 ///

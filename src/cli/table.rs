@@ -183,6 +183,11 @@ pub fn number(number: impl ToString) -> Cell {
 }
 
 impl Cell {
+    /// The cell with spaces before its text.
+    pub(crate) fn indented(self, spaces: usize) -> Cell {
+        Cell { text: " ".repeat(spaces) + &self.text, ..self }
+    }
+
     fn shown(&self, is_short: bool) -> &str {
         self.short.as_ref().filter(|_| is_short).unwrap_or(&self.text)
     }

@@ -18,5 +18,6 @@ pub mod stage;
 pub mod summary;
 pub mod survival;
 mod takeover;
+mod tree;
 pub mod watch;
 pub mod zone;

@@ -3,7 +3,7 @@
 use maud::{Markup, html};
 
 use super::{
-    Console, Fields, KEYS_ASKED, View, founding,
+    Console, Fields, KEYS_ASKED, View, founding, hierarchy,
     markup::{Tone, badge, bare, command, counted, link, number, plain},
     proposals::hidden,
     ui::{self, Icon, icon},
@@ -129,6 +129,8 @@ pub fn view(console: &mut Console<'_>, query: &Fields) -> Result<View> {
         rest.into_iter().partition(|page| page.demonstration);
     let copies = console.client.light_reports(None).unwrap_or_default();
     let light: Vec<&LightReport> = copies.iter().filter(|copy| is_meant(&&copy.summary)).collect();
+    let linked = console.client.hierarchy()?;
+    let hierarchy = hierarchy::card(&linked, &find, console.now);
     let begin = html! {
         a .button href="found" { (icon(Icon::Plus)) "Found a club" }
         a .button .secondary href="join" { "Join a club" }
@@ -137,19 +139,20 @@ pub fn view(console: &mut Console<'_>, query: &Fields) -> Result<View> {
     let lead = html! { "Each club has its own names, sites and services." };
     let main = html! {
         (ui::page_header("Clubs", lead, html! { @if has_own && console.keys.is_some() { (begin) } }))
-        @if pages.len() + copies.len() > ROWS_WITHOUT_SEARCH || !find.is_empty() {
+        @if (pages.len() + copies.len()).max(linked.pages.len()) > ROWS_WITHOUT_SEARCH || !find.is_empty() {
             form .find role="search" {
                 (ui::field("Find a club or page", html! { input type="search" name="find" value=(find); }, "", ""))
                 button .secondary { "Find" }
             }
         }
         @if console.keys.is_some() { (offered(console)) }
-        @if !find.is_empty() && own.len() + fetched.len() + light.len() + demonstration.len() == 0 {
+        @if !find.is_empty() && hierarchy.0.is_empty() && own.len() + fetched.len() + light.len() + demonstration.len() == 0 {
             (ui::empty(Icon::Search, "Nothing matches", "", html! { a .button .secondary href="pages" { "Show all" } }))
         } @else if !has_own && find.is_empty() {
             div .card { (ui::empty(Icon::People, "You have no club yet", "Found a club with your friends, or join with an invitation.", begin)) }
         }
         (group(console, "Your clubs", &own))
+        (hierarchy)
         (group(console, "Pages fetched for queries", &fetched))
         (light_group(&light))
         (group(console, "Demonstration", &demonstration))

@@ -161,9 +161,9 @@ pub enum Kept {
     Wished,
     /// It was created or imported here.
     Brought,
-    /// It leads to a page that is stored for another reason, or it is a small subpage of a hosted page (U1).
+    /// It leads to a page that is stored for another reason, is a small subpage of a hosted page (U1), or is in a followed tree (N14).
     Way,
-    /// It was fetched for a query. It is evicted when it is no longer queried, or when space is needed (N2).
+    /// It was fetched for a query. It is evicted when space is needed (N2).
     Asked,
 }
 

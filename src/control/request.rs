@@ -232,6 +232,8 @@ pub enum Request {
     Owners(crate::api::owners::OwnersRequest),
     /// A released request, whose response may have data in place of sentences.
     AsData(Box<Request>),
+    /// Lists the hierarchy of pages, or follows a tree (N14).
+    Tree(crate::api::tree::TreeRequest),
 }
 
 /// The answer to a request.
@@ -379,6 +381,7 @@ pub enum Answer {
     HistoryRows(crate::api::history::Rows),
     EffectData(Box<crate::api::effect::Effect>),
     NotSubmitted(Box<crate::api::error::submit::SubmitError>),
+    Tree(crate::api::tree::Hierarchy),
 }
 
 impl From<PageAnswer> for Answer {

@@ -17,6 +17,7 @@ use std::{
 use foldhash::quality::RandomState;
 use imbl::{GenericHashMap, shared_ptr::DefaultSharedPtr};
 
+mod arriving;
 mod authentic;
 mod group;
 mod image;
@@ -85,6 +86,8 @@ pub struct View {
     pages: IdMap<Arc<PageView>>,
     /// Pages with a problem.
     troubles: IdMap<Trouble>,
+    /// Pages whose open statements have not arrived yet.
+    arriving: IdMap<()>,
     /// `localhost.` and everything below it, which no page may replace (RFC 6761 section 6.3).
     localhost: Arc<PageView>,
     /// Answers for special names that no page has.
@@ -179,6 +182,7 @@ impl View {
             anchor_depths: 0,
             pages: IdMap::default(),
             troubles: IdMap::default(),
+            arriving: IdMap::default(),
             localhost: Arc::new(PageView::localhost()),
             special: Arc::default(),
             network_zones: Arc::default(),
@@ -406,7 +410,8 @@ impl View {
     /// Finds the page that is authoritative for `qtype` at `path`, and marks all pages on the way as used.
     /// Labels are counted in `path`, including the suffix.
     pub(crate) fn place(&self, path: &QueryName, qtype: RecordType) -> Authority<'_> {
-        self.find(path, qtype, PageView::note_asked)
+        let place = self.find(path, qtype, PageView::note_asked);
+        if self.arriving.is_empty() { place } else { self.hold_back(place) }
     }
 
     /// The pages that queries used since the last call.

@@ -31,8 +31,8 @@ pub(crate) const KEPT_SUBPAGE_BYTES_MAX: u64 = 256 * KIB as u64;
 pub(crate) const KEPT_SUBPAGE_LOG_BYTES_MAX: u64 = 32 * MIB as u64;
 /// Bytes of the logs of all kept subpages (choice: half of the space for fetched pages).
 pub(crate) const KEPT_SUBPAGE_LOGS_BYTES_MAX: u64 = ASKED_BYTES_MAX / 2;
-/// The links of one page among which the kept subpages are chosen (choice: reading them takes a millisecond).
-pub(crate) const SUBPAGE_LINKS_MAX: usize = 1024;
+/// The links of one page that are read for kept subpages and trees (choice: several times the largest registry that was tried).
+pub(crate) const SUBPAGE_LINKS_MAX: usize = 16_384;
 /// The pause before a subpage that was too large or invalid is requested again (choice).
 pub(crate) const SUBPAGE_RETRY: Duration = Duration::from_secs(3600);
 /// The least time between two choices of kept subpages (choice: a busy page changes many times a second).

@@ -26,7 +26,7 @@ pub const MISS_SOUGHT: Duration = Duration::from_secs(60);
 /// Pause before a query starts another search for a page that no peer had, first and at most
 /// (choice: doubled each time).
 pub const MISS_RETRY_FIRST: Duration = Duration::from_secs(15);
-pub const MISS_RETRY_MAX: Duration = Duration::from_secs(15 * 60);
+pub const MISS_RETRY_MAX: Duration = Duration::from_secs(2 * 60);
 /// Bytes of notices that wait for the sync engine (N6, choice): four full ones from each of many
 /// peers.
 pub const JOBS_NOTICES_BYTES_MAX: usize = 8 * MIB;
@@ -79,11 +79,10 @@ pub const ASKED_BYTES_MAX: u64 = 1024 * MIB as u64;
 /// Bytes of the state of one, as fetched (choice: a million names have less, and four that large
 /// have space).
 pub const ASKED_PAGE_BYTES_MAX: u64 = 256 * MIB as u64;
-/// How long one stays without a query (choice: a month, for names used with each bill; a page that
-/// is queried again returns within seconds if a peer has it).
+/// How long a light copy keeps a bucket up to date without a query (choice: a month, for names used with each bill).
 pub const ASKED_IDLE: Duration = Duration::from_secs(30 * 86_400);
-/// How long the node must have run before it removes one for that (choice: after a month without
-/// power, queries come first, and the clock is set).
+/// Has no effect.
+#[deprecated(note = "no page is removed for its age")]
 pub const ASKED_IDLE_REST: Duration = Duration::from_secs(3600);
 /// Interval at which the node checks whether some must be removed, besides each time that one
 /// arrives (choice).

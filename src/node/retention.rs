@@ -13,6 +13,7 @@ use std::{
 use super::{
     Node, State,
     follow_policy::USUAL,
+    links::pages_above,
     log::replay::{Cause, Note},
     pages_towards, sentence,
 };
@@ -30,10 +31,11 @@ pub(crate) mod choice;
 pub(crate) mod last_queried;
 pub mod policy;
 pub(super) mod subpages;
+pub(crate) mod trees;
 
 use choice::Choice;
 use last_queried::LastQueried;
-use policy::{Bounds, Reason, Row};
+use policy::{Bounds, Row};
 
 /// How many pages and bytes may be kept only for queries.
 pub const DEFAULT_BOUNDS: Bounds = Bounds { pages: ASKED_PAGES_MAX, bytes: ASKED_BYTES_MAX };
@@ -50,7 +52,11 @@ impl Node {
             Some(page) => self.reported_reason(&state, page),
             None => state.light.copies.get(id).map(|_| self.light_reason(&state, id))?,
         };
-        let is_needed = || self.is_kept_subpage(id) || self.parent_pages(&state).contains(id);
+        let is_needed = || {
+            self.is_kept_subpage(id)
+                || self.is_in_tree(id)
+                || self.parent_pages(&state).contains(id)
+        };
         Some(own.unwrap_or_else(|| if is_needed() { Kept::Way } else { Kept::Asked }))
     }
 
@@ -59,7 +65,7 @@ impl Node {
         let state = self.state();
         let parents = self.parent_pages(&state);
         let reason = |(id, page): (&Id, &Governance)| {
-            let is_needed = parents.contains(id) || self.is_kept_subpage(id);
+            let is_needed = parents.contains(id) || self.is_kept_subpage(id) || self.is_in_tree(id);
             let other = if is_needed { Kept::Way } else { Kept::Asked };
             (*id, self.reported_reason(&state, page).unwrap_or(other))
         };
@@ -117,11 +123,11 @@ impl Node {
         let row = |id: &Id, name: &Name, own: Option<Kept>| Row {
             page: *id,
             bytes: self.store.bytes(id).unwrap_or_default(),
-            stays: own.is_some_and(|kept| kept != Kept::Hosted),
+            stays: own.is_some_and(|kept| kept != Kept::Hosted) || self.is_in_tree(id),
             is_hosted: own == Some(Kept::Hosted) || self.is_kept_subpage(id),
             is_fetched: sought.contains(id),
             queried_at: 0,
-            parents: pages_towards(state, name).into_iter().filter(|parent| parent != id).collect(),
+            parents: pages_above(state, name),
         };
         let complete = state
             .held()
@@ -166,34 +172,37 @@ impl Node {
         self.store.letters(PetitionBox::Outbox, id).is_ok_and(|found| !found.sound.is_empty())
     }
 
-    /// Notes which pages were queried, and removes those kept only for queries that exceed `bounds`
-    /// or were not queried for long. Pages in `sought` are being fetched, and stay. Returns the
-    /// removed ones.
+    /// Notes which pages were queried, and removes the pages kept only for queries that exceed `bounds`. Pages in `sought` are
+    /// being fetched, and stay. Returns the removed pages.
     pub fn evict(&self, bounds: Bounds, sought: &BTreeSet<Id>) -> Vec<Id> {
+        self.evict_after(&self.view.load().take_asked(), bounds, sought)
+    }
+
+    /// [`Node::evict`] for a caller that has taken the queried pages from the view.
+    pub(crate) fn evict_after(
+        &self,
+        queried: &BTreeSet<Id>,
+        bounds: Bounds,
+        sought: &BTreeSet<Id>,
+    ) -> Vec<Id> {
+        self.select_trees_once();
         if !self.are_choices_known() {
             return Vec::new();
         }
-        let queried = self.view.load().take_asked();
         let now = self.milliseconds();
         let mut rows = self.retention_rows(&self.state(), sought);
         let here = rows.iter().filter(|row| !row.stays).map(|row| row.page).collect();
         {
             let mut known = self.last_queried();
-            known.note(&queried, &here, now);
+            known.note(queried, &here, now);
             for row in &mut rows {
                 row.queried_at = known.of(&row.page).unwrap_or_default();
             }
         }
-        let idle_since =
-            self.is_idle_time_known().then(|| now - now.min(ASKED_IDLE.as_millis() as u64));
         let sealed = rows.iter_mut().filter(|row| row.is_hosted && !row.stays);
-        limit_sealed(sealed.filter(|row| !self.is_kept_subpage(&row.page)).collect(), idle_since);
-        let to_remove = policy::to_remove(&rows, bounds, idle_since);
-        let gone: Vec<Id> = to_remove
-            .into_iter()
-            .filter(|(id, why)| self.remove_unless_used(id, *why))
-            .map(|(id, _)| id)
-            .collect();
+        limit_sealed(sealed.filter(|row| !self.is_kept_subpage(&row.page)).collect());
+        let mut gone = policy::to_remove(&rows, bounds);
+        gone.retain(|id| self.remove_unless_used(id));
         self.save_query_times(false);
         gone
     }
@@ -204,14 +213,6 @@ impl Node {
             let why = sentence(error).message;
             tracing::warn!("the times of the last queries could not be written: {why}");
         }
-    }
-
-    /// Whether pages may be removed for their age: the node has run long enough to be queried, and
-    /// its clock is not ahead.
-    fn is_idle_time_known(&self) -> bool {
-        self.uptime() >= ASKED_IDLE_REST
-            && !self.is_clock_ahead()
-            && !self.seal_clock().is_unconfirmed()
     }
 
     /// Whether no anchor or link leads to a page, and no user of this machine has used it. The page may be missing.
@@ -246,7 +247,7 @@ impl Node {
         }
     }
 
-    fn remove_unless_used(&self, id: &Id, why: Reason) -> bool {
+    fn remove_unless_used(&self, id: &Id) -> bool {
         let state = self.state();
         let page = state.page(id);
         let name = page.map(|page| page.page().name().to_string());
@@ -257,11 +258,7 @@ impl Node {
         }
         match self.remove_page_locked(state, id) {
             Ok(_) => {
-                let why = match why {
-                    Reason::Idle => "it was not queried for a long time",
-                    Reason::Capacity => "more recently queried pages need the space",
-                };
-                tracing::info!(page = %id.short(), name, "removed a page fetched for queries: {why}");
+                tracing::info!(page = %id.short(), name, "removed a fetched page: other pages need the space");
                 true
             }
             Err(StoreError::NoSuchPage(_)) => false,
@@ -278,15 +275,14 @@ impl Node {
     }
 }
 
-/// Ranks the pages that only name this node and exceed [`SEALED_BOUNDS`] like queried pages. Their age still removes none.
-fn limit_sealed(mut rows: Vec<&mut Row>, idle_since: Option<u64>) {
+/// Ranks the pages that only name this node and exceed [`SEALED_BOUNDS`] like queried pages.
+fn limit_sealed(mut rows: Vec<&mut Row>) {
     rows.order_by_key(|row| (row.bytes, Reverse(row.queried_at), row.page));
     let mut bytes = 0u64;
     for (n, row) in rows.into_iter().enumerate() {
         bytes = bytes.saturating_add(row.bytes);
         if n >= SEALED_BOUNDS.pages || bytes > SEALED_BOUNDS.bytes {
             row.is_hosted = false;
-            row.queried_at = row.queried_at.max(idle_since.unwrap_or(0));
         }
     }
 }
@@ -309,12 +305,12 @@ mod tests {
         };
         let mut rows: Vec<Row> = (0..100).map(|n| row(n, true, 1)).collect();
         rows[0].bytes = SEALED_BOUNDS.bytes;
-        limit_sealed(rows.iter_mut().collect(), Some(5));
+        limit_sealed(rows.iter_mut().collect());
         assert_eq!(rows.iter().filter(|row| row.is_hosted).count(), SEALED_BOUNDS.pages);
         assert!(!rows[0].is_hosted);
-        assert_eq!(policy::to_remove(&rows, DEFAULT_BOUNDS, Some(5)), []);
+        assert_eq!(policy::to_remove(&rows, DEFAULT_BOUNDS), []);
         rows.push(row(100, false, 9));
-        let gone = policy::to_remove(&rows, Bounds { pages: 100, ..DEFAULT_BOUNDS }, Some(5));
-        assert!(matches!(gone[..], [(page, Reason::Capacity)] if page != rows[100].page));
+        let gone = policy::to_remove(&rows, Bounds { pages: 100, ..DEFAULT_BOUNDS });
+        assert!(matches!(gone[..], [page] if page != rows[100].page));
     }
 }

@@ -26,6 +26,7 @@ impl Node {
             files::COPIES,
             files::ANNOUNCED,
             files::HISTORY,
+            files::TREES,
         ];
         !choices.iter().any(|file| self.store.is_lost(file))
     }

@@ -99,6 +99,7 @@ impl ConnectionHandler for PeerConnections {
         if let Some(answer) = features::answer_peer(&self.0.node, peer, &request) {
             return answer;
         }
+        self.0.note_request(&request);
         let handed = self.0.handed.load();
         sync::answer(&peer.key, peer.address, &request, &*self.0.node, &handed)
     }

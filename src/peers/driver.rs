@@ -4,6 +4,7 @@
 //! new engine starts from the stored state.
 
 use std::{
+    collections::BTreeSet,
     io,
     panic::{AssertUnwindSafe, catch_unwind},
     sync::{Arc, mpsc},
@@ -15,7 +16,10 @@ use super::{Shared, known_peers::remembered, moment, page_beacons, queue::Job};
 use crate::{
     dns::Lacking,
     id::Id,
-    limits::{BOOK_SAVED_EVERY, IDLE_LOOK_INTERVAL, INTRODUCTIONS_KEPT, MACHINE_REST},
+    limits::{
+        BOOK_SAVED_EVERY, HOST_INTRODUCTION_AFTER, IDLE_LOOK_INTERVAL, INTRODUCTION_AFTER,
+        INTRODUCTIONS_KEPT, MACHINE_REST,
+    },
     network::AskError,
     runtime::panic_message,
     sync::{AskFailed, Book, Input, Output, SyncEngine, Want},
@@ -46,6 +50,8 @@ struct Driver {
     is_saved: bool,
     /// The hash of what was saved.
     written: Option<Id>,
+    /// The pages whose answers are held back until their open statements have arrived (N2).
+    arriving: BTreeSet<Id>,
 }
 
 impl Driver {
@@ -58,11 +64,13 @@ impl Driver {
             saved: system::tick(),
             is_saved: false,
             written: None,
+            arriving: BTreeSet::new(),
         }
     }
 
     fn run(&mut self) {
         self.push_policies();
+        self.shared.queue.add(Job::FindParents);
         loop {
             let patience = self.patience();
             let job = self.shared.queue.next(patience);
@@ -99,8 +107,18 @@ impl Driver {
                 }
                 self.shared.subpages.due.notify_one();
                 self.handle(Input::Changed { page });
+                self.shared.trees.notify_one();
+                self.find_parent(&page);
             }
             Some(Job::Want(lacking, why)) => self.want(lacking, why),
+            Some(Job::WantForTree(lacking, bytes_max)) => self.want_for_tree(lacking, bytes_max),
+            Some(Job::UnwantForTree(page)) => {
+                if self.engine.is_wanted_by_tree(&page) {
+                    self.handle(Input::Unwant { page });
+                    self.shared.missing().cancel(&page);
+                }
+            }
+            Some(Job::FindParents) => self.find_parents(),
             Some(Job::Bucket { page, key }) => {
                 self.engine.set_now(moment());
                 self.engine.want_bucket(page, key);
@@ -116,16 +134,19 @@ impl Driver {
         if self.engine.wake_at().map(Tick).is_some_and(|at| at <= now) {
             self.handle(Input::Wake);
         }
-        // A search that took too long is given up, unless the page is a trust anchor or a kept subpage.
+        // A search that took too long is given up, unless the page is trusted, or kept as a subpage or in a tree.
         let overdue = self.shared.missing().overdue(now);
         for page in overdue {
             let node = &self.shared.node;
             let is_anchor = node.anchors().values().any(|anchor| *anchor == page);
             let is_chosen = node.light_choice(&page) == Some(false);
-            if !is_anchor && !is_chosen && !node.is_kept_subpage(&page) {
+            let is_kept = node.is_kept_subpage(&page) || self.engine.is_wanted_by_tree(&page);
+            if !is_anchor && !is_chosen && !is_kept {
                 self.handle(Input::Unwant { page });
             }
         }
+        self.release_arrived();
+        self.shared.run_link_tasks();
         self.note_synced();
         if now.since(self.saved) >= BOOK_SAVED_EVERY {
             self.save();
@@ -137,7 +158,7 @@ impl Driver {
         let copies = self.shared.node.light_copy_ids();
         self.shared.set_served_copies(self.engine.served_light_copies(copies));
         for output in outputs {
-            self.shared.clone().execute(output);
+            self.shared.clone().execute(output, &self.engine);
         }
     }
 
@@ -162,12 +183,52 @@ impl Driver {
         if why != Want::Resolve {
             self.shared.dht.hurry(page);
         }
+        let is_served = self.shared.view.load().page(&page).is_some();
+        if !is_served && self.arriving.insert(page) {
+            self.shared.node.set_arriving(&page, true);
+        }
+
+        let parent = self.shared.node.parent_of(&name, &page);
         self.handle(Input::Want { page, name, beacons, why });
+        self.engine.set_parent(&page, parent);
+        self.engine.search_hosts(page);
+    }
+
+    fn want_for_tree(&mut self, lacking: Lacking, bytes_max: u64) {
+        let page = lacking.page;
+        if !self.engine.is_wanted_by_user(&page) {
+            self.want(lacking, Want::Anchor);
+            self.engine.limit_lookup(&page, bytes_max);
+        }
+    }
+
+    /// Tells a new engine which page links to each stored page (D11).
+    fn find_parents(&mut self) {
+        self.handle(Input::Wake);
+        for (page, ..) in self.engine.sources() {
+            self.find_parent(&page);
+        }
+    }
+
+    fn find_parent(&mut self, page: &Id) {
+        let name = self.shared.node.state().name_of(page).cloned();
+        if let Some(name) = name {
+            self.engine.set_parent(page, self.shared.node.parent_of(&name, page));
+        }
+    }
+
+    /// Serves the pages that have their open statements now, and wakes the queries that wait for them.
+    fn release_arrived(&mut self) {
+        for page in self.arriving.extract_if(.., |page| !self.engine.is_arriving(page)) {
+            self.shared.node.set_arriving(&page, false);
+            self.shared.arrived.notify_waiters();
+        }
     }
 
     fn save(&mut self) {
         (self.saved, self.is_saved) = (system::tick(), true);
         self.written = self.shared.save_book(&self.engine, self.written);
+        self.shared.save_link_hosts();
     }
 
     /// Passes the sync settings of each page to the engine (N8).
@@ -178,8 +239,10 @@ impl Driver {
     }
 
     fn restart(&mut self) {
-        *self = Driver::new(&self.shared, remembered(&self.shared.node));
+        let arriving = std::mem::take(&mut self.arriving);
+        *self = Driver { arriving, ..Driver::new(&self.shared, remembered(&self.shared.node)) };
         self.push_policies();
+        self.shared.queue.add(Job::FindParents);
         if let Some(network) = self.shared.network() {
             network.peers().iter().for_each(|peer| network.close(&peer.key, "restarting"));
         }
@@ -190,7 +253,7 @@ impl Driver {
 
 impl Shared {
     /// Carries out an output of the engine.
-    fn execute(self: Arc<Self>, output: Output) {
+    fn execute(self: Arc<Self>, output: Output, engine: &SyncEngine) {
         let Some(network) = self.network().cloned() else { return };
         match output {
             Output::Tell { peer, notice } => {
@@ -214,8 +277,12 @@ impl Shared {
                 });
             }
             Output::Connect { addresses, key } => {
+                let (kept, direct_timeout) = match key.is_some_and(|key| engine.is_awaited(&key)) {
+                    true => (1, HOST_INTRODUCTION_AFTER),
+                    false => (INTRODUCTIONS_KEPT, INTRODUCTION_AFTER),
+                };
                 self.runtime.clone().spawn(async move {
-                    let why = match self.reach(&addresses, key, INTRODUCTIONS_KEPT).await {
+                    let why = match self.reach_within(&addresses, key, kept, direct_timeout).await {
                         // The address itself did not answer, so it is retried with backoff.
                         Ok(peer) if key.is_none() && !addresses.contains(&peer.address) => {
                             "the node is connected by another route".to_owned()

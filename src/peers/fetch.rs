@@ -1,13 +1,18 @@
 //! Fetches missing pages, for queries that wait (N2) and for `djdns page join`.
 
-use std::{sync::Arc, time::Duration};
+use std::{pin::pin, sync::Arc, time::Duration};
+
+use tokio::time::timeout;
 
 use super::{Peers, Shared, lock};
 use crate::{
     api::{page::JoinProgress, problem::FetchProgress},
-    dns::{Fetch, Lacking, fetch::Waiting},
+    dns::{Fetch, Lacking, View, fetch::Waiting},
     id::Id,
-    limits::{JOIN_LOOKED_EVERY, JOIN_PATIENCE, MISS_PATIENCE, PEERS_LOOK_PATIENCE},
+    limits::{
+        JOIN_LOOKED_EVERY, JOIN_PATIENCE, MISS_PAGES_ON_THE_WAY_MAX, MISS_PATIENCE,
+        PEERS_LOOK_PATIENCE,
+    },
     node::Progress,
     sync::{self, Input, Want},
     system,
@@ -19,15 +24,11 @@ impl Fetch for Peers {
         if self.shared.view.load().is_light(&lacking.page) {
             return self.shared.want_bucket(lacking);
         }
-        // A page that is stored under another name is not fetched for this one (P6).
-        if self.shared.view.load().page(&lacking.page).is_some() {
-            return false;
+        // A stored page lacks at most its open statements. Under another name it is not fetched (P6).
+        if let Some(stored) = self.shared.view.load().page(&lacking.page) {
+            return stored.meta().name == lacking.name;
         }
-        let wanted = self.shared.missing().want(lacking.page, system::tick());
-        if wanted.is_new {
-            self.shared.queue.want(lacking.clone(), Want::Resolve);
-        }
-        wanted.may_wait
+        self.shared.want_page(lacking)
     }
 
     fn wait(&self, lacking: Lacking) -> Waiting<'_> {
@@ -36,7 +37,9 @@ impl Fetch for Peers {
         }
         let entered = self.shared.missing().enter(&lacking.page, system::tick());
         Box::pin(async move {
-            let Some(mut outcome) = entered else { return false };
+            let Some(mut outcome) = entered else {
+                return self.shared.wait_for_statements(&lacking).await;
+            };
             let _guard = WaitGuard(&self.shared, lacking.page);
             let result = outcome.wait_for(Option::is_some).await;
             result.is_ok_and(|found| *found == Some(true))
@@ -56,11 +59,34 @@ impl Drop for WaitGuard<'_> {
 impl Peers {
     /// Waits for a page as a query does. Must not be called on a thread of a runtime.
     pub fn fetch_now(&self, lacking: &Lacking) -> bool {
+        self.fetch_within(lacking, MISS_PATIENCE)
+    }
+
+    fn fetch_within(&self, lacking: &Lacking, limit: Duration) -> bool {
         if !self.is_worth_waiting(lacking) {
             return false;
         }
-        let wait = async { tokio::time::timeout(MISS_PATIENCE, self.wait(lacking.clone())).await };
+        let wait = async { timeout(limit, self.wait(lacking.clone())).await };
         self.shared.runtime.block_on(wait).unwrap_or(false)
+    }
+
+    /// Fetches the pages that `next` names, one after the other, for a person who waits. Returns the page that is still missing
+    /// after `limit`. Must not be called on a thread of a runtime.
+    pub(crate) fn fetch_in_turn(
+        &self,
+        limit: Duration,
+        next: &dyn Fn(&View) -> Option<Lacking>,
+    ) -> Option<Lacking> {
+        let deadline = system::tick() + limit;
+        for _ in 0..MISS_PAGES_ON_THE_WAY_MAX {
+            let lacking = next(&self.shared.view.load())?;
+            self.shared.missing().end_pause(&lacking.page);
+
+            if !self.fetch_within(&lacking, deadline.since(system::tick())) {
+                break;
+            }
+        }
+        next(&self.shared.view.load())
     }
 
     /// Fetches a newly trusted page, and reports the progress after some seconds.
@@ -185,6 +211,31 @@ impl Peers {
 }
 
 impl Shared {
+    /// Requests a missing page as a query does. Returns whether it can be expected soon.
+    pub(super) fn want_page(&self, lacking: &Lacking) -> bool {
+        let wanted = self.missing().want(lacking.page, system::tick());
+        if wanted.is_new {
+            self.update_facts(|facts| _ = facts.given_up.remove(&lacking.page));
+            self.queue.want(lacking.clone(), Want::Resolve);
+        }
+        wanted.may_wait
+    }
+
+    /// Waits until a stored page has its open statements. False if it is not stored, or too many queries wait.
+    async fn wait_for_statements(&self, lacking: &Lacking) -> bool {
+        let Ok(_permit) = self.buckets.waiting.try_acquire() else { return false };
+        loop {
+            let mut arrived = pin!(self.arrived.notified());
+            arrived.as_mut().enable();
+
+            let is_stored = self.view.load().page(&lacking.page).is_some();
+            if !is_stored || !self.view.load().is_arriving(&lacking.page) {
+                return is_stored;
+            }
+            arrived.await;
+        }
+    }
+
     pub(crate) fn wait_for_change(&self, patience: Duration) {
         let facts = lock(&self.reported.facts);
         drop(self.reported.changed.wait_timeout(facts, patience));

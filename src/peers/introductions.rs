@@ -61,13 +61,24 @@ impl Shared {
         key: Option<PublicKey>,
         kept: u64,
     ) -> Result<Peer, ConnectError> {
+        self.reach_within(addresses, key, kept, INTRODUCTION_AFTER).await
+    }
+
+    /// [`Shared::reach`], which asks for the introduction after `direct_timeout`.
+    pub(super) async fn reach_within(
+        &self,
+        addresses: &[SocketAddr],
+        key: Option<PublicKey>,
+        kept: u64,
+        direct_timeout: Duration,
+    ) -> Result<Peer, ConnectError> {
         let shared = self.me.upgrade().ok_or(ConnectError::Closed)?;
         if let Some(peer) = key.and_then(|key| self.connected_any_way(&Who::Key(key))) {
             return Ok(peer);
         }
         // A task of its own: the peer may have chosen this connection already when another one is found.
         let mut direct = self.runtime.spawn(shared.call_directly(addresses.to_vec(), key));
-        let early = timeout(INTRODUCTION_AFTER, &mut direct).await.ok();
+        let early = timeout(direct_timeout, &mut direct).await.ok();
         let is_settled = match &early {
             Some(Ok(Ok(_) | Err(ConnectError::Refused { .. } | ConnectError::Full(_)))) => true,
             Some(Ok(Err(ConnectError::Oneself(_)))) => key.is_none(),

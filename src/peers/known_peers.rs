@@ -5,7 +5,7 @@ use crate::{
     id::Id,
     node::Node,
     store::files,
-    sync::{Book, SyncEngine},
+    sync::{Book, SyncEngine, link_hosts::LinkHosts},
     system,
 };
 
@@ -28,6 +28,7 @@ impl Shared {
         let mut engine = SyncEngine::with_book(self.node.key(), seed, self.own_beacon(), known);
         engine.limit_linked_pages(crate::limits::KEPT_SUBPAGE_BYTES_MAX);
         engine.enable_light_copies();
+        *engine.handed().link_hosts() = LinkHosts::decode(&self.node.store.load(files::LINK_HOSTS));
         engine
     }
 

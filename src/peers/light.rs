@@ -26,7 +26,8 @@ use crate::{
 pub(super) struct WantedBuckets {
     /// By page and key.
     requested: Mutex<BTreeMap<(Id, Id), Requested>>,
-    waiting: Semaphore,
+    /// The places of the queries that wait for a bucket, or for the open statements of a page.
+    pub waiting: Semaphore,
     /// The light copies whose page a connected peer has.
     served: Mutex<BTreeSet<Id>>,
 }

@@ -90,6 +90,18 @@ impl MissingPages {
         search.outcome.send_replace(Some(false));
     }
 
+    /// Ends a search without a pause before the next one.
+    pub(crate) fn cancel(&mut self, page: &Id) {
+        if let Some(search) = self.pages.remove(page) {
+            search.outcome.send_replace(Some(false));
+        }
+    }
+
+    /// Ends the pause after a failed search, because a person wants the page now.
+    pub(crate) fn end_pause(&mut self, page: &Id) {
+        self.pages.entry(*page).and_modify(|search| search.not_before = Tick::START);
+    }
+
     /// The pages with a running search.
     pub fn searching(&self) -> BTreeSet<Id> {
         self.pages.iter().filter(|(_, search)| search.is_running).map(|(page, _)| *page).collect()

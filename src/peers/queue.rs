@@ -26,6 +26,12 @@ pub enum Job {
     Changed(Id),
     /// A missing page is wanted.
     Want(Lacking, Want),
+    /// A followed tree wants a whole page of at most this many bytes (N14).
+    WantForTree(Lacking, u64),
+    /// That lookup ends.
+    UnwantForTree(Id),
+    /// The engine is new, and does not know which page links to each page.
+    FindParents,
     /// A light copy needs the bucket of this key.
     Bucket {
         page: Id,
@@ -102,6 +108,11 @@ impl Queue {
         if !is_queued {
             self.put(state, Job::Changed(page));
         }
+    }
+
+    /// Adds a job that has no limit here.
+    pub(super) fn add(&self, job: Job) {
+        self.put(self.state(), job);
     }
 
     /// Requests a missing page.

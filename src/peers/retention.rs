@@ -25,10 +25,16 @@ impl Shared {
         self.expire_candidates();
         let mut searching = self.missing().searching();
         searching.extend(lock(&self.candidates).pages());
-        for page in self.node.evict(bounds, &searching) {
+        let queried = self.view.load().take_asked();
+        for page in self.node.evict_after(&queried, bounds, &searching) {
             self.update_facts(|facts| {
                 facts.stuck.remove(&page);
             });
+        }
+
+        // Queries are answered from disk meanwhile.
+        if !queried.is_empty() && !self.is_alone() {
+            self.queue.run(move |engine| engine.refresh_queried(queried));
         }
     }
 }

@@ -1,4 +1,4 @@
-//! Fetches the small subpages of the pages that this node hosts (U1).
+//! Fetches the small subpages of the pages that this node hosts (U1), and the pages above them (D11).
 //!
 //! [`crate::node::retention`] chooses them. The search for a missing subpage lasts as long as its link.
 
@@ -9,10 +9,10 @@ use std::{
 
 use tokio::{sync::Notify, time::sleep};
 
-use super::{Shared, lock};
+use super::{Shared, lock, moment};
 use crate::{
     id::Id,
-    limits::{PEERS_LOOK_PATIENCE, SUBPAGE_LINKS_MAX, SUBPAGE_REST, SUBPAGE_RETRY},
+    limits::{MISS_SOUGHT, PEERS_LOOK_PATIENCE, SUBPAGE_LINKS_MAX, SUBPAGE_REST, SUBPAGE_RETRY},
     runtime::spawn_blocking,
     sync::{Input, Want},
     system,
@@ -33,12 +33,17 @@ impl Shared {
     pub(super) async fn keep_subpages(self: Arc<Self>) {
         loop {
             let shared = self.clone();
-            let _ = spawn_blocking(move || shared.request_subpages()).await;
+            let pass = spawn_blocking(move || {
+                shared.request_subpages();
+                shared.request_ancestors()
+            });
+            let lacks_ancestors = pass.await.unwrap_or_default();
             sleep(SUBPAGE_REST).await;
             let has_retries = !lock(&self.subpages.refused).is_empty();
             tokio::select! {
                 () = self.subpages.due.notified() => {}
                 () = sleep(SUBPAGE_RETRY), if has_retries => {}
+                () = sleep(MISS_SOUGHT), if lacks_ancestors => {}
             }
         }
     }
@@ -56,13 +61,26 @@ impl Shared {
         }
     }
 
+    /// Requests the missing pages above the hosted pages. Returns whether there are any.
+    fn request_ancestors(&self) -> bool {
+        let mut missing = self.node.missing_ancestors();
+        missing.retain(|lacking| !self.node.is_damaged(&lacking.page));
+
+        for lacking in &missing {
+            self.want_page(lacking);
+        }
+        !missing.is_empty()
+    }
+
     fn request_subpages(&self) {
         let refused: BTreeSet<Id> = {
             let mut refused = lock(&self.subpages.refused);
             refused.retain(|_, retry_at| *retry_at > system::tick());
             refused.keys().copied().collect()
         };
-        let missing = self.node.choose_subpages(&refused);
+        let links = self.node.links_of_hosted_pages();
+        self.handed.load().link_hosts().set_links(links.iter().map(|link| link.page), moment());
+        let missing = self.node.choose_subpages(links, &refused);
         let Some(sources) = self.query_engine(PEERS_LOOK_PATIENCE, |engine| engine.sources())
         else {
             return self.subpages.due.notify_one();

@@ -13,6 +13,7 @@ use super::{
     context::PageContext,
     delta_codec::Common,
     error::SyncError,
+    host_search::HostSearches,
     light::light_store,
     light_copy::{CopyPolicy, LightStore},
     message::{Follow, Hello, News, Notice, Request, Standing},
@@ -44,6 +45,7 @@ pub struct SyncEngine {
     /// The next timer of each page. Outdated only for the pages in `dirty`.
     pub(super) timers: Timers,
     pub(super) handed: Handed,
+    pub(super) host_searches: HostSearches,
     /// Connection attempts, by their first address, with their timeouts.
     pub(super) connecting: BTreeMap<SocketAddr, (Option<PublicKey>, Tick)>,
     pub(super) connect_at: Tick,
@@ -88,6 +90,7 @@ impl SyncEngine {
             dirty: BTreeSet::new(),
             timers: Timers::default(),
             handed,
+            host_searches: HostSearches::default(),
             connecting: BTreeMap::new(),
             connect_at: Tick::START,
             trials: RateLimiter::new(Rate::one_per(TRIALS_AT_ONCE, TRIAL_EVERY), Tick::START),
@@ -119,6 +122,7 @@ impl SyncEngine {
         self.take(input, replica);
         self.run_due(replica);
         self.settle(replica);
+        self.run_host_searches(replica);
         self.manager.take_outputs()
     }
 
@@ -135,7 +139,7 @@ impl SyncEngine {
             self.manager.peers.values().map(|peer| peer.standings_again.min(peer.greet_again));
         let clock = (!self.manager.peers.is_empty()).then_some(self.clock_at);
         let next = pages.chain(peers).chain(clock).chain([self.connect_at]);
-        let next = next.chain(self.manager.next_deadline());
+        let next = next.chain(self.manager.next_deadline()).chain(self.host_searches.wake_at());
         next.min().filter(|at| *at != Tick::NEVER).map(|at| at.0)
     }
 
@@ -170,7 +174,10 @@ impl SyncEngine {
 
     fn take(&mut self, input: Input, replica: &dyn Replica) {
         match input {
-            Input::Joined { peer, address, outbound } => self.joined(peer, address, outbound),
+            Input::Joined { peer, address, outbound } => {
+                self.joined(peer, address, outbound);
+                self.limit_hosts(&peer, replica);
+            }
             Input::Left { peer } => {
                 self.note_need(&peer, replica);
                 self.parted(&peer);
@@ -314,9 +321,16 @@ impl SyncEngine {
     }
 
     fn follows(&mut self, peer: &PublicKey, follow: &Follow) {
+        self.host_searches.has_news = true;
         // A peer that begins to follow a page may have ignored this node's earlier standing, so it gets it again.
         let mut answers: BTreeMap<bool, Vec<Standing>> = BTreeMap::new();
         for standing in &follow.standings {
+            self.handed.link_hosts().on_claim(
+                peer,
+                standing.page,
+                standing.height,
+                self.manager.now,
+            );
             let Some(page) = self.pages.get_mut(&standing.page) else { continue };
             page.on_standing(peer, *standing, follow.live, &mut self.manager);
             self.dirty.insert(standing.page);
@@ -421,6 +435,7 @@ impl SyncEngine {
             Ok(standings) => standings,
             Err(why) => return self.manager.lied(peer, format!("invalid response: {why}")),
         };
+        self.host_searches.has_news = true;
         for id in pages {
             let Some(page) = self.pages.get_mut(id) else { continue };
             match standings.iter().find(|standing| standing.page == *id) {
@@ -451,6 +466,7 @@ impl SyncEngine {
         if let Some(page) = self.pages.get_mut(&id) {
             page.light.want(key, self.manager.now.tick());
             self.dirty.insert(id);
+            self.search_hosts(id);
         }
     }
 
@@ -541,6 +557,7 @@ impl SyncEngine {
                 }
                 self.connect_at = self.connect_at.min(self.manager.now.tick().next());
                 self.wake_seat_calls(&gone);
+                self.handed.link_hosts().on_left(&gone);
                 self.compare_clocks();
             }
             for asked in std::mem::take(&mut self.manager.orphaned) {

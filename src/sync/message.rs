@@ -297,6 +297,17 @@ impl Notice {
 }
 
 impl Request {
+    /// The page of an encoded [`Request::Peers`]. Longer requests are not decoded.
+    pub(crate) fn page_of_peers(bytes: &[u8]) -> Option<Id> {
+        if bytes.len() > 2 * size_of::<Id>() {
+            return None;
+        }
+        match Request::decode(bytes) {
+            Ok(Request::Peers(page)) => Some(page),
+            _ => None,
+        }
+    }
+
     /// Encodes the message.
     pub fn encode(&self) -> Vec<u8> {
         codec::encode(self)

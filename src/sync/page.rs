@@ -53,6 +53,10 @@ pub struct Page {
     pub meet_at: Tick,
     pub meetings: u32,
     pub seat_calls: SeatCalls,
+    /// The page that links to this page (D11).
+    pub parent: Option<Id>,
+    /// Until when queries wait for the open statements, after the page has arrived.
+    arriving_until: Tick,
 }
 
 impl Page {
@@ -72,12 +76,33 @@ impl Page {
             meet_at: Tick::START,
             meetings: 0,
             seat_calls: SeatCalls::new(),
+            parent: None,
+            arriving_until: Tick::START,
         }
     }
 
     /// When the next timer of the page is due.
     pub fn wake_at(&self) -> Tick {
         self.context.look_at.min(self.meet_at).min(self.seat_calls.at)
+    }
+
+    /// Whether the page is being fetched, or has just arrived and a peer has more. If nodes with seats are connected, one of
+    /// them is enough, so that a silent stranger delays no answer.
+    pub fn is_arriving(&self, manager: &PeerManager) -> bool {
+        let page = &self.context;
+        if page.lookup.is_some() {
+            return true;
+        }
+        if self.arriving_until <= manager.now.tick() || page.peers.is_empty() {
+            return false;
+        }
+
+        let seal = page.standing().map(|ours| ours.seal);
+        let mut hosts = page.peers.iter().filter(|(key, _)| manager.named.has_seat(&page.id, key));
+        let matches_host = hosts.any(|(_, state)| {
+            Some(state.standing.seal) == seal && page.is_matched(state, manager.now.unix)
+        });
+        !matches_host || !self.want_list.is_empty()
     }
 
     /// Whether the operator chose how the page is followed.
@@ -88,6 +113,9 @@ impl Page {
     /// Updates this node's standing, notifies peers of it, and requests what is missing.
     pub fn look(&mut self, manager: &mut PeerManager, replica: &dyn Replica) {
         self.context.look_at = Tick::NEVER;
+        if self.arriving_until > manager.now.tick() {
+            self.context.wake(self.arriving_until);
+        }
         rounds::run(&mut self.context, &mut self.want_list, manager, replica);
         let held = replica.held(&self.context.id);
         self.refresh(held.as_ref(), manager, None);
@@ -289,6 +317,7 @@ impl Page {
     fn arrived(&mut self, standing: Standing, manager: &mut PeerManager) {
         self.stop();
         if self.context.lookup.take().is_some() {
+            self.arriving_until = manager.now.tick() + ARRIVAL_TIMEOUT;
             manager.event(Event::Ready { page: self.context.id });
         }
         let live = self.context.policy.pace == Pace::Live;
@@ -478,6 +507,7 @@ impl Page {
             manager.event(Event::InStep { page: page.id });
         }
         if is_in_step {
+            self.arriving_until = Tick::START;
             replica.note_peers_in_step(&page.id, &mut page.peers.keys());
         }
         self.is_in_step = is_in_step;

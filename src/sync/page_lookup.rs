@@ -17,6 +17,8 @@ pub struct PageLookup {
     is_queried: bool,
     /// Its size limit while only a link wants it.
     linked_bytes_max: Option<u64>,
+    /// Its size limit, if a followed tree wants it and no person does (N14).
+    pub tree_bytes_max: Option<u64>,
     /// Nodes that may have it, named by the pages that link to it.
     pub beacons: Vec<Beacon>,
     /// When the search ends; none: never.
@@ -43,6 +45,7 @@ impl PageLookup {
             why,
             is_queried,
             linked_bytes_max: manager.linked_bytes_max,
+            tree_bytes_max: None,
             beacons,
             until,
             ask_at: Tick::START,
@@ -62,13 +65,17 @@ impl PageLookup {
         // A person wants it now, whether there was space for it or not.
         if why == Want::Anchor {
             (self.rests_until, self.rests) = (Tick::START, 0);
+            self.tree_bytes_max = None;
         }
     }
 
     /// Bytes that the page's state may have, unless the user has set a limit (N2, U1).
     pub fn bytes_max(&self) -> Option<u64> {
         match self.why {
-            Want::Anchor => None,
+            Want::Anchor if self.is_queried => {
+                self.tree_bytes_max.map(|max| max.max(ASKED_PAGE_BYTES_MAX))
+            }
+            Want::Anchor => self.tree_bytes_max,
             Want::Resolve => Some(ASKED_PAGE_BYTES_MAX),
             Want::Link if self.is_queried => self.linked_bytes_max.and(Some(ASKED_PAGE_BYTES_MAX)),
             Want::Link => self.linked_bytes_max,
@@ -77,7 +84,7 @@ impl PageLookup {
 
     /// Whether a query wants the page, and the user has not joined it.
     pub fn is_on_demand(&self) -> bool {
-        self.is_queried && self.why != Want::Anchor
+        self.is_queried && (self.why != Want::Anchor || self.tree_bytes_max.is_some())
     }
 
     /// Whether the time for a search is over.

@@ -43,6 +43,7 @@ impl SyncEngine {
         peer.clock = Some(i64::try_from(hello.time).unwrap_or(i64::MAX) - ticks);
         if let Some(beacon) = beacon {
             peer.beacon = Some(beacon.clone());
+            self.handed.link_hosts().on_beacon(&beacon, now);
             self.hear(&beacon, How::Inbound, None);
         }
         let followed: Vec<Id> = self.pages_of(key).collect();
@@ -195,16 +196,26 @@ impl SyncEngine {
         peers.chain(tried).collect()
     }
 
+    /// Calls a node, unless it is being called.
     pub(super) fn try_connect(&mut self, key: Option<PublicKey>, addresses: Vec<SocketAddr>) {
+        if key.is_none() || self.connecting.values().all(|(other, _)| *other != key) {
+            self.begin_attempt(key, addresses);
+        }
+    }
+
+    /// Calls a node, even while a call to an earlier address of it waits for its timeout.
+    pub(super) fn try_new_address(&mut self, key: PublicKey, addresses: Vec<SocketAddr>) {
+        self.begin_attempt(Some(key), addresses);
+    }
+
+    fn begin_attempt(&mut self, key: Option<PublicKey>, addresses: Vec<SocketAddr>) {
         let Some(first) = addresses.first().copied() else { return };
         let is_reserved = self.is_reserved(key.as_ref(), &first);
         // Any beacon can claim the address of a named node, so an attempt for a stranger does not block it.
         let blocks = |(other, _): &(Option<PublicKey>, Tick)| {
             !is_reserved || self.is_reserved(other.as_ref(), &first)
         };
-        let is_tried = self.connecting.get(&first).is_some_and(blocks)
-            || key
-                .is_some_and(|key| self.connecting.values().any(|(other, _)| *other == Some(key)));
+        let is_tried = self.connecting.get(&first).is_some_and(blocks);
         let most = CONNECTING_MAX + if is_reserved { CONNECTING_RESERVED } else { 0 };
         if is_tried || self.connecting.len() >= most {
             return;
@@ -250,6 +261,15 @@ impl SyncEngine {
             page.meet_at = self.manager.after(span);
             self.timers.set(id, Some(page.wake_at()));
             let peers: Vec<PublicKey> = page.context.peers.keys().copied().collect();
+            let is_linked = page.parent.is_some();
+            let is_missing = page.context.lookup.is_some();
+            if is_linked && peers.len() < PAGE_SOURCES_WANTED && self.lacks_host(&id) {
+                // A reader of a thousand pages cannot stay connected to all their hosts, and visits them in turn.
+                if !is_missing && !replica.is_chosen(&id) && !self.peer_requests.take(now) {
+                    continue;
+                }
+                self.search_hosts(id);
+            }
             if peers.is_empty() {
                 self.try_known(&id, replica);
                 continue;
@@ -311,6 +331,7 @@ impl SyncEngine {
             }
         }
         if let Request::Peers(page) = request {
+            self.on_hosts(page, peer, &beacons);
             self.note_recommended(page, peer, beacons);
         }
     }

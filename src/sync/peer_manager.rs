@@ -17,6 +17,7 @@ use super::{
 };
 use crate::{
     beacon::Beacon,
+    id::Id,
     key::PublicKey,
     limits::*,
     time::{Tick, millis},
@@ -128,6 +129,8 @@ pub struct PeerManager {
     pub gone: Vec<PublicKey>,
     /// The size limit of a page that is wanted only because a page links to it (U1).
     pub linked_bytes_max: Option<u64>,
+    /// The pages that have exceeded the size limit of their tree, with that limit, until the driver takes them (N14).
+    pub too_large_for_tree: BTreeMap<Id, u64>,
     /// Whether pages may be light copies (N12).
     pub has_light_copies: bool,
 }
@@ -217,6 +220,7 @@ impl PeerManager {
             orphaned: Vec::new(),
             gone: Vec::new(),
             linked_bytes_max: None,
+            too_large_for_tree: BTreeMap::new(),
             has_light_copies: false,
         }
     }

@@ -4,14 +4,15 @@
 //! not held.
 
 use std::{
-    collections::BTreeMap,
+    collections::{BTreeMap, BTreeSet},
     net::SocketAddr,
-    sync::{Arc, PoisonError, RwLock},
+    sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock},
 };
 
 use super::{
     LocalPage, Replica,
     delta_codec::{self, Common},
+    link_hosts::LinkHosts,
     message::{
         CertificatesRequest, OpenAnswer, Parts, Request, Standing, StatementsRequest,
         WindowRequest, write_items,
@@ -27,17 +28,23 @@ use crate::{
     key::PublicKey,
     limits::*,
     page::{codec, entry::Rdata, trie::Trie, trie_codec},
+    util::mutex::lock,
 };
 
 /// The beacons of connected peers, by the pages that they hold, and the named nodes. The engine updates them. A clone
 /// shares them.
 #[derive(Clone, Default)]
-pub struct Handed(Arc<RwLock<BTreeMap<Id, Vec<Beacon>>>>, NamedNodes);
+pub struct Handed(Arc<RwLock<BTreeMap<Id, Vec<Beacon>>>>, NamedNodes, Arc<Mutex<LinkHosts>>);
 
 impl Handed {
     /// The nodes that a page or the user names (N7).
     pub(crate) fn named(&self) -> &NamedNodes {
         &self.1
+    }
+
+    /// The hosts of the pages that hosted pages link to (D11). Lock nothing else while this is locked.
+    pub(crate) fn link_hosts(&self) -> MutexGuard<'_, LinkHosts> {
+        lock(&self.2)
     }
 
     /// Replaces the beacons for a page. At most [`PEERS_ANSWER_MAX`] are kept.
@@ -81,11 +88,7 @@ pub fn answer(
         }
         Request::Statements(named) => statements(held.is_some(), named, replica),
         Request::Open(parts) => open(held, parts),
-        Request::Peers(page) => {
-            let others = handed.of(page).into_iter().filter(|beacon| beacon.key() != *peer);
-            let beacons = others.map(|beacon| beacon.bytes().to_vec());
-            write_items(beacons.filter(|_| held.is_some()), usize::MAX)
-        }
+        Request::Peers(page) => peers(page, held.is_some(), peer, handed),
         Request::Forks(_) => {
             let forks = held.map(|held| held.forks).unwrap_or_default();
             write_items(forks.open().map(SealRecord::encode), SEAL_BYTES_MAX)
@@ -99,6 +102,20 @@ pub fn answer(
         }
         Request::Fate(fate) => codec::encode(&replica.fate(&fate.page, &fate.petition)),
     })
+}
+
+/// The beacons of other nodes with a page: its hosts if a hosted page links to it (D11), and its peers here (D5).
+fn peers(page: &Id, is_held: bool, requester: &PublicKey, handed: &Handed) -> Vec<u8> {
+    let hosts = handed.link_hosts().beacons(page);
+    let followers = if is_held { handed.of(page) } else { Vec::new() };
+    let followers = followers.iter().map(|beacon| (beacon.key().raw(), beacon.bytes().to_vec()));
+
+    // Followers are handed out in turn, and keep most of the places.
+    let hosts_max = if is_held { LINK_HOSTS_MAX } else { PEERS_ANSWER_MAX };
+    let mut seen = BTreeSet::from([requester.raw()]);
+    let nodes =
+        hosts.into_iter().take(hosts_max).chain(followers).filter(|(key, _)| seen.insert(*key));
+    write_items(nodes.take(PEERS_ANSWER_MAX).map(|(_, beacon)| beacon), usize::MAX)
 }
 
 /// An answer with at most one item.

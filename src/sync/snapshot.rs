@@ -16,7 +16,7 @@ use super::{
     in_flight::InFlight,
     light::Offer,
     message::{CertificatesRequest, Part, Parts, Request, WindowRequest},
-    page_lookup::read_genesis,
+    page_lookup::{PageLookup, read_genesis},
     peer_manager::{Charge, PeerManager},
     peer_state::{PeerState, is_due},
 };
@@ -188,7 +188,9 @@ impl SnapshotSync {
         let download = self.download.as_mut()?;
         download.begin_fetch(held);
         download.ask_parts(page, manager);
-        download.ask_window(false, page, manager);
+        // A query that waits saves a round trip.
+        let is_awaited = page.lookup.as_ref().is_some_and(PageLookup::is_on_demand);
+        download.ask_window(is_awaited, page, manager);
         self.install(page, manager, replica)
     }
 
@@ -453,6 +455,9 @@ impl SnapshotSync {
         }
         if let Some(max) = page.bytes_max().filter(|max| done > *max) {
             self.download = None;
+            if page.lookup.as_ref().is_some_and(|lookup| lookup.tree_bytes_max.is_some()) {
+                manager.too_large_for_tree.insert(page.id, max);
+            }
             page.fail(page.too_large_message(max), manager);
         }
     }

@@ -305,7 +305,7 @@ impl SyncEngine {
         pages.filter(|peers| peers.len() <= PAGE_SOURCES_WANTED).flat_map(BTreeMap::keys)
     }
 
-    fn close(&mut self, peer: PublicKey, why: &str) {
+    pub(super) fn close(&mut self, peer: PublicKey, why: &str) {
         self.manager.push(Output::Close { peer, why: why.to_owned() });
         self.parted(&peer);
     }

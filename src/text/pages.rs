@@ -5,7 +5,6 @@ use crate::{
         peers::{Alongside, PostponedSeal},
         report::{Kept, PageSummary},
     },
-    limits::ASKED_IDLE,
     time::date,
     util::plural::{agree, counted, progress_percent},
 };
@@ -81,13 +80,11 @@ pub fn kept(kept: Kept) -> String {
         Kept::Used => "a user of this machine is a participant",
         Kept::Wished => "a user of this machine ran `djdns page follow` for it",
         Kept::Brought => "it was created or imported here",
-        Kept::Way => "it links to another stored page, or is a small subpage of a hosted page",
+        Kept::Way => {
+            "it links to another stored page, is a small subpage of a hosted page, or is in a followed tree"
+        }
         Kept::Asked => {
-            return format!(
-                "it was fetched for a DNS query. It is removed after {} days without queries, or to free space. \
-                 `djdns page join` keeps it",
-                ASKED_IDLE.as_secs() / 86_400
-            );
+            "it was fetched for a DNS query, and is removed only to free space. `djdns page follow PAGE --whole` keeps it"
         }
     };
     words.to_owned()

@@ -109,6 +109,8 @@ pub(crate) fn headline(problem: &Problem) -> Headline<'_> {
         | BeaconExpiring { .. }
         | NameNotUpdated { .. }
         | AddressLost { .. }
+        | LinkedPageMissing { .. }
+        | TreeIncomplete(_)
         | AddressesOverridden { .. }
         | SpecialNamesReplaced { .. }
         | AfterRestore { .. }
@@ -230,6 +232,10 @@ fn sentence(kind: &ProblemKind, command: &str, people: &People) -> Advice {
         ReadOnly => READ_ONLY.to_owned().into(),
         DiskFull => DISK_FULL.to_owned().into(),
         NoRoot => NO_ROOT.to_owned().into(),
+        LinkedPageMissing { page, name, progress } => {
+            super::tree::missing_link(name, page, progress.as_ref())
+        }
+        TreeIncomplete(tree) => super::tree::incomplete(tree),
         QueryLogOn => QUERY_LOG_IS_ON.to_owned().into(),
         OlderDaemon { summary: message } | Foreign { message, .. } => Advice::quoting(message),
         KeyUnusable { cause } | UpdateSecretsUnreadable { cause } => Advice::quoting(cause),

@@ -1,6 +1,6 @@
 //! Failures to find, follow or read a page.
 
-use crate::{control::request::Failure, id::Id, page::name::Name};
+use crate::{api::problem::FetchProgress, control::request::Failure, id::Id, page::name::Name};
 
 /// Why a command cannot use a page.
 #[derive(Clone, Debug, thiserror::Error)]
@@ -11,6 +11,14 @@ pub(crate) enum PageError {
     OnlyNamesake { selector: String, page: Id },
     /// A trusted page has not been fetched yet.
     NotArrived { name: Name, page: Id },
+    /// A linked page cannot be fetched now. `progress` is `None` without peers.
+    LinkedMissing { name: Name, page: Id, progress: Option<FetchProgress> },
+    /// The most trees are followed.
+    TooManyTrees,
+    /// The name of a page leads to another page, or to none.
+    NoTree { name: Name },
+    /// No tree is followed at this name.
+    TreeNotFollowed { name: Name },
     /// A page to forget is trusted, but not stored.
     OnlyTrusted { selector: String, page: Id },
     /// A page to trust is missing, and no daemon runs to fetch it.
@@ -44,6 +52,7 @@ impl From<PageError> for Failure {
             Unknown { .. }
             | OnlyNamesake { .. }
             | NotArrived { .. }
+            | LinkedMissing { .. }
             | OnlyTrusted { .. }
             | MissingWithoutDaemon { .. }
             | MissingWithoutPeers { .. } => Failure::not_found(error),

@@ -11,13 +11,16 @@ use crate::{
     sync::Pace,
 };
 
+/// The options that apply to one page, and not to a tree.
+const PAGE_OPTIONS: [&str; 5] = ["pace", "max_rate", "announcing", "copy", "history"];
+
 /// Set how often this machine updates its copy of a page, or show it.
 ///
 /// Without options the current settings are shown. Settings that you do not give are unchanged. While a page is paused,
 /// its names still resolve, and your own votes and proposals are still sent to other nodes.
 #[derive(Args)]
 #[command(
-    after_help = "EXAMPLE\n  djdns page follow music.ct\n  djdns page follow music.ct --every 6h --max-size 500M"
+    after_help = "EXAMPLE\n  djdns page follow music.ct\n  djdns page follow music.ct --every 6h --max-size 500M\n  djdns page follow ct --tree --max-size 2G"
 )]
 pub struct Follow {
     /// The page: its name, or the first digits of its id; all digits if it is not on this machine yet
@@ -55,6 +58,13 @@ pub struct Follow {
     /// How much of the page's history this machine keeps
     #[arg(long, value_name = "H")]
     history: Option<History>,
+    /// Also keep every page below this page, now and later, and serve them to other readers. --max-size then limits the whole
+    /// tree, by default to 1G
+    #[arg(long, conflicts_with_all = PAGE_OPTIONS)]
+    tree: bool,
+    /// Stop following the pages below this page
+    #[arg(long, conflicts_with_all = PAGE_OPTIONS, conflicts_with_all = ["tree", "max_size"])]
+    no_tree: bool,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, ValueEnum)]
@@ -69,6 +79,13 @@ enum History {
 
 impl Follow {
     pub fn run(self, context: &mut Context) -> Result<()> {
+        if self.tree {
+            return super::tree::follow(context, &self.page, self.max_size);
+        }
+        if self.no_tree {
+            return super::tree::unfollow(context, &self.page);
+        }
+
         let pace = match (self.live, self.every, self.paused) {
             (true, _, _) => Some(Pace::Live),
             (_, Some(every), _) => Some(Pace::Every(every)),

@@ -39,8 +39,12 @@ use crate::{
 /// A page marked `not linked` does not resolve: no parent page links to it, and you have not trusted it
 /// with `djdns page join`.
 #[derive(Args)]
-#[command(after_help = "EXAMPLE\n  djdns page list --json")]
-pub struct List {}
+#[command(after_help = "EXAMPLE\n  djdns page list --json\n  djdns page list --tree")]
+pub struct List {
+    /// List the hierarchy: the trusted pages and the pages that they link to, with what is stored and how fresh it is
+    #[arg(long)]
+    tree: bool,
+}
 
 /// Show a page: its state, participants and parameters.
 ///
@@ -140,6 +144,9 @@ struct Joined {
 
 impl List {
     pub fn run(self, context: &mut Context) -> Result<()> {
+        if self.tree {
+            return super::tree::list(context);
+        }
         let mut pages: Vec<Listed> =
             lookup::rows(context)?.into_iter().map(Listed::whole).collect();
         let name = |row: &Listed| Name::parse(&row.page.name).unwrap_or_else(|_| Name::root());

@@ -8,11 +8,11 @@ use super::{
 use crate::{
     api::{
         lookup::{AnswerStatus, Explained, Note, Reason, Step, Verdict},
-        problem::{Problem, ProblemKind},
+        problem::{FetchProgress, Problem, ProblemKind},
         proposal::{Proposal as Reported, ProposalState},
     },
     dns::{
-        Answer, Rcode,
+        Answer, Lacking, Rcode,
         forward::dnssec::{self, Chain},
         query_name::QueryName,
     },
@@ -24,6 +24,7 @@ use crate::{
         origin_version,
         record::RecordType,
     },
+    sync::error::SyncError,
 };
 
 /// Explains the answer for a name.
@@ -32,7 +33,7 @@ pub fn explain(api: Api<'_>, name: &Name) -> Explained {
     let Some(path) = QueryName::read(name.wire()) else { unreachable!("a name is a path") };
     let mut view = node.view().load_full();
     let lacking = Answer::look_up(&view, &path, RecordType::ANY).lacking;
-    if lacking.is_some_and(|lacking| view.is_light(&lacking.page)) {
+    if lacking.is_some_and(|_| !view.walk(name).is_empty()) {
         fetch(api, &path, RecordType::ANY);
         view = node.view().load_full();
     }
@@ -62,7 +63,8 @@ pub fn explain(api: Api<'_>, name: &Name) -> Explained {
     }
     let place = locate(node, &view, &explained.name).filter(|_| has_answer(&answer));
     let Some((governance, owner)) = place else {
-        return Explained { reasons: errors.collect(), ..explained };
+        let missing = answer.lacking.as_ref().and_then(|lacking| missing_page(api, lacking));
+        return Explained { reasons: errors.chain(missing).collect(), ..explained };
     };
     let source = source(&view, &governance, &owner);
     if source != owner {
@@ -72,6 +74,23 @@ pub fn explain(api: Api<'_>, name: &Name) -> Explained {
     explain_entry(api, &governance, source, &mut explained);
     explain_way(node, &way, &mut explained);
     explained
+}
+
+/// Why a link does not lead to its page.
+fn missing_page(api: Api<'_>, Lacking { page, name }: &Lacking) -> Option<Reason> {
+    api.node.parent_of(name, page)?;
+
+    let stored_as = api.node.state().name_of(page).cloned();
+    let progress = match stored_as {
+        None => api.peers().map(|peers| peers.fetch_progress(page)),
+        Some(stored_as) if stored_as == *name => return None,
+        Some(stored_as) => {
+            let cause = SyncError::OtherName { name: &stored_as, linked_as: name }.to_string();
+            Some(FetchProgress::Failed { cause, is_retried: false })
+        }
+    };
+    let kind = ProblemKind::LinkedPageMissing { page: *page, name: name.clone(), progress };
+    Some(Reason::Problem(Problem::new(kind)))
 }
 
 /// Adds the state of an entry, the operations that concern it, and what their seal waits for.

@@ -32,6 +32,7 @@ const SOURCES: &[fn(&Survey<'_>) -> Vec<Problem>] = &[
     unchosen::special_names,
     settings,
     anchors,
+    |survey| super::tree::problems(survey.node),
     clock::problems,
     lost_nodes::problems,
     |survey| survey.node.voting_problems(),

@@ -13,14 +13,13 @@ use crate::{
         service::Wanted,
     },
     governance::{Governance, operation::Register},
-    limits::{MISS_PAGES_ON_THE_WAY_MAX, MISS_PATIENCE},
+    limits::MISS_PATIENCE,
     node::select::locate,
     page::{
         entry_key,
         name::{Name, Owner},
         record::RecordType,
     },
-    system,
     text::change::diff::data_text,
 };
 
@@ -121,16 +120,8 @@ fn is_fresh(answer: &Answer) -> bool {
 
 /// Fetches missing pages on the way to a name, and waits for them as a DNS query does.
 pub(super) fn fetch(api: Api<'_>, path: &QueryName, rtype: RecordType) {
-    let node = api.node;
-    let Some(peers) = api.peers() else { return };
-    let deadline = system::tick() + MISS_PATIENCE;
-    let is_over = || system::tick() >= deadline;
-    for _ in 0..MISS_PAGES_ON_THE_WAY_MAX {
-        let view = node.view().load_full();
-        let lacking = Answer::look_up(&view, path, rtype).lacking;
-        if is_over() || !lacking.is_some_and(|lacking| peers.fetch_now(&lacking)) {
-            return;
-        }
+    if let Some(peers) = api.peers() {
+        peers.fetch_in_turn(MISS_PATIENCE, &|view| Answer::look_up(view, path, rtype).lacking);
     }
 }
 

@@ -90,6 +90,9 @@ impl NodeSession {
         let api = Api { node: &node, daemon: daemon.as_deref() };
         // Answers must cover whole pages, so the session waits for their logs.
         node.wait_until_loaded();
+        if let Some(page) = super::linked_page::needed_by(&request) {
+            api.fetch_linked(page)?;
+        }
         let released = |request| proposals::handle(api, request).map(compat::proposals::answer);
         Ok(match request {
             Request::Status => {
@@ -236,6 +239,7 @@ impl NodeSession {
             Request::Follow { page, change } => {
                 Answer::Following(follow_policy::follow(&node, &page, &change)?)
             }
+            Request::Tree(request) => Answer::Tree(super::tree::handle(api, request)?),
             Request::Choose { page, seal } => {
                 PageAnswer::Chosen(Box::new(choose(api, &page, &seal)?)).into()
             }

@@ -18,6 +18,7 @@ use super::{
 };
 use crate::{
     control::request::Failure,
+    daemon::api::Api,
     governance::Governance,
     id::Id,
     key::{PublicKey, RawKey},
@@ -146,6 +147,14 @@ fn owned<'a>(agents: &'a Agents, user: User, name: &str) -> Result<&'a OwnAgent,
         true => Ok(agent),
         false => Err(Failure::refused(format!("the agent `{name}` belongs to another user"))),
     }
+}
+
+/// Fetches the linked page that a new agent names.
+pub(crate) fn fetch_page(api: Api<'_>, request: &AgentRequest) -> Result<(), Failure> {
+    let (AgentRequest::New(new) | AgentRequest::NewWithPolicy(new, _)) = request else {
+        return Ok(());
+    };
+    new.page.as_deref().map_or(Ok(()), |page| api.fetch_linked(page))
 }
 
 fn create(node: &Node, user: User, new: NewAgent, policy: Policy) -> Result<AgentReport, Failure> {

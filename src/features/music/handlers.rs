@@ -52,7 +52,7 @@ pub fn handle(
             ContentAnswer::AlbumDetails(albums, details)
         }
         ContentRequest::Proposed { page, user, after } => {
-            let page = node.select(&page)?;
+            let page = api.select(&page)?;
             ContentAnswer::Proposed(albums::proposed(&page, store, &user, after.as_ref()))
         }
         ContentRequest::Add => {
@@ -116,7 +116,7 @@ pub fn handle(
             ContentAnswer::Done
         }
         ContentRequest::Keep { page, copies, bytes_max } => {
-            let page = node.select(&page)?.page().id();
+            let page = api.select(&page)?.page().id();
             node.set_keep(&page, (copies > 0).then_some(Keep { copies, bytes_max }))?;
             let peers = api.peers();
             peers.inspect(|peers| peers.transfers().copies.notify_one());
@@ -133,7 +133,7 @@ pub fn handle(
 /// The albums of a page, or of all pages.
 fn list(api: Api<'_>, page: Option<String>) -> Result<(Albums, Vec<AlbumDetails>), Failure> {
     let (node, store) = (api.node, api.node.content()?);
-    let name = page.map(|page| node.select(&page)).transpose()?;
+    let name = page.map(|page| api.select(&page)).transpose()?;
     let shelf = node.shelf();
     let is_meant =
         |album: &&Release| name.as_ref().is_none_or(|of| album.page == *of.page().name());

@@ -29,7 +29,7 @@ pub struct Row {
     /// Whether it is kept for another reason than queries.
     pub stays: bool,
     /// Whether participants named this node, or it is a kept subpage (U1). Such a page goes after
-    /// all others, and never for its age.
+    /// all others.
     pub is_hosted: bool,
     /// Whether it is being fetched. It takes space, and cannot be removed yet.
     pub is_fetched: bool,
@@ -39,24 +39,14 @@ pub struct Row {
     pub parents: Vec<Id>,
 }
 
-/// Why a page is removed.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Reason {
-    /// It was not queried for long.
-    Idle,
-    /// Not all pages fit, and the others were queried later.
-    Capacity,
-}
-
 /// The parents of the pages for which `stays` holds.
 pub fn parents_of(rows: &[Row], stays: impl Fn(&Row) -> bool) -> BTreeSet<Id> {
     let stays = rows.iter().filter(|row| stays(row));
     stays.flat_map(|row| &row.parents).copied().collect()
 }
 
-/// The pages to remove, in this order. Pages that were not queried since `idle_since` are removed
-/// even if there is space.
-pub fn to_remove(rows: &[Row], bounds: Bounds, idle_since: Option<u64>) -> Vec<(Id, Reason)> {
+/// The pages to remove, in this order.
+pub fn to_remove(rows: &[Row], bounds: Bounds) -> Vec<Id> {
     let kept_parents = parents_of(rows, |row| row.stays);
     let may_go = |row: &&Row| !row.stays && !kept_parents.contains(&row.page);
     let pinned = rows.iter().filter(|row| row.is_fetched);
@@ -72,15 +62,11 @@ pub fn to_remove(rows: &[Row], bounds: Bounds, idle_since: Option<u64>) -> Vec<(
     order.sort_by_key(|row| (ranks[&row.page], Reverse(row.parents.len()), row.page));
     let mut gone = Vec::new();
     for row in order {
-        let rank = &ranks[&row.page];
-        let reason =
-            match !rank.is_hosted && idle_since.is_some_and(|since| rank.queried_at < since) {
-                true => Reason::Idle,
-                false if pages > bounds.pages || bytes > bounds.bytes => Reason::Capacity,
-                false => continue,
-            };
+        if pages <= bounds.pages && bytes <= bounds.bytes {
+            break;
+        }
         (pages, bytes) = (pages - 1, bytes.saturating_sub(row.bytes));
-        gone.push((row.page, reason));
+        gone.push(row.page);
     }
     gone
 }
@@ -131,36 +117,33 @@ mod tests {
         Row { page: id(n), bytes: 10, stays, is_hosted, is_fetched, queried_at, parents }
     }
 
-    fn removed(rows: &[Row], pages: usize, bytes: u64, idle_since: Option<u64>) -> Vec<usize> {
-        let gone = to_remove(rows, Bounds { pages, bytes }, idle_since);
-        gone.iter().map(|(page, _)| (0..99).find(|n| id(*n) == *page).unwrap()).collect()
+    fn removed(rows: &[Row], pages: usize, bytes: u64) -> Vec<usize> {
+        let gone = to_remove(rows, Bounds { pages, bytes });
+        gone.iter().map(|page| (0..99).find(|n| id(*n) == *page).unwrap()).collect()
     }
 
     #[test]
     fn the_pages_queried_last_stay_while_they_fit() {
         let rows = [row(0, 5), row(1, 3), row(2, 9), Row { bytes: 25, ..row(3, 7) }];
-        let check = |pages, bytes, idle_since, expect: &[usize]| {
-            assert_eq!(removed(&rows, pages, bytes, idle_since), expect);
+        let check = |pages, bytes, expect: &[usize]| {
+            assert_eq!(removed(&rows, pages, bytes), expect);
         };
-        check(4, 55, None, &[]);
-        check(3, 55, None, &[1]);
-        check(4, 54, None, &[1]);
-        check(1, 60, None, &[1, 0, 3]);
+        check(4, 55, &[]);
+        check(3, 55, &[1]);
+        check(4, 54, &[1]);
+        check(1, 60, &[1, 0, 3]);
         // A page with more than half of the capacity goes before others have to.
-        check(4, 50, None, &[1]);
-        check(4, 49, None, &[3]);
-        check(4, 29, None, &[3, 1]);
-        check(4, 0, None, &[1, 0, 3, 2]);
-        check(4, 60, Some(3), &[]);
-        check(4, 60, Some(4), &[1]);
-        check(4, 60, Some(99), &[1, 0, 3, 2]);
+        check(4, 50, &[1]);
+        check(4, 49, &[3]);
+        check(4, 29, &[3, 1]);
+        check(4, 0, &[1, 0, 3, 2]);
     }
 
     #[test]
     fn no_page_is_removed_before_the_pages_below_it() {
         let below = Row { parents: vec![id(0)], ..row(1, 8) };
         let check = |below: &Row, pages, expect: &[usize]| {
-            assert_eq!(removed(&[row(0, 1), below.clone(), row(2, 5)], pages, 99, None), expect);
+            assert_eq!(removed(&[row(0, 1), below.clone(), row(2, 5)], pages, 99), expect);
         };
         check(&below, 2, &[2]);
         check(&below, 1, &[2, 1]);
@@ -176,14 +159,13 @@ mod tests {
         let hosted = |n, queried_at| Row { is_hosted: true, ..row(n, queried_at) };
         let rows =
             [hosted(0, 1), Row { parents: vec![id(0)], ..hosted(1, 2) }, row(2, 9), row(3, 5)];
-        let check = |pages, idle_since, expect: &[usize]| {
-            assert_eq!(removed(&rows, pages, 99, idle_since), expect);
+        let check = |pages, expect: &[usize]| {
+            assert_eq!(removed(&rows, pages, 99), expect);
         };
-        check(3, None, &[3]);
-        check(2, None, &[3, 2]);
-        check(1, None, &[3, 2, 1]);
-        check(0, None, &[3, 2, 1, 0]);
-        check(4, Some(99), &[3, 2]);
+        check(3, &[3]);
+        check(2, &[3, 2]);
+        check(1, &[3, 2, 1]);
+        check(0, &[3, 2, 1, 0]);
     }
 
     /// A forest: each page is below an earlier one, or below none.
@@ -216,10 +198,9 @@ mod tests {
             rows in forest(),
             pages in 0..20usize,
             bytes in 0..1000u64,
-            idle_since in prop::option::of(0..70u64),
         ) {
-            let gone = to_remove(&rows, Bounds { pages, bytes }, idle_since);
-            let removed: BTreeSet<Id> = gone.iter().map(|(page, _)| *page).collect();
+            let gone = to_remove(&rows, Bounds { pages, bytes });
+            let removed: BTreeSet<Id> = gone.iter().copied().collect();
             prop_assert_eq!(removed.len(), gone.len());
             let left = || rows.iter().filter(|row| !removed.contains(&row.page));
             let kept_parents = parents_of(&rows, |row| row.stays);
@@ -240,22 +221,13 @@ mod tests {
             prop_assert!(is_within || could_go().next().is_none());
             let ranks = ranks(&rows, Bounds { pages, bytes });
             let first_left = could_go().map(|row| ranks[&row.page]).min();
-            for (page, reason) in &gone {
-                match reason {
-                    Reason::Capacity => prop_assert!(first_left.is_none_or(|first| ranks[page] <= first)),
-                    Reason::Idle => prop_assert!(Some(ranks[page].queried_at) < idle_since),
-                }
-            }
-            for row in could_go().filter(|row| !ranks[&row.page].is_hosted) {
-                prop_assert!(idle_since.is_none_or(|since| ranks[&row.page].queried_at >= since));
+            for page in &gone {
+                prop_assert!(first_left.is_none_or(|first| ranks[page] <= first));
             }
             // No more pages go than necessary.
-            let last = gone.iter().rposition(|(_, reason)| *reason == Reason::Capacity);
-            if let Some(last) = last {
-                let since = &gone[last..];
-                let back = rows.iter().filter(|row| since.iter().any(|(id, _)| *id == row.page));
-                let sum = counted.iter().copied().chain(back).map(|row| row.bytes).sum::<u64>();
-                prop_assert!(counted.len() + since.len() > pages || sum > bytes);
+            if let Some(last) = rows.iter().find(|row| Some(&row.page) == gone.last()) {
+                let sum = counted.iter().map(|row| row.bytes).sum::<u64>() + last.bytes;
+                prop_assert!(counted.len() + 1 > pages || sum > bytes);
             }
         }
     }

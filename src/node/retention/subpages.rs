@@ -13,10 +13,10 @@ use crate::{
     limits::{KEPT_SUBPAGE_LOGS_BYTES_MAX, *},
     node::{
         Node, State,
-        entry_index::{EntryIndex, Filter},
+        entry_index::EntryIndex,
+        links::{links_of, missing_link},
         pages_towards,
     },
-    page::{name::Owner, record::RecordType},
     util::{mutex::lock, sort::Order as _},
 };
 
@@ -30,12 +30,16 @@ pub(in crate::node) struct Subpages {
 }
 
 impl Node {
-    /// Chooses the subpages to keep, and returns the chosen pages that are missing. The pages in `refused` cannot be
-    /// fetched now, and take no place.
-    pub(crate) fn choose_subpages(&self, refused: &BTreeSet<Id>) -> Vec<Lacking> {
+    /// Chooses the subpages to keep among [`Node::links_of_hosted_pages`], and returns the chosen pages that are missing. The
+    /// pages in `refused` cannot be fetched now, and take no place.
+    pub(crate) fn choose_subpages(
+        &self,
+        links: Vec<Lacking>,
+        refused: &BTreeSet<Id>,
+    ) -> Vec<Lacking> {
         let (mut kept, mut missing) = (BTreeSet::new(), Vec::new());
         let mut free_bytes = KEPT_SUBPAGE_LOGS_BYTES_MAX;
-        for link in self.links_of_hosted_pages() {
+        for link in links {
             if kept.len() == KEPT_SUBPAGES_MAX {
                 break;
             }
@@ -62,6 +66,16 @@ impl Node {
         let is_named = |id: &&Id| self.page(id).is_some_and(|page| page.is_named(&self.key()));
         kept.symmetric_difference(&before).filter(is_named).for_each(|id| self.choice_changed(id));
         missing
+    }
+
+    /// The missing pages above the hosted pages. A host follows them, so that their hosts know it (D11).
+    pub(crate) fn missing_ancestors(&self) -> Vec<Lacking> {
+        let hosted = lock(&self.subpages.links);
+        let state = self.state();
+
+        let parents: BTreeSet<_> =
+            hosted.keys().filter_map(|id| state.name_of(id)?.parent()).collect();
+        parents.iter().filter_map(|name| missing_link(&state, name)).collect()
     }
 
     /// Whether a page is kept, or wanted, as a subpage of a hosted page.
@@ -118,7 +132,7 @@ impl Node {
     ///
     /// The links of hosted subpages come last. Links come before proposed links. The
     /// rest of the order depends on the node key, so that the hosts of a large page keep different subpages.
-    fn links_of_hosted_pages(&self) -> Vec<Lacking> {
+    pub(crate) fn links_of_hosted_pages(&self) -> Vec<Lacking> {
         let (node, key) = (self, self.key());
         let mut indexes = lock(&node.subpages.links);
         let (state, watchlist) = (node.state(), &node.watchlists.subpages);
@@ -139,22 +153,14 @@ impl Node {
             }
         }
         drop(state);
-        let filter = Filter {
-            types: &[RecordType::PAGE],
-            matches: &|sets| sets.page_link().is_some(),
-            max: SUBPAGE_LINKS_MAX,
-        };
         let mut ranked = Vec::new();
         for (page, choice) in &hosted {
-            let entries = indexes.entry(page.page().id()).or_default().find(page, &filter);
-            let linked = entries.into_iter();
-            let linked = linked.filter_map(|(owner, sets)| Some((owner, sets.page_link()?.page)));
+            let linked = links_of(page, indexes.entry(page.page().id()).or_default()).into_iter();
             let proposed = proposed_links(page).take(KEPT_SUBPAGES_MAX);
             let all = linked.map(|link| (link, false)).chain(proposed.map(|link| (link, true)));
-            for ((owner, id), is_proposed) in all {
-                let Ok(name) = owner.at(page.page().name()) else { continue };
-                let turn = Id::hash(&[key.as_bytes(), id.as_bytes()]);
-                ranked.push(((*choice, is_proposed, turn), Lacking { page: id, name }));
+            for (link, is_proposed) in all {
+                let turn = Id::hash(&[key.as_bytes(), link.page.as_bytes()]);
+                ranked.push(((*choice, is_proposed, turn), link));
             }
         }
         ranked.order_by_key(|(rank, _)| *rank);
@@ -163,14 +169,14 @@ impl Node {
 }
 
 /// The subpages that open proposals would link. Their owners may be off by the time of the last vote.
-fn proposed_links(page: &Governance) -> impl Iterator<Item = (Owner, Id)> {
+fn proposed_links(page: &Governance) -> impl Iterator<Item = Lacking> {
     page.proposals().filter_map(move |proposal| {
         let link = match &proposal.operation().change {
             Change::SetEntry(set) => (&set.owner, proposal.sets()?.page_link()?.page),
             Change::SetLink(link) => (&link.owner, *link.page.first()?),
             Change::SetRoster(_) => return None,
         };
-        matches!(page.state(proposal), Standing::Open | Standing::Passed)
-            .then(|| (link.0.clone(), link.1))
+        let link = Lacking { page: link.1, name: link.0.at(page.page().name()).ok()? };
+        Some(link).filter(|_| matches!(page.state(proposal), Standing::Open | Standing::Passed))
     })
 }

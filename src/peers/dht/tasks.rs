@@ -39,7 +39,8 @@ impl Shared {
         let (mut pages, mut counts) = (Vec::new(), BTreeMap::new());
         let (mut announced, mut sought) = (Vec::new(), Vec::new());
         for (page, why, count) in sources {
-            if !is_used(why, kept.get(&page).copied()) {
+            // The parents' hosts lead to the pages of a tree, which may be thousands (N14).
+            if !is_used(why, kept.get(&page).copied()) || self.node.is_only_in_tree(&page) {
                 continue;
             }
             let held = self.node.page(&page);
@@ -113,6 +114,16 @@ impl Shared {
         let outcome = done.await.unwrap_or_else(|_| Err("it took too long".to_owned()));
         tracing::debug!(?task, ?outcome, "the DHT was used");
         (outcome.is_err() && matches!(task, Task::Announce(..) | Task::Publish)).then_some(task)
+    }
+
+    /// Searches once for a page and for the newest beacons of its nodes, if this node uses the DHT (D11).
+    pub(in crate::peers) fn find_in_dht(self: &Arc<Self>, page: Id, nodes: &[Beacon]) {
+        let Some(dht) = self.dht.joined() else { return };
+
+        let beacons = nodes.iter().map(|beacon| Task::FindBeacon(beacon.key()));
+        for task in beacons.chain([Task::Find(Topic::Page(page))]) {
+            self.runtime.spawn(self.clone().do_in_dht(dht.clone(), task));
+        }
     }
 
     /// Connects to nodes that announced a page.

@@ -30,10 +30,12 @@ files! {
     HISTORY = "history" Choice Framed(*b"djdnshi1"), Always, "the settings for history";
     COPIES = "copies" Choice Framed(*b"djdnsco1"), Always, "the choices of light copies";
     ANNOUNCED = "announced" Choice Framed(*b"djdnsan1"), Always, "the pages to announce";
+    TREES = "trees" Choice Framed(*b"djdnstr1"), Always, "the followed trees";
     JOINS = "joins" Choice Framed(*b"djdnsjo1"), Always, "the requests to join";
     REQUESTS = "requests" Choice Framed(*b"djdnsrq1"), Always, "the requests from light copies";
     DHT = "dht" Choice Framed(*b"djdnsdh1"), Always, "the consent to join the DHT";
     PEERS = "peers" Cache Framed(*b"djdnspe1"), Always, "the known peers";
+    LINK_HOSTS = "link-hosts" Cache Framed(*b"djdnslh1"), Always, "the hosts of linked pages";
     MET = "met" Cache Framed(*b"djdnsme1"), Always, "whether this node has had a peer";
     ASKED = "asked" Cache Framed(*b"djdnsas1"), Always, "the times of the last queries";
     SERIALS = "serials" Cache Framed(*b"djdnsse1"), Always, "the serials of public domains";

@@ -5,7 +5,7 @@ use std::fmt::{self, Display, Formatter};
 use crate::{
     api::error::page::{PageError, WholeReason},
     control::{peers::ARE_OFF, shell_word::typed},
-    limits::WISHES_MAX,
+    limits::{TREES_MAX, WISHES_MAX},
 };
 
 impl Display for PageError {
@@ -29,6 +29,24 @@ impl Display for PageError {
                  This machine trusts it ({}), and the daemon fetches it as soon as a peer has it. `djdns status` shows \
                  why it is missing",
                 page.short()
+            ),
+            LinkedMissing { name, page, progress } => {
+                write!(f, "{}", crate::text::tree::missing_link(name, page, progress.as_ref()))
+            }
+            TooManyTrees => write!(
+                f,
+                "{TREES_MAX} trees are followed, which is the limit\n\
+                 Follow a name above several of them, and end these with `djdns page follow NAME --no-tree`"
+            ),
+            NoTree { name } => write!(
+                f,
+                "the name {name} does not lead to this page, so no tree begins there\n\
+                 `djdns page list --tree` shows the pages that are trusted or linked"
+            ),
+            TreeNotFollowed { name } => write!(
+                f,
+                "no tree is followed at {name}\n\
+                 `djdns page list --tree` shows the followed trees"
             ),
             OnlyTrusted { selector, page } => write!(
                 f,

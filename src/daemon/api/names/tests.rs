@@ -225,7 +225,9 @@ fn a_host_keeps_a_bounded_set_of_subpages() {
     let absent = Id::hash(&[b"absent"]);
     let club =
         found(&node, "club", &[link("small", small), link("large", large), link("absent", absent)]);
-    let choose = |refused: &[Id]| node.choose_subpages(&refused.iter().copied().collect());
+    let choose = |refused: &[Id]| {
+        node.choose_subpages(node.links_of_hosted_pages(), &refused.iter().copied().collect())
+    };
     assert_eq!(choose(&[]), []);
     host(&node, &club, &node.key());
     assert_eq!(choose(&[absent]), []);
@@ -280,7 +282,7 @@ fn a_page_gets_only_seals_until_the_user_chooses_it() {
         let answer = inbox::hand_in(&node, [192, 0, 2, 1].into(), petition.bytes(), BEGIN);
         [
             node.listed_sites().iter().any(|site| site.is_hosted),
-            !node.choose_subpages(&BTreeSet::new()).is_empty(),
+            !node.choose_subpages(node.links_of_hosted_pages(), &BTreeSet::new()).is_empty(),
             node.is_announced(&page),
             matches!(answer, PetitionAnswer::Waiting(_)),
             !Api::offline(&node).status().petitions.is_empty(),
@@ -308,7 +310,7 @@ fn a_kept_subpage_counts_as_chosen() {
     assert_eq!(choices(), [Choice::User, Choice::Stranger, Choice::Stranger]);
     host(&node, &parent, &node.key());
     assert_eq!(choices(), [Choice::User, Choice::Subpage, Choice::Stranger]);
-    node.choose_subpages(&BTreeSet::new());
+    node.choose_subpages(node.links_of_hosted_pages(), &BTreeSet::new());
     assert_eq!(choices(), [Choice::User, Choice::Subpage, Choice::Stranger]);
     assert!(node.is_hosted(&node.page(&kept).unwrap()));
 }

@@ -31,7 +31,7 @@ use crate::{
     },
     http::proxy::host_of,
     id::Id,
-    limits::MISS_PATIENCE,
+    limits::{MISS_PAGES_ON_THE_WAY_MAX, MISS_PATIENCE},
     page::{name::Name, rdata::SiteRecord},
     runtime::{run_limited, spawn_blocking},
     util::mutex::lock,
@@ -229,13 +229,12 @@ impl Router {
         let mut lookup = self.backend.look_up(name);
         if matches!(lookup, Lookup::PageMissing { .. }) {
             let fetch = async {
-                while let Lookup::PageMissing { page, name: missing } = lookup.clone()
-                    && self.backend.fetch_page(page, missing).await
-                {
-                    let before = std::mem::replace(&mut lookup, self.backend.look_up(name));
-                    if before == lookup {
+                for _ in 0..MISS_PAGES_ON_THE_WAY_MAX {
+                    let Lookup::PageMissing { page, name: missing } = lookup.clone() else { break };
+                    if !self.backend.fetch_page(page, missing).await {
                         break;
                     }
+                    lookup = self.backend.look_up(name);
                 }
             };
             let _ = Box::pin(timeout(MISS_PATIENCE, fetch)).await;

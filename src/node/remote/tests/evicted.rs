@@ -8,7 +8,6 @@ use crate::{
     control::{report::Kept, request::WishChange},
     daemon::api::{Api, session::carry},
     dns::{Answer, Lacking, query_name::QueryName as NamePath},
-    limits::{ASKED_IDLE, ASKED_IDLE_REST},
     node::{follow_policy, retention::policy::Bounds},
     page::entry::RecordSets,
     peers::{Options, Peers, remembered},
@@ -165,24 +164,38 @@ fn the_page_queried_longest_ago_is_removed_first() {
 }
 
 #[test]
-fn pages_without_queries_go_after_a_month() {
+fn no_page_is_removed_for_its_age() {
     let mut scenario = Scenario::begin();
     scenario.asks(0);
     scenario.asks(1);
-    scenario.waits(ASKED_IDLE.as_secs() - 10);
-    scenario.node().save_query_times(true);
-    assert_eq!(scenario.asks(1), NOTHING);
+
     let mut scenario = scenario.restart();
-    scenario.waits(20);
-    assert_eq!(scenario.evicts(THREE), NOTHING, "it has just begun to run");
-    scenario.waits(ASKED_IDLE_REST.as_secs());
-    assert_eq!(scenario.evicts(THREE), [0]);
-    // A clock that is ahead is no proof that a month has passed.
-    scenario.waits(ASKED_IDLE.as_secs());
-    scenario.node().note_peer_offset(-100_000);
+    scenario.waits(400 * 86_400);
     assert_eq!(scenario.evicts(THREE), NOTHING);
-    scenario.node().note_peer_offset(0);
-    assert_eq!(scenario.evicts(THREE), [1]);
+    scenario.holds(&[0, 1]);
+}
+
+#[test]
+fn a_followed_tree_keeps_its_pages_within_its_size() {
+    let mut scenario = Scenario::begin();
+    let ct = Name::parse("ct").unwrap();
+    scenario.node().set_tree_limit(&ct, Some(1 << 30)).unwrap();
+    assert_eq!(scenario.node().select_trees().missing.len(), BELOW);
+    (0..BELOW).for_each(|n| assert_eq!(scenario.asks(n), NOTHING));
+
+    let mut scenario = scenario.restart();
+    assert_eq!(scenario.evicts(NONE), NOTHING);
+    let bytes = scenario.node().select_trees().trees[0].bytes;
+
+    // The page that no longer fits is removed, and not fetched again.
+    scenario.node().set_tree_limit(&ct, Some(bytes - 1)).unwrap();
+    scenario.node().select_trees();
+    let plan = scenario.node().select_trees();
+    assert_eq!((plan.missing.len(), plan.excess.len()), (0, 1));
+
+    scenario.node().set_tree_limit(&ct, None).unwrap();
+    scenario.node().select_trees();
+    assert_eq!(scenario.evicts(NONE).len(), BELOW - 1);
 }
 
 #[test]

@@ -1,0 +1,75 @@
+//! The hierarchy of pages as this machine knows it, and the trees that it follows (N14).
+
+use serde::{Deserialize, Serialize};
+
+use crate::{id::Id, page::name::Name, time::Timestamp};
+
+pub mod calls;
+
+/// A request about trees. Version 0.4 does not know it.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[non_exhaustive]
+pub enum TreeRequest {
+    List,
+    /// `None` keeps the size limit, or sets the default.
+    Follow {
+        page: String,
+        bytes_max: Option<u64>,
+    },
+    Unfollow {
+        page: String,
+    },
+}
+
+/// The response to a [`TreeRequest`].
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub struct Hierarchy {
+    /// Each page is followed by the pages below it. Empty after a change.
+    pub(crate) pages: Vec<TreeRow>,
+    /// The followed trees, or after a change only the changed tree.
+    pub(crate) trees: Vec<TreeSummary>,
+}
+
+/// A trusted or linked page.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct TreeRow {
+    pub name: Name,
+    pub page: Id,
+    /// The number of links that lead to it.
+    pub depth: usize,
+    pub storage: Storage,
+    /// The bytes of a whole page on disk.
+    pub bytes: Option<u64>,
+    /// Whether a stored page is confirmed to be current (T6).
+    pub is_fresh: Option<bool>,
+    /// The time of the newest stored seal, or of the founding.
+    pub sealed_at: Option<Timestamp>,
+    pub is_demonstration: bool,
+    /// Whether a followed tree keeps it, and whether it is in a followed tree but does not fit.
+    pub is_in_tree: bool,
+    pub is_excess: bool,
+}
+
+/// How the page of a link is stored.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum Storage {
+    Whole,
+    Light,
+    Missing,
+    Damaged,
+    /// The page has another name than its link, which therefore leads nowhere (P6).
+    OtherName,
+}
+
+/// A followed tree.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct TreeSummary {
+    pub(crate) name: Name,
+    pub(crate) bytes_max: u64,
+    pub(crate) bytes: u64,
+    /// The numbers of its pages that are stored whole, that are not, and that do not fit.
+    pub(crate) stored: usize,
+    pub(crate) missing: usize,
+    pub(crate) excess: usize,
+}

@@ -1,0 +1,101 @@
+//! `djdns page list --tree`, and `djdns page follow` with `--tree` or `--no-tree`.
+
+use serde_json::{Value, json};
+
+use crate::{
+    api::tree::{TreeRow, TreeSummary},
+    cli::{
+        context::Context,
+        output::{self, Paint},
+        table::{Table, number, text},
+    },
+    client::Result,
+    system,
+    text::{bare, tree},
+    time::Timestamp,
+    util::plural::size,
+};
+
+pub(super) fn list(context: &mut Context) -> Result<()> {
+    let hierarchy = context.hierarchy()?;
+    if context.json {
+        let pages: Vec<Value> = hierarchy.pages.iter().map(page_json).collect();
+        return output::print_json(
+            &json!({ "pages": pages, "trees": trees_json(&hierarchy.trees) }),
+        );
+    }
+
+    let now = Timestamp(system::now());
+    let mut table = Table::new(["NAME", "PAGE", "STORED", "SIZE", "STATE", "REMARKS"]);
+    for row in &hierarchy.pages {
+        table.row([
+            text(bare(&row.name)).indented(2 * row.depth).painted(Paint::Bold),
+            text(row.page.short()),
+            text(tree::storage(row)),
+            number(row.bytes.map(size).unwrap_or_default()),
+            text(tree::freshness(row, now)),
+            text(tree::remark(row)).painted(Paint::Notice),
+        ]);
+    }
+    if !context.details {
+        table.remove("PAGE");
+    }
+
+    let text = table.render(context.style) + &summaries(&hierarchy.trees);
+    context.print_paged(&text)
+}
+
+pub(super) fn follow(context: &mut Context, page: &str, max_size: Option<u64>) -> Result<()> {
+    let trees = context.follow_tree(page, max_size)?.trees;
+    if context.json {
+        return output::print_json(&json!({ "trees": trees_json(&trees) }));
+    }
+
+    output::print(&summaries(&trees))?;
+    context.note("the daemon fetches all pages below it, also later pages. `djdns page list --tree` shows them");
+    Ok(())
+}
+
+pub(super) fn unfollow(context: &mut Context, page: &str) -> Result<()> {
+    let trees = context.unfollow_tree(page)?.trees;
+    if context.json {
+        return output::print_json(&json!({ "trees": trees_json(&trees) }));
+    }
+
+    output::print(
+        "the tree is no longer followed. Its pages stay until other pages need the space\n",
+    )
+}
+
+fn summaries(trees: &[TreeSummary]) -> String {
+    trees.iter().map(|one| tree::summary(one) + "\n").collect()
+}
+
+fn page_json(row: &TreeRow) -> Value {
+    json!({
+        "name": row.name.to_string(),
+        "page_id": row.page.to_string(),
+        "depth": row.depth,
+        "stored": row.storage,
+        "bytes": row.bytes,
+        "fresh": row.is_fresh,
+        "sealed_at": row.sealed_at,
+        "demonstration": row.is_demonstration,
+        "in_tree": row.is_in_tree,
+        "over_size": row.is_excess,
+    })
+}
+
+fn trees_json(trees: &[TreeSummary]) -> Vec<Value> {
+    let one = |tree: &TreeSummary| {
+        json!({
+            "name": tree.name.to_string(),
+            "bytes": tree.bytes,
+            "bytes_max": Some(tree.bytes_max).filter(|bytes| *bytes != u64::MAX),
+            "stored": tree.stored,
+            "missing": tree.missing,
+            "over_size": tree.excess,
+        })
+    };
+    trees.iter().map(one).collect()
+}

@@ -1,0 +1,71 @@
+//! The hierarchy of pages, with what is stored and how fresh it is.
+
+use maud::{Markup, html};
+
+use super::{
+    markup::{command, link, number, plain, sentence, sentence_case},
+    ui,
+};
+use crate::{
+    api::tree::{Hierarchy, Storage, TreeRow},
+    text::{bare, tree},
+    time::Timestamp,
+    util::plural::size,
+};
+
+/// The most pages that are listed (choice: a readable number).
+const ROWS_SHOWN: usize = 200;
+
+/// A card with the pages whose names contain `find`. Empty unless a real page links to another page.
+pub(super) fn card(hierarchy: &Hierarchy, find: &str, now: Timestamp) -> Markup {
+    let real = || hierarchy.pages.iter().filter(|row| !row.is_demonstration);
+    let rows: Vec<&TreeRow> = real().filter(|row| row.name.to_string().contains(find)).collect();
+    if rows.is_empty() || hierarchy.trees.is_empty() && real().all(|row| row.depth == 0) {
+        return html! {};
+    }
+
+    let body = html! {
+        @for followed in &hierarchy.trees { p { (sentence(&sentence_case(&tree::summary(followed)))) } }
+        (branches(&rows[..rows.len().min(ROWS_SHOWN)], now))
+        @if rows.len() > ROWS_SHOWN { p .dim { "The first " (ROWS_SHOWN) " of " (number(rows.len())) ". Search for the other pages." } }
+        (command(&["page", "list", "--tree"]))
+    };
+    ui::card("Hierarchy", html! {}, body)
+}
+
+/// Nested lists. In `rows`, each page is followed by the pages below it.
+fn branches(mut rows: &[&TreeRow], now: Timestamp) -> Markup {
+    let mut items = Vec::new();
+    while let Some((top, rest)) = rows.split_first() {
+        let count = rest
+            .iter()
+            .take_while(|row| row.depth > top.depth && row.name.is_at_or_below(&top.name))
+            .count();
+        let (below, later) = rest.split_at(count);
+        items.push(
+            html! { li { (page(top, now)) @if !below.is_empty() { (branches(below, now)) } } },
+        );
+        rows = later;
+    }
+
+    html! { ul .hierarchy { @for item in items { (item) } } }
+}
+
+fn page(row: &TreeRow, now: Timestamp) -> Markup {
+    let name = if row.name.is_root() { "The root page".to_owned() } else { bare(&row.name) };
+    let mut details = vec![
+        format!("stored: {}", tree::storage(row)),
+        row.bytes.map(size).unwrap_or_default(),
+        tree::freshness(row, now),
+        tree::remark(row).to_owned(),
+    ];
+    details.retain(|detail| !detail.is_empty());
+
+    html! {
+        div .row-title {
+            @if row.storage == Storage::Whole { a href=(link("page", &[("id", &row.page.to_string())])) { (plain(&name)) } }
+            @else { (plain(&name)) }
+        }
+        div .row-details { (plain(&details.join(" · "))) }
+    }
+}

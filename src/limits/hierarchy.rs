@@ -1,0 +1,67 @@
+//! Limits for linked pages: the search for their hosts (D11), and followed trees (N14).
+
+use std::time::Duration;
+
+use super::{MIB, NETWORK_OUTBOUND_MAX, PAGES_TOLD_MAX, WANTS_MAX};
+
+/// The nodes that a parent's host remembers for one link (choice: a few of a club's machines).
+pub(crate) const LINK_HOSTS_MAX: usize = 4;
+/// The links for which a host remembers nodes (choice: several times the largest registry that was tried; at most 20 MB).
+pub(crate) const LINKS_REMEMBERED_MAX: usize = 16_384;
+/// After this long without contact, a remembered node gives way to another node of its rank (choice: a holiday).
+pub(crate) const LINK_HOST_ABSENCE: Duration = Duration::from_secs(14 * 86_400);
+/// How exact the time of that contact is (choice: the file is rarely written).
+pub(crate) const LINK_HOST_TIME_STEP: Duration = Duration::from_secs(86_400);
+/// The pages that one peer can claim to hold (choice: all that it lists when it connects, and as many later).
+pub(crate) const PAGE_CLAIMS_MAX: usize = 2 * PAGES_TOLD_MAX;
+/// The pause between two checks of one peer (choice: half of the requests that a peer accepts).
+pub(crate) const CLAIM_CHECK_PAUSE: Duration = Duration::from_millis(20);
+/// How soon one claim is checked again (choice: peers repeat their claims every 15 minutes).
+pub(crate) const CLAIM_CHECK_INTERVAL: Duration = Duration::from_secs(600);
+/// The bytes of a genesis or of certificates in such a check (choice: thousands of participants).
+pub(crate) const CLAIM_CHECK_BYTES_MAX: usize = 4 * MIB;
+/// After this many failed checks, the other claims of a connection are ignored (choice: a page may just have been removed).
+pub(crate) const CLAIM_FAILURES_MAX: u32 = 8;
+/// The pause before a host searches again for a lost page, first and at most (choice: doubled each time).
+pub(crate) const LOST_SEARCH_PAUSE: Duration = Duration::from_secs(15);
+pub(crate) const LOST_SEARCH_PAUSE_MAX: Duration = Duration::from_secs(600);
+/// The searches for all lost pages, as a burst and then one in each period (choice: the DHT allows no more).
+pub(crate) const LOST_SEARCHES_BURST: u64 = 16;
+pub(crate) const LOST_SEARCHES_PERIOD: Duration = Duration::from_secs(2);
+
+/// The peers of the parent that one round of a search asks (choice: one of them may be old or dishonest).
+pub(crate) const HOST_SEARCH_PEERS: usize = 4;
+/// The nodes of one response that are called (choice: one of them may be off).
+pub(crate) const HOST_SEARCH_CALLS: usize = 3;
+/// The pause between rounds, first and at most (choice: doubled each time).
+pub(crate) const HOST_SEARCH_PAUSE: Duration = Duration::from_secs(1);
+pub(crate) const HOST_SEARCH_PAUSE_MAX: Duration = Duration::from_secs(8);
+/// The rounds of a search for a missing page (choice: about a minute), and for a stored page.
+pub(crate) const HOST_SEARCH_ROUNDS: u32 = 10;
+pub(crate) const HOST_REFRESH_ROUNDS: u32 = 2;
+/// The searches that may run when a search for a stored page begins. Missing pages have the limit [`WANTS_MAX`].
+pub(crate) const HOST_REFRESHES_MAX: usize = WANTS_MAX / 2;
+/// When a call for a missing page asks for an introduction (choice: a query waits three seconds for several pages).
+pub(crate) const HOST_INTRODUCTION_AFTER: Duration = Duration::from_millis(250);
+/// With more outbound peers, a host of a page that the user did not choose is disconnected (choice: space for the next calls).
+pub(crate) const OUTBOUND_WITH_HOSTS_MAX: usize = NETWORK_OUTBOUND_MAX * 5 / 8;
+/// How long queries wait for the open statements of a page that has arrived (choice: the timeout of one request).
+pub(crate) const ARRIVAL_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// The size of a followed tree, unless the user sets one (choice: as for the pages that queries bring).
+pub(crate) const TREE_DEFAULT_BYTES: u64 = 1024 * MIB as u64;
+/// The followed trees (choice: a tree covers a whole hierarchy).
+pub(crate) const TREES_MAX: usize = 64;
+/// The pages of one tree, and the links in them (choice: several times the largest registry that was tried).
+pub(crate) const TREE_PAGES_MAX: u64 = 10_000;
+pub(crate) const TREE_LINKS_MAX: u64 = 100_000;
+/// The pages of trees that are requested at once, and that are downloaded at once (choice: queries come first).
+pub(crate) const TREE_LOOKUPS_MAX: usize = WANTS_MAX / 4;
+pub(crate) const TREE_DOWNLOADS_MAX: usize = 4;
+/// After this long without a source, a page leaves its download's place to the next page (choice: some round trips).
+pub(crate) const TREE_SOURCE_TIMEOUT: Duration = Duration::from_secs(1);
+/// The pause before a page of a tree is requested again, first and at most (choice: doubled each time).
+pub(crate) const TREE_RETRY: Duration = Duration::from_secs(15);
+pub(crate) const TREE_RETRY_MAX: Duration = Duration::from_secs(3600);
+/// The least pause between two passes over the trees (choice: a small page arrives in that time).
+pub(crate) const TREE_PASS_PAUSE: Duration = Duration::from_millis(100);

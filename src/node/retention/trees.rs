@@ -1,0 +1,272 @@
+//! Keeps every page below a name, within a size that the user sets (N14).
+//!
+//! A tree is followed by its name, so it also covers a page that is linked later, or in place of another page.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Mutex,
+};
+
+use crate::{
+    api::{
+        error::page::PageError,
+        tree::{Storage, TreeSummary},
+    },
+    control::{report::Kept, request::Failure},
+    dns::Lacking,
+    id::Id,
+    limits::TREES_MAX,
+    node::{
+        Node,
+        entry_index::EntryIndex,
+        links::{links_of, missing_link, pages_above},
+        select::link_in,
+        sentence,
+    },
+    page::{codec, name::Name},
+    store::files,
+    util::mutex::lock,
+};
+
+pub(crate) mod selection;
+
+use selection::{Branch, Size};
+
+/// The followed trees of a node.
+#[derive(Default)]
+pub(in crate::node) struct Trees {
+    /// The size limit of each tree, once the file is read.
+    limits: Mutex<Option<BTreeMap<Name, u64>>>,
+    /// Lock it before the node's state.
+    cache: Mutex<Cache>,
+    /// The pages of the last selection, if there was one. Lock nothing else while this is locked.
+    kept: Mutex<Option<BTreeSet<Id>>>,
+}
+
+#[derive(Default)]
+struct Cache {
+    links: BTreeMap<Id, EntryIndex>,
+    /// The sizes of the pages that did not fit, so that they are not fetched again.
+    sizes: BTreeMap<Id, Size>,
+}
+
+/// The pages of all followed trees.
+#[derive(Default)]
+pub(crate) struct TreePlan {
+    pub trees: Vec<TreeSummary>,
+    pub kept: BTreeSet<Id>,
+    /// The pages that fit in no tree.
+    pub excess: BTreeMap<Id, Size>,
+    /// The kept pages that have to be fetched, each with its size limit.
+    pub missing: Vec<(Lacking, u64)>,
+}
+
+impl Node {
+    /// The size limit of each followed tree.
+    pub(crate) fn tree_limits(&self) -> BTreeMap<Name, u64> {
+        lock(&self.trees.limits).get_or_insert_with(|| self.read_tree_limits()).clone()
+    }
+
+    fn read_tree_limits(&self) -> BTreeMap<Name, u64> {
+        let bytes = self.store.load(files::TREES);
+        let rows: Vec<(Name, u64)> = codec::decode(&bytes, bytes.len()).unwrap_or_default();
+        rows.into_iter().collect()
+    }
+
+    /// Follows the tree at a name. `None` stops following it, and its pages then count as fetched for queries.
+    pub(crate) fn set_tree_limit(
+        &self,
+        name: &Name,
+        bytes_max: Option<u64>,
+    ) -> Result<(), Failure> {
+        let mut stored = lock(&self.trees.limits);
+        let mut limits = stored.clone().unwrap_or_else(|| self.read_tree_limits());
+        match bytes_max {
+            Some(bytes_max) => limits.insert(name.clone(), bytes_max),
+            None => limits.remove(name),
+        };
+        if limits.len() > TREES_MAX {
+            return Err(PageError::TooManyTrees.into());
+        }
+
+        let rows: Vec<(&Name, &u64)> = limits.iter().collect();
+        self.store.save(files::TREES, &codec::encode(&rows)).map_err(sentence)?;
+        *stored = Some(limits);
+        Ok(())
+    }
+
+    /// Whether a followed tree keeps or wants a page.
+    pub(crate) fn is_in_tree(&self, id: &Id) -> bool {
+        lock(&self.trees.kept).as_ref().is_some_and(|kept| kept.contains(id))
+    }
+
+    /// Whether the user chose a page only by following its tree.
+    pub(crate) fn is_only_in_tree(&self, id: &Id) -> bool {
+        self.is_in_tree(id) && !self.page_choice(id).is_chosen()
+    }
+
+    /// Makes the first selection, before which no page may be removed.
+    pub(crate) fn select_trees_once(&self) {
+        if lock(&self.trees.kept).is_none() {
+            let kept = self.plan_trees().kept;
+            lock(&self.trees.kept).get_or_insert(kept);
+        }
+    }
+
+    /// Selects the pages of all trees, and removes the pages that no longer fit.
+    pub(crate) fn select_trees(&self) -> TreePlan {
+        let plan = self.plan_trees();
+        let before = lock(&self.trees.kept).replace(plan.kept.clone()).unwrap_or_default();
+
+        let mut cache = lock(&self.trees.cache);
+        cache.sizes.retain(|id, _| plan.kept.contains(id) || plan.excess.contains_key(id));
+        let dropped =
+            plan.excess.iter().filter(|(id, _)| before.contains(id) && self.store.has(id));
+        let dropped: BTreeMap<Id, Size> = dropped.map(|(id, size)| (*id, *size)).collect();
+        cache.sizes.extend(&dropped);
+        drop(cache);
+
+        if !dropped.is_empty() && self.are_choices_known() {
+            let reasons = self.all_kept();
+            for id in dropped.keys().filter(|id| reasons.get(id) == Some(&Kept::Asked)) {
+                self.remove_unless_used(id);
+            }
+        }
+        plan
+    }
+
+    /// Notes that the download of a page has exceeded its limit, and deletes the download.
+    pub(crate) fn note_too_large_for_tree(&self, id: Id, bytes_max: u64) {
+        let size = Size { bytes: bytes_max.saturating_add(1), links: 0 };
+        lock(&self.trees.cache).sizes.insert(id, size);
+        self.drop_download(&id);
+    }
+
+    /// The selection for the pages as they are now.
+    pub(crate) fn plan_trees(&self) -> TreePlan {
+        let mut plan = TreePlan::default();
+        for (name, bytes_max) in self.tree_limits() {
+            self.plan_tree(name, bytes_max, &mut plan);
+        }
+
+        plan.excess.retain(|id, _| !plan.kept.contains(id));
+        plan
+    }
+
+    fn plan_tree(&self, name: Name, bytes_max: u64, plan: &mut TreePlan) {
+        let tops = self.branches_at(&name);
+        let selection = selection::select(&tops, bytes_max);
+        let mut summary = TreeSummary {
+            name,
+            bytes_max,
+            bytes: 0,
+            stored: 0,
+            missing: 0,
+            excess: selection.excess.len(),
+        };
+
+        for branch in &selection.kept {
+            let id = branch.link.page;
+            let storage = self.storage(&branch.link);
+            if storage == Storage::Whole {
+                summary.stored += 1;
+                summary.bytes += branch.size.bytes;
+            } else {
+                summary.missing += 1;
+            }
+
+            let is_new = storage != Storage::OtherName && plan.kept.insert(id);
+            let may_fetch = storage == Storage::Missing
+                || storage == Storage::Light && self.light_choice(&id) != Some(true);
+            if is_new && may_fetch {
+                plan.missing.push((branch.link.clone(), selection.download_max(branch)));
+            }
+        }
+
+        let excess = selection
+            .excess
+            .iter()
+            .filter(|branch| self.storage(&branch.link) != Storage::OtherName);
+        plan.excess.extend(excess.map(|branch| (branch.link.page, branch.size)));
+        plan.trees.push(summary);
+    }
+
+    /// How the page of a link is stored.
+    pub(crate) fn storage(&self, link: &Lacking) -> Storage {
+        if self.is_damaged(&link.page) {
+            return Storage::Damaged;
+        }
+
+        let state = self.state();
+        match state.name_of(&link.page) {
+            None => Storage::Missing,
+            Some(name) if *name != link.name => Storage::OtherName,
+            Some(_) if state.page(&link.page).is_some() => Storage::Whole,
+            Some(_) => Storage::Light,
+        }
+    }
+
+    /// The pages at and below a name: the page of the name, and the trusted pages that no link leads to (T2).
+    pub(crate) fn branches_at(&self, name: &Name) -> Vec<Branch> {
+        let mut cache = lock(&self.trees.cache);
+        cache.links.retain(|id, _| self.store.has(id));
+
+        let mut anchors: BTreeMap<Name, Id> =
+            self.anchors().into_iter().filter(|(at, _)| at.is_at_or_below(name)).collect();
+        let linked = self.link_towards(name).filter(|_| !anchors.contains_key(name));
+        let mut trusted: Vec<Lacking> = anchors
+            .iter()
+            .map(|(name, page)| Lacking { page: *page, name: name.clone() })
+            .collect();
+        sort_by_name(&mut trusted);
+
+        let mut tops =
+            Vec::from_iter(linked.map(|link| self.branch(link, &mut anchors, &mut cache)));
+        for link in trusted {
+            if anchors.contains_key(&link.name) {
+                tops.push(self.branch(link, &mut anchors, &mut cache));
+            }
+        }
+        tops
+    }
+
+    /// The link to the page of a name, or to a missing page above it.
+    fn link_towards(&self, name: &Name) -> Option<Lacking> {
+        let state = self.state();
+        let parent = pages_above(&state, name).pop()?;
+        if state.name_of(&parent) != name.parent().as_ref() {
+            return missing_link(&state, name);
+        }
+
+        Some(Lacking { page: link_in(&state, &parent, name)?.page, name: name.clone() })
+    }
+
+    /// Each level adds a label to the name, which limits the depth.
+    fn branch(
+        &self,
+        mut link: Lacking,
+        anchors: &mut BTreeMap<Name, Id>,
+        cache: &mut Cache,
+    ) -> Branch {
+        link.page = anchors.remove(&link.name).unwrap_or(link.page);
+        let Some(page) = self.page(&link.page).filter(|page| *page.page().name() == link.name)
+        else {
+            let size = cache.sizes.get(&link.page).copied().unwrap_or_default();
+            return Branch { link, size, children: Vec::new() };
+        };
+
+        let mut links = links_of(&page, cache.links.entry(link.page).or_default());
+        sort_by_name(&mut links);
+        let size = Size {
+            bytes: self.store.bytes(&link.page).unwrap_or_default(),
+            links: links.len() as u64,
+        };
+        let children = links.into_iter().map(|link| self.branch(link, anchors, cache)).collect();
+        Branch { link, size, children }
+    }
+}
+
+/// Sorts from the root down.
+fn sort_by_name(links: &mut [Lacking]) {
+    links.sort_by(|one, other| one.name.labels().rev().cmp(other.name.labels().rev()));
+}

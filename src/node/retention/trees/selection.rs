@@ -1,0 +1,129 @@
+//! Decides which pages of a tree fit within its size (N14).
+//!
+//! The branches below a page take turns, by the space that they have used. So an endless branch gets only the space that its
+//! siblings leave.
+
+use std::collections::BTreeSet;
+
+use crate::{
+    dns::Lacking,
+    id::Id,
+    limits::{TREE_LINKS_MAX, TREE_PAGES_MAX},
+    util::sort::Order as _,
+};
+
+/// A page with the pages below it.
+#[derive(Clone, Debug)]
+pub(crate) struct Branch {
+    pub link: Lacking,
+    /// For a missing page, as far as it is known.
+    pub size: Size,
+    pub children: Vec<Branch>,
+}
+
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Size {
+    pub bytes: u64,
+    pub links: u64,
+}
+
+impl Size {
+    /// The share of a tree's size that a page takes. It also limits the numbers of pages and links.
+    fn weight(self, bytes_max: u64) -> u64 {
+        let as_page = bytes_max.div_ceil(TREE_PAGES_MAX);
+        let as_links = self.links.saturating_mul(bytes_max.div_ceil(TREE_LINKS_MAX));
+        self.bytes.max(as_page).max(as_links)
+    }
+}
+
+/// The pages of a tree, divided by whether they fit. A page comes after its parent.
+#[derive(Default)]
+pub(super) struct Selection<'a> {
+    pub kept: Vec<&'a Branch>,
+    pub excess: Vec<&'a Branch>,
+    free: u64,
+    bytes_max: u64,
+}
+
+impl Selection<'_> {
+    /// The most bytes that are fetched of a missing page: the free space, or an equal share of a full tree.
+    pub fn download_max(&self, page: &Branch) -> u64 {
+        let equal_share = self.bytes_max / self.kept.len().max(1) as u64;
+        equal_share.max(self.free + page.size.weight(self.bytes_max))
+    }
+}
+
+pub(super) fn select(tops: &[Branch], bytes_max: u64) -> Selection<'_> {
+    let mut selection = Selection { free: bytes_max, bytes_max, ..Selection::default() };
+    let mut kept = BTreeSet::new();
+
+    for (parent, branch) in in_turn(None, tops, bytes_max) {
+        let weight = branch.size.weight(bytes_max);
+        if weight <= selection.free && parent.is_none_or(|parent| kept.contains(&parent)) {
+            selection.free -= weight;
+            selection.kept.push(branch);
+            kept.insert(branch.link.page);
+        } else {
+            selection.excess.push(branch);
+        }
+    }
+    selection
+}
+
+/// All pages of these branches with their parents, in the order in which they get space.
+fn in_turn(parent: Option<Id>, branches: &[Branch], bytes_max: u64) -> Vec<(Option<Id>, &Branch)> {
+    let mut pages = Vec::new();
+    for branch in branches {
+        let below = in_turn(Some(branch.link.page), &branch.children, bytes_max);
+        let mut used = 0u128;
+        for (parent, page) in [(parent, branch)].into_iter().chain(below) {
+            used += u128::from(page.size.weight(bytes_max));
+            pages.push((used, parent, page));
+        }
+    }
+
+    pages.order_by_key(|(used, _, page)| (*used, page.link.page));
+    pages.into_iter().map(|(_, parent, page)| (parent, page)).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::page::name::Name;
+
+    fn page(name: &str, bytes: u64, children: Vec<Branch>) -> Branch {
+        let link = Lacking { page: Id::hash(&[name.as_bytes()]), name: Name::parse(name).unwrap() };
+        Branch { link, size: Size { bytes, links: children.len() as u64 }, children }
+    }
+
+    fn names(pages: &[&Branch]) -> Vec<String> {
+        pages.iter().map(|page| page.link.name.to_string()).collect()
+    }
+
+    /// N14 accepts: every page that fits, after its parent.
+    #[test]
+    fn a_page_that_does_not_fit_excludes_only_its_branch() {
+        let large = page("large.ct", 950, vec![page("a.large.ct", 1, vec![])]);
+        let tops = [page("ct", 100, vec![large, page("small.ct", 100, vec![])])];
+
+        let selection = select(&tops, 1000);
+        assert_eq!(names(&selection.kept), ["ct.", "small.ct."]);
+        assert_eq!(names(&selection.excess), ["large.ct.", "a.large.ct."]);
+        assert_eq!(selection.download_max(selection.kept[1]), 900);
+        assert!(select(&tops, 1151).excess.is_empty());
+    }
+
+    /// N14 refuses: an endless branch that would take the space of its siblings.
+    #[test]
+    fn an_endless_branch_leaves_space_for_deeper_pages_of_its_siblings() {
+        let endless = (0..16_000).map(|n| page(&format!("n{n}.endless"), 0, vec![])).collect();
+        let deep = page("ff.ct", 5000, vec![page("a.ff.ct", 300_000, vec![])]);
+        let tops = [page("endless", 100, endless), page("ct", 5000, vec![deep])];
+
+        for bytes_max in [1_000_000, u64::MAX] {
+            let kept = names(&select(&tops, bytes_max).kept);
+            assert!(kept.contains(&"a.ff.ct.".to_owned()));
+            assert!((1000..=TREE_PAGES_MAX).contains(&(kept.len() as u64)), "{}", kept.len());
+        }
+    }
+}

@@ -1,0 +1,110 @@
+//! Checks the peers that claim to hold a linked page, searches for lost pages, and stores the results (D11).
+//!
+//! [`crate::sync::link_hosts`] decides what is checked, remembered and searched for.
+
+use std::sync::Arc;
+
+use tokio::time::sleep;
+
+use super::{Shared, doorbell::Callee};
+use crate::{
+    id::Id,
+    key::PublicKey,
+    limits::{ASK_PATIENCE, CLAIM_CHECK_BYTES_MAX, CLAIM_CHECK_PAUSE, INTRODUCTIONS_KEPT},
+    page::entry::Rdata,
+    runtime::spawn_blocking,
+    store::files,
+    sync::{
+        link_hosts::{LostPage, SealSigners},
+        message::{CertificatesRequest, Request},
+    },
+    system,
+};
+
+impl Shared {
+    /// Starts the checks and searches that are due.
+    pub(super) fn run_link_tasks(self: &Arc<Self>) {
+        let handed = self.handed.load();
+
+        let unchecked = handed.link_hosts().take_unchecked();
+        for peer in unchecked {
+            self.runtime.spawn(self.clone().check_claims(peer));
+        }
+
+        let lost = handed.link_hosts().take_lost();
+        for page in lost {
+            self.search_lost(page);
+        }
+    }
+
+    /// Searches for a linked page if a peer requests its hosts, and none is connected.
+    pub(super) fn note_request(self: &Arc<Self>, request: &[u8]) {
+        if let Some(page) = Request::page_of_peers(request) {
+            self.handed.load().link_hosts().on_wanted(&page, system::tick());
+            self.run_link_tasks();
+        }
+    }
+
+    pub(super) fn save_link_hosts(&self) {
+        let Some(bytes) = self.handed.load().link_hosts().take_changes() else { return };
+        if let Err(error) = self.node.store.save(files::LINK_HOSTS, &bytes) {
+            tracing::warn!(
+                "cannot save the hosts of linked pages: {:#}",
+                anyhow::Error::from(error)
+            );
+            self.node.store.save_later(files::LINK_HOSTS, &bytes);
+        }
+    }
+
+    async fn check_claims(self: Arc<Self>, peer: PublicKey) {
+        let handed = self.handed.load_full();
+        loop {
+            let Some(page) = handed.link_hosts().next_check(&peer, system::tick()) else { return };
+            let seal = self.check_claim(peer, page).await;
+            tracing::debug!(%peer, page = %page.short(), has_served = seal.is_some(), "checked a claim to hold a linked page");
+
+            handed.link_hosts().on_checked(&peer, &page, seal, self.node.timestamp());
+            sleep(CLAIM_CHECK_PAUSE).await;
+        }
+    }
+
+    async fn check_claim(&self, peer: PublicKey, page: Id) -> Option<SealSigners> {
+        let chain = Request::Chain(CertificatesRequest { page, height: 0 });
+        let proofs = self.request_items(&peer, chain).await?;
+
+        // A request for the genesis tells the peer that this node lacks the page (S5).
+        let node = self.node.clone();
+        let stored = spawn_blocking(move || Some(node.page(&page)?.page().genesis().encode()));
+        let genesis = match stored.await.ok()?.filter(|_| !proofs.is_empty()) {
+            Some(genesis) => genesis,
+            None => self.request_items(&peer, Request::Genesis(page)).await?.pop()?.0.into_vec(),
+        };
+
+        spawn_blocking(move || SealSigners::verify(&page, &genesis, &proofs, &peer)).await.ok()?
+    }
+
+    async fn request_items(&self, peer: &PublicKey, request: Request) -> Option<Vec<Rdata>> {
+        let response =
+            self.network()?.ask(peer, request.encode(), CLAIM_CHECK_BYTES_MAX, ASK_PATIENCE);
+        request.read_items(&response.await.ok()?).ok()
+    }
+
+    /// Connects to the hosts of a page, so that readers get their new addresses and can be introduced to them (N9).
+    fn search_lost(self: &Arc<Self>, LostPage { page, beacons }: LostPage) {
+        tracing::debug!(page = %page.short(), remembered = beacons.len(), "searching for the hosts of a linked page");
+        self.find_in_dht(page, &beacons);
+
+        for beacon in beacons {
+            let callee = Callee::of(&beacon);
+            if callee.public_address().is_some() {
+                self.meet(callee, false);
+                continue;
+            }
+
+            let shared = self.clone();
+            self.runtime.spawn(async move {
+                shared.reach(&callee.addresses, callee.key, INTRODUCTIONS_KEPT).await
+            });
+        }
+    }
+}

@@ -1,0 +1,227 @@
+//! Finds the hosts of a linked page, by asking the peers of its parent page (D11).
+//!
+//! The parent's hosts may have moved as well. So a search also begins a search for the parent, unless one of its hosts is
+//! connected.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::{How, Pace, Replica, engine::SyncEngine, message::Request, named_nodes::NamedBy};
+use crate::{
+    beacon::Beacon, id::Id, key::PublicKey, limits::*, time::Tick, util::sort::Order as _,
+};
+
+/// The running searches.
+#[derive(Default)]
+pub(super) struct HostSearches {
+    pages: BTreeMap<Id, Search>,
+    /// Whether there may be a peer to ask before the next round.
+    pub has_news: bool,
+}
+
+#[derive(Default)]
+struct Search {
+    /// Whether the page is missing. The search then ends with its lookup.
+    is_for_lookup: bool,
+    rounds: u32,
+    next_round: Tick,
+    /// The peers that this round has asked.
+    asked: BTreeSet<PublicKey>,
+    /// The nodes that this round has called.
+    called: BTreeSet<PublicKey>,
+}
+
+impl HostSearches {
+    /// When the next round is due.
+    pub fn wake_at(&self) -> Option<Tick> {
+        self.pages.values().map(|search| search.next_round).min()
+    }
+}
+
+impl SyncEngine {
+    /// Sets the page that links to a page. Only such pages have searches.
+    pub(crate) fn set_parent(&mut self, id: &Id, parent: Option<Id>) {
+        if let Some(page) = self.pages.get_mut(id) {
+            page.parent = parent;
+        }
+    }
+
+    /// Begins a search for the hosts of a page, if it needs one.
+    pub(crate) fn search_hosts(&mut self, id: Id) {
+        let Some(page) = self.pages.get(&id).filter(|page| page.parent.is_some()) else { return };
+        let is_for_lookup = page.context.lookup.is_some();
+        let has_capacity = is_for_lookup || self.host_searches.pages.len() < HOST_REFRESHES_MAX;
+
+        if has_capacity && page.context.policy.pace != Pace::Paused && self.lacks_host(&id) {
+            let search = Search { is_for_lookup, ..Search::default() };
+            self.host_searches.pages.entry(id).or_insert(search);
+        }
+    }
+
+    /// Searches for the hosts of the queried pages that no connected peer keeps current.
+    pub(crate) fn refresh_queried(&mut self, queried: BTreeSet<Id>) {
+        for id in queried {
+            if self.pages.get(&id).is_some_and(|page| page.context.peers.is_empty()) {
+                self.search_hosts(id);
+            }
+        }
+    }
+
+    /// Whether a node is called for a missing page, so that a query or a person may be waiting.
+    pub(crate) fn is_awaited(&self, key: &PublicKey) -> bool {
+        let mut searches = self.host_searches.pages.values();
+        searches.any(|search| search.is_for_lookup && search.called.contains(key))
+    }
+
+    /// Whether a page is missing, or no node with a seat on it is connected. A light copy knows no seats, and needs any peer.
+    pub(super) fn lacks_host(&self, id: &Id) -> bool {
+        let Some(page) = self.pages.get(id) else { return false };
+        let has_seat =
+            |key: &PublicKey| page.light.is_held() || self.manager.named.has_seat(id, key);
+        page.context.lookup.is_some() || !page.context.peers.keys().any(has_seat)
+    }
+
+    /// Begins the rounds that are due, and asks new peers.
+    pub(super) fn run_host_searches(&mut self, replica: &dyn Replica) {
+        let now = self.manager.now.tick();
+        let is_due = self.host_searches.wake_at().is_some_and(|at| at <= now);
+        if !std::mem::take(&mut self.host_searches.has_news) && !is_due {
+            return;
+        }
+
+        let ids: Vec<Id> = self.host_searches.pages.keys().copied().collect();
+        for id in ids {
+            let Some(mut search) = self.host_searches.pages.remove(&id) else { continue };
+            let Some(page) = self.pages.get(&id) else { continue };
+            let Some(parent) = page.parent else { continue };
+
+            let rounds_max =
+                if search.is_for_lookup { HOST_SEARCH_ROUNDS } else { HOST_REFRESH_ROUNDS };
+            let is_due = search.next_round <= now;
+            let has_ended = search.is_for_lookup && page.context.lookup.is_none();
+            if has_ended || !self.lacks_host(&id) || is_due && search.rounds >= rounds_max {
+                continue;
+            }
+
+            if is_due {
+                self.begin_round(&id, parent, &mut search, replica);
+            }
+            self.ask_for_hosts(&id, &parent, &mut search);
+            self.host_searches.pages.insert(id, search);
+        }
+    }
+
+    fn begin_round(&mut self, id: &Id, parent: Id, search: &mut Search, replica: &dyn Replica) {
+        let pause = (HOST_SEARCH_PAUSE * (1 << search.rounds)).min(HOST_SEARCH_PAUSE_MAX);
+        search.next_round = self.manager.after(pause);
+        search.rounds += 1;
+        search.asked.clear();
+        search.called.clear();
+
+        // This node may host the parent itself.
+        self.handed.link_hosts().on_wanted(id, self.manager.now.tick());
+        let remembered = self.handed.link_hosts().beacons(id);
+        let remembered = remembered.iter().filter_map(|(_, bytes)| Beacon::admit(bytes).ok());
+        self.call_hosts(id, remembered.collect(), search);
+
+        if self.lacks_host(&parent) {
+            self.search_hosts(parent);
+            if search.is_for_lookup {
+                self.call_hosts(&parent, replica.beacons(&parent), search);
+            }
+        }
+    }
+
+    /// Asks the parent's peers. Strangers cannot use up the requests for the nodes with seats.
+    fn ask_for_hosts(&mut self, id: &Id, parent: &Id, search: &mut Search) {
+        let Some(page) = self.pages.get(parent) else { return };
+        let mut peers: Vec<PublicKey> = page.context.peers.keys().copied().collect();
+        let first = self.manager.pick(peers.len());
+        peers.rotate_left(first);
+
+        let named = self.manager.named.clone();
+        let (hosts, followers): (Vec<_>, Vec<_>) =
+            peers.into_iter().partition(|key| named.page_names(parent, key));
+        for mut group in [hosts, followers] {
+            let asked = group.extract_if(.., |key| search.asked.contains(key)).count();
+            for peer in group.into_iter().take(HOST_SEARCH_PEERS.saturating_sub(asked)) {
+                let request = Request::Peers(*id);
+                let bytes_max = request.answer_bytes_max();
+                if self.manager.ask(&peer, request, bytes_max).is_none() {
+                    // The peer has capacity again after one of its responses.
+                    self.host_searches.has_news = true;
+                    continue;
+                }
+
+                tracing::debug!(page = %id.short(), %peer, "asked for the hosts of a linked page");
+                search.asked.insert(peer);
+            }
+        }
+    }
+
+    /// Calls the nodes that a peer has named for a page, if a search for it is running.
+    pub(super) fn on_hosts(&mut self, id: &Id, peer: &PublicKey, beacons: &[Beacon]) {
+        let Some(parent) = self.pages.get(id).and_then(|page| page.parent) else { return };
+        let Some(mut search) = self.host_searches.pages.remove(id) else { return };
+
+        // A stranger can name any address, so its response counts as a trial (N7).
+        let is_host = self.manager.named.page_names(&parent, peer);
+        if !beacons.is_empty() && (is_host || self.trials.take(self.manager.now.tick())) {
+            self.call_hosts(id, beacons.to_vec(), &mut search);
+        }
+        self.host_searches.pages.insert(*id, search);
+    }
+
+    /// Calls a few of these nodes: the first node, and other nodes in each round.
+    fn call_hosts(&mut self, id: &Id, mut beacons: Vec<Beacon>, search: &mut Search) {
+        beacons.retain(|beacon| self.manager.refuses(&beacon.key()).is_none());
+        if let Some(others) = beacons.get_mut(1..).filter(|others| !others.is_empty()) {
+            let turn = search.rounds.saturating_sub(1) as usize * (HOST_SEARCH_CALLS - 1);
+            others.rotate_left(turn % others.len());
+        }
+
+        for beacon in beacons.iter().take(HOST_SEARCH_CALLS) {
+            let key = beacon.key();
+            let Some(page) = self.pages.get_mut(id) else { return };
+            if page.context.peers.contains_key(&key) || !search.called.insert(key) {
+                continue;
+            }
+            if self.manager.peers.contains_key(&key) {
+                page.context.ask(&key, Request::Standings(vec![*id]), &mut self.manager);
+                continue;
+            }
+
+            self.hear(beacon, How::Exchange, None);
+            let newest = self.manager.book.get(&key).and_then(|known| known.beacon.as_ref());
+            self.try_new_address(key, newest.unwrap_or(beacon).addresses().to_vec());
+        }
+    }
+
+    /// Disconnects a host if there are too many outbound peers, so that a reader can reach the hosts of any number of pages.
+    pub(super) fn limit_hosts(&mut self, newest: &PublicKey, replica: &dyn Replica) {
+        if self.manager.outbound() <= OUTBOUND_WITH_HOSTS_MAX {
+            return;
+        }
+
+        let mut hosts: Vec<(PublicKey, Tick)> = Vec::new();
+        for (key, peer) in
+            self.manager.peers.iter().filter(|(key, peer)| peer.outbound && *key != newest)
+        {
+            if matches!(peer.named_by, Some(NamedBy::Page(_))) {
+                hosts.push((*key, peer.since.tick()));
+            }
+        }
+        hosts.order_by_key(|(_, since)| *since);
+
+        let parents: BTreeSet<Id> = self.pages.values().filter_map(|page| page.parent).collect();
+        let is_needed = |key: &PublicKey| {
+            self.pages_of(key).any(|id| {
+                let is_named = self.manager.named.page_names(&id, key);
+                self.is_arriving(&id)
+                    || is_named && (parents.contains(&id) || replica.is_chosen(&id))
+            })
+        };
+        if let Some((oldest, _)) = hosts.into_iter().find(|(key, _)| !is_needed(key)) {
+            self.close(oldest, "this node has enough other peers");
+        }
+    }
+}

@@ -1,0 +1,380 @@
+//! Remembers the nodes that serve the subpages of hosted pages, so that readers can find them (D11).
+//!
+//! A peer claims to hold a page by sending its standing. The claim lasts as long as the connection. The node is remembered
+//! once it has served the page's genesis and certificates, which also show whether it signs for the page.
+
+use std::{
+    cmp::Reverse,
+    collections::{BTreeMap, BTreeSet},
+};
+
+use serde::{Deserialize, Serialize};
+
+use super::{Moment, page_lookup::read_genesis};
+use crate::{
+    beacon::Beacon,
+    governance::{chain::ChainProof, light_seal::LightSeal},
+    id::Id,
+    key::{PublicKey, RawKey},
+    limits::*,
+    page::{codec, entry::Rdata},
+    time::{Tick, Timestamp},
+    util::{
+        rate_limiter::{Rate, RateLimiter},
+        sort::Order as _,
+    },
+};
+
+#[cfg(test)]
+mod tests;
+
+/// The hosts of linked pages, and the claims of the connected peers.
+pub(crate) struct LinkHosts {
+    links: BTreeMap<Id, LinkedPage>,
+    peers: BTreeMap<PublicKey, Claimant>,
+    /// The peers that have claims to check, and no running check.
+    unchecked: BTreeSet<PublicKey>,
+    /// The pages to search for.
+    lost: Vec<Id>,
+    searches: RateLimiter,
+    is_changed: bool,
+}
+
+#[derive(Default)]
+struct LinkedPage {
+    known: KnownHosts,
+    search_at: Tick,
+    searches: u32,
+}
+
+/// What is stored about one link.
+#[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+struct KnownHosts {
+    seal: SealSigners,
+    hosts: Vec<Host>,
+}
+
+/// A node that has served a page.
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+struct Host {
+    key: RawKey,
+    beacon: Rdata,
+    seen_at: Timestamp,
+}
+
+/// The height of a verified seal, and the nodes that sign for the page there.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct SealSigners {
+    height: u64,
+    nodes: Vec<RawKey>,
+}
+
+/// A connected peer.
+#[derive(Default)]
+struct Claimant {
+    beacon: Option<Beacon>,
+    claims: BTreeMap<Id, Claim>,
+    /// The claimed pages that wait for a check.
+    pending: BTreeSet<Id>,
+    is_checking: bool,
+    failures: u32,
+}
+
+#[derive(Clone, Copy, Default)]
+struct Claim {
+    height: u64,
+    check_at: Tick,
+    has_failed: bool,
+}
+
+/// A linked page that a reader wants, and that has no connected host.
+pub(crate) struct LostPage {
+    pub page: Id,
+    /// The nodes that have served it.
+    pub beacons: Vec<Beacon>,
+}
+
+impl SealSigners {
+    /// Keeps `peer` if it is among `nodes`, and a few of the other nodes.
+    pub fn new(height: u64, mut nodes: Vec<RawKey>, peer: &PublicKey) -> SealSigners {
+        nodes.order_by_key(|node| (*node != peer.raw(), *node));
+        nodes.dedup();
+        nodes.truncate(PEERS_ANSWER_MAX);
+        SealSigners { height, nodes }
+    }
+
+    /// Verifies the genesis and the certificates that a peer has served.
+    pub fn verify(
+        page: &Id,
+        genesis: &[u8],
+        proofs: &[Rdata],
+        peer: &PublicKey,
+    ) -> Option<SealSigners> {
+        let genesis = read_genesis(page, genesis).ok()?;
+        let proofs = proofs.iter().map(|proof| ChainProof::decode(&proof.0).ok());
+        let proofs: Vec<ChainProof> = proofs.collect::<Option<_>>()?;
+
+        let founded = LightSeal::genesis(&genesis);
+        let seal = founded.follow(&proofs).ok()?.unwrap_or(founded);
+        let nodes = seal.signing_nodes().map(|node| node.raw()).collect();
+        Some(SealSigners::new(seal.newest.height, nodes, peer))
+    }
+}
+
+impl KnownHosts {
+    fn is_signer(&self, key: RawKey) -> bool {
+        self.seal.nodes.contains(&key)
+    }
+
+    fn position(&self, key: RawKey) -> Option<usize> {
+        self.hosts.iter().position(|host| host.key == key)
+    }
+
+    /// The place that a node would take: its own, a free one, or that of a node with less right to it.
+    fn place_for(&self, key: RawKey, now: Timestamp) -> Option<usize> {
+        if let Some(own) = self.position(key) {
+            return Some(own);
+        }
+        if self.hosts.len() < LINK_HOSTS_MAX {
+            return Some(self.hosts.len());
+        }
+
+        let hosts = self.hosts.iter().enumerate();
+        let (place, weakest) =
+            hosts.min_by_key(|(_, host)| (self.is_signer(host.key), host.seen_at))?;
+        let is_absent = weakest.seen_at + LINK_HOST_ABSENCE <= now;
+        let gives_way = match (self.is_signer(key), self.is_signer(weakest.key)) {
+            (true, false) => true,
+            (false, true) => false,
+            _ => is_absent,
+        };
+        Some(place).filter(|_| gives_way)
+    }
+
+    /// Adds or updates a node, if it gets a place. Returns whether anything has changed.
+    fn remember(&mut self, beacon: &Beacon, now: Timestamp) -> bool {
+        let key = beacon.key().raw();
+        let Some(place) = self.place_for(key, now) else { return false };
+
+        let seen_at = Timestamp(now.0 - now.0 % LINK_HOST_TIME_STEP.as_secs());
+        let host = Host { key, beacon: Rdata(beacon.bytes().into()), seen_at };
+        match self.hosts.get_mut(place) {
+            Some(old) if *old == host => return false,
+            Some(old) => *old = host,
+            None => self.hosts.push(host),
+        }
+        true
+    }
+}
+
+impl Claimant {
+    fn holds(&self, page: &Id) -> bool {
+        self.failures < CLAIM_FAILURES_MAX
+            && self.claims.get(page).is_some_and(|claim| !claim.has_failed)
+    }
+}
+
+impl Default for LinkHosts {
+    fn default() -> LinkHosts {
+        let rate = Rate::one_per(LOST_SEARCHES_BURST, LOST_SEARCHES_PERIOD);
+        LinkHosts {
+            links: BTreeMap::new(),
+            peers: BTreeMap::new(),
+            unchecked: BTreeSet::new(),
+            lost: Vec::new(),
+            searches: RateLimiter::new(rate, Tick::START),
+            is_changed: false,
+        }
+    }
+}
+
+impl LinkHosts {
+    /// Reads what [`LinkHosts::take_changes`] wrote. Anything else gives an empty table, which fills again.
+    pub fn decode(bytes: &[u8]) -> LinkHosts {
+        let rows: Vec<(Id, KnownHosts)> = codec::decode(bytes, bytes.len()).unwrap_or_default();
+        let links = rows
+            .into_iter()
+            .map(|(page, known)| (page, LinkedPage { known, ..LinkedPage::default() }));
+        LinkHosts { links: links.collect(), ..LinkHosts::default() }
+    }
+
+    /// The bytes to store, if the remembered nodes have changed since the last call.
+    pub fn take_changes(&mut self) -> Option<Vec<u8>> {
+        if !std::mem::take(&mut self.is_changed) {
+            return None;
+        }
+
+        let links = self.links.iter().filter(|(_, link)| !link.known.hosts.is_empty());
+        let rows: Vec<(&Id, &KnownHosts)> = links.map(|(page, link)| (page, &link.known)).collect();
+        Some(codec::encode(&rows))
+    }
+
+    /// Replaces the pages that hosted pages link to. The most important pages come first.
+    pub fn set_links(&mut self, pages: impl Iterator<Item = Id>, now: Moment) {
+        let pages: BTreeSet<Id> = pages.take(LINKS_REMEMBERED_MAX).collect();
+        for (_, link) in self.links.extract_if(.., |page, _| !pages.contains(page)) {
+            self.is_changed |= !link.known.hosts.is_empty();
+        }
+
+        let added: Vec<Id> =
+            pages.into_iter().filter(|page| !self.links.contains_key(page)).collect();
+        for page in added {
+            self.links.insert(page, LinkedPage::default());
+            let claimants: Vec<PublicKey> = self.claimants(&page).map(Beacon::key).collect();
+            claimants.iter().for_each(|peer| self.consider(peer, page, now));
+        }
+    }
+
+    /// Takes the beacon of a peer's greeting.
+    pub fn on_beacon(&mut self, beacon: &Beacon, now: Moment) {
+        let peer = self.peers.entry(beacon.key()).or_default();
+        peer.beacon = Some(beacon.clone());
+
+        let pages: Vec<Id> = peer.claims.keys().copied().collect();
+        pages.into_iter().for_each(|page| self.consider(&beacon.key(), page, now));
+    }
+
+    /// Takes a peer's claim to hold a page. The link may come later.
+    pub fn on_claim(&mut self, peer: &PublicKey, page: Id, height: u64, now: Moment) {
+        let claims = &mut self.peers.entry(*peer).or_default().claims;
+        if claims.len() < PAGE_CLAIMS_MAX || claims.contains_key(&page) {
+            claims.entry(page).or_default().height = height;
+            self.consider(peer, page, now);
+        }
+    }
+
+    /// Forgets the claims of a peer that has disconnected.
+    pub fn on_left(&mut self, peer: &PublicKey) {
+        self.peers.remove(peer);
+        self.unchecked.remove(peer);
+    }
+
+    /// Updates a remembered node, and schedules a check if its result could change what is remembered.
+    fn consider(&mut self, key: &PublicKey, page: Id, now: Moment) {
+        let Some(link) = self.links.get_mut(&page) else { return };
+        let Some(peer) = self.peers.get_mut(key) else { return };
+        let Some((beacon, claim)) = peer.beacon.as_ref().zip(peer.claims.get(&page)) else {
+            return;
+        };
+
+        let is_known = link.known.position(key.raw()).is_some();
+        if is_known {
+            self.is_changed |= link.known.remember(beacon, now.timestamp());
+        }
+        if link.known.is_signer(key.raw()) {
+            link.searches = 0;
+        }
+
+        let may_enter = !is_known && link.known.place_for(key.raw(), now.timestamp()).is_some();
+        let has_news = may_enter || claim.height > link.known.seal.height;
+        if has_news && claim.check_at <= now.tick() {
+            peer.pending.insert(page);
+            if !peer.is_checking {
+                self.unchecked.insert(*key);
+            }
+        }
+    }
+
+    /// The peers for which the driver has to call [`LinkHosts::next_check`] until it returns `None`.
+    pub fn take_unchecked(&mut self) -> BTreeSet<PublicKey> {
+        for key in &self.unchecked {
+            self.peers.entry(*key).and_modify(|peer| peer.is_checking = true);
+        }
+        std::mem::take(&mut self.unchecked)
+    }
+
+    /// The next page that a peer has to serve.
+    pub fn next_check(&mut self, key: &PublicKey, now: Tick) -> Option<Id> {
+        let peer = self.peers.get_mut(key)?;
+        let page = peer.pending.pop_first().filter(|_| peer.failures < CLAIM_FAILURES_MAX);
+        peer.is_checking = page.is_some();
+
+        peer.claims.get_mut(&page?)?.check_at = now + CLAIM_CHECK_INTERVAL;
+        page
+    }
+
+    /// Takes the result of a check. `None`: the peer did not serve the page.
+    pub fn on_checked(
+        &mut self,
+        key: &PublicKey,
+        page: &Id,
+        seal: Option<SealSigners>,
+        now: Timestamp,
+    ) {
+        let Some(peer) = self.peers.get_mut(key) else { return };
+        peer.claims.entry(*page).and_modify(|claim| claim.has_failed = seal.is_none());
+        let Some(seal) = seal else {
+            peer.failures += 1;
+            return;
+        };
+
+        let Some((link, beacon)) = self.links.get_mut(page).zip(peer.beacon.as_ref()) else {
+            return;
+        };
+        if seal.height > link.known.seal.height {
+            self.is_changed |= seal.nodes != link.known.seal.nodes;
+            link.known.seal = seal;
+        }
+        self.is_changed |= link.known.remember(beacon, now);
+    }
+
+    fn claimants<'a>(&'a self, page: &'a Id) -> impl Iterator<Item = &'a Beacon> {
+        self.peers.values().filter(|peer| peer.holds(page)).filter_map(|peer| peer.beacon.as_ref())
+    }
+
+    /// The signed beacons of the nodes that may have a linked page: signers, then other remembered nodes, then claims.
+    /// Connected nodes come first in each group, because this node can introduce them.
+    pub fn beacons(&self, page: &Id) -> Vec<(RawKey, Vec<u8>)> {
+        let Some(LinkedPage { known, .. }) = self.links.get(page) else { return Vec::new() };
+
+        let connected = self.claimants(page).map(|beacon| (beacon.key().raw(), beacon.bytes()));
+        let connected: BTreeMap<RawKey, &[u8]> = connected.collect();
+        let absent = known.hosts.iter().filter(|host| !connected.contains_key(&host.key));
+        let absent = absent.map(|host| (host.key, &host.beacon.0[..]));
+
+        let mut nodes: Vec<(RawKey, &[u8])> = absent.chain(connected.clone()).collect();
+        nodes.order_by_key(|(key, _)| {
+            let is_signer = known.is_signer(*key);
+            Reverse((
+                is_signer,
+                is_signer || known.position(*key).is_some(),
+                connected.contains_key(key),
+            ))
+        });
+        nodes
+            .into_iter()
+            .take(PEERS_ANSWER_MAX)
+            .map(|(key, beacon)| (key, beacon.to_vec()))
+            .collect()
+    }
+
+    /// Notes that a reader wants a page. Without a connected host, a search for the page is scheduled.
+    pub fn on_wanted(&mut self, page: &Id, now: Tick) {
+        let Some(LinkedPage { known, search_at, .. }) = self.links.get(page) else { return };
+        let is_host = |key: RawKey| match known.seal.nodes.is_empty() {
+            true => known.position(key).is_some(),
+            false => known.is_signer(key),
+        };
+        let has_host = self.claimants(page).any(|beacon| is_host(beacon.key().raw()));
+        if has_host || *search_at > now || !self.searches.take(now) {
+            return;
+        }
+
+        self.links.entry(*page).and_modify(|link| {
+            let pause = LOST_SEARCH_PAUSE * (1 << link.searches.min(16));
+            link.search_at = now + pause.min(LOST_SEARCH_PAUSE_MAX);
+            link.searches += 1;
+        });
+        self.lost.push(*page);
+    }
+
+    /// The scheduled searches.
+    pub fn take_lost(&mut self) -> Vec<LostPage> {
+        let with_beacons = |page: Id| {
+            let hosts = self.links.get(&page)?.known.hosts.iter();
+            let beacons = hosts.filter_map(|host| Beacon::admit(&host.beacon.0).ok()).collect();
+            Some(LostPage { page, beacons })
+        };
+        self.lost.drain(..).filter_map(with_beacons).collect()
+    }
+}

@@ -1,0 +1,102 @@
+//! Describes the hierarchy of pages, followed trees, and linked pages that are missing.
+
+use super::{
+    advice::{Advice, advice},
+    bare, capitalized,
+};
+use crate::{
+    api::{
+        problem::FetchProgress,
+        tree::{Storage, TreeRow, TreeSummary},
+    },
+    control::shell_word::typed_page,
+    id::Id,
+    page::name::Name,
+    time::{Timestamp, lasted},
+    util::plural::{agree, counted, size},
+};
+
+/// What is stored of a page.
+pub(crate) fn storage(row: &TreeRow) -> &'static str {
+    match row.storage {
+        Storage::Whole => "whole",
+        Storage::Light => "light copy",
+        Storage::Missing if row.is_in_tree => "not yet",
+        Storage::Missing | Storage::OtherName => "no",
+        Storage::Damaged => "damaged",
+    }
+}
+
+/// How fresh a stored page is.
+pub(crate) fn freshness(row: &TreeRow, now: Timestamp) -> String {
+    let Some((is_fresh, sealed_at)) = row.is_fresh.zip(row.sealed_at) else { return String::new() };
+    if row.is_demonstration {
+        return "demonstration".to_owned();
+    }
+
+    let state = if is_fresh { "fresh" } else { "stale" };
+    format!("{state}, changed {} ago", lasted(now.since(sealed_at).as_secs()))
+}
+
+pub(crate) fn remark(row: &TreeRow) -> &'static str {
+    match row.storage {
+        Storage::OtherName => "the linked page has another name",
+        _ if row.is_excess => "over the tree's size",
+        _ => "",
+    }
+}
+
+/// One line about a followed tree.
+pub(crate) fn summary(tree: &TreeSummary) -> String {
+    let limit = match tree.bytes_max {
+        u64::MAX => String::new(),
+        bytes => format!(" of {}", size(bytes)),
+    };
+    let mut line = format!(
+        "the tree at `{}` is followed: {} stored, {}{limit}",
+        bare(&tree.name),
+        counted(tree.stored, "page"),
+        size(tree.bytes)
+    );
+
+    if tree.missing > 0 {
+        line += &format!("; {} not here yet", tree.missing);
+    }
+    if tree.excess > 0 {
+        line += &format!("; {} {} not fit", tree.excess, agree(tree.excess, "does", "do"));
+    }
+    line
+}
+
+/// What a followed tree lacks, and what to do.
+pub(crate) fn incomplete(tree: &TreeSummary) -> Advice {
+    let name = typed_page(&tree.name);
+    let summary = summary(tree);
+
+    if tree.excess > 0 {
+        advice!("{summary}"; "To allow more space: `djdns page follow {name} --tree --max-size SIZE`")
+    } else if tree.missing > 0 {
+        advice!("{summary}"; "They are fetched when their hosts are reached. `djdns page list --tree` shows them")
+    } else {
+        advice!("the followed tree at `{name}` has no page: the name is neither linked nor trusted"; "To stop following it: `djdns page follow {name} --no-tree`")
+    }
+}
+
+/// Why a linked page is not here, and what to do. `progress` is `None` without peers.
+pub(crate) fn missing_link(name: &Name, page: &Id, progress: Option<&FetchProgress>) -> Advice {
+    let parent = bare(name.parent().unwrap_or_else(Name::root));
+    let cause = match progress {
+        None => "It is fetched once `djdns serve` runs with peer connections".to_owned(),
+        Some(FetchProgress::NoSource { connected: 0, .. }) => {
+            "No peer is connected. `djdns peers` shows how peers are found".to_owned()
+        }
+        Some(FetchProgress::NoSource { .. }) => format!(
+            "No host of it was reached: they are off, or the page does not exist. Try again later, or ask the members of `{parent}`"
+        ),
+        Some(running @ FetchProgress::Running { .. }) => {
+            format!("It is arriving: {running}. Try again in a moment")
+        }
+        Some(other) => capitalized(&other.to_string()),
+    };
+    advice!("the linked page {} ({}) is not here", bare(name), page.short(); "{cause}")
+}
