@@ -9,6 +9,7 @@ pub mod error;
 pub mod freshness;
 pub mod history;
 pub mod inbox;
+pub mod links;
 pub mod lookup;
 pub mod machines;
 pub mod news;

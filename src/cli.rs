@@ -67,6 +67,7 @@ mod shell;
 mod simulate;
 mod stats;
 mod status;
+mod subpage;
 pub(crate) mod table;
 mod terminal;
 mod undo;

@@ -74,6 +74,7 @@ pub(crate) mod input;
 pub(crate) mod json;
 pub(crate) mod key_prefix;
 pub(crate) mod keys;
+pub(crate) mod links;
 mod lookup;
 mod machines;
 mod maintenance;

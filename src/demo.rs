@@ -3,6 +3,8 @@
 //! Anyone can derive these keys from this file, so they protect nothing. The pages are embedded as bundles
 //! and pass the same checks as others. A test rebuilds them from the zone files beside them and compares.
 
+use std::sync::LazyLock;
+
 use anyhow::Context;
 
 use crate::{
@@ -11,7 +13,7 @@ use crate::{
     page::{
         Page, RawPage, bundle,
         entry::{Rdata, RecordSets},
-        genesis::{Parameters, RawGenesis},
+        genesis::{Genesis, Parameters, RawGenesis},
         name::{Name, Owner},
         record::{PageLink, RecordType},
         roster_rows, zonefile,
@@ -52,6 +54,16 @@ pub(crate) fn people() -> impl Iterator<Item = (&'static str, PublicKey)> {
 /// The embedded bundles. Subpages come before the page that links to them, and the root page is last.
 pub fn bundles() -> impl Iterator<Item = &'static [u8]> {
     PAGES.iter().map(|(_, _, bundle)| *bundle)
+}
+
+/// Whether a page is one of the embedded pages. It need not be stored.
+pub(crate) fn has_page(page: &Id) -> bool {
+    static IDS: LazyLock<Vec<Id>> = LazyLock::new(|| {
+        let id = |bytes| Some(Genesis::decode(bundle::read(bytes).ok()?.first()?.1).ok()?.id());
+        bundles().filter_map(id).collect()
+    });
+
+    IDS.contains(page)
 }
 
 /// Builds the pages from their sources. Returns names and bundles.

@@ -46,6 +46,7 @@ mod doorbell;
 mod driver;
 mod duplicate_key;
 mod fetch;
+pub(crate) mod genesis_lookup;
 pub(crate) mod handle;
 mod holders;
 mod introductions;
@@ -126,6 +127,7 @@ pub(crate) struct Shared {
     missing: Mutex<MissingPages>,
     buckets: light::WantedBuckets,
     candidates: Mutex<candidates::Candidates>,
+    genesis_lookups: Mutex<genesis_lookup::GenesisLookups>,
     sightings: Mutex<Sightings>,
     partings: Mutex<Partings>,
     contacts: Mutex<Vec<Contact>>,
@@ -204,6 +206,7 @@ impl Peers {
             missing: Mutex::default(),
             buckets: light::WantedBuckets::default(),
             candidates: Mutex::default(),
+            genesis_lookups: Mutex::default(),
             sightings: Mutex::default(),
             partings: Mutex::default(),
             contacts: Mutex::default(),

@@ -6,6 +6,7 @@ mod dnssec;
 pub mod error;
 pub mod founding;
 mod history;
+pub mod links;
 pub mod lookup;
 pub mod machines;
 pub mod news;
@@ -38,6 +39,12 @@ pub(crate) fn capitalized(text: &str) -> String {
 pub(crate) fn bare(name: impl ToString) -> String {
     let name = name.to_string();
     name.strip_suffix('.').filter(|bare| !bare.is_empty()).unwrap_or(&name).to_owned()
+}
+
+/// The name of a page within a sentence, where a single dot would be overlooked.
+pub(crate) fn page_title(name: impl ToString) -> String {
+    let name = bare(name);
+    if name == "." { "the root page".to_owned() } else { name }
 }
 
 /// Cuts a long text, and adds its length.

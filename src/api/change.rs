@@ -6,6 +6,7 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
+use super::links::CheckedLink;
 use crate::{
     control::review::Votes,
     features::data::{Hosts, MusicChange, SiteError},
@@ -43,6 +44,9 @@ pub struct Change {
     pub more_in_seal: usize,
     #[serde(default)]
     pub requests: Requests,
+    /// The first new links of open operations. Links that cannot work come first.
+    #[serde(default)]
+    pub links: Vec<CheckedLink>,
 }
 
 /// The requests that an operation, a batch or a ballot carries out (G13).

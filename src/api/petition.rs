@@ -77,6 +77,9 @@ pub struct Petition {
     /// Some of the other waiting requests for its names, the requests of other keys first.
     #[serde(default)]
     pub(crate) related: Vec<mark::Related>,
+    /// The links that it asks for. Only in lists, while it waits.
+    #[serde(default)]
+    pub(crate) checked_links: Vec<super::links::CheckedLink>,
 }
 
 /// One petition of a request.
@@ -97,6 +100,8 @@ pub struct RequestDraft {
     pub entries: Vec<Vec<RecordSet>>,
     /// The newest date among the author's petitions on this node and her records as an owner, or 0.
     pub newest: Timestamp,
+    #[serde(default)]
+    pub is_demonstration: bool,
 }
 
 /// The petitions to one page.
@@ -242,6 +247,7 @@ impl Petition {
             is_whole: true,
             standing: None,
             related: Vec::new(),
+            checked_links: Vec::new(),
             owner,
             lines: vec![Line::of_report("+ friend 3600 A 192.0.2.7")],
             link: None,

@@ -9,7 +9,9 @@ use super::{Beacon, Short, Verified};
 use crate::{
     governance::{Governance, statement::Statement},
     key::PublicKey,
-    limits::{BEACON_ENTRIES_READ_MAX, BEACON_TEXTS_READ_MAX, BEACONS_OF_PAGE_MAX},
+    limits::{
+        BEACON_ENTRIES_READ_MAX, BEACON_RECORD_LETTERS, BEACON_TEXTS_READ_MAX, BEACONS_OF_PAGE_MAX,
+    },
     page::{
         entry::RecordSets,
         name::Owner,
@@ -39,7 +41,34 @@ pub fn beacons_at(page: &Governance, owner: &Owner, verified: &mut Verified) -> 
 
 /// The beacons of a link, which name hosts of the linked page.
 pub fn beacons_of_link(link: &PageLink, verified: &mut Verified) -> Vec<Beacon> {
-    beacons_among(link.beacons.iter().cloned(), verified)
+    beacons_among(joined_strings(&link.beacons), verified)
+}
+
+/// Marks a string of a PAGE record that continues the string before it. A beacon can be longer than one string.
+const CONTINUATION: char = '+';
+
+/// The one or two strings of a PAGE record that hold a beacon.
+pub(crate) fn link_strings(beacon: &Beacon) -> Vec<String> {
+    let text = beacon.to_string();
+    match text.split_at_checked(BEACON_RECORD_LETTERS) {
+        Some((first, rest)) if !rest.is_empty() => {
+            vec![first.to_owned(), format!("{CONTINUATION}{rest}")]
+        }
+        _ => vec![text],
+    }
+}
+
+/// Reverses [`link_strings`] for all strings of a PAGE record.
+pub(crate) fn joined_strings(strings: &[String]) -> Vec<String> {
+    let mut texts: Vec<String> = Vec::new();
+    for string in strings {
+        match string.strip_prefix(CONTINUATION).zip(texts.last_mut()) {
+            Some((rest, text)) => text.push_str(rest),
+            None => texts.push(string.clone()),
+        }
+    }
+
+    texts
 }
 
 /// The long beacons among these texts, for each node the one with the latest expiry, in the order
@@ -101,7 +130,7 @@ pub fn beacons_of_node(
 /// Texts in the records of one name that may be beacons.
 fn texts_at(sets: &RecordSets) -> Vec<String> {
     let set = sets.get(RecordType::BEACON).into_iter().flat_map(|set| &set.rdata);
-    let link = sets.page_link().map(|link| link.beacons).unwrap_or_default();
+    let link = sets.page_link().map(|link| joined_strings(&link.beacons)).unwrap_or_default();
     set.flat_map(|rdata| texts_of_record(&rdata.0)).chain(link).collect()
 }
 
@@ -116,4 +145,22 @@ pub fn texts_of_record(mut rdata: &[u8]) -> Vec<String> {
         rdata = rest;
     }
     strings
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{id::Id, key::SecretKey};
+
+    #[test]
+    fn a_long_beacon_fits_into_a_link() {
+        let addresses = [1, 2, 3].map(|n| format!("[2001:db8::{n}]:31415").parse().unwrap());
+        let beacon = Beacon::sign(&SecretKey::from_seed(&[1; 32]), &addresses, 1000).unwrap();
+
+        let link = PageLink { page: Id::ZERO, beacons: link_strings(&beacon) };
+
+        assert_eq!(link.beacons.len(), 2);
+        assert!(link.to_rdata().is_some());
+        assert_eq!(joined_strings(&link.beacons), [beacon.to_string()]);
+    }
 }

@@ -83,7 +83,7 @@ pub fn program() -> Result<PathBuf> {
 }
 
 /// An empty reply means yes. The end of the input does not.
-fn is_yes(reply: Option<String>) -> bool {
+pub fn is_yes(reply: Option<String>) -> bool {
     reply.is_some_and(|reply| matches!(reply.to_lowercase().as_str(), "" | "y" | "yes"))
 }
 

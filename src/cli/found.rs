@@ -1,7 +1,8 @@
-//! `djdns found`: founds a page for friends, and prints their invitation.
+//! `djdns found`: founds a page, prints its invitation, and offers to request its link.
 
 use std::{
     io::{self, IsTerminal},
+    path::PathBuf,
     time::Duration,
 };
 
@@ -13,15 +14,21 @@ use super::{
     args::{self, Author},
     beginning::{self, Beginning},
     context::Context,
-    output, qr, terminal,
+    output, qr, terminal, zone,
 };
 use crate::{
+    api::links::Parent,
     client::{
-        AdmitOptions, ClientError, FoundOptions, FoundingState, Name, Result, presence::person_name,
+        AdmitOptions, ClientError, FoundOptions, FoundedPage, FoundingState, Name, Result,
+        ZoneFile, founding::Founding, links::LinkRequest, participant, presence::person_name,
     },
     control::shell_word::typed_page,
     system,
-    text::bare,
+    text::{
+        bare,
+        links::{link_command, parent_of},
+        page_title,
+    },
     util::plural::counted,
 };
 
@@ -32,15 +39,32 @@ use crate::{
 ///
 /// You confirm each friend: at the prompt, while this command waits on a terminal, or later with `djdns admit`. You decide
 /// alone until all friends are admitted and host the page. Then everyone has one vote.
+///
+/// NAME can be any name, also `.` for the root of a hierarchy. If this machine trusts the page directly above NAME, the command
+/// offers to request a link there. With that link, your names resolve for all readers of that page.
 #[derive(Args)]
-#[command(after_help = "EXAMPLE\n  djdns found ourclub --friends 4 --name ann")]
+#[command(
+    after_help = "EXAMPLE\n  djdns found ourclub --friends 4 --name ann\n  djdns found mylab --alone --zone mylab.zone\n  djdns found ff.ct --friends 2 --request-link"
+)]
 pub struct FoundCommand {
     /// The page's name, which ends all of your group's names
     #[arg(value_name = "NAME", value_parser = args::name)]
     page: Name,
     /// The number of friends, without you
-    #[arg(long, value_name = "N")]
-    friends: u32,
+    #[arg(long, value_name = "N", required_unless_present = "alone")]
+    friends: Option<u32>,
+    /// Found the page with yourself as its only member
+    #[arg(long, conflicts_with_all = ["friends", "wait"])]
+    alone: bool,
+    /// The first records: a zone file (RFC 1035); `-` is standard input
+    #[arg(long, value_name = "FILE")]
+    zone: Option<PathBuf>,
+    /// Request the link from the page above, without asking. A member of that page proposes it
+    #[arg(long)]
+    request_link: bool,
+    /// If a page above has records for NAME, hide them on this machine without asking
+    #[arg(long)]
+    replace: bool,
     /// Your name, as your friends see it [default: the name of your key]
     #[arg(long, value_name = "NAME", value_parser = person_name)]
     name: Option<String>,
@@ -58,6 +82,9 @@ struct Founded {
     key: String,
     friends: u32,
     invitation: String,
+    /// The id of the request for the link, or of its proposal.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    link: Option<String>,
 }
 
 /// The pause between two checks for new requests (choice).
@@ -70,38 +97,57 @@ impl FoundCommand {
                 "--wait needs a terminal here, to confirm each friend\nUse `djdns admit` after the friends have joined",
             ));
         }
+
+        let zone = match &self.zone {
+            Some(file) => Some(ZoneFile::new(file, zone::read(file)?)),
+            None => None,
+        };
         let name = beginning::own_name(context, self.name)?;
         let has_daemon = self.beginning.offer_daemon(context)?;
+
+        let founding = Founding {
+            name: self.page.clone(),
+            friends: self.friends,
+            zone,
+            replace: self.replace,
+            needs_parent: self.request_link,
+        };
         let options = FoundOptions { name, key: self.author.key };
-        let founded = context.found(&self.page, self.friends, &options)?;
-        let (page, line) = (typed_page(&self.page), founded.invitation.line);
+        let (founded, key) = context.found_page(founding, &options)?;
+
+        let page = typed_page(&self.page);
         let page_id = founded.invitation.page.to_string();
-        if !has_daemon {
+        if !has_daemon && self.alone {
+            context.warn("the daemon is not running, so no program can resolve these names\nStart it with `djdns serve`");
+        } else if !has_daemon {
             context.note(format!(
                 "warning: the daemon is not running, so your friends cannot reach this machine\n\
                  Start it with `djdns serve`. Then `djdns page invite {page}` prints a line with this machine's address"
             ));
         }
+        if !context.json {
+            print_invitation(context, &founded)?;
+        }
+
+        let mut link = None;
+        if self.request_link || offer_link(context, &founded)? {
+            link = context.link_to_parent(&self.page, founded.invitation.page, key)?;
+        }
+
         if context.json {
-            let (page, key) = (self.page.to_string(), founded.founder.to_string());
             return output::print_json(&Founded {
-                page,
+                page: self.page.to_string(),
                 page_id,
-                key,
+                key: founded.founder.to_string(),
                 friends: founded.friends,
-                invitation: line,
+                invitation: founded.invitation.line,
+                link: link.map(|link| link.id().to_string()),
             });
         }
-        context.note(format!(
-            "{} is {}founded. Send this line to your {}, who run `djdns join LINE`:",
-            bare(&self.page),
-            if founded.is_new { "" } else { "already " },
-            counted(founded.friends, "friend")
-        ));
-        if io::stdout().is_terminal() {
-            output::print(&qr::draw(&line, context.style)?)?;
+        if let Some(link) = &link {
+            explain_link(context, &self.page, link);
         }
-        output::print(&format!("{line}\n"))?;
+
         if !matches!(context.founding_state(&page_id)?, FoundingState::Open { .. }) {
             context.note_founding(&page_id);
             return Ok(());
@@ -121,6 +167,61 @@ impl FoundCommand {
             &AdmitOptions { key: Some(founded.founder.to_string()), done: false },
         )
     }
+}
+
+fn print_invitation(context: &Context, founded: &FoundedPage) -> Result<()> {
+    let name = page_title(&founded.invitation.name);
+    let already = if founded.is_new { "" } else { "already " };
+    let usage = match founded.friends {
+        0 => "To use its names on another machine, run `djdns join LINE --only-follow` there"
+            .to_owned(),
+        friends => format!(
+            "Send this line to your {}, who run `djdns join LINE`",
+            counted(friends, "friend")
+        ),
+    };
+    context.note(format!("{name} is {already}founded. {usage}:"));
+
+    let line = &founded.invitation.line;
+    if io::stdout().is_terminal() {
+        output::print(&qr::draw(line, context.style)?)?;
+    }
+    output::print(&format!("{line}\n"))
+}
+
+/// Whether the user wants a link from the trusted page above. Without a yes, prints the command for later.
+fn offer_link(context: &mut Context, founded: &FoundedPage) -> Result<bool> {
+    let name = &founded.invitation.name;
+    let Parent::Stored { page: parent, linked: None } = context.parent_of(name) else {
+        return Ok(false);
+    };
+
+    let aim = format!("{} resolves for all readers of {}", bare(name), parent_of(name));
+    let question = format!("With a link, {aim}. Request the link? [Y/n]");
+    if !context.json
+        && terminal::is_interactive()
+        && beginning::is_yes(terminal::prompt(&question)?)
+    {
+        return Ok(true);
+    }
+
+    let own_keys = participant::members(context, &parent.to_string()).unwrap_or_default();
+    let verb = if own_keys.is_empty() { "request" } else { "propose" };
+    let command = link_command(verb, name, founded.invitation.page);
+    context.note(format!("with a link, {aim}\nTo {verb} the link: `{command}`"));
+    Ok(false)
+}
+
+fn explain_link(context: &Context, name: &Name, link: &LinkRequest) {
+    let parent = parent_of(name);
+    let id = link.id().short();
+
+    context.note(match link {
+        LinkRequest::Proposed(_) => format!("you proposed the link in {parent}, as proposal {id}"),
+        LinkRequest::Requested(_) => format!(
+            "you asked {parent} for the link. `djdns request status {id}` shows the decision"
+        ),
+    });
 }
 
 /// Asks about each request as it arrives, until all friends are admitted.

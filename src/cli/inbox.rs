@@ -21,7 +21,7 @@ use crate::{
         peers::OfferedPage,
         plain_text::list_item,
         report::{InboxReport, Removed},
-        shell_word::typed,
+        shell_word::{typed, typed_page},
     },
     text::{bare, quorum, review::standing},
     time::date,
@@ -165,7 +165,7 @@ fn of_page(
 
 /// The commands that decide what waits on a page, for the first of each kind.
 fn next_steps(page: &PageInbox, called: &str, style: Style) -> String {
-    let name = typed(called.trim_end_matches('.'));
+    let name = typed_page(called);
     let mut steps = Vec::new();
     if let Some(id) = ids(&page.batches, &page.proposals).next() {
         steps.push(format!("approve: djdns vote {name} {0}; reject: add --reject", id.short()));

@@ -16,6 +16,7 @@ use super::{
         self,
         cards::{self, Cards},
     },
+    subpage::SubpageArgs,
     zone,
 };
 use crate::{
@@ -164,14 +165,10 @@ enum One {
         below: bool,
     },
     /// Link a subpage, which then answers for LABEL and all names below it.
-    #[command(after_help = "EXAMPLE\n  djdns propose ct link friends 5f0c1d --as alice")]
-    Link {
-        /// One label, directly below the page
-        label: String,
-        /// The subpage's id; its first six or more digits are enough if the page is on this machine
-        #[arg(value_name = "PAGE-ID", value_parser = args::prefix)]
-        subpage: String,
-    },
+    #[command(
+        after_help = "EXAMPLE\n  djdns propose ct link friends 5f0c1d --as alice\n  djdns propose ct link friends DJDNS:FRIENDS.CT/AAAA…"
+    )]
+    Link(SubpageArgs),
     /// Add, remove or replace a participant, or change the power of one.
     #[command(after_help = "EXAMPLE\n  djdns propose ff.ct participant power bob=3 --as alice")]
     Participant {
@@ -193,13 +190,7 @@ enum One {
     },
     /// Replace the subpage that is linked at a label.
     #[command(after_help = "EXAMPLE\n  djdns propose ct relink friends 5f0c1d --as alice")]
-    Relink {
-        /// One label, directly below the page
-        label: String,
-        /// The new subpage's id; its first six or more digits are enough if it is on this machine
-        #[arg(value_name = "PAGE-ID", value_parser = args::prefix)]
-        subpage: String,
-    },
+    Relink(SubpageArgs),
     /// Remove the link to a subpage.
     #[command(after_help = "EXAMPLE\n  djdns propose ct unlink music --as alice")]
     Unlink {
@@ -322,8 +313,8 @@ impl One {
             One::Set(record) => Change::Set(record.record()?),
             One::Add(record) => Change::Add(record.record()?),
             One::Delete { owner, rtype, .. } => Change::Delete { name: owner, rtype },
-            One::Link { label, subpage } => Change::Link { label, subpage },
-            One::Relink { label, subpage } => Change::Relink { label, subpage },
+            One::Link(subpage) => subpage.link(),
+            One::Relink(subpage) => subpage.relink(),
             One::Unlink { label } => Change::Unlink { label },
             One::Params { values } => Change::Parameters(values),
             One::Participant { change } => change.change(),

@@ -11,7 +11,9 @@ use super::{
     context::Context,
     output::{self, Paint},
     propose::RecordArgs,
-    requests, zone,
+    requests,
+    subpage::SubpageArgs,
+    zone,
 };
 use crate::{
     api::petition::Origin,
@@ -123,14 +125,11 @@ enum Action {
     /// Request a link to your own page, which then answers for LABEL and all names below it.
     #[command(
         override_usage = "djdns request <PAGE> link [OPTIONS] <LABEL> <PAGE-ID>",
-        after_help = "EXAMPLE\n  djdns request ct link friends 5f0c…64-digits…e1 --as zoe"
+        after_help = "EXAMPLE\n  djdns request ct link friends DJDNS:FRIENDS.CT/AAAA… --as zoe"
     )]
     Link {
-        /// One label, directly below the page
-        label: String,
-        /// The id of your page, 64 digits
-        #[arg(value_name = "PAGE-ID", value_parser = page_id)]
-        subpage: Id,
+        #[command(flatten)]
+        subpage: SubpageArgs,
         #[command(flatten)]
         message: Message,
     },
@@ -225,8 +224,9 @@ fn further_change(text: &str) -> Result<Requested, String> {
             let rtype = (!word.is_empty()).then(rtype).transpose()?;
             Requested::Change(Change::Delete { name, rtype })
         }
-        "link" if rest.is_empty() && !word.is_empty() => {
-            Requested::Change(Change::Link { label: name, subpage: word.to_owned() })
+        "link" if !word.is_empty() => {
+            let subpage = format!("{word} {rest}").trim_end().to_owned();
+            Requested::Change(Change::Link { label: name, subpage })
         }
         _ => {
             return Err("expected `set NAME TYPE DATA`, `add NAME TYPE DATA`, \
@@ -268,8 +268,8 @@ impl Request {
                 };
                 send(context, &page, change, author, message)
             }
-            (Some(page), Action::Link { label, subpage, message }) => {
-                let change = Change::Link { label, subpage: subpage.to_string() };
+            (Some(page), Action::Link { subpage, message }) => {
+                let change = subpage.link();
                 send(context, &page, Requested::Change(change), author, message)
             }
             (Some(page), Action::HandOver { name, heir, message }) => {

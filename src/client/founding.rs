@@ -1,15 +1,21 @@
-//! Founds a page for friends who join with one line (G14).
+//! Founds a page alone, or for friends who join with one line (G14).
 
 pub(crate) mod admit;
 pub(crate) mod newcomer;
 pub(crate) mod reminders;
 
 use super::{
-    Client, ClientError, HostOptions, Invitation, NewPage, Result, pages::join, participant,
-    report_fields as field, signing::Acquaintances,
+    Client, ClientError, HostOptions, Invitation, NewPage, Result, ZoneFile,
+    pages::{anchor::check_name, join},
+    participant, report_fields as field,
+    signing::Acquaintances,
 };
 use crate::{
-    api::{calls, error::action::ActionError},
+    api::{
+        calls,
+        error::{action::ActionError, link::LinkError},
+        links::Parent,
+    },
     control::{
         admissions::{self, Admissions},
         excerpt::{ExcerptOf, Subject},
@@ -31,6 +37,19 @@ pub struct FoundOptions {
     pub name: Option<String>,
     /// The founder's key. Default: the user's only key. A user without a key gets a new key.
     pub key: Option<String>,
+}
+
+/// A page for [`Client::found_page`].
+pub(crate) struct Founding {
+    pub name: Name,
+    /// `None` if the founder stays alone.
+    pub friends: Option<u32>,
+    /// The first records.
+    pub zone: Option<ZoneFile>,
+    /// Whether the page may hide the records that a page above has for the name, without asking.
+    pub replace: bool,
+    /// Whether a link will be requested, so that a parent page is needed.
+    pub needs_parent: bool,
 }
 
 /// The result of [`Client::found`].
@@ -74,41 +93,81 @@ impl Client {
         friends: u32,
         options: &FoundOptions,
     ) -> Result<FoundedPage> {
-        if !(1..=FRIENDS_MAX).contains(&friends) {
-            return Err(ActionError::FriendsOutOfRange { friends }.into());
-        }
-        if name.is_root() {
-            return Err(ClientError::invalid("the page needs a name, such as `ourclub`"));
-        }
+        let founding = Founding {
+            name: name.clone(),
+            friends: Some(friends),
+            zone: None,
+            replace: false,
+            needs_parent: false,
+        };
+        Ok(self.found_page(founding, options)?.0)
+    }
+
+    /// [`Client::found`] with all choices. Also returns the founder's unlocked key.
+    pub(crate) fn found_page(
+        &mut self,
+        founding: Founding,
+        options: &FoundOptions,
+    ) -> Result<(FoundedPage, SecretKey)> {
         self.allow_creating();
-        let earlier = self.unfinished_founding(name)?;
+        self.check_founding(&founding)?;
+
+        let earlier = self.earlier_founding(&founding)?;
         let key_name =
             earlier.as_ref().map(|(_, founder, _)| founder.as_str()).or(options.key.as_deref());
         let (key, _) = join::signer_or_new_key(self, key_name, options.name.as_deref())?;
-        let (page, expected) = match &earlier {
-            Some((page, _, expected)) => (page.clone(), *expected),
-            None => (self.create_for_friends(name, friends, &key)?, friends),
+
+        let is_new = earlier.is_none();
+        let (page, friends) = if let Some((page, _, friends)) = earlier {
+            self.resume_founding(&founding, &page, friends)?;
+            (page, friends)
+        } else {
+            let friends = founding.friends.unwrap_or(0);
+            (self.create_and_trust(founding, &key)?, friends)
         };
-        if expected != friends {
-            let name = bare(name);
-            self.hint(format!("{name} was founded for {expected} friends, and that number stays"));
-        }
-        // Each step is repeated, in case the earlier call was interrupted.
-        let report = self.page_report(&page)?;
-        if report.roster.iter().all(|seat| seat.node.is_none()) {
+
+        if self.page_report(&page)?.roster.iter().all(|seat| seat.node.is_none()) {
             let host = HostOptions { name: options.name.clone(), ..HostOptions::default() };
             self.host_with(&page, &host, &key)?;
         }
-        if !report.summary.linked {
-            self.trust_page(name, field::id(&page)?, false)?;
-        }
+
         let invitation = self.invite(&page)?;
-        Ok(FoundedPage {
-            invitation,
-            founder: key.public(),
-            friends: expected,
-            is_new: earlier.is_none(),
-        })
+        Ok((FoundedPage { invitation, founder: key.public(), friends, is_new }, key))
+    }
+
+    /// The refusals that need neither a key nor a page.
+    fn check_founding(&mut self, founding: &Founding) -> Result<()> {
+        if let Some(friends) = founding.friends.filter(|count| !(1..=FRIENDS_MAX).contains(count)) {
+            return Err(ActionError::FriendsOutOfRange { friends }.into());
+        }
+
+        let name = founding.name.clone();
+        check_name(&name)?;
+        if !founding.needs_parent {
+            return Ok(());
+        }
+
+        match self.parent_of(&name) {
+            Parent::None => Err(LinkError::NoParent { name }.into()),
+            Parent::Unavailable => Err(LinkError::ParentUnavailable { name }.into()),
+            Parent::Stored { .. } => Ok(()),
+        }
+    }
+
+    /// Continues with the page of an earlier call, which may have been interrupted.
+    fn resume_founding(&mut self, founding: &Founding, page: &str, friends: u32) -> Result<()> {
+        let name = bare(&founding.name);
+        if founding.friends.unwrap_or(0) != friends {
+            self.hint(format!("{name} was founded for {friends} friends, and that number stays"));
+        }
+        if founding.zone.is_some() {
+            self.warn(format!("{name} exists already, so the zone file is not read"));
+        }
+
+        if !self.page_report(page)?.summary.linked {
+            self.trust_page(&founding.name, field::id(page)?, founding.replace)?;
+        }
+        Ok(())
     }
 
     /// Says who decides alone while a page is being founded, and what has to happen next.
@@ -142,13 +201,20 @@ impl Client {
         self.call_or_explain(calls::admissions(page), "cannot admit participants")
     }
 
-    /// The page of this name that the user is founding: its id, the founder's key and the number of friends.
-    fn unfinished_founding(&mut self, name: &Name) -> Result<Option<(String, String, u32)>> {
+    /// The page of this name that the user is founding, or has founded alone: its id, the founder's key and the number of friends.
+    fn earlier_founding(&mut self, founding: &Founding) -> Result<Option<(String, String, u32)>> {
+        let name = &founding.name;
         let pages = self.call(calls::pages())?;
         let mut in_use = None;
-        for page in pages.into_iter().filter(|page| page.name == name.to_string()) {
+        for page in
+            pages.into_iter().filter(|page| page.name == name.to_string() && !page.demonstration)
+        {
             let report = self.page_report(&page.page_id)?;
-            if let Some((founder, friends)) = admissions::founder(&report) {
+            let alone = match &report.roster[..] {
+                [only] if founding.friends.is_none() && page.linked => Some((only.key.as_str(), 0)),
+                _ => None,
+            };
+            if let Some((founder, friends)) = admissions::founder(&report).or(alone) {
                 let own = participant::members(self, &page.page_id)?;
                 if own.iter().any(|key| key.file.public().to_string() == founder) {
                     return Ok(Some((page.page_id, founder.to_owned(), friends)));
@@ -169,13 +235,26 @@ impl Client {
         }
     }
 
-    /// Creates the page, and returns its id.
-    fn create_for_friends(&mut self, name: &Name, friends: u32, key: &SecretKey) -> Result<String> {
-        let mut new =
-            NewPage::new(name.clone()).participant(key.public(), founding::founder_power(friends));
-        new.parameters = founding::parameters();
-        let page = self.create_page(&new)?.page.id.to_string();
-        self.warn_of_few_friends(friends);
-        Ok(page)
+    /// Creates and trusts the page, and returns its id. A page that cannot be trusted is removed again.
+    fn create_and_trust(&mut self, founding: Founding, key: &SecretKey) -> Result<String> {
+        let Founding { name, friends, zone, replace, .. } = founding;
+        let power = friends.map_or(1, founding::founder_power);
+        let mut new = NewPage { zone, ..NewPage::new(name).participant(key.public(), power) };
+        if friends.is_some() {
+            new.parameters = founding::parameters();
+        }
+        let page = self.create_page(&new)?.page.id;
+
+        if let Err(refusal) = self.trust_page(&new.name, page, replace) {
+            if let Err(error) = self.forget_page_unchecked(&page.to_string(), true) {
+                self.warn(format!("the new page {} is not removed: {error}", page.short()));
+            }
+            return Err(refusal);
+        }
+
+        if let Some(friends) = friends {
+            self.warn_of_few_friends(friends);
+        }
+        Ok(page.to_string())
     }
 }

@@ -2,7 +2,7 @@
 
 use super::{
     Change, Choice, Client, ClientError, Petition, Proposal, ProposeOptions, Result, dht_entry,
-    pages::join, participant, propose::entry, signing,
+    links::LinkRequest, pages::join, participant, propose::entry,
 };
 use crate::{
     api::{
@@ -11,7 +11,7 @@ use crate::{
     },
     control::names::{ClaimReport, ClaimState, FollowedName, Scope},
     id::Id,
-    key::{PublicKey, SecretKey},
+    key::PublicKey,
     page::{name::Name, record::RecordType},
 };
 
@@ -137,7 +137,18 @@ impl Client {
         };
         let page = self.call_about_name(claim)?.page;
         let reason = options.reason.as_deref().unwrap_or(DEFAULT_REASON);
-        let (proposal, petition) = self.request_link(&parent, name, page, key, reason)?;
+
+        // The link replaces the name's records.
+        let link = |sets: &mut entry::Sets| {
+            sets.retain(|set| matches!(set.rtype, RecordType::BEACON | RecordType::PAGE));
+            entry::link(sets, page)
+        };
+        let (proposal, petition) =
+            match self.request_link(&parent, name, page, key, reason, &link)? {
+                LinkRequest::Proposed(proposal) => (Some(*proposal), None),
+                LinkRequest::Requested(petition) => (None, Some(*petition)),
+            };
+
         dht_entry::permit(self, Some(page), false);
         Ok(Claim { claimed: self.claimed_name(name)?, proposal, petition })
     }
@@ -214,33 +225,6 @@ impl Client {
             }
             Err(error) => Err(error),
         }
-    }
-
-    /// Proposes the link to a subpage, or sends a petition for it. The link replaces the name's records.
-    fn request_link(
-        &mut self,
-        parent: &str,
-        name: &Name,
-        page: Id,
-        key: SecretKey,
-        reason: &str,
-    ) -> Result<(Option<Proposal>, Option<Petition>)> {
-        let link = |sets: &mut entry::Sets| {
-            sets.retain(|set| matches!(set.rtype, RecordType::BEACON | RecordType::PAGE));
-            entry::link(sets, page)
-        };
-        let draft = signing::drafted(self, parent, &key.public(), Vec::new(), 0)?;
-        if draft.takes_part {
-            let (options, name) = (ProposeOptions::default().reason(reason), name.to_string());
-            let proposal = self.edit_with(parent, &name, &options, &key, &|sets, _| link(sets))?;
-            return Ok((Some(proposal), None));
-        }
-        let mut earlier = self.own_petitions()?.into_iter();
-        if let Some(open) = earlier.find(|petition| petition.awaits_link_to(&page)) {
-            return Ok((None, Some(open)));
-        }
-        let owner = name.relative_to(&draft.name).map_err(ClientError::invalid)?;
-        Ok((None, Some(self.request_edit(parent, owner, key, reason, &link)?)))
     }
 
     fn confirm_release(&mut self, claimed: &ClaimedName) -> Result<()> {

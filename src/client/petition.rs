@@ -12,6 +12,7 @@ use crate::{
     api::{
         calls,
         error::{action::ActionError, proposal::ProposalError},
+        links::NewLink,
         petition::RequestDraft,
     },
     control::{peers::JoinState, request::Failure, shell_word::typed},
@@ -28,6 +29,7 @@ use crate::{
         name::{Name, Owner},
     },
     system,
+    text::bare,
 };
 
 /// Options of [`Client::request`].
@@ -63,13 +65,13 @@ impl Client {
         options: &RequestOptions,
     ) -> Result<Petition> {
         let key = signing::signer(self, options.key.as_deref())?;
-        let name = self.draft_request(page, &key, Vec::new())?.name;
-        let steps = changes::steps(self, &name, requested)?;
+        let draft = self.draft_request(page, &key, Vec::new())?;
+        let steps = changes::steps(self, &draft, requested)?;
         let owners: Vec<Owner> = steps.iter().map(|(owner, _)| owner.clone()).collect();
         let draft = self.draft_request(page, &key, owners.clone())?;
         let mut wanted = Vec::new();
         for ((owner, steps), seen) in steps.into_iter().zip(&draft.entries) {
-            wanted.extend(changes::wanted(&name, &key.public(), owner, seen, &steps)?);
+            wanted.extend(changes::wanted(&draft.name, &key.public(), owner, seen, &steps)?);
         }
         if wanted.is_empty() {
             let name = owners.first().map(Owner::to_string).unwrap_or_default();
@@ -129,6 +131,10 @@ impl Client {
         message: &str,
         wanted: &[Wanted],
     ) -> Result<Petition> {
+        let links =
+            wanted.iter().filter_map(|it| NewLink::in_records(&draft.name, &it.owner, &it.sets));
+        self.check_links(&draft.page.to_string(), links.collect())?;
+
         // Of an owner's requests only a newer one counts (G13). A date from a wrong clock is not followed.
         let (now, next) = (system::timestamp(), draft.newest.next());
         let created = if next < now + PETITION_AHEAD_MAX { now.max(next) } else { now };
@@ -140,6 +146,13 @@ impl Client {
         for petition in petitions {
             let signed = Rdata(petition.bytes().into());
             report = Ok(self.call_about_proposals(calls::send_petition(signed))?);
+        }
+
+        if draft.is_demonstration {
+            let page = bare(&draft.name);
+            self.hint(format!(
+                "`{page}` is a page of the demonstration, so this request stays on this machine"
+            ));
         }
         report
     }

@@ -18,9 +18,7 @@ use self::{
     change::{Change, NewRecord},
     proposer::Proposer,
 };
-use super::{
-    Client, ClientError, Proposal, ProposeOptions, Result, SignOptions, parse, participant,
-};
+use super::{Client, Proposal, ProposeOptions, Result, SignOptions, participant};
 use crate::{
     api::error::action::ActionError,
     governance::operation::{NewParticipant, Power, Replacement, RosterChange},
@@ -117,7 +115,7 @@ impl Client {
         proposer.change_roster(self, &gone)
     }
 
-    /// Proposes and approves a link from `owner` to a subpage, without checking the subpage's name.
+    /// Proposes and approves a link from `owner` to a subpage.
     pub(crate) fn link_with(
         &mut self,
         page: &str,
@@ -126,7 +124,8 @@ impl Client {
         key: &SecretKey,
     ) -> Result<Proposal> {
         let proposer = Proposer::of(self, page, key.clone(), Some(String::new()))?;
-        proposer.change_entry(self, owner, |sets| entry::link(sets, subpage))
+        let link = proposer.subpage(self, &owner, &subpage.to_string())?;
+        proposer.change_entry(self, owner, |sets| entry::link_to(sets, &link))
     }
 
     /// Proposes any edit of the records at `name`. `edit` also gets the page's name.
@@ -146,7 +145,6 @@ impl Client {
 
 /// Turns a change into an operation, and submits it.
 fn submit(client: &mut Client, proposer: &Proposer, change: &Change) -> Result<Proposal> {
-    let digits = |subpage: &str| parse::prefix(subpage).map_err(ClientError::invalid);
     match change {
         Change::Set(record) | Change::Add(record) => {
             let NewRecord { name, rtype, data, ttl } = record;
@@ -163,13 +161,13 @@ fn submit(client: &mut Client, proposer: &Proposer, change: &Change) -> Result<P
         }
         Change::Link { label, subpage } => {
             let owner = proposer.owner(client, label)?;
-            let subpage = proposer.subpage(client, &owner, &digits(subpage)?)?;
-            proposer.change_entry(client, owner, |sets| entry::link(sets, subpage))
+            let link = proposer.subpage(client, &owner, subpage)?;
+            proposer.change_entry(client, owner, |sets| entry::link_to(sets, &link))
         }
         Change::Relink { label, subpage } => {
             let owner = proposer.owner(client, label)?;
-            let subpage = proposer.subpage(client, &owner, &digits(subpage)?)?;
-            proposer.relink(client, owner, vec![subpage])
+            let link = proposer.subpage(client, &owner, subpage)?;
+            proposer.relink(client, owner, vec![link.page])
         }
         Change::Unlink { label } => {
             let owner = proposer.owner(client, label)?;

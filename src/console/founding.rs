@@ -10,6 +10,7 @@ use super::{
     ui, welcome,
 };
 use crate::{
+    client::pages::lookup,
     control::{
         admissions,
         connections::stub,
@@ -48,17 +49,46 @@ fn start_form(console: &mut Console<'_>, keys: &[OwnKey]) -> Markup {
         input .friends type="number" name="count" required min="1" max=(FRIENDS_MAX) value=(form.value("count", "3"))
             aria-invalid=[invalid("count")];
     };
+    let pages = lookup::all(console.client).unwrap_or_default();
+    let has_parents = pages.iter().any(|page| page.linked && !page.demonstration);
+
     html! {
         form .card .start-form method="post" action="do" {
             (form.marker()) (hidden("act", "found-for-friends"))
-            (ui::field("Name of the club", name, "One word. All of the club's names end in it, as in www.ourclub.", error("name")))
+            (ui::field("Name of the club", name, "One word, or a name below another club. All of the club's names end in it, as in www.ourclub.", error("name")))
             (own_name_field(&form, "person", keys))
             (ui::field("Number of friends", count, "Without you. If fewer friends join, you can continue without the rest. With three or more, the club survives a lost key.", error("count")))
+            @if has_parents {
+                (checkbox(&form, "request-link", "Ask the club above this name for a link, so that all its readers get your names"))
+            }
+            (more_options(&form))
             (form.signature(keys))
             (welcome::daemon_consent(console))
             div .buttons { button { "Found the club" } }
             (command(&["found", "NAME", "--friends", "NUMBER", "--name", "YOU"]))
         }
+    }
+}
+
+fn checkbox(form: &Form, name: &str, label: &str) -> Markup {
+    html! { label .check { input type="checkbox" name=(name) checked[form.has(name, "on")]; (label) } }
+}
+
+/// The fields for founding alone and with records.
+fn more_options(form: &Form) -> Markup {
+    let zone = form.value("zone", "");
+    let is_used = !zone.is_empty() || form.has("alone", "on");
+    let records = html! { textarea name="zone" rows="5" spellcheck="false" { (zone) } };
+
+    html! {
+        details .fold open[is_used] {
+            summary { "More options" }
+            div .stack {
+                (checkbox(form, "alone", "Found it alone, without friends"))
+                (ui::field("First records", records, "Lines of a zone file, such as: www A 192.0.2.80", ""))
+            }
+        }
+        @if form.is_about("replace") { (checkbox(form, "replace", "Replace these names on this machine")) }
     }
 }
 

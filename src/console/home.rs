@@ -5,7 +5,7 @@ use maud::{Markup, html};
 use super::{
     Console, OwnKey, View, charts, founding, history, inbox, joining,
     machines::Network,
-    markup::{Tone, counted, link, plain},
+    markup::{Tone, bare, counted, link, plain},
     pages, recovery, this_machine,
     ui::{self, Icon, icon},
     welcome,
@@ -40,7 +40,11 @@ pub fn view(console: &mut Console<'_>) -> Result<View> {
     shown.sort_by_key(|(page, seats)| (seats.is_empty(), !page.linked));
     shown.truncate(PAGES_SHOWN);
     let (of_features, name_to_try) = features::console::home_sections(console, &shown);
-    let default_name = || shown.first().map(|(page, _)| format!("www.{}", pages::title(page)));
+    let default_name = || {
+        shown
+            .first()
+            .map(|(page, _)| bare(&format!("www.{}", page.name.trim_start_matches('.'))).to_owned())
+    };
     let example = name_to_try.or_else(default_name);
     let is_new = own.is_empty() && console.joins.is_empty();
     let has_seat = shown.iter().any(|(_, seats)| !seats.is_empty());

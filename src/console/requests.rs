@@ -128,7 +128,7 @@ fn row(
                 div .row-details {
                     @if !request.message.is_empty() { blockquote { (plain(&request.message)) } }
                     @if let Some(review) = review { (details(voice, review)) }
-                    @if !is_routine { (contents::notes(voice, &request::notes(request), true)) }
+                    @if !is_routine || !request.checked_links.is_empty() { (contents::notes(voice, &request::notes(request), true)) }
                 }
             }
             div .row-end { code { (request.id.short()) } (mark_badge(request)) }

@@ -234,6 +234,8 @@ pub enum Request {
     AsData(Box<Request>),
     /// Lists the hierarchy of pages, or follows a tree (N14).
     Tree(crate::api::tree::TreeRequest),
+    /// A request about the links between pages.
+    Links(crate::api::links::LinksRequest),
 }
 
 /// The answer to a request.
@@ -382,6 +384,7 @@ pub enum Answer {
     EffectData(Box<crate::api::effect::Effect>),
     NotSubmitted(Box<crate::api::error::submit::SubmitError>),
     Tree(crate::api::tree::Hierarchy),
+    Links(crate::api::links::LinksAnswer),
 }
 
 impl From<PageAnswer> for Answer {

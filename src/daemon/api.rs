@@ -22,6 +22,7 @@ pub(crate) mod invitations;
 pub(crate) mod keys;
 mod light;
 mod linked_page;
+mod links;
 mod lost_nodes;
 mod machines;
 mod marks;

@@ -9,11 +9,7 @@ use crate::{
     control::replacement::NameSource,
     demo,
     id::Id,
-    page::{
-        bundle,
-        genesis::Genesis,
-        name::{Name, Owner},
-    },
+    page::name::{Name, Owner},
 };
 
 impl Node {
@@ -45,7 +41,7 @@ impl Node {
             let path = pages_towards(&state, below);
             path.contains(current) && path.last() == Some(&id)
         });
-        is_demonstration(current) && !is_linked_through_current
+        demo::has_page(current) && !is_linked_through_current
     }
 
     /// Whether a page has records at or below a name, or covers it by a wildcard, delegation or DNAME.
@@ -83,13 +79,5 @@ pub(super) fn responsible_page(state: &State, name: &Name) -> Option<(Id, NameSo
         // A light copy cannot show that nothing is below a name (N12).
         None if state.page(&id).is_none() => (id, NameSource::Unknown),
         None => (id, NameSource::Records),
-    })
-}
-
-/// Whether a page comes with the program. It need not be stored.
-fn is_demonstration(page: &Id) -> bool {
-    demo::bundles().filter_map(|bytes| bundle::read(bytes).ok()).any(|records| {
-        let genesis = records.first().and_then(|(_, bytes)| Genesis::decode(bytes).ok());
-        genesis.is_some_and(|genesis| genesis.id() == *page)
     })
 }

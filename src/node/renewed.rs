@@ -19,9 +19,8 @@ impl Node {
     ///
     /// Where that name leads to another page, it is the first digits of the page's id.
     pub(crate) fn name_selector(&self, page: &Page) -> String {
-        let state = self.state();
-        let is_only = state.named(page.name()).all(|held| held.page().id() == page.id());
-        match is_only || pages_towards(&state, page.name()).last() == Some(&page.id()) {
+        let selected = self.select(&page.name().to_string());
+        match selected.is_ok_and(|selected| selected.page().id() == page.id()) {
             true => page.name().to_string(),
             false => page.id().short(),
         }

@@ -2,13 +2,16 @@
 
 use std::collections::BTreeSet;
 
-use super::{Node, State, damage::is_prefix, name_source::responsible_page};
+use super::{
+    Node, State, damage::is_prefix, name_source::responsible_page, retention::choice::Choice,
+};
 use crate::{
-    api::error::page::PageError,
+    api::{error::page::PageError, links::Parent},
     control::{
         replacement::NameSource,
         request::{Failure, PageSelector},
     },
+    demo,
     dns::View,
     governance::Governance,
     id::Id,
@@ -21,7 +24,7 @@ use crate::{
 
 impl Node {
     /// The page with this name, or whose id starts with these digits. Of several with one name it
-    /// is the one that the name resolves to.
+    /// is the one that the name resolves to. A name never means the demonstration once the user has a real page of that name.
     ///
     /// # Errors
     /// [`Failure`] when no page or several match, or the page is damaged.
@@ -30,6 +33,10 @@ impl Node {
         // While the page of a name is missing or damaged, no other page stands in for it.
         let unavailable = name.as_ref().and_then(|name| self.unavailable_page(name));
         let mut found = matching(&self.state(), selector);
+        found.retain(|page| {
+            Some(page.page().name()) != name.as_ref()
+                || !self.is_replaced_demonstration(page.page())
+        });
         let has_namesake = found.iter().any(|page| Some(page.page().name()) == name.as_ref());
         found.retain(|page| {
             unavailable.is_none()
@@ -70,6 +77,25 @@ impl Node {
         }
     }
 
+    /// Whether this is a page of the demonstration, and the user has a real page of its name.
+    ///
+    /// The real page is a page that the user chose, or that trusted pages lead to. It may not have arrived yet.
+    pub(crate) fn is_replaced_demonstration(&self, page: &Page) -> bool {
+        if !page.is_demonstration() {
+            return false;
+        }
+
+        let state = self.state();
+        let is_trusted = responsible_page(&state, page.name())
+            .is_some_and(|(id, source)| source != NameSource::Records && !demo::has_page(&id));
+
+        let light = state.light.copies.iter().filter(|(_, copy)| copy.name == *page.name());
+        let mut namesakes = state.directory.named(page.name()).chain(light.map(|(id, _)| id));
+        let is_chosen = |id: &Id| self.page_choice_in(&state, id) == Choice::User;
+
+        is_trusted || namesakes.any(|id| !demo::has_page(id) && is_chosen(id))
+    }
+
     /// The trusted page with this name or these first digits, if it is missing.
     fn awaited_anchor(&self, selector: &PageSelector) -> Option<(Name, Id)> {
         let (state, name) = (self.state(), Name::parse(selector).ok());
@@ -101,6 +127,28 @@ pub(crate) fn is_shadowed(node: &Node, page: &Page) -> bool {
     let resolved = pages_towards(&state, page.name()).last().copied();
     let namesakes: Vec<Id> = state.directory.named(page.name()).copied().collect();
     resolved.is_some_and(|id| id != page.id() && namesakes.contains(&id))
+}
+
+/// The name of a stored page or light copy.
+pub(crate) fn stored_name(node: &Node, page: &Id) -> Option<Name> {
+    node.state().name_of(page).cloned()
+}
+
+/// The real, trusted page directly above a name. An anchor for the name itself does not hide it.
+pub(crate) fn parent_page(node: &Node, name: &Name) -> Parent {
+    let Some(above) = name.parent() else { return Parent::None };
+
+    let state = node.state();
+    let responsible = responsible_page(&state, &above).filter(|(id, _)| !demo::has_page(id));
+    let Some((page, _)) = responsible else { return Parent::None };
+
+    match state.name_of(&page) {
+        Some(stored) if *stored == above => {
+            Parent::Stored { page, linked: link_in(&state, &page, name).map(|link| link.page) }
+        }
+        Some(_) => Parent::None,
+        None => Parent::Unavailable,
+    }
 }
 
 /// The held pages that have this name, or whose id starts with these digits, in the order of their ids.

@@ -1,6 +1,6 @@
 //! The notice about a page that is being founded.
 
-use super::bare;
+use super::page_title;
 use crate::{
     control::{admissions::founder, report::PageReport, shell_word::typed_page},
     util::plural::counted,
@@ -33,5 +33,8 @@ pub(crate) fn founding_notice(
         )
     };
     let rule = if is_open { "decides alone" } else { "still has the deciding vote" };
-    Some(format!("{} is being founded, and {founder} {rule}. {next}", bare(&page.summary.name)))
+    Some(format!(
+        "{} is being founded, and {founder} {rule}. {next}",
+        page_title(&page.summary.name)
+    ))
 }

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use serde::Serialize;
 
 use super::{
+    bare,
     change::own_proposal::setback,
     review::Review,
     sentence::{Reader, Text, Word, count, words},
@@ -44,7 +45,7 @@ impl Notice {
         let is_machine = matches!(item.kind, NewsKind::MachineNeeded { .. });
         Notice {
             kind: item.kind.topic(),
-            club: Some(club.page.to_host()),
+            club: Some(bare(&club.page)),
             id: (!is_machine).then(|| item.id.to_string()),
             text: sentences(club, &item.kind, review, reader).line(reader),
             link: None,
@@ -78,7 +79,7 @@ impl Notice {
         let only =
             first.filter(|first| items.iter().all(|(club, _)| club.page_id == first.page_id));
         let text = sentences.collect::<String>() + "See more with `djdns open`.";
-        let club = only.map(|club| club.page.to_host());
+        let club = only.map(|club| bare(&club.page));
         Notice { kind: "summary", club, id: None, text, link: None }
     }
 

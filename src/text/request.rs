@@ -46,7 +46,16 @@ pub(crate) fn notes(request: &Petition) -> Vec<Note> {
         text: words!["Some names of this request have not arrived. It cannot be approved yet."],
         is_warning: true,
     });
-    request.standing.map(of_standing).into_iter().chain(related).chain(incomplete).collect()
+    let links = request.checked_links.iter().map(super::links::check_note);
+
+    request
+        .standing
+        .map(of_standing)
+        .into_iter()
+        .chain(links)
+        .chain(related)
+        .chain(incomplete)
+        .collect()
 }
 
 fn of_standing(standing: Standing) -> Note {

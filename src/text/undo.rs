@@ -22,7 +22,8 @@ impl Undo {
     /// "Your latest proposal in ourclub is to …".
     pub fn subject(&self) -> Text {
         let is_open = matches!(self.step, UndoStep::Withdraw | UndoStep::VoteAgainst);
-        let (club, verb) = (self.proposal.page.name.to_host(), if is_open { "is" } else { "was" });
+        let (club, verb) =
+            (super::page_title(&self.proposal.page.name), if is_open { "is" } else { "was" });
         let place =
             if club.is_empty() { Text::default() } else { words![" in ", Word::Name(club)] };
         let aim = Review::of(self.proposal.clone()).description.aim();

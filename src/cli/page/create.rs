@@ -181,7 +181,7 @@ pub fn link(
         let above = above.to_string();
         if lookup::all(context)?.iter().any(|page| page.name == above) {
             let all = "for all users of the parent page";
-            let is_stranger = participant::members(context, &above)?.is_empty();
+            let is_stranger = participant::members(context, &above).unwrap_or_default().is_empty();
             context.note(match is_stranger {
                 false => format!("to propose a link {all}: {}", by_hand(&above)),
                 true => format!("to request a link {all}: {}", by_command("request", &above)),

@@ -107,7 +107,7 @@ impl Client {
 fn warn_of_others(client: &mut Client, name: &Name) -> Result<()> {
     let name = name.to_string();
     let pages = lookup::all(client)?;
-    for other in pages.iter().filter(|page| page.name == name) {
+    for other in pages.iter().filter(|page| page.name == name && !page.demonstration) {
         let used = if other.linked { ", which is in use" } else { "" };
         client.advise(advice!(
             "the name {name} already has a page{used}: {}", other.page_id;

@@ -2,9 +2,8 @@
 
 use std::{collections::BTreeSet, path::PathBuf};
 
-use super::page_id;
 use crate::{
-    api::error::owner::OwnerError,
+    api::{error::owner::OwnerError, petition::RequestDraft},
     client::{
         Change, Client, ClientError, NewRecord, Result,
         pages::zone,
@@ -17,12 +16,11 @@ use crate::{
             request::{PARTS_MAX, Wanted},
         },
     },
-    id::Id,
     key::PublicKey,
     page::{
         entry::Rdata,
         name::{Name, Owner},
-        record::RecordType,
+        record::{PageLink, RecordType},
     },
 };
 
@@ -45,7 +43,7 @@ pub(super) enum Step {
     Add(RecordType, Option<u32>, Rdata),
     Remove(RecordType, Rdata),
     Delete(Option<RecordType>),
-    Link(Id),
+    Link(PageLink),
     Replace(Sets),
     /// At the record of an owner: the new owner.
     Owner(Option<PublicKey>),
@@ -54,12 +52,12 @@ pub(super) enum Step {
 /// The steps for each name, in the order of the changes. A name comes before the names below it.
 pub(super) fn steps(
     client: &mut Client,
-    page: &Name,
+    draft: &RequestDraft,
     changes: &[Requested],
 ) -> Result<Vec<(Owner, Vec<Step>)>> {
     let mut names: Vec<(Owner, Vec<Step>)> = Vec::new();
     for change in changes {
-        for (owner, step) in parse(client, page, change)? {
+        for (owner, step) in parse(client, draft, change)? {
             match names.iter_mut().find(|(known, _)| *known == owner) {
                 Some((_, steps)) => steps.push(step),
                 None => names.push((owner, vec![step])),
@@ -76,7 +74,12 @@ pub(super) fn steps(
     Ok(names)
 }
 
-fn parse(client: &mut Client, page: &Name, change: &Requested) -> Result<Vec<(Owner, Step)>> {
+fn parse(
+    client: &mut Client,
+    draft: &RequestDraft,
+    change: &Requested,
+) -> Result<Vec<(Owner, Step)>> {
+    let page = &draft.name;
     let data = |record: &NewRecord| entry::typed(client, record.rtype, &record.data, page);
     let (name, step) = match change {
         Requested::Change(Change::Set(record)) => {
@@ -88,7 +91,10 @@ fn parse(client: &mut Client, page: &Name, change: &Requested) -> Result<Vec<(Ow
         Requested::Remove(record) => (&record.name, Step::Remove(record.rtype, data(record)?)),
         Requested::Change(Change::Delete { name, rtype }) => (name, Step::Delete(*rtype)),
         Requested::Change(Change::Link { label, subpage }) => {
-            (label, Step::Link(page_id(subpage).map_err(ClientError::invalid)?))
+            let label = entry::owner(client, page, label)?;
+            let name = label.at(page).map_err(ClientError::invalid)?;
+            let link = client.new_link(&draft.page.to_string(), name, subpage)?;
+            return Ok(vec![(label, Step::Link(link.into()))]);
         }
         Requested::Change(_) => {
             return Err(ClientError::invalid(
@@ -138,7 +144,7 @@ pub(super) fn wanted(
             }
             Step::Remove(rtype, data) => remove(&mut sets, &owner, *rtype, data)?,
             Step::Delete(rtype) => entry::delete(&mut sets, *rtype)?,
-            Step::Link(subpage) => entry::link(&mut sets, *subpage)?,
+            Step::Link(link) => entry::link_to(&mut sets, link)?,
             Step::Replace(new) => sets.clone_from(new),
             Step::Owner(heir) => sets = handed_over(&owner, seen, author, *heir)?,
         }

@@ -8,6 +8,7 @@ use super::{
     owners,
 };
 use crate::{
+    api::links::NewLink,
     client::{
         Client, ClientError, ProposeOptions, Result,
         pages::{export, zone},
@@ -187,6 +188,12 @@ pub fn offer(
             named => Some(signing::identity(client, named)?),
         },
     };
+
+    let unlinked =
+        difference.entries.iter().filter(|it| super::entry::linked(&it.before).is_none());
+    let links = unlinked.filter_map(|entry| NewLink::in_records(name, &entry.owner, &entry.after));
+    client.check_links(page, links.collect())?;
+
     owners::follow(client, page, name, &or_demo(author)?, &mut difference)?;
     let groups = difference.groups_from(0);
     let open = match key.filter(|_| !difference.entries.is_empty()) {

@@ -25,14 +25,14 @@ pub enum Change {
     Link {
         /// The label that the subpage serves.
         label: String,
-        /// The subpage's id. Six or more digits are enough in a proposal, if the subpage is on this machine.
+        /// An invitation to the subpage, or its id. Six or more digits are enough if the subpage is on this machine.
         subpage: String,
     },
     /// Replaces the subpage at a linked label.
     Relink {
         /// The linked label.
         label: String,
-        /// The new subpage's id. Six or more digits are enough if it is on this machine.
+        /// An invitation to the new subpage, or its id. Six or more digits are enough if it is on this machine.
         subpage: String,
     },
     /// Removes the link to a subpage.

@@ -3,7 +3,7 @@
 pub(crate) use crate::governance::owners::plan::linked;
 use crate::{
     api::error::action::ActionError,
-    beacon::{Code, texts_of_record},
+    beacon::{Code, joined_strings, texts_of_record},
     client::{Client, ClientError, Result},
     control::request::Draft,
     governance::operation::{Change, SetEntry},
@@ -135,7 +135,9 @@ pub fn typed(client: &Client, rtype: RecordType, words: &[String], page: &Name) 
 pub fn check_beacons(client: &Client, rtype: RecordType, data: &Rdata) {
     let texts = match rtype {
         RecordType::BEACON => texts_of_record(&data.0),
-        RecordType::PAGE => PageLink::from_rdata(&data.0).map_or(Vec::new(), |link| link.beacons),
+        RecordType::PAGE => {
+            PageLink::from_rdata(&data.0).map_or(Vec::new(), |link| joined_strings(&link.beacons))
+        }
         _ => return,
     };
     for text in texts {
@@ -179,10 +181,15 @@ pub fn delete(sets: &mut Sets, rtype: Option<RecordType>) -> Result<()> {
     Ok(())
 }
 
-/// Links a subpage. BEACON records at the name stay.
+/// [`link_to`] without beacons.
 pub fn link(sets: &mut Sets, subpage: Id) -> Result<()> {
+    link_to(sets, &PageLink { page: subpage, beacons: Vec::new() })
+}
+
+/// Links a subpage. BEACON records at the name stay.
+pub fn link_to(sets: &mut Sets, link: &PageLink) -> Result<()> {
     if let Some(present) = linked(sets) {
-        return Err(ClientError::refused(match present == subpage {
+        return Err(ClientError::refused(match present == link.page {
             true => "this subpage is already linked here".to_owned(),
             false => return Err(taken(&present)),
         }));
@@ -195,8 +202,7 @@ pub fn link(sets: &mut Sets, subpage: Id) -> Result<()> {
             in_the_way.join(", ")
         )));
     }
-    let data = PageLink { page: subpage, beacons: Vec::new() }.to_rdata();
-    let data = data.ok_or(ClientError::UnexpectedResponse)?;
+    let data = link.to_rdata().ok_or(ClientError::UnexpectedResponse)?;
     set(sets, RecordType::PAGE, None, Rdata(data.into()))
 }
 

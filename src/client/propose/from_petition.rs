@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 use super::{
     apply::{NameChange, ProposedBatch},
     diff::Differing,
-    entry,
     proposer::Proposer,
 };
 use crate::{
@@ -15,6 +14,7 @@ use crate::{
             action::ActionError,
             owner::{OwnerError, OwnerNote},
         },
+        links::NewLink,
         owners,
     },
     client::{
@@ -183,9 +183,9 @@ fn verified(client: &mut Client, proposer: &Proposer, parts: Vec<Petition>) -> R
             let (page, request) = (proposer.page.clone(), part.id());
             return Err(OwnerError::JoinInBatch { page, request }.into());
         }
-        if let Some(subpage) = entry::linked(&part.asking().sets) {
-            proposer.subpage(client, &part.asking().owner, &subpage.to_string())?;
-        }
+        let link = NewLink::in_records(&proposer.name, &part.asking().owner, &part.asking().sets);
+        client.check_links(&proposer.page, Vec::from_iter(link))?;
+
         let edit = requested_edit(client, &part)?;
         edited.push((part, edit));
     }

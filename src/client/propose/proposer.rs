@@ -3,17 +3,11 @@
 use super::{entry, owners::ended_record, track2};
 use crate::{
     api::{
-        error::{
-            note::ActionNote,
-            owner::{OwnerError, OwnerNote},
-        },
+        error::owner::{OwnerError, OwnerNote},
+        links::NewLink,
         people::calls,
     },
-    client::{
-        Client, ClientError, Proposal, ProposeOptions, Result,
-        pages::lookup::{self, Meant},
-        participant, signing,
-    },
+    client::{Client, ClientError, Proposal, ProposeOptions, Result, participant, signing},
     control::request::{Draft, PageSelector},
     governance::{
         ballot::Choice,
@@ -71,20 +65,13 @@ impl Proposer {
         entry::owner(client, &self.name, text)
     }
 
-    /// Finds the page to link at `owner`, and checks that it is bound to that name (P6).
-    pub fn subpage(&self, client: &mut Client, owner: &Owner, digits: &str) -> Result<Id> {
-        let at = owner.at(&self.name).map_err(ClientError::invalid)?.to_string();
-        let Meant { id, name } = lookup::meant(client, digits)?;
-        match name {
-            Some(name) if name == at => {}
-            Some(name) => {
-                return Err(ClientError::refused(format!(
-                    "the page {id} cannot be linked as {at}, because its name is {name}"
-                )));
-            }
-            None => client.show(&ActionNote::SubpageUnknown { id, name: at }),
-        }
-        Ok(id)
+    /// Makes and checks the link at `owner`. `subpage` is an invitation, a page id or its first digits.
+    pub fn subpage(&self, client: &mut Client, owner: &Owner, subpage: &str) -> Result<PageLink> {
+        let name = owner.at(&self.name).map_err(ClientError::invalid)?;
+        let link = client.new_link(&self.page, name, subpage)?;
+
+        client.check_links(&self.page, vec![link.clone()])?;
+        Ok(link.into())
     }
 
     /// Checks a link that was given as a PAGE record, like [`Proposer::subpage`].
@@ -96,7 +83,10 @@ impl Proposer {
         data: &Rdata,
     ) -> Result<()> {
         let link = PageLink::from_rdata(&data.0).filter(|_| rtype == RecordType::PAGE);
-        link.map_or(Ok(()), |link| self.subpage(client, owner, &link.page.to_string()).map(drop))
+        let Some(PageLink { page, beacons }) = link else { return Ok(()) };
+
+        let name = owner.at(&self.name).map_err(ClientError::invalid)?;
+        client.check_links(&self.page, vec![NewLink { name, page, beacons }])
     }
 
     /// Proposes an edit of one entry.

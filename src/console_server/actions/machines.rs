@@ -4,6 +4,7 @@ use crate::{
     client::{AddMachineOptions, HostOptions, KeyRef, PublicKey, RemoveMachineOptions},
     console::link,
     console_server::submission::{AtField, Parsed, Submission, action},
+    text::page_title,
     text::{capitalized, machines as text},
 };
 
@@ -51,7 +52,7 @@ pub fn parse(form: &mut Submission<'_>) -> Parsed {
             action(move |client, form| {
                 let node = Some(KeyRef::from(node));
                 let options = HostOptions { key: form.key(), node, ..HostOptions::default() };
-                let club = client.host(&page, &options)?.page.to_host();
+                let club = page_title(client.host(&page, &options)?.page);
                 Ok(format!("The always-on machine will make changes of {club} final for you."))
             })
         }

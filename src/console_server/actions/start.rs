@@ -5,7 +5,8 @@ use crate::{
     beacon::{Invitation, InvitationRefusal},
     client::{
         AdmitOptions, Applicant, Client, ClientError, FoundOptions, FoundingState, HostOptions, Id,
-        JoinOptions, Name, NewPage, Result, TrustedPage, parse, presence::person_name, signing,
+        JoinOptions, Name, NewPage, Result, TrustedPage, ZoneFile, founding::Founding, parse,
+        presence::person_name, signing,
     },
     console::link,
     console_server::{
@@ -15,7 +16,7 @@ use crate::{
     },
     governance::founding::FRIENDS_MAX,
     page::icann,
-    text::advice::Advice,
+    text::{advice::Advice, bare, links::parent_of, page_title},
     util::plural::counted,
 };
 
@@ -63,7 +64,7 @@ fn parse_fields(form: &mut Submission<'_>) -> Parsed {
                     .host(&page, &HostOptions { key: form.key(), ..HostOptions::default() })?;
                 Ok(format!(
                     "This machine now makes changes of {} final for you.",
-                    update.page.to_host()
+                    page_title(&update.page)
                 ))
             })
         }
@@ -153,7 +154,7 @@ fn create(client: &mut Client, name: Name, participants: &[(String, u32)]) -> Re
     let created = client.create_page(&new)?;
     let result = format!(
         "You founded {} with {}.\n{}",
-        created.page.name.to_host(),
+        page_title(&created.page.name),
         counted(created.page.participants, "member"),
         created.survival.sentence()
     );
@@ -161,7 +162,7 @@ fn create(client: &mut Client, name: Name, participants: &[(String, u32)]) -> Re
 }
 
 fn trusted(page: &TrustedPage) -> String {
-    let mut result = format!("This machine now uses the names of {}.", page.name.to_host());
+    let mut result = format!("This machine now uses the names of {}.", page_title(&page.name));
     if let Some(replaced) = page.replaced {
         result += &format!("\nPage {} replaces page {}.", page.page.short(), replaced.short());
     }
@@ -200,7 +201,7 @@ fn own_name(form: &mut Submission<'_>, field: &'static str) -> Result<Option<Str
 /// The name of a new club. Browsers must be able to open its names, and it must not hide a public domain.
 fn club_name(form: &Submission<'_>) -> Result<Name, Refusal> {
     let name = parse::name(&form.required("name")?.to_lowercase()).ok();
-    let name = name.filter(|name| Name::from_host(&name.to_host()).is_some());
+    let name = name.filter(|name| name.is_root() || Name::from_host(&name.to_host()).is_some());
     let name = name.ok_or("use only letters, digits and hyphens, without spaces").at("name")?;
     let text = name.to_host();
     if text == "djdns" || name.labels().last().is_some_and(|label| label == b"localhost") {
@@ -215,36 +216,74 @@ fn club_name(form: &Submission<'_>) -> Result<Name, Refusal> {
     Ok(name)
 }
 
-/// Founds a page for friends, and creates the user's key if there is none.
-fn found(form: &mut Submission<'_>) -> Parsed {
-    let (name, count) = (club_name(form)?, form.required("count")?);
-    form.command.arguments(&["found", &name.to_host()]).option("friends", &count);
+/// The number of friends. `None` if the founder stays alone.
+fn friends(form: &mut Submission<'_>) -> Result<Option<u32>, Refusal> {
+    if form.is_checked("alone") {
+        form.command.flag("alone", true);
+        return Ok(None);
+    }
+
+    let count = form.required("count")?;
+    form.command.option("friends", &count);
     let friends = count.parse::<u32>().ok().filter(|friends| (1..=FRIENDS_MAX).contains(friends));
-    let friends = friends
+    friends
+        .map(Some)
         .ok_or_else(|| format!("`{count}` is not a number of friends from 1 to {FRIENDS_MAX}"))
-        .at("count")?;
+        .at("count")
+}
+
+/// Founds a page, and creates the user's key if there is none.
+fn found(form: &mut Submission<'_>) -> Parsed {
+    let name = club_name(form)?;
+    form.command.arguments(&["found", &bare(&name)]);
+
+    let wants_link = form.is_checked("request-link");
+    let founding = Founding {
+        name: name.clone(),
+        friends: friends(form)?,
+        zone: form.optional("zone").map(|text| ZoneFile::new("the first records", text + "\n")),
+        replace: form.is_checked("replace"),
+        needs_parent: wants_link,
+    };
+    if founding.zone.is_some() {
+        form.command.option("zone", "FILE");
+    }
+    form.command.flag("request-link", wants_link).flag("replace", founding.replace);
     let person = own_name(form, "person")?;
+
     action(move |client, form| {
         if form.is_checked("start") {
             start_daemon(client)?;
         }
-        let founded =
-            match client.found(&name, friends, &FoundOptions { name: person, key: form.key() }) {
-                Err(ClientError::NameInUse { .. }) => {
-                    return Err(Refusal::at(
-                        "name",
-                        "this machine already has a club of this name. Choose another name",
-                    ));
-                }
-                founded => founded?,
-            };
-        form.back = invitation_view(&founded.invitation.page.to_string());
+
+        let options = FoundOptions { name: person, key: form.key() };
+        let (founded, key) =
+            client.found_page(founding, &options).map_err(|error| match error {
+                ClientError::NameInUse { .. } => Refusal::at(
+                    "name",
+                    "this machine already has a club of this name. Choose another name",
+                ),
+                other => consent_refusal(other),
+            })?;
+
+        let page = founded.invitation.page;
         let verb = if founded.is_new { "You founded" } else { "You have already founded" };
-        Ok(format!(
-            "{verb} {}. Now invite your {}.",
-            name.to_host(),
-            counted(founded.friends, "friend")
-        ))
+        let mut result = format!("{verb} {}.", page_title(&name));
+        if founded.friends == 0 {
+            form.back = link("page", &[("id", &page.to_string())]);
+        } else {
+            form.back = invitation_view(&page.to_string());
+            result += &format!(" Now invite your {}.", counted(founded.friends, "friend"));
+        }
+
+        if wants_link {
+            match client.link_to_parent(&name, page, key) {
+                Ok(Some(_)) => result += &format!("\nYou asked {} for the link.", parent_of(&name)),
+                Ok(None) => {}
+                Err(error) => client.warn(format!("the link is not requested: {error}")),
+            }
+        }
+        Ok(result)
     })
 }
 
@@ -328,11 +367,11 @@ fn join(form: &mut Submission<'_>) -> Parsed {
             }
         };
         let Some(request) = request else {
-            return Ok(format!("You are already in {}.", page_name.to_host()));
+            return Ok(format!("You are already in {}.", page_title(&page_name)));
         };
         client.remind_to_host(&page_name, page, request.key, Some(request.petition));
         form.accepted_invitation = Some((page, line));
-        Ok(format!("You asked to join {}.", page_name.to_host()))
+        Ok(format!("You asked to join {}.", page_title(&page_name)))
     })
 }
 
@@ -358,7 +397,7 @@ fn cancel_join(client: &mut Client, page: Id) -> Result<String, Refusal> {
 
 /// Says what follows an admission.
 fn next_step(page: &Name, founding: FoundingState) -> String {
-    let page = page.to_host();
+    let page = page_title(page);
     match founding {
         FoundingState::Open { places } => {
             format!("{page} expects {}.", counted(places, "more friend"))

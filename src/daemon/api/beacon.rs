@@ -16,7 +16,7 @@ use crate::{
     governance::Governance,
     limits::{BEACON_LIFE, BEACON_REMINDED},
     node::{Node, select},
-    page::name::Name,
+    page::{name::Name, record::RecordType},
     time::Timestamp,
 };
 
@@ -67,6 +67,11 @@ pub(crate) fn problems(node: &Node) -> Vec<Problem> {
     for page in node.pages().into_iter().filter(is_chosen) {
         let beacons = beacons_of_node(&page, &key, &mut node.verified());
         for (owner, beacon) in beacons {
+            // The beacons of a link are only a first hint, and need no renewal.
+            if page.ratified(&owner).0.get(RecordType::BEACON).is_none() {
+                continue;
+            }
+
             let is_misdated = beacon.is_too_far_ahead(now);
             if !is_misdated && beacon.expires().saturating_sub(now) > BEACON_REMINDED.as_secs() {
                 continue;

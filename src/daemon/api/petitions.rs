@@ -7,7 +7,7 @@ pub(super) mod light;
 use std::cmp::Reverse;
 
 use super::{
-    Api, batch,
+    Api, batch, links,
     marks::marked,
     operations, petition_changes,
     quorum::{Attendance, Seats},
@@ -81,6 +81,7 @@ pub(crate) fn draft(
                 takes_part: page.page().roster().power(&author).is_some(),
                 entries: owners.iter().map(|owner| page.ratified(owner).0.into_vec()).collect(),
                 newest: applied.max().unwrap_or_default(),
+                is_demonstration: page.page().is_demonstration(),
             };
             (draft, inbox::rows(node, &page.page().id(), true, now)?)
         }
@@ -284,7 +285,7 @@ impl Api<'_> {
             unsealed.extend(missing.filter(|_| page.speaker(&key).is_none()));
             let waits_for_host = is_sealed && page.presence(&key).is_none();
             unhosted.extend(waits_for_host.then(|| node.name_selector(page.page())));
-            let awaiting = PageInbox {
+            let mut awaiting = PageInbox {
                 page: node.name_selector(page.page()),
                 page_id: page.page().id(),
                 name: page.page().name().clone(),
@@ -296,6 +297,7 @@ impl Api<'_> {
                 petitions: marked(node, &page, petitions(node, &page, false, now)?, now)?,
                 superseded: superseded::of(node, &page, &key, now),
             };
+            links::check_requests(self, &page, &mut awaiting.petitions);
             if awaiting.ids().next().is_some() || !awaiting.superseded.is_empty() {
                 pages.push(awaiting);
             }
@@ -547,6 +549,7 @@ pub(crate) fn with_progress(
         is_whole: true,
         standing: None,
         related: Vec::new(),
+        checked_links: Vec::new(),
         summary: String::new(),
         diff: Vec::new(),
     }

@@ -43,7 +43,10 @@ pub(super) fn handle(api: Api<'_>, request: ProposalRequest) -> Result<ProposalA
         ProposalRequest::Refuse { refusal } => petitions::decline(node, &refusal, now)?,
         ProposalRequest::Petition { prefix } => petitions::find(node, &prefix, now)?,
         ProposalRequest::Petitions { page, all } => {
-            ProposalAnswer::Petitions(petitions::list(node, &node.select(&page)?, all, now)?)
+            let page = node.select(&page)?;
+            let mut list = petitions::list(node, &page, all, now)?;
+            super::links::check_requests(api, &page, &mut list.petitions);
+            ProposalAnswer::Petitions(list)
         }
         ProposalRequest::DraftRequest { page, author, owners } => {
             ProposalAnswer::RequestDraft(petitions::draft(api, &page, author, &owners)?)

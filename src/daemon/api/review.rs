@@ -15,12 +15,15 @@ use std::{
 use super::{
     Api,
     batch::FIRST,
-    operations,
+    links, operations,
     petition_changes::{self, Stored},
     petitions,
 };
 use crate::{
-    api::change::{Change, Content, Diff, EntryChange, Tense},
+    api::{
+        change::{Change, Content, Diff, EntryChange, Tense},
+        links::{CheckedLink, LinkCheck, NewLink},
+    },
     control::{
         request::{Changes, Failure},
         review::{Needed, ReviewAnswer, ReviewRequest},
@@ -42,6 +45,8 @@ use crate::{
         log::versions::Versions,
         petitions::{inbox, requested},
     },
+    peers::genesis_lookup::LookupPurpose,
+    util::sort::Order as _,
 };
 use power::Powers;
 
@@ -151,8 +156,20 @@ impl<'a> Reviewer<'a> {
 
     fn change(&self, id: Id, author: PublicKey, tense: Tense, content: Content) -> Change {
         let (author, page) = (author.raw(), operations::context(self.page));
-        let (previews, votes, diffs, more_in_seal, requests) = Default::default();
-        Change { id, author, page, tense, content, previews, votes, diffs, more_in_seal, requests }
+        let (previews, votes, diffs, more_in_seal, requests, links) = Default::default();
+        Change {
+            id,
+            author,
+            page,
+            tense,
+            content,
+            previews,
+            votes,
+            diffs,
+            more_in_seal,
+            requests,
+            links,
+        }
     }
 
     fn all(&mut self, ids: &[Id], viewers: &[PublicKey]) -> Result<Vec<Change>, Failure> {
@@ -177,11 +194,34 @@ impl<'a> Reviewer<'a> {
         Ok(changes)
     }
 
-    /// [`Reviewer::all`] with the changed files of sites.
+    /// [`Reviewer::all`] with the changed files of sites, after asking peers about linked pages.
     fn complete(&mut self, ids: &[Id], viewers: &[PublicKey]) -> Result<Vec<Change>, Failure> {
+        let open = ids.iter().filter_map(|id| {
+            self.page.proposal(id).map(Proposal::statement).or_else(|| self.page.batch(id))
+        });
+        let operations: Vec<Id> = open.flat_map(|statement| self.members(statement)).collect();
+        links::look_up(self.api, &self.new_links(&operations), LookupPurpose::Proposal);
+
         let mut changes = self.all(ids, viewers)?;
         features::review::complete(self.api, self.page, &mut changes);
         Ok(changes)
+    }
+
+    fn new_links(&self, operations: &[Id]) -> Vec<NewLink> {
+        let open = operations.iter().filter_map(|id| self.page.proposal(id));
+        open.filter_map(|proposal| links::proposed_link(self.page, proposal)).collect()
+    }
+
+    fn checked_links(&self, operations: &[Id]) -> Vec<CheckedLink> {
+        let mut checked = links::check(self.api, Some(self.page), self.new_links(operations));
+        checked.order_by_key(|link| match link.check {
+            LinkCheck::Failed(_) => 0,
+            LinkCheck::Unchecked => 1,
+            LinkCheck::Passed => 2,
+        });
+
+        checked.truncate(REVIEW_PARTS_MAX);
+        checked
     }
 
     fn diff(&self, id: Id) -> Option<Diff> {
@@ -277,6 +317,7 @@ impl<'a> Reviewer<'a> {
             self.of_operations(id, author, tense, &members)
         };
         let open: Vec<&Proposal> = members.iter().filter_map(|id| self.page.proposal(id)).collect();
+        change.links = self.checked_links(&members);
         change.votes = votes::of(self, &open, viewers);
         change.requests = self.requests(&members, &requests::open_ballots(&open), tense);
         Some(change)

@@ -225,6 +225,7 @@ impl NodeSession {
             }
             Request::News { keys } => Answer::News(super::news::of(api, &keys)?),
             Request::Owners(request) => Answer::Owners(super::owners::handle(&node, request)?),
+            Request::Links(request) => Answer::Links(super::links::handle(api, request, progress)?),
             Request::People(request) => Answer::People(super::people::handle(api, request)?),
             Request::OfferedPages { keys } => Answer::OfferedPages(offered_pages(api, keys)?),
             Request::Stage { genesis, entries, said } => self.stage(genesis, entries, said)?,

@@ -427,6 +427,7 @@ fn remove(context: &mut Context, name: &str, yes: bool) -> Result<()> {
     for AgentOffer { name, page, .. } in &context.remove_agent(name, yes)? {
         let page = page.trim_end_matches('.');
         let owner = name.strip_suffix(page).unwrap_or(name).trim_end_matches('.');
+        let page = if page.is_empty() { "." } else { page };
         context.note(format!("{page} still lists the agent as {name}\nTo propose its removal:"));
         context.suggest(&format!("djdns propose {} delete {} AGENT", typed(page), typed(owner)));
     }

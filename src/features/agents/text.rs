@@ -29,7 +29,7 @@ impl Display for AgentError {
                 f,
                 "{listed_as} already belongs to another agent\n\
                  Choose another name, or propose removing that agent first: `djdns propose {} delete {} AGENT`",
-                typed(page.to_string().trim_end_matches('.')),
+                typed(crate::text::bare(page)),
                 typed(name)
             ),
             ProgramNeedsOperator { path } => write!(

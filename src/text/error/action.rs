@@ -151,7 +151,7 @@ impl Display for ActionError {
 
             FriendsOutOfRange { friends } => format!(
                 "a page is founded with 1 to {FRIENDS_MAX} friends, not {friends}\n\
-                 `djdns page create` founds a page with any list of participants"
+                 With --alone you are the only member. `djdns page create` founds a page with any list of participants"
             ),
             NoFriendAdmitted { page } => format!(
                 "no friend is admitted yet, so the founding cannot end\n\
@@ -249,7 +249,7 @@ impl Display for ActionError {
             InvalidEntry { name, owner, cause: cause @ EntryRefusal::CnameNotAlone } => format!(
                 "invalid entry at `{owner}`: {cause}\n\
                  First delete the other records: `djdns propose {} delete {}`",
-                typed(name.to_string().trim_end_matches('.')),
+                typed_page(name),
                 typed(owner)
             ),
             InvalidEntry { owner, cause, .. } => format!("invalid entry at `{owner}`: {cause}"),

@@ -78,6 +78,7 @@ pub(super) fn draft(
         takes_part: copy.buckets.leaves().get(&seat).is_some(),
         entries: owners.iter().map(entry).collect::<Result<_, ProposalError>>()?,
         newest: Timestamp::EPOCH,
+        is_demonstration: false,
     })
 }
 
@@ -137,6 +138,7 @@ fn part(copy: &LightCopy, row: &Sent, now: Timestamp) -> Reported {
         is_whole: true,
         standing: None,
         related: Vec::new(),
+        checked_links: Vec::new(),
         summary: String::new(),
         diff: Vec::new(),
     }

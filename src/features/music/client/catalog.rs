@@ -206,7 +206,8 @@ impl Client {
 /// Title, artist, date and page of an album.
 pub(crate) fn heading(album: &AlbumRow) -> String {
     let title = if album.title.is_empty() { "Single tracks" } else { &album.title };
-    let parts = [title, &album.artist, &album.date, album.page.trim_end_matches('.')];
+    let page = crate::text::bare(&album.page);
+    let parts = [title, &album.artist, &album.date, page.as_str()];
     let parts: Vec<String> = parts.into_iter().filter(|part| !part.is_empty()).map(clean).collect();
     parts.join(", ")
 }

@@ -1,0 +1,19 @@
+//! Failures of linking a page.
+
+use super::client::ClientError;
+use crate::{api::links::LinkDefect, id::Id, page::name::Name};
+
+pub(crate) enum LinkError {
+    /// The link can never work.
+    Defective { name: Name, page: Id, defect: LinkDefect },
+    /// No trusted page is directly above this name.
+    NoParent { name: Name },
+    /// A page above this name has not arrived.
+    ParentUnavailable { name: Name },
+}
+
+impl From<LinkError> for ClientError {
+    fn from(error: LinkError) -> ClientError {
+        ClientError::refused(error)
+    }
+}

@@ -1,0 +1,94 @@
+//! Requests and responses about the links between pages.
+
+pub mod calls;
+
+use serde::{Deserialize, Serialize};
+
+use crate::{
+    id::Id,
+    page::{
+        entry::{RecordSet, data},
+        name::{Name, Owner},
+        record::{PageLink, RecordType},
+    },
+};
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub enum LinksRequest {
+    /// Fetches the trusted pages above a name, and finds the page that can link it.
+    Parent { name: Name },
+    /// The beacons for a new link. With an invitation, the node also connects to the inviting node.
+    Beacons { parent: String, page: Id, invitation: Option<String> },
+    /// Checks links, and waits some seconds for peers that have their pages.
+    Check { parent: String, links: Vec<NewLink> },
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub enum LinksAnswer {
+    Parent(Parent),
+    Beacons(Vec<String>),
+    Checked(Vec<CheckedLink>),
+}
+
+/// The trusted page directly above a name. The demonstration does not count.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Parent {
+    None,
+    /// A page on the way to the name has not arrived.
+    Unavailable,
+    /// `linked` is the page that it links for the name.
+    Stored {
+        page: Id,
+        linked: Option<Id>,
+    },
+}
+
+/// A link that is proposed or requested.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct NewLink {
+    pub name: Name,
+    pub page: Id,
+    pub beacons: Vec<String>,
+}
+
+impl NewLink {
+    /// The link among the records of one name in the page `parent`.
+    pub fn in_records(parent: &Name, owner: &Owner, sets: &[RecordSet]) -> Option<NewLink> {
+        let PageLink { page, beacons } =
+            PageLink::from_rdata(data(sets, RecordType::PAGE).next()?)?;
+
+        Some(NewLink { name: owner.at(parent).ok()?, page, beacons })
+    }
+}
+
+impl From<NewLink> for PageLink {
+    fn from(link: NewLink) -> PageLink {
+        PageLink { page: link.page, beacons: link.beacons }
+    }
+}
+
+/// A link, and what this machine knows about its page.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct CheckedLink {
+    pub name: Name,
+    pub page: Id,
+    pub check: LinkCheck,
+}
+
+/// The result of comparing a link with the genesis of its page (P6).
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum LinkCheck {
+    Passed,
+    /// The page is not stored here, and no peer has sent its genesis.
+    Unchecked,
+    Failed(LinkDefect),
+}
+
+/// Why a link can never work.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum LinkDefect {
+    /// The page was founded with this other name.
+    OtherName(Name),
+    /// A real page would link a page of the demonstration.
+    Demonstration,
+}

@@ -1,0 +1,18 @@
+//! The calls about the links between pages. Version 0.4 does not know them.
+
+use super::{CheckedLink, LinksAnswer, LinksRequest, NewLink, Parent};
+use crate::{
+    api::calls::declare_calls,
+    control::request::{Answer, Request},
+    id::Id,
+    page::name::Name,
+};
+
+declare_calls! {
+    within Request::Links, Answer::Links;
+    parent(name: Name) -> Parent = LinksRequest::Parent { name }, LinksAnswer::Parent(parent) => parent;
+    beacons(parent: &str, page: Id, invitation: Option<String>) -> Vec<String>
+        = LinksRequest::Beacons { parent: parent.into(), page, invitation }, LinksAnswer::Beacons(all) => all;
+    check(parent: &str, links: Vec<NewLink>) -> Vec<CheckedLink>
+        = LinksRequest::Check { parent: parent.into(), links }, LinksAnswer::Checked(all) => all;
+}

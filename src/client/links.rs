@@ -1,0 +1,170 @@
+//! Makes links to subpages, and refuses links that cannot work (P6).
+
+use super::{
+    Client, ClientError, Petition, Proposal, ProposalState, ProposeOptions, Result, dht_entry,
+    pages::{anchor::check_name, lookup},
+    parse,
+    propose::entry::{self, Sets},
+};
+use crate::{
+    api::{
+        self,
+        error::{link::LinkError, note::ActionNote},
+        links::{CheckedLink, LinkCheck, LinkDefect, NewLink, Parent, calls},
+    },
+    beacon::{Invitation, InvitationRefusal},
+    id::Id,
+    key::SecretKey,
+    page::{
+        name::{Name, Owner},
+        record::PageLink,
+    },
+};
+
+/// The unchecked links of one command that get a warning (choice: a zone file may have thousands).
+const WARNINGS_MAX: usize = 3;
+
+/// How a parent page was asked for a link.
+pub(crate) enum LinkRequest {
+    /// The user is a participant of the parent page.
+    Proposed(Box<Proposal>),
+    Requested(Box<Petition>),
+}
+
+impl LinkRequest {
+    pub fn id(&self) -> Id {
+        match self {
+            LinkRequest::Proposed(proposal) => proposal.id,
+            LinkRequest::Requested(petition) => petition.id,
+        }
+    }
+}
+
+/// Whether a text is meant as an invitation. It may be damaged.
+pub(crate) fn is_invitation(text: &str) -> bool {
+    text.parse::<Invitation>() != Err(InvitationRefusal::Foreign)
+}
+
+impl Client {
+    /// The page that can link a name. Fetches it if trusted pages lead to it.
+    pub(crate) fn parent_of(&mut self, name: &Name) -> Parent {
+        self.allow_creating();
+        self.call_optional(calls::parent(name.clone())).unwrap_or(Parent::None)
+    }
+
+    /// The link for `name` in the page `parent`, with beacons. `subpage` is an invitation, a page id or its first digits.
+    pub(crate) fn new_link(&mut self, parent: &str, name: Name, subpage: &str) -> Result<NewLink> {
+        let (page, invitation) = match subpage.parse::<Invitation>() {
+            Ok(Invitation { name: actual, page, .. }) if actual != name => {
+                let defect = LinkDefect::OtherName(actual);
+                return Err(LinkError::Defective { name, page, defect }.into());
+            }
+            Ok(Invitation { page, .. }) => {
+                dht_entry::permit(self, Some(page), false);
+                (page, Some(subpage.to_owned()))
+            }
+            Err(InvitationRefusal::Foreign) => {
+                let digits = parse::prefix(subpage).map_err(ClientError::invalid)?;
+                (lookup::meant(self, &digits)?.id, None)
+            }
+            Err(damage) => return Err(ClientError::invalid(damage)),
+        };
+
+        let beacons = self.call_optional(calls::beacons(parent, page, invitation));
+        Ok(NewLink { name, page, beacons: beacons.unwrap_or_default() })
+    }
+
+    /// Refuses links that cannot work, and warns of links that cannot be checked.
+    pub(crate) fn check_links(&mut self, parent: &str, links: Vec<NewLink>) -> Result<()> {
+        if links.is_empty() {
+            return Ok(());
+        }
+        links.iter().try_for_each(|link| check_name(&link.name))?;
+
+        let checked = match self.call_optional(calls::check(parent, links.clone())) {
+            Some(checked) => checked,
+            None => self.check_against_stored_pages(links)?,
+        };
+
+        let mut warnings = Vec::new();
+        for CheckedLink { name, page, check } in checked {
+            match check {
+                LinkCheck::Passed => {}
+                LinkCheck::Unchecked => {
+                    warnings.push(ActionNote::SubpageUnknown { id: page, name: name.to_string() });
+                }
+                LinkCheck::Failed(defect) => {
+                    return Err(LinkError::Defective { name, page, defect }.into());
+                }
+            }
+        }
+
+        warnings.iter().take(WARNINGS_MAX).for_each(|warning| self.show(warning));
+        Ok(())
+    }
+
+    /// The check that is possible with a daemon of version 0.4.
+    fn check_against_stored_pages(&mut self, links: Vec<NewLink>) -> Result<Vec<CheckedLink>> {
+        let checked = |NewLink { name, page, .. }| {
+            let stored = lookup::meant(self, &page.to_string())?.name;
+            let check = match stored.and_then(|stored| Name::parse(&stored).ok()) {
+                Some(actual) if actual == name => LinkCheck::Passed,
+                Some(actual) => LinkCheck::Failed(LinkDefect::OtherName(actual)),
+                None => LinkCheck::Unchecked,
+            };
+            Ok(CheckedLink { name, page, check })
+        };
+
+        links.into_iter().map(checked).collect()
+    }
+
+    /// Asks a parent page to link a stored page. `None` if there is no such parent, or if it has the link already.
+    pub(crate) fn link_to_parent(
+        &mut self,
+        name: &Name,
+        page: Id,
+        key: SecretKey,
+    ) -> Result<Option<LinkRequest>> {
+        let parent = match self.parent_of(name) {
+            Parent::Stored { page: parent, linked } if linked != Some(page) => parent.to_string(),
+            _ => return Ok(None),
+        };
+
+        let link = PageLink::from(self.new_link(&parent, name.clone(), &page.to_string())?);
+        let edit = |sets: &mut Sets| entry::link_to(sets, &link);
+        self.request_link(&parent, name, page, key, "", &edit).map(Some)
+    }
+
+    /// Proposes an edit that links `page`, or sends a petition for it. An undecided petition is not sent again.
+    pub(super) fn request_link(
+        &mut self,
+        parent: &str,
+        name: &Name,
+        page: Id,
+        key: SecretKey,
+        reason: &str,
+        edit: &dyn Fn(&mut Sets) -> Result<()>,
+    ) -> Result<LinkRequest> {
+        let call = api::calls::draft_request(parent, key.public().raw(), Vec::new());
+        let draft = self.call_about_proposals(call)?;
+        if draft.takes_part {
+            let options = ProposeOptions::default().reason(reason);
+            let name = name.to_string();
+            let proposal = self.edit_with(parent, &name, &options, &key, &|sets, _| edit(sets))?;
+            return Ok(LinkRequest::Proposed(Box::new(proposal)));
+        }
+
+        let is_undecided = |petition: &Petition| {
+            petition.awaits_link_to(&page)
+                || petition.link == Some(page)
+                    && petition.proposal_state == Some(ProposalState::Open)
+        };
+        if let Some(earlier) = self.own_petitions()?.into_iter().find(is_undecided) {
+            return Ok(LinkRequest::Requested(Box::new(earlier)));
+        }
+
+        let label: Owner = name.relative_to(&draft.name).map_err(ClientError::invalid)?;
+        let petition = self.request_edit(parent, label, key, reason, edit)?;
+        Ok(LinkRequest::Requested(Box::new(petition)))
+    }
+}

@@ -1,0 +1,42 @@
+//! The sentences of [`LinkError`].
+
+use std::fmt;
+
+use crate::{
+    api::{error::link::LinkError, links::LinkDefect},
+    control::shell_word::typed_page,
+    text::bare,
+};
+
+impl fmt::Display for LinkError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        use LinkError::*;
+        f.write_str(&match self {
+            Defective { name, page, defect: LinkDefect::OtherName(actual) } => format!(
+                "the page {page} cannot be linked as {name}, because its name is {actual}\n\
+                 A page keeps its name. `djdns found {} --zone FILE` founds a page that can be linked there",
+                typed_page(name)
+            ),
+            Defective { name, page, defect: LinkDefect::Demonstration } => format!(
+                "the page {} cannot be linked, because it is part of the demonstration\n\
+                 Its keys are public, and no machine shares it. `djdns found {}` founds a real page",
+                page.short(),
+                typed_page(name)
+            ),
+            NoParent { name } if name.is_root() => {
+                "no link can be requested for the root, because no page is above it".to_owned()
+            }
+            NoParent { name } => format!(
+                "no link can be requested, because this machine trusts no page directly above {}\n\
+                 Nothing was founded. First run `djdns join LINE --only-follow` with an invitation to that page",
+                bare(name)
+            ),
+            ParentUnavailable { name } => format!(
+                "no link can be requested, because a page above {} has not arrived\n\
+                 Nothing was founded. `djdns explain {}` says why. Then run this command again",
+                bare(name),
+                typed_page(name)
+            ),
+        })
+    }
+}

@@ -1,0 +1,49 @@
+//! Describes links between pages, for voters and for the members of a linked page.
+
+use super::{
+    bare, page_title,
+    sentence::{Note, Word, words},
+};
+use crate::{
+    api::links::{CheckedLink, LinkCheck, LinkDefect},
+    control::shell_word::{typed, typed_page},
+    id::Id,
+    page::name::Name,
+};
+
+/// Says whether this machine has checked a link.
+pub(crate) fn check_note(link: &CheckedLink) -> Note {
+    let name = Word::Name(bare(&link.name));
+    let text = match &link.check {
+        LinkCheck::Passed => {
+            words!["This machine has checked the link: the page exists, and is named ", name, "."]
+        }
+        LinkCheck::Unchecked => words![
+            "The link is not checked: this machine has not found the page. It works only if the page is named ",
+            name,
+            "."
+        ],
+        LinkCheck::Failed(LinkDefect::OtherName(actual)) => {
+            let actual = Word::Name(bare(actual));
+            words!["The link cannot work: the page is named ", actual, ", not ", name, "."]
+        }
+        LinkCheck::Failed(LinkDefect::Demonstration) => {
+            words!["The link cannot work: this ", name, " is part of the demonstration."]
+        }
+    };
+
+    Note { text, is_warning: link.check != LinkCheck::Passed }
+}
+
+/// The name of the page above a name, for a sentence.
+pub(crate) fn parent_of(name: &Name) -> String {
+    page_title(name.parent().unwrap_or_else(Name::root))
+}
+
+/// The command that asks the parent page to link a page. `verb` is `propose` or `request`.
+pub(crate) fn link_command(verb: &str, name: &Name, page: Id) -> String {
+    let parent = name.parent().unwrap_or_else(Name::root);
+    let label = name.relative_to(&parent).unwrap_or_default();
+
+    format!("djdns {verb} {} link {} {page}", typed_page(parent), typed(label))
+}

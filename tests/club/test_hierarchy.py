@@ -1,0 +1,77 @@
+"""Three communities found `.`, `ct` and `ff.ct`, link them, and learn what the page above decides."""
+
+import lab
+from people import Person
+
+
+def says(home, *words):
+    done = home.execute("djdns", *words, check=False)
+    return " ".join((done.stdout + done.stderr).split())
+
+
+def wait_until_says(home, text, *words):
+    lab.wait_for(lambda: text in says(home, *words), f"“{text}” in {words} at {home.name}'s")
+
+
+class Hierarchy(lab.Test):
+    """The tests run in order. Ann and Ben run the root, Cleo and Dan run ct, and Eve runs ff.ct alone."""
+
+    @classmethod
+    def setUpClass(cls):
+        cls.ann, cls.ben, cls.cleo, cls.dan, cls.eve = (lab.Home(name) for name in ("ann", "ben", "cleo", "dan", "eve"))
+        cls.root = cls.ann.run("found", ".", "--friends", "2", "--name", "ann")
+
+    def admit(self, founder, friend, page, line):
+        joining = friend.spawn("djdns", "join", line, "--name", friend.name, "--wait", "-q")
+        lab.wait_for(lambda: founder.json("admit", page)["waiting"], "the request to join")
+        founder.run("admit", page, friend.name)
+        self.assertEqual(joining.wait(lab.PATIENCE), 0)
+
+    def test_a_friend_joins_the_root(self):
+        self.admit(self.ann, self.ben, ".", self.root)
+
+    def test_found_requests_the_link(self):
+        self.cleo.run("join", self.root, "--only-follow")
+        line = self.cleo.run("found", "ct", "--friends", "2", "--name", "cleo", "--request-link", "--zone", "-", input="www A 192.0.2.1\n")
+        self.admit(self.cleo, self.dan, "ct", line)
+
+        wait_until_says(self.ann, "This machine has checked the link", "inbox")
+        self.ann.run("requests", ".", "--approve", "--yes")
+        wait_until_says(self.ben, "192.0.2.1", "resolve", "www.ct")
+        self.assertIn(b"DMCT:".hex(), self.ann.run("page", "export", "."))
+
+    def test_the_console_founds_alone_below_an_unknown_page(self):
+        self.eve.run("join", self.root, "--only-follow")
+        eve = Person(self.eve)
+        eve.click("Clubs")
+        eve.click("Found a club")
+        eve.type("Name of the club", "ff.ct")
+        eve.type("Your name", "eve")
+        eve.click("Ask the club above", selector="label")
+        eve.click("More options")
+        eve.click("Found it alone", selector="label")
+        eve.type("First records", "www A 192.0.2.2")
+        eve.click("Found the club", selector="button")
+        eve.sees("You founded ff.ct", "You asked ct for the link")
+
+        wait_until_says(self.cleo, "This machine has checked the link", "requests", "ct")
+        self.cleo.run("requests", "ct", "--approve", "--yes")
+        wait_until_says(self.ben, "192.0.2.2", "resolve", "www.ff.ct")
+
+    def test_a_page_of_another_name_is_refused_without_storing_it(self):
+        page = self.eve.json("found", "shop", "--alone")
+        type(self).shop = page["invitation"]
+
+        self.assertIn("because its name is shop.", says(self.ann, "propose", ".", "link", "store", page["page_id"]))
+        self.assertNotIn("shop", self.ann.run("page", "list"))
+
+    def test_a_link_is_made_from_an_invitation(self):
+        self.assertNotIn("cannot be checked", says(self.ben, "propose", ".", "link", "shop", *self.shop.split()))
+        wait_until_says(self.ann, "This machine has checked the link", "inbox")
+
+        # Without the invitation, this is still the same proposal.
+        page = self.eve.json("page", "show", "shop")["page_id"]
+        self.assertIn("already", says(self.ann, "propose", ".", "link", "shop", page))
+
+
+lab.main()
