@@ -23,6 +23,7 @@ mod joining;
 mod machines;
 pub(crate) mod markup;
 mod membership;
+mod name_notices;
 mod notices;
 mod own_machines;
 mod page;

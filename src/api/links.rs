@@ -1,6 +1,7 @@
-//! Requests and responses about the links between pages.
+//! Links between pages, and the results of their checks.
 
 pub mod calls;
+pub mod request;
 
 use serde::{Deserialize, Serialize};
 
@@ -12,23 +13,6 @@ use crate::{
         record::{PageLink, RecordType},
     },
 };
-
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub enum LinksRequest {
-    /// Fetches the trusted pages above a name, and finds the page that can link it.
-    Parent { name: Name },
-    /// The beacons for a new link. With an invitation, the node also connects to the inviting node.
-    Beacons { parent: String, page: Id, invitation: Option<String> },
-    /// Checks links, and waits some seconds for peers that have their pages.
-    Check { parent: String, links: Vec<NewLink> },
-}
-
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub enum LinksAnswer {
-    Parent(Parent),
-    Beacons(Vec<String>),
-    Checked(Vec<CheckedLink>),
-}
 
 /// The trusted page directly above a name. The demonstration does not count.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -20,7 +20,7 @@ pub struct ClubNews {
 /// One thing that waits, or that has happened.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct NewsItem {
-    /// The proposal, batch or request. For news about machines, the newest seal.
+    /// The proposal, batch or request. For news about machines, the newest seal. For news about a name, its version.
     pub id: Id,
     pub kind: NewsKind,
 }
@@ -44,6 +44,21 @@ pub enum NewsKind {
     Decided { result: Verdict, is_partial: bool },
     /// A change waits for its seal, and too few machines are online. `offline` has some members whose machines are missing.
     MachineNeeded { own: Option<OwnMachine>, offline: Vec<PublicKey> },
+    /// Another page has decided about the reader's page or name. Only [`super::links::calls::news`] returns this, because a
+    /// client of version 0.4 cannot read it.
+    Name { name: Name, event: NameEvent },
+}
+
+/// A decision about the name of the reader's page, or about a name that the reader owns.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum NameEvent {
+    Linked,
+    Unlinked,
+    /// The parent links this other page now.
+    Relinked(Id),
+    Removed,
+    /// The name has another owner now, or none.
+    Reassigned,
 }
 
 /// The answer to a request.
@@ -100,11 +115,19 @@ impl NewsKind {
             NewsKind::Decided { result: Verdict::Accepted, .. } => "accepted",
             NewsKind::Setback(_) | NewsKind::Decided { .. } => "failed",
             NewsKind::MachineNeeded { .. } => "machine",
+            NewsKind::Name { event: NameEvent::Linked, .. } => "linked",
+            NewsKind::Name { event: NameEvent::Unlinked | NameEvent::Relinked(_), .. } => {
+                "unlinked"
+            }
+            NewsKind::Name { event: NameEvent::Removed | NameEvent::Reassigned, .. } => "removed",
         }
     }
 
     /// Whether the reader has something to do.
     pub fn is_waiting(&self) -> bool {
-        !matches!(self, NewsKind::Decided { .. } | NewsKind::Answered { .. })
+        !matches!(
+            self,
+            NewsKind::Decided { .. } | NewsKind::Answered { .. } | NewsKind::Name { .. }
+        )
     }
 }

@@ -192,6 +192,12 @@ impl Petition {
         matches!(self.state, PetitionState::OnItsWay | PetitionState::Waiting)
     }
 
+    /// Whether it is pending, or its proposal has yet to take effect.
+    pub(crate) fn is_undecided(&self) -> bool {
+        self.is_pending()
+            || matches!(self.proposal_state, Some(ProposalState::Open | ProposalState::Passed))
+    }
+
     /// Whether it requests a link to this page, and is pending.
     pub(crate) fn awaits_link_to(&self, page: &Id) -> bool {
         self.is_pending() && self.link == Some(*page)

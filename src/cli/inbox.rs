@@ -3,6 +3,7 @@
 use std::io::{self, IsTerminal};
 
 use clap::Args;
+use serde::Serialize;
 
 use super::{
     args::Author,
@@ -23,7 +24,7 @@ use crate::{
         report::{InboxReport, Removed},
         shell_word::{typed, typed_page},
     },
-    text::{bare, quorum, review::standing},
+    text::{bare, news::Notice, quorum, review::standing},
     time::date,
 };
 
@@ -33,7 +34,8 @@ mod review;
 ///
 /// Lists the open proposals that you have not voted on, each as a sentence with its changes and expiry. A batch is one item.
 /// Also lists petitions, which are requests by people who are not participants. For some days it lists your
-/// proposals that have failed or need more votes, with the reason.
+/// proposals that have failed or need more votes, with the reason. It also says when the link to your page was granted, removed
+/// or given to another page, and when a name was taken from you.
 ///
 /// On a terminal the command then asks you to approve, reject or skip each item; `q` quits. Approving a petition
 /// proposes it with your vote. Your passphrase is needed only when you decide. With --json, or if the output is a
@@ -50,10 +52,20 @@ pub struct Inbox {
     author: Author,
 }
 
+/// The JSON output.
+#[derive(Serialize)]
+struct WithNotices {
+    #[serde(flatten)]
+    inbox: InboxReport,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    notices: Vec<Notice>,
+}
+
 impl Inbox {
     pub fn run(self, context: &mut Context) -> Result<()> {
         let mut inboxes = context.inbox(self.author.key.as_deref())?;
         let setbacks = context.setbacks(self.author.key.as_deref()).unwrap_or_default();
+        let notices = context.name_notices(self.author.key.as_deref()).unwrap_or_default();
         if context.json {
             // Requests that peers offer to one key do not keep a script from the inbox of another.
             let mut waiting: Vec<_> =
@@ -63,7 +75,7 @@ impl Inbox {
             }
             return match waiting[..] {
                 [inbox] => output::print_json(&retry::WithSetbacks::new(
-                    InboxReport::from(inbox),
+                    WithNotices { inbox: InboxReport::from(inbox), notices },
                     Some(&setbacks[..]),
                 )),
                 _ => {
@@ -99,6 +111,7 @@ impl Inbox {
             }
             text += &render(context, inbox, &known, &reviews);
         }
+        text += &notice_list(context, &notices);
         if text.is_empty() {
             return Ok(());
         }
@@ -108,6 +121,14 @@ impl Inbox {
         }
         Ok(())
     }
+}
+
+/// Notices as items of a list.
+pub fn notice_list(context: &Context, notices: &[Notice]) -> String {
+    notices
+        .iter()
+        .map(|notice| context.style.paint(Paint::Notice, &list_item(&notice.text)))
+        .collect()
 }
 
 fn render(

@@ -48,6 +48,8 @@ use crate::{
                       djdns request <PAGE> delete [OPTIONS] <OWNER> [TYPE] [RDATA]...\n       \
                       djdns request <PAGE> apply [OPTIONS] <FILE>\n       \
                       djdns request <PAGE> link [OPTIONS] <LABEL> <PAGE-ID>\n       \
+                      djdns request <PAGE> relink [OPTIONS] <LABEL> <PAGE-ID>\n       \
+                      djdns request <PAGE> unlink [OPTIONS] <LABEL>\n       \
                       djdns request <PAGE> hand-over [OPTIONS] <NAME> <KEY>\n       \
                       djdns request <PAGE> give-up [OPTIONS] <NAME>\n       \
                       djdns request status [ID]\n       \
@@ -130,6 +132,28 @@ enum Action {
     Link {
         #[command(flatten)]
         subpage: SubpageArgs,
+        #[command(flatten)]
+        message: Message,
+    },
+    /// Request that your linked name leads to another page. That needs more votes than a new link.
+    #[command(
+        override_usage = "djdns request <PAGE> relink [OPTIONS] <LABEL> <PAGE-ID>",
+        after_help = "EXAMPLE\n  djdns request ct relink friends 5f0c1d --as zoe"
+    )]
+    Relink {
+        #[command(flatten)]
+        subpage: SubpageArgs,
+        #[command(flatten)]
+        message: Message,
+    },
+    /// Give up the link to your page. The name is then free again.
+    #[command(
+        override_usage = "djdns request <PAGE> unlink [OPTIONS] <LABEL>",
+        after_help = "EXAMPLE\n  djdns request ct unlink friends --as zoe"
+    )]
+    Unlink {
+        /// One label, directly below the page
+        label: String,
         #[command(flatten)]
         message: Message,
     },
@@ -271,6 +295,12 @@ impl Request {
             (Some(page), Action::Link { subpage, message }) => {
                 let change = subpage.link();
                 send(context, &page, Requested::Change(change), author, message)
+            }
+            (Some(page), Action::Relink { subpage, message }) => {
+                send(context, &page, Requested::Change(subpage.relink()), author, message)
+            }
+            (Some(page), Action::Unlink { label, message }) => {
+                send(context, &page, Requested::Change(Change::Unlink { label }), author, message)
             }
             (Some(page), Action::HandOver { name, heir, message }) => {
                 let heir = Some(signing::public_key(context, &heir)?);

@@ -40,6 +40,7 @@ mod decide;
 /// --approve proposes the listed requests as one batch with your vote, and prints its id. It takes only new names and
 /// requests from the owner, unless you give ids or --only. --refuse refuses the listed requests. Without ids, both
 /// show the list and ask first. If a request cannot be decided, the other requests still are, and the command fails.
+/// A single change, and each change of an existing link, is a proposal with its own id.
 #[derive(Args)]
 #[command(
     group = ArgGroup::new("decision").conflicts_with_all(["all", "follow"]),

@@ -25,6 +25,7 @@ use crate::{
     page::outside_use::OutsideUse,
     secondary::SecondaryState,
     system,
+    text::news::Notice,
     text::{
         bare,
         people::Describe,
@@ -59,6 +60,8 @@ impl Status {
             return json::status(status, light);
         }
         let setbacks = status.setbacks.take();
+        let mut losses = context.name_notices(None).unwrap_or_default();
+        losses.retain(Notice::is_loss);
         let (known, mut attendance) = (context.people(), context.attendance()?);
         for one in attendance.pages.iter_mut().flat_map(|page| &mut page.participants) {
             one.name = known.short(&one.key.to_string());
@@ -80,7 +83,8 @@ impl Status {
             )
             + "\n"
             + &attention(context, &attendance, &status, &known)
-            + &retry::notices(context, &setbacks.unwrap_or_default(), &known);
+            + &retry::notices(context, &setbacks.unwrap_or_default(), &known)
+            + &inbox::notice_list(context, &losses);
         context.print_paged(&text)
     }
 }

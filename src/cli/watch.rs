@@ -19,8 +19,9 @@ use crate::{
 /// Get a notice when something waits for you.
 ///
 /// You get a notice on the desktop when a vote waits, when a person asks to join, when your proposal is decided or about
-/// to expire, when your request is answered, and when your machine is needed to make a change final. Each notice is sent
-/// once, and many notices at once become one summary. Without a key, the notices are for all members of the clubs on this machine.
+/// to expire, when your request is answered, when your club gets or loses its link, when a name is taken from you, and when
+/// your machine is needed to make a change final. Each notice is sent once, and many notices at once become one summary.
+/// Without a key, the notices are for all members of the clubs on this machine.
 ///
 /// With --approve-owners, your key also approves each request by which a name's owner changes the records of that name. A new
 /// name, a link, a handover, NS, DNAME, a wildcard, and the first request after a change by the moderators still wait for a

@@ -25,8 +25,7 @@ use crate::{
     governance::founding::{self, FRIENDS_MAX},
     key::{PublicKey, SecretKey},
     page::name::Name,
-    text::advice::advice,
-    text::bare,
+    text::{advice::advice, bare},
 };
 
 /// Options of [`Client::found`].

@@ -1,7 +1,7 @@
 //! Makes links to subpages, and refuses links that cannot work (P6).
 
 use super::{
-    Client, ClientError, Petition, Proposal, ProposalState, ProposeOptions, Result, dht_entry,
+    Client, ClientError, Petition, Proposal, ProposeOptions, Result, dht_entry,
     pages::{anchor::check_name, lookup},
     parse,
     propose::entry::{self, Sets},
@@ -154,11 +154,8 @@ impl Client {
             return Ok(LinkRequest::Proposed(Box::new(proposal)));
         }
 
-        let is_undecided = |petition: &Petition| {
-            petition.awaits_link_to(&page)
-                || petition.link == Some(page)
-                    && petition.proposal_state == Some(ProposalState::Open)
-        };
+        let is_undecided =
+            |petition: &Petition| petition.link == Some(page) && petition.is_undecided();
         if let Some(earlier) = self.own_petitions()?.into_iter().find(is_undecided) {
             return Ok(LinkRequest::Requested(Box::new(earlier)));
         }

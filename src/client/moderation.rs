@@ -20,9 +20,12 @@ pub(crate) struct Filter {
 }
 
 /// The result of deciding several requests.
+#[derive(Default)]
 pub(crate) struct Decided {
     /// The batch of an approval.
     pub batch: Option<Id>,
+    /// The proposals of an approval that are not in that batch.
+    pub proposals: Vec<Id>,
     pub decided: Vec<Id>,
     /// The requests that are left out, each with the cause.
     pub failed: Vec<(Id, ClientError)>,
@@ -95,7 +98,11 @@ impl Client {
         let key = participant::signer(self, page, options.key.as_deref())?;
         let reason = options.reason.as_deref().unwrap_or_default();
         let grants = self.grant_requests(page, ids, &key, Some(reason))?;
-        Ok(Decided::of(grants.batch, grants.results))
+        Ok(Decided {
+            batch: grants.batch,
+            proposals: grants.proposals,
+            ..Decided::of(grants.results)
+        })
     }
 
     /// Refuses requests with one reason.
@@ -109,13 +116,13 @@ impl Client {
         super::petition::check_reason(reason)?;
         let key = participant::signer(self, page, options.key.as_deref())?;
         let refuse = |id: &Id| (*id, self.refuse_petition_with(&id.to_string(), reason, &key));
-        Ok(Decided::of(None, ids.iter().map(refuse).collect()))
+        Ok(Decided::of(ids.iter().map(refuse).collect()))
     }
 }
 
 impl Decided {
-    fn of<T>(batch: Option<Id>, results: Vec<(Id, Result<T>)>) -> Decided {
-        let mut all = Decided { batch, decided: Vec::new(), failed: Vec::new() };
+    fn of<T>(results: Vec<(Id, Result<T>)>) -> Decided {
+        let mut all = Decided::default();
         for (id, result) in results {
             match result {
                 Ok(_) => all.decided.push(id),

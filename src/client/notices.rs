@@ -8,10 +8,14 @@ mod sent;
 pub(crate) mod settings;
 pub(crate) mod watcher;
 
-use super::{Client, Result, keys::ring::Keyring, signing::Acquaintances};
+use super::{
+    Client, Result,
+    keys::ring::Keyring,
+    signing::{self, Acquaintances},
+};
 use crate::{
     api::{
-        calls,
+        calls, links,
         news::{ClubNews, NewsItem, NewsKind},
     },
     key::PublicKey,
@@ -28,6 +32,28 @@ impl Client {
         let more = waiting.len().saturating_sub(count);
         waiting.truncate(count);
         Some((self.describe_news(&waiting, &keys).ok()?, more))
+    }
+
+    /// What other pages have lately decided about the pages and names of one key, or by default of the user's keys.
+    pub(crate) fn name_notices(&mut self, key: Option<&str>) -> Result<Vec<Notice>> {
+        let keys = match key {
+            Some(_) => vec![signing::identity(self, key)?],
+            None => self.own_keys()?,
+        };
+        if keys.is_empty() {
+            return Ok(Vec::new());
+        }
+
+        let clubs = self.name_news(&keys);
+        if clubs.is_empty() {
+            return Ok(Vec::new());
+        }
+        self.describe_news(&Vec::from_iter(items(&clubs)), &keys)
+    }
+
+    /// Empty if the daemon is too old.
+    fn name_news(&mut self, keys: &[PublicKey]) -> Vec<ClubNews> {
+        self.call_optional(links::calls::news(keys.to_vec())).unwrap_or_default()
     }
 
     /// The user's public keys. Fails if the user has keys, and none can be read.
@@ -49,7 +75,7 @@ impl Client {
         for (club, item) in items {
             let call = calls::reviews(&club.page_id.to_string(), vec![item.id], Vec::new());
             // The page of the reader's own request may be a light copy, which has no reviews.
-            let is_answer = matches!(item.kind, NewsKind::Answered { .. });
+            let is_answer = matches!(item.kind, NewsKind::Answered { .. } | NewsKind::Name { .. });
             let review = if is_answer { None } else { self.call(call)?.pop() };
             let author = review.as_ref().map(|review| review.author.as_str());
             let own = author.filter(|author| keys.iter().any(|key| key.to_string() == *author));

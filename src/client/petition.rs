@@ -3,6 +3,7 @@
 mod changes;
 
 pub(crate) use changes::Requested;
+use changes::Step;
 
 use super::{
     Change, Client, ClientError, Petition, PetitionList, PetitionState, Result, dht_entry, parse,
@@ -16,10 +17,13 @@ use crate::{
         petition::RequestDraft,
     },
     control::{peers::JoinState, request::Failure, shell_word::typed},
-    governance::petition::{
-        Petition as SignedPetition, Refusal, Refusing,
-        edit::Edit,
-        request::{self, Wanted},
+    governance::{
+        owners::record_name,
+        petition::{
+            Petition as SignedPetition, Refusal, Refusing,
+            edit::Edit,
+            request::{self, Wanted},
+        },
     },
     id::Id,
     key::SecretKey,
@@ -47,7 +51,7 @@ impl Client {
     ///
     /// # Errors
     /// [`ClientError::AlreadyParticipant`], [`ClientError::Unchanged`], or if the change is not a valid `Set`, `Add`,
-    /// `Delete` or `Link`.
+    /// `Delete`, `Link`, `Relink` or `Unlink`.
     pub fn request(
         &mut self,
         page: &str,
@@ -67,6 +71,10 @@ impl Client {
         let key = signing::signer(self, options.key.as_deref())?;
         let draft = self.draft_request(page, &key, Vec::new())?;
         let steps = changes::steps(self, &draft, requested)?;
+        if let Some((draft, wanted)) = self.draft_link_change(page, &draft.name, &key, &steps)? {
+            return self.send_wanted(&draft, &key, &options.message, &[wanted]);
+        }
+
         let owners: Vec<Owner> = steps.iter().map(|(owner, _)| owner.clone()).collect();
         let draft = self.draft_request(page, &key, owners.clone())?;
         let mut wanted = Vec::new();
@@ -78,6 +86,26 @@ impl Client {
             return Err(ClientError::Unchanged { name });
         }
         self.send_wanted(&draft, &key, &options.message, &wanted)
+    }
+
+    /// The request, if the only step replaces or removes a link.
+    fn draft_link_change(
+        &mut self,
+        page: &str,
+        page_name: &Name,
+        key: &SecretKey,
+        steps: &[(Owner, Vec<Step>)],
+    ) -> Result<Option<(RequestDraft, Wanted)>> {
+        let [(name, steps)] = steps else { return Ok(None) };
+        let [step @ (Step::Link(_) | Step::Relink(_))] = &steps[..] else { return Ok(None) };
+
+        let names = [name.clone()].into_iter().chain(record_name(name, page_name)).collect();
+        let draft = self.draft_request(page, key, names)?;
+        let seen = draft.entries.first().ok_or(ClientError::UnexpectedResponse)?;
+        let record = draft.entries.get(1).cloned().unwrap_or_default();
+
+        let wanted = changes::changed_link(&key.public(), name, seen, &record, step)?;
+        Ok(wanted.map(|wanted| (draft, wanted)))
     }
 
     /// Sends a petition for any edit of the records at `owner`.

@@ -505,7 +505,7 @@ pub(crate) fn cast(
     choice: Choice,
     reason: &str,
 ) -> Result<()> {
-    let targets = with_companions(client, page, targets);
+    let targets = with_companions(client, page, targets, choice);
     let made = submit_made(client, &mut |client| {
         let draft = draft(client, page, &key.public(), Vec::new(), 0)?;
         ballots(&draft, key, targets.clone(), choice, reason)
@@ -514,12 +514,16 @@ pub(crate) fn cast(
 }
 
 /// The targets of a vote, with the changes of owners' records that belong to them (G15).
-fn with_companions(client: &mut Client, page: &str, targets: &[Id]) -> Vec<Id> {
+fn with_companions(client: &mut Client, page: &str, targets: &[Id], choice: Choice) -> Vec<Id> {
     let mut all = targets.to_vec();
     // A longer list comes from a program, which has listed all operations.
     if targets.len() <= BALLOT_ROWS_MAX {
         let found = client.call_optional(owners::calls::companions(page, targets.to_vec()));
         for companion in found.unwrap_or_default() {
+            if companion.can_pass_alone && choice == Choice::Approve {
+                continue;
+            }
+
             all.push(companion.id);
             if companion.before != companion.after {
                 client.note(client.about_owner(&OwnerNote::VoteCovers(companion)));

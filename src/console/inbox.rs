@@ -121,6 +121,7 @@ pub fn view(console: &mut Console<'_>, query: &Fields) -> Result<View> {
         }))
         @for inbox in &inboxes { (notices(console, inbox)) }
         (super::setbacks::notices(console))
+        (super::name_notices::list(console))
         @if own_keys(console).is_empty() {
             (empty(Icon::Vote, "Nothing to vote on yet", "You vote on the changes of a club that you belong to.", html! {
                 a .button href="./" { "Found or join a club" }

@@ -235,7 +235,7 @@ pub enum Request {
     /// Lists the hierarchy of pages, or follows a tree (N14).
     Tree(crate::api::tree::TreeRequest),
     /// A request about the links between pages.
-    Links(crate::api::links::LinksRequest),
+    Links(crate::api::links::request::LinksRequest),
 }
 
 /// The answer to a request.
@@ -384,7 +384,7 @@ pub enum Answer {
     EffectData(Box<crate::api::effect::Effect>),
     NotSubmitted(Box<crate::api::error::submit::SubmitError>),
     Tree(crate::api::tree::Hierarchy),
-    Links(crate::api::links::LinksAnswer),
+    Links(crate::api::links::request::LinksAnswer),
 }
 
 impl From<PageAnswer> for Answer {

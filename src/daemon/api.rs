@@ -26,6 +26,7 @@ mod links;
 mod lost_nodes;
 mod machines;
 mod marks;
+mod name_news;
 mod names;
 mod newcomers;
 pub(crate) mod news;

@@ -5,7 +5,10 @@ use super::{
     sentence::{Note, Word, words},
 };
 use crate::{
-    api::links::{CheckedLink, LinkCheck, LinkDefect},
+    api::{
+        links::{CheckedLink, LinkCheck, LinkDefect},
+        news::{ClubNews, NameEvent},
+    },
     control::shell_word::{typed, typed_page},
     id::Id,
     page::name::Name,
@@ -33,6 +36,37 @@ pub(crate) fn check_note(link: &CheckedLink) -> Note {
     };
 
     Note { text, is_warning: link.check != LinkCheck::Passed }
+}
+
+/// Says what another page has decided about the reader's page or name.
+pub(super) fn name_event(club: &ClubNews, name: &Name, event: NameEvent) -> String {
+    let parent = parent_of(name);
+    let page = page_title(&club.page);
+    let history = format!("`djdns page history {}` lists the changes.", typed_page(&club.page));
+    let only_direct = "Your names now resolve only on machines that trust your page directly.";
+    let shown = bare(name);
+
+    match event {
+        NameEvent::Linked => {
+            format!(
+                "The link to {shown} was granted. Its names now resolve for all readers of {parent}."
+            )
+        }
+        NameEvent::Unlinked => format!(
+            "The link to {shown} was removed from {parent}. {only_direct} To request a new link: `{}`",
+            link_command("request", name, club.page_id)
+        ),
+        NameEvent::Relinked(other) => format!(
+            "The link to {shown} was given to another page, {}. {only_direct} If you did not expect that, ask the members of {parent}.",
+            other.short()
+        ),
+        NameEvent::Removed => {
+            format!("Your name {shown} was removed by the members of {page}. {history}")
+        }
+        NameEvent::Reassigned => {
+            format!("You no longer own {shown}, as the members of {page} have decided. {history}")
+        }
+    }
 }
 
 /// The name of the page above a name, for a sentence.

@@ -7,6 +7,7 @@ use serde::Serialize;
 use super::{
     bare,
     change::own_proposal::setback,
+    links,
     review::Review,
     sentence::{Reader, Text, Word, count, words},
 };
@@ -70,6 +71,9 @@ impl Notice {
             ("accepted", "proposal", "was accepted", "were accepted"),
             ("failed", "proposal", "was not accepted", "were not accepted"),
             ("machine", "club", "needs a machine", "need a machine"),
+            ("linked", "club", "was linked", "were linked"),
+            ("unlinked", "club", "has lost its link", "have lost their links"),
+            ("removed", "name", "is no longer yours", "are no longer yours"),
         ];
         let sentences = phrases.into_iter().filter_map(|(topic, noun, singular, plural)| {
             let number = *counts.get(topic)?;
@@ -87,6 +91,11 @@ impl Notice {
     pub fn test() -> Notice {
         let text = "Notices from djdns will arrive here.".to_owned();
         Notice { kind: "test", club: None, id: None, text, link: None }
+    }
+
+    /// Whether a link or a name was taken from the reader.
+    pub fn is_loss(&self) -> bool {
+        matches!(self.kind, "unlinked" | "removed")
     }
 
     /// The text, followed by the link.
@@ -153,6 +162,7 @@ fn sentences(
                 end
             ]
         }
+        NewsKind::Name { name, event } => links::name_event(club, name, *event).into(),
         NewsKind::Expiring => words![proposal, " is about to expire. It still needs votes."],
         NewsKind::Setback(own) => {
             let mut sentences: Vec<String> = setback(own).into_iter().take(3).map(cut).collect();

@@ -1,5 +1,9 @@
 """Three communities found `.`, `ct` and `ff.ct`, link them, and learn what the page above decides."""
 
+import os
+import pty
+import subprocess
+
 import lab
 from people import Person
 
@@ -22,7 +26,7 @@ class Hierarchy(lab.Test):
         cls.root = cls.ann.run("found", ".", "--friends", "2", "--name", "ann")
 
     def admit(self, founder, friend, page, line):
-        joining = friend.spawn("djdns", "join", line, "--name", friend.name, "--wait", "-q")
+        joining = friend.spawn("djdns", "join", line, "--name", friend.name, "--wait", "-q", stdout=subprocess.DEVNULL)
         lab.wait_for(lambda: founder.json("admit", page)["waiting"], "the request to join")
         founder.run("admit", page, friend.name)
         self.assertEqual(joining.wait(lab.PATIENCE), 0)
@@ -72,6 +76,37 @@ class Hierarchy(lab.Test):
         # Without the invitation, this is still the same proposal.
         page = self.eve.json("page", "show", "shop")["page_id"]
         self.assertIn("already", says(self.ann, "propose", ".", "link", "shop", page))
+
+    def test_members_learn_of_the_link_and_its_removal(self):
+        wait_until_says(self.eve, "The link to ff.ct was granted", "inbox")
+
+        self.cleo.run("propose", "ct", "unlink", "ff")
+        wait_until_says(self.eve, "The link to ff.ct was removed from ct", "status")
+        Person(self.eve).sees("The link to ff.ct was removed from ct")
+
+    def test_an_owner_gives_a_link_up_by_vote(self):
+        town = lab.Club("ourtown", self.ann, self.ben)
+        town.fetch(self.eve)
+        # A terminal offers the link.
+        keyboard, terminal = pty.openpty()
+        os.write(keyboard, b"y\n")
+        founding = self.eve.spawn("djdns", "found", "inn.ourtown", "--alone", stdin=terminal, stderr=terminal, stdout=subprocess.DEVNULL)
+        self.assertEqual(founding.wait(lab.PATIENCE), 0)
+        wait_until_says(self.ann, "inn", "requests", "ourtown")
+        town.approve(self.ann.run("requests", "ourtown", "--approve", "--yes"))
+        wait_until_says(self.eve, "The link to inn.ourtown was granted", "inbox")
+
+        request = self.eve.run("request", "ourtown", "unlink", "inn")
+        for home in (self.ann, self.ben):
+            wait_until_says(home, request[:8], "requests", "ourtown")
+        proposal = self.ann.run("requests", "ourtown", "--approve", "--yes")
+        wait_until_says(self.ben, "(from the owner, signature checked)", "inbox")
+        self.assertEqual([row["id"] for row in self.ben.json("proposals", "ourtown")["operations"] if row["state"] == "open"], [proposal])
+
+        self.ben.run("vote", "ourtown", proposal)
+        wait_until_says(self.eve, "The link to inn.ourtown was removed", "inbox")
+        wait_until_says(self.eve, "taken up", "request", "status", request)
+        self.assertEqual(self.ben.json("requests", "ourtown")["petitions"], [])
 
 
 lab.main()

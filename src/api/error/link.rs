@@ -6,6 +6,8 @@ use crate::{api::links::LinkDefect, id::Id, page::name::Name};
 pub(crate) enum LinkError {
     /// The link can never work.
     Defective { name: Name, page: Id, defect: LinkDefect },
+    /// A request has other changes besides the change of an existing link.
+    ChangeNotAlone,
     /// No trusted page is directly above this name.
     NoParent { name: Name },
     /// A page above this name has not arrived.

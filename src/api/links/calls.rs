@@ -1,10 +1,14 @@
 //! The calls about the links between pages. Version 0.4 does not know them.
 
-use super::{CheckedLink, LinksAnswer, LinksRequest, NewLink, Parent};
+use super::{
+    CheckedLink, NewLink, Parent,
+    request::{LinksAnswer, LinksRequest},
+};
 use crate::{
-    api::calls::declare_calls,
+    api::{calls::declare_calls, news::ClubNews},
     control::request::{Answer, Request},
     id::Id,
+    key::PublicKey,
     page::name::Name,
 };
 
@@ -15,4 +19,5 @@ declare_calls! {
         = LinksRequest::Beacons { parent: parent.into(), page, invitation }, LinksAnswer::Beacons(all) => all;
     check(parent: &str, links: Vec<NewLink>) -> Vec<CheckedLink>
         = LinksRequest::Check { parent: parent.into(), links }, LinksAnswer::Checked(all) => all;
+    news(keys: Vec<PublicKey>) -> Vec<ClubNews> = LinksRequest::News { keys }, LinksAnswer::News(all) => all;
 }

@@ -33,6 +33,9 @@ pub(super) struct Decision {
 #[derive(Serialize)]
 struct Outcome {
     batch: Option<String>,
+    /// The proposals outside that batch.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    proposals: Vec<String>,
     decided: Vec<String>,
     /// The requests that are decided only by their id or mark.
     skipped: Vec<String>,
@@ -62,7 +65,7 @@ impl Decision {
         }
         let ids: Vec<Id> = chosen.iter().map(|request| request.id).collect();
         let result = if ids.is_empty() {
-            Decided { batch: None, decided: Vec::new(), failed: Vec::new() }
+            Decided::default()
         } else if self.is_approval {
             context.approve_requests(page, &ids, &self.options)?
         } else {
@@ -72,6 +75,7 @@ impl Decision {
             let failed = result.failed.iter();
             output::print_json(&Outcome {
                 batch: result.batch.map(|batch| batch.to_string()),
+                proposals: texts(&result.proposals),
                 decided: texts(&result.decided),
                 skipped: texts(skipped.iter().map(|request| request.id)),
                 failed: failed
@@ -129,6 +133,14 @@ impl Decision {
             output::print(&format!("{batch}\n"))?;
             let vote = format!("djdns vote {} {}", typed(page), batch.short());
             context.note(format!("The other members vote on the batch with `{vote}`"));
+        }
+        for proposal in &result.proposals {
+            output::print(&format!("{proposal}\n"))?;
+        }
+        if !result.proposals.is_empty() {
+            let ids: Vec<String> = result.proposals.iter().map(Id::short).collect();
+            let vote = format!("djdns vote {} {}", typed(page), ids.join(" "));
+            context.note(format!("The other members vote with `{vote}`"));
         }
         if !skipped.is_empty() {
             context.note(format!(

@@ -150,6 +150,7 @@ impl<'c> Watcher<'c> {
             return Ok((keys, Vec::new()));
         }
         let mut clubs = self.client.call_or_explain(calls::news(keys.clone()), "sends no news")?;
+        clubs.extend(self.client.name_news(&keys));
         if let Some(club) = club {
             let id = self.client.call(calls::page(club))?.summary.page_id;
             clubs.retain(|news| news.page_id.to_string() == id);

@@ -3,7 +3,10 @@
 use std::{collections::BTreeSet, path::PathBuf};
 
 use crate::{
-    api::{error::owner::OwnerError, petition::RequestDraft},
+    api::{
+        error::{link::LinkError, owner::OwnerError},
+        petition::RequestDraft,
+    },
     client::{
         Change, Client, ClientError, NewRecord, Result,
         pages::zone,
@@ -27,7 +30,7 @@ use crate::{
 /// One of the changes in a request.
 #[derive(Clone, Debug)]
 pub(crate) enum Requested {
-    /// `Set`, `Add`, `Delete` or `Link`. Records of one name and type that a request sets add up.
+    /// `Set`, `Add`, `Delete`, `Link`, `Relink` or `Unlink`. Records of one name and type that a request sets add up.
     Change(Change),
     /// Deletes one record.
     Remove(NewRecord),
@@ -44,6 +47,8 @@ pub(super) enum Step {
     Remove(RecordType, Rdata),
     Delete(Option<RecordType>),
     Link(PageLink),
+    /// Replaces or removes a link.
+    Relink(Option<PageLink>),
     Replace(Sets),
     /// At the record of an owner: the new owner.
     Owner(Option<PublicKey>),
@@ -90,12 +95,19 @@ fn parse(
         }
         Requested::Remove(record) => (&record.name, Step::Remove(record.rtype, data(record)?)),
         Requested::Change(Change::Delete { name, rtype }) => (name, Step::Delete(*rtype)),
-        Requested::Change(Change::Link { label, subpage }) => {
+        Requested::Change(
+            change @ (Change::Link { label, subpage } | Change::Relink { label, subpage }),
+        ) => {
             let label = entry::owner(client, page, label)?;
             let name = label.at(page).map_err(ClientError::invalid)?;
             let link = client.new_link(&draft.page.to_string(), name, subpage)?;
-            return Ok(vec![(label, Step::Link(link.into()))]);
+            let step = match change {
+                Change::Link { .. } => Step::Link(link.into()),
+                _ => Step::Relink(Some(link.into())),
+            };
+            return Ok(vec![(label, step)]);
         }
+        Requested::Change(Change::Unlink { label }) => (label, Step::Relink(None)),
         Requested::Change(_) => {
             return Err(ClientError::invalid(
                 "a petition can only set, add or delete records, or link a subpage",
@@ -145,6 +157,7 @@ pub(super) fn wanted(
             Step::Remove(rtype, data) => remove(&mut sets, &owner, *rtype, data)?,
             Step::Delete(rtype) => entry::delete(&mut sets, *rtype)?,
             Step::Link(link) => entry::link_to(&mut sets, link)?,
+            Step::Relink(_) => return Err(LinkError::ChangeNotAlone.into()),
             Step::Replace(new) => sets.clone_from(new),
             Step::Owner(heir) => sets = handed_over(&owner, seen, author, *heir)?,
         }
@@ -155,6 +168,43 @@ pub(super) fn wanted(
     let sets = entry::checked(page, &owner, seen, sets)?;
     let adds = steps.iter().all(|step| matches!(step, Step::Add(..)));
     Ok(Some(Wanted { owner, edit: Edit::between(seen, &sets, adds), sets }))
+}
+
+/// The petition's content if `step`, as the only step of a request, replaces or removes a link. Otherwise `None`.
+///
+/// `record` is the record of the name's owner. From the owner, a link at a linked name asks for a replacement.
+pub(super) fn changed_link(
+    author: &PublicKey,
+    name: &Owner,
+    seen: &Sets,
+    record: &Sets,
+    step: &Step,
+) -> Result<Option<Wanted>> {
+    let owner = OwnerRecord::read(record).map(|record| record.key);
+    let present = entry::linked(seen);
+    let new = match step {
+        Step::Link(link) if present.is_some() && owner == Some(*author) => Some(link),
+        Step::Relink(link) => link.as_ref(),
+        _ => return Ok(None),
+    };
+
+    if present.is_none() {
+        return Err(ClientError::not_found(format!(
+            "no subpage is linked at `{name}`. Use `link`"
+        )));
+    }
+    if present == new.map(|link| link.page) {
+        return Err(ClientError::refused("this subpage is already linked here"));
+    }
+    if owner.is_some_and(|owner| owner != *author) {
+        return Err(OwnerError::NotOwner { name: name.clone(), owner }.into());
+    }
+
+    let mut sets = Sets::new();
+    if let Some(link) = new {
+        entry::link_to(&mut sets, link)?;
+    }
+    Ok(Some(Wanted { owner: name.clone(), edit: Edit::between(seen, &sets, false), sets }))
 }
 
 /// The record of an owner with which the author hands a name over, or gives it up.

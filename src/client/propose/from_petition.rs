@@ -1,6 +1,6 @@
 //! Proposes what requests ask for, with the records of their names' owners (G13, G15).
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::{
     apply::{NameChange, ProposedBatch},
@@ -25,7 +25,7 @@ use crate::{
         operation::{Change, NewParticipant, Replacement, RosterChange, SetEntry},
         owners::{
             Registry, Standing,
-            plan::{self, Plan, Verified},
+            plan::{self, LinkChange, Obstacle, Plan, Verified},
             recorded_name,
         },
         petition::{Joining, Petition, citation::Citation, edit::Edit},
@@ -40,6 +40,8 @@ use crate::{
 pub(crate) struct Grants {
     /// `None` if at most one operation was new.
     pub batch: Option<Id>,
+    /// The operations outside that batch.
+    pub proposals: Vec<Id>,
     /// For each request, in the given order: its operations, or why it is left out.
     pub results: Vec<(Id, Result<Vec<Id>>)>,
 }
@@ -93,12 +95,19 @@ impl Client {
             }
         }
         let proposed = submit(self, &proposer, draft.page, &requests)?;
-        let mut planned = (0..requests.len()).map(|n| proposed.result(&proposer, &requests, n));
+        let mut planned =
+            (0..requests.len()).map(|n| proposed.finish(self, &proposer, &requests, n));
         let result = |(id, failure): (&Id, Option<ClientError>)| {
             Some((*id, failure.map(Err).or_else(|| planned.next())?))
         };
-        let results = ids.iter().zip(failures).filter_map(result).collect();
-        Ok(Grants { batch: proposed.signed.batch, results })
+        let results: Vec<_> = ids.iter().zip(failures).filter_map(result).collect();
+
+        let batches = proposed.signed.statements.iter().filter_map(Statement::as_batch);
+        let mut seen: BTreeSet<Id> = batches.flat_map(|it| &it.operations).copied().collect();
+        let operations = results.iter().filter_map(|(_, result)| result.as_ref().ok()).flatten();
+        let proposals = operations.copied().filter(|id| seen.insert(*id)).collect();
+
+        Ok(Grants { batch: proposed.signed.batch, proposals, results })
     }
 }
 
@@ -122,7 +131,7 @@ pub(super) fn propose(
     }
     let requests = [verified(client, &proposer, parts)?];
     let proposed = submit(client, &proposer, draft.page, &requests)?;
-    let operations = proposed.result(&proposer, &requests, 0)?;
+    let operations = proposed.finish(client, &proposer, &requests, 0)?;
     let first = client.proposal(&proposer.page, operations.first().copied().unwrap_or_default())?;
     let names = proposed.plan.changes.keys().filter(|name| recorded_name(name).is_none()).count();
     let is_batch = names > 1 || operations.len() > 2;
@@ -232,15 +241,37 @@ fn submit(
         })?;
     }
     for (request, result) in requests.iter().map(|request| request.id).zip(&plan.results) {
-        match result.as_ref().map(|granted| granted.standing) {
-            Ok(Standing::NotFromOwner(owner)) => {
-                client.warn(client.about_owner(&OwnerNote::NotFromOwner { request, owner }));
-            }
-            Ok(Standing::Outdated) => client.warn(OwnerNote::Outdated { request }),
-            _ => {}
+        if let Ok(granted) = result {
+            warn_of_standing(client, request, granted.standing);
         }
     }
     Ok(Proposed { registry, plan, signed })
+}
+
+fn warn_of_standing(client: &mut Client, request: Id, standing: Standing) {
+    match standing {
+        Standing::NotFromOwner(owner) => {
+            client.warn(client.about_owner(&OwnerNote::NotFromOwner { request, owner }));
+        }
+        Standing::Outdated => client.warn(OwnerNote::Outdated { request }),
+        _ => {}
+    }
+}
+
+/// Proposes the change of a link by itself, with a ballot that cites the request.
+fn change_link(
+    client: &mut Client,
+    proposer: &Proposer,
+    request: &Verified,
+    change: LinkChange,
+) -> Result<Id> {
+    let Cited { citation, .. } = Cited::new(request, change.standing, Vec::new(), false);
+    let approval = proposer.approval.as_ref().map(|own| citation.reason(own));
+    let proposer = Proposer { approval, ..proposer.clone() };
+
+    let proposal = proposer.relink(client, change.name, Vec::from_iter(change.page))?;
+    warn_of_standing(client, request.id, change.standing);
+    Ok(proposal.id)
 }
 
 /// Signs an operation for each change without an equal open operation, their batch, and a ballot for each request.
@@ -299,8 +330,20 @@ impl Signed {
 }
 
 impl Proposed {
-    /// The operations of the request at this position, or why it is left out.
-    fn result(&self, proposer: &Proposer, requests: &[Verified], n: usize) -> Result<Vec<Id>> {
+    /// The operations of the request at this position, or why it is left out. The change of a link is proposed only now.
+    fn finish(
+        &self,
+        client: &mut Client,
+        proposer: &Proposer,
+        requests: &[Verified],
+        n: usize,
+    ) -> Result<Vec<Id>> {
+        if let Err(Obstacle::Linked { .. }) = &self.plan.results[n]
+            && let Some(change) = LinkChange::requested_by(&requests[n], &self.registry)
+        {
+            return Ok(vec![change_link(client, proposer, &requests[n], change)?]);
+        }
+
         let granted = self.plan.results[n].as_ref().map_err(|obstacle| OwnerError::LeftOut {
             page: proposer.page.clone(),
             request: requests[n].id,

@@ -23,11 +23,10 @@ const NAMES_ASKED: usize = 256;
 /// The deletion of the owner's record that goes with a change. `draft` has the changed entry, and then that record.
 pub(super) fn ended_record(draft: &Draft, change: &Change) -> Option<SetEntry> {
     let [(version, before), (parent, record)] = &draft.entries[..] else { return None };
-    let (name, has_records) = match change {
-        Change::SetEntry(set) => (&set.owner, !set.sets.is_empty()),
-        Change::SetLink(link) => (&link.owner, !link.page.is_empty()),
-        Change::SetRoster(_) => return None,
-    };
+    // The deletion would need fewer votes than the removal of a link, and could pass without it.
+    let Change::SetEntry(SetEntry { owner: name, sets, .. }) = change else { return None };
+
+    let has_records = !sets.is_empty();
     let is_original = *version == origin_version(&draft.page, name);
     let is_ended =
         !record.is_empty() && direct::ends_record(!before.is_empty(), has_records, is_original);

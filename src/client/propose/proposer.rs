@@ -7,11 +7,13 @@ use crate::{
         links::NewLink,
         people::calls,
     },
-    client::{Client, ClientError, Proposal, ProposeOptions, Result, participant, signing},
+    client::{
+        Client, ClientError, Proposal, ProposalState, ProposeOptions, Result, participant, signing,
+    },
     control::request::{Draft, PageSelector},
     governance::{
         ballot::Choice,
-        operation::{Change, RosterChange, Track},
+        operation::{Change, RosterChange},
         owners::record_name,
         statement::Statement,
     },
@@ -25,6 +27,7 @@ use crate::{
 };
 
 /// A page and the identity that proposes there.
+#[derive(Clone)]
 pub struct Proposer {
     pub page: PageSelector,
     pub name: Name,
@@ -104,9 +107,33 @@ impl Proposer {
     /// Proposes another subpage, or none, for a linked name.
     pub fn relink(&self, client: &mut Client, owner: Owner, subpage: Vec<Id>) -> Result<Proposal> {
         let owners = vec![owner.clone()];
-        self.propose_track2(client, &owners, |draft| {
+        let proposal = self.propose_track2(client, &owners, |draft| {
             track2::relink(draft, owner.clone(), subpage.clone())
-        })
+        })?;
+
+        // Until the seal, a withdrawn vote can still keep the link.
+        if subpage.is_empty()
+            && proposal.state == ProposalState::Sealed
+            && proposal.author == self.key.public()
+            && let Err(error) = self.delete_owner_record(client, &owner)
+        {
+            client.warn(format!("the record of the former owner of `{owner}` stays: {error}"));
+        }
+        Ok(proposal)
+    }
+
+    /// Deletes the record of an unlinked name's owner. This only tidies up, because the record no longer counts (G15).
+    fn delete_owner_record(&self, client: &mut Client, name: &Owner) -> Result<()> {
+        let Some(record) = record_name(name, &self.name) else { return Ok(()) };
+
+        let clear = |sets: &mut entry::Sets| {
+            sets.clear();
+            Ok(())
+        };
+        match self.change_entry(client, record, clear) {
+            Ok(_) | Err(ClientError::Unchanged { .. }) => Ok(()),
+            Err(error) => Err(error),
+        }
     }
 
     /// Proposes a change of participants, on top of the changes that are expected to become final before it.
@@ -157,7 +184,7 @@ impl Proposer {
                 // An older daemon names a parent only in the draft.
                 set.parent = client.call_optional(call).unwrap_or(set.parent);
             }
-            let (ended, track) = (ended_record(&draft, &change), change.track());
+            let ended = ended_record(&draft, &change);
             let mut statements = vec![signing::operation(&draft, &self.key, slot, change)?];
             if let Some(ended) = ended {
                 let no_slot = || OwnerError::NoSlotForOwner { name: names[0].clone() };
@@ -170,8 +197,7 @@ impl Proposer {
                 )?);
             }
             let ids: Vec<Id> = statements.iter().map(Statement::id).collect();
-            // The voters see a change of Track 2 by itself.
-            if ids.len() > 1 && track == Track::One {
+            if ids.len() > 1 {
                 statements.extend(signing::batches(&draft, &self.key, ids.clone())?);
             }
             if let Some(reason) = &self.approval {

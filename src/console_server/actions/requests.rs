@@ -58,8 +58,8 @@ pub fn parse(form: &mut Submission<'_>) -> Parsed {
         let headline = format!("You {verb} {}.", counted(result.decided.len(), "request"));
         failed.insert(
             0,
-            match result.batch {
-                Some(batch) => outcome::with_votes(client, &page, batch, &headline),
+            match result.batch.or(result.proposals.first().copied()) {
+                Some(id) => outcome::with_votes(client, &page, id, &headline),
                 None => headline,
             },
         );

@@ -1,9 +1,12 @@
 //! Prepares and checks links to subpages (P6).
 
-use super::{Api, petition_changes, resolve};
+use super::{Api, name_news, petition_changes, resolve};
 use crate::{
     api::{
-        links::{CheckedLink, LinkCheck, LinkDefect, LinksAnswer, LinksRequest, NewLink, Parent},
+        links::{
+            CheckedLink, LinkCheck, LinkDefect, NewLink, Parent,
+            request::{LinksAnswer, LinksRequest},
+        },
         petition::{Petition, PetitionState},
     },
     beacon::{Invitation, beacons_among, hints::Hints, link_strings},
@@ -41,6 +44,7 @@ pub(super) fn handle(
             let proposed = parent.and_then(|parent| proposed_beacons(&parent, page));
             LinksAnswer::Beacons(proposed.unwrap_or(fresh))
         }
+        LinksRequest::News { keys } => LinksAnswer::News(name_news::collect(api.node, &keys)?),
         LinksRequest::Check { parent, links } => {
             let parent = api.node.select(&parent).ok();
             look_up(api, &links, LookupPurpose::Signing);

@@ -12,7 +12,7 @@ use std::{
 use unicode_normalization::UnicodeNormalization;
 
 use super::library::{Release, Shelf, Song};
-use crate::{id::Id, text::bare, util::folding::fold};
+use crate::{id::Id, util::folding::fold};
 
 /// The item that an id names.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -298,7 +298,8 @@ fn push_new(list: &mut Vec<usize>, value: usize) {
 fn pages(releases: &[Release]) -> Vec<PageList> {
     let mut pages: BTreeMap<String, Vec<usize>> = BTreeMap::new();
     for (at, release) in releases.iter().enumerate() {
-        pages.entry(bare(&release.page)).or_default().push(at);
+        let name = if release.page.is_root() { ".".to_owned() } else { release.page.to_host() };
+        pages.entry(name).or_default().push(at);
     }
     let list = |(name, albums): (String, Vec<usize>)| PageList {
         id: Id::hash(&[b"page", name.as_bytes()]),

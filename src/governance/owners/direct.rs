@@ -6,7 +6,7 @@ use super::{OwnerRecord, is_within, recorded_name};
 use crate::{
     governance::{
         Governance, Proposal, State,
-        operation::{Change, Register},
+        operation::{Change, Register, Track},
         petition::citation::Citation,
     },
     id::Id,
@@ -21,6 +21,10 @@ pub struct Companion {
     pub name: Owner,
     pub before: Option<PublicKey>,
     pub after: Option<PublicKey>,
+    /// Whether it needs fewer votes than the change of the name, as version 0.4 proposes it with the removal of a link.
+    /// An approval does not cover it then.
+    #[serde(default)]
+    pub can_pass_alone: bool,
 }
 
 /// Whether a change of a name ends the record of its owner: it removes the name, or uses a removed name again.
@@ -84,12 +88,13 @@ pub(crate) fn companions(page: &Governance, operations: &[Id]) -> Vec<Companion>
             };
             is_harmless && is_within(changed, &name) && are_together(page, change, record)
         };
-        (!named.contains(&id) && voted.iter().any(belongs)).then_some(Companion {
-            id,
-            name,
-            before,
-            after,
-        })
+        if named.contains(&id) {
+            return None;
+        }
+
+        let (main, _) = voted.iter().find(|voted| belongs(voted))?;
+        let can_pass_alone = main.operation().change.track() == Track::Two;
+        Some(Companion { id, name, before, after, can_pass_alone })
     };
     page.proposals().filter_map(companion).collect()
 }

@@ -118,6 +118,36 @@ pub(crate) fn plan(registry: &Registry, requests: &[Verified], slots: usize) -> 
     plan
 }
 
+/// A request that changes nothing but the page of a linked name. It takes an operation of Track 2 (G4).
+///
+/// The owner's record stays as it is, because a change of it would need fewer votes.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct LinkChange {
+    pub name: Owner,
+    /// `None` removes the link.
+    pub page: Option<Id>,
+    pub standing: Standing,
+}
+
+impl LinkChange {
+    /// `None` if the request asks for anything else.
+    pub fn requested_by(request: &Verified, registry: &Registry) -> Option<LinkChange> {
+        let [(petition, edit)] = &request.parts[..] else { return None };
+        let asking = petition.asking();
+        let standing = registry.standing(petition);
+
+        let (name, sets) = match standing {
+            Standing::GivesUp => (recorded_name(&asking.owner)?, Vec::new()),
+            _ => (asking.owner.clone(), edit.apply(&asking.sets, registry.sets(&asking.owner))),
+        };
+        let present = linked(registry.sets(&name))?;
+        let page = linked(&sets);
+
+        let is_only_link = sets.iter().all(|set| set.rtype == RecordType::PAGE);
+        (is_only_link && page != Some(present)).then_some(LinkChange { name, page, standing })
+    }
+}
+
 /// The positions of the requests as given, but with each author's requests by date. An older request may have arrived later.
 fn order(requests: &[Verified]) -> Vec<usize> {
     let mut by_date: Vec<usize> = (0..requests.len()).collect();

@@ -8,7 +8,7 @@ use super::{
 use crate::{
     governance::{
         ballot::{Ballot, Choice},
-        operation::{Change, Operation, SetEntry},
+        operation::{Change, Operation, SetEntry, SetLink},
         petition::{
             edit::Edit,
             request::{self, Wanted},
@@ -529,4 +529,23 @@ fn a_vote_covers_only_the_record_of_its_name() {
     ] {
         assert_eq!(covered(lines), 0, "{lines}");
     }
+}
+
+/// G15 refuses: an approval of `unlink` as an approval of the owner's removal, which needs fewer votes.
+#[test]
+fn a_companion_of_unlink_can_pass_alone() {
+    let mut club = Club::new();
+    club.moderate(&format!("sub PAGE {}|sub._owners TXT ZOE", Id::hash(&[b"sub"])));
+    let removal = club.changes("sub._owners");
+    let removal = club.propose(0, removal)[0];
+
+    let parent = club.page.version(&Register::Entry(name("sub")));
+    let change = Change::SetLink(SetLink { owner: name("sub"), parent, page: Vec::new() });
+    let operation =
+        Operation { author: public(0).raw(), slot: 99, base: club.page.page().seal(), change };
+    let unlink = club.admit(0, Body::Operation(operation));
+    club.vote(0, &[unlink, removal], Choice::Approve);
+
+    let companions = direct::companions(&club.page, &[unlink]);
+    assert!(matches!(&companions[..], [only] if only.can_pass_alone));
 }

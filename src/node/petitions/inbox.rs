@@ -16,7 +16,7 @@ use crate::{
     governance::{
         Governance, Proposal, State,
         history::Outcome,
-        operation::{Change, RosterChange, SetRoster},
+        operation::{Change, Register, RosterChange, SetRoster},
         owners,
         petition::{
             Petition, Refusal,
@@ -152,9 +152,12 @@ pub(super) fn adopt(
             };
             let statement = node.stored_statement(&id, operation);
             let change = statement.as_ref().and_then(Statement::as_operation).map(|it| &it.change);
-            let Some(Change::SetEntry(set)) = change else { return Ok(()) };
-            if parts_of(inbox, &row.petition).any(|part| part.petition.asking().owner == set.owner)
-            {
+            let Some(Register::Entry(name)) = change.map(Change::register) else { return Ok(()) };
+            let is_changed = |part: &Row| {
+                part.petition.asking().owner == name
+                    || taken_up::changed_name(page, &part.petition) == name
+            };
+            if parts_of(inbox, &row.petition).any(is_changed) {
                 mark_taken_up(node, inbox, petition, *operation)?;
             }
             Ok(())

@@ -68,7 +68,7 @@ fn replaced_by(node: &Node, page: &Governance, operation: &Id) -> Option<(Id, Ve
 }
 
 /// When this node stored a statement, in seconds since 1970.
-pub(super) fn stored_at(node: &Node, page: &Id, statement: &Id) -> Option<u64> {
+pub(crate) fn stored_at(node: &Node, page: &Id, statement: &Id) -> Option<u64> {
     let records = node.store.change_with(page, statement)?;
     let note = records.iter().find(|record| record.kind == NOTE)?;
     Some(Note::read(&note.bytes)?.time)

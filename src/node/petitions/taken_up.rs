@@ -19,7 +19,7 @@ use crate::{
     },
     id::{Id, Kind},
     node::Node,
-    page::origin_version,
+    page::{name::Owner, origin_version},
     sync::petition_stages::Stage,
     time::Timestamp,
 };
@@ -36,8 +36,9 @@ pub(super) fn find(
     for request in request::group(rows, |row| &row.petition) {
         let open = request.parts.iter().filter(|row| is_open(page, row, now));
         let mut operation_of = |row: &Row| {
-            open_operation(page, &request, row)
-                .or_else(|| written(node, page, inbox, &request, row))
+            let name = changed_name(page, &row.petition);
+            open_operation(page, &request, row, &name)
+                .or_else(|| written(node, page, inbox, &request, row, &name))
         };
         let open: Vec<(&Row, Option<Id>)> = open.map(|row| (row, operation_of(row))).collect();
         let earlier = request.parts.iter().find_map(|row| match row.fate(now.0) {
@@ -63,7 +64,11 @@ pub(super) fn stage(page: &Governance, petition: &Petition, operation: &Id) -> S
         (Some(_), _) => Stage::Proposed,
         (None, Some(Outcome::Sealed(_))) => Stage::Final,
         (None, Some(_)) => Stage::Rejected,
-        (None, None) if page.version(&register(petition)) == *operation => Stage::Final,
+        (None, None)
+            if page.version(&Register::Entry(changed_name(page, petition))) == *operation =>
+        {
+            Stage::Final
+        }
         (None, None) => Stage::Proposed,
     }
 }
@@ -80,13 +85,22 @@ fn is_open(page: &Governance, row: &Row, now: Timestamp) -> bool {
 
 fn has_lost(page: &Governance, operation: &Id) -> bool {
     match page.proposal(operation) {
-        Some(open) => !matches!(page.state(open), State::Open | State::Ratified | State::Waiting),
+        Some(open) => !matches!(
+            page.state(open),
+            State::Open | State::Ratified | State::Passed | State::Waiting
+        ),
         None => !matches!(page.outcome(operation), None | Some(Outcome::Sealed(_))),
     }
 }
 
-fn register(petition: &Petition) -> Register {
-    Register::Entry(petition.asking().owner.clone())
+/// The name whose operation takes up a petition. Giving up a linked name changes only that name, not its owner's record.
+pub(super) fn changed_name(page: &Governance, petition: &Petition) -> Owner {
+    let asking = petition.asking();
+    let given_up = owners::recorded_name(&asking.owner).filter(|_| asking.sets.is_empty());
+    let was_used =
+        |name: &Owner| page.page().entry(name).is_some() || !page.ratified(name).0.is_empty();
+
+    given_up.filter(was_used).unwrap_or_else(|| asking.owner.clone())
 }
 
 fn cites(ballot: &Statement, request: &Request<Row>) -> bool {
@@ -97,11 +111,16 @@ fn cites(ballot: &Statement, request: &Request<Row>) -> bool {
 }
 
 /// An unsealed operation on the petition's name, whose proposer cites the request.
-fn open_operation(page: &Governance, request: &Request<Row>, row: &Row) -> Option<Id> {
+fn open_operation(
+    page: &Governance,
+    request: &Request<Row>,
+    row: &Row,
+    name: &Owner,
+) -> Option<Id> {
     let is_citing = |open: &&Proposal| {
         open.cast_of(&open.statement().author()).is_some_and(|cast| cites(&cast.ballot, request))
     };
-    let register = register(&row.petition);
+    let register = Register::Entry(name.clone());
     let citing = page.proposals_on(&register).filter(is_citing).map(|open| open.statement().id());
     // Only a waiting petition is taken up by an operation that has lost already.
     let best = citing.min_by_key(|operation| has_lost(page, operation));
@@ -115,9 +134,10 @@ fn written(
     inbox: &mut Inbox,
     request: &Request<Row>,
     row: &Row,
+    owner: &Owner,
 ) -> Option<Id> {
     let (id, petition) = (page.page().id(), &row.petition);
-    let (owner, present) = (&petition.asking().owner, page.version(&register(petition)));
+    let present = page.version(&Register::Entry(owner.clone()));
     if present == origin_version(&id, owner) || !inbox.examine(&petition.id(), present) {
         return None;
     }

@@ -23,6 +23,8 @@ impl fmt::Display for LinkError {
                 page.short(),
                 typed_page(name)
             ),
+            ChangeNotAlone => "the change of a link needs a request of its own, because it needs more votes\n\
+                               Nothing was requested. Request the other changes separately".to_owned(),
             NoParent { name } if name.is_root() => {
                 "no link can be requested for the root, because no page is above it".to_owned()
             }

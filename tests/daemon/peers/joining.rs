@@ -140,10 +140,8 @@ fn a_request_waits_for_its_page() {
     );
     assert_eq!(remarks(&fay, &["key", "list"]), "");
     ann.says(&["proposals", "ourclub", "--details"], "passed");
-    let said = ann
-        .try_types(&["found", "ct", "--friends", "3"])
-        .expect_err("the demonstration has the name");
-    assert!(said.contains("already uses a page named ct"), "{said}");
+    let line = ann.types(&["found", "ct", "--friends", "3"]);
+    assert!(line.starts_with("DJDNS:CT/"), "the demonstration gives way: {line}");
 }
 
 /// G4 accepts: a request that one participant takes up and another approves, each with `admit`.

@@ -8,8 +8,8 @@ use crate::{
     governance::{
         Governance, Proposal,
         ballot::Choice,
-        operation::Register,
-        owners::{OwnerRecord, recorded_key, recorded_name},
+        operation::{Change, Register, SetLink},
+        owners::{OwnerRecord, nearest_record, plan::linked, recorded_key, recorded_name},
         petition::{
             Petition,
             citation::Citation,
@@ -165,6 +165,34 @@ impl Reviewer<'_> {
         all
     }
 
+    /// The change of a link, if that is the only one of these operations.
+    fn only_link(&self, operations: &[Id]) -> Option<SetLink> {
+        let [id] = operations else { return None };
+        let Found::Other(statement) = self.find(id) else { return None };
+
+        match &statement.as_operation()?.change {
+            Change::SetLink(link) => Some(link.clone()),
+            _ => None,
+        }
+    }
+
+    /// Whether a request asks for exactly this change of a link, and is newer than the owner's record.
+    fn asks_for_link(&self, request: &Request<Row>, link: &SetLink) -> bool {
+        let [Row { petition, .. }] = &request.parts[..] else { return false };
+        let asking = petition.asking();
+
+        let is_asked = match link.page.first() {
+            Some(page) => asking.owner == link.owner && linked(&asking.sets) == Some(*page),
+            None => {
+                let name = recorded_name(&asking.owner).unwrap_or_else(|| asking.owner.clone());
+                asking.sets.is_empty() && name == link.owner
+            }
+        };
+        let record = nearest_record(self.page, &link.owner);
+
+        is_asked && record.is_none_or(|record| record.date.0 < asking.created)
+    }
+
     /// `shown` are the described operations of a ballot, and `rest` its other operations.
     ///
     /// `None` if no voter cites the request, and it cannot be verified.
@@ -182,6 +210,8 @@ impl Reviewer<'_> {
         let (changes, requester) = (entries(&shown), citation.requester);
         let name = |it: &EntryChange| recorded_name(&it.owner).unwrap_or_else(|| it.owner.clone());
         let mut names: Vec<Owner> = changes.iter().map(name).collect();
+        let link = self.only_link(&shown);
+        names.extend(link.iter().map(|link| link.owner.clone()));
         names.order_by_key(|name| (name.label_count(), name.clone()));
         names.dedup();
         // The page overrules the voter, as long as it has the owners from before the change.
@@ -200,12 +230,13 @@ impl Reviewer<'_> {
                     && record
                         .is_some_and(|it| it.key == requester && it.date.0 < first.asking().created)
             };
-            let is_true = first.author() == requester
-                && !changes.is_empty()
+            let fits_link = link.as_ref().is_some_and(|link| self.asks_for_link(request, link));
+            let fits_entries = !changes.is_empty()
                 && changes.len() == shown.len()
                 && changes.iter().all(|entry| held.asks_for(request, entry))
                 && (from_owner != Some(true)
                     || changes.iter().chain(&entries(&rest)).any(is_newer_than_record));
+            let is_true = first.author() == requester && (fits_link || fits_entries);
             is_true.then(|| Words::read(first.asking()).message.to_owned())
         });
         let claimed_by = if verified.is_some() { None } else { Some(voter?.raw()) };

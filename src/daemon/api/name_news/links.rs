@@ -1,0 +1,96 @@
+//! Finds out whether a parent page has granted the link to a page, removed it, or given it to another page.
+
+use super::{Decision, decided_at, light_entry};
+use crate::{
+    api::{links::Parent, news::NameEvent, petition::Petition},
+    governance::{Governance, operation::Register},
+    id::Id,
+    node::{Node, select},
+    page::{Page, entry::RecordSets, name::Owner, origin_version},
+    time::Timestamp,
+};
+
+/// The earlier versions of a link that are read (choice: links rarely change).
+const VERSIONS_MAX: usize = 16;
+
+/// What the history of a name says about the link to one page.
+enum History {
+    /// This operation began or ended the link.
+    Changed(Id),
+    /// The name has always linked the page, or never.
+    Unchanged,
+    /// This machine does not have the earlier versions.
+    Unknown,
+}
+
+/// The latest decision about the link to a page. `requests` are the user's own.
+pub(super) fn decision(node: &Node, page: &Page, requests: &[Petition]) -> Option<Decision> {
+    let name = page.name().clone();
+    let Parent::Stored { page: parent, linked } = select::parent_page(node, &name) else {
+        return None;
+    };
+    let label = name.relative_to(&name.parent()?).ok()?;
+    let event = match linked {
+        Some(linked) if linked == page.id() => NameEvent::Linked,
+        Some(other) => NameEvent::Relinked(other),
+        None => NameEvent::Unlinked,
+    };
+
+    let version = if let Some(parent) = node.page(&parent) {
+        let present = parent.version(&Register::Entry(label.clone()));
+        match history(node, &parent, &label, page.id()) {
+            History::Changed(operation) => {
+                // The name may have gone to another page long after the link was removed.
+                let version =
+                    if matches!(event, NameEvent::Relinked(_)) { present } else { operation };
+                return Some(Decision {
+                    name,
+                    event,
+                    version,
+                    time: decided_at(node, &parent, &version),
+                });
+            }
+            History::Unchanged => return None,
+            History::Unknown => present,
+        }
+    } else {
+        let entry = light_entry(&node.light_copy(&parent)?, &label)?;
+        Some(entry.version).filter(|version| *version != Id::ZERO)?
+    };
+
+    // Without the history, the entry may be left over from an earlier holder of the name.
+    let is_awaited = |request: &Petition| request.link == Some(page.id()) && request.is_undecided();
+    if event != NameEvent::Linked && requests.iter().any(is_awaited) {
+        return None;
+    }
+
+    // A link is not older than its page.
+    let founded = Timestamp(page.genesis().raw().created);
+    Some(Decision { name, event, version, time: (event == NameEvent::Linked).then_some(founded) })
+}
+
+fn history(node: &Node, parent: &Governance, label: &Owner, page: Id) -> History {
+    let parent_id = parent.page().id();
+    let links_page = |sets: &RecordSets| sets.page_link().is_some_and(|link| link.page == page);
+    let is_linked = links_page(&parent.ratified(label).0);
+    let previous = |version: Id| {
+        let statement = node.stored_statement(&parent_id, &version)?;
+        let change = node.page_changes(parent.page(), &[version]).ok()?.pop()??;
+        Some((statement.as_operation()?.change.parent(), change.before?))
+    };
+
+    let mut version = parent.version(&Register::Entry(label.clone()));
+    for _ in 0..VERSIONS_MAX {
+        if version == origin_version(&parent_id, label) {
+            return History::Unchanged;
+        }
+
+        match previous(version) {
+            Some((_, sets)) if links_page(&sets) != is_linked => return History::Changed(version),
+            Some((earlier, _)) => version = earlier,
+            None => break,
+        }
+    }
+
+    History::Unknown
+}

@@ -1,0 +1,137 @@
+//! Finds the names that the moderators of a page have taken from their owner (G15).
+
+use std::collections::BTreeSet;
+
+use super::{Decision, decided_at, light_entry};
+use crate::{
+    api::{
+        change::Subject,
+        news::NameEvent,
+        petition::{Petition, Purpose},
+        proposal::ProposalState,
+    },
+    governance::{
+        Governance,
+        history::Outcome,
+        operation::Register,
+        owners::{OwnerRecord, record_name, recorded_key, recorded_name},
+    },
+    id::Id,
+    key::PublicKey,
+    limits::REMOVALS_SOUGHT_MAX,
+    node::Node,
+    page::{entry::RecordSets, name::Owner, origin_version},
+    sync::light_copy::LightCopy,
+};
+
+/// The names that these keys have lost on a page. `requests` are their own.
+pub(super) fn losses(
+    node: &Node,
+    page: &Governance,
+    keys: &[PublicKey],
+    requests: &[Petition],
+) -> Vec<Decision> {
+    let id = page.page().id();
+    let version_of = |name: &Owner| page.version(&Register::Entry(name.clone()));
+    let is_own = |sets: &RecordSets| {
+        OwnerRecord::read(sets.as_slice()).is_some_and(|record| keys.contains(&record.key))
+    };
+
+    // Each name with the operation that may have taken it.
+    let mut lost = Vec::new();
+    let mut rewritten = Vec::new();
+    for name in candidates(node, page, requests) {
+        let Some(record) = record_name(&name, page.page().name()) else { continue };
+        let is_kept = recorded_key(page, &name).is_some_and(|owner| keys.contains(&owner));
+        if is_kept || latest_granted(requests, id, &name).is_some_and(gives_away) {
+            continue;
+        }
+
+        if is_own(&page.ratified(&record).0) {
+            lost.push((version_of(&name), name));
+        } else if version_of(&record) != origin_version(&id, &record) {
+            rewritten.push((version_of(&record), name));
+        }
+    }
+
+    // A damaged log is reported as a problem of the page.
+    let versions: Vec<Id> = rewritten.iter().map(|(version, _)| *version).collect();
+    let changes = node.page_changes(page.page(), &versions).unwrap_or_default();
+    for ((version, name), change) in rewritten.into_iter().zip(changes) {
+        let was_own = match change.and_then(|change| change.before) {
+            Some(before) => is_own(&before),
+            None => latest_granted(requests, id, &name).is_some(),
+        };
+        if was_own {
+            lost.push((version, name));
+        }
+    }
+
+    let decision = |(version, name): (Id, Owner)| {
+        let (event, version) = match page.ratified(&name).0.is_empty() {
+            true => (NameEvent::Removed, version_of(&name)),
+            false => (NameEvent::Reassigned, version),
+        };
+        let time = decided_at(node, page, &version);
+        Some(Decision { name: name.at(page.page().name()).ok()?, event, version, time })
+    };
+    lost.into_iter().filter_map(decision).collect()
+}
+
+/// The granted names that a light copy shows as deleted. It has no history, so only the user's requests show the owner.
+pub(super) fn losses_in_light_copy(copy: &LightCopy, requests: &[Petition]) -> Vec<Decision> {
+    let decision = |name: &Owner| {
+        let request = latest_granted(requests, copy.id(), name)?;
+        let entry = light_entry(copy, name).filter(|entry| entry.sets.is_empty())?;
+        if gives_away(request) || request.proposal_state != Some(ProposalState::Sealed) {
+            return None;
+        }
+
+        let name = name.at(&copy.name).ok()?;
+        Some(Decision { name, event: NameEvent::Removed, version: entry.version, time: None })
+    };
+
+    let names: BTreeSet<&Owner> = requests.iter().map(|request| &request.owner).collect();
+    names.into_iter().filter_map(decision).collect()
+}
+
+/// The names that the user has requested, and the names of the page's latest changes.
+fn candidates(node: &Node, page: &Governance, requests: &[Petition]) -> BTreeSet<Owner> {
+    let id = page.page().id();
+    let parts = requests.iter().filter(|request| request.page_id == id).flat_map(|it| &it.parts);
+    let requested = parts.map(|part| part.owner.clone());
+
+    let sealed = page.closed().filter(|(_, ended)| matches!(ended.outcome, Outcome::Sealed(_)));
+    let sealed = sealed.take(REMOVALS_SOUGHT_MAX).filter_map(|(operation, _)| {
+        match node.stored_statement(&id, operation)?.as_operation()?.change.register() {
+            Register::Entry(name) => Some(name),
+            Register::Roster => None,
+        }
+    });
+    let ratified = page.soft_owners().take(REMOVALS_SOUGHT_MAX).cloned();
+
+    requested
+        .chain(sealed)
+        .chain(ratified)
+        .map(|name| recorded_name(&name).unwrap_or(name))
+        .collect()
+}
+
+/// The newest request for a name or its owner's record that has taken effect.
+fn latest_granted<'r>(requests: &'r [Petition], page: Id, name: &Owner) -> Option<&'r Petition> {
+    use ProposalState::{Passed, Ratified, Sealed};
+
+    let is_meant = |owner: &Owner| owner == name || recorded_name(owner).as_ref() == Some(name);
+    let granted = requests.iter().filter(|request| {
+        request.page_id == page
+            && matches!(request.proposal_state, Some(Ratified | Passed | Sealed))
+            && request.parts.iter().any(|part| is_meant(&part.owner))
+    });
+    granted.max_by_key(|request| request.created)
+}
+
+/// Whether the owner has asked to delete the name, to give it up, or to hand it over.
+fn gives_away(request: &Petition) -> bool {
+    matches!(request.purpose, Purpose::Records(Subject::Entry { is_deletion: true, .. }))
+        || request.parts.iter().any(|part| recorded_name(&part.owner).is_some())
+}
