@@ -150,11 +150,6 @@ impl SealClock {
         self.lag.map(|lag| self.time(lag.max(0)))
     }
 
-    /// Whether the machine's clock has leapt ahead since the last confirmation.
-    pub fn is_unconfirmed(&self) -> bool {
-        self.lag.is_some_and(|lag| lag > 0)
-    }
-
     /// Whether the machine's clock was set back, has leapt or was confirmed since the last call.
     pub fn take_moved(&mut self) -> bool {
         std::mem::take(&mut self.has_moved)
@@ -296,9 +291,9 @@ mod tests {
         let mut clock = restarted(&started(), NOW + 40 * DAY);
         clock.confirm();
         let mut clock = restarted(&clock, NOW + 41 * DAY);
-        assert_eq!((time(&mut clock, NOW), clock.is_unconfirmed()), (NOW + 41 * DAY, false));
+        assert_eq!((time(&mut clock, NOW), clock.lag > Some(0)), (NOW + 41 * DAY, false));
         clock.advance(NOW + LEAP, 0);
-        assert_eq!((time(&mut clock, NOW), clock.is_unconfirmed()), (NOW + 41 * DAY, true));
+        assert_eq!((time(&mut clock, NOW), clock.lag > Some(0)), (NOW + 41 * DAY, true));
     }
 
     #[test]

@@ -153,11 +153,6 @@ impl Node {
         self.clock.ahead_since.store(since, Ordering::Relaxed);
     }
 
-    /// Whether this clock is ahead of most peers' clocks.
-    pub(crate) fn is_clock_ahead(&self) -> bool {
-        self.clock_ahead_since().is_some()
-    }
-
     /// How long the wall clock has run without a jump since the node started.
     pub(super) fn clock_steady_for(&self) -> Duration {
         let mut run = lock(&self.clock.run);
