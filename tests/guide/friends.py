@@ -32,6 +32,7 @@ ANSWERS = {
     r"Admit .*\? \[y/N\]": "y",
     r"Approve, reject, skip or quit\? \[a/r/S/q\]": "a",
     r"(?:Approve|Refuse) \d+ requests?\? \[y/N\]": "y",
+    r"Request the link\? \[Y/n\]": "y",
     r"by https\? .*\[y/N\]": "n",
 }
 # Like the real sudo, this passes on only a few variables, and does not search the user's PATH.
@@ -142,9 +143,9 @@ class Friends:
         terminal = self.start(name, command)
         assert terminal.wait() == 0, str(terminal)
 
-    def invitation(self):
-        """The last invitation that a command has printed."""
-        printed = lambda: re.findall(r"(?m)^(DJDNS:.*)\n", "".join(terminal.text for terminal in self.all_terminals))
+    def invitation(self, start="DJDNS:"):
+        """The last invitation with this start that a command has printed."""
+        printed = lambda: re.findall(rf"(?m)^({re.escape(start)}.*)\n", "".join(terminal.text for terminal in self.all_terminals))
         return lab.wait_for(printed, "an invitation")[-1]
 
     def reports(self, *words):

@@ -29,6 +29,8 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 GUIDE = [ROOT / f"docs/guide/{name}.md" for name in ("install", "club", "names", "sites", "every-program", "backups", "phones")]
 # tests/registry follows this page.
 REGISTRY = ROOT / "docs/guide/registry.md"
+# tests/hierarchy follows this page.
+HIERARCHY = ROOT / "docs/guide/hierarchy.md"
 README = ROOT / "README.md"
 
 COMMENT = r"<!-- (?P<kind>test|not run): (?P<comment>[^\n]+) -->\n"
@@ -105,7 +107,7 @@ class Reader:
 
     def real_values(self, command):
         command = re.sub(ID, lambda shown: self.ids[shown[0]], command)
-        return re.sub(INVITATION, lambda _: self.friends.invitation(), command)
+        return re.sub(INVITATION, lambda shown: self.friends.invitation(shown[0].split("/")[0] + "/"), command)
 
     def run(self, name, command, manner, shown):
         if manner == "start":
