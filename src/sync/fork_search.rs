@@ -44,7 +44,7 @@ pub fn search(
         .map(|(peer, state)| (*peer, state.standing.height, state.standing.seal))
         .collect();
     for (peer, height, seal) in peers {
-        if height < ours.height && is_ancestor(held, &seal, replica) {
+        if height < ours.height && is_behind(held, height, &seal, replica) {
             if let Some(state) = page.peers.get_mut(&peer) {
                 (state.evidence, state.below) = (Some(seal), Some(seal));
             }
@@ -52,6 +52,33 @@ pub fn search(
         }
         ask_evidence(&peer, height, seal, page, manager);
     }
+}
+
+/// Whether nothing here contradicts a peer's seal at a lower height.
+///
+/// A node that began with a snapshot knows few of the seals below it (N5), so an unknown seal alone shows no other
+/// history. If the peer has one, it finds that out when it tries to catch up.
+fn is_behind(held: &LocalPage, height: u64, seal: &Id, replica: &dyn Replica) -> bool {
+    if is_ancestor(held, seal, replica) {
+        return true;
+    }
+    !held.forks.has(seal) && own_seal_at(held, height, replica).is_none_or(|own| own == *seal)
+}
+
+/// The seal of the local history at a height below the newest, if it is remembered or a seal here names it.
+fn own_seal_at(held: &LocalPage, height: u64, replica: &dyn Replica) -> Option<Id> {
+    if let Some(head) = held.governance.known_seals().find(|head| head.height == height) {
+        return Some(head.seal);
+    }
+
+    let page = held.governance.page().id();
+    let window = replica.window(&page)?;
+    let (lowest, _) = window.seals.into_iter().rfind(|(seal, _)| seal.height > height)?;
+
+    let stored = |id: &Id| Some(SealRecord::decode(&replica.stored(&page, id)?).ok()?.seal);
+    let chain = std::iter::successors(Some(lowest), |seal| stored(&seal.previous));
+    let next = chain.take(SEALS_REPLAYED_MAX).find(|seal| seal.height == height + 1)?;
+    Some(next.previous)
 }
 
 /// Asks a peer for its seals from the first height on at which both sides have one. Once for each of its seals.
@@ -121,7 +148,9 @@ pub fn on_evidence(
     let held = replica.held(&page.id);
     let is_held = |seal: &Id| held.as_ref().is_some_and(|held| is_ancestor(held, seal, replica));
     // Only the lowest seal that differs can be judged by the history that is held.
-    if let Some(lowest) = records.first().filter(|lowest| !is_held(&lowest.seal.previous)) {
+    let is_detached =
+        |record: &&SealRecord| !is_held(&record.seal.previous) && !is_held(&record.seal.id());
+    if let Some(lowest) = records.first().filter(is_detached) {
         let height = lowest.seal.height;
         let why = format!(
             "this node does not know the predecessor of the peer's seal at height {height}"

@@ -495,3 +495,54 @@ fn a_fork_is_found_however_far_one_side_has_gone() {
     network.connect(0, 1);
     network.run(600);
 }
+
+/// Whether a newcomer to a page that was quiet for three months reports another history, when it meets a peer that has
+/// missed some seals before that time and one after it.
+fn newcomer_reports_other_history(missed: u8, has_diverged: bool) -> bool {
+    let clock = clock();
+    let (id, raw) = furnished();
+    let host = sealer(11, &clock, &raw, &id, 2);
+    let twin = Home::on(host.disk.reboot(KEPT), 11, &clock);
+    seal(&twin, &id, 200);
+    seal(&host, &id, 100);
+
+    let peer = home(12, &clock);
+    let log = if has_diverged { &twin } else { &host }.node.read_whole(&id).unwrap();
+    peer.hold(&raw);
+    carry(Api::offline(&peer.node), log, &mut |_, _, _| {}).unwrap();
+    (0..missed).for_each(|n| seal(&host, &id, 101 + n));
+
+    clock.fetch_add(90 * 24 * 3600, Ordering::Relaxed);
+    let mut network = TestNetwork::new([host, home(13, &clock)]);
+    network.connect(0, 1);
+    network.want(1, id, "club.ct");
+    network.run(60);
+    seal(&network.members[0].home, &id, 150);
+    network.run(60);
+    assert!(network.height(1, &id) > Some(3 + u64::from(missed)));
+
+    let newcomer = network.members.pop().unwrap().home;
+    let mut network = TestNetwork::new([newcomer, peer]);
+    network.connect(0, 1);
+    network.run(600);
+    network.check_no_lies();
+
+    let is_report = |event: &Event| matches!(event, Event::Stuck { .. } | Event::Forked { .. });
+    if !has_diverged {
+        assert_eq!(network.height(1, &id), network.height(0, &id));
+        assert_eq!(network.members[1].events.iter().find(|event| is_report(event)), None);
+    }
+    network.members[0].events.iter().any(is_report)
+}
+
+/// T4 refuses: to take a seal that is only forgotten here for another history.
+/// T4 accepts: the report, if the local history is known to have another seal at that height.
+#[test]
+fn a_newcomer_to_a_quiet_page_reports_no_fork() {
+    for missed in [0, 1, 4] {
+        assert!(!newcomer_reports_other_history(missed, false), "{missed}");
+    }
+    for missed in [0, 1] {
+        assert!(newcomer_reports_other_history(missed, true), "{missed}");
+    }
+}
