@@ -244,6 +244,8 @@ pub enum ProblemKind {
     KeyNotHosted { selector: String },
     /// A sentence of an older daemon, or of a program that embeds a node.
     Foreign { area: ProblemArea, message: String },
+    /// The root page has records at or below these top-level domains, for which the public DNS answers.
+    RootNamesHidden { names: Vec<Name> },
 }
 
 /// A step that is left after a restore.

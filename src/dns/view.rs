@@ -450,7 +450,7 @@ impl View {
 
     /// Whether a name is hidden, and the root page has its top-level domain. Only then an answer needs an
     /// explanation.
-    pub(super) fn hides(&self, path: &QueryName) -> bool {
+    pub(crate) fn hides(&self, path: &QueryName) -> bool {
         let Some((label, id)) = self.anchor(path) else { return false };
         let known = |page: &PageView| page.node(path.owner(label - 1, label)).is_some();
         self.is_hidden(path, label) && self.page(&id).is_some_and(known)

@@ -11,6 +11,7 @@ use crate::{
     id::Id,
     page::{
         entry::RecordSets,
+        icann,
         name::{Name, Owner},
     },
 };
@@ -62,7 +63,7 @@ impl Node {
         lookup::is_answered_by_page(&self.view.load(), domain)
     }
 
-    /// The linked pages that are not served under their names, because the public DNS has the same top-level domain.
+    /// The linked pages and the root's records that are not served, because the public DNS has the same top-level domain.
     pub(crate) fn view_problems(&self) -> Vec<Problem> {
         let settings = View::clone(&self.view.load());
         let anchors = self.anchors();
@@ -72,7 +73,18 @@ impl Node {
         let top =
             pages.iter().map(Governance::page).filter(|page| page.name().labels().count() == 1);
         let hidden = top.filter(|page| view.collides(page.name()) && self.is_linked(page));
-        hidden.map(|page| hidden_page(page.name().clone(), page.id())).collect()
+        let hidden: Vec<_> = hidden.collect();
+        let mut problems: Vec<Problem> =
+            hidden.iter().map(|page| hidden_page(page.name().clone(), page.id())).collect();
+
+        // The root may have far more names than the public DNS has top-level domains.
+        let public = icann::listed().filter_map(|label| Name::parse(label).ok());
+        let mut names: Vec<Name> = public.filter(|name| view.hides(&name.into())).collect();
+        names.retain(|name| hidden.iter().all(|page| page.name() != name));
+        if !names.is_empty() {
+            problems.push(Problem::new(ProblemKind::RootNamesHidden { names }));
+        }
+        problems
     }
 }
 

@@ -15,7 +15,8 @@ pub fn is_delegated(label: &[u8]) -> bool {
 static DELEGATED: LazyLock<HashSet<&[u8], RandomState>> =
     LazyLock::new(|| listed().map(str::as_bytes).collect());
 
-fn listed() -> impl Iterator<Item = &'static str> {
+/// All delegated top-level labels, sorted.
+pub(crate) fn listed() -> impl Iterator<Item = &'static str> {
     include_str!("icann.txt").lines().filter(|line| !line.starts_with('#'))
 }
 

@@ -106,6 +106,7 @@ pub(crate) fn headline(problem: &Problem) -> Headline<'_> {
         }
         PageAlmostTooLarge { .. }
         | PageHidden { .. }
+        | RootNamesHidden { .. }
         | BeaconExpiring { .. }
         | NameNotUpdated { .. }
         | AddressLost { .. }
@@ -351,6 +352,7 @@ fn sentence(kind: &ProblemKind, command: &str, people: &People) -> Advice {
             "the public DNS has the name {name} too, and answers for it";
             "The page {} is served below {name}{suffix} instead. To serve it under its own name: {command}", page.short()
         ),
+        RootNamesHidden { names } => hidden_root_names(names),
         PagesOnlySealed { page, more: 0 } => {
             advice!("{page} names this node, which only seals it. To host it: {command}")
         }
@@ -642,6 +644,19 @@ impl Display for Remedy {
 
 fn only_if(condition: bool, text: String) -> String {
     if condition { text } else { String::new() }
+}
+
+fn hidden_root_names(names: &[Name]) -> Advice {
+    let more = names.len().saturating_sub(NAMES_LISTED);
+    let shown = &names[..names.len() - more];
+    let labels: Vec<String> = shown.iter().map(Name::to_host).collect();
+
+    advice!(
+        "the root page's names below {}{} are not served, because the public DNS answers there",
+        listed(shown),
+        only_if(more > 0, format!(" and {more} more"));
+        "They resolve as NAME.djdns.alt. To serve them in place of all public names there, set allow-tld = {labels:?} in the configuration"
+    )
 }
 
 fn listed(names: &[Name]) -> String {
