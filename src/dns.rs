@@ -9,6 +9,7 @@
 //! - [`transfer`] serves zone transfers, and `updates` takes dynamic updates. Both need TSIG signatures.
 //! - [`Forward`] asks upstream resolvers for names outside the pages, and [`Fetch`] waits a short while for a
 //!   page that is being downloaded.
+//! - `recursion` follows the NS delegations of pages, and sends its queries through [`Forward`].
 //!
 //! [`respond`] is the whole path from query to response without clock, lock or socket. It never forwards, so
 //! its responses have RA = 0.
@@ -48,7 +49,8 @@ pub mod packed_name;
 pub mod query;
 pub mod query_name;
 pub mod query_observer;
-mod referral;
+pub(crate) mod recursion;
+pub(crate) mod referral;
 mod resolver;
 mod response;
 mod response_cache;
@@ -63,6 +65,7 @@ pub mod upstream;
 pub mod view;
 pub mod wire;
 mod workers;
+mod zone_resolver;
 
 pub use access::Access;
 pub use answer::{Answer, Rcode};

@@ -25,6 +25,7 @@ targets! {
     relay_datagram => network::relay,
     service_request => features::services,
     gateway_pass => features::gateway::pass,
+    delegated_response => dns::forward::bailiwick,
     light_copy => sync::light_copy,
     dyndns_request => features::updates::http,
     music_file => features::music::client::tags,

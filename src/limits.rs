@@ -6,6 +6,7 @@ use std::time::Duration;
 
 mod backup;
 mod content;
+mod delegations;
 mod dht;
 mod dnssec;
 mod hierarchy;
@@ -28,6 +29,7 @@ mod sealing;
 pub use crate::compat::paths::limits::*;
 pub use backup::*;
 pub use content::*;
+pub(crate) use delegations::*;
 pub use dht::*;
 pub(crate) use dnssec::*;
 pub(crate) use hierarchy::*;
@@ -332,12 +334,14 @@ pub const FORWARD_FAILURES_TOLD: u32 = 2;
 pub const FORWARD_FAILURES_OUTAGE: u32 = 6;
 /// Pause after a failure of an upstream, times its consecutive failures (choice).
 pub const FORWARD_REST: Duration = Duration::from_secs(2);
-/// How long a server of a delegated zone may take until the next one is asked (choice: two of them within
-/// [`FORWARD_DEADLINE`]).
-pub const DELEGATED_ATTEMPT: Duration = Duration::from_millis(1500);
-/// Memory for the answers of such servers (choice: tens of thousands of names).
+#[doc(hidden)]
+#[deprecated(note = "delegated servers are timed like upstreams: see `FORWARD_ATTEMPT`")]
+pub const DELEGATED_ATTEMPT: Duration = FORWARD_ATTEMPT;
+#[doc(hidden)]
+#[deprecated(note = "delegated servers share the cache of upstreams: see `FORWARD_CACHE_BYTES`")]
 pub const DELEGATED_CACHE_BYTES: usize = 8 * MIB;
-/// Servers of a delegated zone that are asked for one question (choice: two may answer in time).
+#[doc(hidden)]
+#[deprecated(note = "more servers of a delegation are asked")]
 pub const DELEGATED_SERVERS_MAX: usize = 4;
 /// Questions that go out by one port, one after the other (choice: the cost of a socket is shared by enough of them).
 pub const FORWARD_PORT_QUESTIONS_MAX: u32 = 16;

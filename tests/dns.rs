@@ -13,6 +13,8 @@ mod dns {
     pub mod listeners;
     pub mod loops;
     pub mod properties;
+    #[cfg(target_os = "linux")]
+    mod recursion;
     pub mod reference;
     pub mod refusals;
     pub mod replay;

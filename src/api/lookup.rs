@@ -244,6 +244,17 @@ pub enum Reason {
         /// The verified zones from the root down, each with the tags of its keys. A zone without keys is proved to be unsigned.
         zones: Vec<(Name, Vec<u16>)>,
     },
+    /// A page delegates the name. `response` is the server that answered a query for its address, and the code.
+    Delegated {
+        zone: Name,
+        servers: Vec<Name>,
+        response: Option<(String, ResponseCode)>,
+    },
+    /// A delegated server has answered for this name, which is outside its zone.
+    ForeignRecords {
+        server: String,
+        name: Name,
+    },
 }
 
 /// The result of DNSSEC validation.

@@ -32,6 +32,7 @@ use crate::{
         follow,
         forward::{dnssec::Chain, pool::Server},
         query_name::QueryName,
+        recursion::PageSource,
         service::Wanted,
     },
     features,
@@ -304,9 +305,25 @@ impl DaemonHandle {
     /// Resolves what the answer of the pages leaves to other servers. Must not be called on the thread that answers
     /// DNS.
     pub fn follow<'v>(&self, view: &'v View, begun: Answer<'v>, wanted: Wanted) -> Answer<'v> {
+        self.follow_fetching(view, begun, wanted, None)
+    }
+
+    /// [`DaemonHandle::follow`], which also fetches the pages that have the names of delegated servers.
+    pub(crate) fn follow_fetching<'v>(
+        &self,
+        view: &'v View,
+        begun: Answer<'v>,
+        wanted: Wanted,
+        pages: Option<PageSource<'_>>,
+    ) -> Answer<'v> {
         // Its timer belongs to the runtime.
         self.dns_runtime
-            .block_on(async { follow::follow(view, begun, wanted, &self.forward).await })
+            .block_on(async { follow::follow(view, begun, wanted, &self.forward, pages).await })
+    }
+
+    /// A delegated server for `name` that has answered for a name outside its zone, and that name.
+    pub(crate) fn foreign_answer(&self, name: &QueryName) -> Option<(Arc<str>, Name)> {
+        self.forward.foreign_answer(name)
     }
 
     /// The upstream resolvers and their state.

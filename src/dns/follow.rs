@@ -4,24 +4,19 @@
 //! are replaced by the page's records, since an upstream resolver is not authoritative for pages or special
 //! names.
 
-use std::{
-    iter::successors,
-    pin::{Pin, pin},
-};
+use std::{iter::successors, pin::Pin};
 
-use tokio::time::{Sleep, sleep};
+use tokio::time::{sleep, timeout_at};
 
 use super::{
     Answer, Rcode, Resolver, View, Wanted,
     answer::{EDE_NO_REACHABLE_AUTHORITY, EDE_OTHER, Part},
     lookup::CIRCLE,
     query_name::QueryName,
+    recursion::{self, PageSource, Recursion},
     referral::Referral,
 };
-use crate::{
-    limits::{CNAME_CHAIN_MAX, FORWARD_DEADLINE, FORWARD_FAREWELL},
-    page::record::RecordType,
-};
+use crate::{limits::CNAME_CHAIN_MAX, page::record::RecordType};
 
 /// Whether other servers have the rest of an answer to a query for `asked`.
 pub(crate) fn leads_out(answer: &Answer<'_>, asked: &QueryName) -> bool {
@@ -48,16 +43,16 @@ pub(crate) fn follow<'a, 'v: 'a>(
     begun: Answer<'v>,
     wanted: Wanted,
     outside: &'a dyn Resolver,
+    pages: Option<PageSource<'a>>,
 ) -> Following<'a, 'v> {
-    // One step alone needs no timer: the resolver has a deadline.
-    let over = sleep(FORWARD_DEADLINE.saturating_sub(FORWARD_FAREWELL));
+    // All steps share this timer's deadline.
+    let deadline = sleep(recursion::TIMEOUT).deadline();
     let is_forwarded = begun.outside.is_some_and(|name| name.wire() == wanted.name.wire())
         && !Referral::is_in(&begun, &wanted.name);
     if !is_forwarded {
-        let passed = Vec::new();
-        return Box::pin(Chase { view, wanted, outside, answer: begun, passed }.run(over));
+        return chase(view, begun, wanted, Recursion::new(outside, pages, deadline));
     }
-    // Most names are in no page, and lead to none. Their future is small.
+    // Most names are in no page, and lead to none. Their future is small, and the resolver has a deadline.
     Box::pin(async move {
         let found = outside.resolve(wanted).await;
         let rest = {
@@ -66,10 +61,22 @@ pub(crate) fn follow<'a, 'v: 'a>(
                 return chase.answer;
             }
             chase.passed.push(wanted.name);
-            Box::pin(chase.run(over))
+            Box::pin(chase.run(Recursion::new(outside, pages, deadline)))
         };
         rest.await
     })
+}
+
+/// Does the same as [`follow`] within the limits of a running query.
+pub(super) fn chase<'a, 'v: 'a>(
+    view: &'v View,
+    begun: Answer<'v>,
+    wanted: Wanted,
+    recursion: Recursion<'a>,
+) -> Following<'a, 'v> {
+    let chase =
+        Chase { view, wanted, outside: recursion.resolver, answer: begun, passed: Vec::new() };
+    Box::pin(chase.run(recursion))
 }
 
 /// Does the same as [`follow`] with what the resolver knows. `None`: the rest of the answer needs waiting.
@@ -81,10 +88,14 @@ pub(super) fn follow_known<'v>(
 ) -> Option<Answer<'v>> {
     let mut chase = Chase { view, wanted, outside, answer: begun, passed: Vec::new() };
     while let Some((name, referral)) = chase.next_step() {
-        if referral.is_some() {
-            return None;
-        }
-        chase.add(outside.at_once(&Wanted { name, ..wanted })?, &name, None);
+        let next = Wanted { name, ..wanted };
+        let zone = referral.as_ref().map(|referral| referral.zone.name);
+        let found = match referral {
+            Some(referral) => recursion::cached(view, &next, referral, outside)?,
+            None => outside.at_once(&next)?,
+        };
+
+        chase.add(found, &name, zone.as_ref());
         if !leads_out(&chase.answer, &wanted.name) {
             break;
         }
@@ -121,7 +132,7 @@ impl<'v, 'o> Chase<'v, 'o> {
     /// The next name to resolve, with the referral to its servers if a page has one. `None` at the end.
     fn next_step(&mut self) -> Option<(QueryName, Option<Referral>)> {
         let answer = &mut self.answer;
-        let referral = Referral::take(answer, &self.wanted.name);
+        let referral = Referral::take(self.view, answer, &self.wanted.name);
         let name = referral.as_ref().map(|it| it.name).or(answer.outside.take())?;
         if self.passed.iter().any(|passed| passed.wire() == name.wire()) {
             answer.authentic = false;
@@ -136,35 +147,20 @@ impl<'v, 'o> Chase<'v, 'o> {
         Some((name, referral))
     }
 
-    /// Takes the remaining steps, until `over`.
-    async fn run(mut self, over: Sleep) -> Answer<'v> {
-        let Chase { view, wanted, outside, .. } = self;
-        let mut over = pin!(over);
+    /// Takes the remaining steps, until the deadline.
+    async fn run(mut self, recursion: Recursion<'o>) -> Answer<'v> {
         while let Some((name, referral)) = self.next_step() {
-            if let Some(failed) = referral.as_ref().and_then(|it| it.missing_bucket(view)) {
-                return failed;
-            }
-            let next = Wanted { name, ..wanted };
-            let seeking = async {
-                match &referral {
-                    None => outside.resolve(next).await,
-                    Some(referral) => {
-                        let servers = referral.addresses(view, outside).await;
-                        outside.resolve_at(next, servers).await
-                    }
-                }
+            let next = Wanted { name, ..self.wanted };
+            let zone = referral.as_ref().map(|referral| referral.zone.name);
+            let seeking = match referral {
+                None => self.outside.resolve(next),
+                Some(referral) => Box::pin(recursion.resolve(self.view, next, referral)),
             };
-            let found = match referral.is_some() || !self.passed.is_empty() {
-                true => tokio::select! {
-                    found = seeking => found,
-                    () = &mut over => {
-                        let text = "timeout while following aliases";
-                        return Answer::failed(Rcode::SERVFAIL, EDE_NO_REACHABLE_AUTHORITY, text);
-                    }
-                },
-                false => seeking.await,
+
+            let Ok(found) = timeout_at(recursion.deadline, seeking).await else {
+                let text = "timeout while following aliases";
+                return Answer::failed(Rcode::SERVFAIL, EDE_NO_REACHABLE_AUTHORITY, text);
             };
-            let zone = referral.map(|referral| referral.zone);
             self.add(found, &name, zone.as_ref());
             self.passed.push(name);
         }
@@ -235,7 +231,12 @@ fn cut(
     found.answer.retain(|part| {
         let owner = owner(part);
         // The alias itself, or one made by a DNAME above it.
-        passed.iter().any(|passed| passed.cut_at(&owner).is_some())
+        let is_signed_dname = |rdata: &[u8]| rdata.starts_with(&RecordType::DNAME.0.to_be_bytes());
+        let is_dname = part.rtype == RecordType::DNAME
+            || part.rtype == RecordType::RRSIG && part.iter().any(|it| is_signed_dname(it.rdata));
+        passed
+            .iter()
+            .any(|passed| passed.cut_at(&owner).is_some_and(|label| label == 0 || is_dname))
     });
     found.authority.clear();
     found.rcode = Rcode::NOERROR;

@@ -7,6 +7,8 @@
 //! [`cache`] keeps answers, [`pool`] orders the upstreams, and [`reply`] validates responses: these three use
 //! neither clock nor socket. [`exchange`] speaks plain DNS, [`secure`] DNS over TLS and HTTPS, and `network`
 //! combines them. `dnssec` validates answers if that is turned on. Nothing here knows about pages.
+//!
+//! The servers of delegated zones are queried in the same way, by `servers`. `bailiwick` limits their responses to their zone.
 
 use std::{
     net::SocketAddr,
@@ -17,16 +19,25 @@ use std::{
     time::Duration,
 };
 
+use futures_util::future::BoxFuture;
+
 use super::{
     Answer, Overrides, Rcode, Resolver, Source, Upstream, Upstreams,
-    answer::{EDE_OTHER, EDE_STALE, EDE_STALE_NXDOMAIN},
+    answer::{EDE_NO_REACHABLE_AUTHORITY, EDE_OTHER, EDE_STALE, EDE_STALE_NXDOMAIN},
     query_name::QueryName,
     service::{Seeking, Wanted},
+    zone_resolver::{Budget, Zone, ZoneError, ZoneResolver},
 };
-use crate::{limits::*, time::Tick, util::mutex::lock};
+use crate::{
+    id::Id,
+    limits::*,
+    page::{name::Name, record::RecordType},
+    time::Tick,
+    util::mutex::lock,
+};
 
+pub(crate) mod bailiwick;
 pub mod cache;
-mod delegated;
 pub(crate) mod dnssec;
 pub mod exchange;
 mod flights;
@@ -37,10 +48,10 @@ pub mod pool;
 mod ports;
 pub mod reply;
 pub mod secure;
+mod servers;
 
 use cache::{Freshness, Hit};
-use delegated::Delegated;
-use network::Network;
+use network::{Network, zones::server_set_id};
 pub use secure::Roots;
 
 /// The clock and randomness that a forwarder uses.
@@ -82,7 +93,6 @@ pub struct Forward(Arc<Inner>);
 struct Inner {
     ambient: Ambient,
     network: Mutex<Arc<Network>>,
-    delegated: Delegated,
     /// Number of changes that invalidate answers, such as new rules.
     changes: AtomicU64,
     counters: Counters,
@@ -102,8 +112,7 @@ impl Forward {
     pub fn new(rules: Rules, ambient: Ambient) -> Forward {
         let network = Mutex::new(Arc::new(Network::new(rules, ambient)));
         let (changes, counters) = Default::default();
-        let delegated = Delegated::new(ambient);
-        Forward(Arc::new(Inner { ambient, network, delegated, changes, counters }))
+        Forward(Arc::new(Inner { ambient, network, changes, counters }))
     }
 
     /// Replaces the rules, as after a change of the network.
@@ -125,12 +134,12 @@ impl Forward {
         self.0.changes.fetch_add(1, Ordering::Relaxed);
     }
 
-    /// Empties the caches, including expired answers and failures. Returns the number of removed answers.
+    /// Empties the cache, including expired answers and failures. Returns the number of removed answers.
     pub(crate) fn flush(&self) -> usize {
-        // They are freed here, outside their locks.
-        let caches = [self.network().take_cache(), self.0.delegated.take_cache()];
+        // It is freed here, outside its lock.
+        let cache = self.network().take_cache();
         self.0.changes.fetch_add(1, Ordering::Relaxed);
-        caches.iter().map(|cache| cache.size().0).sum()
+        cache.size().0
     }
 
     /// Detects upstreams that send their queries back to djdns. Call it once after each change of the rules,
@@ -143,6 +152,33 @@ impl Forward {
     pub(crate) async fn chain(&self, name: &QueryName) -> Option<dnssec::Chain> {
         let network = self.network();
         Some(Box::pin(network.validator()?.explain(&network, name)).await)
+    }
+
+    /// A delegated server for `name` that has answered for a name outside its zone, and that name.
+    pub(crate) fn foreign_answer(&self, name: &QueryName) -> Option<(Arc<str>, Name)> {
+        self.network().foreign_answer(name)
+    }
+
+    /// Queries authoritative servers whose zone is unknown, and follows no referral.
+    async fn answer_at(&self, wanted: &Wanted, servers: &[SocketAddr]) -> Answer<'static> {
+        let zone = Zone { name: QueryName::ROOT, scope: server_set_id(&Id::ZERO, servers) };
+        let cached = self.network().cached_in_zone(wanted, &zone);
+        let cached = cached.filter(|hit| hit.kept.referred_zone().is_none());
+        if let Some(hit) = cached.as_ref().filter(|hit| hit.freshness != Freshness::Stale) {
+            return give(&wanted.name, hit);
+        }
+
+        let queries = Budget::new(DELEGATED_QUERIES_MAX);
+        let text = match self.ask(wanted, &zone, servers, &queries).await {
+            Ok(answer) if answer.authority.iter().all(|part| part.rtype != RecordType::NS) => {
+                return answer;
+            }
+            Ok(_) => "the delegated server refers to other servers".to_owned(),
+            Err(error) => error.to_string(),
+        };
+
+        let failed = Answer::failed(Rcode::SERVFAIL, EDE_NO_REACHABLE_AUTHORITY, text);
+        cached.map_or(Answer { source: Source::Failed, ..failed }, |hit| give(&wanted.name, &hit))
     }
 
     /// The upstreams that remove signatures, and why the root's keys are rejected.
@@ -228,7 +264,39 @@ impl Resolver for Forward {
         if self.network().has_rule(&wanted.name) {
             return self.resolve(wanted);
         }
-        Box::pin(async move { self.0.delegated.answer(&wanted, &servers).await })
+        Box::pin(async move { self.answer_at(&wanted, &servers).await })
+    }
+
+    fn zones(&self) -> Option<&dyn ZoneResolver> {
+        Some(self)
+    }
+}
+
+impl ZoneResolver for Forward {
+    fn has_rule(&self, name: &QueryName) -> bool {
+        self.network().has_rule(name)
+    }
+
+    fn cached(&self, wanted: &Wanted, zone: &Zone) -> Option<Answer<'static>> {
+        let hit = self.network().cached_in_zone(wanted, zone)?;
+        Some(give(&wanted.name, &hit))
+    }
+
+    fn ask<'a>(
+        &'a self,
+        wanted: &'a Wanted,
+        zone: &'a Zone,
+        servers: &'a [SocketAddr],
+        queries: &'a Budget,
+    ) -> BoxFuture<'a, Result<Answer<'static>, ZoneError>> {
+        Box::pin(async move {
+            loop {
+                if let Some(result) = self.network().ask_zone(wanted, zone, servers, queries).await
+                {
+                    return result;
+                }
+            }
+        })
     }
 }
 

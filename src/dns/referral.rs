@@ -1,26 +1,51 @@
-//! Referrals of pages to other servers, which are asked for clients that want recursion.
+//! Referrals to the name servers of a zone, with the addresses that pages and glue give them.
+//!
+//! A referral comes from a page, or from a server that a page has delegated to. This module sends nothing.
 
-use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
 use super::{
-    Answer, Rcode, Resolver, View, Wanted, answer::Part, follow::alias, query_name::QueryName,
+    Answer, Rcode, View,
+    answer::{Lacking, Part},
+    follow::alias,
+    query_name::QueryName,
     suffix,
+    view::{AuthoritativePage, Authority},
+    zone_resolver::Zone,
 };
-use crate::{limits::DELEGATED_SERVERS_MAX, page::record::RecordType};
+use crate::{
+    id::Id,
+    limits::{SERVER_ADDRESSES_MAX, ZONE_SERVERS_MAX},
+    page::record::RecordType,
+};
 
-/// A name below a zone cut in a page.
+/// A zone cut above a name.
 pub(super) struct Referral {
-    pub(super) name: QueryName,
-    /// The delegated zone.
-    pub(super) zone: QueryName,
-    servers: Vec<QueryName>,
-    /// Addresses of the servers that the page has.
-    glue: Vec<IpAddr>,
+    pub name: QueryName,
+    pub zone: Zone,
+    /// Every name server for IPv4, then every name server for IPv6.
+    pub targets: Vec<Target>,
+    /// Whether servers beyond [`ZONE_SERVERS_MAX`] were left out.
+    pub is_truncated: bool,
+    /// Referrals between the page and this zone.
+    pub depth: usize,
+    /// Labels of the zone that the page delegates.
+    page_cut: usize,
+}
+
+/// One address family of a name server.
+pub(super) struct Target {
+    pub name: QueryName,
+    pub rtype: RecordType,
+    /// From a page, or from glue.
+    pub addresses: Vec<IpAddr>,
+    /// Whether a lookup could find no other addresses.
+    pub is_final: bool,
 }
 
 impl Referral {
     /// Whether an answer ends with a referral. Names below [`suffix::SUFFIX`] are unknown to other servers.
-    pub(super) fn is_in(answer: &Answer<'_>, asked: &QueryName) -> bool {
+    pub fn is_in(answer: &Answer<'_>, asked: &QueryName) -> bool {
         let has = |rtype| answer.authority.iter().any(|part| part.rtype == rtype);
         answer.rcode == Rcode::NOERROR
             && has(RecordType::NS)
@@ -28,71 +53,165 @@ impl Referral {
             && suffix::strip(asked).is_none()
     }
 
-    /// Takes the referral out of the answer to a query for `asked`.
-    pub(super) fn take(answer: &mut Answer<'_>, asked: &QueryName) -> Option<Referral> {
-        if !Referral::is_in(answer, asked) {
-            return None;
-        }
-        let mut name = *asked;
-        for _ in 0..answer.answer.len() {
-            match alias(answer, &name, asked) {
-                Some(target) => name = target,
-                None => break,
-            }
-        }
-        let cut = answer.authority.iter().find(|part| part.rtype == RecordType::NS)?;
-        let zone = cut.owner.as_deref().map_or(Some(*asked), QueryName::read)?;
-        let servers = cut.iter().filter_map(|server| QueryName::read(server.rdata)).collect();
-        let glue = answer.additional.iter().flat_map(addresses).collect();
+    /// Takes a page's referral out of the answer to a query for `asked`.
+    pub fn take(view: &View, answer: &mut Answer<'_>, asked: &QueryName) -> Option<Referral> {
+        let referral = Referral::read(view, answer, asked, None)?;
+
         answer.authority.clear();
         answer.additional.clear();
         answer.needed = 0;
-        Some(Referral { name, zone, servers, glue })
+        Some(referral)
     }
 
-    /// The failure to answer with, if the first address of a server has to come from a bucket that a light copy is
-    /// missing (N12).
-    pub(super) fn missing_bucket<'v>(&self, view: &'v View) -> Option<Answer<'v>> {
-        let servers =
-            self.servers.iter().take(DELEGATED_SERVERS_MAX).filter(|_| self.glue.is_empty());
-        let mut answers = servers.map(|server| Answer::look_up(view, server, RecordType::A));
-        let leads_on = |it: &Answer<'_>| {
-            !it.answer.is_empty() || it.outside.is_some() || it.lacks_bucket(view)
-        };
-        answers.find(leads_on).filter(|answer| answer.lacks_bucket(view))
+    /// The referral in a response of this zone's servers.
+    pub fn next(&self, view: &View, response: &Answer<'_>) -> Option<Referral> {
+        if !response.answer.is_empty() {
+            return None;
+        }
+        Referral::read(view, response, &self.name, Some(self))
     }
 
-    /// Addresses of the zone's servers: those that the page has, or else those of their names. Servers below another
-    /// zone cut are left out, for two zones could lead to each other.
-    pub(super) async fn addresses(&self, view: &View, outside: &dyn Resolver) -> Vec<SocketAddr> {
-        let mut found = self.glue.clone();
-        for server in self.servers.iter().take(DELEGATED_SERVERS_MAX) {
-            if !found.is_empty() {
-                break;
-            }
-            let answer = Answer::look_up(view, server, RecordType::A);
-            found.extend(answer.answer.iter().flat_map(addresses));
-            if let Some(name) = answer.outside {
-                let (dnssec_ok, checking_disabled) = (false, false);
-                let wanted = Wanted { name, qtype: RecordType::A, dnssec_ok, checking_disabled };
-                found.extend(outside.resolve(wanted).await.answer.iter().flat_map(addresses));
+    fn read(
+        view: &View,
+        answer: &Answer<'_>,
+        asked: &QueryName,
+        parent: Option<&Referral>,
+    ) -> Option<Referral> {
+        let (zone, mut servers) = delegation(answer, asked)?;
+        let is_truncated = servers.len() > ZONE_SERVERS_MAX;
+        servers.truncate(ZONE_SERVERS_MAX);
+        servers.sort_by(|one, other| one.wire().cmp(other.wire()));
+
+        let mut scope = zone.wire().to_vec();
+        let mut targets = Vec::new();
+        for rtype in [RecordType::A, RecordType::AAAA] {
+            for server in &servers {
+                let mut target = Target::from_pages(view, server, rtype);
+                match parent {
+                    None => {
+                        target.add_glue(&answer.additional, asked);
+                        target.write(&mut scope);
+                    }
+                    Some(parent) => {
+                        // A server's glue differs between responses, so it is no part of the scope.
+                        target.write(&mut scope);
+                        if parent.is_responsible_for(view, server) {
+                            target.add_glue(&answer.authority, asked);
+                        }
+                    }
+                }
+                targets.push(target);
             }
         }
-        found.truncate(DELEGATED_SERVERS_MAX);
-        found.into_iter().map(|ip| SocketAddr::new(ip, DNS_PORT)).collect()
+
+        let aliases = std::iter::successors(Some(*asked), |name| alias(answer, name, asked));
+        let above = parent.map_or(Id::ZERO, |parent| parent.zone.scope);
+        Some(Referral {
+            name: aliases.take(answer.answer.len() + 1).last()?,
+            zone: Zone { name: zone, scope: Id::hash(&[above.as_bytes(), &scope]) },
+            targets,
+            is_truncated,
+            depth: parent.map_or(0, |parent| parent.depth + 1),
+            page_cut: parent.map_or(zone.labels(), |parent| parent.page_cut),
+        })
+    }
+
+    /// Whether a name is in this zone, and not in a page that is trusted for a part of it.
+    pub fn is_responsible_for(&self, view: &View, name: &QueryName) -> bool {
+        name.cut_at(self.zone.name.wire()).is_some()
+            && matches!(view.place(name, RecordType::A), Authority::Page(at) if name.labels() - at.cut < self.page_cut)
+    }
+
+    /// Whether queries may go to an address. Only a page may lead to this machine or its link.
+    pub fn allows(&self, address: IpAddr) -> bool {
+        let address = address.to_canonical();
+        let is_unicast =
+            !address.is_multicast() && !address.is_unspecified() && address != Ipv4Addr::BROADCAST;
+        let is_local = match address {
+            IpAddr::V4(ip) => ip.is_loopback() || ip.is_link_local(),
+            IpAddr::V6(ip) => ip.is_loopback() || ip.is_unicast_link_local(),
+        };
+        is_unicast && (self.depth == 0 || !is_local)
     }
 }
 
-const DNS_PORT: u16 = 53;
+impl Target {
+    /// What the pages have about a name server: its addresses, or glue below a delegation.
+    pub fn from_pages(view: &View, name: &QueryName, rtype: RecordType) -> Target {
+        let answer = Answer::look_up(view, name, rtype);
+        let is_delegated = Referral::is_in(&answer, name);
+        let is_final = !is_delegated && answer.outside.is_none() && answer.rcode != Rcode::SERVFAIL;
 
-/// The addresses in a record set.
-fn addresses(part: &Part<'_>) -> Vec<IpAddr> {
+        let mut found = addresses(&answer.answer, rtype);
+        if is_delegated && let Authority::Page(at) = view.place(name, rtype) {
+            let glue = at.page.node(name.owner(0, at.cut)).and_then(|node| node.get(rtype));
+            found = addresses(&glue.map(|set| Part::held(None, set, at.ttl_max)), rtype);
+        }
+        Target { name: *name, rtype, addresses: found, is_final }
+    }
+
+    /// The page, or the bucket of a light copy (N12), that is missing for [`Target::from_pages`].
+    pub fn lacking(&self, view: &View) -> Option<Lacking> {
+        let answer = Answer::look_up(view, &self.name, self.rtype);
+        if Referral::is_in(&answer, &self.name)
+            && let Authority::Page(AuthoritativePage { page, cut, .. }) =
+                view.place(&self.name, self.rtype)
+            && !page.knows(self.name.owner(0, cut))
+        {
+            return Some(Lacking { page: page.meta().id, name: self.name.to_name() });
+        }
+        answer.lacking
+    }
+
+    /// Takes the addresses from a section of the answer to `asked`, unless a page knows better.
+    fn add_glue(&mut self, section: &[Part<'_>], asked: &QueryName) {
+        if !self.is_final && self.addresses.is_empty() {
+            let is_own = |part: &&Part<'_>| {
+                part.owner.as_deref().unwrap_or(asked.wire()) == self.name.wire()
+            };
+            self.addresses = addresses(section.iter().filter(is_own), self.rtype);
+        }
+    }
+
+    fn write(&self, scope: &mut Vec<u8>) {
+        scope.extend_from_slice(self.name.wire());
+        scope.push(self.addresses.len() as u8);
+        for address in &self.addresses {
+            match address {
+                IpAddr::V4(ip) => scope.extend(ip.octets()),
+                IpAddr::V6(ip) => scope.extend(ip.octets()),
+            }
+        }
+    }
+}
+
+/// The zone that an answer to `asked` refers to, and its name servers: at most one more than are used.
+pub(crate) fn delegation(
+    answer: &Answer<'_>,
+    asked: &QueryName,
+) -> Option<(QueryName, Vec<QueryName>)> {
+    if !Referral::is_in(answer, asked) {
+        return None;
+    }
+
+    let cut = answer.authority.iter().find(|part| part.rtype == RecordType::NS)?;
+    let zone = cut.owner.as_deref().map_or(Some(*asked), QueryName::read)?;
+    let servers = cut.iter().filter_map(|server| QueryName::read(server.rdata));
+    Some((zone, servers.take(ZONE_SERVERS_MAX + 1).collect()))
+}
+
+/// The first addresses of one family in the record sets of a name server.
+pub(super) fn addresses<'a, 'v: 'a>(
+    parts: impl IntoIterator<Item = &'a Part<'v>>,
+    rtype: RecordType,
+) -> Vec<IpAddr> {
     let address = |rdata: &[u8]| -> Option<IpAddr> {
-        match part.rtype {
+        match rtype {
             RecordType::A => Some(Ipv4Addr::from(<[u8; 4]>::try_from(rdata).ok()?).into()),
-            RecordType::AAAA => Some(Ipv6Addr::from(<[u8; 16]>::try_from(rdata).ok()?).into()),
-            _ => None,
+            _ => Some(Ipv6Addr::from(<[u8; 16]>::try_from(rdata).ok()?).into()),
         }
     };
-    part.iter().filter_map(|record| address(record.rdata)).collect()
+
+    let records = parts.into_iter().filter(|part| part.rtype == rtype).flat_map(Part::iter);
+    records.filter_map(|record| address(record.rdata)).take(SERVER_ADDRESSES_MAX).collect()
 }

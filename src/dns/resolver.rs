@@ -9,6 +9,7 @@ use std::{
 use super::{
     answer::{Answer, EDE_NOT_SUPPORTED, Rcode},
     query_name::QueryName,
+    zone_resolver::ZoneResolver,
 };
 use crate::page::record::RecordType;
 
@@ -49,6 +50,12 @@ pub trait Resolver: Send + Sync {
     /// Resolves the query. There is always an answer, within
     /// [`FORWARD_DEADLINE`](crate::limits::FORWARD_DEADLINE).
     fn resolve(&self, wanted: Wanted) -> Seeking<'_>;
+
+    /// The part that caches the responses of delegated servers. Without it, [`Resolver::resolve_at`] gets their queries.
+    #[doc(hidden)]
+    fn zones(&self) -> Option<&dyn ZoneResolver> {
+        None
+    }
 
     /// Resolves a name below a zone cut in a page by the servers of that zone, or by those of a rule.
     fn resolve_at(&self, _wanted: Wanted, _servers: Vec<SocketAddr>) -> Seeking<'_> {

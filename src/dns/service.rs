@@ -25,6 +25,7 @@ use super::{
     options::{self, Client},
     query::{Fault, Keepalive},
     query_name::QueryName,
+    recursion::PageSource,
     response::Response,
     transfer::{Transfer, Transfers, tsig::Signing},
     wire,
@@ -367,7 +368,7 @@ impl Service {
         }
         if let Some((outside, wanted)) = self.sought(&answer, query) {
             answer = follow::follow_known(&view, answer, wanted, outside)?;
-            if answer.lacks_bucket(&view) && self.may_come(&answer, query) {
+            if self.may_come(&answer, query) {
                 return None;
             }
             answer.recursive = true;
@@ -387,9 +388,9 @@ impl Service {
             let begun = self.at_once(&view, query, exchange);
             let (fetch, lacking) = match self.awaited(begun, query, pages_left) {
                 Ok(begun) => {
-                    // An alias from an upstream resolver, or a name server's name, may lead into a light copy.
+                    // An alias from an upstream resolver, or from a delegated server, may lead into a missing page.
+                    let left = if begun.lacking.is_none() { pages_left } else { 0 };
                     let answer = self.complete(&view, begun, query).await;
-                    let left = if answer.lacks_bucket(&view) { pages_left } else { 0 };
                     match self.awaited(answer, query, left) {
                         Ok(answer) => return self.respond(query, &answer, exchange),
                         Err(awaited) => awaited,
@@ -457,8 +458,9 @@ impl Service {
         answer: Answer<'v>,
         query: &Query<'_>,
     ) -> Answer<'v> {
+        let pages = self.0.fetch.as_deref().map(|fetch| PageSource { fetch, views: &self.0.views });
         let following = match self.sought(&answer, query) {
-            Some((outside, wanted)) => follow::follow(view, answer, wanted, outside),
+            Some((outside, wanted)) => follow::follow(view, answer, wanted, outside, pages),
             None => return self.without_circle(answer, query),
         };
         self.without_circle(Answer { recursive: true, ..following.await }, query)

@@ -5,6 +5,7 @@ use std::fmt::{self, Display, Formatter};
 use crate::{
     api::{
         lookup::{AnswerStatus, Explained, Lookup, Note, Proof, Reason, ResponseCode, Step},
+        problem::{Problem, ProblemKind},
         proposal::Proposal,
     },
     control::shell_word::typed,
@@ -88,14 +89,23 @@ impl Step {
 impl Explained {
     /// A sentence for each reason.
     pub fn sentences(&self, people: &People) -> Vec<String> {
+        let is_hidden = matches!(
+            self.reasons.first(),
+            Some(Reason::Problem(Problem { kind: ProblemKind::RootNamesHidden { .. }, .. }))
+        );
         self.reasons
             .iter()
-            .filter_map(|reason| sentence(reason, &self.operations, people))
+            .filter_map(|reason| sentence(reason, &self.operations, is_hidden, people))
             .collect()
     }
 }
 
-fn sentence(reason: &Reason, operations: &[Proposal], people: &People) -> Option<String> {
+fn sentence(
+    reason: &Reason,
+    operations: &[Proposal],
+    is_hidden: bool,
+    people: &People,
+) -> Option<String> {
     Some(match reason {
         Reason::Unlinked { page, id } => format!(
             "the page {page} ({0}) is stored here, but no page links to it\n\
@@ -104,8 +114,9 @@ fn sentence(reason: &Reason, operations: &[Proposal], people: &People) -> Option
             typed(page)
         ),
         Reason::Upstreams { upstreams, from } => format!(
-            "no page has this name, so queries go to the upstream resolvers: {} (from {from})\n\
+            "{}queries go to the upstream resolvers: {} (from {from})\n\
              `djdns resolve NAME --trace` queries them",
+            if is_hidden { "" } else { "no page has this name, so " },
             upstreams.join(", ")
         ),
         Reason::LightCopy { page, has_records } => format!(
@@ -113,6 +124,16 @@ fn sentence(reason: &Reason, operations: &[Proposal], people: &People) -> Option
              This is a light copy, which has no open proposals. `djdns page follow {} --whole` fetches them",
             if *has_records { "the answer is final" } else { "there are no records for this name" },
             typed(page)
+        ),
+        Reason::Delegated { zone, servers, response } => {
+            let servers: Vec<String> = servers.iter().map(ToString::to_string).collect();
+            let response =
+                response.as_ref().map(|(server, code)| format!("\n{server} responds with {code}"));
+            format!("{zone} is delegated to {}{}", servers.join(", "), response.unwrap_or_default())
+        }
+        Reason::ForeignRecords { server, name } => format!(
+            "the name server {server} also answers for {name}, which is outside its zone\n\
+             Such records are ignored"
         ),
         Reason::FarWildcard => FAR_WILDCARD.to_owned(),
         Reason::Extended(text) => text.clone(),

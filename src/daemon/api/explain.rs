@@ -3,7 +3,7 @@
 use super::{
     Api, operations,
     quorum::{Attendance, Seats},
-    resolve::{code, fetch, light_doubt, source, steps},
+    resolve::{code, fetch, light_doubt, page_source, source, steps},
 };
 use crate::{
     api::{
@@ -12,9 +12,10 @@ use crate::{
         proposal::{Proposal as Reported, ProposalState},
     },
     dns::{
-        Answer, Lacking, Rcode,
+        Answer, Lacking, Rcode, Source, Wanted,
         forward::dnssec::{self, Chain},
         query_name::QueryName,
+        referral::delegation,
     },
     features,
     governance::{Governance, Proposal, State, operation::Register},
@@ -29,6 +30,55 @@ use crate::{
 
 /// Explains the answer for a name.
 pub fn explain(api: Api<'_>, name: &Name) -> Explained {
+    let mut explained = explain_pages(api, name);
+    explain_delegation(api, &mut explained);
+    explain_hidden(api.node, &mut explained);
+    explained
+}
+
+/// Queries the servers of a delegation for the name's address, and adds the result.
+fn explain_delegation(api: Api<'_>, explained: &mut Explained) {
+    let name = QueryName::from(&explained.name);
+    let view = api.node.view().load_full();
+    let begun = Answer::look_up(&view, &name, RecordType::A);
+    let Some(daemon) = api.daemon else { return };
+    let Some((zone, servers)) = delegation(&begun, &name) else { return };
+
+    let of_pages = begun.errors.clone();
+    let wanted = Wanted { name, qtype: RecordType::A, dnssec_ok: false, checking_disabled: false };
+    let answer = daemon.follow_fetching(&view, begun, wanted, page_source(api));
+    if !has_answer(&answer) {
+        explained.code = Some(code(answer.rcode));
+    }
+
+    let reasons = &mut explained.reasons;
+    let told = answer.told.as_ref().filter(|_| answer.source != Source::Stale);
+    reasons.push(Reason::Delegated {
+        zone: zone.to_name(),
+        servers: servers.iter().map(QueryName::to_name).collect(),
+        response: told.map(|told| (told.by.to_string(), code(answer.rcode))),
+    });
+    let errors = answer.errors.iter().filter(|error| !of_pages.contains(error));
+    reasons.extend(errors.map(|error| Reason::Extended(error.text.to_string())));
+    if let Some((server, name)) = daemon.foreign_answer(&name) {
+        reasons.push(Reason::ForeignRecords { server: server.to_string(), name });
+    }
+}
+
+/// Says first if the root page has the name's top-level domain, and the public DNS hides it.
+fn explain_hidden(node: &Node, explained: &mut Explained) {
+    let name = QueryName::from(&explained.name);
+    if !node.view().load().hides(&name) {
+        return;
+    }
+
+    let names = Vec::from_iter(Name::from_wire(name.suffix(name.labels() - 1)));
+    let problem = Problem::new(ProblemKind::RootNamesHidden { names });
+    explained.reasons.insert(0, Reason::Problem(problem));
+}
+
+/// Explains what the pages answer, or that they leave the name to the upstream resolvers.
+fn explain_pages(api: Api<'_>, name: &Name) -> Explained {
     let node = api.node;
     let Some(path) = QueryName::read(name.wire()) else { unreachable!("a name is a path") };
     let mut view = node.view().load_full();

@@ -10,6 +10,7 @@ use crate::{
         answer::{ExtendedError, NOT_ASKED, Part},
         follow,
         query_name::QueryName,
+        recursion::PageSource,
         service::Wanted,
     },
     governance::{Governance, operation::Register},
@@ -36,7 +37,7 @@ pub fn resolve(api: Api<'_>, name: &Name, rtype: RecordType, offline: bool) -> L
         Some(running) if !offline && follow::leads_out(&answer, &path) => {
             let (dnssec_ok, checking_disabled) = (false, false);
             let wanted = Wanted { name: path, qtype: rtype, dnssec_ok, checking_disabled };
-            (running.follow(&view, answer, wanted), false)
+            (running.follow_fetching(&view, answer, wanted, page_source(api)), false)
         }
         _ => {
             let is_left = answer.outside.is_some();
@@ -123,6 +124,11 @@ pub(super) fn fetch(api: Api<'_>, path: &QueryName, rtype: RecordType) {
     if let Some(peers) = api.peers() {
         peers.fetch_in_turn(MISS_PATIENCE, &|view| Answer::look_up(view, path, rtype).lacking);
     }
+}
+
+/// The peers, as a source of the pages that have the names of delegated servers.
+pub(super) fn page_source(api: Api<'_>) -> Option<PageSource<'_>> {
+    Some(PageSource { fetch: api.peers()?, views: api.node.view() })
 }
 
 /// The upstream resolver or cache that answered, if the pages did not.

@@ -9,18 +9,35 @@ use foldhash::quality::RandomState;
 use lru::LruCache;
 
 use super::reply::{Kept, allocated};
-use crate::{dns::answer::ExtendedError, limits::*, time::Tick};
+use crate::{
+    dns::{answer::ExtendedError, query_name::name_len},
+    id::Id,
+    limits::*,
+    time::Tick,
+};
 
 /// The parts of a question that its answer depends on.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Key {
-    /// Lower-case wire form.
+    /// Lower-case wire form. For a question to delegated servers, their scope follows it.
     pub name: Box<[u8]>,
     pub qtype: u16,
     /// The DO bit: the answer has signatures.
     pub dnssec_ok: bool,
     /// The CD bit: the upstream does not validate.
     pub checking_disabled: bool,
+}
+
+impl Key {
+    /// The key of the same question to delegated servers. It equals no key of another scope, or of the upstreams.
+    pub(super) fn scoped(self, scope: &Id) -> Key {
+        Key { name: [&self.name[..], scope.as_bytes()].concat().into(), ..self }
+    }
+
+    /// The name without a scope.
+    pub(super) fn bare_name(&self) -> &[u8] {
+        &self.name[..name_len(&self.name).unwrap_or(self.name.len())]
+    }
 }
 
 #[derive(Debug)]
@@ -39,7 +56,7 @@ pub struct Hit {
     pub freshness: Freshness,
 }
 
-/// Why the answer to a question is bogus.
+/// Why the answer to a question is bogus, or why delegated servers gave none.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Rejection {
     pub error: ExtendedError,
@@ -120,7 +137,7 @@ impl Cache {
         self.failed.put(key, (Tick(now) + FORWARD_FAILURE_TTL, None));
     }
 
-    /// Records that the answer is bogus.
+    /// Records a failure with its reason.
     pub(super) fn reject(&mut self, key: Key, rejection: Arc<Rejection>, now: Tick) {
         self.failed.put(key, (now + FORWARD_FAILURE_TTL, Some(rejection)));
     }

@@ -22,6 +22,7 @@ use tokio::{
 };
 
 use super::{
+    bailiwick::Bailiwick,
     ports::{DATAGRAM_BYTES, Port, Ports},
     reply::{self, Asked, Fault, Kept, Response},
     secure::Trouble,
@@ -30,6 +31,7 @@ use crate::{
     dns::{Rcode, special},
     limits::{FORWARD_MISMATCHES_MAX, SECURE_PADDING_BYTES, UDP_ANSWER_BYTES_MAX},
     os::{sockets, udp},
+    page::name::Name,
     time::Clock,
 };
 
@@ -149,12 +151,31 @@ const PADDING_HEAD: usize = 4;
 /// # Errors
 /// [`Fault`].
 pub fn heard(response: &mut [u8], asked: &Asked) -> Result<Kept, Fault> {
+    read_from_stream(response, asked, None)
+}
+
+fn read(
+    response: &mut [u8],
+    asked: &Asked,
+    bailiwick: Option<&Bailiwick>,
+) -> Result<Response, Fault> {
+    match bailiwick {
+        Some(bailiwick) => bailiwick.read(response, asked),
+        None => reply::read(response, asked),
+    }
+}
+
+fn read_from_stream(
+    response: &mut [u8],
+    asked: &Asked,
+    bailiwick: Option<&Bailiwick>,
+) -> Result<Kept, Fault> {
     if let Some(question) = response.get_mut(HEADER..HEADER + asked.question.len())
         && question.eq_ignore_ascii_case(&asked.question)
     {
         question.copy_from_slice(&asked.question);
     }
-    match reply::read(response, asked)? {
+    match read(response, asked, bailiwick)? {
         Response::Whole(kept) => Ok(kept),
         Response::Truncated => Err(Fault::Malformed),
     }
@@ -208,8 +229,8 @@ pub struct Plain {
     dropped: AtomicU8,
     /// Whether it changes the letter case and has no TCP.
     lowers: AtomicBool,
-    /// Whether it is asked for its own zones alone.
-    is_authoritative: bool,
+    /// Set for a delegated server.
+    pub(super) bailiwick: Option<Bailiwick>,
     case: LetterCase,
     ports: Ports,
 }
@@ -233,7 +254,7 @@ impl Plain {
             knows_edns: AtomicBool::new(false),
             dropped: AtomicU8::new(0),
             lowers: AtomicBool::new(false),
-            is_authoritative: false,
+            bailiwick: None,
             case: LetterCase::Random,
             ports: Ports::default(),
         }
@@ -245,15 +266,15 @@ impl Plain {
     }
 
     /// Creates a server that is asked without RD, so that one that leads back here cannot make a loop.
-    pub(super) fn authoritative(server: SocketAddr) -> Plain {
+    pub(super) fn authoritative(server: SocketAddr, zone: Name) -> Plain {
         let case = LetterCase::of(server.ip(), false);
-        Plain { is_authoritative: true, case, ..Plain::new(server) }
+        Plain { bailiwick: Some(Bailiwick::new(zone)), case, ..Plain::new(server) }
     }
 
     async fn over_udp(&self, message: &[u8], asked: &Asked) -> Result<UdpOutcome, ExchangeError> {
         let mut port = self.ports.open(self.server).await?;
         port.socket.send(&self.with_flags(message)).await?;
-        let outcome = receive_udp(&mut port, asked).await;
+        let outcome = receive_udp(&mut port, asked, self.bailiwick.as_ref()).await;
         if let Ok(UdpOutcome::Answer(_)) = &outcome {
             self.ports.give_back(port);
         }
@@ -261,12 +282,12 @@ impl Plain {
     }
 
     async fn over_tcp(&self, message: &[u8], asked: &Asked) -> Result<Kept, ExchangeError> {
-        over_tcp(self.server, &self.with_flags(message), asked).await
+        over_tcp(self.server, &self.with_flags(message), asked, self.bailiwick.as_ref()).await
     }
 
     fn with_flags<'m>(&self, message: &'m [u8]) -> Cow<'m, [u8]> {
         let mut message = Cow::Borrowed(message);
-        if self.is_authoritative {
+        if self.bailiwick.is_some() {
             message.to_mut()[FLAGS] &= !RD;
         }
         message
@@ -424,7 +445,11 @@ enum UdpOutcome {
 }
 
 /// Waits for the response on a socket that is connected to the server.
-async fn receive_udp(port: &mut Port, asked: &Asked) -> Result<UdpOutcome, ExchangeError> {
+async fn receive_udp(
+    port: &mut Port,
+    asked: &Asked,
+    bailiwick: Option<&Bailiwick>,
+) -> Result<UdpOutcome, ExchangeError> {
     let Port { socket, buffer, .. } = port;
     for _ in 0..FORWARD_MISMATCHES_MAX {
         buffer.clear();
@@ -438,11 +463,14 @@ async fn receive_udp(port: &mut Port, asked: &Asked) -> Result<UdpOutcome, Excha
         if let Some(refusal) = bare_refusal(buffer, asked) {
             return Ok(UdpOutcome::Answer(refusal));
         }
-        match reply::read(buffer, asked) {
+        match read(buffer, asked, bailiwick) {
             Ok(Response::Whole(kept)) => return Ok(UdpOutcome::Answer(kept)),
             Ok(Response::Truncated) => return Ok(UdpOutcome::NeedsTcp),
             Err(Fault::OtherCase) => return Ok(UdpOutcome::OtherCase),
             Err(fault @ Fault::Referral) => return Err(fault.into()),
+            Err(fault @ Fault::BesideTheQuestion) if bailiwick.is_some() => {
+                return Err(fault.into());
+            }
             // The genuine response may still arrive.
             Err(_) => {}
         }
@@ -454,6 +482,7 @@ async fn over_tcp(
     server: SocketAddr,
     message: &[u8],
     asked: &Asked,
+    bailiwick: Option<&Bailiwick>,
 ) -> Result<Kept, ExchangeError> {
     let mut stream = sockets::connect(server).await?;
     let framed = [&(message.len() as u16).to_be_bytes()[..], message].concat();
@@ -464,7 +493,7 @@ async fn over_tcp(
     if let Some(refusal) = bare_refusal(&response, asked) {
         return Ok(refusal);
     }
-    Ok(heard(&mut response, asked)?)
+    Ok(read_from_stream(&mut response, asked, bailiwick)?)
 }
 
 #[cfg(test)]

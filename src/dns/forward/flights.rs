@@ -33,6 +33,8 @@ pub enum Nothing {
     Upstreams,
     /// This machine could not send the question. That does not count against the upstreams.
     Machine(String),
+    /// The client's query may send no more questions to delegated servers.
+    OverBudget,
     /// DNSSEC validation has failed, here or at an upstream.
     Bogus(Arc<Rejection>),
 }

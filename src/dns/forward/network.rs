@@ -6,34 +6,29 @@
 use std::{
     borrow::Cow,
     collections::HashSet,
-    future::poll_fn,
-    pin::Pin,
     sync::{
         Arc, Mutex,
         atomic::{AtomicU64, Ordering},
     },
-    task::Poll,
     time::Duration,
 };
 
 use arc_swap::ArcSwap;
-use tokio::{
-    sync::oneshot,
-    task::JoinSet,
-    time::{sleep, timeout},
-};
+use lru::LruCache;
+use tokio::{sync::oneshot, task::JoinSet, time::timeout};
 
 use super::{
-    Ambient, Counters, FLIGHT_PATIENCE, Rules, TRIES,
+    Ambient, Counters, FLIGHT_PATIENCE, Rules,
     cache::{Cache, Freshness, Hit, Key, Rejection},
     dnssec::Validator,
-    exchange::{ExchangeError, LetterCase, Plain, Question},
+    exchange::{LetterCase, Plain, Question},
     flights::{Flight, Flights, Joined, Landed, Nothing},
     give, local,
     loops::Probes,
-    pool::{Pool, Server},
+    pool::Server,
     reply::Kept,
     secure::{Line, Roots},
+    servers::{Protocol, Servers, attempt},
 };
 use crate::{
     dns::{
@@ -44,11 +39,14 @@ use crate::{
         query_name::QueryName,
         upstream::Upstream,
     },
+    id::Id,
     limits::*,
     page::record::RecordType,
     time::{Clock, Tick},
     util::mutex::lock,
 };
+
+pub(super) mod zones;
 
 /// Upstreams, cache and running questions for one set of rules.
 pub struct Network {
@@ -56,26 +54,18 @@ pub struct Network {
     upstreams: Upstreams,
     /// May change on their own.
     overrides: ArcSwap<Overrides>,
-    /// How to reach each upstream, in the order of `pool`.
-    protocols: Vec<Protocol>,
+    /// All upstreams.
+    servers: Servers,
+    /// The servers of delegated zones, by [`zones::server_set_id`].
+    zone_servers: Mutex<LruCache<Id, Arc<Servers>>>,
     roots: Roots,
-    /// The name of each upstream, in the same order.
-    called: Vec<Arc<str>>,
     /// Whether the AD bit of each upstream counts.
     trusted: Vec<bool>,
-    pool: Mutex<Pool>,
     probes: Probes,
     cache: Mutex<Cache>,
     flights: Arc<Flights>,
     /// Set if answers are validated.
     validator: Option<Validator>,
-}
-
-/// The protocol of an upstream.
-#[derive(Clone)]
-enum Protocol {
-    Plain(Arc<Plain>),
-    Secure(Arc<Line>),
 }
 
 impl Network {
@@ -102,12 +92,11 @@ impl Network {
             ambient,
             validator: validation
                 .map(|settings| Validator::new(settings, all.len(), Clock(ambient.now))),
-            protocols: all.iter().map(protocol).collect(),
+            servers: Servers::new(&all, protocol, ambient),
+            zone_servers: Mutex::new(LruCache::unbounded()),
             roots: rules.roots,
-            called: all.iter().map(|upstream| upstream.to_string().into()).collect(),
             trusted: all.iter().map(|upstream| rules.upstreams.trusts(upstream)).collect(),
             probes: Probes::new(all.len(), ambient.random),
-            pool: Mutex::new(Pool::new(all)),
             upstreams: rules.upstreams,
             overrides: ArcSwap::from_pointee(rules.overrides),
             cache: Mutex::new(Cache::new(FORWARD_CACHE_BYTES)),
@@ -124,7 +113,7 @@ impl Network {
             return;
         }
         cache.outdate((self.ambient.now)(), |key| {
-            !self.upstreams.has_rule(&key.name) && !old.upstreams.has_rule(&key.name)
+            !self.upstreams.has_rule(key.bare_name()) && !old.upstreams.has_rule(key.bare_name())
         });
         *lock(&self.cache) = cache;
     }
@@ -156,15 +145,15 @@ impl Network {
 
     /// The indexes of the upstreams for names without a rule.
     pub fn default_upstreams(&self) -> Vec<usize> {
-        let pool = lock(&self.pool);
+        let pool = lock(&self.servers.pool);
         let is_default =
             |server: &Server| !server.looped && self.upstreams.usual().contains(&server.upstream);
-        (0..self.called.len()).filter(|n| is_default(&pool.servers()[*n])).collect()
+        (0..self.servers.called.len()).filter(|n| is_default(&pool.servers()[*n])).collect()
     }
 
     /// Makes one attempt at one upstream, which does not count in its statistics.
     pub async fn ask_one(&self, n: usize, question: Question) -> Option<Kept> {
-        let protocol = self.protocols[n].clone();
+        let protocol = self.servers.protocols[n].clone();
         let (_, result, _) = attempt(n, protocol, question, self.ambient, FORWARD_ATTEMPT).await;
         result.ok().filter(Kept::is_answer)
     }
@@ -181,7 +170,7 @@ impl Network {
 
     /// The upstreams and their state.
     pub fn upstreams(&self) -> Vec<Server> {
-        lock(&self.pool).servers().to_vec()
+        lock(&self.servers.pool).servers().to_vec()
     }
 
     /// Number of cached answers, and their approximate size in bytes.
@@ -198,7 +187,7 @@ impl Network {
             let question = Question { raw: raw.into(), dnssec_ok: false, checking_disabled: false };
             asked.spawn(attempt(
                 n,
-                self.protocols[n].clone(),
+                self.servers.protocols[n].clone(),
                 question,
                 self.ambient,
                 FORWARD_ATTEMPT,
@@ -206,9 +195,9 @@ impl Network {
         }
         while let Some(done) = asked.join_next().await {
             match done {
-                Ok((n, Ok(_), took)) => self.note_answer(n, took),
+                Ok((n, Ok(_), took)) => self.servers.note_answer(n, took),
                 Ok((_, Err(error), _)) if error.is_own() => {}
-                Ok((n, Err(error), _)) => self.note_failure(n, &error),
+                Ok((n, Err(error), _)) => self.servers.note_failure(n, &error),
                 Err(_) => {}
             }
         }
@@ -219,7 +208,7 @@ impl Network {
 
     /// Handles a probe that came back.
     fn note_loop(&self, n: usize) -> Answer<'static> {
-        let mut pool = lock(&self.pool);
+        let mut pool = lock(&self.servers.pool);
         if let Some(upstream) = pool.loops(n) {
             tracing::warn!(
                 "the upstream {upstream} forwards queries back to djdns and is no longer used"
@@ -253,7 +242,7 @@ impl Network {
         };
         count(&counters.misses);
         let (are_silent, may_probe) = {
-            let (mut pool, now) = (lock(&self.pool), self.ambient.tick());
+            let (mut pool, now) = (lock(&self.servers.pool), self.ambient.tick());
             // Upstreams that fail because of a wrong clock still resolve time servers.
             let are_silent = pool.are_silent(self.upstreams.for_name(name.wire()))
                 && !self.roots.is_time_server(name);
@@ -374,7 +363,7 @@ impl Network {
     /// Why there is no answer, in ASCII like all error texts here.
     fn trouble(&self, name: &QueryName) -> Cow<'static, str> {
         let candidates = self.upstreams.for_name(name.wire());
-        let pool = lock(&self.pool);
+        let pool = lock(&self.servers.pool);
         let mut servers = pool.servers().iter().filter(|one| candidates.contains(&one.upstream));
         if candidates.is_empty() {
             return "no upstream resolver is configured for this name".into();
@@ -407,7 +396,7 @@ impl Network {
                 Err(Nothing::Bogus(rejection)) => {
                     cache.reject(key.clone(), rejection.clone(), Tick(now));
                 }
-                Err(Nothing::Machine(_)) => {}
+                Err(Nothing::Machine(_) | Nothing::OverBudget) => {}
             }
             kept
         });
@@ -429,15 +418,14 @@ impl Network {
         }
         // An upstream that has called the answer bogus is asked alone, so that no other upstream overrules it.
         let judge = lock(&self.cache).rejection(key).and_then(|rejection| rejection.by);
-        let others = |judge| (0..self.called.len()).filter(|n| *n != judge).collect::<Vec<_>>();
+        let others =
+            |judge| (0..self.servers.called.len()).filter(|n| *n != judge).collect::<Vec<_>>();
         let (question, skipped) = (question(key), judge.map(others).unwrap_or_default());
         let (_, kept) = self.ask(&key.name, &question, &skipped).await?;
         Ok(Kept { authentic: kept.authentic && validator.is_none(), ..kept })
     }
 
-    /// Asks the upstreams in order, without waiting for the first to fail. Returns the answer and the index of its upstream.
-    ///
-    /// Every answer counts until [`FLIGHT_PATIENCE`]. A late upstream is recorded as failing meanwhile.
+    /// Asks the upstreams of a name. Returns the answer and the index of its upstream.
     ///
     /// # Errors
     /// [`Nothing`], with the reason.
@@ -447,165 +435,27 @@ impl Network {
         question: &Question,
         skipped: &[usize],
     ) -> Result<(usize, Kept), Nothing> {
-        let now = || self.ambient.tick();
-        let until = now() + FLIGHT_PATIENCE;
-        let mut order = lock(&self.pool).order(self.upstreams.for_name(name), now().0);
+        let mut order =
+            lock(&self.servers.pool).order(self.upstreams.for_name(name), (self.ambient.now)());
         order.retain(|n| !skipped.contains(n));
-        let hedge = lock(&self.pool).hedge_after(&order);
-        let mut left = order.repeat(TRIES).into_iter();
-        let mut asked = Vec::with_capacity(1);
-        let mut begun: Vec<Begun> = Vec::new();
-        let mut nothing = Nothing::Upstreams;
-        loop {
-            if let Some(n) = left.next() {
-                begun.push(Begun { n, since: now(), is_late: false });
-                let protocol = self.protocols[n].clone();
-                let attempt =
-                    attempt(n, protocol, question.clone(), self.ambient, FORWARD_DEADLINE);
-                asked.push(Box::pin(attempt));
-            } else if asked.is_empty() {
-                return Err(nothing);
-            }
-            let next_late = begun.iter().filter(|one| !one.is_late).map(|one| one.since).min();
-            let mut pause = until.since(now());
-            if pause.is_zero() {
-                return Err(Nothing::Upstreams);
-            }
-            if let Some(since) = next_late {
-                pause = pause.min((since + FORWARD_ATTEMPT).since(now()));
-            }
-            if left.len() > 0 {
-                pause = pause.min(hedge);
-            }
-            tokio::select! {
-                biased;
-                (n, result, took) = first_done(&mut asked) => {
-                    match result {
-                        Ok(kept) => {
-                            self.note_answer(n, took);
-                            let mut pool = lock(&self.pool);
-                            for other in begun.iter().filter(|one| one.n != n) {
-                                pool.outrun(other.n, other.age(now()));
-                            }
-                            if let Some(verdict) = kept.verdict() {
-                                return Err(self.bogus(n, &verdict));
-                            }
-                            let authentic = kept.authentic && self.trusted[n];
-                            return Ok((n, Kept { from: Some(self.called[n].clone()), authentic, ..kept }));
-                        }
-                        Err(error) if error.is_own() => {
-                            begun.retain(|one| one.n != n);
-                            tracing::debug!(upstream = %self.called[n], %error, "cannot send a query");
-                            nothing = Nothing::Machine(error.to_string());
-                            // Other tasks may release the missing resources.
-                            sleep(hedge).await;
-                        }
-                        Err(error) => {
-                            begun.retain(|one| one.n != n);
-                            self.note_failure(n, &error);
-                        }
-                    }
-                }
-                () = sleep(pause) => {
-                    let is_due = |one: &&mut Begun| !one.is_late && one.age(now()) >= FORWARD_ATTEMPT;
-                    for one in begun.iter_mut().filter(is_due) {
-                        one.is_late = true;
-                        self.note_failure(one.n, &ExchangeError::Timeout);
-                    }
-                }
-            }
+
+        let (n, kept) = self.servers.ask(&order, question, None).await?;
+        if let Some(verdict) = kept.verdict() {
+            return Err(self.bogus(n, &verdict));
         }
+        Ok((n, Kept { authentic: kept.authentic && self.trusted[n], ..kept }))
     }
 
     /// The verdict of a validating upstream, with the upstream's name.
     fn bogus(&self, n: usize, ExtendedError { code, text }: &ExtendedError) -> Nothing {
         let colon = if text.is_empty() { "" } else { ": " };
-        let text = format!("DNSSEC validation failed at {}{colon}{text}", self.called[n]).into();
+        let text =
+            format!("DNSSEC validation failed at {}{colon}{text}", self.servers.called[n]).into();
         Nothing::Bogus(Arc::new(Rejection {
             error: ExtendedError { code: *code, text },
             by: Some(n),
         }))
     }
-
-    fn note_answer(&self, n: usize, took: Duration) {
-        if lock(&self.pool).answered(n, took) {
-            tracing::info!("the upstream {} responds again", self.called[n]);
-        }
-    }
-
-    fn note_failure(&self, n: usize, error: &ExchangeError) {
-        let upstream = &self.called[n];
-        tracing::debug!(%upstream, %error, "an upstream failed");
-        let mut pool = lock(&self.pool);
-        let is_news = pool.failed(n, error.to_string(), (self.ambient.now)());
-        match error {
-            ExchangeError::Refusal(rcode) => pool.refused(n, *rcode),
-            _ if is_news => tracing::warn!("the upstream {upstream} does not respond: {error}"),
-            _ => {}
-        }
-    }
-}
-
-/// A running attempt.
-struct Begun {
-    n: usize,
-    since: Tick,
-    /// Whether it was recorded as unanswered after [`FORWARD_ATTEMPT`].
-    is_late: bool,
-}
-
-impl Begun {
-    fn age(&self, now: Tick) -> Duration {
-        now.since(self.since)
-    }
-}
-
-/// Waits for the first of some attempts, and takes it out. They are few, so that all can be polled.
-async fn first_done<T>(attempts: &mut Vec<Pin<Box<impl Future<Output = T>>>>) -> T {
-    poll_fn(|context| {
-        for n in 0..attempts.len() {
-            if let Poll::Ready(done) = attempts[n].as_mut().poll(context) {
-                drop(attempts.swap_remove(n));
-                return Poll::Ready(done);
-            }
-        }
-        Poll::Pending
-    })
-    .await
-}
-
-/// Makes one attempt, and returns its result and duration. What is rare has a future of its own, here as elsewhere: the
-/// allocator takes a kilobyte and more much more slowly.
-async fn attempt(
-    n: usize,
-    protocol: Protocol,
-    question: Question,
-    ambient: Ambient,
-    patience: Duration,
-) -> (usize, Result<Kept, ExchangeError>, Duration) {
-    let begun = ambient.tick();
-    let result = match protocol {
-        // The caller has a deadline that comes first.
-        Protocol::Plain(plain) if patience >= FORWARD_DEADLINE => {
-            plain.ask(&question, &ambient.random).await
-        }
-        Protocol::Plain(plain) => {
-            timeout(patience, Box::pin(plain.ask(&question, &ambient.random)))
-                .await
-                .unwrap_or(Err(ExchangeError::Timeout))
-        }
-        Protocol::Secure(line) => {
-            Box::pin(line.ask(&question, patience)).await.map_err(ExchangeError::from)
-        }
-    };
-    let took = ambient.tick().since(begun);
-    // CD asks for the unchecked records, so a verdict must not keep them from coming from another upstream.
-    let is_verdict = |kept: &Kept| !question.checking_disabled && kept.verdict().is_some();
-    let result = result.and_then(|kept| match kept.is_answer() || is_verdict(&kept) {
-        true => Ok(kept),
-        false => Err(ExchangeError::Refusal(kept.rcode)),
-    });
-    (n, result, took)
 }
 
 /// The cache key of a question.

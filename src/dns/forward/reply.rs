@@ -63,6 +63,7 @@ pub struct Kept {
     pub authentic: bool,
     pub answer: Box<[Record]>,
     /// The SOA and the denial proofs of a negative answer. SERVFAIL has its OPT record here, which may say why.
+    /// A delegated server's referral has its NS records here, and then their glue.
     pub authority: Box<[Record]>,
     /// Whether the answer has no record of the queried type.
     pub negative: bool,
@@ -165,6 +166,34 @@ pub fn read(message: &mut [u8], asked: &Asked) -> Result<Response, Fault> {
     Ok(Response::Whole(kept))
 }
 
+/// The unchecked records of a response, as far as they matter below a delegation.
+pub(super) struct Sections {
+    /// The AA bit.
+    pub is_authoritative: bool,
+    pub answer: Vec<Record>,
+    /// The NS records of the authority section.
+    pub servers: Vec<Record>,
+    /// The addresses of the additional section.
+    pub addresses: Vec<Record>,
+}
+
+impl Sections {
+    /// Reads a message that [`read`] has matched with `asked`.
+    pub fn read(message: &[u8], asked: &Asked) -> Option<Sections> {
+        let header = message.first_chunk::<HEADER>()?;
+        let count = |at: usize| usize::from(u16::from_be_bytes([header[at], header[at + 1]]));
+        let is_address = |rtype| [RecordType::A, RecordType::AAAA].contains(&rtype);
+
+        let mut at = HEADER + asked.question.len();
+        Some(Sections {
+            is_authoritative: header[2] & 0x04 != 0,
+            answer: read_section(message, &mut at, count(6), |_| true)?,
+            servers: read_section(message, &mut at, count(8), |rtype| rtype == RecordType::NS)?,
+            addresses: read_section(message, &mut at, count(10), is_address)?,
+        })
+    }
+}
+
 /// Whether a type is a meta type, which cannot occur in answer or authority (RFC 6895 section 3.1).
 fn is_meta(rtype: RecordType) -> bool {
     rtype == RecordType::OPT || (128..=255).contains(&rtype.0)
@@ -233,7 +262,7 @@ fn proves(record: &Record, zones: &[Vec<u8>]) -> bool {
 /// Offset of the signer's name in an RRSIG.
 const SIGNER: usize = 18;
 
-fn is_below(name: &[u8], above: &[u8]) -> bool {
+pub(super) fn is_below(name: &[u8], above: &[u8]) -> bool {
     let mut at = 0;
     while let Some(len @ 1..) = name.get(at).copied() {
         at += 1 + usize::from(len);
@@ -398,6 +427,9 @@ impl Kept {
     /// and MINIMUM (RFC 2308 section 5), and zero without an SOA.
     pub fn ttl(&self) -> u32 {
         let least = |records: &[Record]| records.iter().map(|record| record.ttl).min();
+        if self.referred_zone().is_some() {
+            return least(&self.authority).unwrap_or(0);
+        }
         if self.is_negative() {
             let soa = self.authority.iter().find(|record| record.rtype == RecordType::SOA);
             let minimum = |soa: &Record| {
@@ -408,6 +440,12 @@ impl Kept {
             return soa.map_or(0, minimum).min(aliases);
         }
         least(&self.answer).unwrap_or(0)
+    }
+
+    /// The zone that a delegated server refers to, if this is a referral.
+    pub(super) fn referred_zone(&self) -> Option<&[u8]> {
+        let first = self.authority.first().filter(|record| record.rtype == RecordType::NS)?;
+        Some(&first.owner)
     }
 
     /// Subtracts the seconds that the answer spent in transit from its TTLs.

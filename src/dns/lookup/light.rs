@@ -14,7 +14,7 @@ use crate::{
         packed_name::PackedName,
         query_name::QueryName,
         source::Source,
-        view::{PageView, View},
+        view::PageView,
     },
     id::Id,
     page::{name::Name, record::RecordType, trie::partial::Buckets},
@@ -26,11 +26,6 @@ impl Answer<'_> {
         let text = format!("the light copy of its page has not fetched the part with {name} yet");
         let failed = Answer::failed(Rcode::SERVFAIL, EDE_NOT_READY, text);
         Answer { source: Source::Page, lacking: Some(Lacking { page, name }), ..failed }
-    }
-
-    /// Whether the answer failed because a light copy is missing a bucket.
-    pub(in crate::dns) fn lacks_bucket(&self, view: &View) -> bool {
-        self.lacking.as_ref().is_some_and(|lacking| view.is_light(&lacking.page))
     }
 }
 

@@ -1,0 +1,167 @@
+//! Questions to the servers of delegated zones. They share the cache and the running questions with upstreams, under
+//! keys that have a scope.
+
+use std::{net::SocketAddr, sync::Arc};
+
+use super::{Network, key, question};
+use crate::{
+    dns::{
+        Answer, Source, Wanted,
+        answer::{EDE_NO_REACHABLE_AUTHORITY, ExtendedError},
+        forward::{
+            cache::{Freshness, Hit, Key, Rejection},
+            flights::{Joined, Landed, Nothing},
+            servers::Servers,
+        },
+        query_name::QueryName,
+        zone_resolver::{Budget, Zone, ZoneError},
+    },
+    id::Id,
+    limits::ZONE_SERVER_SETS_MAX,
+    page::{name::Name, record::RecordType},
+    time::Tick,
+    util::mutex::lock,
+};
+
+impl Network {
+    /// The cached answer of a zone, or its referral to a zone that has the name. The newest wins, unless it is stale.
+    pub fn cached_in_zone(&self, wanted: &Wanted, zone: &Zone) -> Option<Hit> {
+        let name = &wanted.name;
+        let lowest = usize::from(wanted.qtype == RecordType::DS);
+        let cuts = lowest..name.cut_at(zone.name.wire())?;
+        let referrals = cuts.map(|label| referral_key(name.suffix(label), zone));
+        let keys = referrals.chain([key(wanted).scoped(&zone.scope)]);
+
+        let now = (self.ambient.now)();
+        let mut cache = lock(&self.cache);
+        let hits = keys.filter_map(|key| cache.find(&key, now));
+        hits.min_by_key(|hit| (hit.freshness == Freshness::Stale, hit.age))
+    }
+
+    /// Queries some servers of a zone. `None` means that the caller has to try again: the network was replaced, or the
+    /// query that sent an equal question has given up.
+    pub async fn ask_zone(
+        self: &Arc<Self>,
+        wanted: &Wanted,
+        zone: &Zone,
+        addresses: &[SocketAddr],
+        queries: &Budget,
+    ) -> Option<Result<Answer<'static>, ZoneError>> {
+        if queries.is_spent() {
+            return Some(Err(ZoneError::OverBudget));
+        }
+
+        // A failure counts only for these servers: the zone may have others.
+        let set = server_set_id(&zone.scope, addresses);
+        let servers = self.zone_servers(set, zone, addresses);
+        let flight_key = key(wanted).scoped(&set);
+        if let Some(error) = self.cached_failure(&flight_key) {
+            return Some(Err(error));
+        }
+
+        let landed = match self.flights.join(&flight_key)? {
+            Joined::Other(landing) => landing.await.ok()?,
+            Joined::First(mut flight) => {
+                let asking = self.clone().ask_and_keep(
+                    key(wanted),
+                    *zone,
+                    set,
+                    servers.clone(),
+                    queries.clone(),
+                );
+                let flying = Box::pin(async move { flight.land(asking).await });
+                match self.cached_in_zone(wanted, zone) {
+                    // The refresh goes on after the client has got the stale answer.
+                    Some(_) => {
+                        tokio::spawn(flying).await.unwrap_or(Some(Err(Nothing::Upstreams)))?
+                    }
+                    None => flying.await?,
+                }
+            }
+        };
+
+        match landed {
+            Ok(kept) => {
+                Some(Ok(Answer { source: Source::Forwarded, ..kept.answer(&wanted.name, 0) }))
+            }
+            Err(Nothing::OverBudget) => None,
+            Err(_) => Some(Err(ZoneError::Servers(servers.errors()))),
+        }
+    }
+
+    /// Why a question has failed, if it must not be repeated yet (RFC 9520).
+    fn cached_failure(&self, key: &Key) -> Option<ZoneError> {
+        let mut cache = lock(&self.cache);
+        if !cache.has_failed(key, (self.ambient.now)()) {
+            return None;
+        }
+        Some(ZoneError::Servers(cache.rejection(key)?.error.text.to_string()))
+    }
+
+    async fn ask_and_keep(
+        self: Arc<Self>,
+        key: Key,
+        zone: Zone,
+        set: Id,
+        servers: Arc<Servers>,
+        queries: Budget,
+    ) -> Landed {
+        let result = servers.ask(&servers.order(), &question(&key), Some(&queries)).await;
+        let landed = result.map(|(_, kept)| Arc::new(kept));
+
+        let now = (self.ambient.now)();
+        let mut cache = lock(&self.cache);
+        match &landed {
+            Ok(kept) => match kept.referred_zone() {
+                Some(cut) => cache.keep(referral_key(cut, &zone), kept.clone(), now),
+                None => cache.keep(key.scoped(&zone.scope), kept.clone(), now),
+            },
+            // Another query may have the budget for this question.
+            Err(Nothing::OverBudget) => {}
+            Err(_) => {
+                let error = ExtendedError {
+                    code: EDE_NO_REACHABLE_AUTHORITY,
+                    text: servers.errors().into(),
+                };
+                cache.reject(key.scoped(&set), Arc::new(Rejection { error, by: None }), Tick(now));
+            }
+        }
+        landed
+    }
+
+    /// The servers with their statistics. Zones share none, so that a broken zone cannot slow down another.
+    fn zone_servers(&self, set: Id, zone: &Zone, addresses: &[SocketAddr]) -> Arc<Servers> {
+        let create = || Arc::new(Servers::for_zone(&zone.name.to_name(), addresses, self.ambient));
+        let mut sets = lock(&self.zone_servers);
+        let servers = sets.get_or_insert(set, create).clone();
+
+        if sets.len() > ZONE_SERVER_SETS_MAX {
+            sets.pop_lru();
+        }
+        servers
+    }
+
+    /// A server of a zone above `name` that has answered for a name outside that zone, and that name.
+    pub fn foreign_answer(&self, name: &QueryName) -> Option<(Arc<str>, Name)> {
+        let sets = lock(&self.zone_servers);
+        // The last used servers come first. Others may belong to an earlier delegation.
+        let (_, servers) = sets.iter().find(|(_, servers)| servers.serve(name))?;
+        servers.foreign_answer()
+    }
+}
+
+/// Identifies some servers of a zone.
+pub fn server_set_id(scope: &Id, addresses: &[SocketAddr]) -> Id {
+    Id::hash(&[scope.as_bytes(), format!("{addresses:?}").as_bytes()])
+}
+
+/// The key of a zone's referral to `cut`. It has the type OPT, for which no client can ask.
+fn referral_key(cut: &[u8], zone: &Zone) -> Key {
+    let key = Key {
+        name: cut.into(),
+        qtype: RecordType::OPT.0,
+        dnssec_ok: false,
+        checking_disabled: false,
+    };
+    key.scoped(&zone.scope)
+}

@@ -1,0 +1,340 @@
+//! Resolves a name below an NS delegation: finds the addresses of the zone's servers, and follows their referrals (RFC 1034
+//! section 5.3.3).
+//!
+//! Servers whose addresses are known are queried first. The others are looked up one by one, while no answer has come.
+//! The forwarder sends each query and caches its response.
+
+use std::{
+    net::{IpAddr, SocketAddr},
+    pin::pin,
+    sync::Arc,
+    time::Duration,
+};
+
+use arc_swap::ArcSwap;
+use futures_util::{StreamExt, stream::FuturesUnordered};
+use tokio::time::{Instant, sleep, sleep_until, timeout, timeout_at};
+
+use super::{
+    Answer, Fetch, Rcode, Resolver, Source, View, Wanted,
+    follow::chase,
+    referral::{Referral, Target, addresses},
+    zone_resolver::Budget,
+};
+use crate::limits::*;
+
+mod error;
+
+use error::DelegationError;
+
+const DNS_PORT: u16 = 53;
+/// How long all steps of one query may take.
+pub(super) const TIMEOUT: Duration = FORWARD_DEADLINE.saturating_sub(FORWARD_FAREWELL);
+
+/// Fetches the pages that have the names of servers.
+#[derive(Clone, Copy)]
+pub(crate) struct PageSource<'a> {
+    pub fetch: &'a dyn Fetch,
+    /// Where fetched pages appear.
+    pub views: &'a ArcSwap<View>,
+}
+
+/// The sources and the limits of one client's query.
+#[derive(Clone)]
+pub(super) struct Recursion<'a> {
+    pub resolver: &'a dyn Resolver,
+    pages: Option<PageSource<'a>>,
+    pub deadline: Instant,
+    queries: Budget,
+    lookups: Budget,
+    /// The zones that wait for the address that is being looked up.
+    waiting: Vec<&'a Referral>,
+}
+
+impl<'a> Recursion<'a> {
+    pub fn new(
+        resolver: &'a dyn Resolver,
+        pages: Option<PageSource<'a>>,
+        deadline: Instant,
+    ) -> Recursion<'a> {
+        Recursion {
+            resolver,
+            pages,
+            deadline,
+            queries: Budget::new(DELEGATED_QUERIES_MAX),
+            lookups: Budget::new(SERVER_LOOKUPS_MAX),
+            waiting: Vec::new(),
+        }
+    }
+
+    /// Follows a page's referral down to the zone that answers.
+    pub async fn resolve(
+        &self,
+        view: &View,
+        wanted: Wanted,
+        mut referral: Referral,
+    ) -> Answer<'static> {
+        if self.resolver.zones().is_some_and(|zones| zones.has_rule(&wanted.name)) {
+            return self.resolver.resolve(wanted).await;
+        }
+
+        while referral.depth <= REFERRALS_MAX {
+            let response = match self.response(view, &wanted, &referral).await {
+                Ok(response) => response,
+                Err(error) => return error.into_answer(&referral.zone),
+            };
+            match referral.next(view, &response) {
+                Some(next) => referral = next,
+                None => return response,
+            }
+        }
+        DelegationError::TooDeep.into_answer(&referral.zone)
+    }
+
+    /// The response of one zone. A stale response is used if no new response comes soon (RFC 8767).
+    async fn response(
+        &self,
+        view: &View,
+        wanted: &Wanted,
+        referral: &Referral,
+    ) -> Result<Answer<'static>, DelegationError> {
+        let asking = Box::pin(self.ask_zone(view, wanted, referral));
+        let Some(zones) = self.resolver.zones() else {
+            return match asking.await {
+                // It may have a rule for the name.
+                Err(_) => Ok(self.resolver.resolve_at(*wanted, Vec::new()).await),
+                response => response,
+            };
+        };
+
+        let stale_at = self.deadline - TIMEOUT.saturating_sub(FORWARD_STALE_AFTER);
+        match zones.cached(wanted, &referral.zone) {
+            None => asking.await,
+            Some(fresh) if fresh.source != Source::Stale => Ok(fresh),
+            Some(stale) => match timeout_at(stale_at, asking).await {
+                Ok(Ok(response)) => Ok(response),
+                _ => Ok(stale),
+            },
+        }
+    }
+
+    /// Queries the servers of a zone as their addresses become known, until one of them responds.
+    async fn ask_zone(
+        &self,
+        view: &View,
+        wanted: &Wanted,
+        referral: &Referral,
+    ) -> Result<Answer<'static>, DelegationError> {
+        let mut search = self.known_servers(view, referral);
+        let mut queries = FuturesUnordered::new();
+        let mut lookups = FuturesUnordered::new();
+        let mut deadline = pin!(sleep_until(self.deadline));
+
+        loop {
+            let servers = search.take_new();
+            if !servers.is_empty() {
+                queries.push(self.ask_servers(wanted, referral, servers));
+            } else if let Some(target) = search.unknown.pop() {
+                lookups.push(self.look_up(view, referral, target));
+            } else if queries.is_empty() && lookups.is_empty() {
+                return Err(search.error);
+            }
+
+            tokio::select! {
+                biased;
+                Some(result) = queries.next() => match result {
+                    Ok(response) => return Ok(response),
+                    Err(error) => search.error.merge(error),
+                },
+                Some(result) = lookups.next() => search.add(result),
+                () = &mut deadline => {
+                    search.error.merge(DelegationError::Timeout);
+                    return Err(search.error);
+                }
+                () = sleep(SERVER_LOOKUP_DELAY), if !search.unknown.is_empty() => {}
+            }
+        }
+    }
+
+    async fn ask_servers(
+        &self,
+        wanted: &Wanted,
+        referral: &Referral,
+        servers: Vec<SocketAddr>,
+    ) -> Result<Answer<'static>, DelegationError> {
+        match self.resolver.zones() {
+            Some(zones) => Ok(zones.ask(wanted, &referral.zone, &servers, &self.queries).await?),
+            None => Ok(self.resolver.resolve_at(*wanted, servers).await),
+        }
+    }
+
+    /// Starts with the addresses from pages, glue and the cache.
+    fn known_servers<'r>(&self, view: &View, referral: &'r Referral) -> ServerSearch<'r> {
+        let mut search = ServerSearch::new(referral);
+        for target in &referral.targets {
+            search.add(Ok(target.addresses.clone()));
+            if target.is_final {
+                continue;
+            }
+
+            let mut zones = self.waiting.iter().copied().chain([referral]);
+            if let Some(result) = self.cached_addresses(view, target) {
+                search.add(result);
+            } else if zones.any(|zone| zone.is_responsible_for(view, &target.name)) {
+                search.error.merge(DelegationError::Circle(target.name.to_name()));
+            } else {
+                search.unknown.push(target);
+            }
+        }
+
+        // Glue may be outdated, but servers without any address are more promising.
+        search.unknown.sort_by_key(|target| !target.addresses.is_empty());
+        search.unknown.reverse();
+        search
+    }
+
+    /// The result of [`Recursion::look_up`], if it is cached and has no alias to follow.
+    fn cached_addresses(
+        &self,
+        view: &View,
+        target: &Target,
+    ) -> Option<Result<Vec<IpAddr>, DelegationError>> {
+        let wanted = address_query(target);
+        let mut begun = Answer::look_up(view, &target.name, target.rtype);
+        let answer = match Referral::take(view, &mut begun, &target.name) {
+            Some(referral) => {
+                cached(view, &Wanted { name: referral.name, ..wanted }, referral, self.resolver)?
+            }
+            None => self.resolver.at_once(&Wanted { name: begun.outside?, ..wanted })?,
+        };
+
+        if answer.answer.iter().any(|part| part.rtype != target.rtype) {
+            return None;
+        }
+        Some(lookup_result(answer, target))
+    }
+
+    /// Resolves the name of a server like any other name.
+    async fn look_up(
+        &self,
+        view: &View,
+        referral: &Referral,
+        target: &Target,
+    ) -> Result<Vec<IpAddr>, DelegationError> {
+        if self.waiting.len() >= SERVER_LOOKUP_DEPTH_MAX || !self.lookups.spend() {
+            return Err(DelegationError::TooManyLookups);
+        }
+
+        let newer = timeout(MISS_PATIENCE, self.fetch_pages(view, target)).await.ok().flatten();
+        let view = newer.as_deref().unwrap_or(view);
+        let fetched = Target::from_pages(view, &target.name, target.rtype).addresses;
+        if newer.is_some() && !fetched.is_empty() {
+            return Ok(fetched);
+        }
+
+        let mut nested: Recursion<'_> = self.clone();
+        nested.waiting.push(referral);
+        let begun = Answer::look_up(view, &target.name, target.rtype);
+        let answer = chase(view, begun, address_query(target), nested).await;
+        lookup_result(answer, target)
+    }
+
+    /// Fetches the missing pages on the way to a server's name. Returns the view that has them, if any were missing.
+    async fn fetch_pages(&self, view: &View, target: &Target) -> Option<Arc<View>> {
+        let PageSource { fetch, views } = self.pages?;
+        target.lacking(view)?;
+
+        for _ in 0..MISS_PAGES_ON_THE_WAY_MAX {
+            let Some(lacking) = target.lacking(&views.load_full()) else { break };
+            if !fetch.is_worth_waiting(&lacking) || !fetch.wait(lacking).await {
+                break;
+            }
+        }
+        Some(views.load_full())
+    }
+}
+
+/// The result of [`Recursion::resolve`], if it needs no waiting.
+pub(super) fn cached(
+    view: &View,
+    wanted: &Wanted,
+    mut referral: Referral,
+    resolver: &dyn Resolver,
+) -> Option<Answer<'static>> {
+    let zones = resolver.zones()?;
+    if zones.has_rule(&wanted.name) {
+        return resolver.at_once(wanted);
+    }
+
+    while referral.depth <= REFERRALS_MAX {
+        let response =
+            zones.cached(wanted, &referral.zone).filter(|it| it.source != Source::Stale)?;
+        match referral.next(view, &response) {
+            Some(next) => referral = next,
+            None => return Some(response),
+        }
+    }
+    None
+}
+
+fn address_query(target: &Target) -> Wanted {
+    Wanted { name: target.name, qtype: target.rtype, dnssec_ok: false, checking_disabled: false }
+}
+
+fn lookup_result(mut answer: Answer<'_>, target: &Target) -> Result<Vec<IpAddr>, DelegationError> {
+    match answer.rcode {
+        Rcode::NOERROR | Rcode::NXDOMAIN => Ok(addresses(&answer.answer, target.rtype)),
+        _ => Err(DelegationError::Lookup {
+            server: target.name.to_name(),
+            cause: answer.errors.pop(),
+        }),
+    }
+}
+
+/// The search for a server of one zone that responds.
+struct ServerSearch<'r> {
+    referral: &'r Referral,
+    addresses: Vec<SocketAddr>,
+    /// How many of the addresses are being queried, or have been.
+    taken: usize,
+    /// The servers to look up, the next one last.
+    unknown: Vec<&'r Target>,
+    /// The error to report if no server responds.
+    error: DelegationError,
+}
+
+impl<'r> ServerSearch<'r> {
+    fn new(referral: &'r Referral) -> ServerSearch<'r> {
+        let error = match referral.is_truncated {
+            true => DelegationError::TooManyServers,
+            false => DelegationError::NoAddress,
+        };
+        ServerSearch { referral, addresses: Vec::new(), taken: 0, unknown: Vec::new(), error }
+    }
+
+    fn add(&mut self, lookup: Result<Vec<IpAddr>, DelegationError>) {
+        let found = match lookup {
+            Ok(found) => found,
+            Err(error) => return self.error.merge(error),
+        };
+
+        for ip in found {
+            let address = SocketAddr::new(ip.to_canonical(), DNS_PORT);
+            if !self.referral.allows(ip) {
+                self.error.merge(DelegationError::Forbidden(ip));
+            } else if self.addresses.len() < ZONE_ADDRESSES_MAX
+                && !self.addresses.contains(&address)
+            {
+                self.addresses.push(address);
+            }
+        }
+    }
+
+    /// The addresses that were added since the last call. They are sorted, so that equal sets share their statistics.
+    fn take_new(&mut self) -> Vec<SocketAddr> {
+        let mut new = self.addresses[self.taken..].to_vec();
+        self.taken = self.addresses.len();
+        new.sort();
+        new
+    }
+}

@@ -1,0 +1,4 @@
+//! Any bytes for `delegated_response`; see src/fuzzing.rs.
+#![no_main]
+
+libfuzzer_sys::fuzz_target!(|bytes: &[u8]| djdns::fuzzing::delegated_response(bytes));
