@@ -3,6 +3,7 @@
 import contextlib
 import dataclasses
 import fcntl
+import functools
 import itertools
 import multiprocessing
 import os
@@ -231,7 +232,7 @@ def ask_in_turn(names: list[str]) -> Run:
         start = time.monotonic()
         if not resolves(name):
             run.repeated += 1
-            if not nodes.poll(lambda: resolves(name), TIMEOUT, pause=RTT):
+            if not nodes.poll(functools.partial(resolves, name), TIMEOUT, pause=RTT):
                 sys.exit(f"{name} does not resolve, after {len(run.times)} of {len(names)} names")
         run.times.append(time.monotonic() - start)
     return run
