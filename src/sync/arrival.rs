@@ -25,7 +25,7 @@ impl SyncEngine {
         self.pages.get(id).is_some_and(|page| page.is_arriving(&self.manager))
     }
 
-    fn lookup(&self, id: &Id) -> Option<&PageLookup> {
+    pub(super) fn lookup(&self, id: &Id) -> Option<&PageLookup> {
         self.pages.get(id)?.context.lookup.as_ref()
     }
 

@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{How, Pace, Replica, engine::SyncEngine, message::Request, named_nodes::NamedBy};
+use super::{How, Pace, Replica, Want, engine::SyncEngine, message::Request, named_nodes::NamedBy};
 use crate::{
     beacon::Beacon, id::Id, key::PublicKey, limits::*, time::Tick, util::sort::Order as _,
 };
@@ -117,8 +117,10 @@ impl SyncEngine {
         search.asked.clear();
         search.called.clear();
 
-        // This node may host the parent itself.
-        self.handed.link_hosts().on_wanted(id, self.manager.now.tick());
+        // This node may host the parent itself. Its kept subpages have a search of their own in the DHT (U1).
+        if self.lookup(id).is_some_and(|lookup| lookup.why != Want::Link) {
+            self.handed.link_hosts().on_wanted(id, self.manager.now.tick());
+        }
         let remembered = self.handed.link_hosts().beacons(id);
         let remembered = remembered.iter().filter_map(|(_, bytes)| Beacon::admit(bytes).ok());
         self.call_hosts(id, remembered.collect(), search);
