@@ -97,8 +97,10 @@ fn has_lost(page: &Governance, operation: &Id) -> bool {
 pub(super) fn changed_name(page: &Governance, petition: &Petition) -> Owner {
     let asking = petition.asking();
     let given_up = owners::recorded_name(&asking.owner).filter(|_| asking.sets.is_empty());
-    let was_used =
-        |name: &Owner| page.page().entry(name).is_some() || !page.ratified(name).0.is_empty();
+    let was_used = |name: &Owner| {
+        let version = page.version(&Register::Entry(name.clone()));
+        version != origin_version(&page.page().id(), name) || !page.ratified(name).0.is_empty()
+    };
 
     given_up.filter(was_used).unwrap_or_else(|| asking.owner.clone())
 }
