@@ -18,7 +18,7 @@ use tokio::time::{Instant, sleep, sleep_until, timeout, timeout_at};
 use super::{
     Answer, Fetch, Rcode, Resolver, Source, View, Wanted,
     follow::chase,
-    referral::{Referral, Target, addresses},
+    referral::{Referral, Target, addresses, is_local},
     zone_resolver::Budget,
 };
 use crate::limits::*;
@@ -283,7 +283,15 @@ fn address_query(target: &Target) -> Wanted {
 
 fn lookup_result(mut answer: Answer<'_>, target: &Target) -> Result<Vec<IpAddr>, DelegationError> {
     match answer.rcode {
-        Rcode::NOERROR | Rcode::NXDOMAIN => Ok(addresses(&answer.answer, target.rtype)),
+        Rcode::NOERROR | Rcode::NXDOMAIN => {
+            // Another server has answered, and only a page may lead to a local address.
+            let found = addresses(&answer.answer, target.rtype).into_iter();
+            let (local, remote): (Vec<IpAddr>, Vec<IpAddr>) = found.partition(|ip| is_local(*ip));
+            match local.first() {
+                Some(ip) if remote.is_empty() => Err(DelegationError::Forbidden(*ip)),
+                _ => Ok(remote),
+            }
+        }
         _ => Err(DelegationError::Lookup {
             server: target.name.to_name(),
             cause: answer.errors.pop(),

@@ -127,11 +127,15 @@ impl Referral {
         let address = address.to_canonical();
         let is_unicast =
             !address.is_multicast() && !address.is_unspecified() && address != Ipv4Addr::BROADCAST;
-        let is_local = match address {
-            IpAddr::V4(ip) => ip.is_loopback() || ip.is_link_local(),
-            IpAddr::V6(ip) => ip.is_loopback() || ip.is_unicast_link_local(),
-        };
-        is_unicast && (self.depth == 0 || !is_local)
+        is_unicast && (self.depth == 0 || !is_local(address))
+    }
+}
+
+/// Whether an address is of this machine or its link.
+pub(super) fn is_local(address: IpAddr) -> bool {
+    match address.to_canonical() {
+        IpAddr::V4(ip) => ip.is_loopback() || ip.is_link_local(),
+        IpAddr::V6(ip) => ip.is_loopback() || ip.is_unicast_link_local(),
     }
 }
 

@@ -313,15 +313,18 @@ fn only_a_page_may_lead_to_a_local_address() {
         ];
         server("10.0.0.1", move |name, _| match name[..1].parse::<usize>() {
             Ok(n) => format!("| {name} 60 NS ns.{name} | ns.{name} 60 {}", glue[n]),
+            Err(_) if name == "inner.lab.ct." => format!("{name} 60 A 127.0.0.1"),
             Err(_) => format!("| {name} 60 NS localhost."),
         })
         .await;
-        let resolver = Resolver::new(&format!("{LAB}, here 60 NS localhost."));
+        let resolver =
+            Resolver::new(&format!("{LAB}, here 60 NS localhost., via 60 NS inner.lab.ct."));
 
         for n in 0..glue.len() {
             resolver.check(&format!("{n}.lab.ct."), "is not queried").await;
         }
         resolver.check("named.lab.ct.", "is not queried").await;
+        resolver.check("x.via.ct.", "is not queried").await;
         assert_eq!(local.queries(), 0);
         resolver.check("x.here.ct.", FOUND).await;
     });
