@@ -97,6 +97,8 @@
 //! | N11 | `network::relay`, `network::relay::quota`, `network::relay::health`, `peers::relay`, `config::relay` | built |
 //! | N12 | `page::trie::partial`, `governance::light_seal`, `sync::light`, `sync::light_copy`, `node::light`, `dns::lookup::light`, `peers::light` | built |
 //! | N13 | `node::history` | built |
+//! | N14 | `node::retention::trees`, `peers::trees` | built |
+//! | N15 | `sync::parent_report`, `node::reported_parents`, `peers::parents` | built |
 //! | D1 | `beacon`, `beacon::code` | built |
 //! | D2 | `discovery`, `discovery::broadcast`, `discovery::lan` | built |
 //! | D3 | `discovery::dht`, `discovery::dht::topic`, `peers::dht`, `node::announced`, `node::dht_memory` | built |
@@ -107,6 +109,7 @@
 //! | D8 | `discovery::dht::doorbell`, `peers::doorbell`, `peers::calling`, `network::punch`, `beacon::hints` | built |
 //! | D9 | `peers::reachability`, `network::shared_socket` | built |
 //! | D10 | `discovery::port_search`, `discovery::port_search::note`, `beacon::ticket`, `network::search`, `peers::port_search` | built |
+//! | D11 | `sync::link_hosts`, `sync::host_search`, `peers::link_hosts`, `peers::parents` | built |
 //! | C1 | `content::tree`, `features::music::library`, `page::rdata::album` | built |
 //! | C2 | `store::content`, `content::replicas`, `features::music::peers` | built |
 //! | C3 | `content::fetch`, `content::message`, `store::content`, `peers::content` | built |

@@ -95,6 +95,7 @@ pub(crate) mod remote;
 pub(crate) mod remove_page;
 mod renewed;
 mod repair;
+mod reported_parents;
 pub(crate) mod resolve_fork;
 pub(crate) mod retention;
 pub(crate) mod seal;
@@ -175,6 +176,7 @@ pub struct Node {
     addresses: addresses::Cached,
     subpages: retention::subpages::Subpages,
     trees: retention::trees::Trees,
+    reported_parents: reported_parents::ReportedParents,
     own_nodes: Mutex<own_nodes::OwnNodes>,
     watchlists: watchlists::Watchlists,
     dht_memory: dht_memory::Cached,
@@ -370,6 +372,7 @@ impl Node {
             addresses: addresses::Cached::default(),
             subpages: retention::subpages::Subpages::default(),
             trees: retention::trees::Trees::default(),
+            reported_parents: reported_parents::ReportedParents::default(),
             own_nodes: Mutex::default(),
             watchlists: watchlists::Watchlists::default(),
             dht_memory: dht_memory::Cached::default(),

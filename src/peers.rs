@@ -60,6 +60,7 @@ mod log_limiter;
 mod memberships;
 pub mod missing_pages;
 mod page_beacons;
+mod parents;
 mod partings;
 pub(crate) mod petition_delivery;
 mod petition_polls;
@@ -153,6 +154,7 @@ pub(crate) struct Shared {
     peer_joined: Notify,
     changed_pages: petition_delivery::ChangedPages,
     subpages: subpages::SubpageFetcher,
+    parent_reports: parents::ParentReports,
     /// Wakes the task that fetches followed trees.
     trees: Notify,
     /// Wakes the queries that wait for the open statements of a page.
@@ -228,6 +230,7 @@ impl Peers {
             peer_joined: Notify::new(),
             changed_pages: petition_delivery::ChangedPages::default(),
             subpages: subpages::SubpageFetcher::default(),
+            parent_reports: parents::ParentReports::default(),
             trees: Notify::new(),
             arrived: Notify::new(),
         });

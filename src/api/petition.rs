@@ -78,7 +78,7 @@ pub struct Petition {
     #[serde(default)]
     pub(crate) related: Vec<mark::Related>,
     /// The links that it asks for. Only in lists, while it waits.
-    #[serde(default)]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) checked_links: Vec<super::links::CheckedLink>,
 }
 

@@ -47,6 +47,9 @@ pub(crate) const HOST_INTRODUCTION_AFTER: Duration = Duration::from_millis(250);
 pub(crate) const OUTBOUND_WITH_HOSTS_MAX: usize = NETWORK_OUTBOUND_MAX * 5 / 8;
 /// How long queries wait for the open statements of a page that has arrived (choice: the timeout of one request).
 pub(crate) const ARRIVAL_TIMEOUT: Duration = Duration::from_secs(10);
+/// The pause before the parent of a page is reported to a peer again, first and at most (choice: doubled each time).
+pub(crate) const PARENT_REPORT_RETRY: Duration = Duration::from_secs(2);
+pub(crate) const PARENT_REPORT_RETRY_MAX: Duration = Duration::from_secs(3600);
 
 /// The size of a followed tree, unless the user sets one (choice: as for the pages that queries bring).
 pub(crate) const TREE_DEFAULT_BYTES: u64 = 1024 * MIB as u64;

@@ -127,7 +127,7 @@ impl Node {
             is_hosted: own == Some(Kept::Hosted) || self.is_kept_subpage(id),
             is_fetched: sought.contains(id),
             queried_at: 0,
-            parents: pages_above(state, name),
+            parents: pages_above(state, name).into_iter().chain(self.reported_parent(id)).collect(),
         };
         let complete = state
             .held()

@@ -63,6 +63,12 @@ impl Node {
                 None if let Some((name, page)) = self.awaited_anchor(selector) => {
                     PageError::NotArrived { name, page }.into()
                 }
+                None if let Some(name) = name.filter(|name| {
+                    !is_prefix(selector) && parent_page(self, name) != Parent::None
+                }) =>
+                {
+                    PageError::NotLinked { name }.into()
+                }
                 None => PageError::Unknown { selector: selector.to_owned() }.into(),
             }),
             [page] => Ok(page.clone()),
@@ -79,7 +85,8 @@ impl Node {
 
     /// Whether this is a page of the demonstration, and the user has a real page of its name.
     ///
-    /// The real page is a page that the user chose, or that trusted pages lead to. It may not have arrived yet.
+    /// The real page is a page that the user chose, or that trusted pages lead to. It may not have arrived yet. Under a real root
+    /// any stored page counts.
     pub(crate) fn is_replaced_demonstration(&self, page: &Page) -> bool {
         if !page.is_demonstration() {
             return false;
@@ -91,7 +98,8 @@ impl Node {
 
         let light = state.light.copies.iter().filter(|(_, copy)| copy.name == *page.name());
         let mut namesakes = state.directory.named(page.name()).chain(light.map(|(id, _)| id));
-        let is_chosen = |id: &Id| self.page_choice_in(&state, id) == Choice::User;
+        let has_real_root = state.anchors.get(&Name::root()).is_some_and(|id| !demo::has_page(id));
+        let is_chosen = |id: &Id| has_real_root || self.page_choice_in(&state, id) == Choice::User;
 
         is_trusted || namesakes.any(|id| !demo::has_page(id) && is_chosen(id))
     }

@@ -29,6 +29,8 @@ pub enum Family {
     LastHeard,
     /// Requests for the stages of many petitions (G13).
     Stages,
+    /// Reports of the parent of a page (N15).
+    Parents,
 }
 
 /// Whether a peer understands a family; `None` before its first answer, for which all other requests wait.

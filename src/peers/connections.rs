@@ -41,6 +41,7 @@ impl ConnectionHandler for PeerConnections {
         self.0.transfers.copies.notify_one();
         self.0.peer_joined.notify_one();
         self.0.introductions.note_joined();
+        self.0.reset_parent_reports(&peer);
         self.0.outside.wake();
         self.0.dht.wake();
         // Only the first peer counts.
@@ -61,6 +62,7 @@ impl ConnectionHandler for PeerConnections {
         self.0.queue.push(Input::Left { peer: *key });
         self.0.dht.wake();
         self.0.abilities.forget(key);
+        self.0.reset_parent_reports(key);
         self.0.outside.forget(key);
         lock(&self.0.partings).note(*key, self.0.node.timestamp());
         lock(&self.0.duplicates).disconnected(key, *why == CloseReason::Replaced);
@@ -95,6 +97,9 @@ impl ConnectionHandler for PeerConnections {
         }
         if sync::petition_stages::Request::is_one(&request) {
             return crate::node::petitions::polls::answer(&self.0.node, &request);
+        }
+        if let Some(report) = sync::parent_report::ParentReport::decode(&request) {
+            return Some(self.0.serve_parent_report(&peer.key, report));
         }
         if let Some(answer) = features::answer_peer(&self.0.node, peer, &request) {
             return answer;

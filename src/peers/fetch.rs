@@ -80,7 +80,7 @@ impl Peers {
         let deadline = system::tick() + limit;
         for _ in 0..MISS_PAGES_ON_THE_WAY_MAX {
             let lacking = next(&self.shared.view.load())?;
-            self.shared.missing().end_pause(&lacking.page);
+            self.shared.missing().renew(&lacking.page, system::tick());
 
             if !self.fetch_within(&lacking, deadline.since(system::tick())) {
                 break;
@@ -213,7 +213,7 @@ impl Peers {
 impl Shared {
     /// Requests a missing page as a query does. Returns whether it can be expected soon.
     pub(super) fn want_page(&self, lacking: &Lacking) -> bool {
-        let wanted = self.missing().want(lacking.page, system::tick());
+        let wanted = self.missing().want_linked(lacking.page, &lacking.name, system::tick());
         if wanted.is_new {
             self.update_facts(|facts| _ = facts.given_up.remove(&lacking.page));
             self.queue.want(lacking.clone(), Want::Resolve);

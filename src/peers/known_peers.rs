@@ -5,7 +5,7 @@ use crate::{
     id::Id,
     node::Node,
     store::files,
-    sync::{Book, SyncEngine, link_hosts::LinkHosts},
+    sync::{Book, LinkHosts, SyncEngine},
     system,
 };
 

@@ -1,6 +1,6 @@
 //! Checks the peers that claim to hold a linked page, searches for lost pages, and stores the results (D11).
 //!
-//! [`crate::sync::link_hosts`] decides what is checked, remembered and searched for.
+//! [`crate::sync::LinkHosts`] decides what is checked, remembered and searched for.
 
 use std::sync::Arc;
 
@@ -15,7 +15,7 @@ use crate::{
     runtime::spawn_blocking,
     store::files,
     sync::{
-        link_hosts::{LostPage, SealSigners},
+        LostPage, SealSigners,
         message::{CertificatesRequest, Request},
     },
     system,

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use tokio::sync::watch;
 
-use crate::{id::Id, limits::*, time::Tick};
+use crate::{id::Id, limits::*, page::name::Name, time::Tick};
 
 /// All searches, running and failed.
 #[derive(Debug, Default)]
@@ -15,6 +15,8 @@ pub struct MissingPages {
     pages: BTreeMap<Id, Search>,
     /// The number of waiting queries for all pages.
     waiting: usize,
+    /// The searches that have given way to other searches, until [`MissingPages::overdue`] returns them.
+    displaced: Vec<Id>,
 }
 
 /// The search for one page.
@@ -23,6 +25,8 @@ struct Search {
     /// Receives true when the page is stored, and false when the search has failed.
     outcome: watch::Sender<Option<bool>>,
     waiting: usize,
+    /// The name under which the page was wanted last.
+    name: Option<Name>,
     /// When the search started.
     started: Tick,
     /// Whether the search is running.
@@ -50,6 +54,53 @@ impl MissingPages {
         }
         let may_wait = self.pages.get(&page).is_some_and(|search| search.may_wait(now));
         Wanted { is_new, may_wait: may_wait && self.waiting < MISS_WAITING_MAX }
+    }
+
+    /// [`MissingPages::want`] for the page of a link, which the links of other pages cannot block.
+    pub(crate) fn want_linked(&mut self, page: Id, name: &Name, now: Tick) -> Wanted {
+        // Any page can link this id under a wrong name, where the search has to fail (P6).
+        if let Some(search) =
+            self.pages.get_mut(&page).filter(|search| search.name.as_ref() != Some(name))
+        {
+            search.is_running = false;
+            search.not_before = Tick::START;
+        }
+
+        let is_due = self
+            .pages
+            .get(&page)
+            .is_none_or(|search| !search.is_running && search.not_before <= now);
+        if is_due && let Some(other) = self.search_to_displace(name, now) {
+            self.failed(&other, now);
+            self.displaced.push(other);
+        }
+
+        let wanted = self.want(page, now);
+        if wanted.is_new {
+            self.displaced.retain(|other| *other != page);
+            self.pages.entry(page).and_modify(|search| search.name = Some(name.clone()));
+        }
+        wanted
+    }
+
+    /// If all places are taken: the oldest search of the parent with the most searches. It gives way to a sibling only once
+    /// its first query has given up.
+    fn search_to_displace(&self, name: &Name, now: Tick) -> Option<Id> {
+        let running = || self.pages.iter().filter(|(_, search)| search.is_running);
+        if running().count() < MISS_SOUGHT_MAX {
+            return None;
+        }
+
+        let mut by_parent: BTreeMap<Option<Name>, Vec<(Tick, Id)>> = BTreeMap::new();
+        for (page, search) in running() {
+            let parent = search.name.as_ref().and_then(Name::parent);
+            by_parent.entry(parent).or_default().push((search.started, *page));
+        }
+
+        let (parent, searches) =
+            by_parent.into_iter().max_by_key(|(_, searches)| searches.len())?;
+        let (started, oldest) = searches.into_iter().min()?;
+        Some(oldest).filter(|_| parent != name.parent() || started + MISS_PATIENCE <= now)
     }
 
     /// Registers a waiting query. Returns `None` if waiting makes no sense or there is no space.
@@ -97,9 +148,12 @@ impl MissingPages {
         }
     }
 
-    /// Ends the pause after a failed search, because a person wants the page now.
-    pub(crate) fn end_pause(&mut self, page: &Id) {
-        self.pages.entry(*page).and_modify(|search| search.not_before = Tick::START);
+    /// Ends the pause after a failed search, or prolongs a running search, because a person wants the page now.
+    pub(crate) fn renew(&mut self, page: &Id, now: Tick) {
+        if let Some(search) = self.pages.get_mut(page) {
+            search.not_before = Tick::START;
+            search.started = now;
+        }
     }
 
     /// The pages with a running search.
@@ -113,7 +167,7 @@ impl MissingPages {
         let over = self.pages.iter().filter(|(_, search)| is_over(search));
         let over: Vec<Id> = over.map(|(page, _)| *page).collect();
         over.iter().for_each(|page| self.failed(page, now));
-        over
+        over.into_iter().chain(self.displaced.drain(..)).collect()
     }
 
     /// When [`MissingPages::overdue`] next has a result.
@@ -135,6 +189,7 @@ impl MissingPages {
         let search = self.pages.entry(page).or_insert(Search {
             outcome,
             waiting: 0,
+            name: None,
             started: now,
             is_running: true,
             failures: 0,
@@ -248,6 +303,40 @@ mod tests {
         );
         assert_eq!(missing.overdue(end), [page(1)]);
         assert!(!missing.pages[&page(1)].is_running && missing.next().is_none());
+    }
+
+    fn name(text: &str) -> Name {
+        Name::parse(text).unwrap()
+    }
+
+    #[test]
+    fn dead_links_block_no_other_page() {
+        let mut missing = MissingPages::default();
+        for n in 0..200 {
+            missing.want_linked(page(n), &name(&format!("n{n}.dead")), Tick(n as u64));
+        }
+        assert_eq!(missing.overdue(Tick(200)), []);
+
+        assert_eq!(missing.want_linked(page(900), &name("ff.ct"), Tick(200)), wanted(true, true));
+        assert_eq!(
+            missing.want_linked(page(901), &name("sibling.dead"), Tick(4000)),
+            wanted(true, true)
+        );
+        assert_eq!(missing.overdue(Tick(4000)), [page(0), page(1)]);
+        assert_eq!(missing.searching().len(), MISS_SOUGHT_MAX);
+    }
+
+    #[test]
+    fn a_link_under_a_wrong_name_does_not_block_its_page() {
+        let mut missing = MissingPages::default();
+        missing.want_linked(page(1), &name("wrong.other"), Tick(0));
+        missing.failed(&page(1), Tick(0));
+
+        assert_eq!(
+            missing.want_linked(page(1), &name("wrong.other"), Tick(1)),
+            wanted(false, false)
+        );
+        assert_eq!(missing.want_linked(page(1), &name("ff.ct"), Tick(1)), wanted(true, true));
     }
 
     #[test]

@@ -35,15 +35,15 @@ impl Shared {
             let shared = self.clone();
             let pass = spawn_blocking(move || {
                 shared.request_subpages();
-                shared.request_ancestors()
+                shared.follow_parents()
             });
-            let lacks_ancestors = pass.await.unwrap_or_default();
+            let has_open_work = pass.await.unwrap_or_default();
             sleep(SUBPAGE_REST).await;
             let has_retries = !lock(&self.subpages.refused).is_empty();
             tokio::select! {
                 () = self.subpages.due.notified() => {}
                 () = sleep(SUBPAGE_RETRY), if has_retries => {}
-                () = sleep(MISS_SOUGHT), if lacks_ancestors => {}
+                () = sleep(MISS_SOUGHT), if has_open_work => {}
             }
         }
     }
@@ -59,17 +59,6 @@ impl Shared {
             refused.insert(page, system::tick() + SUBPAGE_RETRY);
             self.subpages.due.notify_one();
         }
-    }
-
-    /// Requests the missing pages above the hosted pages. Returns whether there are any.
-    fn request_ancestors(&self) -> bool {
-        let mut missing = self.node.missing_ancestors();
-        missing.retain(|lacking| !self.node.is_damaged(&lacking.page));
-
-        for lacking in &missing {
-            self.want_page(lacking);
-        }
-        !missing.is_empty()
     }
 
     fn request_subpages(&self) {

@@ -8,7 +8,6 @@ use tokio::time::{sleep, timeout};
 
 use super::{Peers, Shared, queue::Job};
 use crate::{
-    id::Id,
     limits::{PEERS_LOOK_PATIENCE, TREE_PASS_PAUSE},
     runtime::spawn_blocking,
     sync::arrival::LookupState,
@@ -17,7 +16,7 @@ use crate::{
 
 mod schedule;
 
-use schedule::Schedule;
+use schedule::{Link, Schedule};
 
 /// The pause after a pass is at least this multiple of its duration, so that a large tree takes little of a processor.
 const PAUSE_FACTOR: u32 = 4;
@@ -58,30 +57,32 @@ impl Shared {
             return;
         }
 
-        let states: Option<Vec<(Id, LookupState)>> =
-            self.query_engine(PEERS_LOOK_PATIENCE, |engine| {
-                running.into_iter().map(|page| (page, engine.take_lookup_state(&page))).collect()
-            });
-        for (page, state) in states.unwrap_or_default() {
+        let states = self.query_engine(PEERS_LOOK_PATIENCE, |engine| {
+            Vec::from_iter(
+                running.into_iter().map(|link| (engine.take_lookup_state(&link.0), link)),
+            )
+        });
+        for (state, link) in states.unwrap_or_default() {
             if let LookupState::TooLarge { bytes_max } = state {
-                self.node.note_too_large_for_tree(page, bytes_max);
+                self.node.note_too_large_for_tree(link.0, bytes_max);
             }
-            schedule.on_state(&page, state, system::tick());
+            schedule.on_state(&link, state, system::tick());
         }
     }
 
     fn request_tree_pages(&self, schedule: &mut Schedule) {
         let missing = self.node.select_trees().missing;
-        let pages: Vec<Id> = missing.iter().map(|(link, _)| link.page).collect();
-        let step = schedule.step(&pages, system::tick());
+        let links: Vec<Link> =
+            missing.iter().map(|(link, _)| (link.page, link.name.clone())).collect();
+        let mut step = schedule.step(&links, system::tick());
 
-        for page in step.cancel {
+        for (page, _) in step.cancel {
             self.queue.add(Job::UnwantForTree(page));
         }
-        for (link, bytes_max) in
-            missing.into_iter().filter(|(link, _)| step.request.contains(&link.page))
-        {
-            self.queue.add(Job::WantForTree(link, bytes_max));
+        for (link, (lacking, bytes_max)) in links.iter().zip(missing) {
+            if step.request.remove(link) {
+                self.queue.add(Job::WantForTree(lacking, bytes_max));
+            }
         }
     }
 }

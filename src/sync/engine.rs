@@ -497,6 +497,7 @@ impl SyncEngine {
         let lookup = self.pages.get_mut(&id).and_then(|page| page.context.lookup.as_mut());
         if let Some(lookup) = lookup {
             lookup.want(why);
+            lookup.has_other_name |= lookup.name != name;
         } else {
             let wanted = self.pages.values().filter(|page| page.context.lookup.is_some()).count();
             if wanted >= WANTS_MAX {

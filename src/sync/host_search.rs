@@ -40,8 +40,9 @@ impl HostSearches {
 impl SyncEngine {
     /// Sets the page that links to a page. Only such pages have searches.
     pub(crate) fn set_parent(&mut self, id: &Id, parent: Option<Id>) {
-        if let Some(page) = self.pages.get_mut(id) {
+        if let Some(page) = self.pages.get_mut(id).filter(|page| page.parent != parent) {
             page.parent = parent;
+            self.host_searches.pages.remove(id);
         }
     }
 
@@ -116,6 +117,15 @@ impl SyncEngine {
         search.rounds += 1;
         search.asked.clear();
         search.called.clear();
+
+        // The peers may have had no capacity for the first request of the lookup.
+        if let Some(page) = self
+            .pages
+            .get_mut(id)
+            .filter(|page| search.rounds == 2 && page.context.peers.is_empty())
+        {
+            page.context.ask_standings(&mut self.manager);
+        }
 
         // This node may host the parent itself. Its kept subpages have a search of their own in the DHT (U1).
         if self.lookup(id).is_some_and(|lookup| lookup.why != Want::Link) {

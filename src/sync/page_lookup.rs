@@ -12,6 +12,8 @@ use crate::{
 /// Why a page is wanted, and how long it is looked for.
 pub struct PageLookup {
     pub name: Name,
+    /// Whether it is also wanted under another name. One of the links is wrong then, and the genesis shows which (P6).
+    pub has_other_name: bool,
     pub why: Want,
     /// Whether a DNS query has asked for it.
     is_queried: bool,
@@ -42,6 +44,7 @@ impl PageLookup {
         let is_queried = why == Want::Resolve;
         PageLookup {
             name,
+            has_other_name: false,
             why,
             is_queried,
             linked_bytes_max: manager.linked_bytes_max,
@@ -126,7 +129,7 @@ impl PageLookup {
     /// Why a page with this genesis is not taken from any peer (P6).
     pub fn refuses(&self, genesis: &Genesis) -> Option<String> {
         let raw = genesis.raw();
-        if raw.name != self.name {
+        if raw.name != self.name && !self.has_other_name {
             return Some(
                 SyncError::OtherName { name: &raw.name, linked_as: &self.name }.to_string(),
             );

@@ -62,6 +62,14 @@ class Links(lab.Test):
         lab.wait_for(lambda: "bakery" in says(self.ben, "requests", "shops.ourtown"), "the request")
         eve.stop()
 
+    def test_publishing_and_sharing_fetch_the_page(self):
+        gus = self.reader("gus")
+        for command in (("site", "get", "www.shops.ourtown", "copy"), ("share", "8080", "--at", "app.shops.ourtown")):
+            says(gus, *command)
+            self.assertIn("shops.ourtown.", stored(gus), command)
+            gus.run("page", "forget", "shops.ourtown", "--yes")
+        gus.stop()
+
     def test_the_parent_finds_a_host_that_does_not_follow_it(self):
         for home in (self.ann, self.cleo):
             home.stop()

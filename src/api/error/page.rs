@@ -7,6 +7,8 @@ use crate::{api::problem::FetchProgress, control::request::Failure, id::Id, page
 pub(crate) enum PageError {
     /// No page matches.
     Unknown { selector: String },
+    /// No page matches, and the real page above the name links none.
+    NotLinked { name: Name },
     /// The name means a missing page, and a stored page has the same name.
     OnlyNamesake { selector: String, page: Id },
     /// A trusted page has not been fetched yet.
@@ -50,6 +52,7 @@ impl From<PageError> for Failure {
         use PageError::*;
         match error {
             Unknown { .. }
+            | NotLinked { .. }
             | OnlyNamesake { .. }
             | NotArrived { .. }
             | LinkedMissing { .. }

@@ -47,6 +47,11 @@ pub(super) fn list(context: &mut Context) -> Result<()> {
 
 pub(super) fn follow(context: &mut Context, page: &str, max_size: Option<u64>) -> Result<()> {
     let trees = context.follow_tree(page, max_size)?.trees;
+    if !context.daemon_runs()? {
+        context.warn(
+            "the daemon is not running, so no page is fetched yet\nStart it with `djdns serve`",
+        );
+    }
     if context.json {
         return output::print_json(&json!({ "trees": trees_json(&trees) }));
     }

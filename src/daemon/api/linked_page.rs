@@ -2,7 +2,7 @@
 
 use super::Api;
 use crate::{
-    api::{error::page::PageError, tree::TreeRequest},
+    api::error::page::PageError,
     control::{
         light::LightRequest,
         machines::MachinesOf,
@@ -11,6 +11,7 @@ use crate::{
         request::{Failure, Request},
         review::ReviewRequest,
     },
+    demo,
     dns::{Answer, Lacking, View, query_name::QueryName},
     governance::Governance,
     limits::JOIN_PATIENCE,
@@ -38,11 +39,8 @@ impl Api<'_> {
         // `Node::select` explains a stored page that is damaged, or has the name of another page.
         let is_stored = |link: &Lacking| {
             let state = self.node.state();
-            state.name_of(&link.page).is_some()
-                || state
-                    .directory
-                    .named(&name)
-                    .any(|id| state.page(id).is_some_and(|it| !it.page().is_demonstration()))
+            let has_namesake = state.directory.named(&name).any(|id| !demo::has_page(id));
+            has_namesake || state.name_of(&link.page).is_some()
         };
         match missing.filter(|link| !is_stored(link) && !self.node.is_damaged(&link.page)) {
             Some(Lacking { page, name }) => {
@@ -92,8 +90,7 @@ pub(super) fn needed_by(request: &Request) -> Option<&str> {
         | Undo { page: Some(page), .. }
         | Machines(MachinesOf::Page(page))
         | Name(NameRequest::Claim { parent: Some(page), .. })
-        | Light(LightRequest::Follow { page, .. } | LightRequest::Report { page: Some(page) })
-        | Tree(TreeRequest::Follow { page, .. })
+        | Light(LightRequest::Follow { page, .. })
         | Review(ReviewRequest::Describe { page, .. } | ReviewRequest::Timeline { page, .. })
         | Decisions(
             ProposalRequest::List { page, .. }

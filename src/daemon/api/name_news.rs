@@ -11,7 +11,7 @@ use super::{petitions, survey};
 use crate::{
     api::news::{ClubNews, NameEvent, NewsItem, NewsKind},
     control::request::Failure,
-    governance::Governance,
+    governance::{Governance, history::Outcome},
     id::Id,
     key::PublicKey,
     limits::SUPERSEDED_TOLD,
@@ -104,7 +104,7 @@ pub(super) fn collect(node: &Node, keys: &[PublicKey]) -> Result<Vec<ClubNews>, 
 
 /// When an operation took effect, or arrived here if that was later.
 fn decided_at(node: &Node, page: &Governance, operation: &Id) -> Option<Timestamp> {
-    let height = page.outcome(operation).map(|outcome| outcome.height());
+    let height = page.outcome(operation).map(Outcome::height);
     let sealed = page.known_seals().find(|head| Some(head.height) == height).map(|head| head.time);
     let stored = requested::stored_at(node, &page.page().id(), operation);
 

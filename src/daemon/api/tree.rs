@@ -47,12 +47,16 @@ pub(super) fn problems(node: &Node) -> Vec<Problem> {
 
 /// The name of a selected page, if that name leads to the page.
 fn tree_name(api: Api<'_>, selector: &str) -> Result<Name, Failure> {
-    // A trusted page need not have arrived.
-    if let Some(name) =
-        Name::parse(selector).ok().filter(|name| api.node.anchors().contains_key(name))
-    {
+    // A trusted or linked page need not have arrived.
+    let fetched = api.fetch_linked(selector);
+    let is_expected = |name: &Name| {
+        api.node.anchors().contains_key(name)
+            || api.node.missing_link(name).is_some_and(|link| link.name == *name)
+    };
+    if let Some(name) = Name::parse(selector).ok().filter(is_expected) {
         return Ok(name);
     }
+    fetched?;
 
     let (page, name) = follow_policy::meant(api.node, selector)?;
     let name = name.ok_or_else(|| PageError::Unknown { selector: selector.to_owned() })?;

@@ -28,6 +28,13 @@ pub(crate) fn handle(
     takeover: &mut Option<Takeover>,
 ) -> Result<Vec<ShareReport>, Failure> {
     let node = api.node;
+    if let ServiceRequest::Check { name, .. } | ServiceRequest::Prepare(Share { name, .. }) =
+        &request
+    {
+        // `check` reports a page that does not arrive, with its own exit code.
+        let _ = api.fetch_linked(&name.to_string());
+    }
+
     let shares = match request {
         ServiceRequest::Check { name, port, is_public } => {
             vec![check(api, Share { is_public, ..Share::of_port(name, port) })?]

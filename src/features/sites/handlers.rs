@@ -47,6 +47,10 @@ use crate::{
 
 /// Responds to a request.
 pub(crate) fn handle(api: Api<'_>, request: SiteRequest) -> Result<SiteAnswer, Failure> {
+    if let SiteRequest::Locate(name) | SiteRequest::Versions(name) = &request {
+        api.fetch_linked(&name.to_string())?;
+    }
+
     Ok(match request {
         SiteRequest::Locate(name) => SiteAnswer::Located(place(api.node, &name)?),
         SiteRequest::Begin { page, owner, record, manifest } => {

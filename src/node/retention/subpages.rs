@@ -11,12 +11,8 @@ use crate::{
     governance::{Governance, State as Standing, operation::Change},
     id::Id,
     limits::{KEPT_SUBPAGE_LOGS_BYTES_MAX, *},
-    node::{
-        Node, State,
-        entry_index::EntryIndex,
-        links::{links_of, missing_link},
-        pages_towards,
-    },
+    node::{Node, State, entry_index::EntryIndex, links::links_of, pages_towards},
+    page::name::Name,
     util::{mutex::lock, sort::Order as _},
 };
 
@@ -68,14 +64,18 @@ impl Node {
         missing
     }
 
-    /// The missing pages above the hosted pages. A host follows them, so that their hosts know it (D11).
-    pub(crate) fn missing_ancestors(&self) -> Vec<Lacking> {
+    /// The hosted pages of the last selection, by the name above them.
+    pub(crate) fn hosted_by_parent(&self) -> BTreeMap<Name, Vec<Id>> {
         let hosted = lock(&self.subpages.links);
         let state = self.state();
 
-        let parents: BTreeSet<_> =
-            hosted.keys().filter_map(|id| state.name_of(id)?.parent()).collect();
-        parents.iter().filter_map(|name| missing_link(&state, name)).collect()
+        let mut by_parent: BTreeMap<Name, Vec<Id>> = BTreeMap::new();
+        for id in hosted.keys() {
+            if let Some(parent) = state.name_of(id).and_then(Name::parent) {
+                by_parent.entry(parent).or_default().push(*id);
+            }
+        }
+        by_parent
     }
 
     /// Whether a page is kept, or wanted, as a subpage of a hosted page.

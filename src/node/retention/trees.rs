@@ -57,7 +57,7 @@ pub(crate) struct TreePlan {
     pub kept: BTreeSet<Id>,
     /// The pages that fit in no tree.
     pub excess: BTreeMap<Id, Size>,
-    /// The kept pages that have to be fetched, each with its size limit.
+    /// The kept pages that have to be fetched, each with its size limit. Several links may name one page.
     pub missing: Vec<(Lacking, u64)>,
 }
 
@@ -175,10 +175,13 @@ impl Node {
                 summary.missing += 1;
             }
 
-            let is_new = storage != Storage::OtherName && plan.kept.insert(id);
+            if storage != Storage::OtherName {
+                plan.kept.insert(id);
+            }
+
             let may_fetch = storage == Storage::Missing
                 || storage == Storage::Light && self.light_choice(&id) != Some(true);
-            if is_new && may_fetch {
+            if may_fetch {
                 plan.missing.push((branch.link.clone(), selection.download_max(branch)));
             }
         }

@@ -2,12 +2,15 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::{id::Id, limits::*, sync::arrival::LookupState, time::Tick};
+use crate::{id::Id, limits::*, page::name::Name, sync::arrival::LookupState, time::Tick};
+
+/// A page, and the name of a link to it. A link under a wrong name delays no other link to that page.
+pub(super) type Link = (Id, Name);
 
 #[derive(Default)]
 pub(super) struct Schedule {
-    running: BTreeMap<Id, Attempt>,
-    retries: BTreeMap<Id, Retry>,
+    running: BTreeMap<Link, Attempt>,
+    retries: BTreeMap<Link, Retry>,
 }
 
 struct Attempt {
@@ -26,8 +29,8 @@ struct Retry {
 /// The lookups to end and to begin.
 #[derive(Debug, Default)]
 pub(super) struct Step {
-    pub cancel: Vec<Id>,
-    pub request: BTreeSet<Id>,
+    pub cancel: Vec<Link>,
+    pub request: BTreeSet<Link>,
 }
 
 impl Attempt {
@@ -45,11 +48,11 @@ impl Attempt {
 }
 
 impl Schedule {
-    pub fn running(&self) -> Vec<Id> {
-        self.running.keys().copied().collect()
+    pub fn running(&self) -> Vec<Link> {
+        self.running.keys().cloned().collect()
     }
 
-    pub fn on_state(&mut self, page: &Id, state: LookupState, now: Tick) {
+    pub fn on_state(&mut self, page: &Link, state: LookupState, now: Tick) {
         let Some(attempt) = self.running.get_mut(page) else { return };
         attempt.state = state;
 
@@ -62,15 +65,15 @@ impl Schedule {
     }
 
     /// `missing` has the most important pages first.
-    pub fn step(&mut self, missing: &[Id], now: Tick) -> Step {
-        let wanted: BTreeSet<&Id> = missing.iter().collect();
+    pub fn step(&mut self, missing: &[Link], now: Tick) -> Step {
+        let wanted: BTreeSet<&Link> = missing.iter().collect();
         let mut step = Step::default();
 
         for (page, _) in self
             .running
             .extract_if(.., |page, attempt| !wanted.contains(page) || attempt.has_failed(now))
         {
-            let retry = self.retries.entry(page).or_default();
+            let retry = self.retries.entry(page.clone()).or_default();
             retry.at = now + (TREE_RETRY * (1 << retry.failures.min(16))).min(TREE_RETRY_MAX);
             retry.failures += 1;
             step.cancel.push(page);
@@ -88,12 +91,12 @@ impl Schedule {
             .chain(due)
             .filter(|page| !self.running.contains_key(page))
             .take(free)
-            .copied()
+            .cloned()
             .collect();
 
         for page in &step.request {
             self.running.insert(
-                *page,
+                page.clone(),
                 Attempt { state: LookupState::Searching, bytes: 0, progressed_at: now },
             );
         }
@@ -113,8 +116,8 @@ impl Schedule {
 mod tests {
     use super::*;
 
-    fn pages(count: u32) -> Vec<Id> {
-        (0..count).map(|n| Id::hash(&[&n.to_be_bytes()])).collect()
+    fn pages(count: u32) -> Vec<Link> {
+        (0..count).map(|n| (Id::hash(&[&n.to_be_bytes()]), Name::root())).collect()
     }
 
     #[test]
@@ -131,7 +134,7 @@ mod tests {
     }
 
     #[test]
-    fn a_download_lasts_while_it_grows_and_is_retried_after_a_pause() {
+    fn a_stalled_download_is_retried_after_a_pause() {
         let missing = pages(1);
         let mut schedule = Schedule::default();
         schedule.step(&missing, Tick::START);
@@ -140,7 +143,7 @@ mod tests {
         schedule.on_state(&missing[0], LookupState::Downloading { bytes: 9 }, now);
         assert_eq!(schedule.step(&missing, now).cancel, []);
 
-        now = now + MISS_SOUGHT;
+        now += MISS_SOUGHT;
         schedule.on_state(&missing[0], LookupState::Downloading { bytes: 9 }, now);
         assert_eq!(schedule.step(&missing, now).cancel, missing);
         assert_eq!(schedule.wake_at(now), Some(now + TREE_RETRY));

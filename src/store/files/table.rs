@@ -36,6 +36,7 @@ files! {
     DHT = "dht" Choice Framed(*b"djdnsdh1"), Always, "the consent to join the DHT";
     PEERS = "peers" Cache Framed(*b"djdnspe1"), Always, "the known peers";
     LINK_HOSTS = "link-hosts" Cache Framed(*b"djdnslh1"), Always, "the hosts of linked pages";
+    PARENTS = "parents" Cache Framed(*b"djdnspr1"), Always, "the parents that other members have reported";
     MET = "met" Cache Framed(*b"djdnsme1"), Always, "whether this node has had a peer";
     ASKED = "asked" Cache Framed(*b"djdnsas1"), Always, "the times of the last queries";
     SERIALS = "serials" Cache Framed(*b"djdnsse1"), Always, "the serials of public domains";

@@ -103,7 +103,7 @@ fn a_signer_gets_a_place_among_readers_and_keeps_it() {
 }
 
 #[test]
-fn a_page_is_searched_for_only_without_a_host_and_with_pauses() {
+fn only_a_lost_page_is_searched_for_with_pauses() {
     let mut hosts = linked();
     visit(&mut hosts, 1, NOW);
     claim(&mut hosts, 1, NOW);

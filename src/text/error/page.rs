@@ -17,6 +17,12 @@ impl Display for PageError {
                 "there is no page `{selector}` here\n\
                  `djdns page list` shows all pages. To fetch a page from peers: `djdns page join NAME PAGE-ID`"
             ),
+            NotLinked { name } => write!(
+                f,
+                "there is no page `{}` here\n\
+                 No link leads to such a page. `djdns page list --tree` shows the linked pages",
+                crate::text::bare(name)
+            ),
             OnlyNamesake { selector, page } => write!(
                 f,
                 "`{selector}` means the page {}, which is not here\n\

@@ -5,7 +5,7 @@ use crate::{
     api::{links::Parent, news::NameEvent, petition::Petition},
     governance::{Governance, operation::Register},
     id::Id,
-    node::{Node, select},
+    node::Node,
     page::{Page, entry::RecordSets, name::Owner, origin_version},
     time::Timestamp,
 };
@@ -26,7 +26,7 @@ enum History {
 /// The latest decision about the link to a page. `requests` are the user's own.
 pub(super) fn decision(node: &Node, page: &Page, requests: &[Petition]) -> Option<Decision> {
     let name = page.name().clone();
-    let Parent::Stored { page: parent, linked } = select::parent_page(node, &name) else {
+    let Parent::Stored { page: parent, linked } = node.watched_parent(page) else {
         return None;
     };
     let label = name.relative_to(&name.parent()?).ok()?;

@@ -115,7 +115,7 @@ mod tests {
 
     /// N14 refuses: an endless branch that would take the space of its siblings.
     #[test]
-    fn an_endless_branch_leaves_space_for_deeper_pages_of_its_siblings() {
+    fn an_endless_branch_leaves_space_for_its_siblings() {
         let endless = (0..16_000).map(|n| page(&format!("n{n}.endless"), 0, vec![])).collect();
         let deep = page("ff.ct", 5000, vec![page("a.ff.ct", 300_000, vec![])]);
         let tops = [page("endless", 100, endless), page("ct", 5000, vec![deep])];

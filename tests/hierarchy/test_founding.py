@@ -84,6 +84,18 @@ class Hierarchy(lab.Test):
         wait_until_says(self.eve, "The link to ff.ct was removed from ct", "status")
         Person(self.eve).sees("The link to ff.ct was removed from ct")
 
+    def test_a_member_who_trusts_only_his_page_is_told_too(self):
+        wait_until_says(self.dan, "The link to ct was granted", "inbox")
+        trusted = {row["name"] for row in self.dan.json("page", "list", "--tree")["pages"] if not row["demonstration"]}
+        self.assertEqual(trusted, {"ct."})
+
+        self.cleo.stop()
+        self.dan.stop()
+        self.dan.start()
+        self.ann.run("propose", ".", "unlink", "ct")
+        # The root is sealed at most once a minute.
+        lab.wait_for(lambda: "The link to ct was removed" in says(self.dan, "inbox"), "the notice", seconds=60 + lab.PATIENCE)
+
     def test_an_owner_gives_a_link_up_by_vote(self):
         town = lab.Club("ourtown", self.ann, self.ben)
         town.fetch(self.eve)

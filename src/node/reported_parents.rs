@@ -1,0 +1,113 @@
+//! Remembers the parent of a hosted page, as another member's machine has reported it (N15).
+//!
+//! A member who trusts only her own page learns from that parent what happens to the link. No name resolves from it.
+
+use std::{collections::BTreeMap, sync::Mutex};
+
+use serde::{Deserialize, Serialize};
+
+use super::{
+    Node,
+    select::{link_in, parent_page},
+};
+use crate::{
+    api::links::Parent,
+    governance::Governance,
+    id::Id,
+    key::{PublicKey, RawKey},
+    page::{Page, codec},
+    store::files,
+    sync::parent_report::ParentReport,
+    util::mutex::lock,
+};
+
+/// The report for each page, once the file is read. The node's state may be locked before.
+#[derive(Default)]
+pub(super) struct ReportedParents(Mutex<Option<BTreeMap<Id, Reported>>>);
+
+#[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+struct Reported {
+    parent: Id,
+    by: RawKey,
+}
+
+/// Whether a node's report counts. Members under different roots do not replace each other's reports.
+fn may_report(sender: RawKey, earlier: Option<RawKey>, is_host: impl Fn(RawKey) -> bool) -> bool {
+    is_host(sender) && earlier.is_none_or(|earlier| earlier == sender || !is_host(earlier))
+}
+
+impl Node {
+    /// Takes a peer's report. False: it may count later, once the peer is known as a host.
+    pub(crate) fn take_parent_report(&self, peer: &PublicKey, report: ParentReport) -> bool {
+        let is_shared = |page: &Governance| page.seating().includes(peer) && self.is_hosted(page);
+        let Some(page) = self.page(&report.page).filter(is_shared) else { return false };
+        let name = page.page().name();
+        if name.is_root() || parent_page(self, name) != Parent::None {
+            return true;
+        }
+
+        let new = Reported { parent: report.parent, by: peer.raw() };
+        let is_host = |key| PublicKey::admit(key).is_ok_and(|key| page.seating().includes(&key));
+        self.with_reported_parents(|rows| {
+            let earlier = rows.get(&report.page).copied();
+            if earlier == Some(new) || !may_report(new.by, earlier.map(|it| it.by), is_host) {
+                return;
+            }
+
+            rows.retain(|page, _| self.store.has(page));
+            rows.insert(report.page, new);
+            let bytes = codec::encode(&Vec::from_iter(rows.iter()));
+            if self.store.save(files::PARENTS, &bytes).is_err() {
+                self.store.save_later(files::PARENTS, &bytes);
+            }
+        });
+        true
+    }
+
+    pub(crate) fn reported_parent(&self, page: &Id) -> Option<Id> {
+        self.with_reported_parents(|rows| Some(rows.get(page)?.parent))
+    }
+
+    /// The trusted page above a page, or else the reported page.
+    pub(crate) fn watched_parent(&self, page: &Page) -> Parent {
+        let trusted = parent_page(self, page.name());
+        let Some(parent) = self.reported_parent(&page.id()).filter(|_| trusted == Parent::None)
+        else {
+            return trusted;
+        };
+
+        let state = self.state();
+        if state.name_of(&parent) != page.name().parent().as_ref() {
+            return Parent::Unavailable;
+        }
+        Parent::Stored {
+            page: parent,
+            linked: link_in(&state, &parent, page.name()).map(|link| link.page),
+        }
+    }
+
+    fn with_reported_parents<T>(&self, action: impl FnOnce(&mut BTreeMap<Id, Reported>) -> T) -> T {
+        let load = || {
+            let bytes = self.store.load(files::PARENTS);
+            let rows: Vec<(Id, Reported)> = codec::decode(&bytes, bytes.len()).unwrap_or_default();
+            rows.into_iter().collect()
+        };
+        action(lock(&self.reported_parents.0).get_or_insert_with(load))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// N15 accepts: the report of a host, also in place of its own report or that of a former host.
+    /// N15 refuses: the report of a stranger, and a report in place of another host's.
+    #[test]
+    fn only_one_host_reports_the_parent() {
+        let [host, other_host, stranger] = [1, 2, 3].map(|n| RawKey([n; 32]));
+        let counts = |sender, earlier| may_report(sender, earlier, |key| key != stranger);
+
+        assert!(counts(host, None) && counts(host, Some(host)) && counts(host, Some(stranger)));
+        assert!(!counts(stranger, None) && !counts(other_host, Some(host)));
+    }
+}

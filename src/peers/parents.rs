@@ -1,0 +1,145 @@
+//! Follows the pages above the hosted pages (D11), and reports them to the other hosts (N15).
+
+use std::{
+    collections::BTreeMap,
+    sync::{
+        Arc, Mutex,
+        atomic::{AtomicBool, Ordering},
+    },
+};
+
+use tokio::{task::AbortHandle, time::sleep};
+
+use super::{Shared, ability::Family, lock};
+use crate::{
+    api::links::Parent,
+    dns::Lacking,
+    id::Id,
+    key::PublicKey,
+    limits::{ASK_PATIENCE, PARENT_REPORT_RETRY, PARENT_REPORT_RETRY_MAX},
+    node::select::{parent_page, stored_name},
+    page::{codec, name::Name},
+    sync::parent_report::{ParentReport, RESPONSE_BYTES_MAX},
+};
+
+/// The reports to the connected peers.
+#[derive(Default)]
+pub(super) struct ParentReports {
+    /// The task that sends the newest report, by peer and page.
+    sent: Mutex<BTreeMap<(PublicKey, Id), (Id, AbortHandle)>>,
+    /// Whether a hosted page has a trusted parent, so that a new peer may need a report.
+    has_parent: AtomicBool,
+}
+
+impl Shared {
+    /// Requests the missing pages above the hosted pages, and reports the stored parents. Returns whether a page is missing.
+    pub(super) fn follow_parents(self: &Arc<Self>) -> bool {
+        let mut missing = Vec::new();
+        let mut reports = Vec::new();
+
+        for (above, pages) in self.node.hosted_by_parent() {
+            let Some(name) = pages.first().and_then(|page| stored_name(&self.node, page)) else {
+                continue;
+            };
+            match parent_page(&self.node, &name) {
+                Parent::Stored { page: parent, .. } => {
+                    reports.extend(pages.into_iter().map(|page| ParentReport { page, parent }));
+                }
+                Parent::Unavailable => missing.extend(self.node.missing_link(&above)),
+                Parent::None => missing.extend(
+                    pages.iter().filter_map(|page| self.missing_reported_parent(page, &above)),
+                ),
+            }
+        }
+
+        self.parent_reports.has_parent.store(!reports.is_empty(), Ordering::Relaxed);
+        let peers = self.able_peers(Family::Parents);
+        for report in reports {
+            self.watch_link(report);
+            self.report_parent(report, &peers);
+        }
+
+        missing.retain(|lacking| !self.node.is_damaged(&lacking.page));
+        for lacking in &missing {
+            self.want_page(lacking);
+        }
+        !missing.is_empty()
+    }
+
+    fn missing_reported_parent(&self, page: &Id, name: &Name) -> Option<Lacking> {
+        let parent = self.node.reported_parent(page)?;
+        self.watch_link(ParentReport { page: *page, parent });
+
+        Some(Lacking { page: parent, name: name.clone() })
+            .filter(|_| stored_name(&self.node, &parent).is_none())
+    }
+
+    /// A light copy of the parent shows the link only with its bucket (N12).
+    fn watch_link(&self, ParentReport { page, parent }: ParentReport) {
+        if self.view.load().is_light(&parent)
+            && let Some(name) = stored_name(&self.node, &page)
+        {
+            self.want_bucket(&Lacking { page: parent, name });
+        }
+    }
+
+    fn report_parent(self: &Arc<Self>, report: ParentReport, peers: &[PublicKey]) {
+        let seating = self.node.state().page(&report.page).map(|page| page.seating().clone());
+        let hosts =
+            peers.iter().filter(|peer| seating.as_ref().is_some_and(|it| it.includes(peer)));
+
+        let mut sent = lock(&self.parent_reports.sent);
+        for peer in hosts {
+            let key = (*peer, report.page);
+            if sent.get(&key).is_some_and(|(parent, _)| *parent == report.parent) {
+                continue;
+            }
+
+            let task = self.runtime.spawn(self.clone().send_report(*peer, report)).abort_handle();
+            if let Some((_, earlier)) = sent.insert(key, (report.parent, task)) {
+                earlier.abort();
+            }
+        }
+    }
+
+    /// Repeats a report until the peer takes it.
+    async fn send_report(self: Arc<Self>, peer: PublicKey, report: ParentReport) {
+        let mut pause = PARENT_REPORT_RETRY;
+        while self.able_peers(Family::Parents).contains(&peer) {
+            let response = self.ask_newer(
+                &peer,
+                Family::Parents,
+                report.encode(),
+                RESPONSE_BYTES_MAX,
+                ASK_PATIENCE,
+            );
+            if response.await == Some(codec::encode(&true)) {
+                return;
+            }
+
+            sleep(pause).await;
+            pause = (pause * 2).min(PARENT_REPORT_RETRY_MAX);
+        }
+    }
+
+    /// Notes that a connection has begun or ended. Each connection gets the reports again.
+    pub(super) fn reset_parent_reports(&self, peer: &PublicKey) {
+        for (_, (_, task)) in
+            lock(&self.parent_reports.sent).extract_if(.., |(to, _), _| to == peer)
+        {
+            task.abort();
+        }
+
+        if self.parent_reports.has_parent.load(Ordering::Relaxed) {
+            self.subpages.due.notify_one();
+        }
+    }
+
+    pub(super) fn serve_parent_report(&self, peer: &PublicKey, report: ParentReport) -> Vec<u8> {
+        let is_taken = self.node.take_parent_report(peer, report);
+        if is_taken {
+            self.subpages.due.notify_one();
+        }
+        codec::encode(&is_taken)
+    }
+}
