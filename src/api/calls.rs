@@ -130,7 +130,7 @@ declare_calls! {
     /// The released report, which daemons of all versions send.
     status() -> Status = Request::Status, Answer::Status(status) => status;
     /// A daemon of version 0.3 or older does not know this call.
-    problems() -> NodeStatus = Request::Problems, Answer::Problems(report) => *report;
+    problems() -> NodeStatus = as_data(Request::Problems), Answer::Problems(report) => *report;
     confirm_clock() -> () = Request::ConfirmClock, Answer::Status(_) => ();
     stats() -> Box<Stats> = Request::Stats, Answer::Stats(stats) => stats;
     day() -> Vec<HourReport> = Request::Day, Answer::Day(hours) => hours;
@@ -138,7 +138,7 @@ declare_calls! {
     flush_cache() -> u64 = Request::FlushCache, Answer::CacheFlushed { removed } => removed;
     resolve(name: Name, rtype: RecordType, offline: bool) -> Lookup
         = Request::Lookup { name, rtype, offline }, Answer::Lookup(lookup) => *lookup;
-    explain(name: Name) -> Explained = Request::Reasons { name }, Answer::Reasons(explained) => *explained;
+    explain(name: Name) -> Explained = as_data(Request::Reasons { name }), Answer::Reasons(explained) => *explained;
     web_of(name: Name) -> Option<super::trace::Web> = Request::Trace { name }, Answer::Trace(web) => web;
     peers() -> PeerList = Request::PeerList, Answer::PeerList(list) => *list;
     connect(to: String) -> Connected = Request::Connect { to }, Answer::Connected(connected) => connected;

@@ -100,7 +100,7 @@ impl Explained {
     }
 }
 
-fn sentence(
+pub(crate) fn sentence(
     reason: &Reason,
     operations: &[Proposal],
     is_hidden: bool,
