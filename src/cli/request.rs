@@ -149,7 +149,7 @@ enum Action {
     /// Give up the link to your page. The name is then free again.
     #[command(
         override_usage = "djdns request <PAGE> unlink [OPTIONS] <LABEL>",
-        after_help = "EXAMPLE\n  djdns request ct unlink friends --as zoe"
+        after_help = "EXAMPLE\n  djdns request ct unlink music --as zoe"
     )]
     Unlink {
         /// One label, directly below the page

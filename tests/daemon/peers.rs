@@ -223,7 +223,7 @@ fn a_missing_linked_page_is_fetched_and_answered() {
         assert!(said.contains(expect), "{name}: not {expect}: {said}");
     };
     assert_eq!(pages.matches("fetched on demand").count(), 2, "{pages}");
-    shows(&two, "deep.sub.above", "It is removed after 30 days without queries");
+    shows(&two, "deep.sub.above", "is removed only to free space");
     two.proposes("deep.sub.above", &["set", "newer", "A", "192.0.2.82"]);
     two.kill();
     two.run(&[&one.reached_at]);

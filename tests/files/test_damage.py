@@ -14,10 +14,10 @@ HERE = pathlib.Path(__file__).resolve().parent
 MANUAL = re.sub(r"(?ms)^#+ Files beside the keys$.*?(?=^#|\Z)", "", (HERE.parents[1] / "docs/reference/data.md").read_text())
 CLASSES = dict(re.findall(r"^\| `(\S+)` \| (\w+) \|", MANUAL, re.M))
 SERVE = ("--dot", "127.0.0.1:8853")
-# Only a large page, a fault, a long wait or a special network makes these files.
+# Only a large page, a fault, a long wait, a hierarchy or a special network makes these files.
 RARE = {"joins", "requests", "asked", "behind", "old-machine", "restored", "port", "dns-cert.previous.pem", "light/*", "pages/*/image",
         "pages/*/checkpoint", "pages/*/verified", "pages/*/late", "pages/*/carried", "pages/*/heard", "pages/*/reported",
-        "addresses", "passes", "serials", "public-names"}
+        "addresses", "passes", "serials", "public-names", "link-hosts", "parents"}
 DAMAGE = {
     "changed": lambda file, content: file.write_bytes(content[:-30] + bytes([content[-30:][0] ^ 0x80]) + content[-30:][1:]),
     "emptied": lambda file, _: file.write_bytes(b""),
@@ -40,7 +40,7 @@ class Damage(lab.Test):
         ann.execute("sh", "-ec", "mkdir site; echo hello > site/index.html; ffmpeg -v error -f lavfi -i sine=d=1 song.mp3")
         for words in ("site publish site www.ourclub", "share 9000 --at films.ourclub", "agent new helper --page ourclub",
                       "track add song.mp3 --page ourclub", "track keep ourclub --copies 2", "request bensclub set ann A 192.0.2.1",
-                      "page follow bensclub --max-size 1G --announce --whole --history whole", "clock confirm"):
+                      "page follow bensclub --max-size 1G --announce --whole --history whole", "page follow ourclub --tree", "clock confirm"):
             ann.run(*words.split())
         ben.run("request", "ourclub", "set", "ben", "A", "192.0.2.2")
         lab.wait_for(lambda: "ben" in ann.run("inbox"), "ben's request")

@@ -168,15 +168,16 @@ impl Node {
         for branch in &selection.kept {
             let id = branch.link.page;
             let storage = self.storage(&branch.link);
+            if storage == Storage::OtherName {
+                continue;
+            }
+
+            plan.kept.insert(id);
             if storage == Storage::Whole {
                 summary.stored += 1;
                 summary.bytes += branch.size.bytes;
             } else {
                 summary.missing += 1;
-            }
-
-            if storage != Storage::OtherName {
-                plan.kept.insert(id);
             }
 
             let may_fetch = storage == Storage::Missing
