@@ -74,8 +74,13 @@ jobs:
           $entries = @([Environment]::GetEnvironmentVariable('Path', 'User') -split ';' -like '*\djdns')
           if ($entries.Count -ne 1) { throw "PATH has djdns $($entries.Count) times" }
           djdns --version
+      - name: Free port 80, which the web server of the runner's image holds
+        if: runner.os == 'Windows'
+        shell: pwsh
+        run: Stop-Service -Force W3SVC -ErrorAction SilentlyContinue; exit 0
       - name: Seal a page with two nodes
         if: runner.os != 'Linux'
+        timeout-minutes: 15
         run: |
           program=/usr/local/bin/djdns
           [ "$RUNNER_OS" != Windows ] || program=$LOCALAPPDATA/Programs/djdns/djdns.exe
@@ -87,9 +92,15 @@ jobs:
           image=djdns:$(djdns --version | cut -d ' ' -f 2)
           docker image inspect "$image" > /dev/null 2>&1 || image+=-$(dpkg --print-architecture)
           docker run --rm --pull never "$image" config check /etc/djdns/djdns.toml
+      - name: Note the success
+        run: touch "passed-${{ matrix.runner }}"
+      - uses: actions/upload-artifact@v7
+        with:
+          name: passed-${{ matrix.runner }}
+          path: passed-${{ matrix.runner }}
 
   publish:
-    if: github.event_name == 'push'
+    if: ${{ !cancelled() && github.event_name == 'push' }}
     needs: install
     runs-on: ubuntu-24.04
     timeout-minutes: 20
@@ -107,6 +118,22 @@ jobs:
       - name: Verify the files
         working-directory: target/packages
         run: sha256sum --check SHA256SUMS
+      - uses: actions/download-artifact@v7
+        with:
+          pattern: passed-*
+          merge-multiple: true
+      - name: Require Linux, and leave out the other programs that failed
+        run: |
+          ls passed-ubuntu-24.04 passed-ubuntu-24.04-arm
+          leave_out() {
+            rm "target/packages/$1"
+            sed -i "/ $1\$/d" target/packages/SHA256SUMS
+            echo "\`$1\` failed its test, and is not part of this release." >> left-out.md
+          }
+          touch left-out.md
+          [ -e passed-windows-2025 ] || leave_out djdns-windows-x86_64.exe
+          [ -e passed-macos-15 ] || leave_out djdns-macos-aarch64
+          [ -e passed-macos-15-intel ] || leave_out djdns-macos-x86_64
       - name: Publish the image
         run: |
           skopeo login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<< "$GH_TOKEN"
@@ -127,4 +154,5 @@ jobs:
 
           See the [installation guide]($source/docs/guide/install.md) and the [changelog]($source/CHANGELOG.md).
           END
+          cat left-out.md >> notes.md
           gh release create "$GITHUB_REF_NAME" --verify-tag --title "djdns ${GITHUB_REF_NAME#v}" --notes-file notes.md target/packages/*

@@ -1,7 +1,8 @@
-# Checks the format and the lints, and runs the Rust tests on Linux. .ci/run also runs the other suites.
+# Checks the format, the lints and the advisories, and runs the Rust tests on Linux. .ci/run also runs the other suites.
 name: tests
 
 on:
+  push:
   pull_request:
   workflow_dispatch:
 
@@ -13,6 +14,18 @@ concurrency:
   cancel-in-progress: true
 
 jobs:
+  advisories:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 20
+    steps:
+      - uses: actions/checkout@v7
+        with:
+          persist-credentials: false
+      - name: Install cargo-audit
+        run: cargo install --locked cargo-audit@0.22.1
+      - name: Check Cargo.lock against the RustSec database
+        run: cargo audit
+
   test:
     runs-on: ubuntu-24.04
     # The tests compare djdns with Debian's versions of other name servers, and make network namespaces.
