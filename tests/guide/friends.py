@@ -197,6 +197,14 @@ class Friends:
     def install(self, name):
         self.run(name, "sh install.sh")
 
+    @event(f"({PERSON}) runs the demonstration")
+    def start_demonstration(self, name):
+        self.home(name).start()
+
+    @event(f"({PERSON}) stops the demonstration")
+    def stop_demonstration(self, name):
+        self.homes.pop(name).stop()
+
     @event(f"({PERSON}) presses Ctrl-C")
     def interrupt(self, name):
         os.write(self.terminals[name].keyboard, b"\x03")
