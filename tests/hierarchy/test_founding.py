@@ -120,5 +120,10 @@ class Hierarchy(lab.Test):
         wait_until_says(self.eve, "taken up", "request", "status", request)
         self.assertEqual(self.ben.json("requests", "ourtown")["petitions"], [])
 
+    def test_the_author_of_a_link_is_not_told_twice(self):
+        self.eve.run("found", "till.shop", "--alone", "--request-link")
+        self.assertIn("till", self.eve.run("page", "export", "shop"))
+        self.assertNotIn("The link to till.shop", says(self.eve, "inbox"))
+
 
 lab.main()

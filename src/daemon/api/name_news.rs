@@ -85,7 +85,11 @@ pub(super) fn collect(node: &Node, keys: &[PublicKey]) -> Result<Vec<ClubNews>, 
         is_member && !page.is_demonstration()
     });
     for page in own.take(PAGES_MAX) {
-        report(page.name(), page.id(), Vec::from_iter(links::decision(node, page, &requests)));
+        report(
+            page.name(),
+            page.id(),
+            Vec::from_iter(links::decision(node, page, keys, &requests)),
+        );
     }
     if keys.is_empty() {
         return Ok(news);

@@ -5,6 +5,7 @@ use crate::{
     api::{links::Parent, news::NameEvent, petition::Petition},
     governance::{Governance, operation::Register},
     id::Id,
+    key::PublicKey,
     node::Node,
     page::{Page, entry::RecordSets, name::Owner, origin_version},
     time::Timestamp,
@@ -23,8 +24,13 @@ enum History {
     Unknown,
 }
 
-/// The latest decision about the link to a page. `requests` are the user's own.
-pub(super) fn decision(node: &Node, page: &Page, requests: &[Petition]) -> Option<Decision> {
+/// The latest decision about the link to a page. `keys` and `requests` are the user's own.
+pub(super) fn decision(
+    node: &Node,
+    page: &Page,
+    keys: &[PublicKey],
+    requests: &[Petition],
+) -> Option<Decision> {
     let name = page.name().clone();
     let Parent::Stored { page: parent, linked } = node.watched_parent(page) else {
         return None;
@@ -40,6 +46,14 @@ pub(super) fn decision(node: &Node, page: &Page, requests: &[Petition]) -> Optio
         let present = parent.version(&Register::Entry(label.clone()));
         match history(node, &parent, &label, page.id()) {
             History::Changed(operation) => {
+                // The author has been told that her proposal passed.
+                let statement = node.stored_statement(&parent.page().id(), &operation);
+                if event == NameEvent::Linked
+                    && statement.is_some_and(|it| keys.contains(&it.author()))
+                {
+                    return None;
+                }
+
                 // The name may have gone to another page long after the link was removed.
                 let version =
                     if matches!(event, NameEvent::Relinked(_)) { present } else { operation };
