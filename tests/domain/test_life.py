@@ -2,6 +2,7 @@
 
 import pathlib
 import shutil
+import time
 
 import lab
 from servers import DOMAIN, Knot, Nsd, Primary, Unbound, nsupdate, recipe
@@ -116,6 +117,8 @@ class Life(lab.Test):
             self.ann.propose("set", "www", "A", f"192.0.2.{number}")
             self.expect("www", f"192.0.2.{number}")
         self.expect_higher_serial()
+        # Quick changes put the serial seconds ahead of the clock. A restore in the very second of that serial would repeat it.
+        lab.wait_for(lambda: time.time() >= self.serials[-1] + 1, "the clock to pass the serial")
         data = self.ann.json("status")["data_dir"]
         self.ann.stop()
         shutil.rmtree(data)
