@@ -135,10 +135,10 @@ class Guide(lab.Test):
             for name, _, kind, data in records:
                 # Without recursion, a delegation is answered from the page too.
                 query = dns.message.make_query(name, kind, use_edns=0, flags=0 if name.endswith(".mesh.") else dns.flags.RD)
-                response = dns.query.udp(query, "127.0.0.1", timeout=5).to_text()
-                self.assertIn("rcode NOERROR", response)
-                is_glue = name.endswith(".mesh.") and kind in ("A", "AAAA")
-                self.assertIn(" NS " if is_glue else data, response)
+                response = dns.query.udp(query, "127.0.0.1", timeout=5)
+                self.assertIn("rcode NOERROR", response.to_text())
+                is_glue = name.endswith(".mesh.") and kind in ("A", "AAAA") and not response.flags & dns.flags.AA
+                self.assertIn(" NS " if is_glue else data, response.to_text())
 
 
 lab.main()
