@@ -33,6 +33,10 @@ impl Client {
     /// # Errors
     /// [`ClientError::NotParticipant`], [`ClientError::NoFreeSlot`], [`ClientError::Unchanged`], or if the change is
     /// invalid.
+    ///
+    /// [`ClientError::NotParticipant`]: super::ClientError::NotParticipant
+    /// [`ClientError::NoFreeSlot`]: super::ClientError::NoFreeSlot
+    /// [`ClientError::Unchanged`]: super::ClientError::Unchanged
     pub fn propose(
         &mut self,
         page: &str,

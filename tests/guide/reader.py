@@ -107,7 +107,7 @@ class Reader:
 
     def real_values(self, command):
         command = re.sub(ID, lambda shown: self.ids[shown[0]], command)
-        return re.sub(INVITATION, lambda shown: self.friends.invitation(shown[0].split("/")[0] + "/"), command)
+        return re.sub(INVITATION, lambda shown: self.friends.invitation(re.split("[/…]", shown[0])[0] + "/"), command)
 
     def run(self, name, command, manner, shown):
         if manner == "start":
