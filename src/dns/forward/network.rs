@@ -242,7 +242,8 @@ impl Network {
         };
         count(&counters.misses);
         let (are_silent, may_probe) = {
-            let (mut pool, now) = (lock(&self.servers.pool), self.ambient.tick());
+            let mut pool = lock(&self.servers.pool);
+            let now = self.ambient.tick();
             // Upstreams that fail because of a wrong clock still resolve time servers.
             let are_silent = pool.are_silent(self.upstreams.for_name(name.wire()))
                 && !self.roots.is_time_server(name);

@@ -71,7 +71,7 @@ impl Network {
                 );
                 let flying = Box::pin(async move { flight.land(asking).await });
                 match self.cached_in_zone(wanted, zone) {
-                    // The refresh goes on after the client has got the stale answer.
+                    // The refresh continues after the client has received the stale answer.
                     Some(_) => {
                         tokio::spawn(flying).await.unwrap_or(Some(Err(Nothing::Upstreams)))?
                     }
