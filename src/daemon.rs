@@ -48,8 +48,7 @@ use crate::{
     runtime::{SharedRuntime, Spawner, spawn_blocking},
     sync::Book,
     system,
-    text::error::daemon::DEMONSTRATION_ROOT,
-    text::problem,
+    text::{error::daemon::DEMONSTRATION_ROOT, problem},
     util::{mutex::lock, plural::joined},
 };
 
@@ -498,6 +497,9 @@ fn announce(api: Api<'_>, addresses: &[SocketAddr], quiet: bool) {
         tracing::warn!("{}", problem::summary(&status.problems));
     }
     if quiet {
+        if cfg!(debug_assertions) {
+            tracing::info!("{UNOPTIMISED_BUILD}");
+        }
         return;
     }
     // Earlier warnings come first on a terminal.
@@ -506,6 +508,9 @@ fn announce(api: Api<'_>, addresses: &[SocketAddr], quiet: bool) {
     // The reader of standard output may be gone. The daemon goes on.
     let _ = io::stdout().write_all(greeting(&status, addresses, of_features).as_bytes());
 }
+
+const UNOPTIMISED_BUILD: &str =
+    "This build is unoptimised and slow. For daily use, run `cargo install --locked --path .`";
 
 fn greeting(status: &NodeStatus, addresses: &[SocketAddr], of_features: Vec<String>) -> String {
     let mut lines =
@@ -517,6 +522,9 @@ fn greeting(status: &NodeStatus, addresses: &[SocketAddr], of_features: Vec<Stri
     let notices =
         problem::in_areas(&status.problems, &[ProblemArea::Storage, ProblemArea::General]);
     lines.extend(notices.map(|notice| format!("note: {notice}")));
+    if cfg!(debug_assertions) {
+        lines.push(UNOPTIMISED_BUILD.to_owned());
+    }
     lines.extend(of_features);
     if let Some(address) = addresses.first() {
         let (ip, port) = (address.ip(), address.port());

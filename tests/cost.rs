@@ -25,7 +25,7 @@ use djdns::{
     sync::{self, Input, Moment, Output, SyncEngine, Want},
 };
 use support::{
-    daemon::Home,
+    daemon::{Home, program},
     grown::{Grown, author},
     people::submission,
 };
@@ -248,7 +248,7 @@ fn the_command_prints_a_long_history_in_order() {
     let whole = [false, true].map(|diff| whole_history(&grown, diff));
     drop(grown);
     let command = |arguments: &[&str]| {
-        let mut command = home.program(Path::new(env!("CARGO_BIN_EXE_djdns")));
+        let mut command = home.program(&program());
         command
             .args(["page", "history", "bench", "--details", "--data-dir"])
             .arg(home.data_dir())

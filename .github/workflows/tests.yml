@@ -32,7 +32,7 @@ jobs:
     container:
       image: debian:12
       options: --privileged --init
-    timeout-minutes: 60
+    timeout-minutes: 90
     defaults:
       run:
         shell: bash

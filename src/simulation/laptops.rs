@@ -260,6 +260,7 @@ mod tests {
     /// S9 accepts: a seal among laptops that are seldom on together, also with liars and lost laptops.
     /// S9 refuses: two seals. `DJDNS_FULL=1` runs 10,000 seeds.
     #[test]
+    #[ignore = "takes minutes: tests/run slow"]
     fn laptops_decide_every_height_once() {
         let is_full = std::env::var_os("DJDNS_FULL").is_some();
         for (participants, seeds) in [(5, 40), (20, 3)] {
@@ -272,6 +273,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "takes minutes: tests/run slow"]
     fn too_many_liars_cause_a_fork() {
         let setting =
             Setting { participants: 5, mailbox: false, liars: 3, lost: 0, rule: Rule::Current };
@@ -279,6 +281,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "takes minutes: tests/run slow"]
     fn the_released_rule_takes_much_longer() {
         let median = |rule| {
             let setting = Setting { participants: 5, mailbox: false, liars: 0, lost: 0, rule };

@@ -11,9 +11,7 @@ use std::{
     thread,
 };
 
-use crate::support::daemon::{Daemon, Home};
-
-const PROGRAM: &str = env!("CARGO_BIN_EXE_djdns");
+use crate::support::daemon::{Daemon, Home, program};
 
 /// A running node.
 struct Node {
@@ -30,7 +28,7 @@ impl Node {
 
     /// Runs a command, and returns its output, or its error when it failed.
     fn types(&self, words: &[&str]) -> Result<String, String> {
-        let mut command = self.home.program(Path::new(PROGRAM));
+        let mut command = self.home.program(&program());
         command.arg("--data-dir").arg(self.home.data_dir()).args(words).stderr(Stdio::piped());
         let output = command.output().expect("the program starts");
         let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
@@ -54,6 +52,7 @@ impl Node {
 
 /// A4 accepts: a program that gets its input as a file, and nothing of it in a command line.
 #[test]
+#[ignore = "needs Landlock: tests/run namespaces"]
 #[cfg(not(feature = "portable"))]
 fn a_program_has_its_input_and_a_folder() {
     let node = Node::start();
@@ -72,6 +71,7 @@ fn a_program_has_its_input_and_a_folder() {
 
 /// The daemon inherits a socket from systemd, a socket that is not announced, and a file.
 #[test]
+#[ignore = "needs Landlock: tests/run namespaces"]
 #[cfg(not(feature = "portable"))]
 fn a_program_inherits_no_descriptor_of_the_daemon() {
     let home = Home::new();
@@ -90,6 +90,7 @@ fn a_program_inherits_no_descriptor_of_the_daemon() {
 /// A7 accepts: a program that reads its own folder and writes the task's, although the node's data lie next to it.
 /// `tests/agents` tries all that is forbidden.
 #[test]
+#[ignore = "needs Landlock: tests/run namespaces"]
 #[cfg(not(feature = "portable"))]
 fn a_program_reads_its_folder_but_no_key() {
     let node = Node::start();
@@ -105,6 +106,7 @@ fn a_program_reads_its_folder_but_no_key() {
 
 /// A4 refuses: programs that take too long, write too much or use too much memory. None leaves a process behind.
 #[test]
+#[ignore = "needs Landlock: tests/run namespaces"]
 #[cfg(not(feature = "portable"))]
 fn programs_stay_within_their_limits() {
     let node = Node::start();

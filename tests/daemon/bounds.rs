@@ -35,6 +35,7 @@ fn wait_for(what: &str, holds: impl Fn() -> bool) {
 /// With default settings only these threads last, and a feature gives back what it has used. The daemon has a network of its
 /// own without a route out, in which its default ports are free.
 #[test]
+#[ignore = "needs namespaces: tests/run namespaces"]
 #[cfg(not(feature = "portable"))]
 fn a_daemon_at_rest_has_few_threads_and_files() {
     use std::os::fd::AsFd;

@@ -17,7 +17,7 @@ use rustix::{
     termios::{Winsize, tcsetwinsize},
 };
 
-use crate::support::daemon::{Home, NO_UPSTREAM};
+use crate::support::daemon::{Home, NO_UPSTREAM, program};
 
 /// A home with the demonstration, left by a daemon that started and ended.
 pub fn with_data() -> Home {
@@ -27,7 +27,7 @@ pub fn with_data() -> Home {
 }
 
 pub fn command(home: &Home, arguments: &[&str]) -> Command {
-    let mut command = home.program(Path::new(env!("CARGO_BIN_EXE_djdns")));
+    let mut command = home.program(&program());
     command.args(arguments).arg("--data-dir").arg(home.data_dir()).stderr(Stdio::piped());
     command
 }

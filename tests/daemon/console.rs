@@ -19,7 +19,7 @@ use djdns::{
 
 use crate::support::{
     browser::Browser,
-    daemon::{Daemon, Home},
+    daemon::{Daemon, Home, program},
     people::{self, staging},
 };
 
@@ -33,10 +33,8 @@ struct Person {
 
 /// A command of a person with this home.
 fn command(home: &Home, own: &tempfile::TempDir, arguments: &[&str]) -> Command {
-    command_of(Path::new(PROGRAM), home, own, arguments)
+    command_of(&program(), home, own, arguments)
 }
-
-const PROGRAM: &str = env!("CARGO_BIN_EXE_djdns");
 
 /// [`command`] with another file as the program.
 fn command_of(program: &Path, home: &Home, own: &tempfile::TempDir, arguments: &[&str]) -> Command {
@@ -62,7 +60,7 @@ fn tone(period: u32) -> Vec<u8> {
 
 impl Person {
     fn new(home: &Home, width: u32) -> Person {
-        Person::running(Path::new(PROGRAM), home, width)
+        Person::running(&program(), home, width)
     }
 
     fn running(program: &Path, home: &Home, width: u32) -> Person {
@@ -154,6 +152,7 @@ fn serving(home: &Home) -> Daemon {
 }
 
 #[test]
+#[ignore = "needs Chromium: tests/run slow"]
 fn two_people_decide_in_their_browsers() {
     let home = Home::new();
     let daemon = serving(&home);
@@ -210,6 +209,7 @@ fn two_people_decide_in_their_browsers() {
 
 /// T2 refuses: a button of the console that would replace a page, until the box for it is checked.
 #[test]
+#[ignore = "needs Chromium: tests/run slow"]
 fn the_console_compares_before_it_replaces() {
     let home = Home::new();
     let daemon = serving(&home);
@@ -235,18 +235,19 @@ fn the_console_compares_before_it_replaces() {
 }
 
 #[test]
+#[ignore = "needs Chromium: tests/run slow"]
 fn buttons_need_no_program_file_and_no_parser() {
     let home = Home::new();
     let _daemon = serving(&home);
     let dir = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).expect("a directory");
-    let program = dir.path().join("djdns");
-    fs::hard_link(PROGRAM, &program).expect("a link to the program");
-    let mut ann = Person::running(&program, &home, 1280);
-    fs::remove_file(&program).expect("the link is removed");
+    let link = dir.path().join("djdns");
+    fs::hard_link(env!("CARGO_BIN_EXE_djdns"), &link).expect("a link to the program");
+    let mut ann = Person::running(&link, &home, 1280);
+    fs::remove_file(&link).expect("the link is removed");
     ann.open("inbox");
     ann.press("new-key", &[("name", "ann")]);
     // As after an upgrade, another file has the program's path.
-    fs::write(&program, "not a program").expect("it is written");
+    fs::write(&link, "not a program").expect("it is written");
     ann.open("found");
     ann.press("found", &[("name", "ourclub")]);
     ann.press("trust", &[]);
@@ -260,6 +261,7 @@ fn buttons_need_no_program_file_and_no_parser() {
 }
 
 #[test]
+#[ignore = "needs Chromium: tests/run slow"]
 fn a_founding_says_who_decides_alone() {
     let home = Home::new();
     let _daemon = serving(&home);
@@ -324,6 +326,7 @@ fn shown(daemon: &Daemon, place: &str) -> (String, u64) {
 const FIRST_VIEW: u64 = 300;
 
 #[test]
+#[ignore = "needs an optimised program: tests/run slow"]
 fn large_pages_are_shown_at_once() {
     let (names, participants) = match std::env::var_os("DJDNS_FULL") {
         Some(_) => (100_000, 300_000),

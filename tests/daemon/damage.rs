@@ -16,7 +16,7 @@ use djdns::{
 };
 
 use crate::support::{
-    daemon::{Daemon, Home, Resolver},
+    daemon::{Daemon, Home, Resolver, program},
     people::{approval, proposal, submission},
 };
 
@@ -95,7 +95,7 @@ fn a_cut_log_is_reported_at_start_and_by_verify() {
     let mut bytes = fs::read(&log).expect("the log");
     *bytes.last_mut().expect("it holds something") ^= 1;
     fs::write(&log, &bytes).expect("it can be damaged");
-    let mut verify = home.program(Path::new(env!("CARGO_BIN_EXE_djdns")));
+    let mut verify = home.program(&program());
     verify.args(["page", "verify", "ct", "--data-dir"]).arg(home.data_dir());
     let output = verify.stderr(std::process::Stdio::piped()).output().expect("it runs");
     let [shown, said] =

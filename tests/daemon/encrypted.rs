@@ -21,12 +21,12 @@ use rustls::{
 
 use crate::support::{
     clock::Clock,
-    daemon::{Daemon, Home, PATIENCE},
+    daemon::{Daemon, Home, PATIENCE, program},
 };
 use djdns::system;
 
 fn run(home: &Home, arguments: &[&str]) -> Output {
-    let mut command = home.program(Path::new(env!("CARGO_BIN_EXE_djdns")));
+    let mut command = home.program(&program());
     command.args(arguments).arg("--data-dir").arg(home.data_dir()).stderr(Stdio::piped());
     command.output().expect("the program starts")
 }

@@ -12,7 +12,7 @@ use std::{
 };
 
 use super::commands::with_data;
-use crate::support::daemon::Home;
+use crate::support::daemon::{Home, program};
 
 /// Examples with one of these parts cannot run in a test.
 const ELSEWHERE: &[&str] = &[
@@ -98,7 +98,7 @@ const BEFORE: &[(&[&str], &str)] = &[
 ];
 
 fn typed(home: &Home, line: &str) -> Output {
-    let program = Path::new(env!("CARGO_BIN_EXE_djdns"));
+    let program = program();
     let folder = program.parent().expect("a program is in a directory").display();
     let mut shell = home.program(Path::new("/bin/sh"));
     shell.env("PATH", format!("{folder}:/usr/bin:/bin")).stderr(Stdio::piped());

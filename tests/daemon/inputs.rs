@@ -3,13 +3,13 @@
 use std::{fs::File, path::Path, process::Stdio};
 
 use super::commands::{run, text, with_data};
-use crate::support::daemon::Home;
+use crate::support::daemon::{Home, program};
 
 /// Runs a shell command with 1.5 GB of address space, expects exit code 1, and returns standard error.
 fn refusal(home: &Home, script: &str) -> String {
     let script = format!("ulimit -v 1500000; djdns() {{ \"$0\" \"$@\"; }}; cd; {script}");
     let mut shell = home.program(Path::new("/bin/sh"));
-    shell.args(["-c", &script, env!("CARGO_BIN_EXE_djdns")]).stderr(Stdio::piped());
+    shell.args(["-c", &script]).arg(program()).stderr(Stdio::piped());
     let output = shell.env("DJDNS_DATA_DIR", home.data_dir()).output().expect("the shell starts");
     let said = text(&output.stderr);
     assert_eq!(output.status.code(), Some(1), "{script}: {said}");
@@ -81,6 +81,7 @@ fn a_huge_file_in_the_data_directory_is_damaged() {
 }
 
 #[test]
+#[ignore = "needs Landlock: tests/run namespaces"]
 #[cfg(not(feature = "portable"))]
 fn a_task_input_is_checked_before_it_is_stored() {
     use std::{fs, os::unix::fs::PermissionsExt};

@@ -3,18 +3,15 @@
 use std::{
     io::{BufRead, BufReader},
     net::{Ipv4Addr, UdpSocket},
-    path::Path,
     process::Stdio,
     sync::mpsc,
 };
 
 use crate::support::{
-    daemon::{Home, PATIENCE},
+    daemon::{Home, PATIENCE, program},
     tools::tool,
 };
 use djdns::control::request::{Answer, Request};
-
-const PROGRAM: &str = env!("CARGO_BIN_EXE_djdns");
 
 #[test]
 fn an_unread_log_stops_nothing() {
@@ -58,6 +55,7 @@ fn an_unread_log_stops_nothing() {
 }
 
 #[test]
+#[ignore = "needs namespaces: tests/run namespaces"]
 fn a_read_only_data_directory_is_answered_from() {
     let home = Home::new();
     home.start().kill();
@@ -77,7 +75,7 @@ fn a_read_only_data_directory_is_answered_from() {
             "-t",
             &daemon.pid().to_string(),
         ]);
-        command.arg(PROGRAM).args(words.split(' ')).stderr(Stdio::piped());
+        command.arg(program()).args(words.split(' ')).stderr(Stdio::piped());
         let output = command.arg("--data-dir").arg(home.data_dir()).output();
         let output = output.expect("the program starts");
         String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned()
@@ -111,7 +109,7 @@ fn a_flushed_cache_asks_the_upstream_again() {
     assert_eq!(last_octet(), 1);
     change.send(2).expect("the upstream runs");
     assert_eq!([last_octet(), last_octet()], [1, 1]);
-    let mut flush = home.program(Path::new(PROGRAM));
+    let mut flush = home.program(&program());
     let output = flush.args(["cache", "flush", "--data-dir"]).arg(home.data_dir()).output();
     assert_eq!(output.expect("the program starts").stdout, b"removed 1 answer from the cache\n");
     assert_eq!(last_octet(), 2);

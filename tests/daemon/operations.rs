@@ -18,7 +18,7 @@ use djdns::{
     system,
 };
 
-use crate::support::daemon::{Daemon, Home, NO_UPSTREAM, PATIENCE};
+use crate::support::daemon::{Daemon, Home, NO_UPSTREAM, PATIENCE, program};
 
 const ADDRESS: Ipv4Addr = Ipv4Addr::new(192, 0, 2, 99);
 
@@ -88,7 +88,7 @@ fn response(query: &[u8]) -> Vec<u8> {
 }
 
 fn run(home: &Home, arguments: &[&str]) -> Output {
-    let mut command = home.program(std::path::Path::new(env!("CARGO_BIN_EXE_djdns")));
+    let mut command = home.program(&program());
     command.args(arguments).arg("--data-dir").arg(home.data_dir()).stderr(Stdio::piped());
     command.output().expect("the program starts")
 }
@@ -222,7 +222,7 @@ fn the_log_can_be_read_and_followed() {
     let part: serde_json::Value =
         serde_json::from_str(&shown(&home, &["logs", "--json"])).expect("JSON");
     assert!(part["lines"].as_array().is_some_and(|lines| !lines.is_empty()), "{part}");
-    let mut follow = home.program(std::path::Path::new(env!("CARGO_BIN_EXE_djdns")));
+    let mut follow = home.program(&program());
     follow.args(["logs", "--follow", "--data-dir"]).arg(home.data_dir());
     let mut follow = follow.stderr(Stdio::piped()).spawn().expect("the program starts");
     let mut first = [0; 20];
@@ -381,7 +381,7 @@ fn a_taken_http_port_is_reported_and_dns_goes_on() {
     let home = Home::new();
     let holder = TcpListener::bind("127.0.0.1:0").expect("a port is free");
     let taken = holder.local_addr().expect("it is bound").to_string();
-    let mut serve = home.program(std::path::Path::new(env!("CARGO_BIN_EXE_djdns")));
+    let mut serve = home.program(&program());
     serve.args(["serve", "--dns", "127.0.0.1:0", "--listen", "off", "--upstream", NO_UPSTREAM]);
     serve.args(["--web", "off", "--content", "off", "--http", &taken, "--data-dir"]);
     let daemon = home.start_as(serve.arg(home.data_dir()));

@@ -2,12 +2,11 @@
 
 use std::{
     net::Ipv4Addr,
-    path::Path,
     process::{Command, Stdio},
     time::Duration,
 };
 
-use crate::support::daemon::{Daemon, Home, PATIENCE, back_off};
+use crate::support::daemon::{Daemon, Home, PATIENCE, back_off, program};
 use djdns::{
     beacon::Beacon,
     control::request::{Answer, Request},
@@ -26,7 +25,6 @@ mod reports;
 mod requests;
 mod unchosen;
 
-const PROGRAM: &str = env!("CARGO_BIN_EXE_djdns");
 const ZONE: &str = "$TTL 60\nwww A 192.0.2.80\n";
 
 /// A node, and the address where peers reach it.
@@ -73,7 +71,7 @@ impl Node {
 
     /// Runs a command there. Returns its output, or its error when it failed.
     fn try_types(&self, words: &[&str]) -> Result<String, String> {
-        let mut command = self.home.program(Path::new(PROGRAM));
+        let mut command = self.home.program(&program());
         command.arg("--data-dir").arg(self.home.data_dir()).args(words).stderr(Stdio::piped());
         let output = command.output().expect("the program starts");
         let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();

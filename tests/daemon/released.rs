@@ -4,15 +4,14 @@
 //! statement, one of them large enough for an image. It is never changed. `released/commands.txt` lists the
 //! commands and options of the same commit; a test of `src/cli` reads it.
 
-use std::{
-    net::Ipv4Addr,
-    path::Path,
-    process::{Command, Stdio},
-};
+use std::fs::File;
+
+use flate2::read::GzDecoder;
+use std::{net::Ipv4Addr, process::Stdio};
 
 use crate::support::{
     clock::Clock,
-    daemon::{Home, Resolver},
+    daemon::{Home, Resolver, program},
 };
 
 const DATA: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/daemon/released/data.tar.gz");
@@ -31,8 +30,8 @@ impl Released {
         let home = Home::new();
         let data_dir = home.data_dir();
         let folder = data_dir.parent().expect("it is in the home");
-        let unpacked = Command::new("tar").args(["-xzf", DATA, "-C"]).arg(folder).status();
-        assert!(unpacked.expect("tar starts").success());
+        let archive = GzDecoder::new(File::open(DATA).expect("the archive is there"));
+        tar::Archive::new(archive).unpack(folder).expect("the archive is whole");
         let clock =
             Clock::new(data_dir.with_file_name("clock"), MADE - djdns::system::now() as i64);
         Released { home, clock }
@@ -41,7 +40,7 @@ impl Released {
     /// Runs a command that has to succeed, and returns what it prints.
     #[track_caller]
     fn run(&self, words: &str) -> String {
-        let mut command = self.home.program(Path::new(env!("CARGO_BIN_EXE_djdns")));
+        let mut command = self.home.program(&program());
         command.envs(self.clock.environment()).arg("--data-dir").arg(self.home.data_dir());
         command.arg("-q").args(words.split(' ')).stderr(Stdio::piped());
         let output = command.output().expect("it starts");

@@ -4,18 +4,17 @@ use std::{
     fs,
     net::Ipv4Addr,
     os::unix::fs::{PermissionsExt, symlink},
-    path::Path,
     process::Stdio,
 };
 
 use rustix::process::Signal;
 
 use super::commands::{run, text, with_data};
-use crate::support::daemon::Home;
+use crate::support::daemon::{Home, program};
 
 /// Runs djdns in the home directory. Returns its exit code and all output.
 fn djdns(home: &Home, arguments: &[&str]) -> (Option<i32>, String) {
-    let mut command = home.program(Path::new(env!("CARGO_BIN_EXE_djdns")));
+    let mut command = home.program(&program());
     command.args(arguments).current_dir(home.data_dir().with_file_name("")).stderr(Stdio::piped());
     let output = command.output().expect("the program starts");
     (output.status.code(), text(&output.stdout) + &text(&output.stderr))

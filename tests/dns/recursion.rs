@@ -27,6 +27,7 @@ fn thousand_servers(zone: &str) -> String {
 }
 
 #[test]
+#[ignore = "needs namespaces: tests/run namespaces"]
 fn servers_are_found_in_any_page_and_family() {
     run(async || {
         answering("10.0.0.1", "10.0.0.2").await;
@@ -52,6 +53,7 @@ fn servers_are_found_in_any_page_and_family() {
 }
 
 #[test]
+#[ignore = "needs namespaces: tests/run namespaces"]
 fn the_last_of_thirteen_servers_is_reached() {
     run(async || {
         server("10.0.0.1", |_, _| "refused".into()).await;
@@ -65,6 +67,7 @@ fn the_last_of_thirteen_servers_is_reached() {
 }
 
 #[test]
+#[ignore = "needs namespaces: tests/run namespaces"]
 fn a_silent_server_does_not_delay_every_name() {
     run(async || {
         let silent = server("10.0.0.1", |_, _| "silence".into()).await;
@@ -80,6 +83,7 @@ fn a_silent_server_does_not_delay_every_name() {
 }
 
 #[test]
+#[ignore = "needs namespaces: tests/run namespaces"]
 fn referrals_and_answers_are_cached() {
     run(async || {
         let upper = server("10.0.0.1", |_, _| SUB.into()).await;
@@ -102,6 +106,7 @@ fn referrals_and_answers_are_cached() {
 }
 
 #[test]
+#[ignore = "needs namespaces: tests/run namespaces"]
 fn silent_servers_leave_a_stale_answer() {
     run(async || {
         let at_first = |text: String| if SKIPPED.get() == 0 { text } else { "silence".into() };
@@ -117,6 +122,7 @@ fn silent_servers_leave_a_stale_answer() {
 }
 
 #[test]
+#[ignore = "needs namespaces: tests/run namespaces"]
 fn cached_data_ends_with_its_delegation() {
     run(async || {
         let upper = server("10.0.0.1", |_, _| SUB.into()).await;
@@ -156,6 +162,7 @@ impl Fetch for Pages {
 }
 
 #[test]
+#[ignore = "needs namespaces: tests/run namespaces"]
 fn the_page_of_a_server_name_is_fetched() {
     run(async || {
         server("10.0.0.1", |name, _| match name {
@@ -177,6 +184,7 @@ fn the_page_of_a_server_name_is_fetched() {
 }
 
 #[test]
+#[ignore = "needs namespaces: tests/run namespaces"]
 fn circles_end_after_few_queries() {
     run(async || {
         let upper = server("10.0.0.1", |_, _| SUB.into()).await;
@@ -199,6 +207,7 @@ fn circles_end_after_few_queries() {
 }
 
 #[test]
+#[ignore = "needs namespaces: tests/run namespaces"]
 fn endless_referrals_are_cut_off() {
     run(async || {
         let depth = AtomicUsize::new(1);
@@ -215,6 +224,7 @@ fn endless_referrals_are_cut_off() {
 }
 
 #[test]
+#[ignore = "needs namespaces: tests/run namespaces"]
 fn a_thousand_servers_cost_few_lookups() {
     run(async || {
         let victim = server(UPSTREAM, |_, _| "nxdomain".into()).await;
@@ -233,6 +243,7 @@ fn a_thousand_servers_cost_few_lookups() {
 
 /// Each name is delegated to ten new names, and to twenty addresses that refuse.
 #[test]
+#[ignore = "needs namespaces: tests/run namespaces"]
 fn a_tree_of_server_names_has_one_budget() {
     run(async || {
         let mut servers = Vec::new();
@@ -253,6 +264,7 @@ fn a_tree_of_server_names_has_one_budget() {
 }
 
 #[test]
+#[ignore = "needs namespaces: tests/run namespaces"]
 fn a_server_cannot_answer_for_other_names() {
     run(async || {
         let forger = answering("10.0.0.66", FORGED).await;
@@ -300,6 +312,7 @@ fn a_server_cannot_answer_for_other_names() {
 }
 
 #[test]
+#[ignore = "needs namespaces: tests/run namespaces"]
 fn only_a_page_may_lead_to_a_local_address() {
     run(async || {
         let local = answering("127.0.0.1", FOUND).await;

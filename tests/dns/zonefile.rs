@@ -268,10 +268,10 @@ fn speed_file(names: usize) -> String {
 }
 
 #[test]
+#[ignore = "takes minutes: tests/run slow"]
 #[expect(clippy::disallowed_methods, reason = "it says how long the reading took")]
 fn a_million_names_are_read_in_a_moment() {
-    // In a debug build the measured time means nothing, so there are fewer names.
-    let names = if cfg!(debug_assertions) { 20_000 } else { 1_000_000 };
+    let names = 1_000_000;
     let text = speed_file(names);
     let page = Name::parse("ct").unwrap();
     let mut reported = 0;

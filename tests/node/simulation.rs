@@ -1,20 +1,32 @@
 //! The scenarios of `djdns simulate`: many nodes in one process, in virtual time.
 //!
-//! Each `cargo test` runs a few seeds, and `DJDNS_FULL=1` twenty times as many. An unoptimised build is some
-//! ten times as slow: it runs a fifteenth of the seeds of the largest scenario, and ages a page by fewer
-//! seals.
+//! Each test runs a few seeds, and `DJDNS_FULL=1` twenty times as many. The seeds run in the program, so that the large
+//! scenarios can use an optimised program, which `DJDNS_TEST_PROGRAM` names.
 
-use std::thread;
+use std::process::Command;
 
 use djdns::{
     simulation::{
-        Crowd, Outcome, scale,
+        Crowd, scale,
         scenario::{EMBEDDED, Scenario},
     },
     store::fake::Survival,
 };
+use serde::Deserialize;
 
-const IS_SLOW: bool = cfg!(debug_assertions);
+/// The result of one seed, as `djdns simulate --json` prints it.
+#[derive(Debug, PartialEq, Deserialize)]
+struct Outcome {
+    ok: bool,
+    failure: Option<String>,
+    changes: u64,
+    answered: u64,
+    taken_over: u64,
+    lied: u64,
+    again: String,
+    #[serde(flatten)]
+    other_fields: serde_json::Value,
+}
 
 fn is_full() -> bool {
     std::env::var_os("DJDNS_FULL").is_some_and(|full| full == "1")
@@ -22,13 +34,7 @@ fn is_full() -> bool {
 
 fn text(name: &str) -> String {
     let (_, text) = EMBEDDED.iter().find(|(known, _)| *known == name).expect("it is embedded");
-    if IS_SLOW {
-        text.replace("seals = 1000", "seals = 200")
-            .replace("height = 1000", "height = 200")
-            .replace("names = 4000", "names = 400")
-    } else {
-        (*text).to_owned()
-    }
+    (*text).to_owned()
 }
 
 fn scenario(name: &str) -> Scenario {
@@ -39,23 +45,23 @@ fn read(name: &str, text: &str) -> Scenario {
     Scenario::read(name, text).unwrap_or_else(|refusal| panic!("{refusal}"))
 }
 
-/// Runs seeds on all cores.
+/// Runs the first seeds of a scenario.
 fn outcomes(name: &str, seeds: u64) -> Vec<Outcome> {
-    let scenario = scenario(name);
-    let cores = thread::available_parallelism().map_or(1, usize::from) as u64;
-    thread::scope(|scope| {
-        let run = |core: u64| {
-            let scenario = &scenario;
-            move || {
-                let mut crowd = Crowd::default();
-                let mine = (1..=seeds).filter(|seed| seed % cores == core);
-                mine.map(|seed| djdns::simulation::run(name, scenario, seed, &mut crowd))
-                    .collect::<Vec<_>>()
-            }
-        };
-        let threads: Vec<_> = (0..cores).map(|core| scope.spawn(run(core))).collect();
-        threads.into_iter().flat_map(|thread| thread.join().expect("no run panics")).collect()
-    })
+    let home = tempfile::tempdir().expect("a directory");
+    let program = std::env::var_os("DJDNS_TEST_PROGRAM");
+    let output = Command::new(program.unwrap_or(env!("CARGO_BIN_EXE_djdns").into()))
+        .args(["simulate", name, "--json", "--seeds", &seeds.to_string()])
+        .env("DJDNS_DATA_DIR", home.path().join("data"))
+        .env("DJDNS_KEYS", home.path().join("keys"))
+        .output()
+        .expect("the program starts");
+
+    // After a failed seed, the error follows the list.
+    let mut printed = serde_json::Deserializer::from_slice(&output.stdout);
+    let outcomes = Vec::<Outcome>::deserialize(&mut printed)
+        .unwrap_or_else(|error| panic!("{error}: {output:?}"));
+    assert_eq!(outcomes.len() as u64, seeds);
+    outcomes
 }
 
 /// Every seed must end well. A failure names the command that runs it again.
@@ -196,11 +202,9 @@ fn a_page_is_sealed_beside_a_two_faced_node() {
 }
 
 #[test]
+#[ignore = "needs an optimised program: tests/run slow"]
 fn fifty_nodes_seal_a_page_together() {
-    // An unoptimised build takes a minute.
-    if !IS_SLOW {
-        check("assembly", 1);
-    }
+    check("assembly", 1);
 }
 
 #[test]
@@ -217,14 +221,15 @@ fn a_page_fetched_from_dishonest_nodes_is_checked() {
 
 /// The honest state is served, whatever the dishonest node and its thousand keys send.
 #[test]
+#[ignore = "needs an optimised program: tests/run slow"]
 fn three_honest_seats_of_four_decide() {
-    check("byzantine", if IS_SLOW { 20 } else { 300 });
+    check("byzantine", 300);
 }
 
 /// The same where keys count instead of power: then the honest state cannot win.
 #[test]
 fn counting_keys_lets_the_dishonest_node_win() {
-    for outcome in outcomes("uncounted", if IS_SLOW { 1 } else { 2 }) {
+    for outcome in outcomes("uncounted", 2) {
         let failure = outcome.failure.unwrap_or_default();
         assert!(failure.contains("does not serve 192.0.2.1 for www"), "{failure}");
     }
@@ -233,17 +238,19 @@ fn counting_keys_lets_the_dishonest_node_win() {
 /// After a hundred rounds no honest node keeps a peer that sent it false statements. Each run checks that;
 /// this test adds that both dishonest nodes were found, after a hundred rounds.
 #[test]
+#[ignore = "needs an optimised program: tests/run slow"]
 fn dishonest_nodes_are_found_and_disconnected() {
     check_liars("two-liars");
 }
 
 #[test]
+#[ignore = "needs an optimised program: tests/run slow"]
 fn colluding_nodes_are_found_and_disconnected() {
     check_liars("colluding");
 }
 
 fn check_liars(name: &str) {
-    for outcome in check(name, if IS_SLOW { 2 } else { 4 }) {
+    for outcome in check(name, 4) {
         assert!(outcome.changes >= 100 && outcome.lied == 2, "{outcome:?}");
     }
 }
@@ -255,6 +262,5 @@ fn an_old_copy_finds_peers_by_its_own_addresses() {
 
 #[test]
 fn the_same_seed_gives_the_same_run() {
-    let debug = |outcomes: Vec<Outcome>| format!("{outcomes:?}");
-    assert_eq!(debug(outcomes("lossy", 2)), debug(outcomes("lossy", 2)));
+    assert_eq!(outcomes("lossy", 2), outcomes("lossy", 2));
 }

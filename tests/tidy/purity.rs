@@ -65,7 +65,16 @@ pub fn check(sources: &[Source]) -> Vec<String> {
     refusals
 }
 
-/// Refuses unfinished work and skipped tests.
+/// The suites of `tests/run` that run ignored tests.
+const SUITES: [&str; 4] = ["optimised", "servers", "namespaces", "slow"];
+
+/// Whether the `ignore` attribute on this line has a reason that ends with a suite, by which `tests/run` finds the test.
+fn names_suite(source: &Source, line: usize) -> bool {
+    let line = source.text.lines().nth(line - 1).unwrap_or_default();
+    SUITES.iter().any(|suite| line.contains(&format!(": tests/run {suite}\"]")))
+}
+
+/// Refuses unfinished work, and tests that no suite runs.
 pub fn check_left_undone(sources: &[Source]) -> Vec<String> {
     let mut refusals = Vec::new();
     for source in sources {
@@ -80,9 +89,9 @@ pub fn check_left_undone(sources: &[Source]) -> Vec<String> {
                 "]" if attribute_depth > 0 => {
                     attribute_depth -= if attribute_depth == 2 { 2 } else { 1 };
                 }
-                "ignore" if attribute_depth > 0 => {
+                "ignore" if attribute_depth > 0 && !names_suite(source, token.line) => {
                     refusals.push(format!(
-                        "{}:{}: a skipped test: a test that cannot run fails",
+                        "{}:{}: no suite runs this test. End its reason with `: tests/run SUITE`",
                         source.path, token.line
                     ));
                 }
@@ -158,6 +167,8 @@ mod tests {
         check("fn f() { dbg !(x) }", 1);
         check("#[test] # [ignore] fn f() {}", 1);
         check("#[test] # [ignore = \"slow\"] fn f() {}", 1);
+        check("#[test] # [ignore = \"why: tests/run other\"] fn f() {}", 1);
+        check("#[test] # [ignore = \"why: tests/run slow\"] fn f() {}", 0);
         check("#[cfg_attr(slow, ignore)] fn f() {}", 1);
         check("#[derive(A)] struct X { ignore: [u8; 2] } fn f(todo: u8) { ignore }", 0);
         check("#[x = y[0]] fn ignore() {} // todo !()", 0);

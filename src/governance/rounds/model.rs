@@ -572,6 +572,7 @@ fn is_full() -> bool {
 
 /// S3 refuses: two seals of one height, whatever one faulty node among four seats says.
 #[test]
+#[ignore = "takes minutes: tests/run slow"]
 fn a_liar_of_four_gets_no_second_seal() {
     let engine = Engine::new(if is_full() { 3 } else { 2 }, &[1; 3], 1, None);
     let height = Height::new(merged(engine.histories(Stored::default())), 3);
@@ -582,6 +583,7 @@ fn a_liar_of_four_gets_no_second_seal() {
 
 /// S3 accepts: a decision after everything that can have happened before.
 #[test]
+#[ignore = "takes minutes: tests/run slow"]
 fn a_liar_of_four_stops_nothing_for_ever() {
     let engine = Engine::new(if is_full() { 2 } else { 1 }, &[1; 3], 1, None);
     let height = Height::new(engine.histories(Stored::default()), 3);
@@ -589,6 +591,7 @@ fn a_liar_of_four_stops_nothing_for_ever() {
 }
 
 #[test]
+#[ignore = "takes minutes: tests/run slow"]
 fn the_model_finds_ignored_and_lost_locks() {
     for fault in [Fault::LocksIgnored, Fault::LockLostWithRound] {
         let engine = Engine::new(2, &[1; 3], 1, Some(fault));
@@ -598,6 +601,7 @@ fn the_model_finds_ignored_and_lost_locks() {
 }
 
 #[test]
+#[ignore = "takes minutes: tests/run slow"]
 fn the_model_finds_valid_rounds_not_compared() {
     // B got a quorum in round 0, but no node saw it in time. In round 1 all vote for A.
     let [none, a, b] = WORDS;
@@ -616,6 +620,7 @@ fn the_model_finds_valid_rounds_not_compared() {
 }
 
 #[test]
+#[ignore = "takes minutes: tests/run slow"]
 fn the_model_finds_a_liar_with_too_much_power() {
     let check = |liar| {
         let histories = Engine::new(1, &[3; 2], liar, None).histories(Stored::default());
@@ -627,6 +632,7 @@ fn the_model_finds_a_liar_with_too_much_power() {
 
 /// S2 refuses: the old node and the new node of one seat at the same height.
 #[test]
+#[ignore = "takes minutes: tests/run slow"]
 fn the_model_finds_two_speakers_of_one_seat() {
     let histories = || merged(Engine::new(1, &[1; 3], 1, None).histories(Stored::default()));
     let speakers = vec![vec![0, 1, 2], vec![0, 1, 3]];

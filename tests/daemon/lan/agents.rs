@@ -100,6 +100,7 @@ impl Cheat {
 /// A3 accepts: a message and a task for an agent that is away, and a result for a giver that is away, although one of the
 /// nodes that keep them cheats.
 #[test]
+#[ignore = "needs namespaces: tests/run namespaces"]
 fn agents_in_three_homes_work_together() {
     let mut internet = Internet::new();
     let [server, other] = [internet.machine(), internet.machine()];

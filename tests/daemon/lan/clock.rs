@@ -34,6 +34,7 @@ fn wait_until_final(owner: &str, nodes: &[&Node]) {
 
 /// S6 refuses: a seal dated by a clock that leapt, in a command without a daemon and in a daemon.
 #[test]
+#[ignore = "needs namespaces: tests/run namespaces"]
 fn a_peer_takes_seals_made_under_a_wrong_clock() {
     let lan = Lan::new(2);
     let (mut host, peer) = host_and_peer(&lan);
@@ -49,6 +50,7 @@ fn a_peer_takes_seals_made_under_a_wrong_clock() {
 }
 
 #[test]
+#[ignore = "needs namespaces: tests/run namespaces"]
 fn a_page_with_a_seal_dated_ahead_is_renewed() {
     let lan = Lan::new(2);
     let (host, peer) = host_and_peer(&lan);
@@ -75,6 +77,7 @@ fn a_page_with_a_seal_dated_ahead_is_renewed() {
 
 /// S4 accepts: the proposals of a host whose clock leapt, on a page that needs both hosts.
 #[test]
+#[ignore = "needs namespaces: tests/run namespaces"]
 fn two_hosts_seal_although_one_clock_leapt() {
     let lan = Lan::new(2);
     let (mut host, other) =

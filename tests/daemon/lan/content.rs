@@ -46,6 +46,7 @@ fn stored(node: &Node, song: &[u8]) -> PathBuf {
 
 /// C3 accepts: right bytes, although one peer falsifies pieces, another is killed, and the fetching node too.
 #[test]
+#[ignore = "needs namespaces: tests/run namespaces"]
 fn a_song_arrives_from_all_who_have_it() {
     let lan = Lan::new(4);
     let mut nodes: Vec<Node> =
@@ -89,6 +90,7 @@ fn a_song_arrives_from_all_who_have_it() {
 
 /// C3 accepts: a fetch that goes on after both the command and the daemon were killed.
 #[test]
+#[ignore = "needs namespaces: tests/run namespaces"]
 fn a_fetch_goes_on_after_a_kill() {
     let lan = Lan::new(2);
     let first = Node::start(&lan.machines[0], &slow("5M"));
@@ -123,6 +125,7 @@ fn a_fetch_goes_on_after_a_kill() {
 
 /// C2 accepts: as many copies as wanted, and a new one when a node with one is gone.
 #[test]
+#[ignore = "needs namespaces: tests/run namespaces"]
 fn copies_are_kept_on_several_nodes() {
     let lan = Lan::new(4);
     let mut nodes: Vec<Node> =

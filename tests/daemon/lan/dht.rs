@@ -33,6 +33,7 @@ fn knows(dht: &Machine) -> String {
 
 /// D3 accepts: a page that is found in another home, although no address was typed.
 #[test]
+#[ignore = "needs namespaces: tests/run namespaces"]
 fn a_page_is_found_in_another_home() {
     let mut internet = Internet::new();
     let public = internet.machine();
@@ -55,6 +56,7 @@ fn a_page_is_found_in_another_home() {
 
 /// D3 accepts: a node that moved since the page was copied, found by the key that the page names.
 #[test]
+#[ignore = "needs namespaces: tests/run namespaces"]
 fn nodes_of_an_old_page_are_found_where_they_are_now() {
     let mut internet = Internet::new();
     let dht = internet.machine();
@@ -80,6 +82,7 @@ fn nodes_of_an_old_page_are_found_where_they_are_now() {
 
 /// D4 accepts: nodes that know nothing of each other but the time.
 #[test]
+#[ignore = "needs namespaces: tests/run namespaces"]
 fn nodes_meet_in_the_slot_of_the_moment() {
     let mut internet = Internet::new();
     let dht = internet.machine();
@@ -106,6 +109,7 @@ fn nodes_meet_in_the_slot_of_the_moment() {
 
 /// D1 accepts: a short beacon from paper, which leads to its node by the DHT.
 #[test]
+#[ignore = "needs namespaces: tests/run namespaces"]
 fn a_short_beacon_finds_its_node() {
     let mut internet = Internet::new();
     let dht = internet.machine();
@@ -133,6 +137,7 @@ fn a_short_beacon_finds_its_node() {
 
 /// D3 accepts: a start without any network, and then one.
 #[test]
+#[ignore = "needs namespaces: tests/run namespaces"]
 fn the_dht_is_joined_once_there_is_a_network() {
     let mut internet = Internet::new();
     let dht = internet.machine();

@@ -160,17 +160,20 @@ fn meet(how: How) {
 
 /// D2 accepts: nodes on one network without internet, by DNS-SD alone.
 #[test]
+#[ignore = "needs namespaces: tests/run namespaces"]
 fn nodes_find_each_other_by_dns_sd_alone() {
     meet(How::Lan);
 }
 
 /// D2 accepts: the same by broadcast alone.
 #[test]
+#[ignore = "needs namespaces: tests/run namespaces"]
 fn nodes_find_each_other_by_broadcast_alone() {
     meet(How::Broadcast);
 }
 
 #[test]
+#[ignore = "needs namespaces: tests/run namespaces"]
 fn a_node_is_found_again_when_its_cable_is_back() {
     let lan = Lan::new(3);
     let [one, two, three] = &lan.machines[..] else { unreachable!() };
@@ -189,6 +192,7 @@ fn a_node_is_found_again_when_its_cable_is_back() {
 
 /// D2 refuses: garbage, forged and expired beacons. A node that floods does not hide the others.
 #[test]
+#[ignore = "needs namespaces: tests/run namespaces"]
 fn a_broadcast_flood_does_not_hide_other_nodes() {
     let lan = Lan::new(3);
     let [one, two, three] = &lan.machines[..] else { unreachable!() };
@@ -225,6 +229,7 @@ fn a_broadcast_flood_does_not_hide_other_nodes() {
 /// D2 refuses: more DNS-SD names than any network has. The crate that remembers them has no limit, so it is
 /// paused.
 #[test]
+#[ignore = "needs namespaces: tests/run namespaces"]
 fn a_dns_sd_flood_pauses_dns_sd() {
     let lan = Lan::new(2);
     let [one, two] = &lan.machines[..] else { unreachable!() };
@@ -283,6 +288,7 @@ fn services(numbers: std::ops::Range<u32>) -> Vec<u8> {
 }
 
 #[test]
+#[ignore = "needs namespaces: tests/run namespaces"]
 fn a_taken_discovery_port_is_reported() {
     let lan = Lan::new(1);
     let machine = &lan.machines[0];
@@ -305,6 +311,7 @@ fn a_taken_discovery_port_is_reported() {
 }
 
 #[test]
+#[ignore = "needs namespaces: tests/run namespaces"]
 fn a_machine_names_the_addresses_of_its_interfaces() {
     let lan = Lan::new(1);
     let machine = &lan.machines[0];

@@ -76,6 +76,7 @@ fn follow(node: &Node, line: &str) {
 
 /// The story of the README. Cleo's router offers UPnP, and Eve's is symmetric.
 #[test]
+#[ignore = "needs namespaces: tests/run namespaces"]
 fn five_friends_share_a_page_without_any_setting() {
     let mut internet = Internet::new();
     let dht = PublicDht::start(&mut internet);
@@ -131,6 +132,7 @@ fn five_friends_share_a_page_without_any_setting() {
 
 /// D8 accepts: two homes without an open port, and without any third djdns.
 #[test]
+#[ignore = "needs namespaces: tests/run namespaces"]
 fn two_closed_homes_meet_within_a_minute() {
     let mut internet = Internet::new();
     let dht = PublicDht::start(&mut internet);
@@ -147,6 +149,7 @@ fn two_closed_homes_meet_within_a_minute() {
 ///
 /// The advice about a contact that is off takes a minute, so it is checked only with `DJDNS_FULL=1`.
 #[test]
+#[ignore = "needs namespaces: tests/run namespaces"]
 fn a_configured_contact_is_rung() {
     let mut internet = Internet::new();
     let dht = PublicDht::start(&mut internet);
@@ -175,6 +178,7 @@ fn a_configured_contact_is_rung() {
 
 /// D4 accepts: an invitation whose author is off, while another member is on.
 #[test]
+#[ignore = "needs namespaces: tests/run namespaces"]
 fn an_invitation_works_while_its_author_is_off() {
     let mut internet = Internet::new();
     let dht = PublicDht::start(&mut internet);
@@ -191,6 +195,7 @@ fn an_invitation_works_while_its_author_is_off() {
 /// D3 refuses: the DHT for a node that only answers queries, has no peers, or is told to stay out.
 /// D3 accepts: the DHT once the user shares a page, with one notice.
 #[test]
+#[ignore = "needs namespaces: tests/run namespaces"]
 fn a_node_enters_the_dht_only_for_its_user() {
     let mut internet = Internet::new();
     let dht = PublicDht::start(&mut internet);

@@ -44,6 +44,7 @@ fn hosts(node: &Node) -> usize {
 
 /// G14 accepts: a founding with two commands for the founder, and at most two for each friend.
 #[test]
+#[ignore = "needs namespaces: tests/run namespaces"]
 fn five_friends_found_a_page_as_documented() {
     let mut internet = Internet::new();
     let dht = PublicDht::start(&mut internet);

@@ -32,6 +32,7 @@ fn happens(story: &mut Story, who: &str, what: &str) {
 /// G4 accepts: new participants who joined with one line, and whom the participants admit.
 /// G12 accepts: a page that continues without a lost participant, and a new page without two.
 #[test]
+#[ignore = "needs namespaces: tests/run namespaces"]
 fn friends_run_a_page_as_the_document_describes() {
     let lan = Lan::new(6);
     let (mut story, mut machines) = (Story::default(), lan.machines.iter());

@@ -46,6 +46,7 @@ fn mirror(machine: &Machine) -> SocketAddr {
 
 /// The network of these tests is as they need it: a router keeps or changes the port that others see.
 #[test]
+#[ignore = "needs namespaces: tests/run namespaces"]
 fn routers_show_one_port_or_several() {
     let mut internet = Internet::new();
     let servers = [internet.machine(), internet.machine()];
@@ -83,6 +84,7 @@ fn routers_show_one_port_or_several() {
 
 /// N9 accepts: two nodes behind routers that a common neighbour introduces. They go on without it.
 #[test]
+#[ignore = "needs namespaces: tests/run namespaces"]
 fn two_homes_meet_through_a_neighbour() {
     let mut internet = Internet::new();
     let server = internet.machine();
@@ -118,6 +120,7 @@ fn two_homes_meet_through_a_neighbour() {
 /// N9 refuses: a node whose router changes its port. Only its own reports say so. Without a relay no
 /// connection is made.
 #[test]
+#[ignore = "needs namespaces: tests/run namespaces"]
 fn a_symmetric_router_is_named() {
     let mut internet = Internet::new();
     let servers = [internet.machine(), internet.machine()];

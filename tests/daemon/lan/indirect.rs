@@ -13,6 +13,7 @@ const MISSING: &str = "\"there\":false";
 /// S8 accepts: a node that was never connected, while its seals arrive.
 /// S8 refuses: the same node, once a seal is overdue.
 #[test]
+#[ignore = "needs namespaces: tests/run namespaces"]
 fn a_node_heard_through_a_peer_is_not_missing() {
     let lan = Lan::new(3);
     let [hub, left, right] = &lan.machines[..] else { unreachable!() };

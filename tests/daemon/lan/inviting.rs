@@ -44,6 +44,7 @@ fn header<'a>(response: &'a str, name: &str) -> &'a str {
 /// D3 accepts: the DHT after an invitation in the user's console.
 /// D3 refuses: the DHT after an invitation in the daemon's read-only console, which any program can request.
 #[test]
+#[ignore = "needs namespaces: tests/run namespaces"]
 fn only_the_users_console_permits_the_dht() {
     let lan = Lan::new(1);
     let machine = &lan.machines[0];

@@ -11,7 +11,7 @@ use std::{
 
 use crate::support::{
     clock::Clock,
-    daemon::{Daemon, Home, NO_UPSTREAM, back_off},
+    daemon::{Daemon, Home, NO_UPSTREAM, back_off, program},
     lan::Machine,
     public_dht::PublicDht,
     tools::tool,
@@ -23,8 +23,6 @@ pub const PATIENCE: Duration = Duration::from_secs(30);
 
 /// The default port for peers.
 pub const PORT: u16 = 31415;
-
-const PROGRAM: &str = env!("CARGO_BIN_EXE_djdns");
 
 /// One node: its data directory and its daemon.
 pub struct Node {
@@ -127,7 +125,7 @@ impl Node {
     pub fn run_with_options(&mut self, machine: &Machine, options: &[&str]) {
         let config = self.file("djdns.toml");
         let mut command = self.program(&tool("ip"));
-        command.args(machine.inside()).args([PROGRAM, "serve", "--dns", "127.0.0.1:0"]);
+        command.args(machine.inside()).arg(program()).args(["serve", "--dns", "127.0.0.1:0"]);
         command
             .args(options)
             .args(["--upstream", NO_UPSTREAM, "--config", &config, "--data-dir"])
@@ -153,7 +151,7 @@ impl Node {
     /// Starts it again in that way.
     pub fn run_with_resolver(&mut self, machine: &Machine, dht: &PublicDht, options: &[&str]) {
         let mut command = self.program(&tool("ip"));
-        command.args(machine.inside()).args(dht.with_resolver()).args([PROGRAM, "serve"]);
+        command.args(machine.inside()).args(dht.with_resolver()).arg(program()).arg("serve");
         command.args(options).args(["--config", &self.file("djdns.toml"), "--data-dir"]);
         command.arg(self.home.data_dir());
         command.envs(std::env::var_os("DJDNS_LOG").map(|level| ("DJDNS_LOG", level)));
@@ -173,7 +171,7 @@ impl Node {
 
     /// A command with its data directory.
     pub fn command(&self, words: &[&str]) -> Command {
-        let mut command = self.program(Path::new(PROGRAM));
+        let mut command = self.program(&program());
         command.arg("--data-dir").arg(self.home.data_dir()).args(words).stderr(Stdio::piped());
         command
     }

@@ -11,6 +11,7 @@ const NO_DISCOVERY: &str = "lan = false\ndht = \"off\"\nport-mapping = false";
 const REFUSES: &str = "this machine's system refuses to send";
 
 #[test]
+#[ignore = "needs namespaces: tests/run namespaces"]
 fn a_refusal_is_named_until_sends_work() {
     let lan = Lan::new(2);
     let [ann, ben] = [0, 1].map(|n| Node::start(&lan.machines[n], NO_DISCOVERY));
@@ -29,6 +30,7 @@ fn a_refusal_is_named_until_sends_work() {
 }
 
 #[test]
+#[ignore = "needs namespaces: tests/run namespaces"]
 fn refused_broadcasts_are_named() {
     let lan = Lan::new(1);
     firewall::refuse(&lan.machines[0], "oifname eth0");
@@ -47,6 +49,7 @@ fn refused_broadcasts_are_named() {
 }
 
 #[test]
+#[ignore = "needs namespaces: tests/run namespaces"]
 fn a_missing_route_is_no_refusal() {
     let lan = Lan::new(1);
     lan.machines[0].ip("link set eth0 down");

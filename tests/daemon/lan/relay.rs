@@ -68,6 +68,7 @@ fn pass_song(from: &Node, to: &Node, bytes: usize) {
 
 /// N11 accepts: a page, a seal, a song and a task through a stranger that has no page, on a path of the least size.
 #[test]
+#[ignore = "needs namespaces: tests/run namespaces"]
 fn everything_works_through_a_stranger() {
     let mut internet = Internet::new();
     let server = internet.machine();
@@ -117,6 +118,7 @@ fn everything_works_through_a_stranger() {
 
 /// N11 accepts: the hosts of the relay's own page beyond the limits for strangers. They find each other without a command.
 #[test]
+#[ignore = "needs namespaces: tests/run namespaces"]
 fn own_nodes_are_not_limited_as_strangers() {
     let mut internet = Internet::new();
     let server = internet.machine();
@@ -139,6 +141,7 @@ fn own_nodes_are_not_limited_as_strangers() {
 
 /// N11 accepts: another relay after the first was turned off, and a direct connection once the firewall allows it.
 #[test]
+#[ignore = "needs namespaces: tests/run namespaces"]
 fn relays_give_way_to_a_direct_connection() {
     let lan = Lan::new(4);
     let [first, second, left, right] = &lan.machines[..] else { unreachable!() };

@@ -74,6 +74,7 @@ fn for_each(offers: &[Offer], test: impl Fn(Offer) + Sync) {
 
 /// D7 accepts: a mapping by each protocol, which comes first in the beacon and lets a stranger in.
 #[test]
+#[ignore = "needs namespaces: tests/run namespaces"]
 fn a_mapping_lasts_through_a_router_restart() {
     for_each(&[Offer::Upnp, Offer::Pcp, Offer::NatPmp], |offer| {
         let mut internet = Internet::new();
@@ -97,6 +98,7 @@ fn a_mapping_lasts_through_a_router_restart() {
 }
 
 #[test]
+#[ignore = "needs namespaces: tests/run namespaces"]
 fn a_second_machine_keeps_its_external_port() {
     for_each(&[Offer::Upnp, Offer::Pcp], |offer| {
         let mut internet = Internet::new();
@@ -119,6 +121,7 @@ fn a_second_machine_keeps_its_external_port() {
 }
 
 #[test]
+#[ignore = "needs namespaces: tests/run namespaces"]
 fn a_providers_nat_is_named_in_plain_words() {
     for_each(&[Offer::All, Offer::Upnp], |offer| {
         let mut internet = Internet::new();
@@ -133,6 +136,7 @@ fn a_providers_nat_is_named_in_plain_words() {
 
 #[cfg(not(feature = "portable"))]
 #[test]
+#[ignore = "needs namespaces: tests/run namespaces"]
 fn a_pinhole_is_opened_for_the_stable_address() {
     for_each(&[Offer::Upnp, Offer::Pcp], |offer| {
         let mut internet = Internet::new();
@@ -163,6 +167,7 @@ fn a_pinhole_is_opened_for_the_stable_address() {
 }
 
 #[test]
+#[ignore = "needs namespaces: tests/run namespaces"]
 fn a_network_that_comes_late_is_used() {
     let mut internet = Internet::new();
     let home = internet.home(2, Router::Cone);
@@ -184,6 +189,7 @@ fn a_network_that_comes_late_is_used() {
 
 #[cfg(not(feature = "portable"))]
 #[test]
+#[ignore = "needs namespaces: tests/run namespaces"]
 fn bridges_and_old_addresses_push_nothing_out() {
     let lan = Lan::new(1);
     let machine = &lan.machines[0];
@@ -199,6 +205,7 @@ fn bridges_and_old_addresses_push_nothing_out() {
 }
 
 #[test]
+#[ignore = "needs namespaces: tests/run namespaces"]
 fn public_address_comes_first_and_is_reloaded() {
     let lan = Lan::new(1);
     let setting = |address: &str| format!("{NO_MAPPING}\npublic-address = \"{address}\"");
@@ -219,6 +226,7 @@ fn public_address_comes_first_and_is_reloaded() {
 }
 
 #[test]
+#[ignore = "needs namespaces: tests/run namespaces"]
 fn the_public_address_option_overrides_the_file() {
     let lan = Lan::new(1);
     let settings = format!("{NO_MAPPING}\npublic-address = \"192.0.2.7\"");
@@ -236,6 +244,7 @@ fn the_public_address_option_overrides_the_file() {
 /// Takes two minutes, so it runs only with `DJDNS_FULL=1`.
 #[cfg(not(feature = "portable"))]
 #[test]
+#[ignore = "needs namespaces: tests/run namespaces"]
 fn polling_notices_an_unannounced_restart() {
     if std::env::var_os("DJDNS_FULL").is_none() {
         return;

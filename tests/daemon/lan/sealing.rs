@@ -94,6 +94,7 @@ fn star(lan: &Lan) -> Vec<Node> {
 /// S2 accepts: seals by three of four nodes, after one is lost for good, and after all were killed.
 /// S5 accepts: a node that is restored from an old copy.
 #[test]
+#[ignore = "needs namespaces: tests/run namespaces"]
 fn friends_go_on_without_a_lost_laptop() {
     let lan = Lan::new(4);
     let mut nodes = friends(&lan);
@@ -122,6 +123,7 @@ fn friends_go_on_without_a_lost_laptop() {
 
 /// S2 refuses: a new node, while the old one is cut off and does not know that the seats have moved.
 #[test]
+#[ignore = "needs namespaces: tests/run namespaces"]
 fn seats_that_move_do_not_fork_the_page() {
     let lan = Lan::new(2);
     let nodes = friends(&lan);
@@ -144,6 +146,7 @@ fn seats_that_move_do_not_fork_the_page() {
 /// S5 accepts: one seal of each height, and every acknowledged change, though nodes are killed at any moment.
 /// `DJDNS_FULL=1` kills two hundred times.
 #[test]
+#[ignore = "needs namespaces: tests/run namespaces"]
 fn nodes_killed_while_they_vote_never_fork() {
     let lan = Lan::new(4);
     let mut nodes = friends(&lan);
@@ -170,6 +173,7 @@ fn nodes_killed_while_they_vote_never_fork() {
 /// The peer of a killed node still holds the dead connection, and must not prefer it to the new one.
 /// Which connection is preferred depends on the keys and on who opened it, so all cases are tried.
 #[test]
+#[ignore = "needs namespaces: tests/run namespaces"]
 fn a_restarted_node_seals_again_within_seconds() {
     let lan = Lan::new(2);
     let calling = |n: usize| format!("lan = false\n{}", contacts([&lan.machines[n]]));
@@ -198,6 +202,7 @@ fn a_restarted_node_seals_again_within_seconds() {
 
 /// S5 accepts: votes of nodes that reach only one peer, soon after their first start and a restart.
 #[test]
+#[ignore = "needs namespaces: tests/run namespaces"]
 fn a_star_seals_soon_after_its_start() {
     let lan = Lan::new(3);
     // This includes starting the daemons and founding the page, which is slow on a busy machine.
@@ -215,6 +220,7 @@ fn a_star_seals_soon_after_its_start() {
 /// S5 refuses: a vote of a restored node that has met only one peer, however long it has waited.
 /// S5 accepts: its vote once it has met nodes that hold a quorum with it.
 #[test]
+#[ignore = "needs namespaces: tests/run namespaces"]
 fn a_restored_leaf_votes_after_meeting_a_quorum() {
     const REASON: &str = "does not vote on club. yet: it was restored from a backup";
     let lan = Lan::new(3);
@@ -260,6 +266,7 @@ fn seal_line(said: &str) -> &str {
 
 /// S9 accepts: a seal by daemons that meet in pairs, and are killed after each meeting.
 #[test]
+#[ignore = "needs namespaces: tests/run namespaces"]
 fn a_seal_travels_between_pairs_of_laptops() {
     let lan = Lan::new(3);
     let mut nodes: Vec<Node> =
@@ -321,6 +328,7 @@ fn a_seal_travels_between_pairs_of_laptops() {
 /// Neither half of the nodes can seal during a cut, so their rounds and retries grow longer.
 /// The cut lasts 20 s, and five minutes with `DJDNS_FULL=1`.
 #[test]
+#[ignore = "needs namespaces: tests/run namespaces"]
 fn a_seal_comes_soon_after_a_long_cut() {
     let lan = Lan::new(4);
     let nodes = friends(&lan);

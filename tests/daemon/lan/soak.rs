@@ -527,6 +527,7 @@ fn is_about_being_behind(error: &str) -> bool {
 /// S2 accepts: one seal of each height, and a new seal after every spell of faults.
 /// S5 accepts: every acknowledged change with enough votes, though nodes are killed at any moment.
 #[test]
+#[ignore = "needs namespaces: tests/run namespaces"]
 fn five_nodes_seal_one_history_under_faults() {
     let lan = Lan::new(NODES as u8);
     let mut soak = Soak::start(&lan.machines, Random::seed(2));

@@ -27,18 +27,21 @@ fn wait_for_each_other(one: &Node, two: &Node) {
 
 /// D2 accepts: DNS-SD alone.
 #[test]
+#[ignore = "needs namespaces: tests/run namespaces"]
 fn two_laptops_meet_by_dns_sd_alone() {
     two_laptops("lan = \"dns-sd\"", wait_for_each_other);
 }
 
 /// D2 accepts: the broadcast alone.
 #[test]
+#[ignore = "needs namespaces: tests/run namespaces"]
 fn two_laptops_meet_by_broadcast_alone() {
     two_laptops("lan = \"broadcast\"", wait_for_each_other);
 }
 
 /// D1 accepts: a long beacon, which connects by itself.
 #[test]
+#[ignore = "needs namespaces: tests/run namespaces"]
 fn two_laptops_meet_by_a_long_beacon_alone() {
     two_laptops("lan = false", |one, two| {
         let beacon = one.types(&["beacon", "--long"]);
@@ -50,6 +53,7 @@ fn two_laptops_meet_by_a_long_beacon_alone() {
 
 /// The server of a zone that a page delegates is asked on another machine.
 #[test]
+#[ignore = "needs namespaces: tests/run namespaces"]
 fn a_delegated_zone_is_resolved_by_its_server() {
     let lan = Lan::new(2);
     let [host, laptop] = &lan.machines[..] else { unreachable!() };
@@ -79,6 +83,7 @@ fn a_delegated_zone_is_resolved_by_its_server() {
 
 /// Only one of the two can connect, and the line loses every fifth datagram.
 #[test]
+#[ignore = "needs namespaces: tests/run namespaces"]
 fn a_page_arrives_over_a_lossy_one_way_line() {
     let lan = Lan::apart(2);
     let [host, laptop] = &lan.machines[..] else { unreachable!() };
@@ -129,6 +134,7 @@ fn end_equal(nodes: &[Node]) {
 
 /// With a cable pulled, names still resolve. Changes from both sides meet when it is back.
 #[test]
+#[ignore = "needs namespaces: tests/run namespaces"]
 fn changes_on_both_sides_of_a_cut_cable_meet() {
     let lan = Lan::new(3);
     let nodes = three(&lan);
@@ -148,6 +154,7 @@ fn changes_on_both_sides_of_a_cut_cable_meet() {
 /// Five nodes that all know only the first one. The others go on after it is killed, and nothing is lost when
 /// all of them are killed and started again.
 #[test]
+#[ignore = "needs namespaces: tests/run namespaces"]
 fn nodes_go_on_without_the_first_one() {
     let lan = Lan::new(5);
     let first = lan.machines[0].address;
@@ -181,6 +188,7 @@ fn nodes_go_on_without_the_first_one() {
 /// Five nodes, one of which can only connect outward, over a line that loses every fifth datagram. Three and
 /// two of them are parted and take different changes. They meet again, and are all killed and started again.
 #[test]
+#[ignore = "needs namespaces: tests/run namespaces"]
 fn five_nodes_end_equal_after_a_partition() {
     let lan = Lan::with_one_apart(4);
     let (others, apart) = lan.machines.split_at(4);
@@ -222,6 +230,7 @@ fn five_nodes_end_equal_after_a_partition() {
 /// T7: one of three clocks is three hours off. Its node reports that, stays in step, and does not disturb the
 /// others.
 #[test]
+#[ignore = "needs namespaces: tests/run namespaces"]
 fn a_node_with_a_wrong_clock_stays_in_step() {
     // Clocks are compared in whole seconds, so exactly three hours may be reported as two.
     for off in [3 * 3600 + 30, -3 * 3600 - 30] {
@@ -254,6 +263,7 @@ fn a_node_with_a_wrong_clock_stays_in_step() {
 /// A page's log is damaged on one of three nodes: it reports that, goes on with its other pages, and repairs
 /// the page from its peers without a command. It keeps the damaged log.
 #[test]
+#[ignore = "needs namespaces: tests/run namespaces"]
 fn a_damaged_page_is_fetched_from_the_others_again() {
     let lan = Lan::new(3);
     let mut nodes = three(&lan);
@@ -280,6 +290,7 @@ fn a_damaged_page_is_fetched_from_the_others_again() {
 
 /// Two machines with a copied data directory, and so with one node key, each report the other's address.
 #[test]
+#[ignore = "needs namespaces: tests/run namespaces"]
 fn two_nodes_with_one_key_report_each_other() {
     let lan = Lan::new(2);
     let [first, second] = &lan.machines[..] else { unreachable!() };

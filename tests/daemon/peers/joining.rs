@@ -1,12 +1,13 @@
 //! `djdns join` leaves what the user has, and says what else to do.
 
-use std::{path::Path, process::Stdio};
+use std::process::Stdio;
 
-use super::{Node, PROGRAM, ZONE};
+use super::{Node, ZONE};
+use crate::support::daemon::program;
 
 /// Runs a command there that succeeds. Returns its remarks.
 fn remarks(node: &Node, words: &[&str]) -> String {
-    let mut command = node.home.program(Path::new(PROGRAM));
+    let mut command = node.home.program(&program());
     command.arg("--data-dir").arg(node.home.data_dir()).args(words).stderr(Stdio::piped());
     let output = command.output().expect("the program starts");
     let said = String::from_utf8_lossy(&output.stderr).into_owned();

@@ -160,7 +160,8 @@ fn nothing_changes_while_join_waits() {
         read_until(&mut ours, "fetching");
         assert_eq!(gus.anchors(), before);
         gus.still_answers("www.club.town");
-        kill_process(Pid::from_child(&child), Signal::INT).expect("it runs");
+        // Not SIGINT, which the processes of a script's background job ignore.
+        kill_process(Pid::from_child(&child), Signal::TERM).expect("it runs");
         assert_eq!(child.wait().expect("it ends").code(), None, "it was still waiting");
         ida.run(&[&gus.reached_at]);
         gus.says(&["page", "list", "--json"], &rival);

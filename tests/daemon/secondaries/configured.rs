@@ -8,7 +8,7 @@ use std::{
 use rustix::process::Signal;
 
 use super::primary::{PATIENCE, SECRET, axfr, count, key, messages, signed};
-use crate::support::daemon::{Daemon, Home};
+use crate::support::daemon::{Daemon, Home, program};
 use djdns::{
     control::{
         report::Status,
@@ -181,7 +181,7 @@ fn a_secret_that_other_users_can_read_is_refused() {
     fs::set_permissions(&secret, fs::Permissions::from_mode(0o644)).expect("it is ours");
     let text = "[transfer]\nkey = \"mirror\"\nsecret-file = \"mirror.key\"\n";
     let config = home.write("djdns.toml", text);
-    let mut command = home.program(env!("CARGO_BIN_EXE_djdns").as_ref());
+    let mut command = home.program(&program());
     let output = command.args(["config", "check"]).arg(&config).status().expect("it runs");
     assert_eq!(output.code(), Some(1));
     home.errors_until("chmod 600");

@@ -192,6 +192,7 @@ fn notify(page: &Name, serial: u32, mirrors: &[SocketAddr]) {
 }
 
 #[test]
+#[ignore = "needs other name servers: tests/run servers"]
 fn nsd_knot_and_bind_follow_a_page_by_notify() {
     let runtime = tokio::runtime::Runtime::new().expect("a runtime");
     let primary = runtime.block_on(async { Primary::start() });

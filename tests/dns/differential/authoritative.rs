@@ -9,7 +9,12 @@ use super::{
     compare::{Verdict, differences},
     questions::{Question, Questions},
 };
-use crate::support::{daemon::Home, message::Client, random::Random, tools::Server};
+use crate::support::{
+    daemon::{Home, program},
+    message::Client,
+    random::Random,
+    tools::Server,
+};
 
 pub const ZONE: &str = "diff.peers.";
 const ZONE_WIRE: &[u8] = b"\x04diff\x05peers\0";
@@ -21,7 +26,7 @@ pub fn found(home: &Home, export: &Path) {
     let zone = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/dns/zones/differential.zone");
     let data_dir = home.data_dir();
     let run = |arguments: &[&str]| {
-        let mut command = home.program(Path::new(env!("CARGO_BIN_EXE_djdns")));
+        let mut command = home.program(&program());
         let output = command.arg("--data-dir").arg(&data_dir).args(arguments).output();
         let output = output.expect("the program starts");
         assert!(output.status.success(), "djdns {arguments:?} fails");
@@ -63,6 +68,7 @@ fn knot(export: &Path) -> Server {
 }
 
 #[test]
+#[ignore = "needs other name servers: tests/run servers"]
 fn nsd_and_knot_answer_like_djdns_for_an_export() {
     let home = Home::new();
     let folder = tempfile::tempdir().expect("a directory");

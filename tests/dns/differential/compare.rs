@@ -49,14 +49,12 @@ pub fn differences(ours: &Said, theirs: &Said) -> Differences {
 
 const CNAME: u16 = 5;
 const DNAME: u16 = 39;
-/// The longest that all questions take.
-const QUESTIONING_SECONDS: u32 = 30;
 
 /// The differences where djdns forwards to the other server. Additional records and AA do not matter then,
-/// but AD does. TTLs may be lower by the time that passed, or higher by the time that all questions take,
+/// but AD does. TTLs may be lower by the time that passed, or higher by the `seconds` that all questions took,
 /// since the other server may have asked again. An alias made from a DNAME may have the DNAME's TTL (RFC 6672
 /// section 3.1) where Unbound at first gives it none.
-pub fn forwarded_differences(ours: &Said, theirs: &Said) -> Differences {
+pub fn forwarded_differences(ours: &Said, theirs: &Said, seconds: u32) -> Differences {
     let mut found = Differences::new();
     if ours.rcode != theirs.rcode {
         found.insert(format!("rcode={}/{}", ours.rcode, theirs.rcode));
@@ -68,7 +66,7 @@ pub fn forwarded_differences(ours: &Said, theirs: &Said) -> Differences {
     let made = dnames.map(|(_, ttl)| *ttl).max();
     let aged = |(row, ttl): (&Row, &u32)| {
         let most = made.filter(|_| row.rtype == CNAME && *ttl == 0).unwrap_or(*ttl);
-        let less = ours.answer.get(row).copied().filter(|ours| *ours <= most + QUESTIONING_SECONDS);
+        let less = ours.answer.get(row).copied().filter(|ours| *ours <= most + seconds);
         (row.clone(), less.unwrap_or(*ttl))
     };
     let theirs: Section = theirs.answer.iter().map(aged).collect();
@@ -143,8 +141,8 @@ impl Exception {
 }
 
 /// The differences between several servers that no exception allows.
-pub struct Verdict {
-    by: fn(&Said, &Said) -> Differences,
+pub struct Verdict<F> {
+    by: F,
     compared: usize,
     allowed: usize,
     faults: Vec<String>,
@@ -155,9 +153,9 @@ pub struct Verdict {
 /// Faults that are printed; the rest is counted.
 const SHOWN: usize = 10;
 
-impl Verdict {
+impl<F: Fn(&Said, &Said) -> Differences> Verdict<F> {
     /// An empty verdict that compares with `by`.
-    pub fn by(by: fn(&Said, &Said) -> Differences) -> Verdict {
+    pub fn by(by: F) -> Verdict<F> {
         let (faults, needed) = (Vec::new(), BTreeSet::new());
         Verdict { by, compared: 0, allowed: 0, faults, needed }
     }

@@ -6,7 +6,7 @@
 
 use std::{fmt::Write, fs, path::Path};
 
-use djdns::page::name::Name;
+use djdns::{page::name::Name, system};
 
 use super::{
     asking::ask_all,
@@ -101,6 +101,7 @@ fn unbound(knot: &Server) -> Server {
 }
 
 #[test]
+#[ignore = "needs other name servers: tests/run servers"]
 fn unbound_answers_like_djdns_that_forwards_to_it() {
     let folder = tempfile::tempdir().expect("a directory");
     let export = folder.path().join("export");
@@ -108,6 +109,7 @@ fn unbound_answers_like_djdns_that_forwards_to_it() {
     let export = fs::read_to_string(&export).expect("it was written");
     write_zones(folder.path(), &export);
     let knot = knot(folder.path());
+    let started = system::now();
     let unbound = unbound(&knot);
     // This node has no such pages.
     let home = Home::new();
@@ -136,7 +138,10 @@ fn unbound_answers_like_djdns_that_forwards_to_it() {
     let [ours] = &ask_all(&[Client::new(daemon.dns())], &questions, |_, _| false)[..] else {
         unreachable!("one server, one list")
     };
-    let mut verdict = Verdict::by(forwarded_differences);
+    // Unbound rounds its clock to seconds.
+    let seconds = (system::now() - started) as u32 + 1;
+    let mut verdict =
+        Verdict::by(|ours: &_, theirs: &_| forwarded_differences(ours, theirs, seconds));
     for ((question, ours), theirs) in questions.iter().zip(ours).zip(theirs) {
         // With CD no validation is needed: AD is set only if the answer was validated before.
         let mut theirs = theirs.clone();

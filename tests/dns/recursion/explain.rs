@@ -45,6 +45,7 @@ fn serve(home: &Home, settings: &str) -> Daemon {
 }
 
 #[test]
+#[ignore = "needs namespaces: tests/run namespaces"]
 fn explain_says_what_is_wrong_with_a_delegation() {
     run(async || {
         server(UPSTREAM, |_, _| "nxdomain".into()).await;
@@ -76,6 +77,7 @@ fn explain_says_what_is_wrong_with_a_delegation() {
 }
 
 #[test]
+#[ignore = "needs namespaces: tests/run namespaces"]
 fn hidden_names_of_the_root_are_reported() {
     run(async || {
         server(UPSTREAM, |_, _| "nxdomain".into()).await;

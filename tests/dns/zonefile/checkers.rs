@@ -37,6 +37,7 @@ fn check_accepted(page: &Name, entries: &Entries) {
 }
 
 #[test]
+#[ignore = "needs other name servers: tests/run servers"]
 fn knot_and_bind_accept_exported_samples() {
     for path in samples("zones") {
         let (page, contents) = read_sample(&path);
@@ -45,6 +46,7 @@ fn knot_and_bind_accept_exported_samples() {
 }
 
 #[test]
+#[ignore = "needs other name servers: tests/run servers"]
 fn knot_and_bind_accept_exported_random_pages() {
     let mut runner = TestRunner::deterministic();
     for _ in 0..60 {
@@ -54,6 +56,7 @@ fn knot_and_bind_accept_exported_random_pages() {
 }
 
 #[test]
+#[ignore = "needs other name servers: tests/run servers"]
 fn knot_and_bind_accept_random_valid_data() {
     let mut runner = TestRunner::deterministic();
     let octets = prop::collection::vec(prop_oneof![any::<u8>(), 0u8..4], 0..40);

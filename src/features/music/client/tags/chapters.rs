@@ -9,8 +9,9 @@ use std::{
     io::{self, Read, Seek, SeekFrom},
 };
 
-/// Words that stay (choice: each could begin a level of recursion, which takes up to 20 KB of stack).
-const KEPT_MAX: usize = 32;
+/// Words that stay (choice: each could begin a level of recursion, which takes up to 20 KB of stack, and several times as
+/// much in an unoptimised build).
+const KEPT_MAX: usize = if cfg!(debug_assertions) { 8 } else { 32 };
 /// Bytes that decide: a frame header, a group, a data length, and the header of zlib.
 const LOOKAHEAD: usize = 17;
 
