@@ -2,16 +2,21 @@
 //!
 //! It holds no sentences: [`crate::text`] makes them.
 
-pub mod calls;
+pub(crate) mod admissions;
 pub mod change;
+pub(crate) mod decisions;
 pub mod effect;
 pub mod error;
+pub(crate) mod excerpt;
+pub(crate) mod files;
 pub mod freshness;
 pub mod history;
 pub mod inbox;
+pub(crate) mod light;
 pub mod links;
 pub mod lookup;
 pub mod machines;
+pub(crate) mod names;
 pub mod news;
 pub mod owners;
 pub mod page;
@@ -21,7 +26,13 @@ pub mod petition;
 pub mod problem;
 pub mod proposal;
 pub mod quorum;
+pub(crate) mod report;
+pub(crate) mod request;
+pub(crate) mod review;
+pub(crate) mod sentence;
+pub(crate) mod shares;
 pub mod status;
+pub(crate) mod totals;
 pub mod trace;
 pub mod tree;
 pub mod undo;

@@ -9,10 +9,11 @@ use std::{ffi::OsString, io::Write, path::PathBuf, process::ExitCode};
 use clap::{ArgAction, Args, CommandFactory, FromArgMatches, Parser};
 use clap_complete::CompleteEnv;
 
+use self::hooks::{CliHooks, FeatureCommand};
 use crate::{
     config::directories::DEFAULTS,
     daemon::log_buffer::LogBuffer,
-    features,
+    hooks::Features,
     os::{self, platform::Platform},
     text::shortened,
 };
@@ -35,6 +36,7 @@ pub(crate) mod context;
 mod explain;
 mod found;
 mod help;
+pub(crate) mod hooks;
 mod inbox;
 pub(crate) mod input;
 mod join;
@@ -163,7 +165,7 @@ commands! {
         Requests(requests::Requests),
         Name(name::NameCommand),
         #[command(flatten)]
-        Feature(features::Command),
+        Feature(FeatureCommand),
         Beacon(beacon::Beacon),
         Config(config::Config),
         Clock(clock::Clock),
@@ -225,15 +227,15 @@ fn run(arguments: Vec<OsString>) -> ExitCode {
     let recent = LogBuffer::default();
     let kept = matches!(cli.command, Command::Serve(_)).then(|| recent.clone());
     output::log_to_stderr(cli.global.verbose, cli.global.quiet, kept);
-    if let Err(error) = crate::system::outlive_file_size_limit() {
+    if let Err(error) = crate::os::signals::survive_file_size_limit() {
         tracing::warn!(%error, "djdns will be killed if it writes a file larger than the limit of `ulimit -f`");
     }
     let mut context = Context::new(&cli.global, &name, recent);
     // On macOS sudo keeps $HOME, so root would write the user's list of reminders.
     let is_sudo = Platform::CURRENT != Platform::Linux
-        && matches!(&cli.command, Command::Feature(command) if command.needs_root());
+        && matches!(&cli.command, Command::Feature(command) if Features::needs_root(command));
     let merges = !is_sudo
-        && !matches!(&cli.command, Command::Feature(command) if command.is_run_by_programs())
+        && !matches!(&cli.command, Command::Feature(command) if Features::is_run_by_programs(command))
         && !matches!(cli.command, Command::Mcp(_) | Command::Menu(_) | Command::Serve(_));
     let reminds = merges
         && !cli.global.quiet
@@ -272,7 +274,7 @@ fn remind_to_host(context: &mut Context) {
     for page in context.pages_to_host().unwrap_or_default() {
         context.note(format!(
             "note: you were admitted to {0}\nRun `djdns host {0}`, so that this machine makes its changes final for you",
-            crate::control::shell_word::typed_page(&page)
+            crate::text::shell_word::typed_page(&page)
         ));
     }
 }

@@ -69,6 +69,7 @@ mod configuration;
 pub(crate) mod dht_entry;
 pub(crate) mod error;
 pub(crate) mod founding;
+pub(crate) mod hooks;
 pub(crate) mod inbox;
 pub(crate) mod input;
 pub(crate) mod json;
@@ -117,7 +118,11 @@ pub(crate) use ui::Progress;
 pub use ui::{NoteKind, Passphrase, Silent, Ui};
 
 #[doc(inline)]
-pub use crate::{control::history::AuditRow, page::genesis::Parameters, sync::Pace};
+pub use crate::api::report::history::AuditRow;
+#[doc(inline)]
+pub use crate::page::genesis::Parameters;
+#[doc(inline)]
+pub use crate::sync::Pace;
 pub use backup::{BackupContents, BackupOptions};
 pub use founding::{
     FoundOptions, FoundedPage,
@@ -163,14 +168,20 @@ pub use crate::api::{
 };
 
 #[doc(inline)]
-pub use crate::{control::report::Power, governance::ballot::Choice};
+pub use crate::api::report::Power;
+#[doc(inline)]
+pub use crate::governance::ballot::Choice;
 
 #[doc(inline)]
-pub use crate::control::names::{ClaimState, FollowedName, Scope};
+pub use crate::api::names::ClaimState;
+#[doc(inline)]
+pub use crate::api::names::FollowedName;
+#[doc(inline)]
+pub use crate::api::names::Scope;
 
 #[doc(inline)]
 pub use crate::api::lookup::{AnswerRecord, AnswerStatus, ResponseCode};
-pub use crate::features::client::*;
+pub use crate::compat::paths::client::*;
 pub use attendance::{Attendance, Attendee, NodeContact, PageAttendance};
 pub use autostart::StartedDaemon;
 pub use beacon::{Beacon, DecodedBeacon};

@@ -23,6 +23,7 @@ pub(crate) mod dnssec;
 pub mod door;
 pub mod errors;
 pub mod file;
+pub(crate) mod hooks;
 pub mod hosts;
 pub(crate) mod http_names;
 pub(crate) mod light;
@@ -48,13 +49,14 @@ pub mod watch;
 #[doc(hidden)]
 pub use {errors as words, validate as reach};
 
+use self::hooks::ConfigHooks;
 use crate::{
     api::problem::ConfigFault,
     dns::{Upstream, access::Prefix, transfer::Rules},
-    features,
+    hooks::Features,
     os::platform::Platform,
     page::{apex::Nameservers, name::Name},
-    text_file,
+    util::text_file,
 };
 use door::HttpListen;
 use peers::Peers;
@@ -273,7 +275,7 @@ impl Config {
         for name in dnssec::NAMES {
             table.get_mut().remove(name);
         }
-        for name in features::Settings::NAMES {
+        for name in Features::NAMES {
             table.get_mut().remove(*name);
         }
         if let Some(DeValue::Table(peers)) = table.get_mut().get_mut("peers").map(Spanned::get_mut)
@@ -285,7 +287,7 @@ impl Config {
         if let Some(DeValue::Table(content)) =
             table.get_mut().get_mut("content").map(Spanned::get_mut)
         {
-            for name in features::Settings::CONTENT_NAMES {
+            for name in Features::CONTENT_NAMES {
                 content.remove(*name);
             }
         }
@@ -302,7 +304,7 @@ impl Config {
         relay::RelaySettings::parse(text).map_err(refused)?;
         light::parse(text).map_err(refused)?;
         PublicSettings::parse(text).map_err(refused)?;
-        features::Settings::parse(text).map_err(refused)?;
+        Features::check_settings(text).map_err(refused)?;
         http_names::parse(text).map_err(refused)?;
         dnssec::parse(text).map_err(refused)?;
         config.contradiction(&places).map_or(Ok(Config { rules, overrides, ..config }), fault)

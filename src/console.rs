@@ -16,6 +16,7 @@ mod frame;
 mod hierarchy;
 mod history;
 mod home;
+pub(crate) mod hooks;
 mod icon;
 mod inbox;
 pub(crate) mod invite;
@@ -35,6 +36,7 @@ pub(crate) mod records;
 pub(crate) mod recovery;
 mod requests;
 pub(crate) mod response;
+pub(crate) mod server;
 mod setbacks;
 mod this_machine;
 pub(crate) mod ui;
@@ -56,11 +58,12 @@ use std::sync::Arc;
 use maud::{Markup, html};
 use zeroize::{Zeroize, Zeroizing};
 
-use self::frame::Frame;
+use self::{frame::Frame, hooks::ViewHooks};
 use crate::{
+    api::report::PageSummary,
     client::{Client, ClientError, ErrorKind, Result, signing::drafted},
-    control::report::PageSummary,
-    demo, features,
+    demo,
+    hooks::Features,
     id::Id,
     key::PublicKey,
     time::Timestamp,
@@ -224,7 +227,7 @@ pub(crate) enum Navigation {
 
 impl FeatureView {
     fn at(path: &str) -> Option<&'static FeatureView> {
-        features::console::VIEWS.iter().find(|view| view.path == path)
+        Features::VIEWS.iter().find(|view| view.path == path)
     }
 }
 

@@ -4,31 +4,9 @@
 //! MessagePack with a length prefix. A client sends one request at a time and reads replies until the final one. A
 //! [`server::Session`] executes the requests.
 
-pub(crate) mod admissions;
-pub(crate) mod attested;
+pub(crate) mod calls;
 pub mod client;
-pub(crate) mod connections;
-pub(crate) mod day;
-pub mod effect;
-pub(crate) mod excerpt;
-pub(crate) mod files;
-pub mod history;
-pub(crate) mod light;
-pub(crate) mod machines;
-pub(crate) mod names;
-pub mod peers;
-pub(crate) mod people;
-pub(crate) mod plain_text;
-pub(crate) mod proposals;
-pub(crate) mod replacement;
-pub mod report;
-pub mod request;
-pub(crate) mod review;
-pub mod running;
 pub mod server;
-pub(crate) mod shares;
-pub(crate) mod shell_word;
-pub(crate) mod states;
 
 #[doc(hidden)]
 pub use crate::compat::paths::control::*;
@@ -40,8 +18,11 @@ use std::{
 
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 
-use crate::{limits::CONTROL_MESSAGE_BYTES_MAX, page::codec};
-use request::{Answer, Failure};
+use crate::{
+    api::request::{Answer, Failure},
+    limits::CONTROL_MESSAGE_BYTES_MAX,
+    page::codec,
+};
 
 /// A reply to a request. Any number of progress and keep-alive replies precede the final one.
 #[derive(Clone, Debug, Serialize, Deserialize)]

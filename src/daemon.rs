@@ -21,6 +21,7 @@ use crate::{
         problem::{DaemonProblem, Problem, ProblemArea},
         status::NodeStatus,
     },
+    clock,
     config::{
         Config,
         content::Content,
@@ -31,7 +32,7 @@ use crate::{
     },
     control::server::{self, Session},
     dns::{Cookies, Encrypted, Listeners, Places, Service, Upstream},
-    features,
+    hooks::Features,
     limits::{
         CHECKPOINT_INTERVAL, DNS_CERTIFICATE_EARLY_CHECKS, DNS_CERTIFICATE_EARLY_PAUSE,
         DNS_CERTIFICATE_LOOK, SEAL_LOOK_INTERVAL,
@@ -45,18 +46,19 @@ use crate::{
         signals::{Hangup, Request, Signals},
     },
     peers::{self, Peers, handle::PeersHandle},
+    random,
     runtime::{SharedRuntime, Spawner, spawn_blocking},
     sync::Book,
-    system,
     text::{error::daemon::DEMONSTRATION_ROOT, problem},
     util::{mutex::lock, plural::joined},
 };
 
-pub mod api;
 pub(crate) mod attached;
 pub mod certificate;
 mod follower;
 pub mod handle;
+pub(crate) mod handlers;
+pub(crate) mod hooks;
 mod hours;
 pub(crate) mod http;
 pub(crate) mod live_config;
@@ -69,10 +71,13 @@ pub mod sockets;
 pub(crate) mod systemd;
 mod unused_settings;
 
+pub use self::handlers::status;
+use self::{
+    handlers::{Api, session::NodeSession},
+    hooks::DaemonHooks,
+};
 #[doc(hidden)]
 pub use crate::compat::paths::daemon::*;
-pub use api::status;
-use api::{Api, session::NodeSession};
 use certificate::Certificate;
 use handle::DaemonHandle;
 use live_config::LiveConfig;
@@ -176,7 +181,7 @@ pub(crate) fn serve_with(
     let served = runtime.block_on(async {
         bound.print_notes(options);
         let (problems, http, sockets) = (bound.problems, bound.http, bound.features);
-        let web_addresses: Vec<_> = sockets.web.iter().flat_map(TcpListener::local_addr).collect();
+        let web_addresses = Features::web_addresses(&sockets);
         let (listeners, certificate) =
             add_certificate(node, bound.listeners, bound.encrypted, options)?;
         let (addresses, dns_addresses) = (listeners.addresses(), listeners.doors());
@@ -199,12 +204,12 @@ pub(crate) fn serve_with(
         daemon.add_socket_problems(problems);
         daemon.set_certificate(certificate.clone());
         daemon.set_mirrors(config.transfers.notifier.clone());
-        let (dns_features, endpoint) = features::extend_listeners(shared, node)?;
+        let (signed_handler, endpoint) = Features::extend_listeners(shared, node)?;
         let service = Service::new(node.view().clone(), Some(Arc::new(forward)))
-            .with_cookies(Cookies::new(system::random(), system::now))
+            .with_cookies(Cookies::new(random::bytes(), clock::now))
             .with_access(config.access.clone())
             .with_transfers(config.transfers.notifier.transfers.clone())
-            .with_features(dns_features)
+            .with_signed_handler(signed_handler)
             .with_witness(daemon.witness.clone());
         let service = match may_fetch {
             true => service.with_fetch(started_peers.clone()),
@@ -218,7 +223,7 @@ pub(crate) fn serve_with(
         config.transfers.clone().follow(shared, started_peers.clone());
         let dns = addresses.clone();
         let _features =
-            features::serve(shared, node, &daemon, &started_peers, &config, sockets, dns)?;
+            Features::serve(shared, node, &daemon, &started_peers, &config, sockets, dns)?;
         let http =
             http.map(|http| http.with_names(config.http_names.clone()).with_endpoint(endpoint));
         let http =
@@ -333,7 +338,7 @@ fn add_certificate(
         return Ok((listeners, None));
     }
     let files = options.config.tls_files();
-    let certificate = Certificate::begin(node.data_dir(), places, files.as_ref(), system::now())
+    let certificate = Certificate::begin(node.data_dir(), places, files.as_ref(), clock::now())
         .context("DoT, DoH and DoQ need a certificate")?;
     let listeners = listeners.with_encrypted(encrypted, certificate.tls());
     Ok((listeners, Some(Arc::new(certificate))))
@@ -344,7 +349,7 @@ fn add_certificate(
 /// A machine without a clock battery gets the time soon after its start, and not every system reports that. So the date is
 /// watched closely at first.
 async fn maintain_certificate(config: Arc<LiveConfig>, certificate: Arc<Certificate>) {
-    let is_valid = || certificate.shown().is_valid(system::timestamp());
+    let is_valid = || certificate.shown().is_valid(clock::timestamp());
     let (mut early_checks, mut was_valid) = (DNS_CERTIFICATE_EARLY_CHECKS, true);
     loop {
         if early_checks == 0 {
@@ -455,7 +460,7 @@ fn reload(config: &LiveConfig) -> String {
         Err(refusal) => {
             tracing::error!("configuration not reloaded: {refusal}");
             let problem =
-                DaemonProblem::NotReloaded { at: system::timestamp(), cause: refusal.fault() };
+                DaemonProblem::NotReloaded { at: clock::timestamp(), cause: refusal.fault() };
             (format!("configuration not reloaded: {refusal}"), Some(problem.into()))
         }
     };
@@ -504,7 +509,7 @@ fn announce(api: Api<'_>, addresses: &[SocketAddr], quiet: bool) {
     }
     // Earlier warnings come first on a terminal.
     log_output::flush();
-    let of_features = api.daemon.map(features::greeting).unwrap_or_default();
+    let of_features = api.daemon.map(Features::greeting).unwrap_or_default();
     // The reader of standard output may be gone. The daemon goes on.
     let _ = io::stdout().write_all(greeting(&status, addresses, of_features).as_bytes());
 }

@@ -37,6 +37,7 @@ pub mod fast_path;
 pub mod fetch;
 pub(crate) mod follow;
 pub mod forward;
+pub(crate) mod hooks;
 pub use crate::page::icann;
 pub mod listeners;
 pub(crate) mod lookup;

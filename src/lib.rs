@@ -65,7 +65,7 @@
 //! | G11 | `governance::evidence`, `governance::admission`, `governance::absence` | built |
 //! | G12 | `client::pages::survival` | built |
 //! | G13 | `governance::petition`, `governance::petition::inbox`, `sync::outbox`, `node::petitions::outbox`, `node::petitions::inbox` | built |
-//! | G14 | `governance::founding`, `control::admissions`, `daemon::api::admissions`, `client::founding` | built |
+//! | G14 | `governance::founding`, `crate::api::admissions`, `crate::daemon::handlers::admissions`, `client::founding` | built |
 //! | G15 | `governance::owners`, `governance::owners::plan`, `governance::owners::rule`, `governance::owners::direct`, `client::notices::approver` | built |
 //! | S1 | `governance::seal`, `governance::apply_seal`, `governance::covered`, `node::append_seal` | built |
 //! | S2 | `governance::seal`, `governance::speakers`, `governance::rounds` | built |
@@ -74,10 +74,10 @@
 //! | S5 | `store::journal`, `node::consensus`, `node::behind`, `node::recall`, `node::seal`, `node::seal_delay` | built |
 //! | S6 | `governance::sealing`, `governance::seal_date`, `node::seal`, `node::seal_clock` | built |
 //! | S7 | `governance::solo`, `node::seal` | built |
-//! | S8 | `governance::solo`, `daemon::api::problems`, `daemon::api::seal_progress`, `sync::last_heard` | built |
+//! | S8 | `governance::solo`, `crate::daemon::handlers::problems`, `crate::daemon::handlers::seal_progress`, `sync::last_heard` | built |
 //! | S9 | `governance::height::carried`, `node::carrying`, `simulation::laptops` | built |
 //! | T1 | `governance::chain`, `governance::chain::certificate_chain`, `node::verify` | built |
-//! | T2 | `node::anchors`, `node::add_page`, `node::name_source`, `daemon::api::trust`, `peers::candidates`, `dns::view` | built |
+//! | T2 | `node::anchors`, `node::add_page`, `node::name_source`, `crate::daemon::handlers::trust`, `peers::candidates`, `dns::view` | built |
 //! | T3 | `governance::snapshot`, `node::import`, `node::repair`, `node::resolve_fork` | built |
 //! | T4 | `governance::forks`, `node::forks`, `node::resolve_fork`, `node::import`, `node::remote`, `node::seal`, `node::log::replay`, `sync` | built |
 //! | T5 | `sync`, `sync::peer_manager` | built |
@@ -123,13 +123,13 @@
 //! | A7 | `features::agents::policy`, `features::agents::daemon`, `os::confinement` | built |
 //! | A8 | `features::agents::home_proof`, `features::agents::senders`, `features::agents::policy` | built |
 //! | W1 | `features::sites`, `features::sites::layout`, `features::sites::retention`, `features::sites::store`, `features::sites::node`, `features::sites::peers`, `features::sites::daemon`, `features::sites::client` | built |
-//! | W2 | `features::gateway::http`, `features::gateway::http::router`, `features::gateway::http::isolation`, `features::gateway::http::owners`, `features::gateway::host`, `features::gateway::daemon` | built |
+//! | W2 | `features::gateway::http`, `features::gateway::http::router`, `features::gateway::http::isolation`, `features::gateway::http::owners`, `crate::features::web::host`, `features::gateway::daemon` | built |
 //! | W3 | `features::gateway::daemon::https`, `features::gateway::daemon::https::authority`, `features::system::client::https` | built |
 //! | W4 | `features::services`, `features::services::network`, `features::services::node`, `features::services::peers`, `features::services::daemon` | built |
-//! | W5 | `features::gateway::origin`, `features::gateway::dns`, `features::gateway::http::origin`, `features::gateway::http::origin::dane`, `features::gateway::http::proxy` | built |
+//! | W5 | `crate::features::web::origin`, `features::gateway::dns`, `features::gateway::http::origin`, `crate::features::web::http::dane`, `features::gateway::http::proxy` | built |
 //! | W6 | `features::gateway::public`, `features::gateway::dns::public`, `features::gateway::http::public` | built |
 //! | W7 | `features::gateway::pass`, `features::gateway::node::passes`, `features::gateway::daemon::passes`, `features::gateway::daemon::start_page`, `features::gateway::daemon::players` | built |
-//! | U1 | `node::name_keys`, `node::follower`, `node::addresses`, `node::retention::subpages`, `peers::subpages`, `daemon::api::names` | built |
+//! | U1 | `node::name_keys`, `node::follower`, `node::addresses`, `node::retention::subpages`, `peers::subpages`, `crate::daemon::handlers::names` | built |
 //! | U2 | `features::updates`, `features::updates::evaluate`, `page::credential`, `features::updates::credential`, `features::updates::node`, `features::updates::http` | built |
 //! | U3 | `dns::service::signed`, `features::updates::dns`, `features::updates::dns::route`, `features::updates::dns::replays`, `features::updates::store` | built |
 
@@ -142,11 +142,11 @@ pub mod beacon;
 #[doc(hidden)]
 pub mod cli;
 pub mod client;
+pub(crate) mod clock;
 pub(crate) mod compat;
 #[doc(hidden)]
 pub mod config;
 pub(crate) mod console;
-pub(crate) mod console_server;
 #[doc(hidden)]
 pub mod content;
 #[doc(hidden)]
@@ -160,7 +160,10 @@ pub mod discovery;
 #[doc(hidden)]
 pub mod dns;
 pub(crate) mod features;
-pub(crate) mod forwarding;
+mod hooks;
+pub(crate) mod random;
+mod wiring;
+
 #[cfg(any(test, feature = "fuzzing"))]
 #[doc(hidden)]
 pub mod fuzzing;
@@ -184,18 +187,13 @@ pub(crate) mod os;
 pub mod page;
 pub(crate) mod peers;
 pub(crate) mod runtime;
-pub(crate) mod secondary;
 #[doc(hidden)]
 pub mod simulation;
 #[doc(hidden)]
 pub mod store;
 #[doc(hidden)]
 pub mod sync;
-#[doc(hidden)]
-pub mod system;
 pub(crate) mod text;
-#[doc(hidden)]
-pub mod text_file;
 #[doc(hidden)]
 pub mod time;
 mod util;

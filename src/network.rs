@@ -28,10 +28,11 @@ pub use self::{
     sockets::ListenError,
 };
 use self::{
-    connection_limits::ConnectionLimits, fault::Code, shared_socket::SharedSocket, table::Table,
+    connection_limits::ConnectionLimits, fault::Code, hooks::NetworkHooks,
+    shared_socket::SharedSocket, table::Table,
 };
 use crate::{
-    features,
+    hooks::{Extensions, Features},
     key::{PublicKey, SecretKey},
     limits::{
         NETWORK_FAREWELL, NETWORK_KEEP_ALIVE, NETWORK_LONG_ANSWERS_MAX,
@@ -51,6 +52,7 @@ mod connection;
 pub(crate) mod connection_limits;
 pub(crate) mod fault;
 mod handshake;
+pub(crate) mod hooks;
 mod punch;
 mod refused;
 pub(crate) mod relay;
@@ -195,7 +197,7 @@ pub(crate) struct Shared {
     places: ConnectionLimits,
     pub(crate) table: Table,
     relaying: relay::Relaying,
-    pub(crate) features: features::NetworkState,
+    pub(crate) features: Extensions,
     /// Requests being handled.
     worked_on: Arc<Semaphore>,
     /// Bytes of answers being sent.
@@ -242,7 +244,7 @@ impl Network {
             places: ConnectionLimits::new(&bounds, clock.now()),
             answers: Arc::new(Semaphore::new(bounds.answers_bytes)),
             relaying: relay::Relaying::new(&key, &bounds, clock)?,
-            features: features::NetworkState::new(&key)?,
+            features: Features::network_state(&key)?,
             bounds,
             clock,
             client,

@@ -30,22 +30,23 @@ use seal_delay::StartupDelay;
 use seal_time::ClockState;
 use state::{PageState, State};
 
+use self::hooks::NodeHooks;
 use crate::{
     api::{
         error::seal::SealError,
         problem::{Problem, StorageProblem},
+        request::Failure,
     },
     beacon::Verified,
-    control::request::Failure,
+    clock,
     dns::{Trouble, View},
-    features,
     governance::{Governance, statement::Statement},
+    hooks::{Extensions, Features},
     id::Id,
     key::{KnownKeys, PublicKey, SecretKey},
     limits::PAGES_MEMORY_MAX,
     page::name::Owner,
     store::{Notice, Record, Store, StoreError, files},
-    system,
     time::{Tick, Timestamp, millis},
     util::mutex::lock,
 };
@@ -72,6 +73,7 @@ pub(crate) mod follower;
 pub(crate) mod forks;
 pub mod freshness;
 pub(crate) mod history;
+pub(crate) mod hooks;
 pub(crate) mod import;
 pub mod install_snapshot;
 pub(crate) mod key;
@@ -106,6 +108,7 @@ pub(crate) mod select;
 pub(crate) mod state;
 pub(crate) mod stored_files;
 pub(crate) mod submit;
+mod task_failures;
 pub(crate) mod transferred;
 pub(crate) mod verify;
 mod watchlists;
@@ -134,7 +137,7 @@ pub struct Node {
     memory_max: Option<u64>,
     /// The node key, which signs seals (P4).
     pub(crate) key: SecretKey,
-    /// When the node was opened, by [`system::tick_since_boot`].
+    /// When the node was opened, by [`clock::tick_since_boot`].
     started: Tick,
     clock: ClockState,
     /// Keeps pages from being sealed right after a start (S5).
@@ -168,7 +171,7 @@ pub struct Node {
     pub wishes: FollowPolicies,
     /// The files of light copies (N12).
     pub(crate) light: light::LightFiles,
-    pub(crate) features: features::State,
+    pub(crate) features: Extensions,
     content_store: content_store::LazyContentStore,
     announced: announced::Announced,
     name_keys: name_keys::Cached,
@@ -236,7 +239,7 @@ impl Node {
     /// # Errors
     /// When another process holds the directory, or the disk fails.
     pub fn open(data_dir: &Path, holder: &str, progress: Progress) -> anyhow::Result<Arc<Node>> {
-        system::check_clock()?;
+        clock::check_clock()?;
         Node::open_in(Environment::real(), data_dir, holder, progress)
     }
 
@@ -250,7 +253,7 @@ impl Node {
         holder: &str,
         progress: Progress,
     ) -> anyhow::Result<Arc<Node>> {
-        system::check_clock()?;
+        clock::check_clock()?;
         let env = Environment::real();
         Node::begin(env, data_dir, holder, Opening::ByImages, PAGES_MEMORY_MAX, progress)
     }
@@ -320,7 +323,7 @@ impl Node {
         notices.extend(damaged.map(NodeNotice::from));
         let (seal_clock, damaged) = seal_time::open(&store, &env);
         notices.extend(damaged.map(NodeNotice::from));
-        let features = features::State::open(&store);
+        let features = Features::open_state(&store);
         // Only sealing needs the key. No participant names a replacement, so it signs nothing.
         let (key, has_key) = match key::load_or_create(&env, data_dir) {
             Ok(key) => (key, true),
@@ -348,7 +351,7 @@ impl Node {
             key,
             has_key,
             cut,
-            started: system::tick_since_boot(),
+            started: clock::tick_since_boot(),
             clock: ClockState::new(seal_clock, &env),
             startup_delay: Mutex::default(),
             store,
@@ -479,7 +482,7 @@ impl Node {
 
     /// When the node was opened, by the present clock. It may have been set since.
     pub(crate) fn started(&self) -> Timestamp {
-        let age = millis(system::tick_since_boot().since(self.started));
+        let age = millis(clock::tick_since_boot().since(self.started));
         Timestamp(self.milliseconds().saturating_sub(age) / 1000)
     }
 
@@ -597,7 +600,7 @@ impl Node {
         if page.is_named(&self.key.public()) {
             held.next_seal = Some(Timestamp::EPOCH);
         }
-        features::page_stored(self, &page.page().id(), Some(&page));
+        Features::page_stored(self, &page.page().id(), Some(&page));
         held.governance = Some(page);
         held.is_changed = true;
         held.changed_at = self.timestamp();

@@ -16,12 +16,14 @@ use std::{
 use arc_swap::{ArcSwap, ArcSwapOption};
 use tokio::sync::Notify;
 
+use self::hooks::PeerHooks;
 use crate::{
     api::problem::PeerProblem,
     beacon::Beacon,
+    clock,
     config::peers::{Contact, Lan},
     dns::{Lacking, View},
-    features,
+    hooks::{Extensions, Features},
     id::Id,
     key::PublicKey,
     limits::*,
@@ -30,7 +32,6 @@ use crate::{
     os::interfaces::NetworkChanges,
     runtime::Spawner,
     sync::{Book, Event, Handed, Input, Moment, SyncEngine, Want},
-    system,
     util::mutex::lock,
 };
 
@@ -49,6 +50,7 @@ mod fetch;
 pub(crate) mod genesis_lookup;
 pub(crate) mod handle;
 mod holders;
+pub(crate) mod hooks;
 mod introductions;
 mod invitations;
 mod known_peers;
@@ -137,7 +139,7 @@ pub(crate) struct Shared {
     /// Peers that lied provably. Their connections are refused.
     liars: Mutex<BTreeSet<PublicKey>>,
     pub(crate) transfers: content::Transfers,
-    pub(crate) features: features::PeerState,
+    pub(crate) features: Extensions,
     abilities: ability::Abilities,
     pub(crate) introductions: introductions::Introductions,
     memberships: memberships::Memberships,
@@ -215,7 +217,7 @@ impl Peers {
             handed: ArcSwap::default(),
             liars: Mutex::default(),
             transfers: content::Transfers::default(),
-            features: features::PeerState::default(),
+            features: Extensions::default(),
             abilities: ability::Abilities::default(),
             introductions: introductions::Introductions::default(),
             memberships: memberships::Memberships::default(),
@@ -240,12 +242,12 @@ impl Peers {
                 key: node.key.clone(),
                 listen: Vec::new(),
                 sockets,
-                ticks: system::ticks,
+                ticks: clock::ticks,
                 bounds: Bounds::default(),
             };
             Network::open(options, Arc::new(connections::PeerConnections(shared.clone())))?
         };
-        features::accept_streams(node, &network);
+        Features::accept_streams(node, &network);
         let _ = shared.network.set(network);
         let changed = shared.clone();
         node.on_change(Box::new(move |page| changed.queue.changed(*page)));
@@ -309,7 +311,7 @@ impl Shared {
         self.runtime.spawn(async move { calling.refresh_contacts().await });
         self.runtime.spawn(async move { evicting.limit_pages(options.asked_max).await });
         let runtime = self.runtime.clone();
-        features::start_peer_tasks(&self);
+        Features::start_peer_tasks(&self);
         runtime.spawn(self.clone().maintain_relaying());
         runtime.spawn(self.clone().keep_subpages());
         runtime.spawn(self.clone().keep_trees());
@@ -400,7 +402,7 @@ impl Shared {
             }
             Event::GaveUp { page, why } => {
                 tracing::info!(page = %page.short(), "page cannot be fetched: {why}");
-                self.missing().failed(&page, system::tick());
+                self.missing().failed(&page, clock::tick());
                 self.subpage_failed(page);
                 self.update_facts(|facts| remember(&mut facts.given_up, page, why));
             }
@@ -446,5 +448,5 @@ fn remember(of: &mut BTreeMap<Id, String>, page: Id, why: String) {
 
 /// The current time, as the sync engine takes it.
 fn moment() -> Moment {
-    Moment { unix: system::now(), ticks: system::ticks() }
+    Moment { unix: clock::now(), ticks: clock::ticks() }
 }

@@ -21,6 +21,7 @@ mod extents;
 pub mod fake;
 pub(crate) mod files;
 pub(crate) mod frame;
+pub(crate) mod hooks;
 mod image;
 mod index;
 mod journal;
@@ -38,10 +39,14 @@ pub(crate) mod scan;
 mod state_files;
 pub(crate) mod verified;
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::path::{Path, PathBuf};
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    path::{Path, PathBuf},
+    sync::{
+        Arc, Mutex, MutexGuard, PoisonError, RwLock,
+        atomic::{AtomicBool, AtomicU64, Ordering},
+    },
+};
 
 use bytes::Bytes;
 

@@ -6,5 +6,8 @@ pub(crate) mod mutex;
 pub(crate) mod octets;
 pub(crate) mod pasted;
 pub(crate) mod plural;
+pub(crate) mod quota;
 pub(crate) mod rate_limiter;
+pub(crate) mod retries;
 pub(crate) mod sort;
+pub(crate) mod text_file;

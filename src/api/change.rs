@@ -1,15 +1,17 @@
 //! A change of a page as plain data: what an operation, a batch, a petition, a ballot or a presence does.
 //!
-//! `daemon::api::review` collects the data, and [`crate::text::change`] describes it.
+//! `daemon::handlers::review` collects the data, and [`crate::text::change`] describes it.
 
 use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
-use super::links::CheckedLink;
+use super::{links::CheckedLink, review::Votes, totals::Totals};
 use crate::{
-    control::review::Votes,
-    features::data::{Hosts, MusicChange, SiteError},
+    features::{
+        music::api::review::MusicChange,
+        sites::{api::SiteError, hosts::Hosts},
+    },
     governance::{
         ballot::Choice,
         operation::{self, RosterChange, SetLink},
@@ -290,14 +292,6 @@ pub struct Threshold {
     pub participants: usize,
 }
 
-/// Numbers of albums or files.
-#[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
-pub struct Totals {
-    pub added: usize,
-    pub changed: usize,
-    pub removed: usize,
-}
-
 /// The records and files that one operation or petition changes.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Diff {
@@ -346,8 +340,10 @@ pub enum FileChanges {
     Unreadable(SiteError),
 }
 
-impl Totals {
-    pub fn sum(self) -> usize {
-        self.added + self.changed + self.removed
-    }
+/// A line of a diff. It is displayed after `+`, `-`, `~` or a space.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Line {
+    /// `None` for an unchanged record and for a remark.
+    pub kind: Option<ChangeKind>,
+    pub text: String,
 }

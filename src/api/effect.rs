@@ -2,9 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::change::Subject;
+use super::{change::Subject, report::effect::ChangedEntry};
 use crate::{
-    control::effect::ChangedEntry,
     id::Id,
     key::PublicKey,
     page::{

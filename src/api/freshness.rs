@@ -2,8 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::problem::StaleReason;
-use crate::control::peers::PostponedSeal;
+use super::{problem::StaleReason, report::peers::PostponedSeal};
 
 /// Whether a page counts as current, and why (T6).
 #[derive(Clone, Debug, Serialize, Deserialize)]

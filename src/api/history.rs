@@ -2,14 +2,16 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::change::Subject;
+use super::{
+    change::{Line, Subject},
+    excerpt::Position,
+    report::history::RowKind,
+};
 use crate::{
-    control::{excerpt::Position, history::RowKind},
     governance::{ballot::Choice, presence::Presence},
     id::Id,
     key::PublicKey,
     page::name::Name,
-    text::change::diff::Line,
     time::Timestamp,
 };
 

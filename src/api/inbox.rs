@@ -7,14 +7,9 @@ use super::{
     petition::Petition,
     proposal::{self, Batch, Proposal},
     quorum::Obstacle,
+    report::{Removed, peers::OfferedPage},
 };
-use crate::{
-    control::{peers::OfferedPage, report::Removed},
-    id::Id,
-    key::PublicKey,
-    page::name::Name,
-    time::Timestamp,
-};
+use crate::{id::Id, key::PublicKey, page::name::Name, time::Timestamp};
 
 /// Everything that waits for one key.
 #[derive(Clone, Debug, Serialize, Deserialize)]

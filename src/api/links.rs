@@ -1,6 +1,5 @@
 //! Links between pages, and the results of their checks.
 
-pub mod calls;
 pub mod request;
 
 use serde::{Deserialize, Serialize};

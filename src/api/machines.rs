@@ -1,7 +1,7 @@
 //! A member's machines in one club, as plain data.
 
+use super::request::Draft;
 use crate::{
-    control::request::Draft,
     governance::machines::{Machine, MachineList},
     id::Id,
     key::PublicKey,

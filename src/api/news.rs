@@ -44,7 +44,7 @@ pub enum NewsKind {
     Decided { result: Verdict, is_partial: bool },
     /// A change waits for its seal, and too few machines are online. `offline` has some members whose machines are missing.
     MachineNeeded { own: Option<OwnMachine>, offline: Vec<PublicKey> },
-    /// Another page has decided about the reader's page or name. Only [`super::links::calls::news`] returns this, because a
+    /// Another page has decided about the reader's page or name. Only [`crate::control::calls::links::news`] returns this, because a
     /// client of version 0.4 cannot read it.
     Name { name: Name, event: NameEvent },
 }

@@ -1,7 +1,5 @@
 //! Requests and responses about the owners of names (G15).
 
-pub mod calls;
-
 use serde::{Deserialize, Serialize};
 
 use crate::{

@@ -5,23 +5,18 @@
 use serde::{Deserialize, Serialize};
 
 pub use super::freshness::{Freshness, FreshnessReason};
-use super::problem::{FetchProgress, PeerProblem, Problem};
-use crate::{
-    control::{
-        excerpt::Excerpt,
-        history::Decided,
-        light::LightReport,
-        peers::JoinState,
-        replacement::Comparison,
-        report::{Carried, FieldReport, PageReport, PageSummary, Verified},
+use super::{
+    excerpt::Excerpt,
+    light::LightReport,
+    problem::{FetchProgress, PeerProblem, Problem},
+    report::{
+        Carried, FieldReport, PageReport, PageSummary, Verified, history::Decided,
+        peers::JoinState, replacement::Comparison,
     },
-    id::Id,
-    page::name::Name,
-    store::Notice,
-    sync::light_copy::Staleness,
 };
+use crate::{id::Id, page::name::Name, store::Notice, sync::light_copy::Staleness};
 
-/// The response to a request about pages inside [`Request::AsData`](crate::control::request::Request::AsData).
+/// The response to a request about pages inside [`Request::AsData`](crate::api::request::Request::AsData).
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum PageAnswer {
     Details(Box<PageDetails>),

@@ -4,11 +4,11 @@ use std::net::{SocketAddr, SocketAddrV4};
 
 use serde::{Deserialize, Serialize};
 
-use super::problem::Problem;
-use crate::{
-    control::peers::{Liar, Neighbourhood, Peer},
-    key::PublicKey,
+use super::{
+    problem::Problem,
+    report::peers::{Liar, Neighbourhood, Peer},
 };
+use crate::key::PublicKey;
 
 /// The connected peers, and the peers that are banned.
 #[derive(Clone, Debug, Serialize, Deserialize)]

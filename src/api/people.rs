@@ -1,7 +1,5 @@
 //! Changes of people, and what became of a participant's own proposals.
 
-pub mod calls;
-
 use serde::{Deserialize, Serialize};
 
 use super::change::{Change, EntryChange};

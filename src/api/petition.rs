@@ -8,7 +8,10 @@ use std::{net::IpAddr, time::Duration};
 
 use serde::{Deserialize, Serialize};
 
-use super::{change::Subject, proposal::ProposalState};
+use super::{
+    change::{Line, Subject},
+    proposal::ProposalState,
+};
 use crate::{
     governance::owners::Standing,
     id::Id,
@@ -17,7 +20,6 @@ use crate::{
         entry::RecordSet,
         name::{Name, Owner},
     },
-    text::change::diff::Line,
     time::Timestamp,
 };
 

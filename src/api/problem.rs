@@ -21,8 +21,11 @@ use super::{
     upstream::LeftOut,
 };
 use crate::{
-    features::data::{
-        GatewayProblem, HttpsProblem, MissingPart, MusicProblem, ServiceFault, Share, SiteRefusal,
+    features::{
+        gateway::api::{https::HttpsProblem, public::GatewayProblem},
+        music::api::MusicProblem,
+        services::{share::Share, visit::ServiceFault},
+        sites::{SiteRefusal, api::MissingPart},
     },
     id::Id,
     key::PublicKey,

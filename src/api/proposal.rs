@@ -7,17 +7,15 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use super::{
-    change::{Change, Subject},
+    change::{Change, Line, Subject},
     quorum::{Obstacle, QuorumWarning, Shortfall},
+    report::{Away, Power},
 };
 use crate::{
     api::problem::Problem,
-    control::report::{Away, Power},
-    governance::Fault,
-    governance::{ballot::Choice, history::Outcome, operation::Track},
+    governance::{Fault, ballot::Choice, history::Outcome, operation::Track},
     id::Id,
     key::PublicKey,
-    text::change::diff::Line,
     time::Timestamp,
 };
 

@@ -2,8 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::shares::Shares;
 use crate::{
-    control::shares::Shares,
     key::{PublicKey, RawKey},
     page::name::Name,
     time::Timestamp,

@@ -5,18 +5,17 @@ use std::net::SocketAddr;
 use serde::{Deserialize, Serialize};
 
 use super::{
-    change::Subject, peers::PeerSummary, problem::Problem, proposal::Cause, upstream::LeftOut,
-};
-use crate::{
-    control::{
-        report::{Away, Counted, Waiting},
+    change::Subject,
+    peers::PeerSummary,
+    problem::Problem,
+    proposal::Cause,
+    report::{
+        Away, Counted, Waiting,
         running::{EncryptedDoors, Rule, UpstreamReport},
     },
-    id::Id,
-    key::PublicKey,
-    page::name::Name,
-    secondary::SecondaryState,
+    upstream::LeftOut,
 };
+use crate::{dns::transfer::secondary::SecondaryState, id::Id, key::PublicKey, page::name::Name};
 
 /// The state of a node, and its problems. All is well if there are none.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]

@@ -4,8 +4,6 @@ use serde::{Deserialize, Serialize};
 
 use crate::{id::Id, page::name::Name, time::Timestamp};
 
-pub mod calls;
-
 /// A request about trees. Version 0.4 does not know it.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[non_exhaustive]

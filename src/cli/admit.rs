@@ -10,12 +10,12 @@ use super::{
     terminal,
 };
 use crate::{
+    api::request::PageSelector,
     client::{
         AdmitOptions, Applicant, ClientError, FoundingState, PublicKey, Result, key_prefix,
         text::short,
     },
-    control::{request::PageSelector, shell_word::typed_page},
-    text::change::second_member,
+    text::{change::second_member, shell_word::typed_page},
     util::plural::counted,
 };
 

@@ -3,8 +3,7 @@
 use crate::{
     cli::{context::Context, output},
     client::{Result, TrustedPage},
-    control::shell_word::typed,
-    text::bare,
+    text::{bare, shell_word::typed},
 };
 
 /// Prints where the names come from now, and how to go back.

@@ -9,11 +9,11 @@ use super::{
     table::{Table, number, text},
 };
 use crate::{
-    client::{Result, signing::Acquaintances, text::short},
-    control::{
+    api::{
         report::{CandidateReport, Contradiction, FieldReport, VoiceReport},
         request::PageSelector,
     },
+    client::{Result, signing::Acquaintances, text::short},
     time::date,
     util::plural::{joined, padded_percent},
 };

@@ -5,7 +5,7 @@ use std::{ops::Range, path::PathBuf};
 use clap::{Args, ValueEnum};
 
 use crate::{
-    api::history::Row,
+    api::{history::Row, request::PageSelector},
     cli::{
         args,
         context::Context,
@@ -18,8 +18,7 @@ use crate::{
         pages::{audit::limit, history::Parts},
         signing::Acquaintances,
     },
-    control::request::PageSelector,
-    system, time,
+    clock, time,
     util::plural::{agree, joined},
 };
 
@@ -74,7 +73,7 @@ impl Audit {
             return output::print(&(covered(checked.into_inner(), log.rows.len()) + "\n"));
         }
         let bound = |text: &Option<String>| {
-            text.as_deref().map(|text| time::past(text, system::now())).transpose()
+            text.as_deref().map(|text| time::past(text, clock::now())).transpose()
         };
         let from = bound(&self.from).map_err(ClientError::invalid)?;
         let to = bound(&self.to).map_err(ClientError::invalid)?;

@@ -12,8 +12,8 @@ use super::{
     table::{Table, label, text},
 };
 use crate::{
+    api::{report::peers::ARE_OFF, request::PageSelector},
     client::{ClientError, DecodedBeacon, Result},
-    control::{peers::ARE_OFF, request::PageSelector},
     time,
 };
 

@@ -14,8 +14,8 @@ use crate::{
     client::{
         AnswerStatus, ClientError, ResponseCode, Result, review::Reviews, signing::Acquaintances,
     },
-    control::{plain_text::list_item, shell_word::typed},
     page::name::Name,
+    text::{plain_text::list_item, shell_word::typed},
 };
 
 /// Explain why a name is answered as it is.

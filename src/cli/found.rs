@@ -22,12 +22,12 @@ use crate::{
         AdmitOptions, ClientError, FoundOptions, FoundedPage, FoundingState, Name, Result,
         ZoneFile, founding::Founding, links::LinkRequest, participant, presence::person_name,
     },
-    control::shell_word::typed_page,
-    system,
+    clock,
     text::{
         bare,
         links::{link_command, parent_of},
         page_title,
+        shell_word::typed_page,
     },
     util::plural::counted,
 };
@@ -237,7 +237,7 @@ fn confirm_friends(context: &mut Context, page: &str, options: &AdmitOptions) ->
                 admit::admit(context, page, &[applicant], options)?;
             }
             Some(applicant) => declined.push(applicant.key),
-            None => system::pause(POLL_INTERVAL),
+            None => clock::pause(POLL_INTERVAL),
         }
     }
     Ok(())

@@ -4,9 +4,9 @@ use std::fmt::Write;
 
 use clap::{Command, builder::StyledStr};
 
-use crate::features;
+use super::hooks::FeatureCommand;
 
-/// Stands for the commands that [`features::Command`] puts into the group.
+/// Stands for the commands that [`FeatureCommand`] puts into the group.
 const FEATURES: &str = "";
 
 /// The groups in order, with their commands. The first two fill the first screen.
@@ -59,7 +59,7 @@ const GROUPS: [(&str, &[&str]); 8] = [
 
 /// The commands of a group, in order.
 fn members<'a>(command: &'a Command, (title, names): &(&str, &[&str])) -> Vec<&'a Command> {
-    let of_features = features::Command::GROUPS.iter().filter(|(group, _)| group == title);
+    let of_features = FeatureCommand::GROUPS.iter().filter(|(group, _)| group == title);
     let mut all = Vec::new();
     for name in *names {
         if *name == FEATURES {

@@ -13,18 +13,22 @@ use super::{
     requests, retry, terminal,
 };
 use crate::{
-    api::proposal::ids,
+    api::{
+        proposal::ids,
+        report::{InboxReport, Removed, peers::OfferedPage},
+    },
     client::{
         self, ClientError, PageInbox, Result, inbox::unhosted, review::Reviews,
         signing::Acquaintances, text::short,
     },
-    control::{
-        peers::OfferedPage,
+    text::{
+        bare,
+        news::Notice,
         plain_text::list_item,
-        report::{InboxReport, Removed},
+        quorum,
+        review::standing,
         shell_word::{typed, typed_page},
     },
-    text::{bare, news::Notice, quorum, review::standing},
     time::date,
 };
 

@@ -17,8 +17,7 @@ use crate::{
         JoinOptions, JoinRequest, JoinedPage, Result, TrustedPage, pages::join,
         presence::person_name,
     },
-    control::shell_word::typed_page,
-    text::bare,
+    text::{bare, shell_word::typed_page},
 };
 
 mod returning;

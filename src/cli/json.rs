@@ -7,13 +7,14 @@ use serde::Serialize;
 use super::{output::print_json, retry::WithSetbacks};
 use crate::{
     api::{
+        light::LightReport,
         lookup::{Explained, Lookup},
         peers::PeerList,
+        report::{Status, connections::Connections},
     },
     client::{Result, UserStatus},
     compat,
-    control::{connections::Connections, light::LightReport, report::Status},
-    features::client::HttpsReport,
+    features::gateway::api::https::HttpsReport,
     page::outside_use::OutsideUse,
 };
 

@@ -7,8 +7,8 @@ use super::{
     output::{self, Paint, Style, clean},
 };
 use crate::{
+    api::report::running::LogLine,
     client::{LogLevel, Result},
-    control::running::LogLine,
     time::date,
 };
 
@@ -60,7 +60,7 @@ fn shown(line: &LogLine, style: Style) -> String {
         LogLevel::Info => Paint::Dim,
     };
     let LogLine { time, level, message, .. } = line;
-    let message = crate::control::plain_text::one_line(&clean(message));
+    let message = crate::text::plain_text::one_line(&clean(message));
     format!("{} {} {message}\n", date(*time), style.paint(paint, &format!("{level:5}")))
 }
 

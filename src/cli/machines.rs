@@ -13,10 +13,9 @@ use crate::{
     client::{
         AddMachineOptions, ClientError, MemberMachine, MemberMachines, RemoveMachineOptions, Result,
     },
-    control::{plain_text::clean, shell_word::typed_page},
+    clock,
     governance::machines::is_same_name,
-    system,
-    text::machines as text,
+    text::{machines as text, plain_text::clean, shell_word::typed_page},
     time::Timestamp,
 };
 
@@ -109,7 +108,7 @@ impl Machines {
         }
         let lists = match self.action {
             None if context.json => lists,
-            None => return output::print(&listing(&lists, context.details, system::timestamp())),
+            None => return output::print(&listing(&lists, context.details, clock::timestamp())),
             Some(Action::Add { name, .. }) => add(context, &lists, name.as_deref())?,
             Some(Action::Remove { name, lost, .. }) => remove(context, &lists, &name, lost)?,
         };

@@ -2,8 +2,11 @@
 
 use clap::Args;
 
-use super::context::{Context, commands};
-use crate::{client::Result, features};
+use super::{
+    context::{Context, commands},
+    hooks::FeatureNameCommand,
+};
+use crate::client::Result;
 
 mod claims;
 
@@ -24,7 +27,7 @@ commands! {
         Follow(claims::Follow),
         Release(claims::Release),
         #[command(flatten)]
-        Feature(features::NameCommand),
+        Feature(FeatureNameCommand),
     }
 }
 

@@ -7,7 +7,8 @@ use clap::Args;
 use super::{context::Context, output};
 use crate::{
     client::{ClientError, Result, parse},
-    console_server::ConsoleSite,
+    clock,
+    console::server::ConsoleSite,
     http::{Admits, Http, Serving},
     limits::{CONSOLE_IDLE, CONSOLE_REQUEST_TIME},
     os::{
@@ -15,7 +16,6 @@ use crate::{
         process::start_browser,
     },
     page::name::Name,
-    system,
 };
 
 /// Open the console, a site or a service in a browser.
@@ -78,7 +78,7 @@ impl Open {
         self.show(context, &address)?;
         context.note("the console is open until you press Ctrl-C");
         while site.idle_for() < CONSOLE_IDLE {
-            system::pause(CONSOLE_IDLE.saturating_sub(site.idle_for()));
+            clock::pause(CONSOLE_IDLE.saturating_sub(site.idle_for()));
         }
         site.discard_uploads();
         context.note("the console was closed because no browser used it");

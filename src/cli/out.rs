@@ -9,8 +9,7 @@ use std::{
 use super::output;
 use crate::{
     client::{ClientError, Result},
-    os::file_system,
-    system::path_error,
+    os::{file_system, path_error},
 };
 
 /// The destination of an output.

@@ -13,7 +13,7 @@ use serde::Serialize;
 use tracing_subscriber::{filter::Targets, prelude::*};
 
 use super::wrap::wrap;
-pub use crate::control::plain_text::clean;
+pub use crate::text::plain_text::clean;
 use crate::{
     client::{self, ClientError, Result, json},
     daemon::{log_buffer::LogBuffer, log_output::LogOutput},

@@ -11,14 +11,15 @@ use super::{
     table::{Table, key, number, text},
 };
 use crate::{
-    api::peers::PeerList,
-    client::{Result, signing::Acquaintances},
-    control::plain_text::list_item,
-    control::{
-        connections::Connections,
-        peers::{Liar, Peer, SharedPage},
+    api::{
+        peers::PeerList,
+        report::{
+            connections::Connections,
+            peers::{Liar, Peer, SharedPage},
+        },
     },
-    text::{peers::no_peers, people::Describe},
+    client::{Result, signing::Acquaintances},
+    text::{peers::no_peers, people::Describe, plain_text::list_item},
     time::{lasted, since},
     util::plural::{agree, joined},
 };
@@ -52,7 +53,7 @@ impl Peers {
         }
         let known = Acquaintances::of(context);
         let mut text =
-            render(&peers, &connections.unwrap_or_default(), crate::system::now(), context.style);
+            render(&peers, &connections.unwrap_or_default(), crate::clock::now(), context.style);
         for problem in &peers.problems {
             text += &context.style.paint(Paint::Notice, &list_item(&problem.named(known.people())));
         }
@@ -163,8 +164,10 @@ fn table(peers: &[Peer], connections: &Connections) -> Table {
 mod tests {
     use super::*;
     use crate::{
-        api::peers::{Dht, DhtState, NetworkState, PortMapping, Router},
-        control::connections::Route,
+        api::{
+            peers::{Dht, DhtState, NetworkState, PortMapping, Router},
+            report::connections::Route,
+        },
         key::SecretKey,
     };
 

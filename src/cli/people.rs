@@ -12,14 +12,10 @@ use super::{
     table::{Table, text},
 };
 use crate::{
-    api::change::Tense,
+    api::{change::Tense, report::OperationReport, request::PageSelector},
     client::{ProposalState, ProposeOptions, Result, signing::Acquaintances},
-    control::{
-        plain_text::list_item, report::OperationReport, request::PageSelector,
-        shell_word::typed_page,
-    },
-    system,
-    text::bare,
+    clock,
+    text::{bare, plain_text::list_item, shell_word::typed_page},
     util::plural::counted,
 };
 
@@ -169,7 +165,7 @@ fn list(context: &mut Context, club: &str) -> Result<()> {
         table.row([
             text(""),
             text(name),
-            status::contact(one.contact, system::timestamp()),
+            status::contact(one.contact, clock::timestamp()),
             text(key),
         ]);
     }

@@ -9,13 +9,13 @@ use super::{
     output,
 };
 use crate::{
+    api::request::PageSelector,
     client::{
         ClientError, DelegateOptions, HostOptions, KeyRef, PresenceUpdate, Result,
         presence::person_name, signing,
     },
-    control::request::PageSelector,
+    clock,
     limits::BASIS_POINTS,
-    system,
     text::bare,
     time,
     util::plural::percent,
@@ -142,7 +142,7 @@ impl Unhost {
 
 impl Delegate {
     pub fn run(self, context: &mut Context) -> Result<()> {
-        let until = self.until.map(|text| time::when(&text, system::now()));
+        let until = self.until.map(|text| time::when(&text, clock::now()));
         let options = DelegateOptions {
             key: self.author.key,
             until: until.transpose().map_err(ClientError::invalid)?,

@@ -14,28 +14,25 @@ use super::{
 };
 use crate::{
     api::{
-        change::Subject,
+        change::{Line, Subject},
         proposal::{Rival, ids},
+        report::{Away, BatchReport, OperationReport, Power},
+        request::PageSelector,
+        review::Votes,
+        sentence::Review,
     },
     client::{
         Batch, Proposal, ProposalList, ProposalState, Result, review::Reviews,
         signing::Acquaintances,
     },
-    control::{
-        report::{Away, BatchReport, OperationReport, Power},
-        request::PageSelector,
-        review::Votes,
-        shell_word::typed,
-    },
+    clock,
     governance::petition::citation::Citation,
     page::{change::ChangeKind, name::Owner},
-    system,
     text::{
         bare,
-        change::diff::Line,
         people::{Describe, People},
         proposal as words,
-        review::Review,
+        shell_word::typed,
     },
     time::left,
     util::plural::{counted, percent},
@@ -312,7 +309,7 @@ pub fn standing(operation: &Proposal, people: &People) -> String {
     match (*seal_due, delay) {
         (None, _) => cause,
         (Some(_), Some(delay)) => format!("{cause}; {}", delay.named(people)),
-        (Some(at), None) if at > system::timestamp() => format!("{cause}; final from {at} on"),
+        (Some(at), None) if at > clock::timestamp() => format!("{cause}; final from {at} on"),
         (Some(_), None) => format!("{cause}; final as soon as `djdns serve` runs"),
     }
 }

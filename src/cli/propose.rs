@@ -20,18 +20,21 @@ use super::{
     zone,
 };
 use crate::{
-    api::change::SiteChange,
+    api::{
+        change::{Line, SiteChange},
+        report::OperationReport,
+        request::PageSelector,
+    },
     client::{
         ApplyOptions, Change, ClientError, NewRecord, Proposal, ProposeOptions, Result, Reverted,
     },
-    control::{report::OperationReport, request::PageSelector},
     governance::operation::write_acceptance,
     key::Signature,
     page::{rdata, record::RecordType},
-    text::people::{Describe, People},
     text::{
         self,
-        change::diff::{self, Line},
+        change::diff,
+        people::{Describe, People},
     },
 };
 

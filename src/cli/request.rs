@@ -16,13 +16,12 @@ use super::{
     zone,
 };
 use crate::{
-    api::petition::Origin,
+    api::{petition::Origin, report::PetitionReport, request::PageSelector},
     client::{
         Change, ClientError, NewRecord, Petition, RequestOptions, Result,
         petition::{Requested, page_id},
         signing::{self, Acquaintances},
     },
-    control::{report::PetitionReport, request::PageSelector},
     id::Id,
     page::{name::Name, record::RecordType},
     text::bare,

@@ -15,7 +15,12 @@ use super::{
     table::{Table, text},
 };
 use crate::{
-    api::petition::{HostResponse, mark::Mark},
+    api::{
+        petition::{HostResponse, mark::Mark},
+        report::PetitionReport,
+        request::PageSelector,
+        sentence::Review,
+    },
     client::{
         Id, Petition, PetitionList, PetitionState, ProposalState, Result, SignOptions,
         moderation::Filter,
@@ -23,9 +28,8 @@ use crate::{
         review::Reviews,
         signing::{self, Acquaintances},
     },
-    control::{report::PetitionReport, request::PageSelector, shell_word::typed_page},
-    system,
-    text::{request, review::Review},
+    clock,
+    text::{request, shell_word::typed_page},
     time::{self, Timestamp, left as time_left},
     util::plural::{counted, texts},
 };
@@ -185,7 +189,7 @@ impl Requests {
                 output::print(&render(&new, &known, context.style, is_first))?;
             }
             context.disconnect();
-            system::pause(FOLLOW_PAUSE);
+            clock::pause(FOLLOW_PAUSE);
         }
     }
 }
@@ -258,7 +262,7 @@ fn details(
         .iter()
         .filter(|word| !is_answered || word.state != PetitionState::Waiting)
     {
-        let said = host_word(word, petition, known, system::timestamp());
+        let said = host_word(word, petition, known, clock::timestamp());
         out += &format!("    {}\n", style.paint(Paint::Dim, &one_line(&said)));
     }
     if let Some(fate) = fate(petition, known) {
@@ -306,7 +310,7 @@ fn fate(petition: &Petition, known: &Acquaintances) -> Option<String> {
         }
         (_, Some(operation), _) => Some(match petition.proposal_state {
             Some(_) if petition.final_from.is_some() => {
-                let due = petition.final_from.filter(|due| *due > system::timestamp());
+                let due = petition.final_from.filter(|due| *due > clock::timestamp());
                 let when = due.map_or("with the next seal".to_owned(), |due| {
                     format!("at {due} at the earliest")
                 });

@@ -10,9 +10,11 @@ use super::{
     table::{Table, label, text},
 };
 use crate::{
-    api::lookup::{AnswerRecord, Forwarded, Lookup, Note, Origin, Step},
+    api::{
+        lookup::{AnswerRecord, Forwarded, Lookup, Note, Origin, Step},
+        request::Failure,
+    },
     client::{ClientError, ResponseCode, Result},
-    control::request::Failure,
     page::{name::Name, record::RecordType},
     util::plural::padded_percent,
 };

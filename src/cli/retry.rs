@@ -12,9 +12,9 @@ use super::{
 use crate::{
     api::people::{OwnProposal, Setback},
     client::{ClientError, Result, propose::retry::Retried, signing::Acquaintances},
-    control::plain_text::list_item,
     text::{
         change::{key_text, own_proposal},
+        plain_text::list_item,
         sentence::Reader,
     },
 };

@@ -2,15 +2,14 @@
 
 use super::output::{Paint, Style};
 use crate::{
-    api::change::Tense,
-    client::signing::Acquaintances,
-    features,
-    id::Id,
-    text::{
-        change::diff::{self, Line},
-        review::Review,
-        sentence::{Note, Text, words},
+    api::{
+        change::{Line, Tense},
+        sentence::{Note, Review, Text},
     },
+    client::signing::Acquaintances,
+    hooks::Features,
+    id::Id,
+    text::{change::diff, hooks::TextHooks, sentence::words},
 };
 
 /// A text with the names that the user knows.
@@ -38,7 +37,7 @@ pub fn paragraph(review: &Review, known: &Acquaintances, style: Style) -> String
         out += &format!("  {}\n", words!["* ", part].line(reader));
     }
     out += &notes(&review.description.notes, "  ", known, style);
-    for detail in features::review::details(review) {
+    for detail in Features::details(review) {
         out += &format!("  {}\n", line(&detail, known));
     }
     out

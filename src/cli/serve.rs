@@ -12,12 +12,15 @@ use std::{
 
 use clap::Args;
 
-use super::{Global, context::Context};
+use super::{Global, context::Context, hooks::CliHooks};
 use crate::{
+    api::{report::Status, request::FailureKind},
     client::{
         ClientError, Options, Result,
+        hooks::ClientHooks,
         session::{LOCK_PAUSE, LOCK_TRIES, daemon_status},
     },
+    clock,
     config::{
         dht::{DhtArguments, DhtListen, DhtNode},
         door::HttpListen,
@@ -25,15 +28,13 @@ use crate::{
         peers::{Contact, Listen, PeerListen},
         public_address::{PublicAddress, PublicAddressSetting},
     },
-    console_server::read_only,
-    control::{report::Status, request::FailureKind},
+    console::server::read_only,
     daemon::{self, ServeOptions, Startup, log_output, sockets},
     dns::{Places, Upstream},
-    features,
+    hooks::Features,
     node::Node,
     os::{autostart, process},
     store::StoreError,
-    system,
 };
 
 /// Run the daemon, which answers DNS on this machine.
@@ -157,7 +158,7 @@ fn start_in_background(context: &Context, data_dir: &Path) -> Result<()> {
             let why = lines.fold(format!("it ended with {status}"), |why, line| why + "\n" + line);
             return Err(failed(&why));
         }
-        system::pause(LOCK_PAUSE);
+        clock::pause(LOCK_PAUSE);
     }
     context.note(format!(
         "the daemon runs as process {}. `djdns status` shows its state",
@@ -180,7 +181,7 @@ impl Serve {
             let config = config_file.filter(|file| !matches!(file.try_exists(), Ok(false)));
             let global = Global { data_dir, config, quiet: true, ..Global::default() };
             let serve = move || self.serve(&Context::new(&global, HOLDER, recent));
-            return features::run_service(&dir, serve);
+            return Features::run_service(&dir, serve);
         }
         let Some(log) = autostart::launch_agent_log().filter(|_| autostart::is_launch_agent())
         else {
@@ -196,7 +197,7 @@ impl Serve {
     fn serve_unless_served(self, context: &Context) -> Result<()> {
         // The start at login stays set up for the time after `djdns system disable`. launchd would repeat a start that fails.
         let is_login = self.background || autostart::is_launch_agent();
-        match features::check_may_serve(&context.data_dir()?) {
+        match Features::check_may_serve(&context.data_dir()?) {
             Ok(()) => self.serve(context),
             Err(error) if is_login => {
                 context.note(error);
@@ -252,13 +253,13 @@ impl Serve {
                     break opened.map_err(sockets::about_rights)?;
                 }
                 tries += 1;
-                system::pause(LOCK_PAUSE);
+                clock::pause(LOCK_PAUSE);
             }
         };
         for notice in node.notices() {
             tracing::warn!("{notice}");
         }
-        let start = |dir| features::serve_for_service(&node, &bound.dns_addresses(), dir);
+        let start = |dir| Features::serve_for_service(&node, &bound.dns_addresses(), dir);
         let _service = self.service.map(start).transpose().map_err(anyhow::Error::from)?;
         Ok(daemon::serve_with(&node, bound, &options, public_address, read_only::answer, ground)?)
     }

@@ -18,7 +18,7 @@ use crate::{
         scale::{NODES_MAX, NODES_MIN},
         scenario::{EMBEDDED, Scenario},
     },
-    text_file,
+    util::text_file,
 };
 
 mod laptops;

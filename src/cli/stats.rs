@@ -11,11 +11,11 @@ use super::{
 };
 pub(super) use crate::util::plural::size;
 use crate::{
-    client::Result,
-    control::running::{
+    api::report::running::{
         ContentStats, Forwarded, MirrorStats, PeerStats, Queries, Stats as Report, Times,
         UpstreamReport,
     },
+    client::Result,
     time::since,
     util::plural::counted,
 };
@@ -252,7 +252,7 @@ fn span(seconds: f64) -> String {
 mod tests {
     use super::*;
     use crate::{
-        control::running::{Bucket, PageStats},
+        api::report::running::{Bucket, PageStats},
         dns::transfer::{metrics::End, refusal::Refusal},
     };
 

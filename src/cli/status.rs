@@ -4,6 +4,7 @@ use clap::Args;
 
 use super::{
     context::Context,
+    hooks::CliHooks,
     inbox, json,
     output::{self, Paint, Style},
     proposals, retry, sentences,
@@ -11,26 +12,26 @@ use super::{
 };
 use crate::{
     api::{
+        light::LightReport,
         problem::{Problem, ProblemArea, ProblemKind},
+        report::{self, connections::Connections, machines::PageMachines, running::EncryptedDoors},
+        review::Votes,
         status::{NodeStatus, Upstreams},
     },
     client::{Attendance, NodeContact, Result, UserStatus, signing::Acquaintances, text::short},
-    control::{
-        connections::Connections, light::LightReport, machines::PageMachines,
-        plain_text::list_item, report, review::Votes, running::EncryptedDoors,
-        shell_word::typed_page,
-    },
-    features,
+    clock,
+    dns::transfer::secondary::SecondaryState,
+    hooks::Features,
     id::Id,
     page::outside_use::OutsideUse,
-    secondary::SecondaryState,
-    system,
-    text::news::Notice,
     text::{
         bare,
+        news::Notice,
         people::Describe,
+        plain_text::list_item,
         problem::{details, everyday, summary},
         review::standing,
+        shell_word::typed_page,
     },
     time::{Timestamp, date},
     util::plural::{agree, counted, joined},
@@ -71,14 +72,14 @@ impl Status {
         for route in connections.routes.iter_mut().filter(|_| !context.details) {
             route.name.get_or_insert_with(|| "another machine".to_owned());
         }
-        let text = pages(&attendance, !light.is_empty(), system::timestamp(), context.style)
+        let text = pages(&attendance, !light.is_empty(), clock::timestamp(), context.style)
             + "\n"
             + &machine(
                 context.style,
                 context.details,
                 &status.node,
                 &connections,
-                features::status_rows(&status),
+                Features::status_rows(&status),
                 &light,
             )
             + "\n"
@@ -315,7 +316,7 @@ fn unsealed(problem: &Problem, pages: &[PageMachines], known: &Acquaintances) ->
     let reader = known.reader();
     pages.iter().find_map(|PageMachines { page: name, seal, .. }| match &problem.kind {
         ProblemKind::SealPending(progress) if progress.page.to_string() == *name => {
-            standing::signatures(name, seal, system::timestamp().max(seal.due), reader)
+            standing::signatures(name, seal, clock::timestamp().max(seal.due), reader)
         }
         ProblemKind::SealBlocked(obstacle) if obstacle.page.to_string() == *name => {
             Some(standing::obstacle(obstacle, reader).to_string())

@@ -163,7 +163,7 @@ fn line(cells: &[Cell], columns: &[Column], style: Style) -> String {
 
 /// A cell of text.
 pub fn text(text: impl ToString) -> Cell {
-    let text = crate::control::plain_text::one_line(&clean(&text.to_string()));
+    let text = crate::text::plain_text::one_line(&clean(&text.to_string()));
     Cell { text, short: None, paint: Paint::Plain, right: false }
 }
 

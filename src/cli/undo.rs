@@ -11,8 +11,8 @@ use super::{
     output,
 };
 use crate::{
+    api::request::PageSelector,
     client::{ClientError, Id, Result, signing::Acquaintances},
-    control::request::PageSelector,
 };
 
 /// Take back your latest proposal, or propose to revert it.

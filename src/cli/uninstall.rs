@@ -8,8 +8,10 @@ use super::{context::Context, output};
 use crate::{
     api::uninstall::{Deleting, Installation, Item, ItemKind},
     client::{ClientError, Result, SystemOptions},
-    control::shell_word::typed,
-    text::uninstall::{DATA_WARNING, KEYS_WARNING, LEAVE_FIRST, ROOT_FIRST},
+    text::{
+        shell_word::typed,
+        uninstall::{DATA_WARNING, KEYS_WARNING, LEAVE_FIRST, ROOT_FIRST},
+    },
 };
 
 /// Remove djdns from this machine.

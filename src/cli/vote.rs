@@ -10,15 +10,15 @@ use super::{
     proposals::{self, Proposals},
 };
 use crate::{
-    client::{ClientError, Result, SignOptions, Tally, input::Limit},
-    control::{
+    api::{
         report::{BatchReport, OperationReport},
         request::PageSelector,
     },
+    client::{ClientError, Result, SignOptions, Tally, input::Limit},
     governance::ballot::Choice,
     limits::VOTE_INPUT_BYTES_MAX,
     text::shortened,
-    text_file,
+    util::text_file,
 };
 
 /// Vote on proposed changes of a page.

@@ -3,8 +3,7 @@
 use super::{context::Context, output};
 use crate::{
     client::{Result, keys::ring::Keyring, pages::lookup, participant, report_fields},
-    control::shell_word::typed_page,
-    text::news::Notice,
+    text::{news::Notice, shell_word::typed_page},
     util::plural::counted,
 };
 

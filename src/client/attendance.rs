@@ -5,11 +5,8 @@ use super::{
     signing::Acquaintances,
 };
 use crate::{
-    api::calls,
-    control::{
-        connections::Connections,
-        report::{self, Kept, PageSummary},
-    },
+    api::report::{self, Kept, PageSummary, connections::Connections},
+    control::calls,
     id::Id,
     key::PublicKey,
     page::name::Name,
@@ -188,7 +185,7 @@ impl Observer {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{control::connections::Route, key::SecretKey};
+    use crate::{api::report::connections::Route, key::SecretKey};
 
     #[test]
     fn only_a_connected_node_is_online() {

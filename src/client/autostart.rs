@@ -6,12 +6,13 @@ use std::{
     time::Duration,
 };
 
-use super::{Client, ClientError, Result, session::service_dir};
+use super::{Client, ClientError, Result, hooks::ClientHooks, session::service_dir};
 use crate::{
     api::error::action::ActionError,
-    features, node,
+    clock,
+    hooks::Features,
+    node,
     os::autostart::{self, Autostart, Program},
-    system,
 };
 
 /// How often the client checks whether the new daemon runs, and the pause between two checks (choice: 30 s).
@@ -40,7 +41,7 @@ impl Client {
         let failed = |why: &dyn std::fmt::Display| {
             ClientError::from(ActionError::DaemonNotStarted { cause: why.to_string() })
         };
-        features::check_may_serve(&self.data_dir()?)?;
+        Features::check_may_serve(&self.data_dir()?)?;
         let command = self.login_command(program, "serve", true).map_err(|error| failed(&error))?;
         // The daemon needs the lock of the data directory.
         self.disconnect();
@@ -53,7 +54,7 @@ impl Client {
                     disable_command: started.disable_command,
                 });
             }
-            system::pause(START_POLL_INTERVAL);
+            clock::pause(START_POLL_INTERVAL);
         }
         let log =
             autostart::launch_agent_log().map(|log| format!(". Its log is {}", log.display()));
@@ -101,7 +102,7 @@ impl Client {
     pub(crate) fn uses_system_service(&mut self) -> Result<bool> {
         let dir = self.data_dir()?;
         Ok(service_dir() == Some(dir.as_path())
-            || features::check_may_serve(&dir).is_err()
+            || Features::check_may_serve(&dir).is_err()
             || self.daemon_runs()? && node::is_new(&dir))
     }
 

@@ -17,13 +17,18 @@ use self::{
     target::Target,
 };
 use crate::{
-    api::{calls, error::action::ActionError, user_files::UserFile},
+    api::{
+        error::action::ActionError,
+        files::{OldMachine, SYSTEM_RECORD},
+        user_files::UserFile,
+    },
     client::{
         Client, ClientError, Progress, Result,
         keys::{copies, people::People, ring::Keyring},
     },
+    clock,
     config::file,
-    control::files::{OldMachine, SYSTEM_RECORD},
+    control::calls,
     id::Id,
     node,
     os::platform::Platform,
@@ -35,7 +40,6 @@ use crate::{
         content::{self, PinnedContent},
         files::{Class, Declared, Format, LostFile},
     },
-    system,
     text::user_files::{damaged, holds},
     util::plural::counted,
 };
@@ -160,7 +164,7 @@ impl Selection {
         let sizes =
             files.iter().map(|file| fs::metadata(dir.join(&file.path)).map_or(0, |m| m.len()));
         let total = sizes.chain(music.iter().flatten().map(|music| music.bytes)).sum();
-        let about = About::new(system::now(), machine.node.clone(), self.keys);
+        let about = About::new(clock::now(), machine.node.clone(), self.keys);
         let mut saving = Saving {
             writer: Writer::new(out, &about)?,
             contents: BackupContents::default(),

@@ -11,13 +11,13 @@ use super::{
     session::Client,
 };
 use crate::{
-    api::{calls, error::action::ActionError},
+    api::{error::action::ActionError, report::BeaconReport},
     beacon::{Code, Short},
-    control::report::BeaconReport,
+    clock,
+    control::calls,
     key::PublicKey,
     limits::{BEACON_RECORD_LETTERS, PEERS_PORT, PRESENCE_BEACON_BYTES_MAX},
     page::{entry::RecordSet, record::RecordType},
-    system,
 };
 
 /// The code by which other nodes find this node. Pass either form to [`Client::connect`] there.
@@ -85,7 +85,7 @@ impl DecodedBeacon {
                 key: Some(beacon.key().to_owned()),
                 addresses: beacon.addresses().to_vec(),
                 expires: Some(beacon.expires()),
-                problem: beacon.check_time(system::now()).err().map(|refusal| refusal.to_string()),
+                problem: beacon.check_time(clock::now()).err().map(|refusal| refusal.to_string()),
             },
         })
     }

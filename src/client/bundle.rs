@@ -2,8 +2,10 @@
 
 use super::{Client, ClientError, Result, input, pages::stage, parse, report_fields as field};
 use crate::{
-    api::error::action::ActionError,
-    control::{report::Carried, states::CarryOutcome},
+    api::{
+        error::action::ActionError,
+        report::{Carried, states::CarryOutcome},
+    },
     id::{Id, Kind},
     limits::FOUNDING_ENTRIES_MAX,
     node::log::replay,

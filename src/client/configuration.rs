@@ -12,6 +12,7 @@ use super::{
     session::{CONFIGURATION, Client, environment},
 };
 use crate::{
+    clock,
     config::{
         self, content,
         dht::{self, DhtListen},
@@ -24,9 +25,8 @@ use crate::{
         transfer::KeyName,
     },
     daemon::certificate,
-    features,
     limits::CONTENT_STORE_BYTES,
-    system,
+    node::hooks::{self, FeatureSettings},
     util::plural::texts,
 };
 
@@ -90,7 +90,7 @@ impl Client {
         read.transfer_rules().map_err(ClientError::refused)?;
         config::dnssec::load(&read, &environment).map_err(ClientError::refused)?;
         let files = read.tls_files();
-        let note = files.map(|files| certificate::look(&files, system::now())).transpose();
+        let note = files.map(|files| certificate::look(&files, clock::now())).transpose();
         let note = note.map_err(ClientError::refused)?.flatten();
         Ok(ConfigCheck { file: read.file, note })
     }
@@ -162,7 +162,7 @@ fn report(
     row("http", vec![config.http.unwrap_or_default().to_string()], &origin(config.http.is_some()));
     let names = config::http_names::load(config).unwrap_or_default();
     row(config::http_names::NAME, names.clone(), &origin(!names.is_empty()));
-    let of_features = features::Settings::load(config).unwrap_or_default();
+    let of_features = hooks::Settings::load(config).unwrap_or_default();
     for setting in of_features.rows(config) {
         row(&setting.name, setting.value, &origin(setting.is_set));
     }

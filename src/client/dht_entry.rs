@@ -1,7 +1,7 @@
 //! Notifies the node that the user has done something that concerns other machines, which permits the public DHT (D3).
 
 use super::{Client, Result};
-use crate::{api::calls, client::NoteKind, id::Id};
+use crate::{client::NoteKind, control::calls, id::Id};
 
 /// Permits the DHT, and prints the notice if this is the first time. Returns whether the DHT is joined, or about to be.
 ///

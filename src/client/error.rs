@@ -3,7 +3,7 @@
 use std::{io, path::Path};
 
 pub use crate::api::error::client::{ClientError, ErrorKind};
-use crate::{api::error::action::ActionError, store::StoreError, system::path_error};
+use crate::{api::error::action::ActionError, os::path_error, store::StoreError};
 
 /// The result of an action.
 pub type Result<T, E = ClientError> = std::result::Result<T, E>;

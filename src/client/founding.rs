@@ -12,20 +12,17 @@ use super::{
 };
 use crate::{
     api::{
-        calls,
-        error::{action::ActionError, link::LinkError},
-        links::Parent,
-    },
-    control::{
         admissions::{self, Admissions},
+        error::{action::ActionError, link::LinkError},
         excerpt::{ExcerptOf, Subject},
+        links::Parent,
         report::PageReport,
-        shell_word::typed_page,
     },
+    control::calls,
     governance::founding::{self, FRIENDS_MAX},
     key::{PublicKey, SecretKey},
     page::name::Name,
-    text::{advice::advice, bare},
+    text::{advice::advice, bare, shell_word::typed_page},
 };
 
 /// Options of [`Client::found`].

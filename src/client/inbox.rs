@@ -3,10 +3,10 @@
 use super::{Client, Inbox, Result, keys::ring::Keyring, signing};
 use crate::{
     api::{
-        calls,
         problem::{Problem, ProblemKind, Remedy},
+        report::peers::OfferedPage,
     },
-    control::peers::OfferedPage,
+    control::calls,
     key::{PublicKey, RawKey},
 };
 

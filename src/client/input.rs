@@ -10,7 +10,10 @@ use std::{
 };
 
 use super::{ClientError, Result};
-use crate::{os::platform::Platform, system::path_error, util::plural::exact_size};
+use crate::{
+    os::{path_error, platform::Platform},
+    util::plural::exact_size,
+};
 
 /// The size limit for one kind of input.
 #[derive(Clone, Copy)]

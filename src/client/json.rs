@@ -2,7 +2,7 @@
 
 use serde::Serialize;
 
-use crate::control::plain_text::is_bidi_control;
+use crate::text::plain_text::is_bidi_control;
 
 /// Serializes a value on one line. JSON requires escapes only below U+0020. DEL, C1 controls, bidi marks and Unicode's
 /// line separators are escaped as well, which does not change the value.

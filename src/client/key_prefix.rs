@@ -8,7 +8,8 @@ use super::{
     keys::ring::{Keyring, StoredKey},
 };
 use crate::{
-    api::{calls, error::action::ActionError},
+    api::error::action::ActionError,
+    control::calls,
     demo,
     key::{PublicKey, STUB_CHARS},
     util::plural::joined,

@@ -10,9 +10,10 @@ use crate::{
     api::{
         self,
         error::{link::LinkError, note::ActionNote},
-        links::{CheckedLink, LinkCheck, LinkDefect, NewLink, Parent, calls},
+        links::{CheckedLink, LinkCheck, LinkDefect, NewLink, Parent},
     },
     beacon::{Invitation, InvitationRefusal},
+    control::calls::links,
     id::Id,
     key::SecretKey,
     page::{
@@ -49,7 +50,7 @@ impl Client {
     /// The page that can link a name. Fetches it if trusted pages lead to it.
     pub(crate) fn parent_of(&mut self, name: &Name) -> Parent {
         self.allow_creating();
-        self.call_optional(calls::parent(name.clone())).unwrap_or(Parent::None)
+        self.call_optional(links::parent(name.clone())).unwrap_or(Parent::None)
     }
 
     /// The link for `name` in the page `parent`, with beacons. `subpage` is an invitation, a page id or its first digits.
@@ -70,7 +71,7 @@ impl Client {
             Err(damage) => return Err(ClientError::invalid(damage)),
         };
 
-        let beacons = self.call_optional(calls::beacons(parent, page, invitation));
+        let beacons = self.call_optional(links::beacons(parent, page, invitation));
         Ok(NewLink { name, page, beacons: beacons.unwrap_or_default() })
     }
 
@@ -81,7 +82,7 @@ impl Client {
         }
         links.iter().try_for_each(|link| check_name(&link.name))?;
 
-        let checked = match self.call_optional(calls::check(parent, links.clone())) {
+        let checked = match self.call_optional(links::check(parent, links.clone())) {
             Some(checked) => checked,
             None => self.check_against_stored_pages(links)?,
         };
@@ -145,7 +146,7 @@ impl Client {
         reason: &str,
         edit: &dyn Fn(&mut Sets) -> Result<()>,
     ) -> Result<LinkRequest> {
-        let call = api::calls::draft_request(parent, key.public().raw(), Vec::new());
+        let call = crate::control::calls::draft_request(parent, key.public().raw(), Vec::new());
         let draft = self.call_about_proposals(call)?;
         if draft.takes_part {
             let options = ProposeOptions::default().reason(reason);

@@ -6,10 +6,10 @@ use super::{
 };
 use crate::{
     api::{
-        calls,
         lookup::{AnswerRecord, AnswerStatus, Explained, Lookup, Origin, ResponseCode, Step},
         trace::Web,
     },
+    control::calls,
     id::Id,
     page::{name::Name, record::RecordType},
     text::people::People,

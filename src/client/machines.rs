@@ -6,8 +6,8 @@ use super::{
     signing,
 };
 use crate::{
-    api::{calls, error::action::ActionError, machines::FIRST_MACHINE},
-    control::{plain_text::clean, request::Draft, shell_word::typed_page},
+    api::{error::action::ActionError, machines::FIRST_MACHINE, request::Draft},
+    control::calls,
     governance::{
         machines::{Lane, MACHINES_MAX, Machine, MachineList, is_same_name},
         presence::{Presence, is_name},
@@ -15,7 +15,7 @@ use crate::{
     key::{PublicKey, RawKey},
     limits::PERSON_NAME_CHARS_MAX,
     os::platform::Platform,
-    text::shortened,
+    text::{plain_text::clean, shell_word::typed_page, shortened},
 };
 
 /// Options of [`Client::add_this_machine`].

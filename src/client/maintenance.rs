@@ -7,10 +7,10 @@ use super::{
     session::Client,
 };
 use crate::{
-    api::{calls, error::action::ActionError},
-    control::client::Client as Connection,
+    api::error::action::ActionError,
+    clock,
+    control::{calls, client::Client as Connection},
     os::signals,
-    system,
 };
 
 impl Client {
@@ -67,6 +67,6 @@ impl Client {
     /// If the node cannot be reached.
     pub fn confirm_clock(&mut self) -> Result<u64> {
         self.call(calls::confirm_clock())?;
-        Ok(system::now())
+        Ok(clock::now())
     }
 }

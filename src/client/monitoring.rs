@@ -7,8 +7,11 @@ use super::{
     session::Client,
 };
 use crate::{
-    api::{calls, error::action::ActionError},
-    control::{day::HourReport, running},
+    api::{
+        error::action::ActionError,
+        report::{day::HourReport, running},
+    },
+    control::calls,
 };
 
 /// Counters since the start of the daemon. Nothing is counted by name or by client.

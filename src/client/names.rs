@@ -6,10 +6,10 @@ use super::{
 };
 use crate::{
     api::{
-        calls::{self, Call},
         error::{action::ActionError, note::ActionNote},
+        names::{ClaimReport, ClaimState, FollowedName, Scope},
     },
-    control::names::{ClaimReport, ClaimState, FollowedName, Scope},
+    control::calls::{self, Call},
     id::Id,
     key::PublicKey,
     page::{name::Name, record::RecordType},

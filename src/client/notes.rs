@@ -7,11 +7,13 @@ use super::{
     signing::{self, Acquaintances},
 };
 use crate::{
-    api::error::{
-        note::{ActionNote, NamedNode},
-        owner::OwnerNote,
+    api::{
+        error::{
+            note::{ActionNote, NamedNode},
+            owner::OwnerNote,
+        },
+        report::PageReport,
     },
-    control::report::PageReport,
     key::PublicKey,
     text::{error::note::describe, people::Describe},
 };

@@ -15,9 +15,10 @@ use super::{
 };
 use crate::{
     api::{
-        calls, links,
+        links,
         news::{ClubNews, NewsItem, NewsKind},
     },
+    control::calls,
     key::PublicKey,
     text::{news::Notice, sentence::Reader},
 };
@@ -53,7 +54,7 @@ impl Client {
 
     /// Empty if the daemon is too old.
     fn name_news(&mut self, keys: &[PublicKey]) -> Vec<ClubNews> {
-        self.call_optional(links::calls::news(keys.to_vec())).unwrap_or_default()
+        self.call_optional(calls::links::news(keys.to_vec())).unwrap_or_default()
     }
 
     /// The user's public keys. Fails if the user has keys, and none can be read.

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use crate::{
-    control::request::PageSelector,
+    api::request::PageSelector,
     limits::{BASIS_POINTS, TOTAL_POWER_MAX},
     page::name::{Name, NameRefusal, to_ascii},
     time,

@@ -10,10 +10,13 @@ use super::{
     signing::{self, Acquaintances},
 };
 use crate::{
-    api::{calls, peers::PeerList},
+    api::{
+        peers::PeerList,
+        report::{connections::Connections, peers as report},
+    },
     beacon::Code,
     config::peers::Contact,
-    control::{connections::Connections, peers as report},
+    control::calls,
     id::Id,
     key::PublicKey,
     text::people::People,

@@ -10,10 +10,10 @@ use super::{
     report_fields as field, signing,
 };
 use crate::{
-    api::calls,
-    control::{report::PageSummary, shell_word::typed_page},
+    api::report::PageSummary,
+    control::calls,
     key::PublicKey,
-    text::bare,
+    text::{bare, shell_word::typed_page},
     util::sort::Order as _,
 };
 

@@ -11,12 +11,14 @@ use super::{
 };
 use crate::{
     api::{
-        calls,
         error::{action::ActionError, proposal::ProposalError},
         links::NewLink,
         petition::RequestDraft,
+        report::peers::JoinState,
+        request::Failure,
     },
-    control::{peers::JoinState, request::Failure, shell_word::typed},
+    clock,
+    control::calls,
     governance::{
         owners::record_name,
         petition::{
@@ -32,8 +34,7 @@ use crate::{
         entry::Rdata,
         name::{Name, Owner},
     },
-    system,
-    text::bare,
+    text::{bare, shell_word::typed},
 };
 
 /// Options of [`Client::request`].
@@ -164,7 +165,7 @@ impl Client {
         self.check_links(&draft.page.to_string(), links.collect())?;
 
         // Of an owner's requests only a newer one counts (G13). A date from a wrong clock is not followed.
-        let (now, next) = (system::timestamp(), draft.newest.next());
+        let (now, next) = (clock::timestamp(), draft.newest.next());
         let created = if next < now + PETITION_AHEAD_MAX { now.max(next) } else { now };
         let petitions =
             request::sign(&draft.page, key, created.0, message, wanted).map_err(|refusal| {
@@ -188,7 +189,7 @@ impl Client {
     /// Fetches a page for requests, as a light copy, and waits up to a minute for it. The page is not trusted for its name.
     pub(crate) fn fetch_for_request(&mut self, name: &Name, page: Id) -> Result<()> {
         let patience = MEETING_TIME.saturating_sub(JOIN_PATIENCE);
-        let gives_up_at = system::tick() + patience;
+        let gives_up_at = clock::tick() + patience;
         loop {
             let is_searching = self.daemon_runs()? && dht_entry::permit(self, Some(page), false);
             let joining =
@@ -197,11 +198,11 @@ impl Client {
                 return Ok(());
             };
             let is_expected = is_searching || joining.state() == JoinState::Fetching;
-            if !is_expected || system::tick() >= gives_up_at {
+            if !is_expected || clock::tick() >= gives_up_at {
                 let (name, progress) = (name.clone(), Box::new(joining));
                 return Err(Failure::from(ProposalError::NotArrived { name, progress }).into());
             }
-            system::pause(JOIN_LOOKED_EVERY);
+            clock::pause(JOIN_LOOKED_EVERY);
         }
     }
 

@@ -12,18 +12,16 @@ use super::{
 };
 use crate::{
     api::{
-        calls,
         error::{
             action::ActionError,
             note::{ActionNote, HostingStep},
         },
-    },
-    control::{
-        plain_text::clean,
         report::{PageReport, Participant},
         request::Draft,
         shares::Shares,
     },
+    clock,
+    control::calls,
     governance::{
         machines::{Lane, MachineList},
         presence::{Presence, is_name},
@@ -34,8 +32,7 @@ use crate::{
     key::{PublicKey, RawKey, SecretKey},
     limits::PERSON_NAME_CHARS_MAX,
     page::name::Name,
-    system,
-    text::{bare, shortened},
+    text::{bare, plain_text::clean, shortened},
     time,
 };
 
@@ -227,7 +224,7 @@ impl Client {
                 )));
             }
             if let Some(until) = options.until {
-                check_ahead(until, draft.seal_time, system::now()).map_err(ClientError::invalid)?;
+                check_ahead(until, draft.seal_time, clock::now()).map_err(ClientError::invalid)?;
             }
             presence.away.clone_from(&away);
             presence.until = options.until.unwrap_or_default();

@@ -2,7 +2,7 @@
 
 use super::{Client, ClientError, Proposal, ProposalList, Result, parse};
 use crate::{
-    api::calls::{self, Call},
+    control::calls::{self, Call},
     id::Id,
 };
 

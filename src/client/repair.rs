@@ -9,8 +9,8 @@ use super::{
     backup::archive::{self, Member},
 };
 use crate::{
-    api::calls,
-    control::{files::FilesReport, request::PageSelector},
+    api::{files::FilesReport, request::PageSelector},
+    control::calls,
     limits::REPAIRED_FILE_BYTES_MAX,
     os::privileges,
     store::{

@@ -16,8 +16,7 @@ use zeroize::Zeroizing;
 
 use self::untouched::is_untouched;
 use crate::{
-    api::{calls, error::note::ActionNote, user_files::UserFile},
-    client::pages::lookup,
+    api::{error::note::ActionNote, files::OldMachine, report::PageSummary, user_files::UserFile},
     client::{
         BackupContents, Client, ClientError, Progress, Result,
         backup::archive::{self, About, Member},
@@ -26,13 +25,15 @@ use crate::{
             file::{KeyFile, TEXT_BYTES_MAX},
             ring::{self, Keyring},
         },
+        pages::lookup,
         report_fields as field,
         session::{CONFIGURATION, DEFAULT, environment, service_dir},
         signing::Acquaintances,
         user_files::SENT_LISTS_MAX,
     },
+    clock,
     config::{self, Config},
-    control::{files::OldMachine, report::PageSummary, shell_word::typed},
+    control::calls,
     demo,
     id::Id,
     key::PublicKey,
@@ -40,13 +41,13 @@ use crate::{
     node,
     os::{file_names, permissions, platform::Platform, privileges},
     page::name::Name,
+    random,
     store::{
         self, StoreError,
         backup::{Part, RestoreError, Restoring, SavedFile, hand_over},
         content::{ContentError, ContentStore},
     },
-    system,
-    text::error::action::host_command,
+    text::{error::action::host_command, shell_word::typed},
     util::plural::counted,
 };
 
@@ -275,10 +276,10 @@ impl Arriving<'_> {
             ContentError::DiskFull => full(&dir),
             error => ClientError::refused(error),
         };
-        let mut incoming = self.destination()?.content.add(system::random()).map_err(failed)?;
+        let mut incoming = self.destination()?.content.add(random::bytes()).map_err(failed)?;
         self.copy(member, &mut |bytes| incoming.write(bytes).map_err(failed))?;
         let content = &self.destination()?.content;
-        let digested = content.finish(incoming, system::now()).map_err(failed)?;
+        let digested = content.finish(incoming, clock::now()).map_err(failed)?;
         if digested.content == *music {
             self.contents.music += 1;
             self.contents.music_bytes += member.size;
@@ -310,7 +311,7 @@ impl Arriving<'_> {
                     RestoreError::Taken { dir, found } => taken(&dir, &found),
                     RestoreError::Store(error) => failed(&dir, error),
                 })?;
-            let content = ContentStore::open(&restoring.part(), u64::MAX, system::now());
+            let content = ContentStore::open(&restoring.part(), u64::MAX, clock::now());
             let content = content.map_err(ClientError::refused)?;
             self.destination = Some(Destination { dir, restoring, content });
         }

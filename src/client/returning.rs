@@ -11,13 +11,15 @@ use super::{
     report_fields as field,
 };
 use crate::{
-    api::error::action::ActionError,
-    control::{peers::Alongside, report::PageReport, shell_word::typed_page},
+    api::{
+        error::action::ActionError,
+        report::{PageReport, peers::Alongside},
+    },
+    clock,
     governance::petition::is_namesake,
     id::Id,
     key::PublicKey,
-    system,
-    text::bare,
+    text::{bare, shell_word::typed_page},
 };
 
 /// How long a new machine waits for the newest statements of its member (choice: several attempts to reach a peer).
@@ -108,20 +110,20 @@ impl Client {
     ///
     /// A key that has signed elsewhere must first see those statements, or it would reuse their slots and sequences (P5, G11).
     fn synced_report(&mut self, page: Id) -> Result<PageReport> {
-        let gives_up_at = system::tick() + SYNC_PATIENCE;
+        let gives_up_at = clock::tick() + SYNC_PATIENCE;
         loop {
             let report = self.page_report(&page.to_string())?;
             if report.summary.alongside.as_ref().is_some_and(is_in_sync) {
                 return Ok(report);
             }
-            if system::tick() >= gives_up_at {
+            if clock::tick() >= gives_up_at {
                 return Err(ClientError::refused(format!(
                     "this machine may lack the newest changes of {}, so nothing was changed\n\
                      Try again while the machine of another member is on",
                     bare(&report.summary.name)
                 )));
             }
-            system::pause(POLL_INTERVAL);
+            clock::pause(POLL_INTERVAL);
         }
     }
 
@@ -183,7 +185,7 @@ impl Client {
     pub(crate) fn wait_for_namesake(&mut self, page: Id) -> Result<bool> {
         while self.page_report(&page.to_string()).is_err() {
             self.require_daemon()?;
-            system::pause(POLL_INTERVAL);
+            clock::pause(POLL_INTERVAL);
         }
         Ok(self.unsent_request(page).is_some())
     }

@@ -4,15 +4,16 @@ use std::collections::HashMap;
 
 use super::{Client, Result};
 use crate::{
-    api::{calls, proposal::Voted},
-    control::{
-        machines::{Machines, MachinesOf, PageMachines},
+    api::{
+        proposal::Voted,
+        report::machines::{Machines, MachinesOf, PageMachines},
         review::Timeline,
+        sentence::Review,
     },
+    control::calls,
     id::Id,
     key::RawKey,
     limits::REVIEWS_MAX,
-    text::review::Review,
 };
 
 /// Reviews by the id of their proposal, batch or petition.

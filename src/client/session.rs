@@ -15,23 +15,26 @@ use super::{
 };
 use crate::{
     api::{
-        calls::{self, Call},
         error::action::ActionError,
-    },
-    config::{self, Config, paths},
-    control::{
-        client::{self, Client as Connection},
         report::Status,
         request::{Answer, Failure, FailureKind, Request},
+    },
+    clock,
+    config::{self, Config, paths},
+    control::{
+        calls::{self, Call},
+        client::{self, Client as Connection},
         server::Session,
         socket_path,
     },
-    daemon, features,
+    daemon,
     limits::{BEACON_RECORD_LETTERS, CONTROL_SILENCE, PEERS_PORT},
-    node::{self, Node},
-    os::platform::Platform,
+    node::{
+        self, Node,
+        hooks::{self, FeatureSettings},
+    },
+    os::{path_error, platform::Platform},
     store::StoreError,
-    system::{self, path_error},
     util::mutex::lock,
 };
 
@@ -379,7 +382,7 @@ impl Client {
                 Err(error) if is_locked(&error) => {}
                 opened => return Ok(self.direct(&opened?)),
             }
-            system::pause(LOCK_PAUSE);
+            clock::pause(LOCK_PAUSE);
             match Connection::connect(dir) {
                 Ok(Some(client)) => return Ok(Link::Daemon(client)),
                 Err(error) if client::is_silence(&error) => {
@@ -414,7 +417,7 @@ impl Client {
     fn direct(&self, node: &Arc<Node>) -> Link {
         if let Ok(config) = self.config() {
             node.set_content_max(config.content.bytes_max());
-            features::Settings::load(&config).unwrap_or_default().apply(node);
+            hooks::Settings::load(&config).unwrap_or_default().apply(node);
         }
         for notice in node.notices_beside_damage() {
             self.hint(notice);

@@ -11,21 +11,18 @@ use super::{
 };
 use crate::{
     api::{
-        calls,
         error::{
             action::{ActionError, FullSlots, MoreSlots, Sealing},
             owner::OwnerNote,
         },
+        excerpt::{ExcerptOf, Subject},
         owners,
         proposal::ProposalState,
-    },
-    control::{
-        excerpt::{ExcerptOf, Subject},
         report::PageReport,
         request::{Draft, Failure, FailureKind},
         shares::Shares,
-        shell_word::typed,
     },
+    control::calls,
     demo,
     governance::{
         ballot::{Ballot, Batch, Choice},
@@ -38,7 +35,7 @@ use crate::{
     key::{KeyRefusal, PublicKey, SecretKey},
     limits::{BALLOT_ROWS_MAX, BATCH_ROWS_MAX, BATCH_SLOTS, OPEN_OPERATIONS_MAX},
     page::{entry::Rdata, name::Owner},
-    text::{self, sentence::Reader},
+    text::{self, sentence::Reader, shell_word::typed},
     util::pasted,
 };
 
@@ -273,7 +270,7 @@ impl Acquaintances {
 
     /// The first letters of a key.
     pub fn stub(key: &str) -> String {
-        crate::control::connections::stub(key)
+        crate::api::report::connections::stub(key)
     }
 
     /// The name of a key, if it has one.
@@ -518,7 +515,7 @@ fn with_companions(client: &mut Client, page: &str, targets: &[Id], choice: Choi
     let mut all = targets.to_vec();
     // A longer list comes from a program, which has listed all operations.
     if targets.len() <= BALLOT_ROWS_MAX {
-        let found = client.call_optional(owners::calls::companions(page, targets.to_vec()));
+        let found = client.call_optional(calls::owners::companions(page, targets.to_vec()));
         for companion in found.unwrap_or_default() {
             if companion.can_pass_alone && choice == Choice::Approve {
                 continue;
@@ -628,7 +625,7 @@ pub mod tests {
 
     /// A page with five participants, for which no node was named.
     pub fn report(own_seats: u64) -> PageReport {
-        let participant = crate::control::report::Participant {
+        let participant = crate::api::report::Participant {
             name: None,
             key: String::new(),
             power: 1,
@@ -642,7 +639,7 @@ pub mod tests {
             contradiction: None,
         };
         PageReport {
-            summary: crate::control::report::PageSummary::example("ct."),
+            summary: crate::api::report::PageSummary::example("ct."),
             seal: String::new(),
             sealed: 0,
             strength_bp: 0,
@@ -656,7 +653,7 @@ pub mod tests {
             hosted: 0,
             quorum: 4,
             parameters: Vec::new(),
-            following: crate::control::report::Following {
+            following: crate::api::report::Following {
                 name: None,
                 page_id: String::new(),
                 pace: "live".into(),

@@ -8,33 +8,34 @@ use std::{
 };
 
 use super::{
-    HttpsReport,
     error::{ErrorKind, Result},
+    hooks::ClientHooks,
     keys::ring::Keyring,
     session::{Client, environment},
     signing::Acquaintances,
 };
 use crate::{
-    api::inbox::PageInbox,
     api::{
-        calls,
+        inbox::PageInbox,
         people::{OwnProposal, Setback},
         problem::{
             DaemonProblem, PeerProblem, Problem, ProblemArea, ProblemKind, Remedy, SettingProblem,
         },
+        report::{self, Removed, Superseded, connections::Connections},
         status::NodeStatus,
     },
+    clock,
     config::paths,
-    control::{
-        connections::Connections,
-        report::{self, Removed, Superseded},
-    },
+    control::calls,
+    features::gateway::api::https::HttpsReport,
+    hooks::Features,
     id::Id,
     limits::CONTROL_SILENCE,
     page::name::Name,
-    system,
-    text::people::Describe,
-    text::problem::{in_areas, summary},
+    text::{
+        people::Describe,
+        problem::{in_areas, summary},
+    },
 };
 
 /// The state of a node.
@@ -102,10 +103,10 @@ impl Client {
 
     /// The state of the node, without what depends on the user's keys and settings.
     pub(crate) fn node_problems(&mut self) -> Result<NodeStatus> {
-        let begun = system::tick();
+        let begun = clock::tick();
         let result = self.call(calls::problems());
         // An older daemon closes the connection at once. A stuck daemon must not be waited for twice.
-        let was_silent = system::tick().since(begun) >= CONTROL_SILENCE / 2;
+        let was_silent = clock::tick().since(begun) >= CONTROL_SILENCE / 2;
         match result {
             Err(error) if error.kind() == ErrorKind::Unreachable && !was_silent => {
                 self.disconnect();
@@ -192,7 +193,7 @@ impl Client {
         node.problems.extend(news.map(|kind| Problem::new(kind).with(Remedy::ShowInbox)));
         let unused = unused_settings(self, &node);
         node.problems.extend(unused.into_iter().map(Problem::from));
-        node.problems.extend(crate::features::machine_problems(node.data_dir.as_ref()));
+        node.problems.extend(Features::machine_problems(node.data_dir.as_ref()));
         node.problems.sort_by_key(Problem::area);
         let known = Acquaintances::with_keys(self);
         let connections = node.peers.as_ref().and_then(|_| self.connections(known.people()));

@@ -7,10 +7,10 @@ use super::{
 };
 use crate::{
     api::{
-        calls,
+        review::Votes,
         undo::{Undo, UndoStep},
     },
-    control::review::Votes,
+    control::calls,
     id::Id,
     key::{PublicKey, RawKey},
     text::{sentence::Reader, undo::NO_PROPOSAL},

@@ -13,11 +13,11 @@ use super::{
 };
 use crate::{
     api::{
-        calls,
+        report::machines::MachinesOf,
         uninstall::{Deleting, Installation, Item, ItemKind, ItemObstacle, Uninstalled},
     },
     config,
-    control::machines::MachinesOf,
+    control::calls,
     node,
     os::{autostart, file_system, menu, permissions, platform::Platform, privileges},
     text::{bare, uninstall::ROOT_FIRST},

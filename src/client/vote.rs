@@ -7,8 +7,8 @@ use super::{
     signing,
 };
 use crate::{
-    api::{calls, error::action::ActionError, proposal::ids},
-    control::request::FailureKind,
+    api::{error::action::ActionError, proposal::ids, request::FailureKind},
+    control::calls,
     governance::ballot::Choice,
     id::Id,
     key::SecretKey,

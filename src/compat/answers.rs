@@ -2,13 +2,11 @@
 
 use crate::{
     api::{
+        excerpt::Excerpt,
         lookup::Reason,
         page::PageRow,
         problem::{Problem, ProblemKind},
-    },
-    control::{
-        excerpt::Excerpt,
-        machines::{NextSeal, SealNeeds},
+        report::machines::{NextSeal, SealNeeds},
         request::{Answer, Failure},
     },
     features::agents::api::{AgentAnswer, PolicyReport},

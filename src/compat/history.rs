@@ -2,22 +2,20 @@
 
 use crate::{
     api::{
+        change::Line,
         effect::Effect,
-        history::{Contents, Row, Rows, Sealed, Signed},
-    },
-    control::{
-        effect::{self, ChangedEntry},
         excerpt::HistoryPart,
-        history::{Contradicted, Event, RowKind, SealEvent},
-        report::Rival,
+        history::{Contents, Row, Rows, Sealed, Signed},
+        report::{
+            Rival,
+            effect::{self, ChangedEntry},
+            history::{Contradicted, Event, RowKind, SealEvent},
+        },
     },
     id::Id,
     key::PublicKey,
     page::change::ChangeKind,
-    text::{
-        change::diff::{Line, strings},
-        people::People,
-    },
+    text::{change::diff::strings, people::People},
     time::Timestamp,
     util::plural::texts,
 };

@@ -1,8 +1,10 @@
 //! The released reports about the answer for a name.
 
 use crate::{
-    api::lookup::{AnswerRecord, Explained, Forwarded, Lookup, Origin, Step},
-    control::report::{AnswerRow, Explanation, ForwardedStep, PageStep, Resolution},
+    api::{
+        lookup::{AnswerRecord, Explained, Forwarded, Lookup, Origin, Step},
+        report::{AnswerRow, Explanation, ForwardedStep, PageStep, Resolution},
+    },
     dns::Source,
     text::people::People,
 };

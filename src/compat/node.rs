@@ -1,8 +1,11 @@
 //! Released methods of [`Node`] that have been renamed, or that return sentences.
 
 use crate::{
-    api::page::Condition, content::replicas::Keep, control::request::Failure,
-    governance::Governance, id::Id, node::Node,
+    api::{page::Condition, request::Failure},
+    content::replicas::Keep,
+    governance::Governance,
+    id::Id,
+    node::Node,
 };
 
 #[doc(hidden)]

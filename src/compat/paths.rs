@@ -3,7 +3,27 @@
 //! Each module here has the name of the module that re-exports all of it.
 
 pub mod root {
-    pub use crate::{simulation as world, system as ambient};
+    pub use self::system as ambient;
+    pub use crate::simulation as world;
+
+    pub mod system {
+        pub use crate::{
+            clock::*,
+            random::{bytes as random, words as random_words},
+        };
+
+        pub fn resident_bytes() -> Option<u64> {
+            crate::os::process::resident_bytes()
+        }
+
+        pub fn outlive_file_size_limit() -> std::io::Result<()> {
+            crate::os::signals::survive_file_size_limit()
+        }
+    }
+
+    pub mod text_file {
+        pub use crate::util::text_file::*;
+    }
 
     pub mod agent {
         #[expect(deprecated, reason = "the name in version 0.2")]
@@ -21,6 +41,40 @@ pub mod beacon {
     pub use crate::compat::status::reminders;
 }
 
+/// The types that features add to [`crate::client`].
+pub mod client {
+    pub use crate::features::{
+        agents::client::{
+            Agent, AgentOffer, AgentOptions, AgentProgram,
+            messages::{AgentMessage, Delivery, DeliveryState, Mailbox},
+            permissions::AgentPermissions,
+            tasks::{Task, TaskInput, TaskOptions, TaskStatus},
+        },
+        gateway::api::{https::HttpsProblem, public::GatewayProblem},
+        music::{api::MusicProblem, client as music},
+        services::{
+            client::{
+                PipeReader, PipeWriter, ShareChange, ShareOptions, SharedService,
+                forward::Forwarding,
+            },
+            share::{AdmittedGateway, Proxy, Share},
+            url::{InvalidUrl, ServiceUrl},
+            visit::{KnownApplication, Rejection, ServiceFault, Visit},
+        },
+        sites::{
+            api::MissingPart,
+            client::{LeftOut, LeftOutReason, PublishOptions, PublishedSite, Site, SiteList},
+        },
+        system::{
+            api::{ChangedFile, FileState, HttpsStatus, ServiceStatus, SystemState, SystemStatus},
+            client::{
+                NameserverOptions, SystemChange, SystemOptions, SystemPlan, https::HttpsOptions,
+            },
+        },
+        updates::api::{NewSecret, UpdateSecret},
+    };
+}
+
 pub mod content {
     pub use crate::features::music::library as shelf;
 }
@@ -29,11 +83,35 @@ pub mod control {
     pub use self::sync_status as remarks;
     pub use crate::features::{agents::api as agents, music::api as content};
 
+    pub mod effect {
+        pub use crate::api::report::effect::*;
+    }
+
+    pub mod history {
+        pub use crate::api::report::history::*;
+    }
+
+    pub mod peers {
+        pub use crate::api::report::peers::*;
+    }
+
+    pub mod report {
+        pub use crate::api::report::*;
+    }
+
+    pub mod request {
+        pub use crate::api::request::*;
+    }
+
+    pub mod running {
+        pub use crate::api::report::running::*;
+    }
+
     pub mod sync_status {
         pub use crate::text::pages::{beside, kept};
 
         /// All remarks about a page in a list, or an empty string.
-        pub fn of(page: &crate::control::report::PageSummary) -> String {
+        pub fn of(page: &crate::api::report::PageSummary) -> String {
             let too_large = page.damaged.clone().filter(|words| words == crate::limits::TOO_LARGE);
             too_large.unwrap_or_else(|| crate::text::pages::of(page))
         }
@@ -47,14 +125,18 @@ pub mod control {
 }
 
 pub mod daemon {
-    pub use crate::compat::serve::serve;
-    pub use crate::daemon::{
-        api::beacon, handle as running, log_buffer as recent, sockets as doors,
+    pub use crate::{
+        compat::serve::serve,
+        daemon::{handle as running, handlers::beacon, log_buffer as recent, sockets as doors},
+        node::{
+            self, env as surroundings, follow_policy as wishes, freshness,
+            log::verify_parallel as many, publish as shown,
+        },
     };
-    pub use crate::node::{
-        self, env as surroundings, follow_policy as wishes, freshness,
-        log::verify_parallel as many, publish as shown,
-    };
+
+    pub mod api {
+        pub use crate::daemon::handlers::{beacon, petitions, status};
+    }
 
     pub mod adopt {
         pub use crate::node::install_snapshot::*;
@@ -74,18 +156,20 @@ pub mod daemon {
 
     pub mod inbox {
         #[expect(deprecated, reason = "a released path")]
-        pub use crate::daemon::api::petitions::awaiting;
-        pub use crate::daemon::api::petitions::{ask, of, one, own, petition_report, refuse};
+        pub use crate::daemon::handlers::petitions::awaiting;
+        pub use crate::daemon::handlers::petitions::{ask, of, one, own, petition_report, refuse};
 
-        #[deprecated(note = "renamed to `daemon::api::petitions::PetitionStatus`")]
-        pub type Told<'a> = crate::daemon::api::petitions::PetitionStatus<'a>;
+        #[deprecated(note = "renamed to `daemon::handlers::petitions::PetitionStatus`")]
+        pub type Told<'a> = crate::daemon::handlers::petitions::PetitionStatus<'a>;
 
         pub use crate::node::petitions::inbox::*;
     }
 
     pub mod outbox {
-        pub use crate::daemon::api::petitions::{keep, sent, with_prefix};
-        pub use crate::node::petitions::{hosts::*, outbox::*};
+        pub use crate::{
+            daemon::handlers::petitions::{keep, sent, with_prefix},
+            node::petitions::{hosts::*, outbox::*},
+        };
     }
     #[deprecated(note = "renamed to `Startup`")]
     pub type Ground = crate::daemon::Startup;

@@ -1,10 +1,12 @@
 //! The released reports about peers.
 
 use crate::{
-    api::peers::{NetworkState, PeerList, PeerSummary},
-    control::{
-        connections::{Connections, Reachability, Route},
-        peers::{Neighbourhood, Peers},
+    api::{
+        peers::{NetworkState, PeerList, PeerSummary},
+        report::{
+            connections::{Connections, Reachability, Route},
+            peers::{Neighbourhood, Peers},
+        },
     },
     util::plural::texts,
 };

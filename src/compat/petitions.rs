@@ -1,16 +1,16 @@
-//! The released functions of [`crate::daemon::api::petitions`], which return reports of strings.
+//! The released functions of [`crate::daemon::handlers::petitions`], which return reports of strings.
 
 use super::proposals::{answer, reports};
 use crate::{
-    api::petition::{Origin, PetitionState},
-    control::{
-        proposals::ProposalAnswer,
+    api::{
+        decisions::ProposalAnswer,
+        petition::{Origin, PetitionState},
         report::{HostWord, PetitionReport},
         request::{Answer, Failure},
     },
     daemon::{
-        api::petitions::{self, Progress},
         attached,
+        handlers::petitions::{self, Progress},
     },
     governance::{
         Governance,

@@ -2,20 +2,19 @@
 
 use crate::{
     api::{
+        decisions::ProposalAnswer,
         inbox::{Inbox, PageInbox},
         petition::{Origin, Petition},
         proposal::{Batch, Proposal, ProposalList, Voted},
-    },
-    control::{
-        proposals::ProposalAnswer,
         report::{
             BallotReport, BatchChange, BatchReport, HostWord, InboxPage, InboxReport,
             OperationReport, PetitionReport, ROSTER, Rival,
         },
         request::Answer,
         review::VotedPage,
+        sentence::Review,
     },
-    text::{self, change::diff::strings, people::People, review::Review},
+    text::{self, change::diff::strings, people::People},
 };
 
 /// The response to a released request.

@@ -1,12 +1,12 @@
 //! The released response to a review request, which has sentences in place of data.
 
 use crate::{
-    control::{
+    api::{
         request::{Answer, Changes},
         review::{ReviewAnswer, VotedPage},
+        sentence::Review,
     },
     limits::CONTROL_MESSAGE_BYTES_MAX,
-    text::review::Review,
 };
 
 /// Responds with data if the caller accepts it, and otherwise with sentences as version 0.3 did.

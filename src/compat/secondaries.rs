@@ -3,15 +3,15 @@
 use std::net::{IpAddr, SocketAddr};
 
 use crate::{
-    control::running::Mirror,
+    api::report::running::Mirror,
     daemon::handle::DaemonHandle,
     dns::transfer::{
         Key, Moment, Secondaries, TransferMetrics,
         metrics::{Event, Listener},
         secondaries::{Line, MirrorState},
+        secondary::{SecondaryFault, SecondaryReport, SecondaryState},
     },
     page::name::Name,
-    secondary::{SecondaryFault, SecondaryReport, SecondaryState},
     text::secondaries::refused,
     time::Tick,
     util::plural::texts,

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use crate::{
     config::public_address::{PublicAddress, PublicAddressSetting},
-    console_server::read_only,
+    console::server::read_only,
     daemon::{ServeOptions, Startup, serve_with, sockets::BoundSockets},
     node::Node,
 };

@@ -5,17 +5,14 @@ use crate::{
     api::{
         page::PageRow,
         problem::{Problem, ProblemArea, ProblemKind, Severity},
+        report::{Anchor, PageReport, PageSummary, Status, running::Forwarding},
         status::{NodeStatus, Upstreams},
     },
-    control::{
-        report::{Anchor, PageReport, PageSummary, Status},
-        running::Forwarding,
-    },
     daemon::{
-        api::beacon,
         attached,
         certificate::{Certificate, CertificateInfo},
         handle::DaemonHandle,
+        handlers::beacon,
     },
     governance::Governance,
     id::Id,
@@ -190,7 +187,7 @@ pub fn page_with(node: &Node, governance: &Governance, participants: usize) -> P
 }
 
 #[cfg(test)]
-impl crate::daemon::api::Api<'_> {
+impl crate::daemon::handlers::Api<'_> {
     pub(crate) fn status(self) -> Status {
         report(self.node_status())
     }

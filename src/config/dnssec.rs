@@ -10,7 +10,7 @@ use std::{
 use serde::Deserialize;
 
 use super::{Config, ConfigError, Environment, SettingRow, file, line, paths};
-use crate::{dns::forward::dnssec::Validation, limits::TRUST_ANCHOR_BYTES_MAX, system};
+use crate::{clock, dns::forward::dnssec::Validation, limits::TRUST_ANCHOR_BYTES_MAX};
 
 pub(crate) const NAMES: [&str; 2] = ["dnssec", "trust-anchor-file"];
 
@@ -34,7 +34,7 @@ pub(crate) fn load(
     let written = file::load_settings(config, parse)?;
     let (Some(true), Some(own)) = (written.dnssec, &config.file) else { return Ok(None) };
     let Some(named) = &written.trust_anchor_file else {
-        return Ok(Validation::new(None, system::timestamp).ok());
+        return Ok(Validation::new(None, clock::timestamp).ok());
     };
     let path = paths::resolve(own.parent().unwrap_or(Path::new("")), named.get_ref(), env);
     read_anchors(&path).map(Some).map_err(|error| ConfigError::Wrong {
@@ -50,7 +50,7 @@ pub(crate) fn load(
 
 fn read_anchors(path: &Path) -> io::Result<Validation> {
     let bytes = file::read(path, TRUST_ANCHOR_BYTES_MAX)?;
-    Validation::new(Some(&String::from_utf8_lossy(&bytes)), system::timestamp)
+    Validation::new(Some(&String::from_utf8_lossy(&bytes)), clock::timestamp)
         .map_err(io::Error::other)
 }
 

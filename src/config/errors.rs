@@ -6,6 +6,9 @@ use std::net::{IpAddr, SocketAddr};
 
 use serde::{Deserialize, Deserializer};
 
+use super::hooks::ConfigHooks;
+use crate::hooks::Features;
+
 /// The settings above the first section.
 const SETTINGS: [&str; 18] = [
     "data-dir",
@@ -197,14 +200,12 @@ pub fn plain(message: &str, text: &str, line: usize) -> String {
             ),
             Some("content") => unknown_among(
                 unknown,
-                &[&CONTENT[..], crate::features::Settings::CONTENT_NAMES].concat(),
+                &[&CONTENT[..], Features::CONTENT_NAMES].concat(),
                 "setting of [content]",
             ),
-            Some("gateway") => unknown_among(
-                unknown,
-                crate::features::Settings::GATEWAY_NAMES,
-                "setting of [gateway]",
-            ),
+            Some("gateway") => {
+                unknown_among(unknown, Features::GATEWAY_NAMES, "setting of [gateway]")
+            }
             Some("public") => {
                 unknown_among(unknown, &super::public::NAMES, "setting of a public domain")
             }

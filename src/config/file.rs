@@ -8,7 +8,11 @@ use std::{
 };
 
 use super::{Config, ConfigError, line};
-use crate::{limits::CONFIG_BYTES_MAX, os::file_system, system::path_error, text_file};
+use crate::{
+    limits::CONFIG_BYTES_MAX,
+    os::{file_system, path_error},
+    util::text_file,
+};
 
 /// Reads settings for which the released [`Config`] has no field. Without a configuration file they have their defaults.
 pub(crate) fn load_settings<T: Default>(

@@ -6,7 +6,7 @@ use crate::{
     dns::Overrides,
     limits::HOSTS_FAULTS_LISTED,
     page::name::{self, Name},
-    text_file,
+    util::text_file,
 };
 
 /// The contents of a hosts file.

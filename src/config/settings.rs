@@ -19,7 +19,7 @@ use crate::{
     dns::{Overrides, Upstream, Upstreams, special},
     limits::HOSTS_BYTES_MAX,
     page::name::Name,
-    text_file,
+    util::text_file,
 };
 
 /// The hosts file (hosts(5)).

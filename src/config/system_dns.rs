@@ -23,7 +23,7 @@ use crate::{
     limits::CONFIG_BYTES_MAX,
     os::{interfaces, platform::Platform, resolver_settings},
     text::problem::no_upstream,
-    text_file,
+    util::text_file,
 };
 
 /// The hosts file (hosts(5)).

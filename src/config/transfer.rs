@@ -17,10 +17,9 @@ use crate::{
         transfer::{Algorithm, Key, Rules, tsig::SecretRefusal},
     },
     limits::{NOTIFY_MIRRORS_MAX, TSIG_FILE_BYTES_MAX},
-    os::{permissions, platform::Platform},
+    os::{path_error, permissions, platform::Platform},
     page::name::{self, Name},
-    system::path_error,
-    text_file,
+    util::text_file,
 };
 
 /// The section `[transfer]`. Without a key no zone is transferred.

@@ -15,8 +15,8 @@ use tokio::time::{sleep, timeout};
 
 use super::system_dns;
 use crate::{
+    clock,
     os::{change_notices::ChangeNotices, file_system::Version, platform::Platform},
-    system,
     util::sort::Order as _,
 };
 
@@ -167,7 +167,7 @@ impl Watcher {
         let Watcher { watch, ticks, notices, .. } = self;
         notices.iter().for_each(ChangeNotices::clear);
         let (monotonic, wall) =
-            (self.begin.elapsed(), Duration::from_millis(system::milliseconds()));
+            (self.begin.elapsed(), Duration::from_millis(clock::milliseconds()));
         let was_set_back = ticks.was_set_back(monotonic, wall);
         let is_late = ticks.is_late(Platform::CURRENT, monotonic);
         let slept = ticks.slept(monotonic, wall) || was_set_back || is_late;
@@ -198,7 +198,7 @@ impl Watcher {
 pub fn run(watch: Watch, mut on_change: impl FnMut(Change) -> bool) {
     let mut watcher = Watcher::new(watch, None);
     while watcher.check().is_none_or(&mut on_change) {
-        system::pause(EVERY);
+        clock::pause(EVERY);
     }
 }
 

@@ -9,12 +9,12 @@ use super::{
     ui::{self, Icon},
 };
 use crate::{
-    api::petition::Origin,
-    client::{Petition, Result},
-    control::{
+    api::{
         admissions,
+        petition::Origin,
         report::{PageSummary, Participant},
     },
+    client::{Petition, Result},
     governance::petition::is_namesake,
     key::PublicKey,
     text::change::second_member,

@@ -2,7 +2,8 @@
 
 use std::sync::LazyLock;
 
-use crate::features;
+use super::hooks::ViewHooks;
+use crate::hooks::Features;
 
 /// A file: its media type and its content.
 pub type Asset = (&'static str, &'static str);
@@ -18,13 +19,13 @@ static STYLES: LazyLock<String> = LazyLock::new(|| {
         include_str!("assets/votes.css"),
         include_str!("assets/names.css"),
     ];
-    [&[include_str!("assets/console.css")][..], features::console::STYLES, &views].concat().concat()
+    [&[include_str!("assets/console.css")][..], Features::STYLES, &views].concat().concat()
 });
 
 /// Each file after the first keeps its names in a block of its own.
 static SCRIPTS: LazyLock<String> = LazyLock::new(|| {
     let views = [include_str!("assets/names.js"), include_str!("assets/upload.js")];
-    [&[include_str!("assets/console.js")][..], features::console::SCRIPTS, &views].concat().concat()
+    [&[include_str!("assets/console.js")][..], Features::SCRIPTS, &views].concat().concat()
 });
 
 /// The file with this name.

@@ -11,7 +11,7 @@ use super::{
     ui::{self, Icon},
 };
 use crate::{
-    control::{
+    api::report::{
         day::HourReport,
         running::{Stats, UpstreamReport},
     },

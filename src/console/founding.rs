@@ -10,12 +10,11 @@ use super::{
     ui, welcome,
 };
 use crate::{
-    client::pages::lookup,
-    control::{
+    api::{
         admissions,
-        connections::stub,
-        report::{PageReport, PageSummary},
+        report::{PageReport, PageSummary, connections::stub},
     },
+    client::pages::lookup,
     governance::founding::FRIENDS_MAX,
     limits::PERSON_NAME_CHARS_MAX,
 };

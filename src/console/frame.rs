@@ -4,10 +4,11 @@ use maud::{DOCTYPE, Markup, html};
 
 use super::{
     ActionReport, FeatureView, Navigation, Notes, Route, View,
+    hooks::ViewHooks,
     markup::{Tone, clean, sentence, sentence_case},
     ui::{Icon, command_toggle, icon, notice},
 };
-use crate::{features, os::browser::has_old_safari};
+use crate::{hooks::Features, os::browser::has_old_safari};
 
 /// The navigation. Six entries fit in one row on a phone.
 fn sections() -> Vec<(Route, &'static str, &'static str, Icon)> {
@@ -16,7 +17,7 @@ fn sections() -> Vec<(Route, &'static str, &'static str, Icon)> {
         (Route::Inbox, "inbox", "Votes", Icon::Vote),
         (Route::Pages, "pages", "Clubs", Icon::People),
     ];
-    for view in features::console::VIEWS {
+    for view in Features::VIEWS {
         if let Navigation::Entry(title, symbol) = view.navigation {
             sections.push((Route::Feature(view.path), view.path, title, symbol));
         }
@@ -90,7 +91,7 @@ impl Frame<'_> {
                         div #live { (view.main) }
                     }
                     div #news role="status" {}
-                    (features::console::below_every_view())
+                    (Features::below_every_view())
                 }
             }
         }

@@ -9,16 +9,16 @@ use super::{
     ui::{Icon, avatar, card, icon, notice, row, tile},
 };
 use crate::{
-    api::{change::Tense, history::Row},
-    client::Result,
-    control::{
+    api::{
+        change::Tense,
         excerpt::{HistoryOf, Position},
-        history::RowKind,
-        report::PageSummary,
+        history::Row,
+        report::{PageSummary, history::RowKind},
         review::{FinalChange, Timeline, Votes},
+        sentence::Review,
     },
+    client::Result,
     id::Id,
-    text::review::Review,
 };
 
 /// Changes or events in one view (choice: some screens).

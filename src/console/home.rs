@@ -3,7 +3,9 @@
 use maud::{Markup, html};
 
 use super::{
-    Console, OwnKey, View, charts, founding, history, inbox, joining,
+    Console, OwnKey, View, charts, founding, history,
+    hooks::ViewHooks,
+    inbox, joining,
     machines::Network,
     markup::{Tone, bare, counted, link, plain},
     pages, recovery, this_machine,
@@ -11,12 +13,9 @@ use super::{
     welcome,
 };
 use crate::{
+    api::report::{PageReport, PageSummary, Participant, machines::MachinesOf},
     client::{Result, pages::lookup},
-    control::{
-        machines::MachinesOf,
-        report::{PageReport, PageSummary, Participant},
-    },
-    features,
+    hooks::Features,
 };
 
 /// The most pages that are shown, and that are searched for the user's seats (choice: each costs several requests).
@@ -39,7 +38,7 @@ pub fn view(console: &mut Console<'_>) -> Result<View> {
     let mut shown: Vec<(&PageSummary, Vec<OwnKey>)> = seated.collect();
     shown.sort_by_key(|(page, seats)| (seats.is_empty(), !page.linked));
     shown.truncate(PAGES_SHOWN);
-    let (of_features, name_to_try) = features::console::home_sections(console, &shown);
+    let (of_features, name_to_try) = Features::home_sections(console, &shown);
     let default_name = || {
         shown
             .first()
@@ -100,7 +99,7 @@ fn club(console: &mut Console<'_>, page: &PageSummary, seats: &[OwnKey], is_only
             header {
                 h2 id=(heading) { a href=(tab("")) { (plain(pages::title(page))) } }
                 div .buttons {
-                    @if !is_only { (features::console::club_buttons(page, seats)) }
+                    @if !is_only { (Features::club_buttons(page, seats)) }
                     a .button .secondary .small href=(tab("")) { (icon(Icon::Name)) "Names" }
                     @if !seats.is_empty() { a .button .secondary .small href=(tab("invite")) { (icon(Icon::Invite)) "Invite" } }
                 }

@@ -11,12 +11,9 @@ use super::{
     ui::{Icon, avatar, card, copy_box, empty, fold, icon, notice, page_header, row},
 };
 use crate::{
-    api::proposal::Voted,
+    api::{proposal::Voted, sentence::Review},
     client::{Id, Inbox, PageInbox, Petition, PetitionState, ProposalState, Result},
-    text::{
-        advice::Advice,
-        review::{Review, standing},
-    },
+    text::{advice::Advice, review::standing},
 };
 
 /// The user's requests that are listed (choice: a screen).

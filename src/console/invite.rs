@@ -11,9 +11,9 @@ use super::{
     ui, welcome,
 };
 use crate::{
+    api::report::PageSummary,
     beacon::{Beacon, Invitation},
     client::{ClientError, Result, dht_entry},
-    control::report::PageSummary,
     id::Id,
     limits::DOORBELL_EAGER_TIME,
     page::name::Name,

@@ -10,13 +10,13 @@ use super::{
     welcome,
 };
 use crate::{
-    beacon::Invitation,
-    client::{Petition, PetitionState, ProposalState, Result, signing::drafted},
-    control::{
+    api::{
         admissions,
         excerpt::{ExcerptOf, Subject},
         report::PageReport,
     },
+    beacon::Invitation,
+    client::{Petition, PetitionState, ProposalState, Result, signing::drafted},
     key::PublicKey,
 };
 

@@ -11,15 +11,15 @@ use super::{
     ui::{Icon, avatar, fold, progress, row, status, tile},
 };
 use crate::{
-    control::{
-        connections::{Connections, Route},
-        machines::{Machines, MachinesOf, NextSeal},
-        report::Participant,
+    api::{
+        report::{
+            Participant,
+            connections::{Connections, Route},
+            machines::{Machines, MachinesOf, NextSeal},
+        },
+        sentence::{Text, Word},
     },
-    text::{
-        advice::Advice,
-        sentence::{Text, Word, words},
-    },
+    text::{advice::Advice, sentence::words},
     time::Timestamp,
     util::sort::Order as _,
 };

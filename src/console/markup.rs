@@ -2,9 +2,9 @@
 
 use maud::{Markup, PreEscaped, Render, html};
 
-pub(crate) use crate::{client::text::short, control::plain_text::clean};
+pub(crate) use crate::{client::text::short, text::plain_text::clean};
 use crate::{
-    control::shell_word::typed,
+    text::shell_word::typed,
     time::{Timestamp, lasted},
     util::plural::agree,
 };

@@ -9,7 +9,7 @@ use super::{
     proposals::hidden,
     ui::{card, field},
 };
-use crate::control::report::PageReport;
+use crate::api::report::PageReport;
 
 /// Empty unless the user is one of several members.
 pub fn forms(console: &Console<'_>, page: &PageReport, seats: &[OwnKey]) -> Markup {

@@ -10,9 +10,11 @@ use super::{
     ui::{Icon, card, notice, row, tile},
 };
 use crate::{
-    api::machines::{MemberMachine, MemberMachines},
+    api::{
+        machines::{MemberMachine, MemberMachines},
+        report::PageSummary,
+    },
     client::signing::drafted,
-    control::report::PageSummary,
     text::{capitalized, machines as text},
 };
 

@@ -18,11 +18,11 @@ use super::{
     ui::{self, Icon, icon},
 };
 use crate::{
-    client::{ClientError, Result},
-    control::{
+    api::{
         excerpt::{Excerpt, ExcerptOf, Subject},
         report::PageReport,
     },
+    client::{ClientError, Result},
     page::name::{Name, Owner},
     text::people::Describe,
 };

@@ -9,12 +9,12 @@ use super::{
     ui::{self, Icon, icon},
 };
 use crate::{
-    client::{Result, pages::lookup},
-    control::{
+    api::{
         excerpt::{ExcerptOf, Subject},
         light::LightReport,
         report::{Kept, PageSummary},
     },
+    client::{Result, pages::lookup},
     page::outside_use::OutsideUse,
     text::pages as remarks,
 };

@@ -9,13 +9,12 @@ use super::{
     proposals::{hidden, signature},
     ui::{Icon, card, copy_box, field, fold, icon},
 };
-use crate::limits::BASIS_POINTS;
 use crate::{
-    control::{
+    api::{
         admissions,
-        machines::MachinesOf,
-        report::{PageReport, Participant},
+        report::{PageReport, Participant, machines::MachinesOf},
     },
+    limits::BASIS_POINTS,
     time::Timestamp,
     util::plural::percent,
 };

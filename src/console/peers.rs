@@ -10,13 +10,15 @@ use super::{
     ui::{Icon, card, copy_box, empty, field, fold, notice, page_header, row, status, tile},
 };
 use crate::{
-    api::peers::PeerList,
-    client::Result,
-    control::connections::stub,
-    control::{
-        machines::{MachinesOf, PageMachines},
-        peers::Peer,
+    api::{
+        peers::PeerList,
+        report::{
+            connections::stub,
+            machines::{MachinesOf, PageMachines},
+            peers::Peer,
+        },
     },
+    client::Result,
     sync::How,
     text::advice::Advice,
     time::lasted,

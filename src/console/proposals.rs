@@ -22,8 +22,8 @@ use super::{
     ui::{Icon, back_link, icon, page_header},
 };
 use crate::{
+    api::report::PageSummary,
     client::{Batch, ClientError, Petition, Proposal, ProposalList, Result},
-    control::report::PageSummary,
     id::Id,
     key::RawKey,
 };

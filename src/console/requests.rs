@@ -10,9 +10,9 @@ use super::{
     ui::{Icon, back_link, empty, field, icon, page_header},
 };
 use crate::{
-    api::petition::mark::Mark,
+    api::{petition::mark::Mark, sentence::Review},
     client::{Petition, PetitionList, Result, moderation::Filter},
-    text::{request, review::Review},
+    text::request,
 };
 
 /// The requests in one view (choice: with their owners, they fit into the default number of slots).

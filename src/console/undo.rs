@@ -8,10 +8,7 @@ use super::{
     proposals::{Voice, details, hidden, viewers},
     ui::{self, Icon, icon},
 };
-use crate::{
-    client::Result,
-    text::{review::Review, undo::NO_PROPOSAL},
-};
+use crate::{api::sentence::Review, client::Result, text::undo::NO_PROPOSAL};
 
 const TITLE: &str = "Undo your latest proposal";
 

@@ -4,6 +4,7 @@ use maud::{Markup, html};
 
 use super::{
     Console, Fields, OwnKey, View, history,
+    hooks::ViewHooks,
     markup::{Tone, badge, command, link, plain, sentence},
     proposals::{Item, Place, cards, hidden, signature},
     ui::{Icon, card, empty, field, fold, notice, page_header, row, tile},
@@ -11,10 +12,9 @@ use super::{
 use crate::{
     api::lookup::{AnswerStatus, Explained, Forwarded, Lookup, Origin, ResponseCode, Step},
     client::Result,
-    features,
+    hooks::Features,
     page::{name::Name, record::RecordType},
-    text::bare,
-    text::people::Describe,
+    text::{bare, people::Describe},
     time::lasted,
 };
 
@@ -78,7 +78,7 @@ fn explained(console: &mut Console<'_>, name: Name, rtype: RecordType) -> Result
     let offline = console.keys.is_none();
     let resolved = console.client.look_up(&name, rtype, offline)?;
     let explanation = console.client.explained(&name)?;
-    let (destination, remarks) = features::console::explain(console, &name);
+    let (destination, remarks) = Features::explain(console, &name);
     // A site or a service opens without an address.
     let is_answered =
         destination.is_some() && rtype == RecordType::A && resolved.records.is_empty();

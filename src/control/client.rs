@@ -6,13 +6,12 @@ use std::{
     time::Duration,
 };
 
-use super::{
-    Reply, read_message,
-    request::{Answer, Failure, Request},
-    socket_path, write_message,
-};
+use super::{Reply, read_message, socket_path, write_message};
 use crate::{
-    api::error::daemon::DaemonError,
+    api::{
+        error::daemon::DaemonError,
+        request::{Answer, Failure, Request},
+    },
     limits::{CONTROL_IDLE, CONTROL_SILENCE},
     os::{
         control_socket::{self, Stream},
@@ -144,7 +143,7 @@ mod tests {
         let _listener = control_socket::bind(&socket_path(dir.path())).unwrap();
         let mut client = Client::connect_within(dir.path(), SHORT).unwrap().unwrap();
         let failure = client.ask(&Request::Status, &mut |_, _, _| {}).unwrap_err();
-        assert_eq!(failure.kind, crate::control::request::FailureKind::Unreachable);
+        assert_eq!(failure.kind, crate::api::request::FailureKind::Unreachable);
         assert!(failure.message.contains("no response for 15 s, it may be stopped"), "{failure}");
     }
 

@@ -13,12 +13,9 @@ use std::{
     time::Duration,
 };
 
-use super::{
-    Reply, read_message,
-    request::{Answer, Failure, Request},
-    socket_path, write_message,
-};
+use super::{Reply, read_message, socket_path, write_message};
 use crate::{
+    api::request::{Answer, Failure, Request},
     limits::{CONTROL_ALIVE, CONTROL_CLIENTS_MAX, CONTROL_IDLE},
     os::{
         control_socket::{self, AsyncListener, Listener, Stream},

@@ -4,7 +4,7 @@
 
 use std::sync::Arc;
 
-use super::{api::Api, handle::DaemonHandle};
+use super::{handle::DaemonHandle, handlers::Api};
 use crate::node::Node;
 
 /// Attaches a daemon to a node. Returns false if the node has a daemon already.

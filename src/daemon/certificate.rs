@@ -40,9 +40,8 @@ use crate::{
         permissions::{create_private, create_public, exposed_mode, private_command},
     },
     store::disk::sync_dir,
-    text_file,
     time::Timestamp,
-    util::mutex::lock,
+    util::{mutex::lock, text_file},
 };
 
 /// The files of the self-signed certificate and its key, in the data directory.

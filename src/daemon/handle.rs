@@ -17,15 +17,16 @@ use super::{
     secondaries::Notifier, unused_settings::UnusedSettings,
 };
 use crate::{
-    api::problem::{DaemonProblem, Outage, Problem, ProblemKind, SettingProblem},
-    api::status::Upstreams,
-    api::upstream::LeftOut,
-    beacon::Beacon,
-    config::settings::Settings,
-    control::{
+    api::{
         files::SYSTEM_RECORD,
-        running::{EncryptedDoors, Rule, UpstreamReport},
+        problem::{DaemonProblem, Outage, Problem, ProblemKind, SettingProblem},
+        report::running::{EncryptedDoors, Rule, UpstreamReport},
+        status::Upstreams,
+        upstream::LeftOut,
     },
+    beacon::Beacon,
+    clock,
+    config::settings::Settings,
     dns::{
         Answer, Forward, QueryObserver, Rcode, Resolver, Upstream, View,
         encrypted::DOH_PATH,
@@ -34,19 +35,17 @@ use crate::{
         query_name::QueryName,
         recursion::PageSource,
         service::Wanted,
+        transfer::secondary::SecondaryState,
     },
-    features,
+    hooks::{Extensions, Features},
     limits::{FORWARD_FAILURES_OUTAGE, FORWARD_FAILURES_TOLD},
     node::Node,
     os::firewall::{self, BlockRule},
     page::name::Name,
     peers::{Peers, handle::PeersHandle},
     runtime::Spawner,
-    secondary::SecondaryState,
-    system,
     time::{Tick, Timestamp},
-    util::mutex::lock,
-    util::plural::texts,
+    util::{mutex::lock, plural::texts},
 };
 
 /// A running daemon.
@@ -81,7 +80,7 @@ pub struct DaemonHandle {
     pub recent: LogBuffer,
     /// The peers. Empty if no socket is open for them.
     peers: Arc<PeersHandle>,
-    pub(crate) features: features::DaemonState,
+    pub(crate) features: Extensions,
 }
 
 #[doc(hidden)]
@@ -121,7 +120,7 @@ impl DaemonHandle {
             runtime: Spawner::current(),
             forward,
             asked: ArcSwap::default(),
-            witness: QueryObserver::new(system::microseconds),
+            witness: QueryObserver::new(clock::microseconds),
             hours: Hours::default(),
             dns,
             http: Mutex::default(),
@@ -133,7 +132,7 @@ impl DaemonHandle {
             unused: ArcSwap::default(),
             recent,
             peers,
-            features: features::DaemonState::default(),
+            features: Extensions::default(),
         }
     }
 
@@ -185,12 +184,12 @@ impl DaemonHandle {
         problems.extend(
             self.certificate()
                 .iter()
-                .flat_map(|one| one.problems(system::timestamp()))
+                .flat_map(|one| one.problems(clock::timestamp()))
                 .map(Problem::from),
         );
         let of_transfers = self.notifier().into_iter().flat_map(|notifier| notifier.problems());
         problems.extend(of_transfers.map(Problem::from));
-        problems.extend(features::listener_problems(self));
+        problems.extend(Features::listener_problems(self));
         problems.extend(log_output::problem());
         problems
     }
@@ -370,7 +369,7 @@ struct Clock {
 
 impl Clock {
     fn read() -> Clock {
-        Clock { now: system::timestamp(), ticks: system::tick() }
+        Clock { now: clock::timestamp(), ticks: clock::tick() }
     }
 
     /// The date of one of the forwarder's ticks.
@@ -480,6 +479,12 @@ fn outage(servers: &[&Server], clock: Clock) -> Outage {
 /// causes it too.
 fn fails(server: &Server, times: u32) -> bool {
     server.failures >= times && server.refusal != Some(Rcode::SERVFAIL)
+}
+
+/// What the report on listeners needs from features.
+pub(crate) trait ListenerHooks {
+    /// The problems of the features' listeners. They are listed with the problems of the core's listeners.
+    fn listener_problems(daemon: &DaemonHandle) -> Vec<Problem>;
 }
 
 #[cfg(test)]

@@ -9,7 +9,7 @@ use std::{
 };
 
 use crate::{
-    control::day::{HourReport, Latency},
+    api::report::day::{HourReport, Latency},
     daemon::handle::DaemonHandle,
     node::Node,
     peers::Peers,

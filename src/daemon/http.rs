@@ -8,18 +8,20 @@ use http_body_util::Full;
 use hyper::{Response, body::Bytes};
 
 use super::{
-    api::{Api, keys, session::NodeSession, stats::stats},
     handle::DaemonHandle,
+    handlers::{Api, keys, session::NodeSession, stats::stats},
     log_output,
 };
 use crate::{
-    api::problem::{BindFailure, DaemonProblem, Problem},
-    config::door::HttpListen,
-    control::{
-        connections::stub,
-        running::{Mirror, MirrorStats, PageStats, PeerStats, Stats, Times, UpstreamReport},
-        server::Session,
+    api::{
+        problem::{BindFailure, DaemonProblem, Problem},
+        report::{
+            connections::stub,
+            running::{Mirror, MirrorStats, PageStats, PeerStats, Stats, Times, UpstreamReport},
+        },
     },
+    config::door::HttpListen,
+    control::server::Session,
     dns::Access,
     http::{
         Asked, Health, Http, List, Serving, StatusProvider,
@@ -111,7 +113,7 @@ impl StatusProvider for StatusSource {
         let words = [summary(&report.problems)]
             .into_iter()
             .chain(details(&report.problems).map(|problem| problem.named(&people)))
-            .map(|sentence| crate::control::plain_text::one_line(&sentence))
+            .map(|sentence| crate::text::plain_text::one_line(&sentence))
             .collect();
         Health { serves: report.resolves, words }
     }

@@ -15,15 +15,15 @@ use arc_swap::ArcSwap;
 
 use super::{
     ServeOptions,
-    api::status::QUERY_LOG_IS_ON,
     certificate::{Certificate, CertificateFault},
     handle::DaemonHandle,
+    handlers::status::QUERY_LOG_IS_ON,
     secondaries::TransferService,
     unused_settings::Start,
 };
 use crate::{
-    api::problem::ConfigFault,
-    api::problem::Problem,
+    api::problem::{ConfigFault, Problem},
+    clock,
     config::{
         Config, ConfigError,
         content::Content,
@@ -42,12 +42,15 @@ use crate::{
         forward::{Ambient, Roots, Rules, dnssec::Validation},
         upstream,
     },
-    features,
+    hooks::Features,
     http::ProxyNames,
     limits::HOSTS_BYTES_READ_FIRST,
-    node::Node,
+    node::{
+        Node,
+        hooks::{self, FeatureSettings, NodeHooks},
+    },
+    random,
     runtime::{Spawner, spawn_blocking},
-    system,
     util::mutex::lock,
 };
 
@@ -164,13 +167,13 @@ impl LiveConfig {
             node.await_hosts_file();
         }
         node.set_network_zones(&settings.network_zones);
-        features::Settings::load(&config)?.apply(node);
+        hooks::Settings::load(&config)?.apply(node);
         node.allow_light_copies(light::load(&config)?.unwrap_or(true));
         let http_names = ProxyNames::default();
         http_names.set(http_names::load(&config)?);
         let transfers = TransferService::new(node);
         transfers.apply(rules, config.transfer.notify.clone());
-        let ambient = Ambient { now: system::ticks, random: system::random_words };
+        let ambient = Ambient { now: clock::ticks, random: random::words };
         Ok(LiveConfig {
             node: node.clone(),
             daemon: OnceLock::new(),
@@ -215,7 +218,7 @@ impl LiveConfig {
         let config = Config::load(file.as_deref(), &|name| env::var_os(name))?;
         let public_address = PublicAddress::load(&config)?;
         let relay = RelaySettings::load(&config)?;
-        let of_features = features::Settings::load(&config)?;
+        let of_features = hooks::Settings::load(&config)?;
         let allows_light = light::load(&config)?.unwrap_or(true);
         let http_names = http_names::load(&config)?;
         let validation = dnssec::load(&config, &|name| env::var_os(name))?;
@@ -297,7 +300,7 @@ impl LiveConfig {
             Err(fault) => {
                 tracing::error!("the certificate was not renewed: {fault}");
                 let certificate = self.certificate.as_ref();
-                certificate.inspect(|one| one.note(Some(&fault), system::now()));
+                certificate.inspect(|one| one.note(Some(&fault), clock::now()));
             }
         }
     }
@@ -306,7 +309,7 @@ impl LiveConfig {
     fn refresh_certificate(&self, config: &Config) -> Result<bool, CertificateFault> {
         let files = config.tls_files();
         let certificate = self.certificate.as_ref();
-        certificate.map_or(Ok(false), |one| one.refresh(files.as_ref(), system::now()))
+        certificate.map_or(Ok(false), |one| one.refresh(files.as_ref(), clock::now()))
     }
 
     /// Watches the system's own files and the clock. It first reads a large hosts file.
@@ -348,7 +351,7 @@ impl LiveConfig {
         if change.slept {
             // These sleep until a time of day, by a timer that has stood still.
             self.node.alarm.raise();
-            features::clock_jumped(&self.node);
+            Features::clock_jumped(&self.node);
             self.renew_dated();
         }
         let mut state = self.state();

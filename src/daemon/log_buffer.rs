@@ -17,9 +17,9 @@ use tracing::{
 use tracing_subscriber::{Layer, layer::Context};
 
 use crate::{
-    control::running::{LogLine, LogPart},
+    api::report::running::{LogLine, LogPart},
+    clock,
     limits::{LOG_LINE_CHARACTERS_MAX, LOG_LINES_MAX},
-    system,
     util::mutex::lock,
 };
 
@@ -83,7 +83,7 @@ impl<S: Subscriber> Layer<S> for LogBuffer {
             Level::TRACE => "trace",
         };
         let target = event.metadata().target().to_owned();
-        self.keep(LogLine { time: system::now(), level: level.to_owned(), target, message });
+        self.keep(LogLine { time: clock::now(), level: level.to_owned(), target, message });
     }
 }
 

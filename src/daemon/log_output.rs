@@ -18,8 +18,8 @@ use super::{
 };
 use crate::{
     api::problem::{Problem, ProblemKind},
-    control::plain_text::one_line,
     limits::{OUTPUT_FLUSH_TIME, OUTPUT_QUEUE_BYTES_MAX, SERVICE_LOG_BYTES_MAX},
+    text::plain_text::one_line,
 };
 
 static QUEUE: OnceLock<OutputQueue> = OnceLock::new();

@@ -9,7 +9,7 @@ use std::{
 
 use anyhow::{Context, anyhow};
 
-use super::{ServeOptions, http, log_output};
+use super::{ServeOptions, hooks::DaemonHooks, http, log_output};
 use crate::{
     api::{
         error::daemon::DaemonError,
@@ -17,7 +17,7 @@ use crate::{
     },
     config::door::HttpListen,
     dns::{Access, Encrypted, ListenError, Listeners, is_present},
-    features,
+    hooks::Features,
     http::Http,
     os::{platform::Platform, privileges, service_manager},
     peers::sockets::PeerSockets,
@@ -28,7 +28,7 @@ pub struct BoundSockets {
     pub(super) listeners: Listeners,
     pub(super) encrypted: Encrypted,
     pub(super) http: Option<Http>,
-    pub(super) features: features::Sockets,
+    pub(super) features: <Features as DaemonHooks>::Sockets,
     pub(super) peers: Vec<UdpSocket>,
     /// The sockets that could not be bound.
     pub(super) problems: Vec<Problem>,
@@ -64,7 +64,7 @@ pub(crate) fn open_with(
     access.check(&bound.listeners.doors())?;
     bound.encrypted = encrypted(options, &access)?;
     bound.http = http::bind(options.http, &access, &mut bound.problems)?;
-    bound.features = features::Sockets::bind(options, web, &access, &mut bound.problems)?;
+    bound.features = Features::bind_sockets(options, web, &access, &mut bound.problems)?;
     let PeerSockets { sockets, problems } = PeerSockets::open(&options.listen);
     bound.peers = sockets;
     bound.problems.extend(problems);

@@ -8,15 +8,17 @@ use super::ServeOptions;
 use crate::{
     api::problem::SettingProblem,
     config::{Config, door::HttpListen, unused},
-    features,
-    node::Node,
+    node::{
+        Node,
+        hooks::{self, FeatureSettings},
+    },
     page::name::Name,
 };
 
 /// The options with which a daemon was started. A reload changes none of it.
 pub(super) struct Start {
     pub config: Config,
-    features: features::Settings,
+    features: hooks::Settings,
     /// Whether other machines can reach a listener for clients.
     is_reachable: bool,
     is_encrypted: bool,
@@ -44,7 +46,7 @@ impl Start {
         let peers = options.peers.iter().filter_map(unused::unusable_name).cloned();
         Start {
             config: options.config.clone(),
-            features: features::Settings::load(&options.config).unwrap_or_default(),
+            features: hooks::Settings::load(&options.config).unwrap_or_default(),
             is_reachable: listeners.any(|address| !address.ip().to_canonical().is_loopback()),
             is_encrypted: !options.encrypted.is_empty(),
             dns,
@@ -54,7 +56,7 @@ impl Start {
 
     /// The settings of features that have changed since the start, and need a restart.
     pub fn pending_of_features(&self, config: &Config) -> Vec<&'static str> {
-        features::Settings::load(config).map(|now| now.pending(&self.features)).unwrap_or_default()
+        hooks::Settings::load(config).map(|now| now.pending(&self.features)).unwrap_or_default()
     }
 
     /// Checks a configuration that was just read. `pending` are its changed settings that need a restart.

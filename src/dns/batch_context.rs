@@ -11,6 +11,7 @@ use super::{
     cookie::Moment,
     counters::Tally,
     fast_path::{self, FastPathOutcome, SimpleQuery},
+    hooks::DnsHooks,
     options::Client,
     query_name::QueryName,
     response_cache::ResponseCache,
@@ -18,7 +19,7 @@ use super::{
     shutdown::Shutdown,
     view::{Authority, Group},
 };
-use crate::features;
+use crate::hooks::Features;
 
 /// Takes a query that must wait, with the way back to its client.
 type Later<'a> = dyn FnMut(Answering, ReturnPath) + 'a;
@@ -145,7 +146,7 @@ impl<'s> BatchContext<'s> {
         Datagram { query: message, buffer, .. }: &mut Datagram<'_>,
     ) -> Result<usize, NotNow> {
         let (service, client) = (self.service, from.ip());
-        if features::may_answer_query(view, simple.path, simple.qtype, client) {
+        if Features::may_answer_query(view, simple.path, simple.qtype, client) {
             return self.begin(message, from, buffer).map(|(len, _)| len);
         }
         service.give_cookie(simple, client, &mut self.moment);

@@ -21,6 +21,7 @@ use super::{
     cookie::Moment,
     fast_path::{self, FastPathOutcome, SimpleQuery, Written},
     follow,
+    hooks::DnsHooks,
     lookup::CIRCLE,
     options::{self, Client},
     query::{Fault, Keepalive},
@@ -31,7 +32,7 @@ use super::{
     wire,
 };
 use crate::{
-    features::{self, DnsState},
+    hooks::Features,
     limits::{
         HOSTS_PATIENCE, HOSTS_POLL_INTERVAL, MISS_PAGES_ON_THE_WAY_MAX, MISS_PATIENCE,
         UDP_ANSWER_BYTES_MAX,
@@ -41,7 +42,7 @@ use crate::{
 mod signed;
 mod waiting;
 
-pub(crate) use signed::{Parsed, Reader, Route, Taken};
+pub(crate) use signed::{Parsed, Reader, Route, SignedHandler, Taken};
 use waiting::Waiting;
 pub(super) use waiting::{Answering, Finished, Started};
 pub(crate) use waiting::{Job, JobResult, Work};
@@ -117,14 +118,14 @@ pub(super) struct Parts {
     cookies: Option<Cookies>,
     pub(super) observer: Option<QueryObserver>,
     transfers: Option<Transfers>,
-    features: DnsState,
+    signed_handler: Option<Arc<dyn SignedHandler>>,
 }
 
 impl Service {
     /// Answers loopback clients from the newest of `views`. Without a resolver, names outside the pages are
     /// REFUSED.
     pub fn new(views: Arc<ArcSwap<View>>, outside: Option<Arc<dyn Resolver>>) -> Service {
-        let (access, fetch, cookies, observer, transfers, features) = Default::default();
+        let (access, fetch, cookies, observer, transfers, signed_handler) = Default::default();
         Service(Arc::new(Parts {
             views,
             outside,
@@ -133,7 +134,7 @@ impl Service {
             cookies,
             observer,
             transfers,
-            features,
+            signed_handler,
         }))
     }
 
@@ -173,10 +174,10 @@ impl Service {
         self.with(|parts| parts.transfers = Some(transfers))
     }
 
-    /// Adds the features that handle signed messages.
+    /// Adds the handler of signed messages.
     #[must_use]
-    pub(crate) fn with_features(self, features: DnsState) -> Service {
-        self.with(|parts| parts.features = features)
+    pub(crate) fn with_signed_handler(self, handler: Arc<dyn SignedHandler>) -> Service {
+        self.with(|parts| parts.signed_handler = Some(handler))
     }
 
     /// Answers a message if that needs no waiting. No input makes this panic.
@@ -295,7 +296,7 @@ impl Service {
         simple.is_on_stream = client.transport != Transport::Udp;
         self.give_cookie(&mut simple, client.address, &mut None);
         let (view, recursive) = (self.0.views.load(), self.0.outside.is_some());
-        if features::may_answer_query(&view, simple.path, simple.qtype, client.address) {
+        if Features::may_answer_query(&view, simple.path, simple.qtype, client.address) {
             return None;
         }
         let mut buffer = [0; UDP_ANSWER_BYTES_MAX as usize];
@@ -514,7 +515,7 @@ impl Service {
         }
         // Clients that sign manage or copy the page, so they get its own records.
         let is_signed = !matches!(exchange.signing, Signing::None);
-        let of_feature = || features::answer_query(view, query, client.address);
+        let of_feature = || Features::answer_query(view, query, client.address);
         let mut answer = self
             .by_options(query, client)
             .or_else(|| if is_signed { None } else { of_feature() })
@@ -588,8 +589,8 @@ impl Service {
             let question = query.question.as_ref();
             wire::truncate(&mut bytes, question.map_or(0, |question| question.raw.len()));
         }
-        match (self.0.features.now(), &self.0.transfers) {
-            (Some(now), _) => signing.apply(&mut bytes, now),
+        match (&self.0.signed_handler, &self.0.transfers) {
+            (Some(handler), _) => signing.apply(&mut bytes, handler.time()),
             (None, Some(transfers)) => signing.apply(&mut bytes, transfers.now()),
             // Without both there are no keys.
             (None, None) => {}

@@ -41,6 +41,7 @@ pub(crate) mod public_zone;
 mod records;
 pub mod refusal;
 pub mod secondaries;
+pub(crate) mod secondary;
 pub(crate) mod serial_checks;
 mod stream;
 #[cfg(test)]

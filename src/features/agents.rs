@@ -12,11 +12,11 @@ use serde::{Serialize, de::IgnoredAny};
 
 use crate::{
     features::agents::limits::{AGENT_NAME_CHARS_MAX, AGENTS_MAX, MAIL_KEY_LIFE},
-    forwarding::{quota::Tally, retries::Retries},
     id::Id,
     key::{PublicKey, RawKey},
     limits::CLOCK_SET_BACK_MIN,
     time::Timestamp,
+    util::{quota::Tally, retries::Retries},
 };
 
 pub mod api;

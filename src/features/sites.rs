@@ -16,7 +16,6 @@ pub(crate) mod cli;
 pub(crate) mod client;
 pub(crate) mod config;
 pub(crate) mod console;
-pub(crate) mod console_server;
 pub(crate) mod daemon;
 mod file_names;
 pub(crate) mod findings;

@@ -5,7 +5,7 @@ pub(crate) mod api;
 pub(crate) mod cli;
 #[warn(missing_docs)]
 pub(crate) mod client;
-pub(crate) mod console_server;
+pub(crate) mod console;
 pub(crate) mod daemon;
 pub(crate) mod limits;
 mod text;

@@ -8,9 +8,9 @@ use serde_json::{Map, Value, json};
 
 use crate::{
     client::{Client, ClientError, Options, Result, Ui},
-    control::plain_text::is_bidi_control,
-    features,
+    hooks::Features,
     key::SecretKey,
+    text::plain_text::is_bidi_control,
     util::mutex::lock,
 };
 
@@ -116,7 +116,7 @@ impl Ui for Notes {
 impl Toolbox {
     fn tools(&self) -> impl Iterator<Item = &'static Tool> {
         let may_propose = self.proposer.is_some();
-        let all = pages::TOOLS.iter().chain(features::TOOLS.iter().copied().flatten());
+        let all = pages::TOOLS.iter().chain(Features::TOOLS.iter().copied().flatten());
         all.filter(move |tool| may_propose || tool.effect != Effect::Proposes)
     }
 
@@ -228,4 +228,10 @@ fn visible(text: &str) -> String {
             || matches!(c, '\u{200b}' | '\u{2060}'..='\u{2064}' | '\u{e0000}'..='\u{e01ef}')
     };
     text.replace(is_hidden, "\u{fffd}")
+}
+
+/// What `djdns mcp` needs from features.
+pub(crate) trait ToolHooks {
+    /// The tools of each feature.
+    const TOOLS: &[&[Tool]];
 }

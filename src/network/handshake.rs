@@ -17,11 +17,13 @@ use super::{
     connection::{Live, Notices},
     connection_limits::{ConnectionPermit, HalfOpen, Verdict},
     fault::{CloseReason, Code, ConnectError, Misbehaviour, close, connect_error, is_closed_for},
+    hooks::NetworkHooks,
     sockets,
     table::News,
     tls, wire,
 };
 use crate::{
+    hooks::Features,
     key::PublicKey,
     limits::{NETWORK_ADDRESSES_TRIED_MAX, NETWORK_NEXT_ADDRESS},
     runtime,
@@ -83,7 +85,7 @@ pub(super) async fn welcome(
     relayed: Option<Relayed>,
 ) {
     let begun = shared.clock.now();
-    let of_feature = shared.features.protocol_for(&incoming, relayed.is_some());
+    let of_feature = Features::protocol_for(&shared, &incoming, relayed.is_some());
     let accepted = match &of_feature {
         Some(protocol) => incoming.accept_with(protocol.config.clone()),
         None => incoming.accept(),

@@ -10,8 +10,7 @@ use super::{
     sentence,
 };
 use crate::{
-    api::error::page::PageError,
-    control::request::Failure,
+    api::{error::page::PageError, request::Failure},
     governance::{Governance, chain::certificate_chain::CertificateChain},
     id::Id,
     page::{Page, PageRefusal, genesis::Genesis, name::Name},

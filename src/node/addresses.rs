@@ -18,8 +18,8 @@ use super::{
     sentence,
 };
 use crate::{
+    api::names::Scope,
     beacon::scope::is_global,
-    control::names::Scope,
     governance::Governance,
     id::Id,
     limits::{LOST_ADDRESS_LIFE, LOST_ADDRESSES_MAX, LOST_NAMES_LISTED},

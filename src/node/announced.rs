@@ -6,9 +6,7 @@
 use std::{collections::BTreeMap, sync::Mutex};
 
 use super::{Node, sentence};
-use crate::{
-    control::request::Failure, id::Id, limits::WISHES_MAX, store::files, util::mutex::lock,
-};
+use crate::{api::request::Failure, id::Id, limits::WISHES_MAX, store::files, util::mutex::lock};
 
 /// The user's setting for announcing each page; `None` before the file is read.
 #[derive(Default)]

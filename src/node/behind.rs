@@ -9,8 +9,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Node, State, sentence};
 use crate::{
-    api::problem::{Problem, ProblemKind, Remedy},
-    control::request::Failure,
+    api::{
+        problem::{Problem, ProblemKind, Remedy},
+        request::Failure,
+    },
     governance::{Governance, height::OpenHeight},
     id::Id,
     key::PublicKey,

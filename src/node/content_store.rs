@@ -6,7 +6,7 @@ use std::sync::{
 };
 
 use super::Node;
-use crate::{control::request::Failure, limits::CONTENT_STORE_BYTES, store::content::ContentStore};
+use crate::{api::request::Failure, limits::CONTENT_STORE_BYTES, store::content::ContentStore};
 
 /// The store, which is opened at its first use: most commands never need it.
 #[derive(Default)]

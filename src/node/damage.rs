@@ -13,8 +13,6 @@ use crate::{
     api::{
         page::{Condition, PageDamage, PageRow},
         problem::{LogDamage, Problem, ProblemKind},
-    },
-    control::{
         report::{PageSummary, UNKNOWN_NAME},
         request::PageSelector,
     },

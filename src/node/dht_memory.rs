@@ -8,7 +8,7 @@ use data_encoding::HEXLOWER;
 
 use super::{Node, sentence};
 use crate::{
-    beacon::ticket::Ticket, control::request::Failure, id::Id, key::PublicKey, store::files,
+    api::request::Failure, beacon::ticket::Ticket, id::Id, key::PublicKey, store::files,
     util::mutex::lock,
 };
 

@@ -6,8 +6,8 @@
 use std::sync::Arc;
 
 use crate::{
+    clock, random,
     store::disk::{Disk, RealDisk},
-    system,
 };
 
 /// Clock, randomness and disk of a node. Clones share them.
@@ -36,9 +36,9 @@ impl Environment {
     pub fn real() -> Environment {
         Environment {
             disk: Arc::new(RealDisk),
-            milliseconds: Arc::new(system::milliseconds),
-            ticks: Arc::new(system::ticks),
-            random: Arc::new(system::random),
+            milliseconds: Arc::new(clock::milliseconds),
+            ticks: Arc::new(clock::ticks),
+            random: Arc::new(random::bytes),
             demonstration: true,
             ends_with_process: true,
         }
@@ -68,7 +68,7 @@ mod tests {
         let env = Environment {
             disk: Arc::new(disk.clone()),
             milliseconds: Arc::new(move || clock.load(Ordering::Relaxed)),
-            ticks: Arc::new(system::ticks),
+            ticks: Arc::new(clock::ticks),
             random: Arc::new(|| [7; 32]),
             demonstration: true,
             ends_with_process: false,

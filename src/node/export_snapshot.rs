@@ -10,7 +10,7 @@ use super::{
     },
 };
 use crate::{
-    control::request::Failure,
+    api::request::Failure,
     governance::{
         Governance,
         chain::certificate_chain::CertificateChain,

@@ -15,12 +15,11 @@ use std::{
 
 use super::{Node, sentence};
 use crate::{
-    api::error::page::PageError,
-    api::problem::StorageProblem,
-    control::{
-        report::Following,
+    api::{
+        error::page::PageError,
+        problem::StorageProblem,
+        report::{Following, states::PaceKind},
         request::{Failure, WishChange},
-        states::PaceKind,
     },
     id::Id,
     limits::{FOLLOW_EVERY_MAX, FOLLOW_EVERY_MIN, WISHES_MAX},

@@ -21,8 +21,7 @@ use super::{
     name_keys::NameKey,
 };
 use crate::{
-    api::problem::NameProblem,
-    control::names::Scope,
+    api::{names::Scope, problem::NameProblem},
     limits::{FOLLOW_ABSENCE, FOLLOW_RETRY, FOLLOW_TTL_SECONDS},
     page::{change::Change, entry::RecordSets, name::Name, record::RecordType},
     time::Tick,

@@ -8,8 +8,10 @@ use super::{
     sentence,
 };
 use crate::{
-    api::problem::{Problem, ProblemKind, Remedy},
-    control::request::Failure,
+    api::{
+        problem::{Problem, ProblemKind, Remedy},
+        request::Failure,
+    },
     dns::Trouble,
     governance::{
         Governance,

@@ -7,13 +7,12 @@ use std::{sync::Arc, time::Duration};
 
 use super::{Node, State, follow_policy, retention::choice::Choice, sentence};
 use crate::{
-    api::error::page::PageError,
-    control::request::Failure,
+    api::{error::page::PageError, request::Failure},
+    clock,
     governance::snapshot::Window,
     id::Id,
     limits::{HISTORY_CUT_DELAY, HISTORY_GROWTH_BYTES_MIN, WISHES_MAX},
     store::files,
-    system,
 };
 
 /// How often a log's growth is checked while it waits to be shortened.
@@ -118,7 +117,7 @@ impl Node {
             && waited < HISTORY_CUT_DELAY
             && size() < before + HISTORY_GROWTH_BYTES_MIN
         {
-            system::pause(GROWTH_POLL);
+            clock::pause(GROWTH_POLL);
             waited += GROWTH_POLL;
         }
         for cut in cuts {

@@ -20,8 +20,7 @@ use super::{
     sentence,
 };
 use crate::{
-    api::error::page::PageError,
-    control::{request::Failure, states::CarryOutcome},
+    api::{error::page::PageError, report::states::CarryOutcome, request::Failure},
     governance::{
         Governance,
         chain::certificate_chain::CertificateChain,

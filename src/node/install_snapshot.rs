@@ -16,7 +16,7 @@ use super::{
     memory, sentence,
 };
 use crate::{
-    control::request::Failure,
+    api::request::Failure,
     governance::{
         Governance,
         chain::{ChainProof, ChainRefusal, certificate_chain::CertificateChain},

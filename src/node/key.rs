@@ -17,7 +17,7 @@ use crate::{
     key::{PublicKey, SecretKey},
     os::permissions,
     store::disk::{Access, Disk, RealDisk},
-    text_file,
+    util::text_file,
 };
 
 pub(super) const FILE: &str = "node.key";

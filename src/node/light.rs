@@ -18,10 +18,12 @@ use super::{
     sentence,
 };
 use crate::{
-    api::error::page::{PageError, WholeReason},
-    api::problem::StorageProblem,
+    api::{
+        error::page::{PageError, WholeReason},
+        problem::StorageProblem,
+        request::Failure,
+    },
     beacon::{Beacon, beacons_of, beacons_of_link},
-    control::request::Failure,
     dns::{PageMeta, PageView, Trouble, View},
     governance::Governance,
     id::Id,

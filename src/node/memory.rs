@@ -15,8 +15,10 @@ use super::{
     },
 };
 use crate::{
-    api::problem::{MemoryLimit, Problem, ProblemKind},
-    control::request::Failure,
+    api::{
+        problem::{MemoryLimit, Problem, ProblemKind},
+        request::Failure,
+    },
     id::{Id, Kind},
     limits::*,
     page::{

@@ -12,9 +12,12 @@ use zeroize::Zeroizing;
 
 use super::{Node, log::replay::PageLog, sentence};
 use crate::{
-    api::error::{claim::ClaimError, seal::SealError},
-    api::problem::NameProblem,
-    control::{names::Scope, request::Failure},
+    api::{
+        error::{claim::ClaimError, seal::SealError},
+        names::Scope,
+        problem::NameProblem,
+        request::Failure,
+    },
     governance::{
         Governance,
         presence::Presence,

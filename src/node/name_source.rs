@@ -6,7 +6,7 @@ use super::{
     state::State,
 };
 use crate::{
-    control::replacement::NameSource,
+    api::report::replacement::NameSource,
     demo,
     id::Id,
     page::name::{Name, Owner},

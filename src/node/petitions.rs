@@ -14,8 +14,10 @@ use std::fmt::Display;
 
 use super::{Node, sentence};
 use crate::{
-    api::problem::StorageProblem, control::request::Failure, governance::petition::Petition,
-    id::Id, store::PetitionBox,
+    api::{problem::StorageProblem, request::Failure},
+    governance::petition::Petition,
+    id::Id,
+    store::PetitionBox,
 };
 
 /// Reads the rows of a page's inbox or outbox. Files that hold none of its petitions become notices.

@@ -9,6 +9,7 @@ use super::{
     Node, State,
     append_seal::{AppendError, SealOrigin},
     forks::keep_evidence,
+    hooks::NodeHooks,
     import::not_due,
     install_snapshot::AdoptRefusal,
     log::{
@@ -22,7 +23,6 @@ use super::{
 };
 use crate::{
     beacon::{Beacon, beacons_of},
-    features,
     governance::{
         Governance, Refusal,
         attest::{Attestation, AttestationRefusal},
@@ -34,6 +34,7 @@ use crate::{
         snapshot::{Snapshot, Window},
         statement::{Statement, StatementRefusal},
     },
+    hooks::Features,
     id::{Id, Kind},
     key::PublicKey,
     page::{genesis::Genesis, trie::Trie},
@@ -399,7 +400,7 @@ impl Node {
         held.attestations = attestations;
         held.governance = Some(page);
         self.keep_fresh(state, &id, self.timestamp());
-        features::page_touched(self, id);
+        Features::page_touched(self, id);
         self.notify_change(&id);
     }
 

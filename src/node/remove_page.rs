@@ -6,11 +6,14 @@ use super::{
     State,
     alarm::StateGuard,
     damage::{self, Damage},
+    hooks::NodeHooks,
 };
 use crate::{
-    api::error::page::PageError,
-    control::request::{Failure, PageSelector},
-    features,
+    api::{
+        error::page::PageError,
+        request::{Failure, PageSelector},
+    },
+    hooks::Features,
     id::Id,
     node::Node,
     page::name::Name,
@@ -52,7 +55,7 @@ impl Node {
     /// Takes a page out of the view, and ends the admission of its participants to services.
     pub(crate) fn hide_page(&self, state: &State, id: &Id) {
         self.watchlists.add(*id);
-        features::page_stored(self, id, None);
+        Features::page_stored(self, id, None);
         if state.is_shown {
             self.view.store(Arc::new(self.view.load().without_page(id)));
         }

@@ -22,8 +22,10 @@ use super::{
     state::PageState,
 };
 use crate::{
-    api::error::page::PageError,
-    control::request::{Failure, PageSelector},
+    api::{
+        error::page::PageError,
+        request::{Failure, PageSelector},
+    },
     governance::{
         Governance,
         attestations::Attestations,

@@ -18,7 +18,7 @@ use super::{
     pages_towards, sentence,
 };
 use crate::{
-    control::{report::Kept, request::Failure},
+    api::{report::Kept, request::Failure},
     governance::Governance,
     id::Id,
     limits::*,

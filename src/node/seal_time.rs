@@ -10,8 +10,7 @@ use std::{
 
 use super::{Node, State, env::Environment, seal_clock::SealClock, sentence};
 use crate::{
-    api::problem::StorageProblem,
-    control::request::Failure,
+    api::{problem::StorageProblem, request::Failure},
     governance::Governance,
     limits::SEAL_CLOCK_LEAP,
     store::{Store, files},

@@ -6,9 +6,10 @@ use super::{
     Node, State, damage::is_prefix, name_source::responsible_page, retention::choice::Choice,
 };
 use crate::{
-    api::{error::page::PageError, links::Parent},
-    control::{
-        replacement::NameSource,
+    api::{
+        error::page::PageError,
+        links::Parent,
+        report::replacement::NameSource,
         request::{Failure, PageSelector},
     },
     demo,

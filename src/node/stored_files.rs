@@ -2,10 +2,12 @@
 
 use super::{Node, sentence};
 use crate::{
-    api::error::daemon::DaemonError,
-    api::problem::{Problem, ProblemKind, Remedy, StorageProblem},
-    control::files::OldMachine,
-    control::request::Failure,
+    api::{
+        error::daemon::DaemonError,
+        files::OldMachine,
+        problem::{Problem, ProblemKind, Remedy, StorageProblem},
+        request::Failure,
+    },
     store::files::{self, Declared},
 };
 

@@ -10,8 +10,10 @@ use super::{
     sentence,
 };
 use crate::{
-    api::error::submit::SubmitError,
-    control::request::{Failure, FailureKind},
+    api::{
+        error::submit::SubmitError,
+        request::{Failure, FailureKind},
+    },
     governance::{
         Fault, Governance, Refusal, State as Standing,
         operation::{Change, RosterChange, SetRoster},

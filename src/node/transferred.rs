@@ -2,7 +2,7 @@
 
 use super::{Node, name_source::responsible_page, renewed::is_renewed, retention::choice::Choice};
 use crate::{
-    control::replacement::NameSource,
+    api::report::replacement::NameSource,
     governance::Governance,
     id::Id,
     page::{Page, name::Name},

@@ -9,7 +9,7 @@ use super::{
     sentence,
 };
 use crate::{
-    control::{report::Verified, request::Failure},
+    api::{report::Verified, request::Failure},
     governance::{
         Governance,
         chain::{ChainProof, ChainRefusal, Known, verify_chain},

@@ -9,7 +9,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 
 use crate::{
     limits::{LABEL_BYTES_MAX, NAME_BYTES_MAX},
-    text_file::{LookAlike, look_alike},
+    util::text_file::{LookAlike, look_alike},
 };
 
 /// Why a text or bytes are not a domain name.

@@ -13,7 +13,7 @@ use super::{
 };
 use crate::{
     limits::ENTRY_BYTES_MAX,
-    text_file::{self, LookAlike, TextFault},
+    util::text_file::{self, LookAlike, TextFault},
 };
 
 mod foreign;

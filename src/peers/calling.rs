@@ -9,10 +9,11 @@ use tokio::task::JoinSet;
 
 use super::{Shared, reachability::public_v4};
 use crate::{
+    clock,
     key::PublicKey,
     limits::{NETWORK_ADDRESSES_TRIED_MAX, NETWORK_HANDSHAKE_TIME},
     network::{ConnectError, Network, Peer, PeerLook},
-    system,
+    random,
 };
 
 impl Shared {
@@ -67,7 +68,7 @@ impl Shared {
         if !self.is_behind_router(to) || key.is_some() && network.peers().iter().any(is_direct) {
             return network.connect(&[address], key).await;
         }
-        if network.probe(address, system::random()).await {
+        if network.probe(address, random::bytes()).await {
             return network.connect(&[address], key).await;
         }
         self.open_router(to).await;

@@ -7,8 +7,14 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Peers, Shared, lock};
 use crate::{
-    api::page::JoinProgress, control::peers::JoinState, dns::Lacking, id::Id,
-    limits::CANDIDATE_KEPT, node::Progress, sync::Input, system, time::Tick,
+    api::{page::JoinProgress, report::peers::JoinState},
+    clock,
+    dns::Lacking,
+    id::Id,
+    limits::CANDIDATE_KEPT,
+    node::Progress,
+    sync::Input,
+    time::Tick,
 };
 
 /// The candidates, each with the tick at which it expires.
@@ -39,7 +45,7 @@ impl Peers {
         page: &Lacking,
         progress: Progress,
     ) -> Result<JoinProgress, String> {
-        lock(&self.shared.candidates).add(page.page, system::tick());
+        lock(&self.shared.candidates).add(page.page, clock::tick());
         let joining = self.join(page, progress)?;
         // A candidate is not trusted, so there is no trust to withdraw after a delay.
         let delay = self.fetch_delay(&page.page).filter(|_| joining.state() == JoinState::Wanted);
@@ -55,7 +61,7 @@ impl Peers {
 impl Shared {
     /// Stops fetching expired candidates, and removes them unless they are used by now.
     pub(super) fn expire_candidates(&self) {
-        let expired = lock(&self.candidates).take_expired(system::tick());
+        let expired = lock(&self.candidates).take_expired(clock::tick());
         for page in expired.into_iter().filter(|page| self.node.is_unused(page)) {
             self.queue.push(Input::Unwant { page });
             self.update_facts(|facts| {

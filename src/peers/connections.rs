@@ -5,14 +5,14 @@ use std::{
     sync::{Arc, atomic::Ordering},
 };
 
-use super::{Shared, lock, reachability};
+use super::{Shared, hooks::PeerHooks, lock, reachability};
 use crate::{
-    content, discovery, features,
+    clock, content, discovery,
+    hooks::Features,
     key::PublicKey,
     network::{CloseReason, ConnectionHandler, Misbehaviour, Peer},
     node::petitions::outbox,
     sync::{self, Input, introduction, last_heard, membership},
-    system,
 };
 
 /// Handles the connections of the network.
@@ -37,7 +37,7 @@ impl ConnectionHandler for PeerConnections {
         let Peer { key: peer, address, outbound } = *peer;
         self.0.queue.push(Input::Joined { peer, address, outbound });
         let discovery = &self.0.transfers.counts.discovery;
-        let passed = system::ticks().saturating_sub(self.0.node.opened_at.0).max(1);
+        let passed = clock::ticks().saturating_sub(self.0.node.opened_at.0).max(1);
         self.0.transfers.copies.notify_one();
         self.0.peer_joined.notify_one();
         self.0.introductions.note_joined();
@@ -46,14 +46,14 @@ impl ConnectionHandler for PeerConnections {
         self.0.dht.wake();
         // Only the first peer counts.
         let _ = discovery.compare_exchange(0, passed, Ordering::Relaxed, Ordering::Relaxed);
-        let warning = lock(&self.0.duplicates).connected(&peer, address, system::tick());
+        let warning = lock(&self.0.duplicates).connected(&peer, address, clock::tick());
         warning.into_iter().for_each(|warning| tracing::warn!("{warning}"));
         self.0.runtime.spawn(self.0.clone().ask_new_peer_last_heard(peer));
         let shared = self.0.clone();
         // Reading an outbox may wait for the disk.
         self.0.runtime.spawn_blocking(move || {
             outbox::met(&shared.node, &peer);
-            features::peer_connected(&shared, &peer);
+            Features::peer_connected(&shared, &peer);
         });
     }
 
@@ -67,7 +67,7 @@ impl ConnectionHandler for PeerConnections {
         lock(&self.0.partings).note(*key, self.0.node.timestamp());
         lock(&self.0.duplicates).disconnected(key, *why == CloseReason::Replaced);
         if *why == CloseReason::PushedOff {
-            let warning = lock(&self.0.duplicates).replaced(system::tick());
+            let warning = lock(&self.0.duplicates).replaced(clock::tick());
             warning.into_iter().for_each(|warning| tracing::warn!("{warning}"));
         }
     }
@@ -101,7 +101,7 @@ impl ConnectionHandler for PeerConnections {
         if let Some(report) = sync::parent_report::ParentReport::decode(&request) {
             return Some(self.0.serve_parent_report(&peer.key, report));
         }
-        if let Some(answer) = features::answer_peer(&self.0.node, peer, &request) {
+        if let Some(answer) = Features::answer_peer(&self.0.node, peer, &request) {
             return answer;
         }
         self.0.note_request(&request);

@@ -6,16 +6,15 @@ use tokio::{net::lookup_host, time::sleep};
 
 use super::{Peers, Shared, doorbell::Callee, lock, page_beacons, sightings::Seen};
 use crate::{
-    api::error::peer::PeerError,
+    api::{error::peer::PeerError, report::peers::Connected, request::Failure},
     beacon::{Beacon, Code, Short},
+    clock,
     config::peers::Contact,
-    control::{peers::Connected, request::Failure},
     key::PublicKey,
     limits::{CONNECT_LOOKED_FOR, CONTACTS_NAMED_EVERY, MEETING_AWAITED, NETWORK_HANDSHAKE_TIME},
     network::{ConnectError, Peer},
     page::name::Name,
     sync::{How, Input, introduction::Who},
-    system,
 };
 
 impl Peers {
@@ -176,7 +175,7 @@ impl Shared {
         if beacon.key() == self.node.key() {
             return Err(Failure::refused("this is this node's own beacon"));
         }
-        beacon.check_time(system::now()).map_err(Failure::refused)?;
+        beacon.check_time(clock::now()).map_err(Failure::refused)?;
         self.queue.push(Input::Found { beacon: beacon.clone(), how: How::Told });
         Ok(Callee { addresses: beacon.addresses().to_vec(), key: Some(beacon.key()) })
     }
@@ -211,7 +210,7 @@ impl Shared {
         if lock(&self.discovery).is_none() {
             return Err(PeerError::DiscoveryOff { node: *short, dht: self.dht.report() }.into());
         }
-        let begun = system::tick();
+        let begun = clock::tick();
         loop {
             let seen = lock(&self.sightings).meant_by(short);
             if !seen.is_empty() {
@@ -221,7 +220,7 @@ impl Shared {
                 };
                 return Ok(seen.iter().map(target).collect());
             }
-            let waited = system::tick().since(begun);
+            let waited = clock::tick().since(begun);
             let left = CONNECT_LOOKED_FOR.saturating_sub(waited);
             if left.is_zero() {
                 let error = PeerError::NotFound { node: *short };

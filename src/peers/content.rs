@@ -20,9 +20,10 @@ use tokio::{
     time::{sleep, timeout},
 };
 
-use super::{Peers, Shared, ability::Family, lock};
+use super::{Peers, Shared, ability::Family, hooks::PeerHooks, lock};
 use crate::{
     api::error::peer::PeerError,
+    clock,
     content::{
         fetch::{Ask, Fetch, Outcome},
         message::{Holding, HoldingOf, Inventory, InventoryOf, PieceAnswer, PieceOf, Request},
@@ -30,14 +31,13 @@ use crate::{
         tree::{Tree, count, length},
         uploads::Uploads,
     },
-    features,
+    hooks::Features,
     id::Id,
     key::PublicKey,
     limits::*,
     page::{codec, entry::Rdata, rdata::Track},
     runtime::spawn_blocking,
     store::content::{Partial, Pin},
-    system,
     time::{Tick, millis},
 };
 
@@ -249,7 +249,7 @@ impl Shared {
 
     /// Fetches a content.
     async fn run(self: &Arc<Self>, transfer: &Arc<Transfer>) -> Result<(), String> {
-        let begun = system::tick();
+        let begun = clock::tick();
         let tree = self.find_tree(transfer).await?;
         let (shared, fetching) = (self.clone(), transfer.clone());
         let opened = spawn_blocking(move || {
@@ -263,7 +263,7 @@ impl Shared {
         let (mut asked_at, mut saved_at) = (None, begun);
         let mut tasks: JoinSet<()> = JoinSet::new();
         while !partial.pieces().is_whole() {
-            let now = system::tick();
+            let now = clock::tick();
             if asked_at.is_none_or(|at| now >= at + CONTENT_ASKED_EVERY) {
                 asked_at = Some(now);
                 self.ask_holdings(transfer, &mut tasks);
@@ -382,7 +382,7 @@ impl Shared {
     }
 
     async fn fetch_piece(self: Arc<Self>, transfer: &Arc<Transfer>, ask: Ask, begun: Tick) {
-        let wait = self.transfers.download_wait(CONTENT_PIECE_BYTES as u64, system::tick());
+        let wait = self.transfers.download_wait(CONTENT_PIECE_BYTES as u64, clock::tick());
         // Even a sleep without length lasts until the timer's next millisecond.
         if !wait.is_zero() {
             sleep(wait).await;
@@ -430,7 +430,7 @@ impl Shared {
                 }
             }
         };
-        let now = system::tick();
+        let now = clock::tick();
         let held = lock(&transfer.plan).as_mut().map(|plan| {
             plan.ended(ask, outcome, now.0);
             plan.have().held()
@@ -479,7 +479,7 @@ impl Shared {
         if let Some((_, held)) = self.node.content().ok()?.by_root(root) {
             return Some(Holding::of(&held.tree, &Pieces::all(count(held.tree.size())), hashes));
         }
-        if let Some(size) = features::piece_size(&self.node, root) {
+        if let Some(size) = Features::piece_size(&self.node, root) {
             let tree = Tree::new(size.into(), vec![*root])?;
             return Some(Holding::of(&tree, &Pieces::all(1), hashes));
         }
@@ -490,13 +490,13 @@ impl Shared {
 
     fn pieces(&self, peer: &PublicKey, wanted: PieceOf) -> PieceAnswer {
         let PieceOf { root, piece, count } = wanted;
-        let size = features::piece_size(&self.node, &root).filter(|_| piece == 0);
+        let size = Features::piece_size(&self.node, &root).filter(|_| piece == 0);
         let bytes = size.map_or(CONTENT_PIECE_BYTES * count as usize, |size| size as usize);
-        if let Err(wait) = lock(&self.transfers.uploads).take(peer, bytes, system::ticks()) {
+        if let Err(wait) = lock(&self.transfers.uploads).take(peer, bytes, clock::ticks()) {
             return PieceAnswer::Later(wait);
         }
         let whole = self.node.content().ok().and_then(|store| store.pieces(&root, piece, count));
-        let bytes = whole.or_else(|| features::read_piece(&self.node, root, size?)).or_else(|| {
+        let bytes = whole.or_else(|| Features::read_piece(&self.node, root, size?)).or_else(|| {
             let arriving = self.arriving(&root)?;
             let partial = arriving.partial.get()?;
             let parts = (piece..piece + count).map_while(|piece| partial.piece(piece));

@@ -28,6 +28,7 @@ use super::{Shared, lock, moment};
 use crate::{
     api::peers::{self, DhtState},
     beacon::Short,
+    clock,
     config::{
         self,
         dht::{DhtListen, DhtNode},
@@ -37,8 +38,8 @@ use crate::{
     key::PublicKey,
     limits::*,
     node::dht_memory::DhtMemory,
+    random,
     runtime::spawn_blocking,
-    system,
     time::{Clock, Tick},
 };
 
@@ -162,7 +163,7 @@ impl DhtService {
     ) {
         let mut state = lock(&self.state);
         state.hinted = nodes;
-        state.last_invited = Some((page, system::tick()));
+        state.last_invited = Some((page, clock::tick()));
         if let Some(row) = inviter.map(|inviter| (page, inviter)) {
             state.inviters.retain(|known| *known != row);
             state.inviters.push_front(row);
@@ -172,7 +173,7 @@ impl DhtService {
 
     /// Whether an invitation to a page has just been accepted. The page may have to arrive before the user can trust it.
     pub(super) fn is_joining(&self, page: &Id) -> bool {
-        let (last, now) = (lock(&self.state).last_invited, system::tick());
+        let (last, now) = (lock(&self.state).last_invited, clock::tick());
         last.is_some_and(|(id, at)| id == *page && now < at + MEETING_TIME + SEARCH_TIME)
     }
 
@@ -193,7 +194,7 @@ impl DhtService {
     /// Whether the first attempt to join began less than `span` ago, and has not failed.
     pub(super) fn is_entering(&self, span: Duration) -> bool {
         let state = lock(&self.state);
-        let is_recent = |since| system::tick() < since + span;
+        let is_recent = |since| clock::tick() < since + span;
         self.settings.is_some()
             && state.trouble.is_none()
             && state.entering_since.is_some_and(is_recent)
@@ -234,7 +235,7 @@ impl Shared {
     pub(super) fn start_dht(self: &Arc<Self>) {
         let Some(settings) = &self.dht.settings else { return };
         if self.may_use_dht(settings) {
-            lock(&self.dht.state).entering_since = Some(system::tick());
+            lock(&self.dht.state).entering_since = Some(clock::tick());
             self.recall_address();
             let invitations = self.node.dht_memory().invitations;
             lock(&self.dht.state).inviters =
@@ -261,7 +262,7 @@ impl Shared {
                 bound = self.bind_dht(settings, role).await.map(|dht| (dht, role));
             }
             if let Some((dht, _)) = bound.as_ref().filter(|_| may_use) {
-                lock(&self.dht.state).entering_since.get_or_insert_with(system::tick);
+                lock(&self.dht.state).entering_since.get_or_insert_with(clock::tick);
                 if self.join_by_known_nodes(settings, dht).await
                     || self.join_by_public_entries(settings, dht).await
                 {
@@ -280,7 +281,7 @@ impl Shared {
     /// Binds the DHT's socket. If the default port is taken, it gets another port.
     async fn bind_dht(&self, settings: &DhtSettings, role: Role) -> Option<Dht> {
         let bind = |address: SocketAddrV4| {
-            Dht::bind(address.into(), role, Id::from_bytes(system::random()), Clock(system::ticks))
+            Dht::bind(address.into(), role, Id::from_bytes(random::bytes()), Clock(clock::ticks))
         };
         let bound = match bind(settings.address) {
             Err(error) if error.kind() == io::ErrorKind::AddrInUse && !settings.is_chosen => {
@@ -370,7 +371,7 @@ impl Shared {
         let (mut saves_at, mut searches_at) = (Tick::START, Tick::START);
         let mut permission = self.node.dht_memory().permission;
         loop {
-            let (now, nodes) = (system::tick(), dht.nodes().await);
+            let (now, nodes) = (clock::tick(), dht.nodes().await);
             let (count, is_small) = (nodes.len(), is_private(&nodes));
             let before = std::mem::replace(&mut permission, self.node.dht_memory().permission);
             if is_small && (now >= searches_at || before != permission) {

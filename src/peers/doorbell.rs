@@ -23,6 +23,7 @@ use super::{
 use crate::{
     api::problem::PeerProblem,
     beacon::{Beacon, hints::Hints},
+    clock,
     discovery::dht::{Dht, Key, Priority, doorbell},
     id::Id,
     key::{PublicKey, SecretKey},
@@ -30,7 +31,6 @@ use crate::{
     network::PeerLook,
     runtime::spawn_blocking,
     sync::introduction::Limits,
-    system,
     time::Tick,
 };
 
@@ -90,7 +90,7 @@ impl Callee {
 impl Doorbell {
     /// Polls more often for a while.
     pub fn expect_callers(&self) {
-        *lock(&self.eager_until) = system::tick() + DOORBELL_EAGER_TIME;
+        *lock(&self.eager_until) = clock::tick() + DOORBELL_EAGER_TIME;
         self.wake.notify_one();
     }
 
@@ -192,7 +192,7 @@ impl Shared {
         if is_own || address.port() < INTRODUCTION_PORT_MIN || self.has_met(&callee) {
             return;
         }
-        let now = system::tick();
+        let now = clock::tick();
         let first_at = self.doorbell.begin(address, callee.key.is_some(), is_urgent, now);
         // The meeting that rings may have begun earlier, with an announced address and without the key.
         if let Some(key) = callee.key.filter(|_| self.doorbell.is_ringing(address)) {
@@ -247,7 +247,7 @@ impl Shared {
                 sleep(PROBE_TIMEOUT).await;
                 let Some(dht) = &self.dht.joined() else { continue };
                 let own = (self.seen_address(), self.public_port());
-                let mut keys = doorbell::keys_to_ring(*address.ip(), system::now());
+                let mut keys = doorbell::keys_to_ring(*address.ip(), clock::now());
                 keys.retain(|key| !rung.contains(&(*key, own)));
                 if keys.is_empty() {
                     continue;
@@ -290,7 +290,7 @@ impl Shared {
             let is_connected =
                 || self.wait_for_peer(|peer| peer.address == address, Duration::ZERO);
             let limits = &self.doorbell.calls_to_introducers;
-            let may_call = || lock(limits).take(&self.node.key(), 0, system::tick());
+            let may_call = || lock(limits).take(&self.node.key(), 0, clock::tick());
             if is_callable && is_connected().await.is_none() && may_call() {
                 self.try_address(address);
                 let _ = self.reach(&[address], None, INTRODUCTIONS_PER_PEER).await;
@@ -314,7 +314,7 @@ impl Shared {
         let value = Hints { introducers, ..Hints::default() }.encode();
         let by_address = reachability.address.and_then(public_v4).map(signer_at);
         for signer in [&self.node.key].into_iter().chain(&by_address) {
-            dht.put(signer, INTRODUCERS_SALT, &value, system::now(), Priority::Routine).await?;
+            dht.put(signer, INTRODUCERS_SALT, &value, clock::now(), Priority::Routine).await?;
         }
         Ok(())
     }
@@ -325,7 +325,7 @@ impl Shared {
         // The key of the last lookup, and when the lookup is repeated.
         let mut looked_up: Option<(Key, Tick)> = None;
         for turn in 0.. {
-            let is_eager = system::tick() < *lock(&self.doorbell.eager_until);
+            let is_eager = clock::tick() < *lock(&self.doorbell.eager_until);
             let pause = if is_eager { DOORBELL_POLL_EAGER } else { DOORBELL_POLL };
             let _ = timeout(pause, self.doorbell.wake.notified()).await;
             let reachability = self.reachability();
@@ -336,7 +336,7 @@ impl Shared {
             {
                 continue;
             }
-            let (key, now) = (doorbell::key(*own.ip(), system::now()), system::tick());
+            let (key, now) = (doorbell::key(*own.ip(), clock::now()), clock::tick());
             let is_known =
                 looked_up.is_some_and(|(last, until)| last[..19] == key[..19] && now < until);
             let call_back = |caller| self.call_back(caller, own);
@@ -353,7 +353,7 @@ impl Shared {
         if caller.port() < INTRODUCTION_PORT_MIN || caller == own || self.has_peer_at(&address) {
             return;
         }
-        let taken = self.doorbell.take_call_back(caller, &self.node.key(), system::tick());
+        let taken = self.doorbell.take_call_back(caller, &self.node.key(), clock::tick());
         let Some(is_first) = taken else { return };
         tracing::debug!(%caller, "calling back");
         if is_first {
@@ -380,7 +380,7 @@ impl Shared {
 
     /// A node that was found and not reached, while a page has no peer.
     pub(super) fn unreached(&self) -> Option<PeerProblem> {
-        let failed = self.doorbell.last_failed(system::tick()).filter(|_| self.dht.is_isolated());
+        let failed = self.doorbell.last_failed(clock::tick()).filter(|_| self.dht.is_isolated());
         failed.map(|address| advice(address, &self.reachability()))
     }
 }

@@ -14,6 +14,7 @@ use std::{
 
 use super::{Shared, known_peers::remembered, moment, page_beacons, queue::Job};
 use crate::{
+    clock,
     dns::Lacking,
     id::Id,
     limits::{
@@ -23,7 +24,6 @@ use crate::{
     network::AskError,
     runtime::panic_message,
     sync::{AskFailed, Book, Input, Output, SyncEngine, Want},
-    system,
     time::Tick,
 };
 
@@ -61,7 +61,7 @@ impl Driver {
         Driver {
             engine,
             shared: shared.clone(),
-            saved: system::tick(),
+            saved: clock::tick(),
             is_saved: false,
             written: None,
             arriving: BTreeSet::new(),
@@ -88,7 +88,7 @@ impl Driver {
 
     /// The time until the next timer is due.
     fn patience(&self) -> Duration {
-        let now = system::tick();
+        let now = clock::tick();
         let missing = self.shared.missing().next();
         let due = [self.engine.wake_at().map(Tick), missing].into_iter().flatten().min();
         let is_idle = self.is_saved && self.shared.is_alone();
@@ -130,7 +130,7 @@ impl Driver {
             }
             Some(Job::Stop) | None => {}
         }
-        let now = system::tick();
+        let now = clock::tick();
         if self.engine.wake_at().map(Tick).is_some_and(|at| at <= now) {
             self.handle(Input::Wake);
         }
@@ -226,7 +226,7 @@ impl Driver {
     }
 
     fn save(&mut self) {
-        (self.saved, self.is_saved) = (system::tick(), true);
+        (self.saved, self.is_saved) = (clock::tick(), true);
         self.written = self.shared.save_book(&self.engine, self.written);
         self.shared.save_link_hosts();
     }
@@ -265,11 +265,11 @@ impl Shared {
             Output::Ask { ask, peer, request, answer_bytes_max, patience } => {
                 self.runtime.clone().spawn(async move {
                     let (tag, sent, asked) =
-                        (request.get(1).copied(), request.len(), system::ticks());
+                        (request.get(1).copied(), request.len(), clock::ticks());
                     let answer = network.ask(&peer, request, answer_bytes_max, patience).await;
                     if let Ok(response) = &answer {
                         // benches/light.py counts round trips by this line.
-                        let (received, answered) = (response.len(), system::ticks());
+                        let (received, answered) = (response.len(), clock::ticks());
                         tracing::trace!(%peer, tag, sent, received, asked, answered, "response");
                     }
                     let answer = answer.map_err(failed);

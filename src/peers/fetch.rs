@@ -7,6 +7,7 @@ use tokio::time::timeout;
 use super::{Peers, Shared, lock};
 use crate::{
     api::{page::JoinProgress, problem::FetchProgress},
+    clock,
     dns::{Fetch, Lacking, View, fetch::Waiting},
     id::Id,
     limits::{
@@ -15,7 +16,6 @@ use crate::{
     },
     node::Progress,
     sync::{self, Input, Want},
-    system,
     time::Tick,
 };
 
@@ -35,7 +35,7 @@ impl Fetch for Peers {
         if self.shared.view.load().is_light(&lacking.page) {
             return Box::pin(async move { self.shared.wait_for_bucket(&lacking).await });
         }
-        let entered = self.shared.missing().enter(&lacking.page, system::tick());
+        let entered = self.shared.missing().enter(&lacking.page, clock::tick());
         Box::pin(async move {
             let Some(mut outcome) = entered else {
                 return self.shared.wait_for_statements(&lacking).await;
@@ -77,12 +77,12 @@ impl Peers {
         limit: Duration,
         next: &dyn Fn(&View) -> Option<Lacking>,
     ) -> Option<Lacking> {
-        let deadline = system::tick() + limit;
+        let deadline = clock::tick() + limit;
         for _ in 0..MISS_PAGES_ON_THE_WAY_MAX {
             let lacking = next(&self.shared.view.load())?;
-            self.shared.missing().renew(&lacking.page, system::tick());
+            self.shared.missing().renew(&lacking.page, clock::tick());
 
-            if !self.fetch_within(&lacking, deadline.since(system::tick())) {
+            if !self.fetch_within(&lacking, deadline.since(clock::tick())) {
                 break;
             }
         }
@@ -100,8 +100,8 @@ impl Peers {
             facts.stuck.remove(&lacking.page);
         });
         shared.queue.want(lacking.clone(), Want::Anchor);
-        let begun = system::tick();
-        while system::tick().since(begun) < JOIN_PATIENCE {
+        let begun = clock::tick();
+        while clock::tick().since(begun) < JOIN_PATIENCE {
             if shared.node.page(&lacking.page).is_some() {
                 return Ok(self.finish_join(lacking, begun));
             }
@@ -133,7 +133,7 @@ impl Peers {
         let is_in_step =
             || self.progress(&lacking.page).is_some_and(|progress| progress.is_in_step);
         while !is_in_step() {
-            if system::tick().since(begun) >= JOIN_PATIENCE {
+            if clock::tick().since(begun) >= JOIN_PATIENCE {
                 return JoinProgress::Fetched { is_in_sync: false };
             }
             self.shared.wait_for_change(JOIN_LOOKED_EVERY);
@@ -213,7 +213,7 @@ impl Peers {
 impl Shared {
     /// Requests a missing page as a query does. Returns whether it can be expected soon.
     pub(super) fn want_page(&self, lacking: &Lacking) -> bool {
-        let wanted = self.missing().want_linked(lacking.page, &lacking.name, system::tick());
+        let wanted = self.missing().want_linked(lacking.page, &lacking.name, clock::tick());
         if wanted.is_new {
             self.update_facts(|facts| _ = facts.given_up.remove(&lacking.page));
             self.queue.want(lacking.clone(), Want::Resolve);

@@ -13,12 +13,12 @@ use tokio::{task::JoinSet, time::timeout};
 use super::{Peers, Shared, lock};
 use crate::{
     beacon::{Beacon, beacons_of_link},
+    clock,
     id::Id,
     key::PublicKey,
     network::PeerLook,
     page::{genesis::Genesis, name::Name, record::PageLink},
     sync::message::Request,
-    system,
     time::Tick,
 };
 
@@ -92,7 +92,7 @@ impl Peers {
 
     /// Looks up the names of the first linked pages, and waits a moment for the results.
     pub(crate) fn look_up_names(&self, links: Vec<PageLink>, purpose: LookupPurpose) {
-        let now = system::tick();
+        let now = clock::tick();
         let is_due =
             |link: &PageLink| lock(&self.shared.genesis_lookups).start(link.page, purpose, now);
         // The channel closes when the last lookup ends.

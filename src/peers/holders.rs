@@ -11,17 +11,17 @@ use std::{
 
 use tokio::{task::JoinSet, time::sleep};
 
-use super::{Shared, lock};
+use super::{Shared, hooks::PeerHooks, lock};
 use crate::{
     beacon::Beacon,
-    features,
+    clock,
+    hooks::Features,
     id::Id,
     key::PublicKey,
     limits::*,
     node::petitions::hosts::hosts,
     runtime::spawn_blocking,
     sync::{Replica, message::Request},
-    system,
 };
 
 /// Nodes that may have a content, with their beacons.
@@ -80,7 +80,7 @@ impl Shared {
 
     /// The hosts of the pages that list a content or the manifest of a site, and some peers that follow each of these pages.
     fn hosts_of(&self, content: &Id) -> (Holders, Vec<(PublicKey, Id)>) {
-        let pages = features::pages_listing(&self.node, content);
+        let pages = Features::pages_listing(&self.node, content);
         let reports = self.query_engine(PEERS_LOOK_PATIENCE, |engine| engine.peers());
         let (mut holders, mut sources) = (Vec::new(), Vec::new());
         for held in pages.iter().take(HOLDERS_SOURCES) {
@@ -108,7 +108,7 @@ impl Shared {
         }
         let items = asking.join_all().await.into_iter().flatten().flatten();
         let beacons = items.filter_map(|item| Beacon::admit(&item.0).ok());
-        let valid = beacons.filter(|beacon| !beacon.is_expired(system::now()));
+        let valid = beacons.filter(|beacon| !beacon.is_expired(clock::now()));
         valid.map(|beacon| (beacon.key(), Some(beacon))).collect()
     }
 }

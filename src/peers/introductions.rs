@@ -17,6 +17,7 @@ use tokio::{
 use super::{Shared, ability::Family, lock, reachability::public_v4};
 use crate::{
     beacon::Beacon,
+    clock,
     key::PublicKey,
     limits::*,
     network::{ConnectError, Peer, PeerLook},
@@ -24,7 +25,6 @@ use crate::{
         How,
         introduction::{ANSWER_BYTES_MAX, Introduced, Limits, Request, Step, Who},
     },
-    system,
 };
 
 /// The introductions in which this node takes part.
@@ -135,7 +135,7 @@ impl Shared {
 
     /// Counts an introduction that this node asks for.
     fn may_ask_to_meet(&self, kept: u64) -> bool {
-        lock(&self.introductions.wanted).take(&self.node.key(), kept, system::tick())
+        lock(&self.introductions.wanted).take(&self.node.key(), kept, clock::tick())
     }
 
     /// The peers that may make introductions. A relayed peer does not see the address of this node.
@@ -210,13 +210,13 @@ impl Shared {
         }
         let mut joined = self.introductions.joined.subscribe();
         let mut has_called = false;
-        let mut calls = lock(&self.introductions.wanted).begin(&key, system::tick());
+        let mut calls = lock(&self.introductions.wanted).begin(&key, clock::tick());
         loop {
             joined.borrow_and_update();
             if let Some(peer) = self.connected(&Who::Key(key)) {
                 return Some(peer);
             }
-            match calls.next(system::tick()) {
+            match calls.next(clock::tick()) {
                 // A relayed peer is in no hurry, and QUIC repeats the first call's packets.
                 Step::Call if has_called && self.connected_any_way(&Who::Key(key)).is_some() => {}
                 Step::Call => {
@@ -259,7 +259,7 @@ impl Shared {
 
     /// Introduces two connected peers to each other.
     fn make_introduction(&self, asking: &PublicKey, who: &Who) -> Option<Introduced> {
-        if !lock(&self.introductions.made).take(asking, 0, system::tick()) {
+        if !lock(&self.introductions.made).take(asking, 0, clock::tick()) {
             return None;
         }
         let able = self.able_peers(Family::Meeting);
@@ -290,8 +290,7 @@ impl Shared {
     /// Calls a node that a neighbour has introduced, at the same time as that node calls this one.
     fn receive_introduction(&self, neighbour: &PublicKey, node: Introduced) {
         let Some(neighbour) = self.look(|look| look.key == *neighbour) else { return };
-        let may_take =
-            || lock(&self.introductions.received).take(&neighbour.key, 0, system::tick());
+        let may_take = || lock(&self.introductions.received).take(&neighbour.key, 0, clock::tick());
         if let Some(shared) = self.me.upgrade()
             && self.may_call(&neighbour, &node)
             && may_take()

@@ -3,11 +3,11 @@
 use super::{Peers, doorbell::Callee};
 use crate::{
     beacon::{Beacon, Invitation, hints::Hints, ticket::Ticket},
+    clock,
     id::Id,
     limits::{INTRODUCERS_PATIENCE, INVITATION_PATIENCE, JOIN_LOOKED_EVERY, MEETINGS_MAX},
     node::dht_memory::Accepted,
     sync::{How, Input},
-    system,
     time::Timestamp,
 };
 
@@ -25,7 +25,7 @@ impl Peers {
         }
         let introducers = if is_reachable() { Vec::new() } else { shared.introducer_addresses() };
         // Even a reachable node may be behind another router when the invitation is used.
-        let issue = || Ticket::issue(&shared.node.key, page, Timestamp(system::now()));
+        let issue = || Ticket::issue(&shared.node.key, page, Timestamp(clock::now()));
         let ticket = shared.dht.is_usable().then(issue);
         Hints { introducers, dht_nodes: shared.dht_nodes_to_hand_on(), ticket }
     }

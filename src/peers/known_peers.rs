@@ -2,16 +2,17 @@
 
 use super::Shared;
 use crate::{
+    clock,
     id::Id,
     node::Node,
+    random,
     store::files,
     sync::{Book, LinkHosts, SyncEngine},
-    system,
 };
 
 /// Loads the address book. It is empty if it cannot be read.
 pub fn remembered(node: &Node) -> Book {
-    let ([seed, ..], me) = (system::random_words(), node.key());
+    let ([seed, ..], me) = (random::words(), node.key());
     let bytes = node.store.load(files::PEERS);
     let book =
         if bytes.is_empty() { Ok(Book::new(me, seed)) } else { Book::read(&bytes, me, seed) };
@@ -24,7 +25,7 @@ pub fn remembered(node: &Node) -> Book {
 impl Shared {
     /// Creates a sync engine with this address book.
     pub(crate) fn new_engine(&self, known: Book) -> SyncEngine {
-        let [seed, ..] = system::random_words();
+        let [seed, ..] = random::words();
         let mut engine = SyncEngine::with_book(self.node.key(), seed, self.own_beacon(), known);
         engine.limit_linked_pages(crate::limits::KEPT_SUBPAGE_BYTES_MAX);
         engine.enable_light_copies();

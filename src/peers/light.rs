@@ -11,6 +11,7 @@ use tokio::{sync::Semaphore, time::timeout};
 
 use super::{Peers, Shared, lock};
 use crate::{
+    clock,
     dns::{Lacking, PageView, View},
     id::Id,
     limits::{
@@ -18,7 +19,6 @@ use crate::{
     },
     page::entry_key,
     sync::Pace,
-    system,
     time::Tick,
 };
 
@@ -82,8 +82,7 @@ impl Shared {
 
     /// Whether a peer can send buckets of a page. A node that has just started is still finding its peers.
     fn may_get_buckets(&self, page: &Id) -> bool {
-        lock(&self.buckets.served).contains(page)
-            || system::tick() < self.node.opened_at + MISS_HOPE
+        lock(&self.buckets.served).contains(page) || clock::tick() < self.node.opened_at + MISS_HOPE
     }
 
     async fn bucket_arrival(&self, page: &Id, key: &Id) {
@@ -100,7 +99,7 @@ impl Shared {
 
     /// Requests the bucket of a name. Returns whether it can be expected soon.
     pub(super) fn want_bucket(&self, lacking: &Lacking) -> bool {
-        let (view, now, page) = (self.view.load(), system::tick(), lacking.page);
+        let (view, now, page) = (self.view.load(), clock::tick(), lacking.page);
         let Some(key) = missing_key(&view, lacking) else {
             // The bucket may have arrived since the query was looked up.
             let meta = view.page(&page).filter(|page| page.is_light()).map(PageView::meta);

@@ -8,6 +8,7 @@ use tokio::time::sleep;
 
 use super::{Shared, doorbell::Callee};
 use crate::{
+    clock,
     id::Id,
     key::PublicKey,
     limits::{ASK_PATIENCE, CLAIM_CHECK_BYTES_MAX, CLAIM_CHECK_PAUSE, INTRODUCTIONS_KEPT},
@@ -18,7 +19,6 @@ use crate::{
         LostPage, SealSigners,
         message::{CertificatesRequest, Request},
     },
-    system,
 };
 
 impl Shared {
@@ -40,7 +40,7 @@ impl Shared {
     /// Searches for a linked page if a peer requests its hosts, and none is connected.
     pub(super) fn note_request(self: &Arc<Self>, request: &[u8]) {
         if let Some(page) = Request::page_of_peers(request) {
-            self.handed.load().link_hosts().on_wanted(&page, system::tick());
+            self.handed.load().link_hosts().on_wanted(&page, clock::tick());
             self.run_link_tasks();
         }
     }
@@ -59,7 +59,7 @@ impl Shared {
     async fn check_claims(self: Arc<Self>, peer: PublicKey) {
         let handed = self.handed.load_full();
         loop {
-            let Some(page) = handed.link_hosts().next_check(&peer, system::tick()) else { return };
+            let Some(page) = handed.link_hosts().next_check(&peer, clock::tick()) else { return };
             let seal = self.check_claim(peer, page).await;
             tracing::debug!(%peer, page = %page.short(), has_served = seal.is_some(), "checked a claim to hold a linked page");
 

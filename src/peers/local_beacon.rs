@@ -15,14 +15,16 @@ use super::{Peers, Shared, lock, port_mapping, sightings::Seen};
 use crate::{
     api::problem::PeerProblem,
     beacon::Beacon,
+    clock,
     config::peers::Lan,
     discovery::{self, Discovery, NetworkChanges, Route, Sighting, dht::is_public},
-    features,
+    hooks::Features,
     limits::*,
+    node::hooks::NodeHooks,
+    random,
     runtime::spawn_blocking,
     store::files,
     sync::Input,
-    system,
     time::Timestamp,
 };
 
@@ -52,15 +54,15 @@ impl Shared {
     /// Starts discovery on the local network, which also announces this node.
     pub(super) fn discover(self: Arc<Self>, lan: Lan, network: &NetworkWatch) {
         let Some(beacon) = self.own_beacon().filter(|_| lan != Lan::Off) else { return };
-        let [seed, ..] = system::random_words();
+        let [seed, ..] = random::words();
         let options = discovery::Options {
             beacon,
             lan: lan.has_dns_sd(),
             broadcast: lan.has_broadcast(),
             broadcast_port: LAN_BROADCAST_PORT,
             seed,
-            now: system::now,
-            ticks: system::ticks,
+            now: clock::now,
+            ticks: clock::ticks,
         };
         let found = self.clone();
         let (discovery, errors) = {
@@ -94,8 +96,8 @@ impl Shared {
     /// Handles a beacon with this node's own key. If another node made it, this node signs a newer
     /// beacon, once, so that the other node notices the duplicate too.
     fn check_duplicate(&self, beacon: &Beacon) {
-        let now = system::now();
-        let warning = lock(&self.duplicates).received(beacon, Timestamp(now), system::tick());
+        let now = clock::now();
+        let warning = lock(&self.duplicates).received(beacon, Timestamp(now), clock::tick());
         let Some(warning) = warning else { return };
         tracing::warn!("{warning}");
         let expires = (now + BEACON_LIFE.as_secs()).max(beacon.expires() + 1);
@@ -123,16 +125,15 @@ impl Shared {
         // The network may have changed since the first beacon.
         self.beacon_due.notify_one();
         loop {
-            let before = system::now();
+            let before = clock::now();
             tokio::select! {
                 () = port_mapping::changed(&mut router) => self.public_address.due.notify_one(),
                 () = network.changes.next() => {}
                 () = self.beacon_due.notified() => {}
-                () = sleep(system::until_next(BEACON_LOOKED_EVERY)) => {}
+                () = sleep(clock::until_next(BEACON_LOOKED_EVERY)) => {}
             }
             // The timer stands still while the machine sleeps, and the router's lease does not.
-            let has_slept =
-                system::now().saturating_sub(before) > 2 * BEACON_LOOKED_EVERY.as_secs();
+            let has_slept = clock::now().saturating_sub(before) > 2 * BEACON_LOOKED_EVERY.as_secs();
             let attachment = self.attachment();
             if attachment != network.last || has_slept {
                 network.last = attachment;
@@ -158,9 +159,9 @@ impl Shared {
     /// Signs a new beacon if there is none, the old one expires soon, or the addresses changed.
     pub(crate) fn renew_beacon(&self) {
         // Of two beacons with the same expiry, peers keep the first. So this waits for the next second.
-        let expires = system::now() + BEACON_LIFE.as_secs();
+        let expires = clock::now() + BEACON_LIFE.as_secs();
         if self.own_beacon().is_some_and(|beacon| beacon.expires() == expires) {
-            system::pause(Duration::from_millis(1000 - system::milliseconds() % 1000));
+            clock::pause(Duration::from_millis(1000 - clock::milliseconds() % 1000));
         }
         let peers =
             self.query_engine(PEERS_LOOK_PATIENCE, |engine| engine.peers()).unwrap_or_default();
@@ -179,7 +180,7 @@ impl Shared {
     }
 
     fn renew_beacon_at(&self, addresses: &[SocketAddr]) {
-        let (now, life) = (system::now(), BEACON_LIFE.as_secs());
+        let (now, life) = (clock::now(), BEACON_LIFE.as_secs());
         // Not all addresses may fit, so the old beacon is compared with a signed one.
         let last = self.node.store.load(files::BEACON).try_into().ok().map(u64::from_be_bytes);
         let expires = next_expiry(last, now);
@@ -229,7 +230,7 @@ impl Shared {
 
     /// Warnings about duplicate keys.
     pub(crate) fn duplicate_warnings(&self) -> Vec<PeerProblem> {
-        lock(&self.duplicates).warnings(system::tick())
+        lock(&self.duplicates).warnings(clock::tick())
     }
 
     fn set_beacon(&self, beacon: Beacon) {
@@ -239,7 +240,7 @@ impl Shared {
             discovery.set_beacon(beacon.clone());
         }
         self.queue.run(move |engine| engine.set_beacon(beacon));
-        features::beacon_changed(&self.node);
+        Features::beacon_changed(&self.node);
         // The machine may be in another network.
         self.dht.wake();
         self.outside.wake();

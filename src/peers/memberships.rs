@@ -8,17 +8,18 @@ use tokio::{task::JoinSet, time::timeout};
 
 use super::{Peers, Shared, ability::Family, lock};
 use crate::{
-    control::peers::OfferedPage,
+    api::report::peers::OfferedPage,
+    clock,
     governance::Governance,
     id::Id,
     key::PublicKey,
     limits::*,
     page::name::Name,
+    random,
     sync::{
         membership::{self, Membership, Question},
         peer_rates::PeerRates,
     },
-    system,
 };
 
 /// Counts the questions of peers.
@@ -71,7 +72,7 @@ impl Shared {
     async fn ask_for_memberships(&self, keys: &[PublicKey]) -> Vec<ReportedMembership> {
         let mut asking = JoinSet::new();
         for keys in keys.chunks(MEMBERSHIP_KEYS_MAX) {
-            let question = Question::new(keys, system::random());
+            let question = Question::new(keys, random::bytes());
             for peer in self.able_peers(Family::Membership) {
                 let Some(shared) = self.me.upgrade() else { return Vec::new() };
                 let (question, keys) = (question.clone(), keys.to_vec());
@@ -115,7 +116,7 @@ impl Shared {
     /// Answers a question. `None` if it is malformed.
     pub(super) fn serve_membership(&self, peer: &PublicKey, question: &[u8]) -> Option<Vec<u8>> {
         let question = Question::decode(question)?;
-        if !lock(&self.memberships.0).take(peer, 0, system::tick()) {
+        if !lock(&self.memberships.0).take(peer, 0, clock::tick()) {
             return Some(membership::write_answer(&[]));
         }
         let pages = self.node.pages();

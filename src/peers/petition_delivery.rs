@@ -21,6 +21,7 @@ use tokio::{
 use super::{Shared, lock};
 use crate::{
     beacon::Beacon,
+    clock,
     governance::petition::inbox::Source,
     id::Id,
     key::PublicKey,
@@ -32,7 +33,6 @@ use crate::{
     },
     runtime::spawn_blocking,
     sync::{Input, Known, outbox::Errand},
-    system,
 };
 
 /// All requests that are due for one host.
@@ -168,7 +168,7 @@ impl Shared {
     fn until_due(&self) -> Duration {
         let now = self.node.now();
         let due = outbox::next(&self.node, now).map(|due| due.saturating_sub(now));
-        let due = due.map_or(system::until_next(PETITIONS_LOOKED_EVERY), Duration::from_secs);
+        let due = due.map_or(clock::until_next(PETITIONS_LOOKED_EVERY), Duration::from_secs);
         due.clamp(PETITIONS_REST, PETITIONS_LOOKED_EVERY)
     }
 

@@ -12,11 +12,11 @@ use tokio::sync::watch;
 use super::{Shared, lock};
 use crate::{
     api::peers,
+    clock,
     discovery::{self, Route, dht::is_public},
     id::Id,
     network::upnp::{Mapping, Routers, SERVER_PORT, Settings, State, Target, Targets},
     store::files,
-    system,
 };
 
 /// A running port mapping, and the sockets that it is for.
@@ -38,7 +38,7 @@ impl Shared {
         }
         let secret = *Id::hash(&[b"djdns/1/pcp/", &self.node.key.seed()]).as_bytes();
         let port = socket.and_then(|socket| self.remembered_port(socket.port()));
-        let settings = Settings { routers: routers.clone(), port, secret, ticks: system::ticks };
+        let settings = Settings { routers: routers.clone(), port, secret, ticks: clock::ticks };
         let _inside = self.runtime.enter();
         let mapping = Mapping::start(settings, targets(&listening, &routers));
         *lock(&self.mapping) = Some(PortMapping { mapping, listening, routers });
@@ -170,6 +170,7 @@ mod tests {
     use super::*;
     use crate::{
         beacon::Beacon,
+        clock,
         config::peers::Lan,
         network::upnp::{
             NoMapping,
@@ -179,14 +180,13 @@ mod tests {
         peers::{Options, Peers, remembered},
         runtime::SharedRuntime,
         store::fake::FakeDisk,
-        system,
     };
 
     fn node() -> Arc<Node> {
         let surroundings = Environment {
             disk: Arc::new(FakeDisk::new()),
-            milliseconds: Arc::new(system::milliseconds),
-            ticks: Arc::new(system::ticks),
+            milliseconds: Arc::new(clock::milliseconds),
+            ticks: Arc::new(clock::ticks),
             random: Arc::new(|| [7; 32]),
             demonstration: false,
             ends_with_process: false,

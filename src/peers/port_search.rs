@@ -16,6 +16,7 @@ use tokio::{
 
 use super::{Shared, lock};
 use crate::{
+    clock,
     discovery::{
         dht::{Priority, doorbell},
         port_search::{
@@ -27,8 +28,8 @@ use crate::{
     key::PublicKey,
     limits::{DHT_LOOK_LEAST, DHT_TASK_TIME, PROBE_TIMEOUT, SEARCH_READ_EVERY},
     network::Network,
+    random,
     runtime::spawn_blocking,
-    system,
     time::Timestamp,
 };
 
@@ -68,8 +69,8 @@ impl Shared {
         }
         let reader = shared.clone();
         let Ok(ties) = spawn_blocking(move || reader.ties_with(&with)).await else { return };
-        let (date, now) = (Timestamp(system::now()), system::tick());
-        let own = Own { key: &self.node.key, place, nonce: system::random(), date, now };
+        let (date, now) = (Timestamp(clock::now()), clock::tick());
+        let own = Own { key: &self.node.key, place, nonce: random::bytes(), date, now };
         if decide(&mut lock(&self.searches), &ties, own) {
             shared.start_search(with);
         }
@@ -123,7 +124,7 @@ impl Shared {
         let (mut probes, mut _responder, mut ttl) = (JoinSet::new(), None, None);
         let mut doorbell = None;
         while !self.is_connected_with(&with) {
-            let step = lock(&self.searches).step(&with, Timestamp(system::now()), system::tick());
+            let step = lock(&self.searches).step(&with, Timestamp(clock::now()), clock::tick());
             match step {
                 Step::Publish { note, ring } => {
                     tracing::debug!(node = %with, note.is_open, ?ring, "a port search leaves a note");
@@ -145,7 +146,7 @@ impl Shared {
                     }
                 }
                 // A note or a connection may arrive meanwhile.
-                Step::Wait(until) => sleep(until.since(system::tick()).min(DHT_LOOK_LEAST)).await,
+                Step::Wait(until) => sleep(until.since(clock::tick()).min(DHT_LOOK_LEAST)).await,
                 Step::End => break,
             }
             let mut ended = std::iter::from_fn(|| probes.try_join_next());
@@ -168,9 +169,9 @@ impl Shared {
             let Some(((note, ring), dht)) = newest.zip(self.dht.joined()) else { continue };
             let signer = note::item_key(*note.place.address.ip(), &to);
             let value = note.sign(&self.node.key, &to);
-            let put = dht.put(&signer, note::SALT, &value, system::now(), Priority::Urgent);
+            let put = dht.put(&signer, note::SALT, &value, clock::now(), Priority::Urgent);
             let ring = ring.filter(|_| !has_rung);
-            let keys = ring.map(|at| doorbell::keys_to_ring(*at.ip(), system::now()));
+            let keys = ring.map(|at| doorbell::keys_to_ring(*at.ip(), clock::now()));
             let port = note.place.address.port();
             let rings = keys.into_iter().flatten();
             let rings = join_all(rings.map(|key| dht.announce_at(key, port, Priority::Urgent)));

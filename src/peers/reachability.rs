@@ -16,6 +16,7 @@ use super::{Shared, ability::Family, lock};
 pub(super) use crate::api::peers::{Reachability, RouterKind};
 use crate::{
     beacon::Beacon,
+    clock,
     discovery::{
         self,
         dht::{
@@ -28,9 +29,9 @@ use crate::{
     limits::*,
     network::{Network, Peer},
     page::codec::{self, tagged},
+    random,
     runtime::spawn_blocking,
     sync::{Group, introduction::Limits},
-    system,
     time::Tick,
 };
 
@@ -168,13 +169,13 @@ impl Shared {
 
     /// Checks the public address at intervals. Returns when no node of the DHT responds.
     pub(super) async fn watch_address(self: &Arc<Self>, dht: &Dht) {
-        let mut checks_at = system::now() + ADDRESS_CHECK_EVERY.as_secs();
+        let mut checks_at = clock::now() + ADDRESS_CHECK_EVERY.as_secs();
         let mut addresses = self.own_beacon().map(|own| own.addresses().to_vec());
         for turn in 0.. {
-            let before = system::now();
+            let before = clock::now();
             sleep(ADDRESS_TIMEOUT).await;
             // The monotonic clock stops while the machine sleeps.
-            let now = system::now();
+            let now = clock::now();
             let has_slept = now.abs_diff(before) > ADDRESS_CHECK_EVERY.as_secs();
             let current = self.own_beacon().map(|own| own.addresses().to_vec());
             let has_moved = std::mem::replace(&mut addresses, current.clone()) != current;
@@ -231,8 +232,8 @@ impl Shared {
 
     /// Pings a DHT node from the socket for peers. The response names the source address (BEP 42).
     async fn ask_for_address(&self, node: Option<SocketAddrV4>) -> Option<SocketAddrV4> {
-        let transaction: [u8; 4] = system::random();
-        let ping = Query::Ping.encode(&transaction, system::random(), true);
+        let transaction: [u8; 4] = random::bytes();
+        let ping = Query::Ping.encode(&transaction, random::bytes(), true);
         let response = self.network()?.query_dht_node(node?, &ping, ADDRESS_TIMEOUT).await?;
         discovery::dht::v4(
             Message::decode(&response).filter(|message| message.t == transaction)?.seen_as()?,
@@ -310,7 +311,7 @@ impl Shared {
             if self.introducers().len() >= INTRODUCERS_WANTED {
                 return;
             }
-            let probes = some.iter().map(|peer| network.probe(peer.address, system::random()));
+            let probes = some.iter().map(|peer| network.probe(peer.address, random::bytes()));
             for (peer, has_answered) in some.iter().zip(join_all(probes).await) {
                 let groups: Vec<Group> = self.introducers().iter().map(Group::of).collect();
                 let is_wanted = groups.len() < INTRODUCERS_WANTED
@@ -329,7 +330,7 @@ impl Shared {
         let Reachability { address: Some(address), is_reachable, .. } = self.reachability() else {
             return;
         };
-        if is_reachable.is_some() && system::tick() < lock(&self.outside.state).tests_at {
+        if is_reachable.is_some() && clock::tick() < lock(&self.outside.state).tests_at {
             return;
         }
         // Peers probe the IP address of the connection, which says nothing about another address.
@@ -350,7 +351,7 @@ impl Shared {
         {
             let mut state = lock(&self.outside.state);
             state.tested = Some((address, result));
-            state.tests_at = system::tick() + REACHABILITY_CHECK_EVERY;
+            state.tests_at = clock::tick() + REACHABILITY_CHECK_EVERY;
         }
         self.remember_address();
         self.dht.wake();
@@ -370,10 +371,10 @@ impl Shared {
         let Request::Probe(port) = codec::decode(request, request.len()).ok()?;
         let asking = self.public_peers().into_iter().find(|known| known.key == *peer);
         let may_probe = port >= INTRODUCTION_PORT_MIN
-            && lock(&self.outside.probes).take(peer, 0, system::tick());
+            && lock(&self.outside.probes).take(peer, 0, clock::tick());
         let probe = |(network, asking): (&Network, Peer)| {
             let address = SocketAddr::new(asking.address.ip(), port);
-            u8::from(self.runtime.block_on(network.probe(address, system::random())))
+            u8::from(self.runtime.block_on(network.probe(address, random::bytes())))
         };
         let result = self.network().zip(asking).filter(|_| may_probe).map(probe);
         Some(codec::encode(&Vec::from_iter(result)))

@@ -14,6 +14,7 @@ use tokio::time::{sleep, timeout};
 use super::{Peers, Shared, lock};
 use crate::{
     beacon::Beacon,
+    clock,
     key::PublicKey,
     limits::*,
     network::{
@@ -22,7 +23,6 @@ use crate::{
     },
     runtime::spawn_blocking,
     sync::{Input, SyncEngine},
-    system,
     time::Tick,
 };
 
@@ -121,7 +121,7 @@ impl Shared {
             return;
         };
         let report = |key: &PublicKey| reports.iter().find(|report| report.key == *key);
-        let now = system::tick();
+        let now = clock::tick();
         for (key, relay) in &relayed {
             if network.is_own_node(key) {
                 let relay = *relay;

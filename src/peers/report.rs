@@ -8,12 +8,14 @@ use std::{
 
 use super::{Facts, Peers, lock};
 use crate::{
-    api::peers::{NetworkState, PeerList, PeerSummary},
-    api::problem::{PeerProblem, Problem, ProblemKind},
-    control::{
-        peers::{Alongside, Liar, Peer, PostponedSeal, SharedPage},
+    api::{
+        peers::{NetworkState, PeerList, PeerSummary},
+        problem::{PeerProblem, Problem, ProblemKind},
+        report::{
+            peers::{Alongside, Liar, Peer, PostponedSeal, SharedPage},
+            running::PeerStats,
+        },
         request::Failure,
-        running::PeerStats,
     },
     governance::history::has_expired,
     id::Id,

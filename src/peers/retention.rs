@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use super::{Shared, lock};
 use crate::{
-    limits::EVICTION_LOOKED_EVERY, node::retention::policy::Bounds, runtime::spawn_blocking, system,
+    clock, limits::EVICTION_LOOKED_EVERY, node::retention::policy::Bounds, runtime::spawn_blocking,
 };
 
 impl Shared {
@@ -14,7 +14,7 @@ impl Shared {
     pub(crate) async fn limit_pages(self: Arc<Self>, bounds: Bounds) {
         loop {
             let added = self.page_added.notified();
-            let _ = tokio::time::timeout(system::until_next(EVICTION_LOOKED_EVERY), added).await;
+            let _ = tokio::time::timeout(clock::until_next(EVICTION_LOOKED_EVERY), added).await;
             let again = self.clone();
             // Removing pages waits for the disk.
             let _ = spawn_blocking(move || again.evict(bounds)).await;

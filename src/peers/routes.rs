@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::Peers;
-use crate::{control::connections::Route, key::PublicKey, network::Network};
+use crate::{api::report::connections::Route, key::PublicKey, network::Network};
 
 /// Participants that are reported for one node (choice: a node may host a page for thousands).
 const PARTICIPANTS_MAX: usize = 16;

@@ -11,11 +11,11 @@ use tokio::{sync::Notify, time::sleep};
 
 use super::{Shared, lock, moment};
 use crate::{
+    clock,
     id::Id,
     limits::{MISS_SOUGHT, PEERS_LOOK_PATIENCE, SUBPAGE_LINKS_MAX, SUBPAGE_REST, SUBPAGE_RETRY},
     runtime::spawn_blocking,
     sync::{Input, Want},
-    system,
     time::Tick,
 };
 
@@ -56,7 +56,7 @@ impl Shared {
         let mut refused = lock(&self.subpages.refused);
         // Beyond the limit, the page keeps its place until the next change.
         if refused.len() < SUBPAGE_LINKS_MAX {
-            refused.insert(page, system::tick() + SUBPAGE_RETRY);
+            refused.insert(page, clock::tick() + SUBPAGE_RETRY);
             self.subpages.due.notify_one();
         }
     }
@@ -64,7 +64,7 @@ impl Shared {
     fn request_subpages(&self) {
         let refused: BTreeSet<Id> = {
             let mut refused = lock(&self.subpages.refused);
-            refused.retain(|_, retry_at| *retry_at > system::tick());
+            refused.retain(|_, retry_at| *retry_at > clock::tick());
             refused.keys().copied().collect()
         };
         let links = self.node.links_of_hosted_pages();

@@ -8,10 +8,10 @@ use tokio::time::{sleep, timeout};
 
 use super::{Peers, Shared, queue::Job};
 use crate::{
+    clock,
     limits::{PEERS_LOOK_PATIENCE, TREE_PASS_PAUSE},
     runtime::spawn_blocking,
     sync::arrival::LookupState,
-    system,
 };
 
 mod schedule;
@@ -33,7 +33,7 @@ impl Shared {
     pub(super) async fn keep_trees(self: Arc<Self>) {
         let mut schedule = Schedule::default();
         loop {
-            let started = system::tick();
+            let started = clock::tick();
             let shared = self.clone();
             let pass = spawn_blocking(move || {
                 shared.update_lookups(&mut schedule);
@@ -41,9 +41,9 @@ impl Shared {
                 schedule
             });
             schedule = pass.await.unwrap_or_default();
-            sleep(TREE_PASS_PAUSE.max(system::tick().since(started) * PAUSE_FACTOR)).await;
+            sleep(TREE_PASS_PAUSE.max(clock::tick().since(started) * PAUSE_FACTOR)).await;
 
-            let now = system::tick();
+            let now = clock::tick();
             match schedule.wake_at(now) {
                 Some(at) => _ = timeout(at.since(now), self.trees.notified()).await,
                 None => self.trees.notified().await,
@@ -66,7 +66,7 @@ impl Shared {
             if let LookupState::TooLarge { bytes_max } = state {
                 self.node.note_too_large_for_tree(link.0, bytes_max);
             }
-            schedule.on_state(&link, state, system::tick());
+            schedule.on_state(&link, state, clock::tick());
         }
     }
 
@@ -74,7 +74,7 @@ impl Shared {
         let missing = self.node.select_trees().missing;
         let links: Vec<Link> =
             missing.iter().map(|(link, _)| (link.page, link.name.clone())).collect();
-        let mut step = schedule.step(&links, system::tick());
+        let mut step = schedule.step(&links, clock::tick());
 
         for (page, _) in step.cancel {
             self.queue.add(Job::UnwantForTree(page));

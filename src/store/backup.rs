@@ -22,13 +22,13 @@ use super::{
     INDEX, LOCK, LOG, PAGES, Progress, Store,
     disk::{RealDisk, sync_dir},
     files::{self, Declared, Saved},
+    hooks::StoreHooks,
     lock::{Lock, LockError},
     page_of,
     report::{StoreError, failed},
 };
 use crate::{
-    features,
-    features::files::SITE_VERSIONS,
+    hooks::Features,
     id::Id,
     os::{file_system, permissions},
     util::sort::Order as _,
@@ -129,7 +129,7 @@ fn expected(dir: &Path) -> Result<Vec<SavedFile>, (PathBuf, io::Error)> {
             found.extend(letters.iter().map(|letter| format!("{PAGES}/{page}/{tray}/{letter}")));
         }
     }
-    found.extend(features::backup_paths(dir));
+    found.extend(Features::backup_paths(dir));
     found.extend(saved_names(Saved::WithKeys).map(str::to_owned));
     found.push(NODE_KEY.to_owned());
     let votes = names(&dir.join(VOTES))?;
@@ -330,7 +330,8 @@ fn has_only_pages(dir: &Path) -> Result<bool, StoreError> {
     let is_initial =
         |file: &SavedFile| matches!(file.part, Part::Log(_)) || NEW.contains(&file.name.as_str());
     // A list of sites that were only visited is no data of the user.
-    let is_initial = |file: &SavedFile| is_initial(file) || file.name == SITE_VERSIONS.name;
+    let is_initial =
+        |file: &SavedFile| is_initial(file) || file.name == Features::SITE_VERSIONS.name;
     Ok(dir.join(PAGES).exists() && !dir.join(CONTENT).exists() && found.iter().all(is_initial))
 }
 

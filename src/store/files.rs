@@ -15,8 +15,15 @@ use data_encoding::HEXLOWER;
 use serde::{Deserialize, Serialize};
 
 pub(crate) use self::table::*;
-use super::atomic_file::{self, Magic};
-use crate::{features, id::Id, text_file, util::sort::Order as _};
+use super::{
+    atomic_file::{self, Magic},
+    hooks::StoreHooks,
+};
+use crate::{
+    hooks::Features,
+    id::Id,
+    util::{sort::Order as _, text_file},
+};
 
 /// The handling of a file that is damaged or missing.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -77,7 +84,7 @@ impl Declared {
     /// The files of the core and of all features, by class.
     pub(crate) fn all() -> impl Iterator<Item = &'static Declared> {
         static ALL: LazyLock<Vec<&Declared>> = LazyLock::new(|| {
-            let of_features = features::files::TABLES.iter().copied().flatten();
+            let of_features = Features::TABLES.iter().copied().flatten();
             let mut all: Vec<&Declared> = FILES.iter().chain(of_features).collect();
             // Lists of secrets end with the key that matters least.
             all.order_by_key(|file| (file.class as u8, *file == DNS_KEY));

@@ -9,9 +9,10 @@ use super::{
     atomic_file::{self, NEW_SUFFIX},
     disk::Disk,
     files::{self, Declared, Loss, ledger::Found},
+    hooks::StoreHooks,
     report::{StoreError, failed},
 };
-use crate::features::files::{AGENTS, KEEPS};
+use crate::hooks::Features;
 
 /// One of these files.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -36,7 +37,7 @@ impl StateFile {
             StateFile::Peers => files::PEERS,
             StateFile::Wishes => files::FOLLOW_POLICIES,
             StateFile::Asked => files::ASKED,
-            StateFile::Keeps => KEEPS,
+            StateFile::Keeps => Features::KEEPS,
             StateFile::Announced => files::ANNOUNCED,
             StateFile::Dht => files::DHT,
         }
@@ -89,23 +90,7 @@ impl Store {
         self.note_disk_space(self.save(files::ANCHORS, anchors))
     }
 
-    /// The stored agents, or nothing.
-    ///
-    /// # Errors
-    /// [`StoreError::AgentsDamaged`], or a disk error.
-    pub fn agents(&self) -> Result<Vec<u8>, StoreError> {
-        self.read_file(AGENTS, StoreError::AgentsDamaged)
-    }
-
-    /// Replaces the stored agents durably.
-    ///
-    /// # Errors
-    /// [`StoreError`]. The old content remains, unless only the last sync failed.
-    pub fn set_agents(&self, content: &[u8]) -> Result<(), StoreError> {
-        self.save(AGENTS, content)
-    }
-
-    fn read_file(
+    pub(crate) fn read_file(
         &self,
         file: &Declared,
         damaged: impl FnOnce(PathBuf) -> StoreError,

@@ -13,7 +13,6 @@ use super::{
     petition_stages::Stage,
 };
 use crate::{
-    forwarding::retries::{Pauses, Retries},
     governance::petition::{Petition, PetitionRefusal, Refusal},
     id::Id,
     key::{PublicKey, RawKey},
@@ -24,6 +23,7 @@ use crate::{
         entry::Rdata,
     },
     time::Timestamp,
+    util::retries::{Pauses, Retries},
 };
 
 /// The pauses between questions to a host that does not answer.

@@ -14,12 +14,16 @@ pub use roster::second_member;
 
 use super::{
     bare,
-    sentence::{Clause, Description, Text, Word, count, number, words},
+    hooks::TextHooks,
+    sentence::{count, number, words},
 };
 use crate::{
-    api::change::{Change, Content, Effect, EffectKind, Operations},
-    features,
+    api::{
+        change::{Change, Content, Effect, EffectKind, Operations},
+        sentence::{Clause, Description, Text, Word},
+    },
     governance::{ballot::Choice, presence::Presence},
+    hooks::Features,
     key::{PublicKey, RawKey},
     limits::REVIEW_TEXT_CHARS_MAX,
     page::name::{Name, Owner},
@@ -69,7 +73,7 @@ fn of_operations(change: &Change, operations: &Operations) -> Description {
         description.summary.clone_from(&part.summary);
         description.extend(part);
     }
-    let of_features = features::review::describe(&change.page.name, operations);
+    let of_features = Features::describe(&change.page.name, operations);
     let feature_summary = of_features.summary.clone();
     description.extend(of_features);
 

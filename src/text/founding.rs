@@ -1,8 +1,8 @@
 //! The notice about a page that is being founded.
 
-use super::page_title;
+use super::{page_title, shell_word::typed_page};
 use crate::{
-    control::{admissions::founder, report::PageReport, shell_word::typed_page},
+    api::{admissions::founder, report::PageReport},
     util::plural::counted,
 };
 

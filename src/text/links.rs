@@ -2,14 +2,15 @@
 
 use super::{
     bare, page_title,
-    sentence::{Note, Word, words},
+    sentence::words,
+    shell_word::{typed, typed_page},
 };
 use crate::{
     api::{
         links::{CheckedLink, LinkCheck, LinkDefect},
         news::{ClubNews, NameEvent},
+        sentence::{Note, Word},
     },
-    control::shell_word::{typed, typed_page},
     id::Id,
     page::name::Name,
 };

@@ -2,13 +2,13 @@
 
 use std::fmt::{self, Display, Formatter};
 
+use super::shell_word::typed;
 use crate::{
     api::{
         lookup::{AnswerStatus, Explained, Lookup, Note, Proof, Reason, ResponseCode, Step},
         problem::{Problem, ProblemKind},
         proposal::Proposal,
     },
-    control::shell_word::typed,
     text::people::{Describe, People},
 };
 

@@ -1,8 +1,8 @@
 //! Sentences about a member's machines.
 
+use super::shell_word::typed_page;
 use crate::{
     api::machines::{MemberMachine, MemberMachines, RemovedMachine},
-    control::shell_word::typed_page,
     page::name::Name,
     time::Timestamp,
 };

@@ -8,12 +8,14 @@ use super::{
     bare,
     change::own_proposal::setback,
     links,
-    review::Review,
-    sentence::{Reader, Text, Word, count, words},
+    sentence::{Reader, count, words},
+    shell_word::typed_page,
 };
 use crate::{
-    api::news::{ClubNews, NewsItem, NewsKind, OwnMachine, RequestAnswer, Verdict},
-    control::shell_word::typed_page,
+    api::{
+        news::{ClubNews, NewsItem, NewsKind, OwnMachine, RequestAnswer, Verdict},
+        sentence::{Review, Text, Word},
+    },
     util::plural::agree,
 };
 

@@ -1,9 +1,9 @@
 //! Short remarks about pages: why each is stored, how fresh it is, and how it compares with peers.
 
 use crate::{
-    control::{
+    api::report::{
+        Kept, PageSummary,
         peers::{Alongside, PostponedSeal},
-        report::{Kept, PageSummary},
     },
     time::date,
     util::plural::{agree, counted, progress_percent},

@@ -4,10 +4,12 @@ use std::fmt::{self, Display, Formatter};
 
 use super::bare;
 use crate::{
-    api::peers::{
-        Dht, DhtState, NetworkState, PeerSummary, PortMapping, Reachability, Router, RouterKind,
+    api::{
+        peers::{
+            Dht, DhtState, NetworkState, PeerSummary, PortMapping, Reachability, Router, RouterKind,
+        },
+        report::connections::{Connections, Route},
     },
-    control::connections::{Connections, Route},
     util::plural::counted,
 };
 

@@ -7,7 +7,7 @@ use std::{
 
 use super::sentence::Reader;
 use crate::{
-    control::connections::stub,
+    api::report::connections::stub,
     key::{PublicKey, RawKey},
     limits::PEOPLE_TOLD_MAX,
     util::folding::lookalike,

@@ -9,6 +9,7 @@ pub(crate) use daemon::no_host_name;
 
 use std::fmt::{self, Display, Formatter};
 
+use super::shell_word::{typed, typed_page};
 use crate::{
     api::{
         problem::{
@@ -17,14 +18,16 @@ use crate::{
         },
         user_files::UserFile,
     },
-    control::shell_word::{typed, typed_page},
     limits::TOO_LARGE,
     os::platform::Platform,
     page::name::Name,
     store::files::Declared,
-    text::advice::{Advice, advice},
-    text::people::{Describe, People, display_unnamed},
-    text::{bare, error::files::consequence},
+    text::{
+        advice::{Advice, advice},
+        bare,
+        error::files::consequence,
+        people::{Describe, People, display_unnamed},
+    },
     time::{lasted, since},
     util::plural::{agree, counted, size},
 };

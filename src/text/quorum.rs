@@ -1,11 +1,10 @@
 //! Says why changes of a page do not become final, and what helps (S2, S8).
 
-use super::{advice::Advice, people::People};
+use super::{advice::Advice, people::People, shell_word::typed};
 use crate::{
     api::quorum::{
         Alternatives, NextSigner, Obstacle, Participants, QuorumWarning, SealProgress, Shortfall,
     },
-    control::shell_word::typed,
     time::{Timestamp, lasted},
     util::plural::agree,
 };

@@ -4,26 +4,23 @@
 
 use std::fmt::{self, Display, Formatter};
 
+use super::shell_word::typed;
 use crate::{
     api::{
+        excerpt::Excerpt,
         inbox::{self, PageInbox},
+        light::{LightAnswer, LightReport},
         page::{
             ChosenPage, Condition, CopyState, Freshness, FreshnessReason, JoinProgress, PageAnswer,
             PageDamage, PageDetails, PageRow,
         },
         problem::FetchProgress,
-        status::{NodeStatus, WaitingProposal},
-    },
-    control::{
-        excerpt::Excerpt,
-        light::{LightAnswer, LightReport},
-        peers::Joining,
-        replacement::Comparison,
         report::{
             Chosen, FieldReport, PageReport, PageSummary, Rival, Superseded, Verified, Waiting,
+            peers::Joining, replacement::Comparison,
         },
         request::Answer,
-        shell_word::typed,
+        status::{NodeStatus, WaitingProposal},
     },
     limits::TOO_LARGE,
     sync::light_copy::Staleness,

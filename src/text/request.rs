@@ -1,8 +1,11 @@
 //! Describes the marks of waiting requests, for moderators (G15).
 
-use super::sentence::{Note, Text, Word, number, words};
+use super::sentence::{number, words};
 use crate::{
-    api::petition::{Petition, mark::Mark},
+    api::{
+        petition::{Petition, mark::Mark},
+        sentence::{Note, Text, Word},
+    },
     governance::owners::Standing,
     key::PublicKey,
 };

@@ -6,32 +6,17 @@ use serde::{Deserialize, Serialize};
 
 use super::{
     change::{describe, full_name, key_text},
-    sentence::{Description, Reader, Text, Word, count, number, words},
+    sentence::{Reader, count, number, words},
 };
 use crate::{
-    api::change::{Change, Content, Diff, Tense},
-    control::review::{FinalChange, Group, Needed, Timeline, Votes},
-    features::data::ProposedAlbum,
+    api::{
+        change::{Change, Content, Diff, Tense},
+        review::{FinalChange, Group, Needed, Timeline, Votes},
+        sentence::{Description, Review, Text, Word},
+    },
+    features::music::api::review::ProposedAlbum,
     id::Id,
 };
-
-/// An operation, a batch or a petition, as a voter reads it. Version 0.3 sends it in place of a [`Change`].
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Review {
-    pub id: Id,
-    pub author: String,
-    pub tense: Tense,
-    pub description: Description,
-    /// The albums that it adds or changes.
-    pub albums: Vec<ProposedAlbum>,
-    /// The names of proposed sites, with the addresses of their previews.
-    pub previews: Vec<(String, String)>,
-    /// `None` for a petition, and if the votes on an ended proposal were not looked up.
-    pub votes: Option<Votes>,
-    /// Empty if the daemon sent sentences. The lines of its report are then all that can be shown.
-    #[serde(skip)]
-    pub diffs: Vec<Diff>,
-}
 
 impl Review {
     pub fn of(change: Change) -> Review {
@@ -148,7 +133,7 @@ impl Votes {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{control::review::Voter, text::sentence::tests::reader};
+    use crate::{api::review::Voter, text::sentence::tests::reader};
 
     fn group(keys: &[&str], more: usize) -> Group {
         let voter = |key: &&str| Voter { key: (*key).to_owned(), ..Voter::default() };

@@ -6,12 +6,18 @@ use std::{
 };
 
 use crate::{
-    control::running::Mirror,
-    dns::{Rcode, transfer::tsig::Fault},
-    page::name::Name,
-    secondary::{
-        Refusal, SecondaryFault, SecondaryProblem, SecondaryReport, SecondaryState, is_newer,
+    api::report::running::Mirror,
+    dns::{
+        Rcode,
+        transfer::{
+            secondary::{
+                Refusal, SecondaryFault, SecondaryProblem, SecondaryReport, SecondaryState,
+                is_newer,
+            },
+            tsig::Fault,
+        },
     },
+    page::name::Name,
     text::advice::{Advice, advice, display_advice},
     time,
     util::plural::texts,

@@ -5,32 +5,16 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::people::People;
-use crate::{api::change::Tense, control::plain_text::clean};
-
-/// A piece of a sentence.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Word {
-    /// The program's own words, with their spaces.
-    Plain(String),
-    /// A domain name or an address.
-    Name(String),
-    /// Text that a user wrote. It is shown in quotation marks.
-    Quoted(String),
-    /// A person, as `did:key:…`.
-    Person(String),
-    /// A person as an owner: "ben's".
-    Possessive(String),
-}
-
-/// Words in order.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Text(pub Vec<Word>);
+use super::{people::People, plain_text::clean};
+use crate::api::{
+    change::Tense,
+    sentence::{Clause, Description, Note, Text, Word},
+};
 
 /// Joins strings, words and texts to a [`Text`].
 macro_rules! words {
     ($($part:expr),* $(,)?) => {
-        $crate::text::sentence::Text::default()$(.and($part))*
+        $crate::api::sentence::Text::default()$(.and($part))*
     };
 }
 pub(crate) use words;
@@ -124,15 +108,6 @@ pub fn count(count: usize, noun: &str) -> String {
     format!("{} {noun}{}", number(count), if count == 1 { "" } else { "s" })
 }
 
-/// One thing that a change does.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Clause {
-    /// The name that is to do something. Empty if the author does it.
-    subject: Text,
-    verb: String,
-    rest: Text,
-}
-
 impl Clause {
     /// "to add the album …". `rest` begins without a space.
     pub fn act(verb: &str, rest: Text) -> Clause {
@@ -174,27 +149,10 @@ fn past(verb: &str) -> String {
     }
 }
 
-/// A consequence that the sentence does not state.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Note {
-    pub text: Text,
-    /// Whether the change gives control away, or cannot be checked.
-    pub is_warning: bool,
-}
-
 impl Note {
     pub fn line(&self, reader: Reader<'_>) -> String {
         format!("{}{}", if self.is_warning { "Warning: " } else { "" }, self.text.line(reader))
     }
-}
-
-/// Everything that a change does.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Description {
-    /// Summarizes the clauses if they are too many for one sentence.
-    pub summary: Option<Clause>,
-    pub clauses: Vec<Clause>,
-    pub notes: Vec<Note>,
 }
 
 impl Description {

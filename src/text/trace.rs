@@ -1,8 +1,8 @@
 //! Describes the site or the service of a name.
 
+use super::plain_text::clean;
 use crate::{
     api::trace::{MachineState, ServiceMachine, Web, WebKind},
-    control::plain_text::clean,
     time::lasted,
     util::plural::{counted, size},
 };

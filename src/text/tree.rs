@@ -3,13 +3,13 @@
 use super::{
     advice::{Advice, advice},
     bare, capitalized,
+    shell_word::typed_page,
 };
 use crate::{
     api::{
         problem::FetchProgress,
         tree::{Storage, TreeRow, TreeSummary},
     },
-    control::shell_word::typed_page,
     id::Id,
     page::name::Name,
     time::{Timestamp, lasted},

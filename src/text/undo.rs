@@ -1,12 +1,14 @@
 //! Says what undoing a proposal does, or why that is impossible.
 
 use super::{
-    review::Review,
-    sentence::{Text, Word, count, words},
+    sentence::{count, words},
+    shell_word::typed_page,
 };
 use crate::{
-    api::undo::{Hindrance, Undo, UndoStep},
-    control::shell_word::typed_page,
+    api::{
+        sentence::{Review, Text, Word},
+        undo::{Hindrance, Undo, UndoStep},
+    },
     key::{PublicKey, RawKey},
     util::plural::agree,
 };

@@ -2,9 +2,9 @@
 
 use std::path::Path;
 
+use super::{plain_text::clean, shell_word::typed};
 use crate::{
     api::uninstall::{Installation, Item, ItemKind, ItemObstacle, Uninstalled},
-    control::{plain_text::clean, shell_word::typed},
     os::platform::Platform,
     util::plural::counted,
 };

@@ -29,7 +29,7 @@ const STREAMS: [&str; 3] = ["stdin", "stdout", "stderr"];
 
 const PRINTS: &str = "belongs to the command line: use `Ui`, or return data";
 const RAW: &str =
-    "bypasses the client: declare a call in `api::calls`, and send it in a method of `Client`";
+    "bypasses the client: declare a call in `control::calls`, and send it in a method of `Client`";
 
 /// Whether a module may not name a path, because that bypasses the client or the table of calls.
 fn is_raw(here: &[&str], path: &[&str]) -> bool {

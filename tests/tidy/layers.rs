@@ -56,7 +56,7 @@ const APART: [usize; 2] = [2, 3];
 const CONTROL: [&str; 3] = ["control", "api", "text"];
 
 /// The only files that may use the released reports: the dispatcher of the control socket, and the JSON output.
-const COMPAT_USERS: [&str; 2] = ["src/daemon/api/session.rs", "src/cli/json.rs"];
+const COMPAT_USERS: [&str; 2] = ["src/daemon/handlers/session.rs", "src/cli/json.rs"];
 
 /// The layer of a top-level module.
 pub fn layer_of(module: &str) -> Option<usize> {

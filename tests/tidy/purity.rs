@@ -124,7 +124,7 @@ mod tests {
         check_pure("src/store.rs", "use crate::os::{clock, permissions};", 1);
         check_pure("src/dns.rs", "use crate::os; fn f() { os::clock::since_boot() }", 1);
         check_pure("src/os/udp.rs", "use super::clock;", 1);
-        check_pure("src/system.rs", "use crate::os::clock;", 0);
+        check_pure("src/clock.rs", "use crate::os::clock;", 0);
         check_pure("src/daemon.rs", "let clock = Instant::now;", 0);
         check_pure("src/page/x.rs", "fn f(now: Instant) { g(now, self.now) }", 0);
         check_pure("src/page/x.rs", "#[cfg(test)] mod tests { fn f() { Instant::now() } }", 0);

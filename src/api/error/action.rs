@@ -6,8 +6,7 @@ use std::path::PathBuf;
 
 use super::client::ClientError;
 use crate::{
-    api::{petition::PetitionState, proposal::ProposalState},
-    control::{request::Failure, shares::Shares},
+    api::{petition::PetitionState, proposal::ProposalState, request::Failure, shares::Shares},
     id::Id,
     key::PublicKey,
     page::{

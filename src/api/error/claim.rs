@@ -1,7 +1,7 @@
 //! Failures of claimed names.
 
 use crate::{
-    control::request::Failure,
+    api::request::Failure,
     id::Id,
     page::name::{Name, Owner},
 };

@@ -3,8 +3,7 @@
 use std::{fmt::Display, io, path::PathBuf};
 
 use crate::{
-    api::calls::UnexpectedAnswer,
-    control::request::{Failure, FailureKind},
+    api::request::{Failure, FailureKind, UnexpectedAnswer},
     id::Id,
 };
 

@@ -1,6 +1,6 @@
 //! Failures of the daemon and its files.
 
-use crate::control::request::Failure;
+use crate::api::request::Failure;
 
 /// Why the daemon cannot handle a request.
 #[derive(Clone, Debug, thiserror::Error)]

@@ -3,7 +3,7 @@
 //! A field `page` is the page as a command names it.
 
 use crate::{
-    control::shares::Shares,
+    api::shares::Shares,
     id::Id,
     key::PublicKey,
     page::{

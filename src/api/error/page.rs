@@ -1,6 +1,10 @@
 //! Failures to find, follow or read a page.
 
-use crate::{api::problem::FetchProgress, control::request::Failure, id::Id, page::name::Name};
+use crate::{
+    api::{problem::FetchProgress, request::Failure},
+    id::Id,
+    page::name::Name,
+};
 
 /// Why a command cannot use a page.
 #[derive(Clone, Debug, thiserror::Error)]

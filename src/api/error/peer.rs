@@ -1,6 +1,10 @@
 //! Failures to reach other nodes.
 
-use crate::{api::peers::Dht, beacon::Short, control::request::Failure, key::PublicKey};
+use crate::{
+    api::{peers::Dht, request::Failure},
+    beacon::Short,
+    key::PublicKey,
+};
 
 /// Why another node or its data is not reached.
 #[derive(Clone, Debug, thiserror::Error)]

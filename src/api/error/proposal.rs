@@ -1,7 +1,7 @@
 //! Failures of proposals and petitions on the node.
 
 use crate::{
-    control::request::Failure,
+    api::request::Failure,
     id::Id,
     page::name::{Name, Owner},
 };

@@ -4,7 +4,7 @@ use std::{io, net::SocketAddr};
 
 use serde::{Deserialize, Serialize};
 
-pub use crate::secondary::{SecondaryFault, SecondaryProblem};
+pub use crate::dns::transfer::secondary::{SecondaryFault, SecondaryProblem};
 use crate::{
     os::port_owner::{self, Holder},
     page::name::Name,

@@ -15,8 +15,7 @@ use crate::{
         presence::person_name,
         signing,
     },
-    control::shell_word::typed_page,
-    text::{bare, recovery::restored},
+    text::{bare, recovery::restored, shell_word::typed_page},
 };
 
 /// The options of `djdns join` for a person who is a member already.

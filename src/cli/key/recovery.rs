@@ -7,7 +7,7 @@ use serde_json::json;
 use crate::{
     cli::{context::Context, output, terminal},
     client::{ClientError, Result, keys::copies},
-    control::shell_word::typed_page,
+    text::shell_word::typed_page,
 };
 
 /// Prints the recovery code of a key.

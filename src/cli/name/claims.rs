@@ -16,8 +16,7 @@ use crate::{
         ClaimOptions, ClaimState, ClaimedName, FollowedName, Name, Proposal, ReleaseOptions,
         Result, Scope,
     },
-    control::shell_word::typed_page,
-    text::people::People,
+    text::{people::People, shell_word::typed_page},
 };
 
 /// Claim a name, so that this machine can change it without further votes.

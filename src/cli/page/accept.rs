@@ -4,15 +4,16 @@ use clap::Args;
 use serde::Serialize;
 
 use crate::{
+    api::request::PageSelector,
     cli::{
         args::{self, Author},
         context::Context,
         output,
     },
     client::{Acceptance, Result},
-    control::{request::PageSelector, shell_word::typed},
     governance::operation,
     key::Signature,
+    text::shell_word::typed,
     util::pasted,
 };
 

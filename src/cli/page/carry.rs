@@ -6,15 +6,12 @@ use clap::Args;
 
 use super::import;
 use crate::{
+    api::report::{Carried, PageSummary, states::CarryOutcome},
     cli::{anchor, context::Context, output, zone},
     client::{ClientError, Result, pages::anchor::NewAnchor},
-    control::{
-        report::{Carried, PageSummary},
-        shell_word::typed,
-        states::CarryOutcome,
-    },
     id::Id,
     page::{bundle, name::Name},
+    text::shell_word::typed,
     util::plural::counted,
 };
 

@@ -3,9 +3,10 @@
 use clap::Args;
 
 use crate::{
+    api::{report::Chosen, request::PageSelector},
     cli::{args, context::Context, output},
     client::Result,
-    control::{report::Chosen, request::PageSelector, shell_word::typed},
+    text::shell_word::typed,
 };
 
 /// Decide between two histories of a forked page.
@@ -86,7 +87,7 @@ fn hint(Chosen { page, at, .. }: &Chosen) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::control::{history::Decided, report::PageSummary};
+    use crate::api::report::{PageSummary, history::Decided};
 
     #[test]
     fn the_result_of_a_choice_is_one_sentence() {

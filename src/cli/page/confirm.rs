@@ -4,9 +4,9 @@ use clap::Args;
 use serde::Serialize;
 
 use crate::{
+    api::request::PageSelector,
     cli::{args, context::Context, output},
     client::Result,
-    control::request::PageSelector,
 };
 
 /// Confirm that no other node has later changes of a page.

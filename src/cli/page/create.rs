@@ -6,6 +6,7 @@ use clap::Args;
 use serde::Serialize;
 
 use crate::{
+    api::{report::PageSummary, request::PageSelector},
     cli::{
         args::{self, Author},
         context::Context,
@@ -16,14 +17,10 @@ use crate::{
         pages::{lookup, survival::Survival},
         participant, signing,
     },
-    control::{
-        report::PageSummary,
-        request::PageSelector,
-        shell_word::{typed, typed_page},
-    },
     id::Id,
     key::PublicKey,
     page::{genesis::Parameters, name::Name},
+    text::shell_word::{typed, typed_page},
     util::plural::{agree, counted},
 };
 

@@ -5,9 +5,9 @@ use std::path::PathBuf;
 use clap::{Args, ValueEnum};
 
 use crate::{
+    api::request::PageSelector,
     cli::{args, context::Context, out::Out},
     client::{ClientError, ExportFormat, ExportOptions, Result},
-    control::request::PageSelector,
 };
 
 /// Write a page to a file.

@@ -5,9 +5,9 @@ use std::time::Duration;
 use clap::{Args, ValueEnum};
 
 use crate::{
+    api::{report::Following, request::PageSelector},
     cli::{args, context::Context, output},
     client::{FollowOptions, Result, text::short},
-    control::{report::Following, request::PageSelector},
     sync::Pace,
 };
 

@@ -3,9 +3,10 @@
 use clap::Args;
 
 use crate::{
+    api::{report::Forgotten, request::PageSelector},
     cli::{args, context::Context, output},
     client::{ForgetOptions, Result},
-    control::{report::Forgotten, request::PageSelector, shell_word::typed},
+    text::shell_word::typed,
 };
 
 /// Delete a page from this machine.

@@ -8,6 +8,8 @@ use crate::{
     api::{
         change::Tense,
         history::{Row, Sealed, Signed},
+        report::history::{Event, RowKind},
+        request::PageSelector,
     },
     cli::{
         args,
@@ -20,13 +22,9 @@ use crate::{
     client::{
         HistoryOptions, Result, pages::history::Parts, review::Reviews, signing::Acquaintances,
     },
-    control::{
-        history::{Event, RowKind},
-        plain_text::one_line,
-        request::PageSelector,
-    },
     id::Id,
     key::PublicKey,
+    text::plain_text::one_line,
     util::plural::{agree, counted, joined},
 };
 

@@ -6,6 +6,7 @@ use clap::Args;
 
 use super::carry;
 use crate::{
+    api::{report::PageSummary, request::PageSelector},
     cli::{
         args,
         context::Context,
@@ -13,8 +14,8 @@ use crate::{
         zone,
     },
     client::{ApplyOptions, ProposeOptions, Result},
-    control::{report::PageSummary, request::PageSelector, shell_word::typed},
     page::{bundle, name::Name},
+    text::shell_word::typed,
 };
 
 /// Import a zone file as proposals, or a bundle as a page.

@@ -9,6 +9,7 @@ use super::{
     light::{self, Listed},
 };
 use crate::{
+    api::{report::Participant, request::PageSelector},
     cli::{
         anchor, args,
         context::Context,
@@ -21,11 +22,9 @@ use crate::{
         signing::Acquaintances,
         text::short,
     },
-    control::{report::Participant, request::PageSelector},
+    clock,
     page::name::Name,
-    system,
-    text::bare,
-    text::pages as remarks,
+    text::{bare, pages as remarks},
     time::{date, since},
     util::plural::{counted, padded_percent, percent},
 };
@@ -132,7 +131,7 @@ pub struct Join {
 
 /// The JSON output of `page join`.
 ///
-/// `state` is `held`, or that of [`Joining`](crate::control::peers::Joining).
+/// `state` is `held`, or that of [`Joining`](crate::api::report::peers::Joining).
 #[derive(serde::Serialize)]
 struct Joined {
     name: String,
@@ -296,7 +295,7 @@ impl Participants {
 fn nodes(participant: &Participant, known: &Acquaintances) -> String {
     let Participant { node, voting_node, there, last_met, .. } = participant;
     let missing = match (there, last_met) {
-        (Some(false), Some(met)) => format!(" (last seen {})", since(*met, system::now())),
+        (Some(false), Some(met)) => format!(" (last seen {})", since(*met, clock::now())),
         (Some(false), None) => " (not seen)".to_owned(),
         _ => String::new(),
     };

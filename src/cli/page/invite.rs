@@ -6,9 +6,9 @@ use clap::Args;
 use serde::Serialize;
 
 use crate::{
+    api::request::PageSelector,
     cli::{args, context::Context, output, qr},
     client::{Invitation, Result},
-    control::request::PageSelector,
     os::service_manager::OR_START_SERVICE,
 };
 

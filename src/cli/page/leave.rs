@@ -3,13 +3,13 @@
 use clap::Args;
 
 use crate::{
+    api::request::PageSelector,
     cli::{
         args::{self, Author},
         context::Context,
         propose,
     },
     client::{Result, SignOptions},
-    control::request::PageSelector,
     text::bare,
 };
 

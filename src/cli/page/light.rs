@@ -4,19 +4,18 @@ use serde::Serialize;
 
 use super::follow;
 use crate::{
-    api::page::{PageDamage, PageRow},
+    api::{
+        light::{LightFacts, LightReport},
+        page::{PageDamage, PageRow},
+        report::PageSummary,
+    },
     cli::{
         context::Context,
         output,
         table::{Table, label, text},
     },
     client::Result,
-    control::{
-        light::{LightFacts, LightReport},
-        report::PageSummary,
-        shell_word::typed,
-    },
-    text::pages as remarks,
+    text::{pages as remarks, shell_word::typed},
     time::date,
     util::plural::{counted, progress_percent},
 };

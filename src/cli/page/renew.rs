@@ -5,15 +5,16 @@ use serde::Serialize;
 
 use super::create;
 use crate::{
+    api::{report::PageSummary, request::PageSelector},
     cli::{
         args::{self, Author},
         context::Context,
         output,
     },
     client::{RenewOptions, RenewedPage, Result, pages::invite, participant, signing},
-    control::{report::PageSummary, request::PageSelector, shell_word::typed},
     id::Id,
     page::name::Name,
+    text::shell_word::typed,
     util::plural::counted,
 };
 

@@ -10,7 +10,7 @@ use crate::{
         table::{Table, number, text},
     },
     client::Result,
-    system,
+    clock,
     text::{bare, tree},
     time::Timestamp,
     util::plural::size,
@@ -25,7 +25,7 @@ pub(super) fn list(context: &mut Context) -> Result<()> {
         );
     }
 
-    let now = Timestamp(system::now());
+    let now = Timestamp(clock::now());
     let mut table = Table::new(["NAME", "PAGE", "STORED", "SIZE", "STATE", "REMARKS"]);
     for row in &hierarchy.pages {
         table.row([

@@ -4,21 +4,22 @@
 
 use super::diff_paint;
 use crate::{
+    api::sentence::{Review, Word},
     cli::{
         context::Context,
         output::{Paint, Style, clean},
         sentences,
     },
     client::{Batch, Petition, Proposal, ProposalState, review::Reviews, signing::Acquaintances},
-    control::shell_word::typed_page,
+    clock,
     limits::REVIEW_PARTS_MAX,
-    system,
     text::{
         change::{diff, quoted},
         proposal::states,
         request,
-        review::{Review, standing},
-        sentence::{Word, words},
+        review::standing,
+        sentence::words,
+        shell_word::typed_page,
     },
     time::left,
 };
@@ -150,7 +151,7 @@ pub fn delay(
     let why = match seal.blocked(known.reader()).or_else(|| seal.held_back(known.people())) {
         Some(advice) => Some(advice.to_string()),
         None if seal.awaited.is_empty() => None,
-        None => standing::signatures(&machines.page, seal, system::timestamp(), known.reader()),
+        None => standing::signatures(&machines.page, seal, clock::timestamp(), known.reader()),
     };
     why.map(|why| clean(&why))
 }

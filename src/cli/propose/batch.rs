@@ -9,9 +9,9 @@ use crate::{
         proposals::diff_line,
     },
     client::{ProposedBatch, Result, propose::apply::first_names},
-    control::shell_word::typed_page,
     id::Id,
     limits::OPEN_OPERATIONS_MAX,
+    text::shell_word::typed_page,
     util::plural::{agree, joined, texts},
 };
 

@@ -7,8 +7,8 @@ use crate::{
         Change, ProposeOptions, Result,
         propose::{apply::first_names, entry},
     },
-    control::shell_word::typed,
     page::name::Owner,
+    text::shell_word::typed,
     util::plural::{agree, counted, texts},
 };
 

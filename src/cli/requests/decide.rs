@@ -13,8 +13,7 @@ use crate::{
         moderation::{Decided, Filter},
         signing::Acquaintances,
     },
-    control::shell_word::typed,
-    text::request::counts,
+    text::{request::counts, shell_word::typed},
     util::plural::{agree, counted, texts},
 };
 

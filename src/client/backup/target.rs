@@ -9,9 +9,8 @@ use std::{
 use crate::{
     client::{ClientError, Result},
     limits::BACKUP_CHUNK_BYTES,
-    os::{file_system, permissions},
+    os::{file_system, path_error, permissions},
     store::disk::sync_dir,
-    system::path_error,
 };
 
 /// An open destination.

@@ -1,7 +1,12 @@
 //! Admits people who requested to join a page, and ends its founding (G14).
 
 use crate::{
-    api::{error::action::ActionError, petition::Origin},
+    api::{
+        admissions::{self, Admissions},
+        error::action::ActionError,
+        petition::Origin,
+        report::PageReport,
+    },
     client::{
         Client, ClientError, Petition, PetitionState, ProposalState, ProposeOptions, Result,
         keys::{
@@ -9,10 +14,6 @@ use crate::{
             ring::{Keyring, StoredKey},
         },
         participant, report_fields as field, signing,
-    },
-    control::{
-        admissions::{self, Admissions},
-        report::PageReport,
     },
     governance::{
         ballot::Choice,

@@ -3,19 +3,19 @@
 use std::time::Duration;
 
 use crate::{
-    api::error::action::ActionError,
+    api::{
+        admissions::{self, Admissions},
+        error::action::ActionError,
+        report::PageReport,
+    },
     client::{
         Client, ClientError, ErrorKind, FoundingState, HostOptions, JoinRequest, PetitionState,
         PresenceUpdate, ProposalState, Result, keys::copies, signing,
     },
-    control::{
-        admissions::{self, Admissions},
-        report::PageReport,
-    },
+    clock,
     governance::{ballot::Choice, presence::is_name},
     id::Id,
     key::{PublicKey, SecretKey},
-    system,
     text::bare,
 };
 
@@ -44,7 +44,7 @@ impl Client {
             if self.is_admitted(page, request, poll)? {
                 break;
             }
-            system::pause(POLL_INTERVAL);
+            clock::pause(POLL_INTERVAL);
         }
         self.host_after_admission(page, request)
     }
@@ -80,7 +80,7 @@ impl Client {
             if !is_founding || self.founding_state(&page)? != (FoundingState::Open { places: 0 }) {
                 break;
             }
-            system::pause(POLL_INTERVAL);
+            clock::pause(POLL_INTERVAL);
         }
         self.host(
             &page,

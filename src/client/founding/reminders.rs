@@ -8,10 +8,10 @@ use std::sync::Mutex;
 use crate::{
     api::user_files::UserFile,
     client::{Client, Result, signing},
+    clock,
     id::Id,
     key::PublicKey,
     page::name::Name,
-    system,
     util::mutex::lock,
 };
 
@@ -80,7 +80,7 @@ impl Client {
                     ended.push(row);
                 }
                 Ok(draft) if draft.takes_part => names.push(draft.name),
-                _ if system::now() > row.requested.saturating_add(ROW_LIFETIME) => ended.push(row),
+                _ if clock::now() > row.requested.saturating_add(ROW_LIFETIME) => ended.push(row),
                 _ => {}
             }
         }
@@ -96,7 +96,7 @@ impl Client {
         key: PublicKey,
         console_petition: Option<Id>,
     ) {
-        let (requested, name) = (system::now(), Some(name.clone()));
+        let (requested, name) = (clock::now(), Some(name.clone()));
         let new = Reminder { page, key, requested, name, console_petition };
         self.change_reminders(&|rows| {
             rows.retain(|row| (row.page, row.key) != (page, key));

@@ -15,8 +15,9 @@ use super::{
 };
 use crate::{
     client::{Client, ClientError, Passphrase, Result, signing},
+    clock,
     key::{PublicKey, SecretKey},
-    system,
+    random,
     text::advice::Advice,
 };
 
@@ -82,7 +83,7 @@ impl Client {
     pub(crate) fn new_key_with(&self, name: &str, passphrase: NewPassphrase) -> Result<Identity> {
         let ring = Keyring::open(self)?;
         ring::check_name(name)?;
-        let key = KeyFile::plain(&SecretKey::from_seed(&system::random()));
+        let key = KeyFile::plain(&SecretKey::from_seed(&random::bytes()));
         self.save_key(&ring, name, key, passphrase)
     }
 
@@ -132,7 +133,7 @@ impl Client {
             if phrase.is_empty() {
                 return Err(ClientError::refused("the passphrase is empty. No key was saved"));
             }
-            key = key.encrypt(&phrase, &system::random(), &system::random());
+            key = key.encrypt(&phrase, &random::bytes(), &random::bytes());
         }
         let stored = ring.add(name, key)?;
         let mut daemon = Client::new(self.options().clone());

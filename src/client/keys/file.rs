@@ -23,8 +23,7 @@ use zeroize::Zeroizing;
 use crate::{
     key::{KeyRefusal, PublicKey, SecretKey},
     text::error::client::WRONG_PASSPHRASE,
-    text_file,
-    util::pasted,
+    util::{pasted, text_file},
 };
 
 /// The largest key file, in bytes (choice: ten times the typical size).

@@ -11,8 +11,7 @@ use crate::{
     client::{Client, ClientError, Result},
     key::PublicKey,
     limits::PEOPLE_MAX,
-    text_file,
-    util::pasted,
+    util::{pasted, text_file},
 };
 
 /// The names, in the order of their keys.

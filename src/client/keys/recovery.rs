@@ -3,9 +3,9 @@
 use std::{fs::File, path::Path};
 
 use crate::{
-    api::calls,
+    api::report::{Kept, PageSummary, Participant},
     client::{Client, ClientError, Result},
-    control::report::{Kept, PageSummary, Participant},
+    control::calls,
     demo,
     key::PublicKey,
 };

@@ -8,14 +8,14 @@ use super::{
 };
 use crate::{
     api::{
-        calls,
         change::{Content, Effect},
+        report::{Kept, PageReport},
     },
     client::{
         Change, Choice, Client, ClientError, HostOptions, Result, pages::lookup,
         report_fields as field, signing,
     },
-    control::report::{Kept, PageReport},
+    control::calls,
     governance::{
         operation::{self, RosterChange},
         petition::is_namesake,

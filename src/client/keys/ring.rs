@@ -15,9 +15,8 @@ use super::{
 use crate::{
     client::{Client, ClientError, Result},
     key::PublicKey,
-    os::{file_names, file_system, permissions, platform::Platform},
+    os::{file_names, file_system, path_error, permissions, platform::Platform},
     store::disk::sync_dir,
-    system::path_error,
     text::shortened,
 };
 

@@ -6,16 +6,14 @@ use std::{
 };
 
 use crate::{
-    api::{
-        error::owner::OwnerNote,
-        owners::{OwnersRequests, calls},
-        user_files::UserFile,
-    },
+    api::{error::owner::OwnerNote, owners::OwnersRequests, user_files::UserFile},
     client::{
         Client, ClientError, Result, participant,
         propose::from_petition::{self, Cited},
         signing,
     },
+    clock,
+    control::calls::owners,
     governance::{
         operation::SetEntry,
         owners::{
@@ -30,7 +28,6 @@ use crate::{
     key::SecretKey,
     page::{entry::Rdata, name::Name},
     store::lock::{Lock, LockError},
-    system,
     text::error::action::WATCHER,
     time::Tick,
 };
@@ -104,7 +101,7 @@ impl Approver {
     /// Approves what is due. Without `takes_turns`, it does not wait for another moderator to propose.
     pub fn approve(&mut self, client: &mut Client, takes_turns: bool) -> Result<Duration> {
         let OwnersRequests { petitions, registry, moderators, receives_requests } =
-            client.call_or_explain(calls::undecided(self.page), "knows no owners")?;
+            client.call_or_explain(owners::undecided(self.page), "knows no owners")?;
         if !receives_requests && !std::mem::replace(&mut self.has_warned_of_hosting, true) {
             client.warn(OwnerNote::NoRequestsArrive { page: self.name.clone() });
         }
@@ -124,9 +121,9 @@ impl Approver {
         };
         let stored = client.read_user_file(UserFile::Approvals);
         let approvals = Approvals::parse(&String::from_utf8_lossy(&stored));
-        let (voter, now) = (self.key.public(), system::timestamp());
+        let (voter, now) = (self.key.public(), clock::timestamp());
         let rule = Rule { registry: &registry, voter, now };
-        let (mut due, mut timeout, clock) = (Vec::new(), Duration::MAX, system::tick_since_boot());
+        let (mut due, mut timeout, clock) = (Vec::new(), Duration::MAX, clock::tick_since_boot());
         for (request, decision) in requests.iter().zip(rule.decide(&requests, &approvals)) {
             match decision {
                 Decision::Approve { changes, is_proposed } => {

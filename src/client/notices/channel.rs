@@ -11,8 +11,8 @@ use http::Uri;
 use super::post;
 use crate::{
     client::{ClientError, Result},
+    clock,
     os::{desktop, platform::Platform, process},
-    system,
     text::news::Notice,
 };
 
@@ -97,7 +97,7 @@ fn run(command: &mut Command) -> io::Result<()> {
         match child.try_wait()? {
             Some(status) if status.success() => return Ok(()),
             Some(status) => return Err(io::Error::other(format!("{program} ended with {status}"))),
-            None => system::pause(PROGRAM_POLL),
+            None => clock::pause(PROGRAM_POLL),
         }
     }
     child.kill()?;

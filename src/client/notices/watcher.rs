@@ -11,13 +11,14 @@ use super::{
     settings::NoticeSettings,
 };
 use crate::{
-    api::{calls, news::ClubNews, user_files::UserFile},
-    client::{Client, ClientError, ErrorKind, Result},
-    features,
+    api::{news::ClubNews, user_files::UserFile},
+    client::{Client, ClientError, ErrorKind, Result, hooks::ClientHooks},
+    clock,
+    control::calls,
+    hooks::Features,
     id::Id,
     key::PublicKey,
     store::lock::{Lock, LockError},
-    system,
     text::{error::action::WATCHER, news::Notice},
     time::millis,
 };
@@ -103,7 +104,7 @@ impl<'c> Watcher<'c> {
             match count.and_then(|count| Ok((count, self.round(show)?))) {
                 Ok((count, wait)) => {
                     (known, timeout, failures) = (Some(count), wait, 0);
-                    system::pause(READ_PAUSE);
+                    clock::pause(READ_PAUSE);
                 }
                 Err(error) if error.kind() == ErrorKind::Cancelled => return Err(error),
                 Err(error) => {
@@ -114,7 +115,7 @@ impl<'c> Watcher<'c> {
                         self.client.warn(format!("{error}\nNotices continue when that is solved"));
                     }
                     self.client.disconnect();
-                    system::pause(CONNECT_PAUSE);
+                    clock::pause(CONNECT_PAUSE);
                 }
             }
         }
@@ -199,7 +200,7 @@ impl Outlet {
                 client.warn(ClientError::file("written", &path, &error));
             }
         };
-        let (unsent, now) = (sent.unsent(clubs), system::tick_since_boot());
+        let (unsent, now) = (sent.unsent(clubs), clock::tick_since_boot());
         save(sent, client);
         let (notices, items_each) = match pace.step(unsent.len(), now, is_last) {
             Step::Idle => return Ok(Duration::MAX),
@@ -207,14 +208,14 @@ impl Outlet {
             Step::SendEach => (client.describe_news(&unsent, keys)?, 1),
             Step::SendSummary => (vec![Notice::summary(&unsent)], unsent.len()),
         };
-        let link_for = features::club_links(client);
+        let link_for = Features::club_links(client);
         for (mut notice, items) in notices.into_iter().zip(unsent.chunks(items_each)) {
             notice.link = items.iter().find_map(|(club, _)| link_for(&club.page_id));
             if let Err(error) = channel.send(&notice, show) {
                 if is_last || error.kind() == ErrorKind::Cancelled {
                     return Err(error);
                 }
-                if pace.failed(system::tick_since_boot()) {
+                if pace.failed(clock::tick_since_boot()) {
                     client.warn(format!("{error}\ndjdns tries again later"));
                 }
                 return Ok(Duration::ZERO);

@@ -3,16 +3,16 @@
 mod question;
 
 use crate::{
-    api::calls,
-    client::{Client, ClientError, Result, dht_entry, participant, signing::Acquaintances},
-    control::{
+    api::report::{
         peers::{JoinState, Joining},
         replacement::{Comparison, NameSource},
     },
+    client::{Client, ClientError, Result, dht_entry, participant, signing::Acquaintances},
+    clock,
+    control::calls,
     id::Id,
     limits::{CANDIDATE_KEPT, JOIN_LOOKED_EVERY, JOIN_PATIENCE, MEETING_TIME},
     page::name::Name,
-    system,
 };
 
 /// A page that a name and all names below it are to come from.
@@ -237,19 +237,19 @@ impl NewAnchor<'_> {
         is_shared: bool,
     ) -> Result<()> {
         let patience = MEETING_TIME.saturating_sub(JOIN_PATIENCE);
-        let gives_up_at = system::tick() + patience;
+        let gives_up_at = clock::tick() + patience;
         let is_expected = |client: &mut Client, state| {
             let is_searching = dht_entry::permit(client, Some(self.page), is_shared);
             state == FetchState::Fetching || (state == FetchState::Wanted && is_searching)
         };
         let mut refused = None;
-        while is_expected(client, trusted.state()) && system::tick() < gives_up_at {
+        while is_expected(client, trusted.state()) && clock::tick() < gives_up_at {
             // The user can change the setting while the search continues.
             if refused.is_none() {
                 refused = client.network_obstacle().inspect(|problem| client.warn(problem));
             }
             // The node waits for the page, unless it cannot be stored.
-            system::pause(JOIN_LOOKED_EVERY);
+            clock::pause(JOIN_LOOKED_EVERY);
             trusted.joining = self.join(client)?;
         }
         Ok(())

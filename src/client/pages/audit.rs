@@ -8,11 +8,12 @@ use std::{
 };
 
 use crate::{
-    api::calls,
+    api::report::history::AuditRow,
     client::{Client, ClientError, Result, input::Limit, json},
-    control::history::AuditRow,
+    control::calls,
     limits::AUDIT_EXCESS_BYTES_MAX,
-    text_file, time,
+    time,
+    util::text_file,
 };
 
 /// The file format of an exported [`AuditLog`].

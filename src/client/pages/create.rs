@@ -10,6 +10,7 @@ use crate::{
             zone,
         },
     },
+    clock,
     dns::icann,
     governance::founding,
     id::Id,
@@ -20,7 +21,7 @@ use crate::{
         name::Name,
         roster_rows,
     },
-    system,
+    random,
     text::advice::advice,
 };
 
@@ -137,8 +138,8 @@ pub fn genesis(
     participants: Vec<(PublicKey, u32)>,
     parameters: Parameters,
 ) -> Result<Genesis> {
-    let salt = Id::from_bytes(system::random());
-    let raw = RawGenesis::new(name, roster_rows(participants), parameters, system::now(), salt);
+    let salt = Id::from_bytes(random::bytes());
+    let raw = RawGenesis::new(name, roster_rows(participants), parameters, clock::now(), salt);
     Genesis::admit(raw).map_err(ClientError::refused)
 }
 

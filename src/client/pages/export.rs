@@ -5,12 +5,9 @@ use std::io::{self, Write};
 use serde::Serialize;
 
 use crate::{
-    api::{
-        calls::{self, ContentsPart},
-        error::note::ActionNote,
-    },
+    api::{error::note::ActionNote, report::AnswerRow, request::PageSelector},
     client::{Client, ClientError, Page, Result},
-    control::{report::AnswerRow, request::PageSelector},
+    control::calls::{self, ContentsPart},
     governance::{covered::is_covered, seal::SealRecord},
     id::Kind,
     page::{

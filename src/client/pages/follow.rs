@@ -1,9 +1,9 @@
 //! Sets how often and how much of a page is synchronized (N8).
 
 use crate::{
-    api::calls,
+    api::{report::Following, request::WishChange},
     client::{Client, Result, report_fields as field},
-    control::{report::Following, request::WishChange},
+    control::calls,
     id::Id,
     sync::Pace,
 };

@@ -1,9 +1,9 @@
 //! Deletes a page from this machine, with consent if this may be the only copy.
 
 use crate::{
-    api::calls,
+    api::report::{Forgotten, PageSummary},
     client::{Client, ClientError, Result, pages::lookup, report_fields as field},
-    control::report::{Forgotten, PageSummary},
+    control::calls,
     id::Id,
     node::log::replay::Cause,
     page::name::Name,
@@ -144,7 +144,7 @@ fn lost_of(page: &PageSummary, causes: impl Iterator<Item = Cause>) -> Option<St
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::control::peers::Alongside;
+    use crate::api::report::peers::Alongside;
 
     #[test]
     fn own_statements_are_counted_before_deletion() {

@@ -2,15 +2,13 @@
 
 use crate::{
     api::{
-        calls,
-        history::{Row, Rows},
-    },
-    client::{Client, ClientError, Result},
-    control::{
         excerpt::{HistoryOf, HistoryPart},
-        history::{Event, RowKind},
+        history::{Row, Rows},
+        report::history::{Event, RowKind},
         request::PageSelector,
     },
+    client::{Client, ClientError, Result},
+    control::calls,
     id::Id,
     key::PublicKey,
     text::{change::diff::strings, people::People},

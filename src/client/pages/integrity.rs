@@ -1,9 +1,9 @@
 //! Checks that the stored copy of a page is correct and current, and resolves forks (T4, T6).
 
 use crate::{
-    api::calls,
+    api::report::{Chosen, FieldReport, Verified},
     client::{Client, Page, Result, report_fields as field},
-    control::report::{Chosen, FieldReport, Verified},
+    control::calls,
     id::Id,
 };
 

@@ -1,9 +1,9 @@
 //! Makes the line with which people join a page.
 
 use crate::{
-    api::{calls, error::action::ActionError},
+    api::{error::action::ActionError, report::PageSummary},
     client::{Client, HostOptions, Result, dht_entry, participant, report_fields as field},
-    control::report::PageSummary,
+    control::calls,
     id::Id,
     page::name::Name,
 };

@@ -1,7 +1,7 @@
 //! Accepts an invitation: trusts and fetches the page, and asks to become a participant.
 
 use crate::{
-    api::{calls, error::action::ActionError},
+    api::error::action::ActionError,
     beacon::{Code, Invitation, InvitationRefusal, hints::Hints},
     client::{
         Client, ClientError, HostOptions, NoteKind, Result, Silent, TrustedPage, dht_entry,
@@ -9,6 +9,8 @@ use crate::{
         pages::anchor::{NewAnchor, check_name},
         participant, signing,
     },
+    clock,
+    control::calls,
     governance::{
         operation,
         petition::{Joining, Petition, is_namesake},
@@ -16,7 +18,7 @@ use crate::{
     id::Id,
     key::{PublicKey, SecretKey},
     page::{entry::Rdata, name::Name},
-    system,
+    random,
     text::bare,
 };
 
@@ -199,7 +201,7 @@ impl Client {
             (key.public(), Joining { acceptance: operation::accept(&page, &key), name });
         // Only the newest request of a key counts (G13).
         let waiting = participant::waiting(self, page, Some(author))?;
-        let created = system::now().max(waiting.map_or(0, |waiting| waiting.created.0 + 1));
+        let created = clock::now().max(waiting.map_or(0, |waiting| waiting.created.0 + 1));
         let asking = match lost {
             Some(lost) => joining.asking_to_replace(&lost, author.raw(), created),
             None => joining.asking(author.raw(), created),
@@ -256,7 +258,7 @@ pub(crate) fn signer_or_new_key(
         return Ok((key, name));
     }
     let name = &new_key_name(client, person)?;
-    let key = SecretKey::from_seed(&system::random());
+    let key = SecretKey::from_seed(&random::bytes());
     People::open(client)?.check_free(name, &key.public())?;
     let stored = ring.add(name, KeyFile::plain(&key))?;
     client.note_of_kind(

@@ -1,12 +1,12 @@
 //! Light copies: pages of which this node fetches only the parts that queries need.
 
 use crate::{
-    api::calls,
+    api::light::LightReport,
     client::{
         Client, ClientError, ErrorKind, Result, TrustedPage, keys::ring::Keyring,
         pages::anchor::check_name, participant, report_fields as field,
     },
-    control::light::LightReport,
+    control::calls,
     id::Id,
     page::name::Name,
 };

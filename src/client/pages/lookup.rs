@@ -1,9 +1,13 @@
 //! Finds pages by their id, or by its first digits if the page is on this machine.
 
 use crate::{
-    api::{calls, error::action::ActionError, page::PageRow},
+    api::{
+        error::action::ActionError,
+        page::PageRow,
+        report::{PageSummary, UNKNOWN_NAME},
+    },
     client::{Client, ClientError, Result, report_fields as field, status::older},
-    control::report::{PageSummary, UNKNOWN_NAME},
+    control::calls,
     id::Id,
 };
 

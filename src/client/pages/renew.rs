@@ -1,13 +1,14 @@
 //! Founds a page again, after keys were lost or a seal was dated far ahead.
 
 use crate::{
-    api::{calls, error::action::ActionError},
+    api::{error::action::ActionError, report::PageReport},
     client::{
         Client, ClientError, Page, Result,
         pages::{anchor::NewAnchor, create, export, stage},
         report_fields as field,
     },
-    control::report::PageReport,
+    clock,
+    control::calls,
     governance::{seal::quorum, sealing::is_far_ahead},
     id::Id,
     key::PublicKey,
@@ -16,7 +17,6 @@ use crate::{
         genesis::Parameters,
         name::Name,
     },
-    system,
 };
 
 /// Options for [`Client::renew_page`].
@@ -48,7 +48,7 @@ impl Client {
     /// If the page needs no renewal, no participant would be left, or another page would be replaced without consent.
     pub fn renew_page(&mut self, page: &str, options: &RenewOptions) -> Result<RenewedPage> {
         let old = self.page_report(page)?;
-        let (left, parameters) = (left(&old, &options.without, system::now())?, parameters(&old)?);
+        let (left, parameters) = (left(&old, &options.without, clock::now())?, parameters(&old)?);
         let name = Name::parse(&old.summary.name).map_err(ClientError::refused)?;
         // The renewed page takes the name, also from a page other than the old one.
         let page = field::id(&old.summary.page_id)?;

@@ -1,9 +1,9 @@
 //! Sends a whole page to the node, in parts that fit a message.
 
 use crate::{
-    api::calls,
+    api::report::{Carried, PageSummary},
     client::{Client, Result},
-    control::report::{Carried, PageSummary},
+    control::calls,
     limits::CONTROL_PART_BYTES,
     page::entry::Rdata,
 };

@@ -1,12 +1,12 @@
 //! The pages on this machine and their participants, converted from the reports of the node.
 
 use crate::{
-    api::calls,
-    client::{Client, Result, report_fields as field},
-    control::{
+    api::{
         excerpt::{Excerpt, ExcerptOf},
         report::{self, PageReport, PageSummary},
     },
+    client::{Client, Result, report_fields as field},
+    control::calls,
     id::Id,
     key::PublicKey,
     page::{genesis::Parameters, name::Name},
@@ -185,7 +185,7 @@ impl Client {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::control::report::UNKNOWN_NAME;
+    use crate::api::report::UNKNOWN_NAME;
 
     #[test]
     fn a_page_without_a_readable_name_is_listed() {

@@ -1,8 +1,9 @@
 //! Asks or warns before a page takes over a name of the public DNS, or a special name (T2).
 
 use crate::{
-    api::{calls, error::note::ActionNote},
+    api::error::note::ActionNote,
     client::{Client, ClientError, Result},
+    control::calls,
     page::{name::Name, outside_use::OutsideUse},
 };
 

@@ -6,12 +6,12 @@
 use std::{collections::BTreeMap, ops::ControlFlow, time::Duration};
 
 use crate::{
-    api::calls,
+    api::{excerpt::HistoryOf, report::history::RowKind},
     client::{Client, Proposal, ProposalState, Result, report_fields as field},
-    control::{excerpt::HistoryOf, history::RowKind},
+    clock,
+    control::calls,
     id::Id,
     key::PublicKey,
-    system,
     util::plural::counted,
 };
 
@@ -130,7 +130,7 @@ impl Client {
             if changes.drain(..).try_for_each(&mut report).is_break() {
                 return Ok(());
             }
-            system::pause(if has_daemon { DAEMON_PAUSE } else { DIRECT_PAUSE });
+            clock::pause(if has_daemon { DAEMON_PAUSE } else { DIRECT_PAUSE });
             let event = newest_event(self, &page).or_else(|_| {
                 // The daemon may have restarted, or closed the connection during a slow callback.
                 self.disconnect();

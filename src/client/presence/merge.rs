@@ -10,9 +10,8 @@ use serde::{Deserialize, Serialize};
 
 use super::{drop_gone, name_node, update_node};
 use crate::{
-    api::user_files::UserFile,
+    api::{request::Draft, user_files::UserFile},
     client::{Client, Result, keys::ring::Keyring, signing},
-    control::request::Draft,
     governance::{machines::MachineList, presence::Presence},
     id::Id,
     key::{PublicKey, RawKey},

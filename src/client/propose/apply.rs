@@ -8,13 +8,12 @@ use super::{
     owners,
 };
 use crate::{
-    api::links::NewLink,
+    api::{change::Line, links::NewLink, request::Draft},
     client::{
         Client, ClientError, ProposeOptions, Result,
         pages::{export, zone},
         participant, signing,
     },
-    control::request::Draft,
     demo,
     governance::{
         ballot::Choice,
@@ -25,7 +24,6 @@ use crate::{
     key::{PublicKey, SecretKey},
     limits::OPEN_OPERATIONS_MAX,
     page::{name::Name, zonefile::ZoneContents},
-    text::change::diff::Line,
     util::plural::texts,
 };
 

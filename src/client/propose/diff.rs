@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::entry;
 use crate::{
-    api::error::action::ActionError,
+    api::{change::Line, error::action::ActionError},
     governance::owners::recorded_name,
     id::Id,
     page::{
@@ -13,7 +13,7 @@ use crate::{
         name::{Name, Owner},
         record::RecordType,
     },
-    text::change::diff::{Line, record_texts},
+    text::change::diff::record_texts,
 };
 
 /// One entry, before and after.

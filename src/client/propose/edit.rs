@@ -2,9 +2,9 @@
 
 use super::{entry::Sets, proposer::Proposer};
 use crate::{
-    api::calls,
+    api::excerpt::{ExcerptOf, Subject},
     client::{Client, ClientError, ProposeOptions, Result, participant, signing},
-    control::excerpt::{ExcerptOf, Subject},
+    control::calls,
     id::Id,
     page::name::{Name, Owner},
 };

@@ -2,10 +2,9 @@
 
 pub(crate) use crate::governance::owners::plan::linked;
 use crate::{
-    api::error::action::ActionError,
+    api::{error::action::ActionError, request::Draft},
     beacon::{Code, joined_strings, texts_of_record},
     client::{Client, ClientError, Result},
-    control::request::Draft,
     governance::operation::{Change, SetEntry},
     id::Id,
     page::{
@@ -15,7 +14,7 @@ use crate::{
         record::{PageLink, RecordType},
         zonefile::TTL_DEFAULT,
     },
-    text_file::look_alike,
+    util::text_file::look_alike,
 };
 
 /// The record sets at one owner.

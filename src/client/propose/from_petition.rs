@@ -9,18 +9,18 @@ use super::{
 };
 use crate::{
     api::{
-        calls,
         error::{
             action::ActionError,
             owner::{OwnerError, OwnerNote},
         },
         links::NewLink,
         owners,
+        request::Draft,
     },
     client::{
         Client, ClientError, ErrorKind, PetitionState, Proposal, ProposalState, Result, signing,
     },
-    control::request::Draft,
+    control::calls,
     governance::{
         operation::{Change, NewParticipant, Replacement, RosterChange, SetEntry},
         owners::{
@@ -221,7 +221,7 @@ fn submit(
 ) -> Result<Proposed> {
     let names: Vec<Owner> = requests.iter().flat_map(Verified::names).cloned().collect();
     let registry =
-        client.call_or_explain(owners::calls::registry(page, names), "knows no owners")?;
+        client.call_or_explain(calls::owners::registry(page, names), "knows no owners")?;
     let mut plan = plan::plan(&registry, requests, usize::MAX);
     let (key, wanted, mut signed) = (&proposer.key, plan.changes.len(), Signed::default());
     if wanted > 0 {

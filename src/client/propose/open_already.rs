@@ -3,11 +3,11 @@
 use super::{diff::Differing, proposer::Proposer};
 use crate::{
     api::{
-        calls,
         error::note::{ActionNote, Approval},
+        report::effect::{OpenAlready, fingerprint},
     },
     client::{Client, Proposal, ProposeOptions, Result, signing},
-    control::effect::{OpenAlready, fingerprint},
+    control::calls,
     governance::{
         ballot::Choice,
         operation::{Change, SetEntry},

@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::diff::{Difference, Differing};
 use crate::{
+    api::request::Draft,
     client::{Client, Result, signing},
-    control::request::Draft,
     governance::{
         operation::{Change, SetEntry},
         owners::{direct, record_name, recorded_name},

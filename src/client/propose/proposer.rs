@@ -5,12 +5,12 @@ use crate::{
     api::{
         error::owner::{OwnerError, OwnerNote},
         links::NewLink,
-        people::calls,
+        request::{Draft, PageSelector},
     },
     client::{
         Client, ClientError, Proposal, ProposalState, ProposeOptions, Result, participant, signing,
     },
-    control::request::{Draft, PageSelector},
+    control::calls::people,
     governance::{
         ballot::Choice,
         operation::{Change, RosterChange},
@@ -175,7 +175,7 @@ impl Proposer {
             let slot = draft.slots.first().copied().unwrap_or_default();
             let mut change = build(&draft)?;
             if let Change::SetRoster(set) = &mut change {
-                let call = calls::roster_parent(
+                let call = people::roster_parent(
                     draft.page,
                     key.raw(),
                     set.change.clone(),

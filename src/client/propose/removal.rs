@@ -6,9 +6,9 @@ use super::{
     entry,
 };
 use crate::{
-    api::calls,
+    api::excerpt::{ExcerptOf, Subject},
     client::{Client, ClientError, ProposeOptions, Result, participant, signing},
-    control::excerpt::{ExcerptOf, Subject},
+    control::calls,
     page::name::Owner,
 };
 

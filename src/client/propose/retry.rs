@@ -11,9 +11,10 @@ use super::{
 use crate::{
     api::{
         change::EntryChange,
-        people::{OwnProposal, ProposedChange, Setback, calls},
+        people::{OwnProposal, ProposedChange, Setback},
     },
     client::{Client, ClientError, Proposal, ProposeOptions, Result, keys::ring::Keyring, signing},
+    control::calls::people,
     governance::{operation::RosterChange, petition::Joining},
     page::{entry::RecordSets, name::Owner},
     text::change::key_text,
@@ -37,17 +38,17 @@ impl Client {
         if authors.is_empty() {
             return Ok(Vec::new());
         }
-        self.call_or_explain(calls::setbacks(authors), "cannot list failed proposals")
+        self.call_or_explain(people::setbacks(authors), "cannot list failed proposals")
     }
 
     /// Makes a failed proposal again, on top of the present members or records, with the approval of its author.
     /// `key` is the argument of [`Client::setbacks`].
     pub(crate) fn retry(&mut self, failed: &OwnProposal, key: Option<&str>) -> Result<Retried> {
         let (page, options) = (failed.page.to_string(), ProposeOptions::default());
-        let changes = self.call(calls::proposed_changes(failed.page, failed.change.id))?;
+        let changes = self.call(people::proposed_changes(failed.page, failed.change.id))?;
         let name = match &changes[..] {
             [ProposedChange::Roster(RosterChange::Add(_) | RosterChange::Replace(_))] => {
-                self.call(calls::newcomer_name(failed.page, failed.change.id))?
+                self.call(people::newcomer_name(failed.page, failed.change.id))?
             }
             _ => None,
         };

@@ -10,22 +10,20 @@ use super::{
 };
 use crate::{
     api::{
-        calls,
         effect::{Effect, LaterChange},
         error::action::ActionError,
+        report::effect::{ChangedEntry, Undone, types, undo},
     },
     client::{
         Client, ClientError, Proposal, ProposeOptions, Result, parse,
         signing::{self, Acquaintances},
     },
-    control::{
-        effect::{ChangedEntry, Undone, types, undo},
-        plain_text::clean,
-    },
+    control::calls,
     page::{
         entry::{RecordSet, RecordSets},
         name::{Name, Owner},
     },
+    text::plain_text::clean,
 };
 
 /// The proposal that undoes an earlier change.

@@ -2,9 +2,8 @@
 
 use super::entry;
 use crate::{
-    api::error::action::ActionError,
+    api::{error::action::ActionError, request::Draft},
     client::{ClientError, Result},
-    control::request::Draft,
     governance::operation::{Change, RosterChange, SetLink, SetRoster, read_acceptance},
     id::Id,
     key::Signature,

@@ -5,16 +5,16 @@ use crate::{
         page::{PageDamage, PageRow},
         peers::{NetworkState, PeerSummary},
         problem::{Problem, ProblemArea, ProblemKind, Severity},
+        report::{
+            Anchor, Status,
+            peers::Neighbourhood,
+            running::{Forwarding, Mirror},
+        },
         status::{NodeStatus, Upstreams},
     },
     client::{Result, report_fields as field},
-    control::{
-        peers::Neighbourhood,
-        report::{Anchor, Status},
-        running::{Forwarding, Mirror},
-    },
+    dns::transfer::secondary::{SecondaryFault, SecondaryProblem, SecondaryState},
     limits::TOO_LARGE,
-    secondary::{SecondaryFault, SecondaryProblem, SecondaryState},
     time::Timestamp,
 };
 

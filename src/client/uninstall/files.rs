@@ -8,6 +8,7 @@ use std::{
 use crate::{
     api::user_files::{DAMAGED_SUFFIX, NOTICES, UserFile},
     client::{ClientError, Result, session::LOCK_PAUSE},
+    clock,
     key::PublicKey,
     os::file_system,
     store::{
@@ -15,7 +16,6 @@ use crate::{
         files::Declared,
         lock::{Lock, LockError},
     },
-    system,
     text::error::action::UNINSTALLER,
 };
 
@@ -62,7 +62,7 @@ pub(super) fn delete_data(dir: &Path) -> Result<Vec<PathBuf>> {
     let mut tries = 0;
     let lock = loop {
         match Lock::take(&lock_file, UNINSTALLER) {
-            Err(LockError::Held(_)) if tries < LOCK_TRIES_MAX => system::pause(LOCK_PAUSE),
+            Err(LockError::Held(_)) if tries < LOCK_TRIES_MAX => clock::pause(LOCK_PAUSE),
             taken => break taken,
         }
         tries += 1;

@@ -14,7 +14,7 @@ use crate::{
     },
     governance::owners::rule::Approvals,
     id::Id,
-    text_file,
+    util::text_file,
 };
 
 impl UserFile {

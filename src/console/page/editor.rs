@@ -8,16 +8,16 @@ use crate::{
     console::{
         Console, Fields, View,
         form::{Form, Input},
+        hooks::ViewHooks,
         markup::{Tone, bare, clean, command, counted, link, plain},
         proposals::hidden,
         records::{self, Kind},
         ui::{self, Icon, icon},
     },
     demo,
-    features::console::NameButtons,
+    hooks::Features,
     page::{entry::RecordSet, name::Owner, record::RecordType, zonefile::TTL_DEFAULT},
-    text::change::diff::data_text,
-    text::change::full_name,
+    text::change::{diff::data_text, full_name},
     time::lasted,
     util::{plural::texts, sort::Order as _},
 };
@@ -217,7 +217,7 @@ pub(super) fn name_view(
     let entries =
         drafted(console.client, page.id(), &author.public(), vec![owner.clone()], 0)?.entries;
     let sets: Vec<RecordSet> = entries.into_iter().flat_map(|(_, sets)| sets).collect();
-    let buttons = NameButtons::new(console);
+    let buttons = Features::name_buttons(console);
     let (title, word) = (full_name(&page.name, &owner), owner.to_string());
     let has = |rtype| sets.iter().any(|set| set.rtype == rtype);
     let all = sets.iter().flat_map(|set| set.rdata.iter().map(move |data| (set, &*data.0)));

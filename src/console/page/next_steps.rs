@@ -3,6 +3,7 @@
 use maud::{Markup, html};
 
 use crate::{
+    api::report::{PageReport, PageSummary},
     console::{
         Console, OwnKey, founding, invite,
         markup::{Tone, bare, command, link, short},
@@ -10,7 +11,6 @@ use crate::{
         proposals::{hidden, signature},
         ui,
     },
-    control::report::{PageReport, PageSummary},
 };
 
 /// The steps that the page still needs from this user: trust on this machine, and a node that signs for the user's seat.

@@ -4,6 +4,7 @@ use maud::{Markup, html};
 
 use super::OpenPage;
 use crate::{
+    api::report::Kept,
     console::{
         Console,
         form::Input,
@@ -11,7 +12,6 @@ use crate::{
         proposals::hidden,
         ui::{self, Icon, icon},
     },
-    control::report::Kept,
     time::Timestamp,
 };
 

@@ -6,16 +6,17 @@ use maud::{Markup, html};
 
 use super::OpenPage;
 use crate::{
+    api::excerpt::NameRow,
     client::ProposalState,
     console::{
         Console, Fields,
+        hooks::{NameButtons, ViewHooks},
         markup::{Tone, badge, clean, command, counted, link, number, plain},
         proposals::hidden,
         records::{self, Description},
         ui::{self, Icon, icon},
     },
-    control::excerpt::NameRow,
-    features::console::NameButtons,
+    hooks::Features,
     page::{name::Name, rdata, record::RecordType},
     text::change::full_name,
 };
@@ -39,7 +40,7 @@ pub(super) fn section(
     let is_new =
         |owner: &&String| is_whole && names.iter().all(|row| row.owner.to_string() != **owner);
     let new: Vec<&String> = proposed.iter().filter(is_new).take(PROPOSED_SHOWN).collect();
-    let buttons = NameButtons::new(console);
+    let buttons = Features::name_buttons(console);
     let can_edit = console.keys.is_some();
     let proposals = format!("{}#proposals", page.link(""));
     let takes_folders = !page.seats.is_empty();
@@ -77,7 +78,7 @@ pub(super) fn section(
                                 }
                             }
                             @for row in names {
-                                (table_row(page, row, proposed.contains(&row.owner.to_string()), &buttons, can_edit))
+                                (table_row(page, row, proposed.contains(&row.owner.to_string()), &*buttons, can_edit))
                             }
                         }
                     }
@@ -141,7 +142,7 @@ fn table_row(
     page: &OpenPage,
     row: &NameRow,
     is_proposed: bool,
-    buttons: &NameButtons,
+    buttons: &dyn NameButtons,
     can_edit: bool,
 ) -> Markup {
     let owner = row.owner.to_string();

@@ -4,19 +4,17 @@ use maud::{Markup, html};
 
 use super::{Item, Place, Reviews, Voice, advice, contents, forms, tally::tally};
 use crate::{
+    api::sentence::{Review, Word},
     client::{Petition, Proposal, ProposalState},
     console::{
         Console,
+        hooks::ViewHooks,
         markup::{Tone, badge, bare, command, link, number, plain, sentence, time},
         requests::mark_badge,
         ui::{avatar, fold, notice},
     },
-    features,
-    text::{
-        request,
-        review::{Review, standing},
-        sentence::{Word, words},
-    },
+    hooks::Features,
+    text::{request, review::standing, sentence::words},
     time::left,
 };
 
@@ -104,7 +102,7 @@ impl Cards<'_, '_> {
                     p { a href=(link("inbox", &[("page", self.place.id), ("batch", &batch.id.to_string())])) { "Read all " (number(batch.size())) " changes" } }
                 }
             }
-            (features::console::proposal_parts(review, self.media))
+            (Features::proposal_parts(review, self.media))
         }
     }
 

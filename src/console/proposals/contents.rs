@@ -4,18 +4,17 @@ use maud::{Markup, html};
 
 use super::Voice;
 use crate::{
-    api::change::{SiteChange, Tense},
+    api::{
+        change::{Line, SiteChange, Tense},
+        sentence::{Note, Review},
+    },
     console::{
         markup::{Tone, plain},
         ui::{Icon, icon, notice},
     },
     id::Id,
     page::change::ChangeKind,
-    text::{
-        change::diff::{self, Line},
-        review::Review,
-        sentence::Note,
-    },
+    text::change::diff,
 };
 
 /// The heading of a warning about a proposal.

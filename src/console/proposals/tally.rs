@@ -4,11 +4,11 @@ use maud::{Markup, html};
 
 use super::Voice;
 use crate::{
+    api::review::{Group, Needed, Voter, Votes},
     console::{
         markup::plain,
         ui::{Icon, icon, progress},
     },
-    control::review::{Group, Needed, Voter, Votes},
     text::sentence::{count, number},
 };
 

@@ -3,16 +3,13 @@
 use maud::{Markup, html};
 
 use crate::{
+    api::sentence::{Review, Text, Word},
     console::{
         Console,
         markup::{Tone, sentence, sentence_case},
         ui::{fold, notice},
     },
-    text::{
-        advice::Advice,
-        review::Review,
-        sentence::{Reader, Text, Word},
-    },
+    text::{advice::Advice, sentence::Reader},
 };
 
 /// The names by which the console calls people. A user with one key is "you".

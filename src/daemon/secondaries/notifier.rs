@@ -14,16 +14,19 @@ use tokio::{net::UdpSocket, sync::Notify, time::sleep};
 
 use super::Pending;
 use crate::{
-    api::problem::DaemonProblem,
-    control::running::{Mirror, MirrorStats},
+    api::{
+        problem::DaemonProblem,
+        report::running::{Mirror, MirrorStats},
+    },
+    clock,
     dns::transfer::{
         Moment, Rules, Secondaries, Transfers,
         metrics::Event,
+        secondary::{SecondaryFault, SecondaryReport, SecondaryState},
         serial_checks::{Finding, SerialChecks},
     },
     page::name::Name,
-    secondary::{SecondaryFault, SecondaryReport, SecondaryState},
-    system,
+    random,
     util::mutex::lock,
 };
 
@@ -42,13 +45,13 @@ pub struct Notifier {
 
 /// The current time of both clocks.
 fn moment() -> Moment {
-    Moment { ticks: system::ticks(), seconds: system::now() }
+    Moment { ticks: clock::ticks(), seconds: clock::now() }
 }
 
 impl Notifier {
     /// Starts without secondaries.
     pub(super) fn new(pending: Arc<Pending>) -> Arc<Notifier> {
-        let transfers = Transfers::new(system::now);
+        let transfers = Transfers::new(clock::now);
         let (secondaries, checks, domain_problems, woken) = Default::default();
         let notifier =
             Arc::new(Notifier { transfers, secondaries, checks, domain_problems, pending, woken });
@@ -68,7 +71,7 @@ impl Notifier {
             let mut secondaries = self.secondaries();
             lock(&self.checks).set_secondaries(&addresses);
             *secondaries = Secondaries::new(addresses);
-            let now = system::ticks();
+            let now = clock::ticks();
             let mut newest = self.transfers.newest();
             newest.retain(|(page, _)| rules.as_ref().is_some_and(|rules| rules.covers(page)));
             newest.iter().for_each(|(page, serial)| secondaries.begin(page, *serial, now));
@@ -79,7 +82,7 @@ impl Notifier {
     /// Announces a new serial of a page.
     pub fn begin(&self, page: &Name, serial: u32) {
         lock(&self.checks).set_newest(page, serial);
-        self.secondaries().begin(page, serial, system::ticks());
+        self.secondaries().begin(page, serial, clock::ticks());
         self.woken.notify_one();
     }
 
@@ -103,7 +106,7 @@ impl Notifier {
     }
 
     fn record_transfer(&self, from: IpAddr, page: &Name, event: Event<'_>) {
-        let now = system::tick();
+        let now = clock::tick();
         match event {
             Event::Asked(serial) => self.secondaries().asked(from, page, serial, now.0),
             Event::Transferred(serial) => lock(&self.checks).transferred(from, page, serial, now),
@@ -168,7 +171,7 @@ impl Notifier {
         loop {
             let next_check = lock(&self.checks).next().map(|due| due.0);
             let due = self.secondaries().next().into_iter().chain(next_check).min();
-            let wait = due.map(|due| due.saturating_sub(system::ticks()));
+            let wait = due.map(|due| due.saturating_sub(clock::ticks()));
             let (mut one, mut other) = ([0; NOTIFY_ANSWER], [0; NOTIFY_ANSWER]);
             tokio::select! {
                 () = self.woken.notified() => {}
@@ -186,7 +189,7 @@ impl Notifier {
             lock(&self.checks).set_secondaries(&[]);
             return self.secondaries().clear();
         };
-        let (now, id) = (moment(), || u16::from_be_bytes(system::random()));
+        let (now, id) = (moment(), || u16::from_be_bytes(random::bytes()));
         let mut messages = self.secondaries().due(now, rules.key(), id);
         messages.extend(lock(&self.checks).due(now, rules.key(), id));
         let reports = self.secondaries().reports(now, rules.key());
@@ -211,7 +214,7 @@ impl Notifier {
         let now = moment();
         let accepted = self.secondaries().receive(from, message, now, rules.key());
         if let Some(page) = accepted {
-            return lock(&self.checks).accepted(from, page, system::tick());
+            return lock(&self.checks).accepted(from, page, clock::tick());
         }
         let finding = lock(&self.checks).receive(from, message, now, rules.key());
         match finding {

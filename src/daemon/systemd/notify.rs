@@ -14,11 +14,11 @@ use std::{
 use tokio::{net::UdpSocket, time};
 
 use crate::{
+    clock,
     daemon::output_queue::OutputQueue,
     dns::is_present,
     limits::{OUTPUT_FLUSH_TIME, OUTPUT_QUEUE_BYTES_MAX},
     os::service_manager,
-    system,
 };
 
 /// The states on their way to systemd, whose socket blocks while it is full. `None` without systemd.
@@ -42,7 +42,7 @@ pub fn ready(status: &str) {
 
 /// Reports that a reload has begun. [`ready`] ends it.
 pub fn reloading() {
-    notify(&format!("RELOADING=1\nMONOTONIC_USEC={}", system::monotonic_microseconds()));
+    notify(&format!("RELOADING=1\nMONOTONIC_USEC={}", clock::monotonic_microseconds()));
 }
 
 /// Reports that the daemon is stopping.

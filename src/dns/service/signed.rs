@@ -13,11 +13,13 @@ use crate::{
     dns::{
         Answer, Client, Query, Rcode, View,
         answer::EDE_NOT_SUPPORTED,
+        hooks::DnsHooks,
         transfer::{
             Handled, Transfer, Transfers,
             tsig::{self, Malformed, Signed, Signing},
         },
     },
+    hooks::Features,
     limits::{DNS_UDP_QUERY_BYTES_MAX, TTL_SECONDS_MAX},
     page::{credential::Credential, entry::RecordSets, name::Owner},
 };
@@ -79,9 +81,11 @@ impl Service {
         let (client, transfers) = (exchange.client, self.0.transfers.as_ref());
         let is_allowed = self.0.access.load().allows(client.address);
         let parsed = Parsed { request, query, via, is_allowed, transfers };
-        match transfers.filter(|transfers| self.is_for(transfers, &taken, query, client)) {
-            Some(transfers) => self.of_secondary(transfers, taken, parsed, exchange),
-            None => self.0.features.route(taken, parsed, exchange),
+        let transfers = transfers.filter(|transfers| self.is_for(transfers, &taken, query, client));
+        match (transfers, &self.0.signed_handler) {
+            (Some(transfers), _) => self.of_secondary(transfers, taken, parsed, exchange),
+            (None, Some(handler)) => handler.handle(taken, parsed, exchange),
+            (None, None) => Route::Query,
         }
     }
 
@@ -107,11 +111,12 @@ impl Service {
         client: Client,
     ) -> bool {
         let signed = taken.as_ref().ok().and_then(Option::as_ref);
+        let handler = self.0.signed_handler.as_ref();
         transfers.has_rules(|rules| match signed {
             Some(signed) if signed.names(rules.key()) => true,
             _ if !query.is_question() => false,
-            _ if !self.0.features.has_keys() => true,
-            Some(signed) if self.0.features.knows_key(signed) => false,
+            _ if handler.is_none() => true,
+            Some(signed) if handler.is_some_and(|handler| handler.knows_key(signed)) => false,
             _ => query.is_transfer() || rules.allows(client.address),
         })
     }
@@ -132,7 +137,11 @@ impl Service {
                 if !query.is_update() {
                     return Route::Query;
                 }
-                Route::Answer(Box::new(self.0.features.refuse_update(parsed, exchange.client)))
+                let refusal = match &self.0.signed_handler {
+                    Some(handler) => handler.refuse_update(parsed, exchange.client),
+                    None => Features::refuse_update(query, request),
+                };
+                Route::Answer(Box::new(refusal))
             }
             Handled::Answer(answer, signing) => {
                 exchange.signing = signing;
@@ -189,3 +198,18 @@ fn serial(request: &Request) -> Option<u32> {
 
 #[cfg(test)]
 mod tests;
+
+/// Handles the signed messages that do not come from a secondary, such as updates.
+pub(crate) trait SignedHandler: Send + Sync {
+    /// Whether a signature names one of this handler's keys.
+    fn knows_key(&self, signed: &tsig::Signed) -> bool;
+
+    /// The time for the signatures of responses, in seconds since 1970 (UTC).
+    fn time(&self) -> u64;
+
+    /// Routes a message that has or needs a signature.
+    fn handle(&self, taken: Taken, parsed: Parsed<'_>, exchange: &mut Exchange) -> Route;
+
+    /// The answer to an update from a secondary.
+    fn refuse_update(&self, parsed: Parsed<'_>, client: Client) -> Answer<'static>;
+}

@@ -6,11 +6,11 @@
 
 use std::sync::Arc;
 
+use super::secondary::is_newer;
 use crate::{
     id::Id,
     limits::{TRANSFER_PAST_BYTES_MAX, TRANSFER_PAST_MAX, TRANSFER_PATH_BYTES},
     page::{Page, name::Name, trie::Trie},
-    secondary::is_newer,
 };
 
 /// The newest sealed state of a page, and earlier ones within limits.

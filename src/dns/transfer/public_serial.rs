@@ -3,7 +3,8 @@
 //! A page's height falls when the page is renewed or restored, and a subpage's seal does not change it. So the serial
 //! follows the clock, and a serial from an old backup catches up at its next step.
 
-use crate::{secondary::is_newer, time::Timestamp};
+use super::secondary::is_newer;
+use crate::time::Timestamp;
 
 /// The serial that was published last. Serials have 32 bits and wrap around (RFC 1982).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -4,9 +4,9 @@
 
 use std::net::IpAddr;
 
+pub use super::secondary::Refusal;
 use super::tsig::{Fault, Key, Signed};
 use crate::limits::{REFUSAL_SAID_EVERY, REFUSALS_SAID_MAX};
-pub use crate::secondary::Refusal;
 
 impl Refusal {
     /// Names of the refusals in metrics.

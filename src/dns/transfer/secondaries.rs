@@ -16,13 +16,13 @@ use std::{
 
 use super::{
     notify::{Messages, Notifier, NotifyOutcome, Unsigned},
+    secondary::{SecondaryFault, SecondaryProblem, SecondaryReport, SecondaryState},
     tsig::Key,
 };
 use crate::{
     dns::Rcode,
     limits::{MIRROR_REFUSED_TOLD, NOTIFY_CALM, NOTIFY_SILENCE, NOTIFY_UNSIGNED_TAKEN},
     page::name::Name,
-    secondary::{SecondaryFault, SecondaryProblem, SecondaryReport, SecondaryState},
     time::{Tick, Timestamp},
 };
 

@@ -18,6 +18,7 @@ use hickory_proto::{
 use super::{
     Moment,
     notify::Messages,
+    secondary::{SecondaryFault, SecondaryProblem, is_newer},
     tsig::{self, Key, Signer},
 };
 use crate::{
@@ -27,7 +28,6 @@ use crate::{
         UDP_ANSWER_BYTES_MAX,
     },
     page::{name::Name, record::RecordType},
-    secondary::{SecondaryFault, SecondaryProblem, is_newer},
     time::Tick,
 };
 

@@ -2,8 +2,8 @@
 
 use super::{api::*, policy::Policy};
 use crate::{
-    api::calls::{as_data, declare_calls},
-    control::request::{Answer, Request},
+    api::request::{Answer, Request},
+    control::calls::{as_data, declare_calls},
     id::Id,
     key::RawKey,
     util::plural::texts,

@@ -22,6 +22,7 @@ use super::{
     limits::MESSAGE_TEXT_BYTES_MAX,
 };
 use crate::{
+    api::{report::OperationReport, request::PageSelector},
     cli::{
         args,
         context::Context,
@@ -36,11 +37,9 @@ use crate::{
         input::{Input, Limit},
         participant,
     },
-    control::{report::OperationReport, request::PageSelector, shell_word::typed},
     key::PublicKey,
     os::stdio,
-    text::people::People,
-    text::shortened,
+    text::{people::People, shell_word::typed, shortened},
     time::date,
     util::plural::{agree, counted},
 };

@@ -23,7 +23,6 @@ use super::{
     limits::{ATTACHMENT_INLINE_BYTES_MAX, JOBS_AT_ONCE, REPORT_WORDS_BYTES_MAX},
 };
 use crate::{
-    control::plain_text::clean,
     id::Id,
     key::PublicKey,
     limits::*,
@@ -33,6 +32,7 @@ use crate::{
     peers::handle::PeersHandle,
     runtime::spawn_blocking,
     store::content::Pin,
+    text::plain_text::clean,
     time::Timestamp,
     util::mutex::lock,
 };
@@ -75,7 +75,7 @@ pub(crate) async fn run(node: Arc<Node>, peers: Arc<PeersHandle>, launcher: Laun
         working.task_pause()
     };
     while let Ok(pause) = spawn_blocking(begin_work.clone()).await {
-        let _ = timeout(pause, node.features.agents.work.notified()).await;
+        let _ = timeout(pause, node.agent_state().work.notified()).await;
     }
 }
 
@@ -105,7 +105,7 @@ fn begin_jobs(
                 tracing::warn!(%failure, "the result of a task cannot be stored");
             }
             lock(&busy).remove(&id);
-            node.features.agents.work.notify_one();
+            node.agent_state().work.notify_one();
         });
         // Another task may have used up the processes. The next look tries again.
         if started.is_err() {

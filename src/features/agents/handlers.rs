@@ -17,8 +17,8 @@ use super::{
     policy::Policy,
 };
 use crate::{
-    control::request::Failure,
-    daemon::api::Api,
+    api::request::Failure,
+    daemon::handlers::Api,
     governance::Governance,
     id::Id,
     key::{PublicKey, RawKey},
@@ -460,7 +460,7 @@ fn inbox(node: &Node, user: User, agent: Option<&str>, all: bool) -> Result<Agen
     node.with_agents(|agents| {
         agents.hurry();
         // The task that fetches messages waits for this lock, and so sees the new times.
-        node.features.agents.mail.notify_one();
+        node.agent_state().mail.notify_one();
         let mut rows: Vec<Arc<Received>> =
             own.iter().flat_map(|agent| agents.inbox(agent, all)).collect();
         rows.sort_by_key(|row| row.order());

@@ -14,11 +14,11 @@ use super::{
     rows::{Change, HeldMessage, KnownCard, Row, id_of, places},
 };
 use crate::{
-    forwarding::quota::{Shares, Source},
     id::Id,
     key::{PublicKey, RawKey},
     page::{codec, entry::Rdata},
     time::Timestamp,
+    util::quota::{Shares, Source},
 };
 
 /// The node that asks, and where.

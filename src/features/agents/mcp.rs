@@ -19,9 +19,9 @@ use super::{
 };
 use crate::{
     client::{ClientError, Result},
+    clock,
     limits::MCP_ROWS_MAX,
     mcp::tools::{Call, Effect, Kind, Parameter, Tool, optional, required},
-    system,
     time::date,
 };
 
@@ -231,13 +231,13 @@ fn describe(task: &Task) -> Value {
 /// Waits for a task as long as the call allows, and describes it with a part of its result.
 fn finish(call: &mut Call, mut task: Task) -> Result<Value> {
     let wait = call.number("wait_seconds").map_or(MCP_WAIT, Duration::from_secs);
-    let until = system::tick() + wait;
+    let until = clock::tick() + wait;
     while task.ended.is_none()
-        && system::tick() < until
+        && clock::tick() < until
         && (call.may_wait)()
         && call.client.daemon_runs()?
     {
-        system::pause(POLL_INTERVAL);
+        clock::pause(POLL_INTERVAL);
         task = call.client.task(&task.id.to_string())?;
     }
     let mut described = describe(&task);

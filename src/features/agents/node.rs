@@ -24,9 +24,8 @@ use super::{
     store::{AGENTS, MAIL, MailLog},
 };
 use crate::{
-    api::problem::StorageProblem,
+    api::{problem::StorageProblem, request::Failure},
     beacon::{Beacon, Code, beacons_of},
-    control::request::Failure,
     governance::Governance,
     id::Id,
     key::PublicKey,
@@ -88,7 +87,7 @@ impl Node {
     /// # Errors
     /// When the files cannot be read or written.
     pub fn with_agents<T>(&self, call: impl FnOnce(&mut Agents) -> T) -> Result<T, Failure> {
-        let mut opened = lock(&self.features.agents.opened);
+        let mut opened = lock(&self.agent_state().opened);
         if opened.is_none() {
             *opened = Some(self.open_agents()?);
         }
@@ -100,7 +99,7 @@ impl Node {
         let changes = after.take_changes();
         if !changes.is_empty() {
             self.store_agents(&after, log, &changes)?;
-            self.features.agents.wake();
+            self.agent_state().wake();
         }
         *agents = after;
         if log.is_mostly_old() || changes.contains(&Change::Erase) {
@@ -115,7 +114,7 @@ impl Node {
 
     /// Whether this node has agents of its own, or messages for others.
     pub fn has_agents(&self) -> bool {
-        lock(&self.features.agents.opened).is_some()
+        lock(&self.agent_state().opened).is_some()
             || self.store.has_mail().unwrap_or(true)
             || self.store.load_secret(AGENTS).map_or(true, |agents| !agents.is_empty())
     }
@@ -197,17 +196,17 @@ impl Node {
 
     /// Notes this node's beacon, which the cards of its agents name.
     pub fn set_home(&self, beacon: Option<Beacon>) {
-        let mut home = lock(&self.features.agents.home);
+        let mut home = lock(&self.agent_state().home);
         if *home != beacon {
             *home = beacon;
-            self.features.agents.refreshed.store(0, Ordering::Relaxed);
-            self.features.agents.work.notify_one();
+            self.agent_state().refreshed.store(0, Ordering::Relaxed);
+            self.agent_state().work.notify_one();
         }
     }
 
     /// This node as the cards of its agents name it.
     pub fn home(&self) -> NodeContact {
-        NodeContact { key: self.key(), beacon: lock(&self.features.agents.home).clone() }
+        NodeContact { key: self.key(), beacon: lock(&self.agent_state().home).clone() }
     }
 
     /// Looks after keys, cards and tasks, where that is due.
@@ -215,7 +214,7 @@ impl Node {
     /// # Errors
     /// When the files cannot be read or written.
     pub fn look_after_agents(&self) -> Result<(), Failure> {
-        let refreshed = self.features.agents.refreshed.load(Ordering::Relaxed);
+        let refreshed = self.agent_state().refreshed.load(Ordering::Relaxed);
         if self.now().abs_diff(refreshed) >= CARDS_LOOKED_EVERY.as_secs() {
             self.refresh_agents()?;
         }
@@ -227,11 +226,11 @@ impl Node {
 
     /// The time until [`Node::look_after_agents`] or a task is due, unless `work` is notified before.
     pub(crate) fn task_pause(&self) -> Duration {
-        let opened = lock(&self.features.agents.opened);
+        let opened = lock(&self.agent_state().opened);
         if opened.as_ref().is_none_or(|opened| opened.agents.has_work()) {
             return MAIL_LOOKED_EVERY;
         }
-        let passed = self.now().abs_diff(self.features.agents.refreshed.load(Ordering::Relaxed));
+        let passed = self.now().abs_diff(self.agent_state().refreshed.load(Ordering::Relaxed));
         CARDS_LOOKED_EVERY.saturating_sub(Duration::from_secs(passed)).max(MAIL_LOOKED_EVERY)
     }
 
@@ -240,7 +239,7 @@ impl Node {
         if !self.has_agents() {
             return IDLE_LOOK_INTERVAL;
         }
-        let opened = lock(&self.features.agents.opened);
+        let opened = lock(&self.agent_state().opened);
         let next = opened.as_ref().map_or(Some(checked), |it| it.agents.next_due(checked));
         let pause = next.map_or(Duration::MAX, |next| next.since(self.timestamp()));
         pause.clamp(MAIL_LOOKED_EVERY, MAIL_LOOKED_SELDOM)
@@ -264,7 +263,7 @@ impl Node {
             agents.refresh(&nodes, &mut random, now)?;
             agents.confirm_own(&self.key, Timestamp(now))
         })?;
-        self.features.agents.refreshed.store(now, Ordering::Relaxed);
+        self.agent_state().refreshed.store(now, Ordering::Relaxed);
         self.note_agent_hosts()?;
         refreshed.map_err(Failure::refused)
     }
@@ -289,7 +288,7 @@ impl Node {
         self.with_agents(|agents| agents.set_page_hosts(&self.key(), hosts))?;
         // A new host gets cards and messages, although no stored row has changed.
         if has_hosts {
-            self.features.agents.mail.notify_one();
+            self.agent_state().mail.notify_one();
         }
         Ok(())
     }
@@ -402,4 +401,10 @@ const HINTS_MAX: usize = 8;
 
 fn record(row: Row, id: Id, bytes: Vec<u8>) -> Record {
     Record { kind: row as u8, id, bytes }
+}
+
+impl Node {
+    pub(crate) fn agent_state(&self) -> &AgentState {
+        self.features.get()
+    }
 }

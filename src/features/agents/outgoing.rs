@@ -25,12 +25,12 @@ use super::{
     rows::{AgentRefusal, Change, Outgoing, Recipient, Relay, Row, Sealed, places},
 };
 use crate::{
-    forwarding::{quota::Source, retries::Pauses},
     id::Id,
     key::{PublicKey, RawKey},
     limits::*,
     page::{codec, entry::Rdata},
     time::Timestamp,
+    util::{quota::Source, retries::Pauses},
 };
 
 mod handover;

@@ -52,7 +52,7 @@ impl Shared {
             // The agents stay locked while their changes are written.
             let pause = spawn_blocking(move || node.mail_pause(checked)).await;
             let Ok(pause) = pause else { return };
-            let woken = timeout(pause, self.node.features.agents.mail.notified());
+            let woken = timeout(pause, self.node.agent_state().mail.notified());
             tokio::select! {
                 _ = woken => {}
                 () = tasks.ended() => {}
@@ -116,7 +116,7 @@ impl Shared {
         if self.node.has_agents()
             && self.node.with_agents(|agents| agents.met(peer)).unwrap_or(false)
         {
-            self.node.features.agents.mail.notify_one();
+            self.node.agent_state().mail.notify_one();
         }
     }
 }

@@ -10,12 +10,14 @@ use super::{
     rows::{Change, Outgoing, Received, Row, places},
 };
 use crate::{
-    forwarding::quota::{Shares, Source},
     id::Id,
     key::PublicKey,
     page::entry::Rdata,
     time::Timestamp,
-    util::sort::Order as _,
+    util::{
+        quota::{Shares, Source},
+        sort::Order as _,
+    },
 };
 
 /// The reason that the sender of a message to a removed agent gets.

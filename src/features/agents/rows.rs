@@ -12,11 +12,11 @@ use super::{
     task::{Order, TaskState},
 };
 use crate::{
-    forwarding::quota::Source,
     id::Id,
     key::{PublicKey, RawKey},
     page::entry::Rdata,
     time::Timestamp,
+    util::quota::Source,
 };
 
 /// The kinds of stored rows.

@@ -77,8 +77,8 @@ mod tests {
             rows::decode,
             task::Order,
         },
-        forwarding::quota::Source,
         page::entry::Rdata,
+        util::quota::Source,
     };
 
     const NOW: u64 = 1_000_000;

@@ -138,13 +138,33 @@ impl MailLog {
     }
 }
 
+impl Store {
+    /// The stored agents, or nothing.
+    ///
+    /// # Errors
+    /// [`StoreError::AgentsDamaged`], or a disk error.
+    pub fn agents(&self) -> Result<Vec<u8>, StoreError> {
+        self.read_file(AGENTS, StoreError::AgentsDamaged)
+    }
+
+    /// Replaces the stored agents durably.
+    ///
+    /// # Errors
+    /// [`StoreError`]. The old content remains, unless only the last sync failed.
+    pub fn set_agents(&self, content: &[u8]) -> Result<(), StoreError> {
+        self.save(AGENTS, content)
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use std::{path::Path, sync::Arc};
 
     use super::*;
-    use crate::store::disk::Access;
-    use crate::store::fake::{FakeDisk, Survival};
+    use crate::store::{
+        disk::Access,
+        fake::{FakeDisk, Survival},
+    };
 
     fn open(disk: &FakeDisk) -> Store {
         Store::open(Arc::new(disk.clone()), Path::new("/data"), "test", &mut |_| {}).unwrap().0

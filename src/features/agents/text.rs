@@ -8,10 +8,12 @@ use super::{
     rows::{AgentRefusal, SenderRefusal},
 };
 use crate::{
-    control::shell_word::typed,
     os::confinement::{Gap, REFUSAL},
-    text::advice::{Advice, advice, display_advice},
-    text::error::files::Consequences,
+    text::{
+        advice::{Advice, advice, display_advice},
+        error::files::Consequences,
+        shell_word::typed,
+    },
 };
 
 #[rustfmt::skip]

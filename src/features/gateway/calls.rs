@@ -6,8 +6,8 @@ use super::api::{
     public::PublicReport,
 };
 use crate::{
-    api::calls::declare_calls,
-    control::request::{Answer, Request},
+    api::request::{Answer, Request},
+    control::calls::declare_calls,
     page::name::Name,
 };
 

@@ -7,7 +7,6 @@ use std::net::SocketAddr;
 
 use super::{
     api::{WebLink, https::HttpsReport},
-    host,
     notice::OpenError,
 };
 use crate::{
@@ -15,6 +14,7 @@ use crate::{
         error::{ClientError, Result},
         session::Client,
     },
+    features::web::host,
     page::name::Name,
 };
 

@@ -2,20 +2,24 @@
 
 use maud::{Markup, html};
 
-use super::{api::WebLink, host};
+use super::api::WebLink;
 use crate::{
-    api::trace::{Web, WebKind},
+    api::{
+        report::PageSummary,
+        trace::{Web, WebKind},
+    },
     console::{
         Console, OwnKey,
+        hooks::NameButtons,
         markup::{Tone, badge, clean, command, link, plain},
         ui::{self, Icon, icon},
     },
-    control::report::PageSummary,
-    features::sites::console::versions_link,
+    features::{sites::console::versions_link, web::host},
     page::{name::Name, record::RecordType},
 };
 
 pub(crate) mod passes;
+pub(crate) mod server;
 
 /// The sites and services in sight (choice: waiting votes still begin on the first screen of a phone).
 const LINKS_SHOWN: usize = 6;
@@ -23,23 +27,23 @@ const LINKS_SHOWN: usize = 6;
 const LINKS_FOLDED: usize = 60;
 
 /// The buttons of names. It is made once for a view.
-pub(crate) struct NameButtons {
+pub(crate) struct OpenButtons {
     gateway_port: Option<u16>,
 }
 
-impl NameButtons {
-    pub(crate) fn new(console: &mut Console<'_>) -> NameButtons {
-        NameButtons { gateway_port: gateway_port(console) }
+impl OpenButtons {
+    pub(crate) fn new(console: &mut Console<'_>) -> OpenButtons {
+        OpenButtons { gateway_port: gateway_port(console) }
     }
+}
 
-    /// The buttons in a table. `has`: whether the name has records of a type.
-    pub(crate) fn main(&self, name: &Name, has: &dyn Fn(RecordType) -> bool) -> Markup {
+impl NameButtons for OpenButtons {
+    fn main(&self, name: &Name, has: &dyn Fn(RecordType) -> bool) -> Markup {
         let opens = has(RecordType::SITE) || has(RecordType::SERVICE);
         html! { @if opens { (open_link(name, self.gateway_port)) } }
     }
 
-    /// The buttons in the name's own view.
-    pub(crate) fn all(&self, name: &Name, has: &dyn Fn(RecordType) -> bool) -> Markup {
+    fn all(&self, name: &Name, has: &dyn Fn(RecordType) -> bool) -> Markup {
         html! {
             (self.main(name, has))
             @if has(RecordType::SITE) { (versions_link(&name.to_host())) }

@@ -13,7 +13,6 @@ use bytes::Bytes;
 use hyper::{Response, StatusCode};
 
 use super::{
-    Lookup, WebName,
     http::{
         Backend, Body, Gateway, Owners, SiteFailure, SiteFiles, Stream, Via, Visitor, error_page,
     },
@@ -22,11 +21,12 @@ use super::{
 };
 use crate::{
     api::problem::{BindFailure, Problem, ProblemKind},
-    daemon::{api::Api, handle::DaemonHandle},
+    daemon::{handle::DaemonHandle, handlers::Api},
     dns::{Access, Fetch, Lacking},
     features::{
         services::{self, Caller, Target, visitor_address::visitor_address},
         sites::{File, Index, Part, api::SiteError, daemon::OpenSite, rules::Rules},
+        web::{Lookup, WebName},
     },
     http::Serving,
     id::Id,
@@ -95,7 +95,7 @@ pub(crate) fn start(
     let admits = Arc::new(move |client: IpAddr| access.load().allows(client));
     if let Some(first) = listeners.first() {
         // There is one gateway.
-        let _ = daemon.features.web.set(first.local_addr()?);
+        daemon.set_web(first.local_addr()?);
     }
     let serving = listeners.into_iter().map(|listener| gateway.listen(listener, admits.clone()));
     let serving = serving.collect::<io::Result<_>>()?;
@@ -128,7 +128,7 @@ fn target(record: &ServiceRecord, name: &WebName) -> Target {
 #[async_trait]
 impl Backend for NodeBackend {
     fn look_up(&self, name: &Name) -> Lookup {
-        super::dns::look_up(&self.node.view().load(), name)
+        crate::features::web::dns::look_up(&self.node.view().load(), name)
     }
 
     async fn fetch_page(&self, page: Id, name: Name) -> bool {

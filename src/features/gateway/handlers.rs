@@ -4,18 +4,19 @@ pub(crate) mod public;
 pub(super) mod votes;
 
 use super::{
-    Destination, Lookup, WebName,
     api::{GatewayReport, WebLink},
-    host,
     notice::OpenError,
 };
 use crate::{
-    api::trace::{Web, WebKind},
-    control::request::Failure,
-    daemon::api::Api,
+    api::{
+        request::Failure,
+        trace::{Web, WebKind},
+    },
+    daemon::handlers::Api,
     features::{
         services::{self, Target},
         sites::{self, Part},
+        web::{Destination, Lookup, WebName, host},
     },
     page::name::Name,
 };
@@ -23,7 +24,7 @@ use crate::{
 /// Fails if the gateway has nothing to show for `name`. A missing page is fetched when the browser asks.
 pub(crate) fn report(api: Api<'_>, name: Option<&Name>) -> Result<GatewayReport, Failure> {
     if let Some(name) = name {
-        match super::dns::look_up(&api.node.view().load(), name) {
+        match crate::features::web::dns::look_up(&api.node.view().load(), name) {
             Lookup::Found(_) | Lookup::PageMissing { .. } => {}
             Lookup::NoSuchName => {
                 return Err(Failure::not_found(OpenError::NoSuchName(name.clone())));
@@ -53,7 +54,8 @@ pub(crate) fn links(api: Api<'_>) -> Vec<WebLink> {
 
 /// The site or the service that a name leads to.
 pub(crate) fn web_of(api: Api<'_>, name: &Name) -> Option<Web> {
-    let Lookup::Found(found) = super::dns::look_up(&api.node.view().load(), name) else {
+    let Lookup::Found(found) = crate::features::web::dns::look_up(&api.node.view().load(), name)
+    else {
         return None;
     };
     let kind = match found.destination {

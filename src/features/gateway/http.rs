@@ -6,7 +6,6 @@
 
 mod backend;
 mod batches;
-pub(crate) mod body;
 mod cache;
 mod connection;
 mod files;
@@ -24,11 +23,11 @@ mod router;
 mod send_file;
 mod visitor;
 
+pub(crate) use crate::features::web::http::{Stream, body::Body};
 pub(crate) use backend::{Backend, SiteFailure, SiteFiles};
-pub(crate) use body::Body;
 pub(crate) use gateway::{Gateway, bind};
 pub(crate) use isolation::is_foreign;
 pub(crate) use owners::Owners;
 pub(crate) use pages::{error_page, paragraph, sentence};
 pub(crate) use public::PublicBackend;
-pub(crate) use visitor::{Holder, Scheme, Stream, Via, Visitor};
+pub(crate) use visitor::{Holder, Scheme, Via, Visitor};

@@ -20,8 +20,6 @@ pub(crate) const WEB_STALL_TIME: Duration = Duration::from_secs(60);
 /// How often the gateway checks that the visitor of a server is still there (choice: two checks and the sharing node's
 /// `SERVICE_LINGER` take less than 30 s).
 pub(crate) const WEB_VISITOR_CHECK: Duration = Duration::from_secs(4);
-/// The read buffer of a connection, and so the size of a request's head (choice: long cookies fit, and uploads are quick).
-pub(crate) const WEB_BUFFER_BYTES: usize = 128 * KIB;
 /// The longest wait for a site's index or for a part of a file (choice: a visitor should see an explanation by then).
 pub(crate) const WEB_FETCH_TIME: Duration = Duration::from_secs(15);
 /// Verified parts of files that are kept in memory (choice: the files of a large site, on a machine with 512 MB).

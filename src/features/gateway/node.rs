@@ -20,7 +20,7 @@ pub(crate) struct GatewayState {
 impl Node {
     /// `None` unless this machine is a public gateway.
     pub(crate) fn public_settings(&self) -> Option<Arc<PublicSettings>> {
-        self.features.gateway.public.load_full()
+        self.gateway_state().public.load_full()
     }
 
     /// Whether the public gateway serves a page. Its sites then have to be here while their publishers are away.
@@ -31,8 +31,14 @@ impl Node {
 
     /// Returns whether the domain or the pages have changed.
     pub(crate) fn set_public_settings(&self, settings: Option<&PublicSettings>) -> bool {
-        let before = self.features.gateway.public.swap(settings.cloned().map(Arc::new));
+        let before = self.gateway_state().public.swap(settings.cloned().map(Arc::new));
         before.as_ref().map(|it| (&it.domain, &it.pages))
             != settings.map(|it| (&it.domain, &it.pages))
+    }
+}
+
+impl Node {
+    pub(crate) fn gateway_state(&self) -> &GatewayState {
+        self.features.get()
     }
 }

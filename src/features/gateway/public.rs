@@ -66,15 +66,6 @@ pub(crate) fn start_url(domain: &Name) -> String {
     format!("https://{}/", domain.to_host())
 }
 
-/// Whether a name can be a gateway's domain: a host of several labels that no program takes for this machine or for an address.
-pub(crate) fn is_domain(name: &Name) -> bool {
-    let is_number = |label: &[u8]| label.iter().all(u8::is_ascii_digit);
-    Name::from_host(&name.to_host()).is_some()
-        && name.labels().count() > 1
-        && name.labels().all(|label| label != b"localhost")
-        && !name.labels().next_back().is_some_and(is_number)
-}
-
 #[cfg(test)]
 pub(crate) mod tests {
     use super::*;

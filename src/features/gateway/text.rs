@@ -10,14 +10,15 @@ use std::{
 
 use super::{
     api::https::{HttpsProblem, HttpsReport},
-    host::introduction_url,
     notice::{Notice, OpenError},
 };
 use crate::{
-    features::services::ServiceError,
+    features::{services::ServiceError, web::host::introduction_url},
     os::platform::Platform,
-    text::advice::{Advice, advice, display_advice},
-    text::error::files::Consequences,
+    text::{
+        advice::{Advice, advice, display_advice},
+        error::files::Consequences,
+    },
     time::date,
 };
 

@@ -9,8 +9,8 @@ use serde::{Deserialize, Serialize};
 pub(crate) use self::error::{MusicError, MusicNote};
 pub use self::problem::MusicProblem;
 use super::details::Place;
+
 use crate::{
-    control::request::PageSelector,
     id::Id,
     key::RawKey,
     page::{
@@ -23,7 +23,7 @@ use crate::{
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum ContentRequest {
     /// The albums of a page, or of all.
-    Albums { page: Option<PageSelector> },
+    Albums { page: Option<String> },
     /// Begins to add a file on this connection.
     Add,
     /// Its next bytes.
@@ -42,15 +42,15 @@ pub enum ContentRequest {
     /// Keeps a content when space is needed, or no longer.
     Pin { content: Id, pin: bool },
     /// Keeps copies of a page's content: so many on all nodes, and so many bytes here. 0 copies end it.
-    Keep { page: PageSelector, copies: usize, bytes_max: u64 },
+    Keep { page: String, copies: usize, bytes_max: u64 },
     /// How players sign in.
     Player,
     /// Adds many files on this connection.
     Import(ImportRequest),
     /// As `Albums`, with numbers, artists and genres.
-    AlbumDetails { page: Option<PageSelector> },
+    AlbumDetails { page: Option<String> },
     /// The entries after a name whose music open proposals would change. Proposals that `user` has rejected are left out.
-    Proposed { page: PageSelector, user: RawKey, after: Option<Owner> },
+    Proposed { page: String, user: RawKey, after: Option<Owner> },
 }
 
 /// A step of adding many files. The counts reveal that files were lost with an earlier connection.

@@ -2,8 +2,8 @@
 
 use super::api::*;
 use crate::{
-    api::calls::declare_calls,
-    control::request::{Answer, Request},
+    api::request::{Answer, Request},
+    control::calls::declare_calls,
     id::Id,
     key::RawKey,
     page::{entry::Rdata, name::Owner},

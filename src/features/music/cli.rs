@@ -13,6 +13,7 @@ use super::{
     client::{AddOptions, PlayerLogin, Verification},
 };
 use crate::{
+    api::request::PageSelector,
     cli::{
         args,
         context::Context,
@@ -20,7 +21,6 @@ use crate::{
         propose::{Casting, batch},
     },
     client::{ClientError, Result},
-    control::request::PageSelector,
     daemon::certificate::machine_addresses,
     util::plural::agree,
 };

@@ -21,8 +21,8 @@ pub use add::AddOptions;
 pub use catalog::{Album, Catalog, Selection, Track, TrackState};
 
 use crate::{
-    api::calls::Call,
     client::{Client, ClientError, Result},
+    control::calls::Call,
     id::Id,
     limits::CONTENT_STORE_BYTES,
 };

@@ -21,6 +21,7 @@ use super::{
 };
 use crate::{
     api::problem::{BindFailure, Problem},
+    clock,
     config::{content::USUAL, door::HttpListen},
     daemon::handle::DaemonHandle,
     dns::Access,
@@ -31,9 +32,9 @@ use crate::{
     node::Node,
     page::rdata::Track,
     peers::content::Transfer,
+    random,
     runtime::{run_limited, spawn_blocking},
     store::content::Pin,
-    system,
     util::mutex::lock,
 };
 
@@ -160,7 +161,7 @@ impl Host for NodeLibrary {
     }
 
     fn random(&self) -> [u8; 32] {
-        system::random()
+        random::bytes()
     }
 
     fn read(&self, file: PlayerFile) -> Result<Option<Vec<u8>>, String> {

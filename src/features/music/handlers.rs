@@ -11,17 +11,20 @@ use super::{
     library::{Listed, Release, is_audio},
 };
 use crate::{
-    api::problem::{BindReason, Problem},
+    api::{
+        problem::{BindFailure, BindReason, Problem},
+        report::peers::ARE_OFF,
+        request::Failure,
+    },
+    clock,
     content::replicas::Keep,
-    control::{peers::ARE_OFF, request::Failure},
-    daemon::{api::Api, handle::DaemonHandle},
+    daemon::{handle::DaemonHandle, handlers::Api},
     id::Id,
     limits::{CONTENT_PIECE_BYTES, CONTENT_SILENCE, CONTENT_SOURCE_PATIENCE},
     node::{Node, Progress},
     page::{entry::Rdata, rdata::Track},
     peers::{Peers, content::Progress as Fetching},
     store::content::Pin,
-    system,
 };
 use import::Importing;
 
@@ -175,11 +178,11 @@ fn listed(node: &Node, content: &Id) -> Result<Listed, Failure> {
 fn fetch(peers: &Peers, track: &Track, pin: Pin, progress: Progress) -> Result<Fetched, Failure> {
     let transfer = peers.fetch_content(track, pin);
     let state = transfer.progress();
-    let mut changed = system::tick();
+    let mut changed = clock::tick();
     let mut last = None;
     loop {
         let now = state.borrow().clone();
-        let idle = system::tick().since(changed);
+        let idle = clock::tick().since(changed);
         match &now {
             Fetching::Done => break,
             Fetching::Failed(why) => return Err(Failure::refused(why)),
@@ -205,10 +208,10 @@ fn fetch(peers: &Peers, track: &Track, pin: Pin, progress: Progress) -> Result<F
             Fetching::Waiting(_) => {}
         }
         if last.as_ref() != Some(&now) {
-            changed = system::tick();
+            changed = clock::tick();
             last = Some(now);
         }
-        system::pause(LOOK);
+        clock::pause(LOOK);
     }
     let liars = transfer.liars().into_iter().map(|(peer, count)| (peer.to_string(), count));
     Ok(Fetched { size: track.size, liars: liars.collect() })
@@ -277,8 +280,11 @@ fn lost_files(node: &Node, mut lost: BTreeSet<Id>) -> Option<MusicProblem> {
 
 /// Another program on the default address matters only where there is music. Another node there serves players itself.
 fn default_port_problem(node: &Node, daemon: &DaemonHandle) -> Option<MusicProblem> {
-    let failure = daemon.features.default_players.get()?;
+    let DefaultAddressUnbound(failure) = daemon.features.cell().get()?;
     let is_node =
         matches!(&failure.reason, BindReason::Taken(Some(by)) if by.name.contains("djdns"));
     (!is_node && track_count(node) > 0).then(|| MusicProblem::NoPlayers(failure.clone()))
 }
+
+/// Why the default address for players is not bound.
+pub(crate) struct DefaultAddressUnbound(pub BindFailure);

@@ -15,8 +15,8 @@ use super::{
     store::KEEPS,
 };
 use crate::{
+    api::request::Failure,
     content::replicas::Keep,
-    control::request::Failure,
     governance::{Governance, operation::Register},
     id::Id,
     limits::WISHES_MAX,
@@ -184,7 +184,7 @@ impl Node {
 
     /// The current listings of the pages.
     fn music_listings(&self) -> MutexGuard<'_, Listings> {
-        let mut listings = lock(&self.features.music.listings);
+        let mut listings = lock(&self.music_state().listings);
         let Listings { pages: known, shelf, selection } = &mut *listings;
         let mut skipped = Vec::new();
         let pages = self.listing_pages(|page| {
@@ -247,7 +247,7 @@ impl Node {
     /// # Errors
     /// When the file with them cannot be read.
     pub fn keeps(&self) -> Result<BTreeMap<Id, Keep>, Failure> {
-        let mut keeps = lock(&self.features.music.keeps);
+        let mut keeps = lock(&self.music_state().keeps);
         if let Some(keeps) = &*keeps {
             return Ok(keeps.clone());
         }
@@ -269,7 +269,7 @@ impl Node {
             return Err(MusicError::TooManyKeptPages.into());
         }
         self.store.save(KEEPS, &write_keeps(&changed)).map_err(sentence)?;
-        *lock(&self.features.music.keeps) = Some(changed);
+        *lock(&self.music_state().keeps) = Some(changed);
         Ok(())
     }
 }
@@ -292,6 +292,12 @@ fn read_keeps(text: &[u8]) -> BTreeMap<Id, Keep> {
         Some((page, Keep { copies, bytes_max }))
     };
     String::from_utf8_lossy(text).lines().filter_map(line).collect()
+}
+
+impl Node {
+    pub(crate) fn music_state(&self) -> &Library {
+        self.features.get()
+    }
 }
 
 #[cfg(test)]

@@ -12,6 +12,7 @@ use tokio::{
 };
 
 use crate::{
+    clock,
     content::{
         message::{Inventory, InventoryOf, Request},
         pieces::Pieces,
@@ -25,7 +26,6 @@ use crate::{
     peers::{Peers, Shared, ability::Family},
     runtime::spawn_blocking,
     store::content::Pin,
-    system,
     time::Tick,
     util::sort::Order as _,
 };
@@ -103,7 +103,7 @@ impl Shared {
                 known.peers.insert(peer, had);
             }
         }
-        let now = system::tick();
+        let now = clock::tick();
         known.peers.retain(|_, had| now < had.at + CONTENT_GONE);
         let keepers =
             known.peers.iter().filter(|(_, had)| had.keeps).map(|(key, _)| *key).collect();
@@ -129,7 +129,7 @@ impl Shared {
 
     /// Asks a peer which of these contents it has.
     async fn ask_inventory(&self, peer: &PublicKey, page: Id, tracks: &[Track]) -> Option<Had> {
-        let mut had = Had { at: system::tick(), keeps: false, roots: BTreeSet::new() };
+        let mut had = Had { at: clock::tick(), keeps: false, roots: BTreeSet::new() };
         for part in tracks.chunks(CONTENT_INVENTORY_MAX) {
             let roots = part.iter().flat_map(|track| track.root.as_bytes()[..8].to_vec()).collect();
             let request = Request::Inventory(InventoryOf { page, roots: Rdata(roots) });

@@ -7,15 +7,19 @@ use super::api::{
     review::{AlbumAction, AlbumChange, MusicChange, ProposedAlbum},
 };
 use crate::{
-    api::{change::Totals, problem::BindFailure},
-    control::shell_word::typed,
+    api::{
+        problem::BindFailure,
+        sentence::{Clause, Description, Text, Word},
+        totals::Totals,
+    },
     limits::WISHES_MAX,
     page::name::Name,
-    text::advice::{Advice, advice, display_advice},
     text::{
+        advice::{Advice, advice, display_advice},
         change::{name, quoted},
         error::files::Consequences,
-        sentence::{Clause, Description, Text, Word, count, words},
+        sentence::{count, words},
+        shell_word::typed,
     },
     util::plural::{agree, counted},
 };

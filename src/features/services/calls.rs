@@ -5,8 +5,8 @@ use super::{
     share::Share,
 };
 use crate::{
-    api::calls::declare_calls,
-    control::request::{Answer, Request},
+    api::request::{Answer, Request},
+    control::calls::declare_calls,
     page::name::Name,
 };
 

@@ -12,6 +12,7 @@ use super::{
     visit::Visit,
 };
 use crate::{
+    api::report::OperationReport,
     cli::{
         args,
         context::Context,
@@ -20,8 +21,7 @@ use crate::{
         table::{self, Table},
     },
     client::{ClientError, Name, Result},
-    control::{report::OperationReport, shell_word::typed_page},
-    text::bare,
+    text::{bare, shell_word::typed_page},
 };
 
 pub(crate) mod forward;

@@ -5,17 +5,18 @@ pub(crate) mod forward;
 use std::io::{self, Read, Write};
 
 use super::{
-    api::{PipeEnd, PipeMessage, ShareError, ShareReport},
+    api::{ShareError, ShareReport},
+    control::{PipeEnd, PipeMessage},
     limits::SERVICE_BUFFER_BYTES,
     share::Share,
     visit::Visit,
 };
 use crate::{
-    api::calls::Call,
     client::{
         Client, ClientError, Proposal, ProposeOptions, Result, participant,
         propose::entry::{self, Sets},
     },
+    control::calls::Call,
     id::Id,
     key::PublicKey,
     page::{entry::Rdata, name::Name, rdata::ServiceRecord, record::RecordType},

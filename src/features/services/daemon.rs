@@ -15,7 +15,7 @@ use tokio::{
 
 use super::{
     Caller, ServiceError, StreamRequest, Target,
-    api::{PipeEnd, PipeMessage},
+    control::{PipeEnd, PipeMessage},
     limits::{
         SERVICE_AWAY_PATIENCE, SERVICE_BUFFER_BYTES, SERVICE_LINGER, SERVICE_PIPE_CHECK,
         SERVICE_PIPES_MAX, SERVICE_REQUEST_TIME,
@@ -26,9 +26,12 @@ use super::{
     peers::LocalPorts,
 };
 use crate::{
-    api::trace::{MachineState, ServiceMachine},
-    control::{request::Failure, server::Takeover, socket_path},
-    daemon::{api::Api, handle::DaemonHandle},
+    api::{
+        request::Failure,
+        trace::{MachineState, ServiceMachine},
+    },
+    control::{server::Takeover, socket_path},
+    daemon::{handle::DaemonHandle, handlers::Api},
     node::Node,
     os::{control_socket, tcp_owner},
     page::name::Name,
@@ -112,7 +115,8 @@ async fn connect(
         let peers = daemon.peers().ok_or(ServiceError::PeersOff)?;
         return peers.open_service(target, caller, Purpose::Connection).await;
     }
-    let ports = daemon.features.streams.ports.get_or_init(|| LocalPorts::new(node)).clone();
+    let ports =
+        daemon.features.get::<Streams>().ports.get_or_init(|| LocalPorts::new(node)).clone();
     let admitted =
         Box::pin(ports.open(Visiting::Own(node.key()), StreamRequest::new(&target, caller))).await;
     admitted.map(ServiceStream::local).map_err(|refusal| refusal.error(caller))
@@ -126,7 +130,7 @@ pub(crate) async fn allowed_origins(
     caller: Caller,
 ) -> Option<Vec<Name>> {
     if target.node == node.key().raw() {
-        let table = node.features.services.watch();
+        let table = node.services().watch();
         return table
             .borrow()
             .origins(Visiting::Own(node.key()), &StreamRequest::new(&target, caller))
@@ -144,9 +148,10 @@ pub(crate) fn open_pipe(
     daemon: &DaemonHandle,
     target: &Target,
 ) -> Result<Takeover, Failure> {
-    let permit = daemon.features.streams.pipes.clone().try_acquire_owned().map_err(|_| {
-        Failure::refused(format!("{SERVICE_PIPES_MAX} pipes are open, which is the limit"))
-    })?;
+    let permit =
+        daemon.features.get::<Streams>().pipes.clone().try_acquire_owned().map_err(|_| {
+            Failure::refused(format!("{SERVICE_PIPES_MAX} pipes are open, which is the limit"))
+        })?;
     let runtime = daemon.runtime().clone();
     let machine = async { super::handlers::machine::of(Api::new(node, daemon), target) };
     let stream = runtime.block_on(open(node, daemon, target.clone(), Caller::Participant, machine));

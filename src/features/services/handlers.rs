@@ -12,10 +12,16 @@ use super::{
     visit::{ServiceFault, Visit},
 };
 use crate::{
-    api::problem::{Problem, ProblemKind, Remedy, RestoreStep},
-    control::{request::Failure, server::Takeover},
-    daemon::api::{Api, resolve},
-    features::gateway::{self, Destination, Lookup, WebName},
+    api::{
+        problem::{Problem, ProblemKind, Remedy, RestoreStep},
+        request::Failure,
+    },
+    control::server::Takeover,
+    daemon::handlers::{Api, resolve},
+    features::{
+        gateway,
+        web::{Destination, Lookup, WebName},
+    },
     node::{Node, select},
     os::tcp_owner,
     page::{name::Name, record::RecordType},
@@ -48,14 +54,14 @@ pub(crate) fn handle(
             if check(api, share.clone())? != share {
                 return Err(ShareError::Moved(share.name).into());
             }
-            node.features.services.set(node, &share.name, Some(share.clone()))?;
+            node.services().set(node, &share.name, Some(share.clone()))?;
             vec![share]
         }
         ServiceRequest::Unshare { name } => {
-            let removed = node.features.services.set(node, &name, None)?;
+            let removed = node.services().set(node, &name, None)?;
             vec![removed.ok_or(ShareError::NotShared(name))?]
         }
-        ServiceRequest::List => node.features.services.list(),
+        ServiceRequest::List => node.services().list(),
         ServiceRequest::Pipe { name } => {
             let daemon = api.daemon.ok_or_else(|| Failure::unreachable("no daemon runs"))?;
             *takeover = Some(super::daemon::open_pipe(node, daemon, &target(api, &name)?)?);
@@ -66,7 +72,7 @@ pub(crate) fn handle(
 }
 
 fn try_shares(api: Api<'_>, name: Option<Name>) -> Result<Vec<ShareReport>, Failure> {
-    let (node, services) = (api.node, &api.node.features.services);
+    let (node, services) = (api.node, api.node.services());
     let shares = match name {
         Some(name) => vec![services.get(&name).ok_or(ShareError::NotShared(name))?],
         None => services.list(),
@@ -78,7 +84,7 @@ fn try_shares(api: Api<'_>, name: Option<Name>) -> Result<Vec<ShareReport>, Fail
 }
 
 fn look_up(node: &Node, name: &Name) -> Lookup {
-    gateway::dns::look_up(&node.view().load(), name)
+    crate::features::web::dns::look_up(&node.view().load(), name)
 }
 
 /// Checks a share, and fills in the page that answers for its name.
@@ -105,7 +111,7 @@ fn check(api: Api<'_>, share: Share) -> Result<Share, ShareError> {
     if share.gateways.len() > SERVICE_GATEWAYS_MAX {
         return Err(ShareError::TooManyGateways);
     }
-    if !share.gateways.iter().all(|it| gateway::public::is_domain(&it.domain)) {
+    if !share.gateways.iter().all(|it| crate::features::web::host::is_domain(&it.domain)) {
         return Err(ShareError::InvalidGateway);
     }
     let is_foreign = |origin: &&Name| {
@@ -154,12 +160,12 @@ pub(crate) fn report(node: &Node, share: Share) -> ShareReport {
 }
 
 fn last_fault(node: &Node, share: &Share) -> Option<ServiceFault> {
-    node.features.services.visits.of(share).as_ref().and_then(Visit::fault).cloned()
+    node.services().visits.of(share).as_ref().and_then(Visit::fault).cloned()
 }
 
 /// The shared services whose programs do not run, or whose last visit has failed. Old visits are repeated afterwards.
 pub(crate) fn problems(api: Api<'_>) -> Vec<Problem> {
-    let services = &api.node.features.services;
+    let services = api.node.services();
     // Without a daemon nothing is shared.
     let shares = api.daemon.map(|_| services.list()).unwrap_or_default();
     if !shares.is_empty() {
@@ -181,8 +187,7 @@ pub(crate) fn problems(api: Api<'_>) -> Vec<Problem> {
 
 /// A step for each share whose name does not lead to this node after a restore.
 pub(crate) fn restore_steps(api: Api<'_>) -> impl Iterator<Item = (RestoreStep, Remedy)> {
-    let reports =
-        api.node.features.services.list().into_iter().map(|share| report(api.node, share));
+    let reports = api.node.services().list().into_iter().map(|share| report(api.node, share));
     reports.filter(|report| !report.is_named).map(|ShareReport { share, .. }| {
         (
             RestoreStep::ServiceElsewhere { service: share.name.clone() },

@@ -31,13 +31,15 @@ use super::{
     visit::{ProxyError, ServiceFault},
 };
 use crate::{
-    features::gateway::{
-        http::{
-            Body, Stream,
-            body::{BodyError, full},
-            proxy::headers::{has_other_coding, is_websocket},
+    features::{
+        gateway::http::{Body, Stream},
+        web::{
+            http::{
+                body::{BodyError, full},
+                headers::{has_other_coding, is_websocket},
+            },
+            limits::WEB_BUFFER_BYTES,
         },
-        limits::WEB_BUFFER_BYTES,
     },
     http::upstream::Upstream,
     page::name::Name,

@@ -135,7 +135,7 @@ impl Services {
 impl Network {
     /// Sets who decides on the streams of visitors. Until then their connections are refused.
     pub(crate) fn set_service_host(&self, host: Arc<dyn ServiceHost>) {
-        let _ = self.0.features.services.host.set(host);
+        let _ = self.0.services().host.set(host);
     }
 }
 
@@ -201,5 +201,11 @@ impl Usage {
 impl Drop for InUse {
     fn drop(&mut self) {
         self.0.0.send_modify(|count| *count -= 1);
+    }
+}
+
+impl crate::network::Shared {
+    pub(crate) fn services(&self) -> &Services {
+        self.features.cell().get().expect("the state is made when the network opens")
     }
 }

@@ -22,7 +22,7 @@ use super::{
     visit::Visit,
 };
 use crate::{
-    control::request::Failure,
+    api::request::Failure,
     dns::{Answer, View, Wanted},
     governance::{Governance, machines::MachineList, presence::Presence, statement::Statement},
     id::Id,
@@ -224,6 +224,12 @@ impl SharedServices {
         self.table.send_replace(Table { shares, pages });
         self.visits.forget(name);
         stored.map(|()| previous)
+    }
+}
+
+impl Node {
+    pub(crate) fn services(&self) -> &SharedServices {
+        self.features.cell().get_or_init(|| SharedServices::open(&self.store))
     }
 }
 

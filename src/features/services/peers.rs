@@ -29,6 +29,7 @@ use super::{
     visit::{ServiceFault, Visit},
 };
 use crate::{
+    clock,
     features::gateway::http::Stream,
     id::Id,
     key::PublicKey,
@@ -39,7 +40,6 @@ use crate::{
     peers::{Peers, Shared},
     runtime::{self, OwnedTask, spawn_blocking},
     sync::Replica,
-    system,
 };
 
 /// Connects admitted streams to the shared ports and URLs of this machine. A clone shares the limits.
@@ -55,8 +55,8 @@ pub(crate) struct LocalPorts {
 impl LocalPorts {
     pub(crate) fn new(node: &Node) -> LocalPorts {
         LocalPorts {
-            table: node.features.services.watch(),
-            visits: node.features.services.visits.clone(),
+            table: node.services().watch(),
+            visits: node.services().visits.clone(),
             participants: Arc::new(Semaphore::new(SERVICE_PARTICIPANT_STREAMS_MAX)),
             strangers: Arc::new(Semaphore::new(SERVICE_STRANGER_STREAMS_MAX)),
             connector: Connector::new(node),
@@ -141,7 +141,7 @@ impl Application for SharedUrl {
                 (self.host.connector.open_url(&self.proxy).await, &self.host.visits);
             match &connected {
                 Ok(_) => visits.note_connected(&self.share),
-                Err(fault) => visits.note(&self.share, Visit::Fails(fault.clone()), system::tick()),
+                Err(fault) => visits.note(&self.share, Visit::Fails(fault.clone()), clock::tick()),
             }
             connected
         })

@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use super::url::{Host, ServiceUrl};
 use crate::{
-    features::gateway::public::is_domain,
+    features::web::host::is_domain,
     id::Id,
     key::PublicKey,
     page::{codec::reader::from_named_slice, name::Name},

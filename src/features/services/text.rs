@@ -12,12 +12,12 @@ use super::{
     share::Share,
 };
 use crate::{
-    control::{
-        request::Failure,
+    api::request::Failure,
+    text::{
+        advice::{Advice, advice},
+        error::files::Consequences,
         shell_word::{typed, typed_page},
     },
-    text::advice::{Advice, advice},
-    text::error::files::Consequences,
 };
 
 #[rustfmt::skip]

@@ -8,7 +8,7 @@ use std::{
 
 use serde::{Deserialize, Serialize};
 
-use crate::{features::gateway::origin::is_never_remote, page::name::Name};
+use crate::{features::web::origin::is_never_remote, page::name::Name};
 
 /// Where the sharing node reaches a web application: `http://HOST:PORT` or `https://HOST:PORT`, without a path.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -2,8 +2,8 @@
 
 use super::api::{SiteAnswer, SitePlace, SiteRequest, SiteVersion, SitesReport};
 use crate::{
-    api::calls::declare_calls,
-    control::request::{Answer, Request},
+    api::request::{Answer, Request},
+    control::calls::declare_calls,
     id::Id,
     page::{
         entry::Rdata,

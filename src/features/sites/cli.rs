@@ -13,6 +13,7 @@ use super::{
     findings::Findings,
 };
 use crate::{
+    api::report::OperationReport,
     cli::{
         args,
         context::Context,
@@ -21,9 +22,8 @@ use crate::{
         table::{Table, number, text},
     },
     client::{Result, text::short},
-    control::{report::OperationReport, shell_word::typed_page},
     page::name::Name,
-    text::bare,
+    text::{bare, shell_word::typed_page},
     util::plural::{counted, size},
 };
 

@@ -19,13 +19,12 @@ use super::{
     limits::{SITE_NOTE_ITEMS_MAX, SITE_PART_BYTES_MAX},
 };
 use crate::{
+    api::{report::states::ProgressTask, request::Failure},
     client::{
         Client, ClientError, NoteKind, Proposal, ProposeOptions, Result, participant,
         propose::entry::{self, Sets},
         report_fields as field, signing,
     },
-    control::states::ProgressTask,
-    control::{plain_text::clean, request::Failure, shell_word::typed_page},
     features::agents::daemon::secrets,
     id::Id,
     page::{
@@ -34,8 +33,7 @@ use crate::{
         rdata::SiteRecord,
         record::RecordType,
     },
-    text::advice::advice,
-    text::bare,
+    text::{advice::advice, bare, plain_text::clean, shell_word::typed_page},
     util::plural::{counted, size},
 };
 

@@ -1,9 +1,14 @@
 //! The versions of a site, each with its download.
 
+pub(crate) mod server;
+
 use maud::{Markup, html};
 
 use crate::{
-    api::change::{FileChanges, SiteChange, SiteHosts},
+    api::{
+        change::{FileChanges, Line, SiteChange, SiteHosts},
+        sentence::Review,
+    },
     client::{ClientError, Result},
     console::{
         Console, FeatureView, Fields, Navigation, Route, View,
@@ -12,10 +17,7 @@ use crate::{
         ui::{self, Icon, fold, icon, notice},
     },
     page::name::Name,
-    text::{
-        change::diff::{self, Line},
-        review::Review,
-    },
+    text::change::diff,
 };
 
 pub(crate) const VIEW: FeatureView =

@@ -249,7 +249,7 @@ impl<K: Hash + Eq, V: Clone> Cache<K, V> {
 impl DaemonHandle {
     /// The sites, which are set before any HTTP listener starts.
     pub(crate) fn sites(&self) -> Option<&Arc<Sites>> {
-        self.features.sites.get()
+        self.features.cell().get()
     }
 }
 

@@ -25,13 +25,16 @@ use super::{
     retention::{self, Listed},
 };
 use crate::{
-    api::change::{FileChanges, SiteChange, SiteHosts, Totals},
-    control::request::Failure,
-    daemon::{
-        api::{Api, operations::at_version},
-        handle::DaemonHandle,
+    api::{
+        change::{FileChanges, SiteChange, SiteHosts},
+        request::Failure,
+        totals::Totals,
     },
-    features::gateway::host,
+    daemon::{
+        handle::DaemonHandle,
+        handlers::{Api, operations::at_version},
+    },
+    features::web::host,
     governance::{Governance, State, operation::Change},
     id::Id,
     node::{Node, select::locate},

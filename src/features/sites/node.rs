@@ -15,7 +15,7 @@ use super::{
     store::{PartStore, SITE_VERSIONS, SiteStoreError, decode_versions},
 };
 use crate::{
-    control::request::Failure,
+    api::request::Failure,
     features::music::node::Listing,
     governance::{Governance, State, operation::Register},
     id::Id,
@@ -72,34 +72,34 @@ pub(crate) struct SitePlan {
 impl Node {
     /// The stored parts.
     pub(crate) fn site_store(&self) -> &PartStore {
-        self.features.sites.store.get_or_init(|| PartStore::open(&self.data_dir))
+        self.site_state().store.get_or_init(|| PartStore::open(&self.data_dir))
     }
 
     pub(crate) fn site_settings(&self) -> SiteSettings {
-        *lock(&self.features.sites.settings)
+        *lock(&self.site_state().settings)
     }
 
     /// Applies the settings. Returns whether they have changed.
     pub(crate) fn set_site_settings(&self, settings: SiteSettings) -> bool {
-        let before = mem::replace(&mut *lock(&self.features.sites.settings), settings);
-        self.features.sites.wake.notify_one();
+        let before = mem::replace(&mut *lock(&self.site_state().settings), settings);
+        self.site_state().wake.notify_one();
         before != settings
     }
 
     /// Notes that a page was added, changed or removed. The node may be locked.
     pub(crate) fn note_site_change(&self, page: Id) {
-        lock(&self.features.sites.changed).insert(page);
-        self.features.sites.wake.notify_one();
+        lock(&self.site_state().changed).insert(page);
+        self.site_state().wake.notify_one();
     }
 
     /// Waits until [`Node::tidy_sites`] may have work.
     pub(crate) async fn next_site_change(&self) {
-        self.features.sites.wake.notified().await;
+        self.site_state().wake.notified().await;
     }
 
     /// Waits until a stored part turns out to be damaged.
     pub(crate) async fn next_site_damage(&self) {
-        self.features.sites.damage.notified().await;
+        self.site_state().damage.notified().await;
     }
 
     /// Reads and verifies a stored part.
@@ -108,7 +108,7 @@ impl Node {
         let bytes = self.site_store().read(part);
         if was_stored && !self.site_store().has(part) {
             tracing::warn!(part = %part.root.short(), "a damaged part of a site was removed");
-            self.features.sites.damage.notify_one();
+            self.site_state().damage.notify_one();
         }
         bytes
     }
@@ -120,8 +120,8 @@ impl Node {
 
     /// The served and the proposed versions of all pages.
     pub(crate) fn listed_sites(&self) -> Vec<Listed> {
-        let Pages { all: pages, with_sites } = &mut *lock(&self.features.sites.pages);
-        let changed = mem::take(&mut *lock(&self.features.sites.changed));
+        let Pages { all: pages, with_sites } = &mut *lock(&self.site_state().pages);
+        let changed = mem::take(&mut *lock(&self.site_state().changed));
         for id in changed {
             with_sites.remove(&id);
             let Some(page) = self.page(&id) else {
@@ -148,7 +148,7 @@ impl Node {
     }
 
     fn kept_sites(&self) -> MutexGuard<'_, Option<Kept>> {
-        let mut kept = lock(&self.features.sites.kept);
+        let mut kept = lock(&self.site_state().kept);
         let versions = || decode_versions(&self.store.load(SITE_VERSIONS));
         kept.get_or_insert_with(|| Kept { versions: versions(), priorities: None });
         kept
@@ -235,7 +235,7 @@ impl Node {
             self.site_store().read(&part);
             self.write_site_part(part, manifest_bytes).map_err(Failure::refused)?;
         }
-        self.features.sites.wake.notify_one();
+        self.site_state().wake.notify_one();
         let missing = manifest.parts().filter(|part| self.site_store().read(part).is_none());
         Ok(missing.map(|part| part.root).collect())
     }
@@ -268,4 +268,10 @@ fn list(page: &Governance, listing: &Listing) -> Vec<Listed> {
             .then(|| listed(&owner, record, Some(proposal.statement().id())))
     });
     served.chain(proposed).collect()
+}
+
+impl Node {
+    pub(crate) fn site_state(&self) -> &SiteState {
+        self.features.get()
+    }
 }

@@ -15,6 +15,7 @@ use super::{
     limits::{SITE_SOURCE_FRESH, SITE_SOURCE_PATIENCE, SITE_SOURCE_RETRY, SITE_SOURCES_ASKED},
 };
 use crate::{
+    clock,
     content::message::{Holding, HoldingOf, PieceAnswer, PieceOf, Request},
     id::Id,
     key::PublicKey,
@@ -22,7 +23,6 @@ use crate::{
     page::codec,
     peers::{Peers, Shared, ability::Family},
     runtime::{OwnedTask, spawn_blocking},
-    system,
     time::Tick,
     util::mutex::lock,
 };
@@ -55,19 +55,19 @@ impl Peers {
 
 impl Shared {
     async fn fetch_part(self: Arc<Self>, site: Id, part: Part) -> Result<Vec<u8>, MissingPart> {
-        let wait = self.transfers.download_wait(part.size.into(), system::tick());
+        let wait = self.transfers.download_wait(part.size.into(), clock::tick());
         if !wait.is_zero() {
             sleep(wait).await;
         }
-        let last = lock(&self.features.part_sources.last)
-            .filter(|(_, at)| system::tick().since(*at) < SITE_SOURCE_FRESH);
+        let last = lock(&self.features.get::<PartSources>().last)
+            .filter(|(_, at)| clock::tick().since(*at) < SITE_SOURCE_FRESH);
         let mut faulty = BTreeSet::new();
         if let Some((peer, _)) = last
             && let Some(bytes) = self.part_from(peer, part, &mut faulty).await
         {
             return Ok(bytes);
         }
-        let begun = system::tick();
+        let begun = clock::tick();
         loop {
             let mut peers = self.able_peers(Family::Content);
             let connected = peers.len();
@@ -75,7 +75,7 @@ impl Shared {
             if let Some(bytes) = self.part_from_any(peers, part, &mut faulty).await {
                 return Ok(bytes);
             }
-            if system::tick().since(begun) >= SITE_SOURCE_PATIENCE {
+            if clock::tick().since(begun) >= SITE_SOURCE_PATIENCE {
                 return Err(MissingPart::NoSource { connected });
             }
             self.call_hosts_of_site(site);
@@ -102,10 +102,9 @@ impl Shared {
             })
         };
         let mut responses = stream::iter(peers).map(ask).buffer_unordered(SITE_SOURCES_ASKED);
-        let begun = system::tick();
+        let begun = clock::tick();
         while let Ok(Some(response)) =
-            timeout(CONTENT_LATE.saturating_sub(system::tick().since(begun)), responses.next())
-                .await
+            timeout(CONTENT_LATE.saturating_sub(clock::tick().since(begun)), responses.next()).await
         {
             if let Ok(Some(peer)) = response
                 && let Some(bytes) = self.part_from(peer, part, faulty).await
@@ -124,11 +123,11 @@ impl Shared {
         faulty: &mut BTreeSet<PublicKey>,
     ) -> Option<Vec<u8>> {
         let request = Request::Piece(PieceOf { root: part.root, piece: 0, count: 1 });
-        let begun = system::tick();
+        let begun = clock::tick();
         let bytes = loop {
             match PieceAnswer::decode(self.ask_content(&peer, &request).await?)? {
                 PieceAnswer::Bytes(bytes) => break bytes,
-                PieceAnswer::Later(wait) if system::tick().since(begun) < CONTENT_PATIENCE => {
+                PieceAnswer::Later(wait) if clock::tick().since(begun) < CONTENT_PATIENCE => {
                     sleep(Duration::from_millis(wait.into()).clamp(CONTENT_FAST, CONTENT_REST))
                         .await;
                 }
@@ -137,8 +136,8 @@ impl Shared {
         };
         self.transfers.counts.downloaded.fetch_add(bytes.len() as u64, Ordering::Relaxed);
         let verified = spawn_blocking(move || part.proves(&bytes).then_some(bytes)).await.ok()?;
-        *lock(&self.features.part_sources.last) =
-            verified.is_some().then(|| (peer, system::tick()));
+        *lock(&self.features.get::<PartSources>().last) =
+            verified.is_some().then(|| (peer, clock::tick()));
         if verified.is_none() {
             tracing::warn!(%peer, part = %part.root.short(), "a peer sent an invalid part of a site");
             faulty.insert(peer);
@@ -148,11 +147,11 @@ impl Shared {
 
     /// Connects to nodes that may have a site for a while, unless that is being done.
     fn call_hosts_of_site(self: &Arc<Self>, site: Id) {
-        if lock(&self.features.part_sources.sought).insert(site) {
+        if lock(&self.features.get::<PartSources>().sought).insert(site) {
             let shared = self.clone();
             self.runtime.spawn(async move {
                 let _ = timeout(SITE_SOURCE_PATIENCE, shared.seek_holders(site, || None)).await;
-                lock(&shared.features.part_sources.sought).remove(&site);
+                lock(&shared.features.get::<PartSources>().sought).remove(&site);
             });
         }
     }

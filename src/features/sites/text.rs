@@ -13,19 +13,21 @@ use super::{
     rules::IgnoredRule,
 };
 use crate::{
-    control::{
-        plain_text::clean,
-        shell_word::{typed, typed_page},
-    },
     page::{
         rdata::{self, Style},
         record::RecordType,
     },
-    text::advice::{Advice, advice, display_advice},
-    text::{bare, change::diff, error::files::Consequences, shortened},
+    text::{
+        advice::{Advice, advice, display_advice},
+        bare,
+        change::diff,
+        error::files::Consequences,
+        plain_text::clean,
+        shell_word::{typed, typed_page},
+        shortened,
+    },
     time::{Timestamp, lasted},
-    util::plural::joined,
-    util::plural::{agree, counted, size},
+    util::plural::{agree, counted, joined, size},
 };
 
 #[rustfmt::skip]

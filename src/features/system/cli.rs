@@ -17,10 +17,11 @@ use super::client::{
 use crate::{
     cli::{args, context::Context, output},
     client::{ClientError, Result, session::environment},
+    clock,
     features::gateway::text::https_command,
     os::platform::Platform,
     page::name::Name,
-    system, time,
+    time,
     util::plural::joined,
 };
 
@@ -269,7 +270,7 @@ impl System {
             }
             Action::Disable(Disable { force, .. }) => context.system_disable(&options(force)),
             Action::Pause(Pause { duration, force, dry_run }) => {
-                let now = system::now();
+                let now = clock::now();
                 let until = time::when(&duration, now).map_err(ClientError::invalid)?;
                 if until <= now {
                     return Err(ClientError::invalid(format!("`{duration}` is not in the future")));

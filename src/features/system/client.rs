@@ -35,11 +35,11 @@ use crate::{
         error::{ClientError, Result},
         session::Client,
     },
+    clock,
     config::patterns,
     features::system::api::{SystemError, SystemStatus},
     os::{platform::Platform, privileges},
     page::name::Name,
-    system,
 };
 
 /// Options of every action on the machine's nameserver.
@@ -178,10 +178,10 @@ impl Client {
     /// If the machine's files cannot be read.
     pub fn system_status(&self, options: &SystemOptions) -> Result<SystemStatus> {
         if let Some(machine) = options.machine()? {
-            return service::status(&machine, system::now());
+            return service::status(&machine, clock::now());
         }
         let root = options.root();
-        let mut status = show::status(&root, system::now())?;
+        let mut status = show::status(&root, clock::now())?;
         if root.is_real() {
             show::add_silence(&mut status, probe::silence);
         }
@@ -338,7 +338,7 @@ impl Client {
         early: bool,
         options: &SystemOptions,
     ) -> Result<SystemChange> {
-        match apply::due(root, system::now())? {
+        match apply::due(root, clock::now())? {
             Due::Nothing => Ok(SystemChange::NothingDue),
             Due::Later(_) if early => {
                 let Some(record) = record::Record::load(root)? else {
@@ -375,7 +375,7 @@ impl Client {
             if let Ok(change) = self.resume_nameserver(&root, false, options) {
                 return Ok(change);
             }
-            system::pause(later::AGAIN);
+            clock::pause(later::AGAIN);
         }
     }
 }

@@ -18,7 +18,6 @@ use super::limits::{ROUTED_SUFFIXES_MAX, ROUTES_INTERVAL};
 use crate::{
     api::problem::{Problem, ProblemKind},
     dns::{PageView, View, packed_name::PackedName},
-    features,
     node::{Node, anchors::Anchors},
     page::name::{Name, Owner},
 };
@@ -131,7 +130,7 @@ impl Publisher {
                         Some(_) => {}
                     }
                     has_failed = failure.is_some();
-                    features::record_result(&node, FILE, failure);
+                    node.record_task_result(FILE, failure);
                 }
                 if stopped.recv_timeout(ROUTES_INTERVAL) != Err(RecvTimeoutError::Timeout) {
                     // If this fails, the routes stay until the next start.
@@ -209,8 +208,8 @@ mod tests {
         let (address, file) = ("127.0.0.1:53".parse().unwrap(), dir.path().join("new").join(FILE));
         let _publisher = Publisher::start(node.clone(), &[address], file.clone()).unwrap();
         let wait_for = |count: usize| {
-            while features::problems(crate::daemon::api::Api::offline(&node)).len() != count {
-                crate::system::pause(ROUTES_INTERVAL / 100);
+            while node.task_failures().len() != count {
+                crate::clock::pause(ROUTES_INTERVAL / 100);
             }
         };
         wait_for(1);

@@ -7,7 +7,7 @@ use super::api::{
     SystemStatus,
 };
 use crate::{
-    control::plain_text::list_item, features::gateway::text::https_command, os::platform::Platform,
+    features::gateway::text::https_command, os::platform::Platform, text::plain_text::list_item,
     time::date, util::plural::joined,
 };
 

@@ -2,8 +2,8 @@
 
 use super::api::{NewSecret, SecretAnswer, SecretRequest, UpdateSecret};
 use crate::{
-    api::calls::declare_calls,
-    control::request::{Answer, Request},
+    api::request::{Answer, Request},
+    control::calls::declare_calls,
     page::{name::Name, record::RecordType},
 };
 

@@ -5,7 +5,7 @@ use std::{sync::Arc, time::Duration};
 use anyhow::Context;
 
 use super::{dns::UpdateService, http::Dyndns, node::queue::UpdateQueue, store::SignatureTimes};
-use crate::{node::Node, runtime::Spawner, store::disk::RealDisk, system, time::Timestamp};
+use crate::{clock, node::Node, runtime::Spawner, store::disk::RealDisk, time::Timestamp};
 
 /// Starts the queue, and returns its interfaces for DNS and HTTP.
 pub(crate) fn start(
@@ -13,8 +13,8 @@ pub(crate) fn start(
     node: &Arc<Node>,
 ) -> anyhow::Result<(UpdateService, Dyndns)> {
     let queue = UpdateQueue::start(runtime, node);
-    let dns = UpdateService::new(queue.clone(), signature_times(node)?, system::now);
-    Ok((dns, Dyndns::new(queue, system::ticks)))
+    let dns = UpdateService::new(queue.clone(), signature_times(node)?, clock::now);
+    Ok((dns, Dyndns::new(queue, clock::ticks)))
 }
 
 /// The times of the newest signed updates. Signatures up to these times count as replays (U3), so after a restart within
@@ -23,9 +23,9 @@ fn signature_times(node: &Node) -> anyhow::Result<SignatureTimes> {
     let times = SignatureTimes::open(Arc::new(RealDisk), node.data_dir()).with_context(|| {
         format!("cannot open the file update-times in {}", node.data_dir().display())
     })?;
-    let now = system::milliseconds();
+    let now = clock::milliseconds();
     if times.at_start().iter().any(|mark| mark.time == Timestamp(now / 1000)) {
-        system::pause(Duration::from_millis(1000 - now % 1000));
+        clock::pause(Duration::from_millis(1000 - now % 1000));
     }
     Ok(times)
 }

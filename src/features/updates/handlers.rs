@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use super::api::{NewSecret, SecretAnswer, SecretError, SecretRequest, UpdateSecret};
 use crate::{
-    control::request::Failure,
-    daemon::{api::Api, handle::DaemonHandle},
+    api::request::Failure,
+    daemon::{handle::DaemonHandle, handlers::Api},
     page::{credential::Credential, name::Name, record::RecordType},
 };
 

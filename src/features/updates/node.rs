@@ -14,6 +14,7 @@ use super::{
     },
 };
 use crate::{
+    clock,
     governance::{
         Governance,
         ballot::{Ballot, Batch, Choice},
@@ -42,7 +43,6 @@ use crate::{
         name::{Name, Owner},
     },
     store::Record,
-    system,
     time::Timestamp,
     util::sort::Order as _,
 };
@@ -134,7 +134,7 @@ impl Node {
                 }
                 Err(WriteError::TooEarly) => {
                     waits += 1;
-                    system::pause(Duration::from_millis(1000 - self.milliseconds() % 1000));
+                    clock::pause(Duration::from_millis(1000 - self.milliseconds() % 1000));
                 }
             }
         };

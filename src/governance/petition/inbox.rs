@@ -11,9 +11,8 @@ use super::{
     Petition, PetitionRefusal, Refusal,
     request::{RequestKey, Words},
 };
-pub use crate::forwarding::quota::Source;
+pub use crate::util::quota::Source;
 use crate::{
-    forwarding::quota::Shares,
     governance::{operation::Change, statement::Statement},
     id::Id,
     limits::*,
@@ -21,6 +20,7 @@ use crate::{
         codec::{self, CodecRefusal, tagged},
         entry::{Rdata, RecordSet},
     },
+    util::quota::Shares,
 };
 
 /// The petitions to one page.

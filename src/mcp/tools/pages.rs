@@ -6,6 +6,7 @@ use super::{Call, Effect, Kind, Parameter, Tool, optional, required};
 use crate::{
     api::{
         change::{SiteChange, SiteHosts},
+        light::LightReport,
         lookup::AnswerRecord,
         proposal::ids,
     },
@@ -13,7 +14,6 @@ use crate::{
         Change, ClientError, Id, Name, NewRecord, Page, Proposal, RecordType, Result,
         pages::export, parse, review::Reviews, signing::Acquaintances,
     },
-    control::light::LightReport,
     limits::MCP_ROWS_MAX,
     text::proposal::choice,
 };

@@ -4,6 +4,7 @@ use lab::{Lab, Record, founder, hosts, name};
 
 use super::*;
 use crate::{
+    clock,
     config::peers::Lan,
     dns::Lacking,
     governance::chain::ChainProof,
@@ -13,7 +14,6 @@ use crate::{
     page::{codec, entry::Rdata, record::RecordType},
     peers::{Options, Peers, remembered},
     sync::{Event, Input, Pace, Want, Wish, message::Request},
-    system,
     time::Timestamp,
 };
 
@@ -469,10 +469,10 @@ fn a_query_waits_for_its_bucket_over_the_network() {
     let (taking, _) = start(&lab.node, vec![at.parse().unwrap()]);
     let (asked, _) = unfetched(&lab);
     let lacking = Lacking { page: lab.page, name: name(&asked) };
-    let begun = system::ticks();
+    let begun = clock::ticks();
     while !taking.fetch_now(&lacking) {
-        assert!(system::ticks() - begun < 30_000);
-        system::pause(std::time::Duration::from_millis(5));
+        assert!(clock::ticks() - begun < 30_000);
+        clock::pause(std::time::Duration::from_millis(5));
     }
     assert_ne!(unfetched(&lab).0, asked);
     assert!(!taking.fetch_now(&Lacking { page: lab.page, name: name("n1.other") }));

@@ -2,8 +2,7 @@
 
 use super::replay::{Check, PageLog};
 use crate::{
-    api::error::page::PageError,
-    control::request::Failure,
+    api::{error::page::PageError, request::Failure},
     governance::{Governance, seal::SealRecord},
     id::Kind,
     node::{Node, Progress},

@@ -9,7 +9,7 @@ use super::{
     verify_parallel::admit_all_listed,
 };
 use crate::{
-    control::states::states,
+    api::report::states::states,
     governance::{
         Governance, Refusal,
         attestations::Attestations,

@@ -6,8 +6,7 @@
 use std::collections::{BTreeMap, HashMap};
 
 use crate::{
-    api::change::EntryChange,
-    control::request::Failure,
+    api::{change::EntryChange, request::Failure},
     governance::{
         operation::{Change, Operation, Register},
         seal::SealRecord,

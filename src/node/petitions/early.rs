@@ -2,8 +2,7 @@
 
 use super::{inbox, outbox};
 use crate::{
-    api::problem::StorageProblem,
-    control::request::Failure,
+    api::{problem::StorageProblem, request::Failure},
     governance::petition::Petition,
     node::{Node, sentence},
     page::{codec, entry::Rdata},

@@ -11,8 +11,7 @@ use std::{
 
 use super::{decided, hosts, outbox, read_rows, requested, taken_up};
 use crate::{
-    api::error::proposal::ProposalError,
-    control::request::Failure,
+    api::{error::proposal::ProposalError, request::Failure},
     governance::{
         Governance, Proposal, State,
         history::Outcome,
@@ -28,8 +27,7 @@ use crate::{
     },
     id::Id,
     key::PublicKey,
-    node::submit::Submitted,
-    node::{Node, sentence},
+    node::{Node, sentence, submit::Submitted},
     page::entry::Rdata,
     store::PetitionBox,
     sync::{

@@ -3,8 +3,7 @@
 //! One file holds the rows of all pages. Callers hold the lock of the outboxes.
 
 use crate::{
-    api::error::proposal::ProposalError,
-    control::request::Failure,
+    api::{error::proposal::ProposalError, request::Failure},
     id::Id,
     limits::PETITION_LIFE,
     node::{Node, sentence},

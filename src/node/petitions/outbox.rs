@@ -13,9 +13,8 @@ use tokio::sync::Notify;
 
 use super::{hosts::Addressee, inbox, light_outbox, read_rows};
 use crate::{
-    api::problem::StorageProblem,
+    api::{problem::StorageProblem, request::Failure},
     beacon::Beacon,
-    control::request::Failure,
     governance::{
         Governance,
         petition::{

@@ -3,8 +3,7 @@
 use std::cell::Cell;
 
 use crate::{
-    api::error::proposal::ProposalError,
-    control::request::Failure,
+    api::{error::proposal::ProposalError, request::Failure},
     governance::{
         Governance,
         operation::Register,

@@ -170,7 +170,8 @@ fn statements_of_a_peer_are_taken_in_any_order() {
             assert_eq!(home.node.stored(&id, &one.id()).as_deref(), Some(one.bytes()));
         }
     }
-    let rows = crate::daemon::api::audit_log::of(&again.node, &id).map_err(|f| f.message).unwrap();
+    let rows =
+        crate::daemon::handlers::audit_log::of(&again.node, &id).map_err(|f| f.message).unwrap();
     assert!(rows[1].cause.starts_with("synced from z6Mk"), "{}", rows[1].cause);
 }
 
@@ -205,7 +206,7 @@ fn evidence_comes_in(answers: usize) {
             assert_eq!(home.node.stored(&id, &one.id()).as_deref(), Some(one.bytes()));
         }
     }
-    assert!(crate::daemon::api::audit_log::of(&again.node, &id).is_ok());
+    assert!(crate::daemon::handlers::audit_log::of(&again.node, &id).is_ok());
 }
 
 /// N6 accepts: a participant's statement of a page that is held.

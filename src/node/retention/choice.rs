@@ -4,11 +4,11 @@
 //! that spends this machine's resources or its user's attention on a page asks [`Node::page_choice`].
 
 use crate::{
-    control::report::Kept,
-    features,
+    api::report::Kept,
     governance::Governance,
+    hooks::Features,
     id::Id,
-    node::{Node, State, pages_towards},
+    node::{Node, State, hooks::NodeHooks, pages_towards},
 };
 
 /// Who decided that a page is stored here.
@@ -91,7 +91,7 @@ impl Node {
 
     /// Wakes the tasks that act on the choice of a page. The node may be locked.
     pub(crate) fn choice_changed(&self, id: &Id) {
-        features::page_touched(self, *id);
+        Features::page_touched(self, *id);
         self.notify_change(id);
     }
 

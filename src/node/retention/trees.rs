@@ -10,9 +10,10 @@ use std::{
 use crate::{
     api::{
         error::page::PageError,
+        report::Kept,
+        request::Failure,
         tree::{Storage, TreeSummary},
     },
-    control::{report::Kept, request::Failure},
     dns::Lacking,
     id::Id,
     limits::TREES_MAX,

@@ -17,7 +17,7 @@ use crate::{
         rdata::{self, Token},
         record::RecordType,
     },
-    text_file::look_alike,
+    util::text_file::look_alike,
 };
 
 /// The state after the lines read so far.

@@ -15,9 +15,9 @@ use tokio::{
 
 use super::DhtSettings;
 use crate::{
-    api::peers::DhtState,
+    api::{peers::DhtState, request::Failure},
+    clock,
     config::dht::{DhtNode, USUAL},
-    control::request::Failure,
     discovery::{
         self,
         dht::{Dht, is_global, message, v4},
@@ -27,7 +27,6 @@ use crate::{
     node::dht_memory::Permission,
     page::{name::Name, record::RecordType},
     peers::{Peers, Shared, ability::Family, lock},
-    system,
     util::octets,
 };
 
@@ -75,7 +74,7 @@ impl Peers {
         })?;
         if before == Permission::None {
             let mut state = lock(&shared.dht.state);
-            (state.entering_since, state.trouble) = (Some(system::tick()), None);
+            (state.entering_since, state.trouble) = (Some(clock::tick()), None);
         }
         shared.dht.wake();
         shared.dht.wake_ipv6.notify_one();

@@ -9,6 +9,7 @@ use tokio::time::timeout;
 use super::DhtSettings;
 use crate::{
     beacon::Beacon,
+    clock,
     discovery::dht::{Dht, Role, topic::Topic},
     id::Id,
     limits::*,
@@ -17,9 +18,8 @@ use crate::{
         Shared, lock,
         reachability::{RouterKind, is_global},
     },
-    system,
-    time::Clock,
-    time::Tick,
+    random,
+    time::{Clock, Tick},
 };
 
 impl Shared {
@@ -28,7 +28,7 @@ impl Shared {
         let mut joined: Option<Dht> = None;
         let (mut announced, mut searches, mut tries_at) = (None, 0_u32, Tick::START);
         loop {
-            let (now, slot) = (system::tick(), Topic::slot(system::now()));
+            let (now, slot) = (clock::tick(), Topic::slot(clock::now()));
             let reachability = self.reachability();
             let port = self.global_ipv6().map(|address| address.port());
             let is_open =
@@ -48,7 +48,7 @@ impl Shared {
                         announced = dht.announce(slot, port).await.ok().map(|()| slot);
                     }
                     (Some(dht), None) => {
-                        let before = Topic::slot(system::now().saturating_sub(DHT_SLOT.as_secs()));
+                        let before = Topic::slot(clock::now().saturating_sub(DHT_SLOT.as_secs()));
                         let find = |topic| self.find_reachable_nodes(dht, topic);
                         tokio::join!(find(slot), find(before));
                     }
@@ -56,7 +56,7 @@ impl Shared {
                 }
             }
             let pause =
-                if is_seeking { DHT_SEARCH_PAUSE } else { system::until_next(DOORBELL_POLL) };
+                if is_seeking { DHT_SEARCH_PAUSE } else { clock::until_next(DOORBELL_POLL) };
             let _ = timeout(pause, self.dht.wake_ipv6.notified()).await;
         }
     }
@@ -69,8 +69,8 @@ impl Shared {
             return Some(dht);
         }
         let entries = self.public_entries(settings, RecordType::AAAA).await?;
-        let (address, seed) = ((Ipv6Addr::UNSPECIFIED, 0).into(), Id::from_bytes(system::random()));
-        let dht = Dht::bind(address, Role::Client, seed, Clock(system::ticks)).ok()?;
+        let (address, seed) = ((Ipv6Addr::UNSPECIFIED, 0).into(), Id::from_bytes(random::bytes()));
+        let dht = Dht::bind(address, Role::Client, seed, Clock(clock::ticks)).ok()?;
         dht.set_entries(entries);
         let has_joined = dht.has_joined().await;
         tracing::debug!(has_joined, "tried to join the IPv6 DHT");
@@ -86,7 +86,7 @@ impl Shared {
     /// Whether a machine without IPv4 has only just begun to look for introducers.
     pub(in crate::peers) fn is_entering_ipv6(&self) -> bool {
         let since = lock(&self.dht.state).entering_since;
-        let passed = since.map(|since| system::tick().since(since));
+        let passed = since.map(|since| clock::tick().since(since));
         self.has_only_ipv6() && passed.is_some_and(|passed| passed < INVITATION_PATIENCE)
     }
 

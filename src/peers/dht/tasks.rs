@@ -13,8 +13,9 @@ use futures_util::future::join_all;
 use tokio::{sync::Semaphore, task::JoinSet, time::timeout};
 
 use crate::{
+    api::report::Kept,
     beacon::{Beacon, Short},
-    control::report::Kept,
+    clock,
     discovery::dht::{
         Dht, Priority,
         agenda::{Facts, PageFacts, Task},
@@ -25,8 +26,8 @@ use crate::{
     limits::*,
     network::{Network, Peer},
     peers::{Shared, doorbell::Callee, lock, reachability::is_global},
+    random,
     sync::{How, Input, Replica, Want},
-    system,
 };
 
 impl Shared {
@@ -95,14 +96,14 @@ impl Shared {
                 Task::Announce(topic, port) => return dht.announce(topic, port).await,
                 Task::Publish => {
                     if let Some(beacon) = self.own_beacon() {
-                        dht.publish(&self.node.key, &beacon, system::now()).await?;
+                        dht.publish(&self.node.key, &beacon, clock::now()).await?;
                         self.publish_introducers(&dht).await?;
                     }
                 }
                 Task::Find(topic @ Topic::Slot(_)) => self.find_reachable_nodes(&dht, topic).await,
                 Task::Find(topic) => self.find_members(&dht, topic).await,
                 Task::FindBeacon(key) => {
-                    if let Some(beacon) = dht.beacon_of(&key, system::now()).await {
+                    if let Some(beacon) = dht.beacon_of(&key, clock::now()).await {
                         let callee = Callee::of(&beacon);
                         self.queue.push(Input::Found { beacon, how: How::Dht });
                         self.meet(callee, false);
@@ -130,7 +131,7 @@ impl Shared {
     async fn find_members(&self, dht: &Dht, topic: Topic) {
         let mut found = 0;
         dht.find(topic, |address| {
-            let may_try = found < DHT_TRIED_MAX && !self.doorbell.rests(address, system::tick());
+            let may_try = found < DHT_TRIED_MAX && !self.doorbell.rests(address, clock::tick());
             if may_try && self.try_address(address.into()) {
                 found += 1;
                 self.meet(Callee::at(address.into()), false);
@@ -141,7 +142,7 @@ impl Shared {
 
     /// Connects to nodes in a slot that answer a probe. Anyone can announce there, and a probe costs less than a call.
     pub(super) async fn find_reachable_nodes(&self, dht: &Dht, topic: Topic) {
-        let (mut found, now) = (Vec::new(), system::tick());
+        let (mut found, now) = (Vec::new(), clock::tick());
         dht.find_at(topic.key(), Priority::Routine, |address| {
             let silent_until = lock(&self.dht.silent).peek(&address).copied();
             let is_new = silent_until.is_none_or(|until| until <= now) && self.is_new(&address);
@@ -153,7 +154,7 @@ impl Shared {
         let Some(network) = self.network() else { return };
         let answered = &AtomicUsize::new(0);
         let try_one = |address| async move {
-            if network.probe(address, system::random()).await {
+            if network.probe(address, random::bytes()).await {
                 // Each connection costs keep-alives, so a few are enough.
                 if answered.fetch_add(1, Ordering::Relaxed) < INTRODUCERS_WANTED {
                     self.try_address(address);

@@ -15,7 +15,7 @@ const SALT: &[u8] = b"djdns/1";
 
 fn options(nodes: Vec<SocketAddrV4>) -> DhtOptions {
     let address = SocketAddrV4::new(Ipv4Addr::LOCALHOST, 0);
-    DhtOptions { address, nodes, serves: true, ticks: system::ticks }
+    DhtOptions { address, nodes, serves: true, ticks: clock::ticks }
 }
 
 fn key(n: u8) -> SecretKey {

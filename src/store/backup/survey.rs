@@ -11,7 +11,7 @@ use zeroize::Zeroizing;
 use super::{Part, SavedFile, expected};
 use crate::{
     content::tree::single_root,
-    features,
+    hooks::Features,
     id::Id,
     os::file_system,
     store::{
@@ -22,6 +22,7 @@ use crate::{
             inventory::Inventory,
             ledger::{Found, REPAIRED, beside},
         },
+        hooks::StoreHooks,
         journal,
         report::StoreError,
     },
@@ -87,7 +88,7 @@ impl Survey {
         if let Some(declared) = declared {
             let loss = match Found::at(&RealDisk, &path, declared) {
                 Found::Sound(_) if declared.format == Format::Mail => {
-                    match features::verify_log(&self.store) {
+                    match Features::verify_log(&self.store) {
                         Ok(length) => return Ok(Verdict::Prefix(length)),
                         Err(_) => fs::File::open(&path).map(|_| Loss::Damaged)?,
                     }

@@ -5,9 +5,14 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 
 use crate::{
-    api::change::{Diff, EntryChange, FileChanges, SiteChange, SiteHosts, Totals},
-    control::shell_word::{typed, typed_page},
-    features::data::{Excerpt, Hosts, SiteError},
+    api::{
+        change::{Diff, EntryChange, FileChanges, Line, SiteChange, SiteHosts},
+        totals::Totals,
+    },
+    features::sites::{
+        api::SiteError,
+        hosts::{Excerpt, Hosts},
+    },
     page::{
         change::ChangeKind,
         entry::RecordSet,
@@ -15,7 +20,10 @@ use crate::{
         rdata::{self, Style},
         record::RecordType,
     },
-    text::shortened,
+    text::{
+        shell_word::{typed, typed_page},
+        shortened,
+    },
     util::plural::{counted, percent, size},
 };
 
@@ -27,14 +35,6 @@ const LINE_CHARS_MAX: usize = 400;
 /// The number of unchanged records that are listed (choice: one or two addresses are shown, more
 /// become one line).
 const UNCHANGED_MAX: usize = 2;
-
-/// A line of a diff. It is displayed after `+`, `-`, `~` or a space.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Line {
-    /// `None` for an unchanged record and for a remark.
-    pub kind: Option<ChangeKind>,
-    pub text: String,
-}
 
 impl Line {
     fn remark(text: impl Into<String>) -> Line {

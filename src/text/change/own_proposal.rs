@@ -2,9 +2,12 @@
 
 use super::{describe, key_text};
 use crate::{
-    api::people::{OwnProposal, Setback},
-    control::review::Votes,
-    text::sentence::{Text, Word, words},
+    api::{
+        people::{OwnProposal, Setback},
+        review::Votes,
+        sentence::{Text, Word},
+    },
+    text::sentence::words,
 };
 
 /// The sentences about a setback: first what happened, then why.

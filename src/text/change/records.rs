@@ -4,7 +4,10 @@ use std::collections::BTreeSet;
 
 use super::{bare, diff::data_text, key_text, name, quoted};
 use crate::{
-    api::change::{EntryEffect, PageContext},
+    api::{
+        change::{EntryEffect, PageContext},
+        sentence::{Clause, Description, Text, Word},
+    },
     key::PublicKey,
     limits::REVIEW_VALUES_MAX,
     page::{
@@ -13,7 +16,7 @@ use crate::{
         rdata::{AgentEntry, ServiceRecord, SiteRecord},
         record::{PageLink, RecordType},
     },
-    text::sentence::{Clause, Description, Text, Word, count, number, words},
+    text::sentence::{count, number, words},
     time::lasted,
     util::plural::{agree, percent, size},
 };

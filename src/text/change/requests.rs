@@ -2,12 +2,15 @@
 
 use super::{key_text, name, quoted};
 use crate::{
-    api::change::{EntryChange, Requested, Requests},
+    api::{
+        change::{EntryChange, Requested, Requests},
+        sentence::{Clause, Description, Note, Text, Word},
+    },
     governance::owners::{OwnerRecord, recorded_name},
     key::{PublicKey, RawKey},
     limits::REVIEW_VALUES_MAX,
     page::{entry::RecordSets, name::Name},
-    text::sentence::{Clause, Description, Note, Text, Word, count, words},
+    text::sentence::{count, words},
     util::plural::agree,
 };
 

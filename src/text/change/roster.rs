@@ -5,11 +5,14 @@ use super::{
     records::{exactly, warn_of_link},
 };
 use crate::{
-    api::change::{Change, PageContext, RosterEffect, RosterOutlook, Tense, Threshold, Thresholds},
+    api::{
+        change::{Change, PageContext, RosterEffect, RosterOutlook, Tense, Threshold, Thresholds},
+        sentence::{Clause, Description, Text, Word},
+    },
     governance::operation::{RosterChange, SetLink},
     key::RawKey,
     page::{genesis::Parameters, name::Owner},
-    text::sentence::{Clause, Description, Text, Word, count, number, words},
+    text::sentence::{count, number, words},
     util::plural::percent,
 };
 

@@ -6,12 +6,11 @@ use crate::{
         effect::{Effect, Irreversible, Previous},
         error::proposal::ProposalError,
     },
-    control::shell_word::typed,
     governance::operation::RosterChange,
     id::Id,
     key::{PublicKey, RawKey},
     page::genesis::Parameters,
-    text::people::People,
+    text::{people::People, shell_word::typed},
 };
 
 impl Effect {

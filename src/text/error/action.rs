@@ -7,15 +7,15 @@ use crate::{
         error::action::{ActionError, FullSlots, MoreSlots, Sealing},
         petition::PetitionState,
         proposal::ProposalState,
-    },
-    control::{
-        peers::ARE_OFF,
-        shell_word::{typed, typed_page},
+        report::peers::ARE_OFF,
     },
     governance::founding::FRIENDS_MAX,
     os::service_manager::OR_START_SERVICE,
     page::{entry::EntryRefusal, name::Name},
-    text,
+    text::{
+        self,
+        shell_word::{typed, typed_page},
+    },
     util::plural::{counted, percent},
 };
 

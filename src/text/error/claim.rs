@@ -4,8 +4,8 @@ use std::fmt::{self, Display, Formatter};
 
 use crate::{
     api::error::claim::ClaimError,
-    control::shell_word::{typed, typed_page},
     limits::NAME_KEYS_MAX,
+    text::shell_word::{typed, typed_page},
 };
 
 impl Display for ClaimError {

@@ -2,7 +2,7 @@
 
 use std::fmt::{self, Display, Formatter};
 
-use crate::api::{calls::UnexpectedAnswer, error::client::ClientError};
+use crate::api::{error::client::ClientError, request::UnexpectedAnswer};
 
 pub const WRONG_PASSPHRASE: &str = "the passphrase is wrong, or the file was changed";
 

@@ -3,13 +3,16 @@
 use std::fmt::{self, Display, Formatter};
 
 use crate::{
-    features,
+    hooks::Features,
     limits::CONTENT_BYTES_MAX,
     store::{
         content::ContentError,
         files::{Declared, FileNotice, Loss, LostFile, Saved},
     },
-    text::advice::{Advice, advice, display_advice},
+    text::{
+        advice::{Advice, advice, display_advice},
+        hooks::TextHooks,
+    },
 };
 
 /// Names of declared files, each with the consequence of their loss.
@@ -17,7 +20,7 @@ pub(crate) type Consequences = &'static [(&'static [&'static str], &'static str)
 
 /// The consequence of a lost file. The test below checks that every file has a sentence.
 pub(crate) fn consequence(file: &Declared) -> &'static str {
-    let mut rows = CONSEQUENCES.iter().chain(features::files::LOSSES.iter().copied().flatten());
+    let mut rows = CONSEQUENCES.iter().chain(Features::LOSSES.iter().copied().flatten());
     let row = rows.find(|(names, _)| names.contains(&file.name));
     row.map_or("", |(_, consequence)| consequence)
 }

@@ -3,8 +3,7 @@
 use std::fmt::{self, Display, Formatter};
 
 use crate::{
-    api::error::submit::SubmitError,
-    control::request::Failure,
+    api::{error::submit::SubmitError, request::Failure},
     governance::{
         Fault, Refusal, RosterChangeRefusal,
         petition::{PetitionRefusal, inbox::InboxRefusal},

@@ -4,8 +4,7 @@ use std::fmt;
 
 use crate::{
     api::{error::link::LinkError, links::LinkDefect},
-    control::shell_word::typed_page,
-    text::bare,
+    text::{bare, shell_word::typed_page},
 };
 
 impl fmt::Display for LinkError {

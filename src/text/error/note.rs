@@ -2,10 +2,12 @@
 
 use crate::{
     api::error::note::{ActionNote, Approval, HostingStep, NamedNode},
-    control::shell_word::{typed, typed_page},
     key::PublicKey,
-    text::advice::{Advice, advice},
-    text::bare,
+    text::{
+        advice::{Advice, advice},
+        bare,
+        shell_word::{typed, typed_page},
+    },
     util::plural::agree,
 };
 

@@ -4,7 +4,6 @@ use std::fmt;
 
 use crate::{
     api::error::owner::{OwnerError, OwnerNote},
-    control::shell_word::{typed, typed_page},
     governance::owners::{
         Standing,
         direct::Companion,
@@ -12,7 +11,10 @@ use crate::{
         rule::{DATA_BYTES_MAX, PER_OWNER_MAX, RECORDS_MAX, Reason, TOTAL_MAX},
     },
     page::record::RecordType,
-    text::people::{Describe, People, display_unnamed},
+    text::{
+        people::{Describe, People, display_unnamed},
+        shell_word::{typed, typed_page},
+    },
 };
 
 impl fmt::Display for OwnerError {

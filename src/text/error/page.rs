@@ -3,9 +3,12 @@
 use std::fmt::{self, Display, Formatter};
 
 use crate::{
-    api::error::page::{PageError, WholeReason},
-    control::{peers::ARE_OFF, shell_word::typed},
+    api::{
+        error::page::{PageError, WholeReason},
+        report::peers::ARE_OFF,
+    },
     limits::{TREES_MAX, WISHES_MAX},
+    text::shell_word::typed,
 };
 
 impl Display for PageError {

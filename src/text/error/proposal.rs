@@ -2,7 +2,7 @@
 
 use std::fmt::{self, Display, Formatter};
 
-use crate::{api::error::proposal::ProposalError, control::shell_word::typed};
+use crate::{api::error::proposal::ProposalError, text::shell_word::typed};
 
 impl Display for ProposalError {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {

@@ -12,11 +12,13 @@ use crate::{
         },
         upstream::{LeftOut, Reason},
     },
-    control::shell_word::typed,
     limits::PUBLIC_SUBPAGES_BYTES_MAX,
     os::{platform::Platform, port_owner},
     page::name::Name,
-    text::advice::{Advice, advice, display_advice},
+    text::{
+        advice::{Advice, advice, display_advice},
+        shell_word::typed,
+    },
     util::plural::size,
 };
 

@@ -4,10 +4,12 @@ use std::fmt::{self, Display, Formatter};
 
 use crate::{
     api::problem::{FetchProgress, HeldBack, NameProblem, PeerProblem, StaleReason},
-    control::shell_word::typed_page,
     page::name::Name,
-    text::advice::{Advice, advice, display_advice},
-    text::people::{Describe, People, display_unnamed},
+    text::{
+        advice::{Advice, advice, display_advice},
+        people::{Describe, People, display_unnamed},
+        shell_word::typed_page,
+    },
     time::lasted,
     util::plural::progress_percent,
 };

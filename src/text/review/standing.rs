@@ -8,13 +8,15 @@ use crate::{
     api::{
         proposal::ProposalState,
         quorum::{Obstacle, Participants, QuorumWarning},
+        report::machines::NextSeal,
+        sentence::{Text, Word},
     },
-    control::{machines::NextSeal, shell_word::typed_page},
     text::{
         advice::Advice,
         bare,
         people::People,
-        sentence::{Reader, Text, Word, words},
+        sentence::{Reader, words},
+        shell_word::typed_page,
     },
     time::{Timestamp, lasted, left},
     util::plural::agree,
@@ -164,7 +166,9 @@ fn listed(Participants { count, first }: &Participants, reader: Reader<'_>) -> S
 mod tests {
     use super::*;
     use crate::{
-        api::quorum::Shortfall, control::shares::Shares, key::SecretKey, page::name::Name,
+        api::{quorum::Shortfall, shares::Shares},
+        key::SecretKey,
+        page::name::Name,
     };
 
     #[test]

@@ -2,11 +2,11 @@
 
 use super::NewAnchor;
 use crate::{
-    client::signing::Acquaintances,
-    control::{
+    api::report::{
         peers::JoinState,
         replacement::{Comparison, NameSource, Rosters, SomeKeys},
     },
+    client::signing::Acquaintances,
     util::{plural::counted, sort::Order as _},
 };
 

@@ -21,12 +21,9 @@ use crate::{
         shutdown::Shutdown,
         transfer::{Algorithm, Key, Rules, tsig::Signer},
     },
-    features::{
-        DnsState,
-        updates::{
-            Applying, Outcome, Update, UpdateRefusal, Updates, dns::UpdateService,
-            store::SignatureTimes,
-        },
+    features::updates::{
+        Applying, Outcome, Update, UpdateRefusal, Updates, dns::UpdateService,
+        store::SignatureTimes,
     },
     id::Id,
     page::{Page, change::Change, credential::Credential, name::Name, rdata, record::RecordType},
@@ -121,7 +118,11 @@ impl Server {
         let views = Arc::new(ArcSwap::from_pointee(View::new().with_page(meta, [])));
         let service = Service::new(views, Some(Arc::new(Upstream)))
             .with_transfers(transfers)
-            .with_features(DnsState::new(UpdateService::new(recorder.clone(), times, || NOW)));
+            .with_signed_handler(Arc::new(Arc::new(UpdateService::new(
+                recorder.clone(),
+                times,
+                || NOW,
+            ))));
         let (permits, stop) = (Arc::new(Semaphore::new(4)), watch::channel(()).0);
         Server { service, recorder, disk, permits, stop, client: "127.0.0.1" }
     }

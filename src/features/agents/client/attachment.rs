@@ -3,12 +3,13 @@
 use zeroize::Zeroizing;
 
 use crate::{
-    api::calls,
+    api::request::FailureKind,
     client::{
         Client, ClientError, Result,
         input::{Input, Limit},
     },
-    control::request::FailureKind,
+    clock,
+    control::calls,
     features::{
         agents::{
             Attachment,
@@ -19,7 +20,7 @@ use crate::{
     },
     limits::CONTENT_PIECE_BYTES,
     page::entry::Rdata,
-    system,
+    random,
 };
 
 /// The source of a task's input.
@@ -82,7 +83,7 @@ pub(super) fn attach(
     client.disconnect();
     total += input.append(&mut part, bytes.min(JOB_OUTPUT))?;
     input.check(total, limit)?;
-    let key: Zeroizing<[u8; 32]> = Zeroizing::new(system::random());
+    let key: Zeroizing<[u8; 32]> = Zeroizing::new(random::bytes());
     let mut chunks = Chunks::seal(&key);
     client.call_daemon(music::calls::begin_file())?;
     while !part.is_empty() {

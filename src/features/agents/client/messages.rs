@@ -5,13 +5,13 @@ use std::time::Duration;
 use super::POLL_INTERVAL;
 use crate::{
     client::{Client, ClientError, Result, report_fields as field},
+    clock,
     features::agents::{
         api::{self, DELIVERED, KEPT, Letter},
         calls,
     },
     id::Id,
     key::PublicKey,
-    system,
     time::Timestamp,
     util::pasted,
 };
@@ -94,12 +94,12 @@ impl Client {
         }
         let (to, from) = (pasted::key(to), from.map(str::to_owned));
         let mut sent = Delivery::of(self.call(calls::send(from, &to, text))?)?;
-        let deadline = system::tick() + DELIVERY_WAIT;
+        let deadline = clock::tick() + DELIVERY_WAIT;
         while sent.state == DeliveryState::Pending
-            && system::tick() < deadline
+            && clock::tick() < deadline
             && self.daemon_runs()?
         {
-            system::pause(POLL_INTERVAL);
+            clock::pause(POLL_INTERVAL);
             sent = Delivery::of(self.call(calls::delivery(sent.id))?)?;
         }
         // The node forgets the recipient of a delivered message.

@@ -5,6 +5,7 @@ use std::{io::Write, path::Path, time::Duration};
 use super::{POLL_INTERVAL, attachment};
 use crate::{
     client::{Client, ClientError, Result, input::Input, report_fields as field},
+    clock,
     features::agents::{
         Attachment,
         api::{FETCHING, NewTask, TaskReport},
@@ -14,7 +15,6 @@ use crate::{
     },
     id::Id,
     key::PublicKey,
-    system,
     time::Timestamp,
     util::pasted,
 };
@@ -159,7 +159,7 @@ impl Client {
     ) -> Result<Task> {
         while task.ended.is_none() {
             on_poll(self, &task);
-            system::pause(POLL_INTERVAL);
+            clock::pause(POLL_INTERVAL);
             task = self.task(&task.id.to_string())?;
         }
         Ok(task)

@@ -13,6 +13,7 @@ use std::{
 };
 
 use crate::{
+    clock,
     features::agents::limits::{
         JOB_FILES_MAX, JOB_MEASURED_EVERY, JOB_PROCESSES_MAX, JOB_THREADS_MAX,
     },
@@ -20,7 +21,6 @@ use crate::{
         confinement::{self, Ending, FileAccess, Paths, Processes, Rules},
         privileges, stdio,
     },
-    system,
 };
 
 /// Files in the folder of a task.
@@ -136,7 +136,7 @@ struct Meter<'a> {
 impl Meter<'_> {
     fn watch(&self, processes: &mut Processes) -> Result<i32, Stop> {
         const SIGKILL: i32 = 9;
-        let begun = system::tick();
+        let begun = clock::tick();
         loop {
             // The daemon never writes to standard input, it only closes it.
             if stdio::wait_for_input(JOB_MEASURED_EVERY) {
@@ -151,7 +151,7 @@ impl Meter<'_> {
                 Some(Ending::Signal(signal)) => return Err(Stop::Signal(signal)),
                 None => {}
             }
-            if system::tick().since(begun) > self.limits.time {
+            if clock::tick().since(begun) > self.limits.time {
                 return Err(Stop::Time(self.limits.time));
             }
             // Processes that end during a measurement pass their share of memory on, so it can count twice.

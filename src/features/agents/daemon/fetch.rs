@@ -3,12 +3,12 @@
 use std::time::Duration;
 
 use crate::{
+    clock,
     features::agents::{NodeContact, attachment::SealedContent, limits::TASK_FILE_PATIENCE},
     node::Node,
     page::rdata::Track,
     peers::{Peers, content::Progress, handle::PeersHandle},
     store::content::Pin,
-    system,
     time::{Tick, Timestamp},
 };
 
@@ -45,15 +45,15 @@ pub(super) fn fetch(
     }
     // An interrupted task runs again as soon as the daemon starts.
     while peers.is_starting() {
-        system::pause(LOOK);
+        clock::pause(LOOK);
     }
     let peers = peers.get();
     let peers = peers.ok_or_else(|| FetchError::Now("this node has no peers".to_owned()))?;
     let transfer = peers.fetch_content(&as_track(content), Pin::Task);
     let state = transfer.progress();
-    let (mut pieces, mut advanced, mut dialed) = (0, system::tick(), None::<Tick>);
+    let (mut pieces, mut advanced, mut dialed) = (0, clock::tick(), None::<Tick>);
     loop {
-        let (progress, ticks) = (state.borrow().clone(), system::tick());
+        let (progress, ticks) = (state.borrow().clone(), clock::tick());
         let why = match &progress {
             Progress::Done => return Ok(()),
             Progress::Failed(why) => return Err(FetchError::Never(why.clone())),
@@ -78,7 +78,7 @@ pub(super) fn fetch(
             dialed = Some(ticks);
             peers.dial_for_file(from);
         }
-        system::pause(LOOK);
+        clock::pause(LOOK);
     }
 }
 

@@ -12,12 +12,12 @@ use std::{
 
 use super::secrets;
 use crate::{
+    clock,
     daemon::live_config::LiveConfig,
     features::agents::{jobs::Assignment, limits::JOB_MEASURED_EVERY, policy::Policy},
     key::PublicKey,
     node::Node,
     os::{permissions, process},
-    system,
     util::sort::Order as _,
 };
 
@@ -51,7 +51,7 @@ impl Launcher {
             .stderr(Stdio::null())
             .spawn()?;
         while child.try_wait()?.is_none() && is_wanted() {
-            system::pause(JOB_MEASURED_EVERY);
+            clock::pause(JOB_MEASURED_EVERY);
         }
         drop(child.stdin.take());
         child.wait()?;

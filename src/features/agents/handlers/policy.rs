@@ -3,8 +3,10 @@
 use std::path::Path;
 
 use crate::{
-    api::problem::{Problem, ProblemKind},
-    control::request::Failure,
+    api::{
+        problem::{Problem, ProblemKind},
+        request::Failure,
+    },
     features::agents::{
         api::SenderReport,
         daemon::secrets,

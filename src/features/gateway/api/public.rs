@@ -9,7 +9,7 @@ use crate::{
     page::name::Name,
 };
 
-/// The answer to [`Request::PublicGateway`](crate::control::request::Request::PublicGateway).
+/// The answer to [`Request::PublicGateway`](crate::api::request::Request::PublicGateway).
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct PublicReport {
     pub(crate) settings: PublicSettings,

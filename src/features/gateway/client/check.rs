@@ -13,21 +13,21 @@ use tokio::{net::TcpStream, time::timeout};
 use crate::{
     beacon::scope::is_global,
     client::{Client, ClientError, Result},
+    clock,
     features::{
         gateway::{
             api::public::{Finding, PublicReport, SetupError, Verdict},
             calls,
-            http::body::full,
             limits::public::{CHECK_CONNECT_TIME, CHECK_RESPONSE_TIME},
             public::{NODE_PATH, PublicSettings},
         },
         services::{http::tls, url::Host, visit::ServiceFault},
+        web::http::body::full,
     },
     http::upstream::Upstream,
     os::{interfaces, sockets},
     page::name::Name,
     runtime::SharedRuntime,
-    system,
 };
 
 const HTTPS_PORT: u16 = 443;
@@ -152,7 +152,7 @@ async fn visit(report: &PublicReport, address: SocketAddr) -> Finding {
         Ok(socket) => socket,
         Err(cause) => return Finding::NoProxy { address, cause },
     };
-    let now = UnixTime::since_unix_epoch(Duration::from_secs(system::now()));
+    let now = UnixTime::since_unix_epoch(Duration::from_secs(clock::now()));
     let stream = match tls::handshake(socket, &name, None, now).await {
         Ok(stream) => stream,
         Err(ServiceFault::Handshake(cause)) => return Finding::NoCertificate { host, cause },

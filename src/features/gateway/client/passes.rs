@@ -2,13 +2,15 @@
 
 use crate::{
     client::{Client, ClientError, Result, SecretText, signing},
-    features::gateway::{
-        calls,
-        pass::{self, Pass, Scope},
-        public::is_domain,
+    clock,
+    features::{
+        gateway::{
+            calls,
+            pass::{self, Pass, Scope},
+        },
+        web::host::is_domain,
     },
     page::name::{Name, to_ascii},
-    system,
     time::Timestamp,
 };
 
@@ -35,7 +37,7 @@ pub(crate) fn parse_domain(text: &str) -> Result<Name> {
 impl Client {
     /// Signs a pass for the gateway at this domain. The gateway is not contacted.
     pub(crate) fn issue_pass(&mut self, domain: &Name, key: Option<&str>) -> Result<IssuedPass> {
-        let (key, issued) = (signing::signer(self, key)?, system::timestamp());
+        let (key, issued) = (signing::signer(self, key)?, clock::timestamp());
         if self.clubs_of(&key.public()).is_ok_and(|clubs| clubs.is_empty()) {
             self.warn("this key is a member of no club on this machine. A gateway accepts only members' passes");
         }

@@ -6,7 +6,7 @@ use serde::Deserialize;
 
 use crate::{
     config::{SettingRow, errors::address_with, upstream::Domain},
-    features::gateway::public::{PublicSettings, is_domain},
+    features::{gateway::public::PublicSettings, web::host::is_domain},
     page::name::Name,
 };
 

@@ -27,23 +27,26 @@ use tokio_rustls::TlsAcceptor;
 use zeroize::Zeroizing;
 
 use crate::{
+    clock,
     config::file,
     daemon::handle::DaemonHandle,
     dns::View,
-    features::gateway::{
-        Lookup,
-        api::https::{HttpsProblem, HttpsReport, HttpsRequest},
-        http::{Gateway, Scheme, Stream, Via, Visitor},
-        limits::https::{
-            HTTPS_ACCEPT_RETRY, HTTPS_ADDRESS_INTERVAL, HTTPS_HANDSHAKE_TIMEOUT,
-            HTTPS_HANDSHAKES_MAX,
+    features::{
+        gateway::{
+            api::https::{HttpsProblem, HttpsReport, HttpsRequest},
+            http::{Gateway, Scheme, Stream, Via, Visitor},
+            limits::https::{
+                HTTPS_ACCEPT_RETRY, HTTPS_ADDRESS_INTERVAL, HTTPS_HANDSHAKE_TIMEOUT,
+                HTTPS_HANDSHAKES_MAX,
+            },
         },
+        web::Lookup,
     },
     limits::TEXT_FILE_BYTES_MAX,
     node::Node,
     os::{port_helper, sockets::is_address_missing},
     page::name::Name,
-    runtime, system,
+    runtime,
     util::mutex::lock,
 };
 
@@ -148,7 +151,7 @@ impl Https {
         let (mut problems, signers) =
             (lock(&self.state).problems.clone(), self.certificates.signers.load());
         let authorities = signers.iter().map(|signer| &signer.authority);
-        let expiring = authorities.filter(|one| one.needs_renewal(system::timestamp()));
+        let expiring = authorities.filter(|one| one.needs_renewal(clock::timestamp()));
         problems.extend(expiring.map(|one| HttpsProblem::RootExpiring {
             label: one.label.clone(),
             expires: one.expires.0,
@@ -258,9 +261,9 @@ impl ResolvesServerCert for Certificates {
         let host = hello.server_name()?.trim_end_matches('.');
         let signers = self.signers.load();
         let signer = signers.iter().find(|signer| signer.covers(host))?;
-        match crate::features::gateway::dns::look_up(&self.view.load(), &Name::parse(host).ok()?) {
+        match crate::features::web::dns::look_up(&self.view.load(), &Name::parse(host).ok()?) {
             // A name that has just lost its site is still in caches, and gets the gateway's error page.
-            Lookup::Found(_) | Lookup::NotAWebName => signer.leaf(host, system::timestamp()),
+            Lookup::Found(_) | Lookup::NotAWebName => signer.leaf(host, clock::timestamp()),
             Lookup::NoSuchName | Lookup::PageMissing { .. } => None,
         }
     }
@@ -332,13 +335,8 @@ fn is_own(peer: SocketAddr, local: SocketAddr) -> bool {
 }
 
 impl DaemonHandle {
-    /// The address at which the gateway serves `NAME.localhost`; none if it is off.
-    pub(crate) fn web(&self) -> Option<SocketAddr> {
-        self.features.web.get().copied()
-    }
-
     pub(crate) fn https(&self) -> Option<&Https> {
-        self.features.https.get()
+        self.features.cell().get()
     }
 }
 

@@ -21,14 +21,12 @@ use super::{
 };
 use crate::{
     features::{
-        gateway::{
-            http::{Body, body::BodyError},
-            pass::Scope,
-        },
+        gateway::{http::Body, pass::Scope},
         music::http::{
             gateway::{Answer, Content},
             subsonic::read_only::PlayerRequest,
         },
+        web::http::body::BodyError,
     },
     key::RawKey,
     node::Node,

@@ -18,13 +18,13 @@ use crate::{
     dns::Access,
     features::{
         gateway::{
-            WebName,
             dns::public,
             http::{self, Body, Gateway, Holder, PublicBackend, error_page, sentence},
             notice::Notice,
             public::PublicSettings,
         },
         services::ServiceError,
+        web::WebName,
     },
     http::Serving,
     id::Id,
@@ -64,7 +64,7 @@ pub(crate) fn start(
         Ok(listener) => Ok(listener.local_addr()?),
         Err(failure) => Err(failure.clone()),
     };
-    let _ = daemon.features.public.set(address);
+    let _ = daemon.public_listener().set(address);
     let Ok(listener) = socket else { return Ok(None) };
     let backend = Backend { node: node.clone(), passes: Arc::new(Passes::new(node, daemon)) };
     let admits = Arc::new(move |proxy: IpAddr| access.load().allows(proxy));

@@ -18,14 +18,17 @@ use super::{
     players,
 };
 use crate::{
-    daemon::api::Api,
-    features::gateway::{
-        Destination, WebName, dns,
-        handlers::votes,
-        http::{Body, Scheme, body::full, is_foreign},
-        limits::{WEB_HEAD_TIME, passes::PASS_FORM_BYTES_MAX},
-        pass::{self, Bearer, Pass, PassRefusal},
-        public::{PASS_COOKIE, PublicSettings},
+    daemon::handlers::Api,
+    features::{
+        gateway::{
+            dns,
+            handlers::votes,
+            http::{Body, Scheme, is_foreign},
+            limits::{WEB_HEAD_TIME, passes::PASS_FORM_BYTES_MAX},
+            pass::{self, Bearer, Pass, PassRefusal},
+            public::{PASS_COOKIE, PublicSettings},
+        },
+        web::{Destination, WebName, http::body::full},
     },
     page::name::Name,
     runtime::run_limited,

@@ -2,7 +2,10 @@
 
 use crate::{
     dns::{View, view::PageView},
-    features::gateway::{Destination, Lookup, WebName, public::PublicSettings},
+    features::{
+        gateway::public::PublicSettings,
+        web::{Destination, Lookup, WebName},
+    },
     id::Id,
     page::name::Name,
 };
@@ -23,7 +26,7 @@ pub(crate) fn look_up(view: &View, settings: &PublicSettings, name: &Name) -> Op
     let pages = pages(view, settings);
     let own = view.walk(name).pop().filter(|page| pages.contains(&page.meta().id))?;
     own.node(name.relative_to(&own.meta().name).ok()?.wire())?;
-    let Lookup::Found(found) = super::look_up(view, name) else { return None };
+    let Lookup::Found(found) = crate::features::web::dns::look_up(view, name) else { return None };
     is_served(&pages, &found).then_some(found)
 }
 

@@ -1,12 +1,16 @@
 //! Reports the state of the public gateway, and its problems (W6).
 
+use std::{net::SocketAddr, sync::OnceLock};
+
 use crate::{
-    api::problem::Problem,
-    daemon::api::Api,
-    features::gateway::{
-        Destination,
-        api::public::{GatewayProblem, PublicPage, PublicReport},
-        dns::public,
+    api::problem::{BindFailure, Problem},
+    daemon::{handle::DaemonHandle, handlers::Api},
+    features::{
+        gateway::{
+            api::public::{GatewayProblem, PublicPage, PublicReport},
+            dns::public,
+        },
+        web::Destination,
     },
     page::name::Name,
 };
@@ -29,17 +33,27 @@ pub(crate) fn report(api: Api<'_>) -> Option<Box<PublicReport>> {
             services: names(false),
         }
     };
-    let listener = api.daemon.and_then(|daemon| daemon.features.public.get().cloned());
+    let listener = api.daemon.and_then(|daemon| daemon.public_listener().get().cloned());
     let pages = settings.pages.iter().map(page).collect();
     Some(Box::new(PublicReport { settings: (*settings).clone(), node, listener, pages }))
 }
 
 pub(crate) fn problems(api: Api<'_>) -> Vec<Problem> {
     let Some(settings) = api.node.public_settings() else { return Vec::new() };
-    let unbound = api.daemon.and_then(|daemon| daemon.features.public.get()?.clone().err());
+    let unbound = api.daemon.and_then(|daemon| daemon.public_listener().get()?.clone().err());
     let view = api.node.view().load();
     let is_missing = |name: &&Name| public::page(&view, name).is_none() && !api.node.is_loading();
     let missing =
         settings.pages.iter().filter(is_missing).cloned().map(GatewayProblem::PageMissing);
     unbound.map(GatewayProblem::NotBound).into_iter().chain(missing).map(Problem::from).collect()
+}
+
+/// The address of the public gateway, if the daemon was started with one.
+#[derive(Default)]
+struct PublicListener(OnceLock<Result<SocketAddr, BindFailure>>);
+
+impl DaemonHandle {
+    pub(crate) fn public_listener(&self) -> &OnceLock<Result<SocketAddr, BindFailure>> {
+        &self.features.get::<PublicListener>().0
+    }
 }

@@ -1,16 +1,17 @@
 //! Collects the votes that wait for a member, for the start page of the public gateway.
 
 use crate::{
-    api::news::NewsKind,
-    control::{
+    api::{
+        news::NewsKind,
         request::Failure,
         review::{ReviewAnswer, ReviewRequest},
+        sentence::Review,
     },
-    daemon::api::{Api, keys, news, review},
+    daemon::handlers::{Api, keys, news, review},
     features::gateway::{limits::passes::START_VOTES_MAX, pass::Bearer},
     id::Id,
     page::name::Name,
-    text::{people::People, review::Review},
+    text::people::People,
 };
 
 /// What waits for one member.

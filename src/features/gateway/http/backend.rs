@@ -6,15 +6,14 @@ use async_trait::async_trait;
 use bytes::Bytes;
 use hyper::{Response, StatusCode};
 
-use super::{
-    body::Body,
-    owners::Owners,
-    visitor::{Stream, Visitor},
-};
+use super::{owners::Owners, visitor::Visitor};
 use crate::{
     features::{
-        gateway::{Lookup, WebName},
         sites::{File, Index, Part, rules::Rules},
+        web::{
+            Lookup, WebName,
+            http::{Stream, body::Body},
+        },
     },
     id::Id,
     page::{

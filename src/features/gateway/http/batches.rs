@@ -12,8 +12,7 @@ use std::{
 
 use tokio::io::{AsyncRead, AsyncWrite, BufWriter, ReadBuf};
 
-use super::visitor::Stream;
-use crate::features::gateway::limits::https::HTTP2_BATCH_BYTES;
+use crate::features::{gateway::limits::https::HTTP2_BATCH_BYTES, web::http::Stream};
 
 /// A stream that sends its frames when the buffer is full, or when h2 has no more.
 pub(super) struct Batches {

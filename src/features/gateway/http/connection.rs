@@ -18,13 +18,15 @@ use tokio::{
     time::{Sleep, sleep},
 };
 
-use super::{
-    body::{Body, BodyError},
-    send_file::FileQueue,
-    visitor::Stream,
-};
+use super::send_file::FileQueue;
 use crate::{
-    features::gateway::limits::WEB_STALL_TIME,
+    features::{
+        gateway::limits::WEB_STALL_TIME,
+        web::http::{
+            Stream,
+            body::{Body, BodyError},
+        },
+    },
     http::accept::{Activity, Slot},
 };
 

@@ -14,7 +14,6 @@ use tokio::time::timeout;
 
 use super::{
     backend::{SiteFailure, SiteFiles},
-    body::{Body, BodyError, full},
     cache::{self, Cache},
     media_types,
     pages::error_page,
@@ -24,6 +23,7 @@ use crate::{
     features::{
         gateway::limits::{WEB_COPIED_BYTES_MAX, WEB_FETCH_TIME},
         sites::{File, Index, paths, rules::Route},
+        web::http::body::{Body, BodyError, full},
     },
     http::range::{self, EntityTag, Selection},
 };

@@ -23,12 +23,15 @@ use super::{
     public::{PublicBackend, PublicRouter},
     router::{Naming, Router},
     send_file::FileQueue,
-    visitor::{Scheme, Stream, Via, Visitor},
+    visitor::{Scheme, Via, Visitor},
 };
 use crate::{
-    features::gateway::limits::{
-        WEB_BACKLOG, WEB_BUFFER_BYTES, WEB_CONNECTIONS_MAX, WEB_HEAD_TIME, WEB_UNSENT_BYTES_MAX,
-        WEB_VISITOR_CHECK, https::HTTP2_ALL_STREAMS_MAX, public::PUBLIC_CONNECTIONS_MAX,
+    features::{
+        gateway::limits::{
+            WEB_BACKLOG, WEB_CONNECTIONS_MAX, WEB_HEAD_TIME, WEB_UNSENT_BYTES_MAX,
+            WEB_VISITOR_CHECK, https::HTTP2_ALL_STREAMS_MAX, public::PUBLIC_CONNECTIONS_MAX,
+        },
+        web::{http::Stream, limits::WEB_BUFFER_BYTES},
     },
     http::{
         Admits, Serving,

@@ -34,7 +34,6 @@ use tokio::{
 };
 
 use super::{
-    body::{Body, BodyError},
     connection::Connection,
     pages::error_page,
     proxy::Upstreams,
@@ -42,11 +41,17 @@ use super::{
     visitor::Visitor,
 };
 use crate::{
-    features::gateway::limits::{
-        WEB_BUFFER_BYTES, WEB_HEAD_TIME, WEB_STALL_TIME,
-        https::{
-            HTTP2_CONNECTION_WINDOW_BYTES, HTTP2_HEAD_BYTES_MAX, HTTP2_SITE_READS_MAX,
-            HTTP2_STREAM_WINDOW_BYTES, HTTP2_STREAMS_MAX,
+    features::{
+        gateway::limits::{
+            WEB_HEAD_TIME, WEB_STALL_TIME,
+            https::{
+                HTTP2_CONNECTION_WINDOW_BYTES, HTTP2_HEAD_BYTES_MAX, HTTP2_SITE_READS_MAX,
+                HTTP2_STREAM_WINDOW_BYTES, HTTP2_STREAMS_MAX,
+            },
+        },
+        web::{
+            http::body::{Body, BodyError},
+            limits::WEB_BUFFER_BYTES,
         },
     },
     http::accept::Activity,
@@ -278,7 +283,7 @@ mod tests {
     use std::future::pending;
 
     use super::*;
-    use crate::features::gateway::http::body::full;
+    use crate::features::web::http::body::full;
 
     #[test]
     fn a_request_gets_the_form_of_http1() {

@@ -3,12 +3,12 @@
 use hyper::{Response, StatusCode};
 use maud::{Markup, html};
 
-use super::{
-    body::Body,
-    pages::{own_page, paragraph},
-};
+use super::pages::{own_page, paragraph};
 use crate::{
-    features::gateway::{Destination, WebName, host, notice::Notice},
+    features::{
+        gateway::notice::Notice,
+        web::{Destination, WebName, host, http::body::Body},
+    },
     page::name::Name,
 };
 

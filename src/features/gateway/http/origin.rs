@@ -1,7 +1,5 @@
 //! Connects to an origin by TLS: never without checking its TLSA records, and never to this machine (W5).
 
-pub(crate) mod dane;
-
 use std::{
     io,
     net::{IpAddr, SocketAddr},
@@ -17,15 +15,18 @@ use tokio::{
 };
 use tokio_rustls::TlsConnector;
 
-use super::{body::Body, pages::error_page, visitor::Stream};
+use super::pages::error_page;
 use crate::{
-    features::gateway::{
-        Origin,
-        limits::origins::{
-            ORIGIN_ADDRESSES_MAX, ORIGIN_ATTEMPT_DELAY, ORIGIN_CONNECT_TIMEOUT, ORIGIN_KEEPALIVE,
+    features::{
+        gateway::{
+            limits::origins::{ORIGIN_ADDRESSES_MAX, ORIGIN_ATTEMPT_DELAY, ORIGIN_CONNECT_TIMEOUT},
+            notice::Notice,
         },
-        notice::Notice,
-        origin::is_never_remote,
+        web::{
+            http::{Stream, body::Body, dane},
+            limits::ORIGIN_KEEPALIVE,
+            origin::{Origin, is_never_remote},
+        },
     },
     http::upload_socket::UploadSocket,
     os,

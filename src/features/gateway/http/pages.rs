@@ -6,7 +6,7 @@ use hyper::{
 };
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 
-use super::body::{Body, full};
+use crate::features::web::http::body::{Body, full};
 
 const POLICY: &str = "default-src 'none'; style-src 'unsafe-inline'; form-action 'none'; base-uri 'none'; \
     frame-ancestors 'self'";

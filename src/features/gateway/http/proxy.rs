@@ -34,17 +34,23 @@ use headers::Addresses;
 
 use super::{
     backend::Backend,
-    body::{Body, BodyError, full},
     origin,
     pages::error_page,
     public::Expiring,
-    visitor::{Stream, Via, Visitor},
+    visitor::{Via, Visitor},
 };
 use crate::{
-    features::gateway::{
-        Destination, Lookup, WebName,
-        limits::origins::{
+    features::{
+        gateway::limits::origins::{
             PROXY_BURST_MAX, PROXY_BURST_TIME, PROXY_KEPT_MAX, PROXY_RESPONSE_TIMEOUT,
+        },
+        web::{
+            Destination, Lookup, WebName,
+            http::{
+                Stream,
+                body::{Body, BodyError, full},
+                headers::{has_other_coding, is_websocket},
+            },
         },
     },
     http::upstream::Upstream,
@@ -143,13 +149,13 @@ async fn pass_on(
     route: &Route<'_>,
     addresses: &Addresses,
 ) -> Response<Body> {
-    if request.method() == Method::CONNECT || headers::has_other_coding(request.headers()) {
+    if request.method() == Method::CONNECT || has_other_coding(request.headers()) {
         let text =
             "The gateway supports neither CONNECT nor transfer codings other than `chunked`.";
         return error_page(StatusCode::NOT_IMPLEMENTED, "This request is not supported", text);
     }
     let upstreams = request.extensions_mut().remove::<Upstreams>().unwrap_or_default();
-    let tunnel = headers::is_websocket(request.headers()).then(|| upgrade::on(&mut request));
+    let tunnel = is_websocket(request.headers()).then(|| upgrade::on(&mut request));
     let (mut head, body) = request.into_parts();
     addresses.rewrite_request(&mut head, tunnel.is_some());
     if body.size_hint().exact().is_none() {
@@ -164,10 +170,10 @@ async fn pass_on(
     let holder = route.visitor.holder().map(|holder| holder.key);
     let switches = response.status() == StatusCode::SWITCHING_PROTOCOLS;
     let kept = match tunnel {
-        _ if headers::has_other_coding(response.headers()) => {
+        _ if has_other_coding(response.headers()) => {
             return ProxyError::Unsupported.page(route.host);
         }
-        Some(near) if switches && headers::is_websocket(response.headers()) => {
+        Some(near) if switches && is_websocket(response.headers()) => {
             let ends = [near, upgrade::on(&mut response)];
             runtime::spawn(tunnel::join(ends, upstream, route.visitor.clone()));
             None

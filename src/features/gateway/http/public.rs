@@ -23,17 +23,21 @@ use tokio::time::timeout;
 
 use self::load::{Client, Load};
 use super::{
-    body::{Body, full},
     pages::error_page,
     proxy::{self, headers},
     router::{self, Router},
     visitor::{Holder, Via, Visitor},
 };
 use crate::{
-    features::gateway::{
-        Destination, WebName,
-        limits::public::PUBLIC_STREAM_PATIENCE,
-        public::{CERTIFICATE_PATH, NODE_PATH, PASS_COOKIE, PublicHost, PublicSettings},
+    features::{
+        gateway::{
+            limits::public::PUBLIC_STREAM_PATIENCE,
+            public::{CERTIFICATE_PATH, NODE_PATH, PASS_COOKIE, PublicHost, PublicSettings},
+        },
+        web::{
+            Destination, WebName,
+            http::body::{Body, full},
+        },
     },
     id::Id,
     key::PublicKey,
@@ -149,9 +153,11 @@ impl PublicRouter {
         let host = settings.host(name);
         *request.uri_mut() =
             request.uri().path_and_query().cloned().map(Uri::from).unwrap_or_default();
-        headers::set(request.headers_mut(), "host", &host);
+        crate::features::web::http::headers::set(request.headers_mut(), "host", &host);
         // The links of a compressed document could not be rewritten.
-        if headers::text(request.headers(), "accept").is_some_and(|it| it.contains("text/html")) {
+        if crate::features::web::http::headers::text(request.headers(), "accept")
+            .is_some_and(|it| it.contains("text/html"))
+        {
             request.headers_mut().remove(header::ACCEPT_ENCODING);
         }
         let via = Via::Internet { holder, _ticket: ticket.clone() };

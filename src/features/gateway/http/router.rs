@@ -11,7 +11,6 @@ use tokio::{sync::Semaphore, time::timeout};
 
 use super::{
     backend::{Backend, SiteFailure},
-    body::Body,
     cache::{self, Cache},
     files,
     http2::SiteTurns,
@@ -23,11 +22,13 @@ use super::{
     visitor::{Via, Visitor},
 };
 use crate::{
-    features::gateway::{
-        Destination, Lookup, WebName,
-        host::{self, Target},
-        limits::WEB_FETCH_TIME,
-        notice::Notice,
+    features::{
+        gateway::{limits::WEB_FETCH_TIME, notice::Notice},
+        web::{
+            Destination, Lookup, WebName,
+            host::{self, Target},
+            http::body::Body,
+        },
     },
     http::proxy::host_of,
     id::Id,

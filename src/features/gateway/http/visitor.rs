@@ -10,11 +10,6 @@ use crate::{
     features::gateway::limits::WEB_VISITOR_CHECK, http::departure, key::PublicKey, page::name::Name,
 };
 
-/// A connection of any kind.
-pub(crate) trait Stream: AsyncRead + AsyncWrite + Send + Unpin {}
-
-impl<S: AsyncRead + AsyncWrite + Send + Unpin> Stream for S {}
-
 /// The scheme in the visitor's address.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Scheme {

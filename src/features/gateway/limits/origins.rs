@@ -17,8 +17,6 @@ pub(crate) const ORIGIN_ADDRESSES_MAX: usize = 8;
 pub(crate) const ORIGIN_ATTEMPT_DELAY: Duration = Duration::from_millis(250);
 /// Time for connecting to an origin, with the TLS handshake (choice: three lost packets in a row).
 pub(crate) const ORIGIN_CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
-/// Silence after which TCP checks that an origin is still there (Chromium's interval).
-pub(crate) const ORIGIN_KEEPALIVE: Duration = Duration::from_secs(45);
 /// Time from the end of a request to the head of its response (Firefox's limit; long polls are shorter).
 pub(crate) const PROXY_RESPONSE_TIMEOUT: Duration = Duration::from_secs(300);
 /// Idle connections to servers that one connection of a visitor keeps (choice: as many as a browser with HTTP/1.1).

@@ -31,7 +31,7 @@ impl Node {
         let (now, pages_of) =
             (self.timestamp(), |key: &PublicKey| self.pages_of_member(scope, key));
         let bearer = self.pass_register()?.admit(passes, &scope.domain, &pages_of, now)?;
-        let _writing = lock(&self.features.gateway.writing_passes);
+        let _writing = lock(&self.gateway_state().writing_passes);
         let mut register = self.pass_register()?;
         if register.note(&bearer, now)?
             && let Err(failure) = self.save_closing(PASSES, &register.encode())

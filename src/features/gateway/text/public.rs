@@ -6,12 +6,14 @@ use std::{
 };
 
 use crate::{
-    control::shell_word::typed_page,
     features::gateway::{
         api::public::{Finding, GatewayProblem, PublicPage, SetupError},
         public::{CERTIFICATE_PATH, PublicSettings},
     },
-    text::advice::{Advice, advice, display_advice},
+    text::{
+        advice::{Advice, advice, display_advice},
+        shell_word::typed_page,
+    },
     util::plural::counted,
 };
 

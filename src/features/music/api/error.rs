@@ -1,6 +1,6 @@
 //! Failures and notes of music, as plain data.
 
-use crate::{control::request::Failure, id::Id};
+use crate::{api::request::Failure, id::Id};
 
 /// Failures whose remedy is a command.
 #[derive(Clone, Debug, PartialEq, Eq)]

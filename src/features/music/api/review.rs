@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::{api::change::Totals, id::Id, page::name::Owner};
+use crate::{api::totals::Totals, id::Id, page::name::Owner};
 
 /// Changes of music records, as albums.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]

@@ -9,11 +9,11 @@ use crate::{
         table::{Table, number, text},
     },
     client::Result,
-    control::plain_text::clean,
     features::music::{
         api::{AlbumDetails, AlbumRow, SongDetails, TrackRow, Unlisted},
         client::catalog::{self, heading, minutes},
     },
+    text::plain_text::clean,
 };
 
 #[derive(Serialize)]

@@ -15,7 +15,7 @@ use crate::{
         propose::apply::{self, first_names},
         signing,
     },
-    demo,
+    clock, demo,
     features::music::{
         album::{Item, ListedAlbum},
         api::MusicNote,
@@ -30,7 +30,6 @@ use crate::{
         rdata::{self, Style},
         zonefile::TTL_DEFAULT,
     },
-    system,
     text::advice::advice,
     util::plural::{agree, counted, size},
 };
@@ -76,7 +75,7 @@ impl Client {
         };
         let user = user.or_else(|| Some(demo::key(demo::NAMES[0])?.public()));
         let user = user.ok_or(ClientError::UnexpectedResponse)?;
-        let (files, now) = (files::find(self, paths)?, system::now());
+        let (files, now) = (files::find(self, paths)?, clock::now());
 
         let listing = Listing::read(self, page, &user)?;
         let listed = entries::albums(&listing.entries);
@@ -110,7 +109,7 @@ impl Client {
     /// # Errors
     /// If a file cannot be read or is not music.
     pub fn store_music(&mut self, paths: &[PathBuf]) -> Result<Vec<String>> {
-        let (files, now) = (files::find(self, paths)?, system::now());
+        let (files, now) = (files::find(self, paths)?, clock::now());
         let mut found = folders::group(self, paths, files, &BTreeSet::new(), now);
         storing::store_files(self, &mut found, false)?;
         let mut albums = merge(Vec::new(), &found.groups);

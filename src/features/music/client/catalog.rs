@@ -8,9 +8,9 @@ use super::{
 };
 use crate::{
     client::{Client, ErrorKind, Result, report_fields as field},
-    control::plain_text::clean,
     features::music::api::{AlbumDetails, AlbumRow, Albums, SongDetails, TrackRow},
     id::Id,
+    text::plain_text::clean,
 };
 
 /// The music that the pages on this machine list.

@@ -1,12 +1,12 @@
 //! The names of the files that `djdns track get` writes.
 
 use crate::{
-    control::plain_text::clean,
     features::music::{
         api::{AlbumRow, TrackRow},
         formats::suffix,
     },
     os::file_names,
+    text::plain_text::clean,
 };
 
 /// Characters of a title (choice: a line of a file manager).

@@ -10,12 +10,12 @@ use crate::{
         ClientError, Result,
         parse::{self, PREFIX_DIGITS_MIN},
     },
-    control::plain_text::clean,
     features::music::{
         api::{AlbumRow, Albums, MusicError, TrackRow},
         search::Query,
         text::unknown_title,
     },
+    text::plain_text::clean,
     util::folding::fold,
 };
 

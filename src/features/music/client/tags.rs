@@ -35,7 +35,7 @@ use unicode_normalization::UnicodeNormalization;
 pub use self::audio::Refusal;
 use self::{audio::Audio, chapters::WithoutChapters, source::Source};
 use crate::{
-    control::plain_text::is_bidi_control, limits::CONTENT_PICTURE_BYTES_MAX, util::sort::Order as _,
+    limits::CONTENT_PICTURE_BYTES_MAX, text::plain_text::is_bidi_control, util::sort::Order as _,
 };
 
 /// The formats that are read, for messages.

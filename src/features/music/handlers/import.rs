@@ -1,7 +1,7 @@
 //! Stores the many files that a client adds in one run.
 
 use crate::{
-    control::request::Failure,
+    api::request::Failure,
     features::music::api::{ContentAnswer, ImportRequest, Stored},
     node::Node,
     store::content::{Batch, Incoming},

@@ -3,7 +3,7 @@
 use std::collections::{HashMap, HashSet};
 
 use crate::{
-    api::change::{EntryChange, Totals},
+    api::{change::EntryChange, totals::Totals},
     features::music::{
         api::review::{AlbumAction, AlbumChange, MusicChange, ProposedAlbum, ProposedSong},
         library::{Release, Shelf, Song},

@@ -6,7 +6,7 @@ use serde_json::json;
 use crate::{
     cli::{args, context::Context, output},
     client::{Name, Result},
-    control::shell_word::typed_page,
+    text::shell_word::typed_page,
 };
 
 /// Offer a shared service on a local port.

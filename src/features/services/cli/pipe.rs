@@ -9,9 +9,9 @@ use std::{
 use clap::Args;
 
 use crate::{
+    api::request::Failure,
     cli::{args, context::Context},
     client::{ClientError, Name, Result},
-    control::request::Failure,
     features::services::{client::PipeReader, limits::SERVICE_BUFFER_BYTES},
     os::stdio,
 };

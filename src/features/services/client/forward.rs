@@ -19,7 +19,7 @@ use super::{PipeReader, PipeWriter};
 use crate::{
     client::{Client, ClientError, Options, Result},
     features::services::{
-        api::PipeEnd,
+        control::PipeEnd,
         forward::{ForwardError, Sender, sender},
         limits::{
             FORWARD_FAILURES_MAX, FORWARD_PATIENCE, SERVICE_BUFFER_BYTES, SERVICE_LINGER,

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use crate::{
     api::trace::{MachineState, ServiceMachine},
-    daemon::api::{Api, quorum::Attendance},
+    daemon::handlers::{Api, quorum::Attendance},
     features::services::{
         Target,
         limits::{SERVICE_AWAY_AFTER, SERVICE_JUST_PARTED},
@@ -22,7 +22,7 @@ pub(crate) fn of(api: Api<'_>, target: &Target) -> Option<ServiceMachine> {
     let member = member(node, &page, target);
     let owner = member.and_then(|it| Some(page.presence(&it)?.as_presence()?.name()?.to_owned()));
     if key == node.key() {
-        let share = node.features.services.get(&target.name);
+        let share = node.services().get(&target.name);
         let is_shared = share.is_some();
         let is_listening = share.is_some_and(|share| super::report(node, share).is_listening);
         return Some(ServiceMachine {

@@ -6,8 +6,9 @@ use futures_util::{StreamExt, stream};
 use tokio::{runtime::Builder, time::sleep};
 
 use crate::{
-    control::request::Failure,
-    daemon::{api::Api, handle::DaemonHandle},
+    api::request::Failure,
+    clock,
+    daemon::{handle::DaemonHandle, handlers::Api},
     features::services::{
         api::ShareError,
         limits::{TRIAL_FAILED_AGE, TRIAL_RETRY_PAUSE_MAX, TRIALS_AT_ONCE_MAX},
@@ -17,7 +18,6 @@ use crate::{
     },
     node::Node,
     runtime::Spawner,
-    system,
 };
 
 /// Tries shares, and notes the visits in the node.
@@ -25,7 +25,7 @@ pub(super) async fn try_shares(node: &Node, connector: &Connector, shares: Vec<S
     let trial = |share: Share| async move {
         let trial = Trial { connector: connector.clone(), share: share.clone(), node: node.key() };
         let visit = trial.run().await;
-        node.features.services.note_visit(&share, visit, system::tick());
+        node.services().note_visit(&share, visit, clock::tick());
     };
     let trials: Vec<_> =
         shares.into_iter().filter(|share| !share.is_unchecked).map(trial).collect();
@@ -37,19 +37,18 @@ pub(super) async fn try_shares(node: &Node, connector: &Connector, shares: Vec<S
 /// that a problem goes away once it is mended.
 pub(crate) fn start(runtime: &Spawner, node: &Arc<Node>, daemon: &Arc<DaemonHandle>) {
     let daemon = Arc::downgrade(daemon);
-    let _ = node.features.services.resolver.set(Box::new(move |view, begun, wanted| match daemon
-        .upgrade()
-    {
-        Some(daemon) => daemon.follow(view, begun, wanted),
-        None => begun,
-    }));
+    let _ =
+        node.services().resolver.set(Box::new(move |view, begun, wanted| match daemon.upgrade() {
+            Some(daemon) => daemon.follow(view, begun, wanted),
+            None => begun,
+        }));
     runtime.spawn(repeat(node.clone(), Connector::new(node)));
 }
 
 async fn repeat(node: Arc<Node>, connector: Connector) {
-    let (services, mut pause) = (&node.features.services, TRIAL_FAILED_AGE);
+    let (services, mut pause) = (node.services(), TRIAL_FAILED_AGE);
     loop {
-        let (mut due, now) = (services.list(), system::tick());
+        let (mut due, now) = (services.list(), clock::tick());
         due.retain(|share| services.visits.is_due(share, now));
         try_shares(&node, &connector, due).await;
         let fails =
@@ -79,7 +78,7 @@ pub(super) async fn settle_url(
     if !proxy.url.is_tls || proxy.pin.is_some() {
         return Ok(share);
     }
-    let earlier = node.features.services.get(&share.name).and_then(|earlier| earlier.proxy);
+    let earlier = node.services().get(&share.name).and_then(|earlier| earlier.proxy);
     proxy.pin = match earlier.filter(|earlier| earlier.url == proxy.url) {
         Some(earlier) => earlier.pin,
         None => match connector.open_url(&proxy).await {

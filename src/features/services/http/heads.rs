@@ -12,12 +12,12 @@ use hyper::{
 
 use crate::{
     features::{
-        gateway::http::proxy::headers::{FROM_PROXIES, remove_hop_by_hop, set, text},
         services::{
             share::{Identity, Proxy},
             url::Host,
             visitor_address::visitor_address,
         },
+        web::http::headers::{FROM_PROXIES, remove_hop_by_hop, set, text},
     },
     page::name::Name,
 };

@@ -16,8 +16,8 @@ use tokio_rustls::{TlsConnector, client::TlsStream};
 
 use crate::{
     features::{
-        gateway::http::origin::dane,
         services::{url::Host, visit::ServiceFault},
+        web::http::dane,
     },
     os::root_certificates,
     runtime::spawn_blocking,

@@ -76,7 +76,7 @@ impl Network {
                 return Err(ServiceError::Busy);
             }
             // Its open streams stay, since the node may come back.
-            lock(&self.0.features.services.calls.0).retain(|_, other| !other.same_channel(&call));
+            lock(&self.0.services().calls.0).retain(|_, other| !other.same_channel(&call));
         }
         Err(ServiceError::Unreachable)
     }
@@ -84,7 +84,7 @@ impl Network {
     /// The running or successful call to a node, or else a new call.
     fn call_of(&self, key: PublicKey, reach: Reach<'_>) -> Result<Call, ServiceError> {
         let has_direct = self.0.table.get(&key).is_some_and(|live| !live.peer.is_relayed());
-        let mut calls = lock(&self.0.features.services.calls.0);
+        let mut calls = lock(&self.0.services().calls.0);
         calls.retain(|node, call| match &*call.borrow() {
             None => true,
             Some(Err(_)) => false,
@@ -125,7 +125,7 @@ impl Network {
                 (shared.endpoint_for(address)?, address, false)
             }
         };
-        let config = shared.features.services.client[usize::from(is_relayed)].clone();
+        let config = shared.services().client[usize::from(is_relayed)].clone();
         let connecting = endpoint.connect_with(config, address, tls::SERVER_NAME).ok()?;
         let time = shared.bounds.handshake_time;
         let connection = match timeout(time, connecting).await.ok()? {

@@ -106,12 +106,12 @@ pub(crate) async fn serve(
     key: PublicKey,
     from: SocketAddr,
 ) {
-    let Some(host) = shared.features.services.host.get() else {
+    let Some(host) = shared.services().host.get() else {
         return close(&connection, Code::NotAdmitted, "this node shares no services");
     };
     let is_participant = host.is_participant(&key);
     let bytes = if is_participant { SERVICE_WINDOW_BYTES } else { SERVICE_STRANGER_WINDOW_BYTES };
-    let stalls = shared.features.services.visitors.stalls[usize::from(!is_participant)].clone();
+    let stalls = shared.services().visitors.stalls[usize::from(!is_participant)].clone();
     let visitor = Visitor {
         key,
         from: neighbourhood(from.ip()),
@@ -120,7 +120,7 @@ pub(crate) async fn serve(
         usage: Usage::default(),
         window: Arc::new(Window::new(connection.clone(), bytes, stalls)),
     };
-    if !shared.features.services.visitors.add(&visitor) {
+    if !shared.services().visitors.add(&visitor) {
         return close(&connection, Code::NotAdmitted, "it accepts no more connections for now");
     }
     connection.set_send_window(bytes.into());
@@ -131,8 +131,7 @@ pub(crate) async fn serve(
     while let Ok((send, recv)) = connection.accept_bi().await {
         runtime::spawn(serve_stream(host.clone(), visitor.clone(), send, recv));
     }
-    lock(&shared.features.services.visitors.all)
-        .retain(|old| old.connection.close_reason().is_none());
+    lock(&shared.services().visitors.all).retain(|old| old.connection.close_reason().is_none());
 }
 
 async fn serve_stream(

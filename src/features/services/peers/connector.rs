@@ -15,9 +15,10 @@ use socket2::{SockRef, TcpKeepalive};
 use tokio::{net::TcpStream, sync::Semaphore, time::timeout};
 
 use crate::{
+    clock,
     dns::{Answer, Source, View, Wanted, query_name::QueryName},
     features::{
-        gateway::{http::Stream, limits::origins::ORIGIN_KEEPALIVE},
+        gateway::http::Stream,
         services::{
             http::tls,
             limits::{
@@ -29,6 +30,7 @@ use crate::{
             url::{Host, ServiceUrl, may_lead_to},
             visit::ServiceFault,
         },
+        web::limits::ORIGIN_KEEPALIVE,
     },
     http::upload_socket::UploadSocket,
     node::Node,
@@ -38,7 +40,6 @@ use crate::{
     },
     page::{name::Name, record::RecordType},
     runtime::{run_limited, spawn_blocking},
-    system,
     util::{mutex::lock, octets},
 };
 
@@ -56,7 +57,7 @@ impl Connector {
         let addresses = NonZeroUsize::new(SERVICES_MAX).unwrap_or(NonZeroUsize::MIN);
         Connector {
             view: node.view().clone(),
-            resolver: node.features.services.resolver.clone(),
+            resolver: node.services().resolver.clone(),
             checked: Arc::new(Mutex::new(LruCache::new(addresses))),
         }
     }
@@ -82,7 +83,7 @@ impl Connector {
             if !proxy.url.is_tls {
                 return Ok::<Box<dyn Stream>, ServiceFault>(Box::new(socket));
             }
-            let now = UnixTime::since_unix_epoch(Duration::from_secs(system::now()));
+            let now = UnixTime::since_unix_epoch(Duration::from_secs(clock::now()));
             Ok(Box::new(tls::handshake(socket, &proxy.url.host, proxy.pin.as_deref(), now).await?))
         };
         let opened = timeout(SERVICE_REQUEST_TIME, Box::pin(opening)).await;

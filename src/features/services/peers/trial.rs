@@ -10,7 +10,7 @@ use tokio::{io::AsyncReadExt, time::timeout};
 use super::connector::Connector;
 use crate::{
     features::{
-        gateway::http::{Stream, body::full, proxy::headers::text},
+        gateway::http::Stream,
         services::{
             http::heads::Translation,
             limits::{
@@ -21,6 +21,7 @@ use crate::{
             url::Host,
             visit::{KnownApplication, Reception, Rejection, ServiceFault, Visit},
         },
+        web::http::{body::full, headers::text},
     },
     http::upstream::Upstream,
     key::PublicKey,

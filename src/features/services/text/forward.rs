@@ -2,7 +2,7 @@
 
 use std::fmt::{self, Display, Formatter};
 
-use crate::{control::shell_word::typed_page, features::services::forward::ForwardError};
+use crate::{features::services::forward::ForwardError, text::shell_word::typed_page};
 
 impl Display for ForwardError {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {

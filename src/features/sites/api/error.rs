@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use super::SitePlace;
 use crate::{
-    control::request::Failure,
+    api::request::Failure,
     features::sites::{
         findings::BadLink,
         hosts::{Excerpt, Hosts},

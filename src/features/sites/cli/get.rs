@@ -6,16 +6,16 @@ use clap::Args;
 use serde_json::json;
 
 use crate::{
+    api::request::Failure,
     cli::{
         args,
         context::Context,
         output::{self, clean},
     },
     client::{Result, signing::Acquaintances},
-    control::request::Failure,
+    clock,
     features::sites::{api::SiteVersion, limits::SITE_CHANGES_LISTED},
     page::name::Name,
-    system,
     util::plural::{agree, counted},
 };
 
@@ -88,7 +88,7 @@ impl Versions {
         }
         let people = Acquaintances::of(context);
         for version in &versions {
-            let facts = version.facts(&|key| people.short(key), system::timestamp());
+            let facts = version.facts(&|key| people.short(key), clock::timestamp());
             let id = version.record.root.short();
             output::print(&clean(&format!("{id}  {}: {facts}\n", version.title())))?;
         }

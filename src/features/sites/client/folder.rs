@@ -10,7 +10,7 @@ use std::{
 
 use crate::{
     client::{ClientError, Result},
-    console_server::limits::{UPLOAD_FILES_MAX, UPLOAD_PATH_BYTES_MAX},
+    console::server::limits::{UPLOAD_FILES_MAX, UPLOAD_PATH_BYTES_MAX},
     features::{
         agents::daemon::secrets,
         sites::{
@@ -22,8 +22,7 @@ use crate::{
         },
     },
     os::file_system,
-    util::plural::exact_size,
-    util::sort::Order as _,
+    util::{plural::exact_size, sort::Order as _},
 };
 
 /// A file or a folder that a site does not include.

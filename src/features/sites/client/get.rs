@@ -9,7 +9,7 @@ use std::{
 use super::UNSUPPORTED;
 use crate::{
     client::{Client, ClientError, Result, parse},
-    control::plain_text::clean,
+    clock,
     features::sites::{
         File, Index, Manifest, Part, SiteRefusal,
         api::{SiteVersion, VersionState, error::SiteActionError},
@@ -21,7 +21,7 @@ use crate::{
     id::Id,
     os::{file_names, file_system, platform::Platform},
     page::{name::Name, rdata::SiteRecord},
-    system,
+    text::plain_text::clean,
 };
 
 /// The file beside the site's folder in an archive, which names missing and renamed files.
@@ -121,7 +121,7 @@ impl Client {
         let sizes =
             index.files().map(|(path, file)| (top.len() + 1 + names.of(path).len(), file.size));
         let mut zip =
-            Zip::new(sizes, system::now()).map_err(|_| SiteActionError::ArchiveTooLarge)?;
+            Zip::new(sizes, clock::now()).map_err(|_| SiteActionError::ArchiveTooLarge)?;
         let mut copy = SiteCopy::default();
         for (path, file) in index.files() {
             let local = names.of(path);

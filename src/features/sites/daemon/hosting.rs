@@ -18,6 +18,7 @@ use tokio::{
 use super::Sites;
 use crate::{
     api::problem::{Problem, ProblemKind, Remedy},
+    clock,
     features::sites::{
         Part,
         api::{MissingPart, SiteError},
@@ -30,7 +31,6 @@ use crate::{
     limits::*,
     page::rdata::SiteRecord,
     runtime::{Spawner, spawn_blocking},
-    system,
     util::mutex::lock,
 };
 
@@ -76,7 +76,7 @@ async fn follow_pages(sites: Arc<Sites>, hosted: watch::Sender<Vec<SiteRecord>>)
     let node = &sites.parts.node;
     loop {
         let earlier: Vec<String> = lock(&sites.proposed).keys().cloned().collect();
-        let (tidying, begun) = (node.clone(), system::tick());
+        let (tidying, begun) = (node.clone(), clock::tick());
         let planned = spawn_blocking(move || {
             let plan = tidying.tidy_sites();
             let proposed = plan.proposed.iter().take(SITE_VERSIONS_MAX);
@@ -98,7 +98,7 @@ async fn follow_pages(sites: Arc<Sites>, hosted: watch::Sender<Vec<SiteRecord>>)
             is_new
         });
         // A page with very many open proposals must not keep a processor busy.
-        let rest = (system::tick().since(begun) * 4).clamp(SITE_KEEPING_REST, CONTENT_COPIES_REST);
+        let rest = (clock::tick().since(begun) * 4).clamp(SITE_KEEPING_REST, CONTENT_COPIES_REST);
         let rested = sleep(rest);
         let changed = node.next_site_change();
         match plan.next_expiry.map(|at| at.since(node.timestamp())) {

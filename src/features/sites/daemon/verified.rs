@@ -13,13 +13,13 @@ use std::{
 use lru::LruCache;
 
 use crate::{
+    clock,
     features::sites::{
         Part,
         limits::{SITE_VERIFIED_PARTS_MAX, SITE_VERIFIED_TIME},
     },
     os::file_system::{self, Version},
     runtime::spawn_blocking,
-    system,
     time::Tick,
     util::mutex::lock,
 };
@@ -46,7 +46,7 @@ impl VerifiedFiles {
         let known = lock(&self.0).get(&part).copied();
         // The file was read a moment ago, so opening it does not wait for the disk.
         if let Some((before, at)) = known
-            && system::tick().since(at) < SITE_VERIFIED_TIME
+            && clock::tick().since(at) < SITE_VERIFIED_TIME
             && let Ok(file) = File::open(&path)
             && stamp(&file) == Some(before)
         {
@@ -58,7 +58,7 @@ impl VerifiedFiles {
             let (before, mut bytes) = (stamp(&file)?, vec![0; part.size as usize]);
             (&file).read_exact(&mut bytes).ok()?;
             part.proves(&bytes).then(|| {
-                lock(&verified.0).put(part, (before, system::tick()));
+                lock(&verified.0).put(part, (before, clock::tick()));
                 file
             })
         };

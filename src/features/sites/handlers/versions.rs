@@ -2,8 +2,8 @@
 
 use super::place;
 use crate::{
-    control::request::Failure,
-    daemon::{api::Api, handle::DaemonHandle},
+    api::request::Failure,
+    daemon::{handle::DaemonHandle, handlers::Api},
     features::sites::{
         Part,
         api::{SiteVersion, VersionState},

@@ -26,6 +26,7 @@ use super::{
 };
 use crate::{
     client::{Client, ClientError, Result},
+    clock,
     features::{
         gateway::{
             self,
@@ -39,7 +40,6 @@ use crate::{
     },
     os::privileges,
     page::name::Name,
-    system,
 };
 
 /// The options of [`Client::system_https`].
@@ -240,7 +240,7 @@ impl Client {
                 daemon.data_dir.display()
             )));
         }
-        let (now, mut keys) = (system::timestamp(), Vec::new());
+        let (now, mut keys) = (clock::timestamp(), Vec::new());
         for label in &labels {
             let is_usable = |one: &Authority| !one.needs_renewal(now) && has_key(&one.name());
             if !authorities.iter().any(|one| one.label == *label && is_usable(one)) {
@@ -396,7 +396,7 @@ fn shown(root: &Root, transition: Transition) -> SystemPlan {
 
 /// Advice if this machine does not send the labels' names to djdns.
 fn nameserver_advice(root: &Root, settings: &Settings) -> Option<String> {
-    let status = show::status(root, system::now()).ok()?;
+    let status = show::status(root, clock::now()).ok()?;
     let is_sent = |label: &String| status.sends_label(label);
     let dns = probe::status_at(&settings.data_dir).map_or(Vec::new(), |daemon| daemon.dns);
     let is_used = status.asks(&dns) == Some(true) && settings.labels().iter().all(is_sent);

@@ -11,9 +11,10 @@ use std::{
 use super::{detect, files::Root, record::Record};
 use crate::{
     client::{ClientError, Result},
+    clock,
     features::system::api::PauseEnd,
     os::process,
-    system, time,
+    time,
 };
 
 /// The name of the systemd timer that ends a pause.
@@ -73,9 +74,9 @@ fn calendar(time: u64) -> String {
 pub fn wait(root: &Root) -> Result<()> {
     loop {
         let until = Record::load(root)?.and_then(|held| held.paused_until);
-        match until.map_or(0, |until| until.saturating_sub(system::now())) {
+        match until.map_or(0, |until| until.saturating_sub(clock::now())) {
             0 => return Ok(()),
-            left => system::pause(Duration::from_secs(left.min(30))),
+            left => clock::pause(Duration::from_secs(left.min(30))),
         }
     }
 }

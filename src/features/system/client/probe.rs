@@ -14,16 +14,17 @@ use std::{
 
 use super::plan::DesiredSetup;
 use crate::{
-    api::calls,
+    api::report::Status,
     client::{
         Client, ClientError, Result,
         session::{SERVICE, daemon_status, environment},
     },
+    clock,
     config::{self, Config},
-    control::{client::Client as Connection, report::Status},
+    control::{calls, client::Client as Connection},
     features::system::api::SystemError,
     os::users,
-    system,
+    random,
 };
 
 /// Response codes (RFC 1035 section 4.1.1).
@@ -98,7 +99,7 @@ fn check_one(address: SocketAddr, desired: &DesiredSetup) -> Result<()> {
     let mut rcode = SERVFAIL;
     for tried in 0..TRIES {
         if tried > 0 {
-            system::pause(BETWEEN);
+            clock::pause(BETWEEN);
         }
         rcode = ask(address, name)
             .map_err(|error| SystemError::Silent { address, cause: why(&error) })?;
@@ -128,7 +129,7 @@ pub fn by_system(desired: &DesiredSetup) -> Result<(), String> {
     // The C library has waited for some seconds each time.
     for tried in 0..2 {
         if tried > 0 {
-            system::pause(BETWEEN);
+            clock::pause(BETWEEN);
         }
         let found = (name, 0).to_socket_addrs().map(drop).map_err(|error| error.to_string());
         // A name without an address is an answer, too (getaddrinfo(3): EAI_AGAIN is none).
@@ -185,7 +186,7 @@ fn query(address: SocketAddr, name: &str) -> std::io::Result<(u8, u16)> {
     let socket = UdpSocket::bind(any)?;
     socket.connect(address)?;
     socket.set_read_timeout(Some(PATIENCE))?;
-    let id: [u8; 2] = system::random();
+    let id: [u8; 2] = random::bytes();
     // RFC 1035, 4.1: recursion desired, one question, of type A and class IN.
     let mut query = [&id[..], &[1, 0, 0, 1, 0, 0, 0, 0, 0, 0]].concat();
     for label in name.split('.').filter(|label| !label.is_empty()) {

@@ -21,7 +21,7 @@ use crate::{
 pub const RECORD_DIR: &str = "/var/lib/djdns-system";
 
 /// The file of the record.
-pub const RECORD: &str = crate::control::files::SYSTEM_RECORD;
+pub const RECORD: &str = crate::api::files::SYSTEM_RECORD;
 
 /// The progress of a change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]

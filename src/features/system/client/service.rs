@@ -25,12 +25,12 @@ use super::{NameserverOptions, SystemChange, SystemOptions, SystemPlan, files::R
 use crate::{
     api::problem::{Problem, ProblemKind},
     client::{Client, ClientError, Result},
+    clock,
     features::system::{
         api::{Advice, RollBack, SystemError},
         daemon::is_suffix,
     },
     os::platform::Platform,
-    system,
 };
 
 pub(super) fn enable(
@@ -59,7 +59,7 @@ pub(super) fn plan_enable(
     options: &SystemOptions,
 ) -> Result<SystemPlan> {
     let (previous, record, steps) = enabling(client, machine, nameserver, options)?;
-    let (table, routes) = machine.routes(system::now())?;
+    let (table, routes) = machine.routes(clock::now())?;
     let is_done =
         steps == plan::reroute(&record) && previous == Some(record) && table.matches(&routes.rules);
     let notes = status::obstacles(machine, &routes);
@@ -159,7 +159,7 @@ fn roll_back(
 }
 
 fn enabled(client: &Client, machine: &Machine, already: bool) -> Result<SystemChange> {
-    let (table, routes) = machine.routes(system::now())?;
+    let (table, routes) = machine.routes(clock::now())?;
     let unresolved = check::after_change(machine)?.map(|advice| advice.to_string());
     for obstacle in unresolved.into_iter().chain(status::obstacles(machine, &routes)) {
         client.hint(obstacle);
@@ -248,7 +248,7 @@ pub(super) fn plan_pause(machine: &Machine) -> Result<Option<SystemPlan>> {
 /// Ends a pause, if it is over or `early` is set, and updates the routes.
 pub(super) fn resume(client: &Client, machine: &Machine, early: bool) -> Result<SystemChange> {
     let Some(record) = complete_record(machine)? else { return Ok(SystemChange::NothingDue) };
-    let now = system::now();
+    let now = clock::now();
     let is_paused = record.paused_until.is_some_and(|until| until > now);
     let (table, routes) = machine.routes(now)?;
     let is_due = if is_paused { early } else { !table.matches(&routes.rules) };

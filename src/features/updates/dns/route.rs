@@ -3,6 +3,7 @@
 use std::sync::{Arc, OnceLock};
 
 use futures_util::future::BoxFuture;
+use hickory_server::server::Request;
 use tokio::task::spawn_blocking;
 
 use super::{Holder, Rejection, UpdateService, read, replays::Origin};
@@ -10,11 +11,13 @@ use crate::{
     dns::{
         Answer, Client, Query, Source,
         answer::CLASS_IN,
-        service::{Exchange, Job, JobResult, Parsed, Reader, Route, Taken, Via, Work},
+        service::{
+            Exchange, Job, JobResult, Parsed, Reader, Route, SignedHandler, Taken, Via, Work,
+        },
         transfer::{
             Transfers,
             metrics::RunningTransfer,
-            tsig::{Malformed, Signing},
+            tsig::{Malformed, Signed, Signing},
         },
     },
     features::updates::{Update, Updates},
@@ -121,14 +124,32 @@ impl UpdateService {
     }
 }
 
-/// The answer to an update that is signed with the transfer key. `updates` logs the reason.
-pub(crate) fn refuse_transfer_key(
-    updates: Option<&UpdateService>,
-    Parsed { request, query, .. }: Parsed<'_>,
-    client: Client,
-) -> Answer<'static> {
-    let rejection = read(query, request).err().unwrap_or(Rejection::TransferKey);
-    updates.map_or_else(|| rejection.answer(), |updates| updates.reject(query, client, &rejection))
+/// The answer to an update that is signed with the transfer key.
+pub(crate) fn refuse_transfer_key(query: &Query<'_>, request: Option<&Request>) -> Answer<'static> {
+    transfer_key_rejection(query, request).answer()
+}
+
+fn transfer_key_rejection(query: &Query<'_>, request: Option<&Request>) -> Rejection {
+    read(query, request).err().unwrap_or(Rejection::TransferKey)
+}
+
+impl SignedHandler for Arc<UpdateService> {
+    fn knows_key(&self, signed: &Signed) -> bool {
+        self.knows(signed)
+    }
+
+    fn time(&self) -> u64 {
+        self.now()
+    }
+
+    fn handle(&self, taken: Taken, parsed: Parsed<'_>, exchange: &mut Exchange) -> Route {
+        self.route(taken, parsed, exchange)
+    }
+
+    fn refuse_update(&self, parsed: Parsed<'_>, client: Client) -> Answer<'static> {
+        let rejection = transfer_key_rejection(parsed.query, parsed.request);
+        self.reject(parsed.query, client, &rejection)
+    }
 }
 
 impl Job for SignedUpdate {

@@ -95,7 +95,7 @@ impl Updates for UpdateQueue {
 
     fn record_time_error(&self, error: Option<String>) {
         let failure = error.map(|cause| ProblemKind::UpdateTimeNotStored { cause });
-        crate::features::record_result(&self.node, "update times", failure);
+        self.node.record_task_result("update times", failure);
     }
 
     fn is_unavailable(&self) -> bool {

@@ -3,7 +3,7 @@
 use super::{network::TestNetwork, *};
 use crate::{
     api::problem::ProblemKind,
-    daemon::api::{Api, forget::forget},
+    daemon::handlers::{Api, forget::forget},
     limits::{ROOM_WAIT, ROOM_WAIT_MAX},
     page::entry::RecordSets,
     sync::Event,

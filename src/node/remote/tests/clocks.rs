@@ -6,8 +6,8 @@ use super::{
     *,
 };
 use crate::{
-    control::request::{Answer, Request},
-    daemon::{self, api::Api},
+    api::request::{Answer, Request},
+    daemon::{self, handlers::Api},
     governance::attest::Attestation,
 };
 

@@ -6,7 +6,7 @@ use super::{
     *,
 };
 use crate::{
-    daemon::api::{
+    daemon::handlers::{
         Api,
         session::{carry, choose},
     },

@@ -4,16 +4,16 @@ use std::collections::BTreeSet;
 
 use super::{network::TestNetwork, *};
 use crate::{
+    api::{report::Kept, request::WishChange},
+    clock,
     config::peers::Lan,
-    control::{report::Kept, request::WishChange},
-    daemon::api::{Api, session::carry},
+    daemon::handlers::{Api, session::carry},
     dns::{Answer, Lacking, query_name::QueryName as NamePath},
     node::{follow_policy, retention::policy::Bounds},
     page::entry::RecordSets,
     peers::{Options, Peers, remembered},
     runtime::SharedRuntime,
     sync::{Input, Pace, Want},
-    system,
 };
 
 const BELOW: usize = 6;
@@ -314,10 +314,10 @@ fn queries_for_unlinked_names_fetch_nothing() {
 /// Waits until `is_so`, for half a minute at most.
 #[track_caller]
 fn waits_until(what: impl Fn() -> String, is_so: impl Fn() -> bool) {
-    let begun = system::ticks();
+    let begun = clock::ticks();
     while !is_so() {
-        assert!(system::ticks() - begun < 30_000, "{}", what());
-        system::pause(std::time::Duration::from_millis(5));
+        assert!(clock::ticks() - begun < 30_000, "{}", what());
+        clock::pause(std::time::Duration::from_millis(5));
     }
 }
 

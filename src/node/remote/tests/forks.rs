@@ -6,8 +6,8 @@ use super::{
     *,
 };
 use crate::{
-    control::{report::Chosen, request::Failure},
-    daemon::api::{
+    api::{report::Chosen, request::Failure},
+    daemon::handlers::{
         Api, attestations, operations,
         session::{carry, choose},
     },

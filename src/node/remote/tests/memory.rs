@@ -3,7 +3,7 @@
 use super::{capacity::large, network::TestNetwork, *};
 use crate::{
     control::remarks,
-    daemon::api::Api,
+    daemon::handlers::Api,
     limits::{ROOM_WAIT_MAX, TOO_LARGE},
     node::memory::for_page_log,
     sync::Event,

@@ -8,7 +8,7 @@ use super::{
     *,
 };
 use crate::{
-    daemon::api::{Api, session::carry},
+    daemon::handlers::{Api, session::carry},
     dns::Trouble,
     limits::SEALS_REPLAYED_MAX,
     node::verify::verify,

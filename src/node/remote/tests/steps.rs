@@ -2,8 +2,8 @@
 
 use super::{network::TestNetwork, *};
 use crate::{
-    control::report::Superseded,
-    daemon::api::{Api, attestations, operations, session::carry},
+    api::report::Superseded,
+    daemon::handlers::{Api, attestations, operations, session::carry},
     governance::chain::certificate_chain::{Standpoint, climb},
     limits::SUPERSEDED_TOLD,
     sync::Event,

@@ -12,14 +12,14 @@ use maud::{DOCTYPE, Markup, PreEscaped, html};
 use crate::{
     features::{
         gateway::{
-            WebName,
             handlers::votes::Waiting,
-            http::{Body, body::full, paragraph},
+            http::{Body, paragraph},
             notice::PassNotice,
             pass::{Pass, PassRefusal},
             public::PublicSettings,
         },
         music::http::subsonic::USER,
+        web::{WebName, http::body::full},
     },
     id::Id,
     key::PublicKey,

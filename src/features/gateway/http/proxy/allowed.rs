@@ -13,8 +13,9 @@ use tokio::time::timeout;
 
 use super::{Route, headers::Addresses};
 use crate::{
-    features::gateway::{
-        Destination, Lookup, http::body::Body, limits::origins::PROXY_ORIGINS_PATIENCE,
+    features::{
+        gateway::limits::origins::PROXY_ORIGINS_PATIENCE,
+        web::{Destination, Lookup, http::body::Body},
     },
     page::name::Name,
 };

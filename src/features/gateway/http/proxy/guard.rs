@@ -10,9 +10,9 @@ use hyper::{
 use maud::html;
 
 use super::headers::Addresses;
-use crate::features::gateway::http::{
-    body::{Body, full},
-    pages::own_page,
+use crate::features::{
+    gateway::http::pages::own_page,
+    web::http::body::{Body, full},
 };
 
 /// The response to a request that must not reach the service yet. `name` is the name that has the SERVICE record.

@@ -11,35 +11,9 @@ use hyper::{
     http::{request, response},
 };
 
-/// Headers about one connection (RFC 9110 section 7.6.1). Without `Trailer`, hyper sends no trailer fields.
-const HOP_BY_HOP: [&str; 9] = [
-    "connection",
-    "keep-alive",
-    "proxy-authenticate",
-    "proxy-authorization",
-    "proxy-connection",
-    "te",
-    "trailer",
-    "transfer-encoding",
-    "upgrade",
-];
-
-/// Beginnings of the headers in which a proxy describes its client or the original request. Servers trust them.
-pub(crate) const FROM_PROXIES: [&str; 13] = [
-    "cf-connecting-ip",
-    "client-ip",
-    "forwarded",
-    "proxy",
-    "remote-",
-    "true-client-ip",
-    "x-client-ip",
-    "x-cluster-client-ip",
-    "x-forwarded",
-    "x-original-",
-    "x-real-ip",
-    "x-remote-",
-    "x-rewrite-url",
-];
+use crate::features::web::http::headers::{
+    FROM_PROXIES, is_websocket, items, remove_hop_by_hop, set, text,
+};
 
 /// Response headers that outlive the records of a name, or that reach other names.
 const LASTING: [&str; 5] =
@@ -207,52 +181,6 @@ fn is_from_proxy(name: &HeaderName) -> bool {
     // CGI and its heirs do not tell `_` from `-`.
     let name = name.as_str().replace('_', "-");
     FROM_PROXIES.iter().any(|beginning| name.starts_with(beginning))
-}
-
-pub(crate) fn text<'h>(headers: &'h HeaderMap, name: &str) -> Option<&'h str> {
-    str::from_utf8(headers.get(name)?.as_bytes()).ok()
-}
-
-pub(crate) fn set(headers: &mut HeaderMap, name: &'static str, value: &str) {
-    match HeaderValue::from_str(value) {
-        Ok(value) => headers.insert(name, value),
-        Err(_) => headers.remove(name),
-    };
-}
-
-/// The items of a header that is a list.
-fn items(headers: &HeaderMap, name: HeaderName) -> impl Iterator<Item = &[u8]> {
-    let values = headers.get_all(name).into_iter();
-    values.flat_map(|value| value.as_bytes().split(|byte| *byte == b',')).map(<[u8]>::trim_ascii)
-}
-
-/// Whether a head is part of a WebSocket handshake. Other upgrades, such as `h2c`, would carry requests past the gateway.
-pub(crate) fn is_websocket(headers: &HeaderMap) -> bool {
-    items(headers, header::CONNECTION).any(|item| item.eq_ignore_ascii_case(b"upgrade"))
-        && items(headers, header::UPGRADE).any(|item| item.eq_ignore_ascii_case(b"websocket"))
-}
-
-/// Whether a body has a transfer coding that hyper does not undo.
-pub(crate) fn has_other_coding(headers: &HeaderMap) -> bool {
-    items(headers, header::TRANSFER_ENCODING).any(|item| !item.eq_ignore_ascii_case(b"chunked"))
-}
-
-pub(crate) fn remove_hop_by_hop(headers: &mut HeaderMap, is_websocket: bool) {
-    if headers.contains_key(header::TRANSFER_ENCODING) {
-        headers.remove(header::CONTENT_LENGTH);
-    }
-    let named =
-        items(headers, header::CONNECTION).filter_map(|name| HeaderName::from_bytes(name).ok());
-    for name in named.collect::<Vec<_>>() {
-        headers.remove(name);
-    }
-    for name in HOP_BY_HOP {
-        headers.remove(name);
-    }
-    if is_websocket {
-        set(headers, "connection", "Upgrade");
-        set(headers, "upgrade", "websocket");
-    }
 }
 
 /// A cookie for its own host alone. With a `Domain`, names that belong to other people would get it too.

@@ -9,7 +9,7 @@ use std::{
 use futures_util::future::BoxFuture;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
-use crate::features::gateway::http::visitor::Stream;
+use crate::features::web::http::Stream;
 
 pub(crate) struct Expiring {
     /// The stream and the end of its pass. `None` after that end.

@@ -11,12 +11,12 @@ use hyper::{Response, StatusCode, body::Frame, header};
 use memchr::{memchr, memchr_iter};
 
 use crate::{
-    features::gateway::{
-        http::{
+    features::{
+        gateway::limits::public::PUBLIC_TAG_BYTES_MAX,
+        web::http::{
             body::Body,
-            proxy::headers::{set, text},
+            headers::{set, text},
         },
-        limits::public::PUBLIC_TAG_BYTES_MAX,
     },
     page::name::Name,
 };

@@ -5,11 +5,11 @@
 use std::path::{Path, PathBuf};
 
 use crate::{
-    api::calls::Call,
     client::{
         Client, ClientError, Result,
         session::{SERVICE, call_daemon_at},
     },
+    control::calls::Call,
     features::{gateway::api::https::HttpsReport, system::client::probe},
     node,
     os::permissions,

@@ -15,6 +15,7 @@ use super::daemon;
 use crate::{
     beacon::scope::is_shared,
     client::{ClientError, Result},
+    clock,
     daemon::systemd::notify,
     features::{
         gateway::{
@@ -36,7 +37,6 @@ use crate::{
         port_helper::{self, ADDRESS_LABEL, Helper},
         port_owner, process,
     },
-    system,
 };
 
 /// The default address. It is reserved for benchmarks (RFC 2544), so no network routes it.
@@ -255,7 +255,7 @@ pub fn start(program: &Path) -> Result<()> {
         if let Ok(Some(status)) = child.try_wait() {
             return Err(failed(&status));
         }
-        system::pause(START_POLL_INTERVAL);
+        clock::pause(START_POLL_INTERVAL);
     }
     Err(failed(&"it does not respond"))
 }

@@ -16,6 +16,7 @@ use super::{
 };
 use crate::{
     client::{Client, ClientError, Options, Result},
+    clock,
     config::file,
     features::system::{
         api::Advice,
@@ -30,7 +31,6 @@ use crate::{
         platform::Platform,
         windows_services,
     },
-    system,
 };
 
 const FIREWALL_RULE: &str = "name=djdns-service";
@@ -122,12 +122,12 @@ pub fn wait_until(
     timeout: Duration,
     mut is_done: impl FnMut() -> anyhow::Result<bool>,
 ) -> anyhow::Result<bool> {
-    let start = system::tick();
+    let start = clock::tick();
     while !is_done()? {
-        if system::tick().since(start) > timeout {
+        if clock::tick().since(start) > timeout {
             return Ok(false);
         }
-        system::pause(SERVICE_POLL_INTERVAL);
+        clock::pause(SERVICE_POLL_INTERVAL);
     }
     Ok(true)
 }
@@ -237,7 +237,7 @@ fn stop_user_daemon(client: &Client, data_dir: &str) -> Result<()> {
 }
 
 fn await_daemon(machine: &Machine) -> anyhow::Result<()> {
-    let mut last_running = system::tick();
+    let mut last_running = clock::tick();
     let responds = wait_until(SERVICE_CHANGE_TIMEOUT, || {
         if let Some(list) = machine.suffix_list() {
             if !routes::can_use(machine.platform(), list.address) {
@@ -250,9 +250,9 @@ fn await_daemon(machine: &Machine) -> anyhow::Result<()> {
             return Ok(probe::ask(list.address, "localhost").is_ok());
         }
         if machine.is_running(Service::Daemon)? {
-            last_running = system::tick();
+            last_running = clock::tick();
         } else if machine.daemon_file(DAEMON_LOG).exists()
-            || system::tick().since(last_running) > SERVICE_SETTLE_TIMEOUT
+            || clock::tick().since(last_running) > SERVICE_SETTLE_TIMEOUT
         {
             bail!("It stopped while it was starting");
         }
@@ -276,12 +276,12 @@ fn log_end(machine: &Machine) -> String {
 /// While the service for the routes runs, only that service writes them.
 fn update_routes(machine: &Machine) -> anyhow::Result<()> {
     let are_current = || {
-        let (table, routes) = machine.routes(system::now())?;
+        let (table, routes) = machine.routes(clock::now())?;
         Ok(table.matches(&routes.rules))
     };
     let is_followed = machine.root.is_real() && machine.is_installed(Service::Routes)?;
     if !is_followed || !wait_until(SERVICE_SETTLE_TIMEOUT, are_current)? {
-        machine.update_routes(system::now())?;
+        machine.update_routes(clock::now())?;
     }
     Ok(())
 }

@@ -9,8 +9,9 @@ use data_encoding::HEXLOWER;
 
 use super::{https, machine::Machine};
 use crate::{
-    api::calls,
     client::{Result, session::call_daemon_at},
+    clock,
+    control::calls,
     features::{
         gateway,
         system::{
@@ -21,7 +22,7 @@ use crate::{
         },
     },
     page::{name::Name, record::RecordType},
-    system,
+    random,
 };
 
 /// As [`once`], but gives the resolver time to read new routes.
@@ -30,7 +31,7 @@ pub fn after_change(machine: &Machine) -> Result<Option<Advice>> {
         if once(machine)?.is_none() {
             return Ok(None);
         }
-        system::pause(ROUTES_INTERVAL);
+        clock::pause(ROUTES_INTERVAL);
         machine.flush_caches();
     }
     once(machine)
@@ -42,7 +43,7 @@ pub fn once(machine: &Machine) -> Result<Option<Advice>> {
     let (Some(record), Some(&address)) = (record, table.servers().first()) else { return Ok(None) };
     let (suffixes, labels) = (table.suffixes(), https::labels(machine));
     let hosts = hosts(record.daemon.data_dir.as_ref(), &suffixes, &labels);
-    let names = samples(&HEXLOWER.encode(&system::random::<6>()), &suffixes, &hosts);
+    let names = samples(&HEXLOWER.encode(&random::bytes::<6>()), &suffixes, &hosts);
     let system_finds = |name: &str| !probe::system_addresses(name).is_empty();
     let missed = first_missed(names, address, &probe::has_address, &system_finds);
     Ok(missed.map(|name| Advice::NotResolved { platform: machine.platform(), name, address }))

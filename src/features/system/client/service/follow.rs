@@ -5,9 +5,9 @@
 use super::{https, machine::Machine};
 use crate::{
     client::{ClientError, Result},
+    clock,
     features::system::limits::{ROUTES_INTERVAL, ROUTES_REPAIR_INTERVALS},
     os::signals::{Hangup, Signals},
-    system,
 };
 
 /// Runs until it is asked to stop, and then removes the routes. Its first update removes the rules that a crash has left.
@@ -19,7 +19,7 @@ pub fn run(machine: &Machine) -> Result<()> {
         let mut signals = Signals::listen(Hangup::listen()?)?;
         let (mut followed, mut last_error) = (None, None);
         for turn in (0..ROUTES_REPAIR_INTERVALS).cycle() {
-            let source = machine.route_source(system::now()).ok();
+            let source = machine.route_source(clock::now()).ok();
             if turn == 0 || source != followed {
                 let error = update(machine).err().map(|error| error.to_string());
                 if let Some(error) = error.as_ref().filter(|_| error != last_error) {
@@ -42,7 +42,7 @@ pub fn run(machine: &Machine) -> Result<()> {
 }
 
 fn update(machine: &Machine) -> Result<()> {
-    if machine.update_routes(system::now())? {
+    if machine.update_routes(clock::now())? {
         tracing::info!(suffixes = %machine.table()?.suffixes().join(" "), "routes updated");
     }
     Ok(())

@@ -1,0 +1,113 @@
+//! A bounded look at a page: as much of it as people read at once, however large the page is.
+
+use serde::{Deserialize, Serialize};
+
+use super::report::{PageReport, history::Event};
+use crate::{api::freshness::Freshness, page::name::Owner};
+
+/// Which part of a page to show.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct ExcerptOf {
+    /// The page's name or id.
+    pub page: String,
+    /// Only names that contain this text, or whose records do.
+    pub find: String,
+    /// Only names after this one.
+    pub after: Option<Owner>,
+    /// The largest number of names, and of participants.
+    pub names: usize,
+    pub participants: usize,
+    /// Older daemons ignore this, and send the overview.
+    #[serde(default)]
+    pub subject: Subject,
+}
+
+impl ExcerptOf {
+    /// Requests a subject without names and participants.
+    pub fn only(page: &str, subject: Subject) -> ExcerptOf {
+        let (page, find) = (page.to_owned(), String::new());
+        ExcerptOf { page, find, after: None, names: 0, participants: 0, subject }
+    }
+}
+
+/// The subject of an excerpt.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub enum Subject {
+    /// The page's report, names and signers.
+    #[default]
+    Overview,
+    /// [`Excerpt::history`].
+    History(HistoryOf),
+    /// [`Excerpt::people`].
+    People,
+}
+
+/// Which events of a page to show.
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+pub struct HistoryOf {
+    /// Where the previous part ended. `None` begins with the newest event.
+    pub from: Option<Position>,
+    /// The largest number of events.
+    pub count: usize,
+    /// Whether operations come with the records that they remove and add.
+    pub diff: bool,
+}
+
+/// A position in the history of a page. New events do not move it.
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+pub struct Position {
+    /// The log that the position is in.
+    pub log: u64,
+    /// An offset in the log, and the number of events before it that were sent already.
+    pub end: u64,
+    pub sent: usize,
+}
+
+/// Events of a page, newest first.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct HistoryPart {
+    pub events: Vec<Event>,
+    /// Where the next part begins. `None` after the oldest event.
+    pub next: Option<Position>,
+}
+
+/// A part of a page.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub struct Excerpt {
+    /// The page with its most powerful participants. Only in the overview.
+    pub page: Option<PageReport>,
+    /// The data of the page's freshness. A daemon of version 0.3 sends only the sentence.
+    #[serde(skip)]
+    pub freshness: Option<Freshness>,
+    /// Names in canonical order, as they are served.
+    pub names: Vec<NameRow>,
+    /// Number of further names after the last one.
+    pub more: usize,
+    /// Some of the participants whose seats signed the newest seal, and their number.
+    pub sealed_by: Vec<String>,
+    pub sealed_by_count: usize,
+    #[serde(default)]
+    pub history: Option<HistoryPart>,
+    /// Keys, and the names that their owners give themselves: participants, and people who ask to take part.
+    #[serde(default)]
+    pub people: Option<Vec<(String, String)>>,
+}
+
+/// The records of a name.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct NameRow {
+    pub owner: Owner,
+    /// Whether its newest change is served, but not final yet.
+    pub soft: bool,
+    pub records: Vec<RecordRow>,
+    /// Number of records that are left out.
+    pub more: usize,
+}
+
+/// One record as text.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct RecordRow {
+    pub rtype: String,
+    pub ttl: u32,
+    pub data: String,
+}

@@ -1,0 +1,154 @@
+//! Reports on what operations changed, to undo them, and on open operations that propose the same.
+//!
+//! Plain data as in [`report`](crate::api::report).
+
+use std::collections::BTreeSet;
+
+use serde::{Deserialize, Serialize};
+
+use super::Rival;
+use crate::{
+    governance::operation::Change,
+    id::Id,
+    page::{
+        codec,
+        entry::{Rdata, RecordSet},
+        name::Owner,
+        record::RecordType,
+    },
+    util::sort::Order as _,
+};
+
+/// The changes that an operation or a batch has made to a page.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Effect {
+    pub id: Id,
+    pub is_batch: bool,
+    /// A summary in one line.
+    pub change: String,
+    /// The changed entries.
+    pub entries: Vec<ChangedEntry>,
+    /// For each change of another kind, a sentence with the command that undoes it.
+    pub others: Vec<String>,
+    /// The number of operations to skip in the request for the next part.
+    pub next: Option<usize>,
+}
+
+/// An entry that an operation has changed.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ChangedEntry {
+    pub owner: Owner,
+    pub before: Vec<RecordSet>,
+    pub after: Vec<RecordSet>,
+    /// The newest changes of the entry since, newest first.
+    pub later: Vec<Rival>,
+}
+
+/// An entry without a change.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) struct Undone {
+    pub sets: Vec<RecordSet>,
+    /// Types whose records were changed again since. They stay.
+    pub kept: Vec<RecordType>,
+}
+
+/// Takes a change out of the present records of an entry. Later changes stay.
+pub(crate) fn undo(changed: &ChangedEntry, now: &[RecordSet]) -> Undone {
+    let mut undone = Undone { sets: now.to_vec(), kept: Vec::new() };
+    for rtype in types(changed) {
+        let of = |sets: &[RecordSet]| sets.iter().find(|set| set.rtype == rtype).cloned();
+        let (before, after, now) = (of(&changed.before), of(&changed.after), of(now));
+        if now == before {
+            continue;
+        }
+        let Some(set) = undo_set(before, after, now) else {
+            undone.kept.push(rtype);
+            continue;
+        };
+        undone.sets.retain(|set| set.rtype != rtype);
+        undone.sets.extend(set);
+    }
+    undone.sets.order_by_key(|set| set.rtype);
+    undone
+}
+
+/// The types that a change touched.
+pub(crate) fn types(changed: &ChangedEntry) -> Vec<RecordType> {
+    let ChangedEntry { before, after, .. } = changed;
+    let gone = before.iter().filter(|set| !after.contains(set));
+    let new = after.iter().filter(|set| !before.contains(set));
+    let types: BTreeSet<RecordType> = gone.chain(new).map(|set| set.rtype).collect();
+    types.into_iter().collect()
+}
+
+/// The records of one type without a change; `None` if a later change touched the same ones.
+fn undo_set(
+    before: Option<RecordSet>,
+    after: Option<RecordSet>,
+    now: Option<RecordSet>,
+) -> Option<Option<RecordSet>> {
+    if now == after {
+        return Some(before);
+    }
+    let (after, mut now) = (after?, now?);
+    let ttl = before.as_ref().map_or(after.ttl, |before| before.ttl);
+    if ttl != after.ttl {
+        (now.ttl == after.ttl).then_some(())?;
+        now.ttl = ttl;
+    }
+    let before: Vec<Rdata> = before.map_or_else(Vec::new, |before| before.rdata);
+    let added = |rdata: &&Rdata| !before.contains(rdata);
+    let removed = |rdata: &&Rdata| !after.rdata.contains(rdata);
+    let is_there = |rdata: &Rdata| now.rdata.contains(rdata);
+    if !after.rdata.iter().filter(added).all(is_there)
+        || before.iter().filter(removed).any(is_there)
+    {
+        return None;
+    }
+    let stays = |rdata: &&Rdata| before.contains(rdata) || !after.rdata.contains(rdata);
+    let mut rdata: BTreeSet<Rdata> = now.rdata.iter().filter(stays).cloned().collect();
+    rdata.extend(before.iter().filter(removed).cloned());
+    now.rdata = rdata.into_iter().collect();
+    // The change left other records of this type, which were removed later.
+    (!now.rdata.is_empty()).then_some(Some(now))
+}
+
+/// Open operations that propose the same changes as new ones would.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct OpenAlready {
+    /// For each change, the operation that proposes it.
+    pub operations: Vec<Option<Id>>,
+    /// The batch of exactly these operations.
+    pub batch: Option<Id>,
+}
+
+/// The hash of a change without the version that it replaces.
+pub fn fingerprint(change: &Change) -> Id {
+    let mut change = change.clone();
+    match &mut change {
+        Change::SetEntry(set) => set.parent = Id::ZERO,
+        Change::SetLink(link) => link.parent = Id::ZERO,
+        Change::SetRoster(set) => set.parent = Id::ZERO,
+    }
+    Id::hash(&[&codec::encode(&change)])
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{governance::operation::SetEntry, page::name::Name};
+
+    #[test]
+    fn a_fingerprint_ignores_only_the_version() {
+        let of = |owner: &str, parent: &[u8]| {
+            let owner = Owner::parse(owner, &Name::root()).unwrap();
+            fingerprint(&Change::SetEntry(SetEntry {
+                owner,
+                parent: Id::hash(&[parent]),
+                sets: Vec::new(),
+            }))
+        };
+        assert_eq!(of("a", b"1"), of("a", b"2"));
+        assert_ne!(of("a", b"1"), of("b", b"1"));
+    }
+}

@@ -1,0 +1,79 @@
+//! The report on the people of pages: whose machine is on, and how far the next seal is.
+
+use serde::{Deserialize, Serialize};
+
+use super::Participant;
+use crate::{
+    api::{problem::Problem, quorum::Obstacle, shares::Shares},
+    key::RawKey,
+    time::Timestamp,
+};
+
+/// Which pages to report.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub enum MachinesOf {
+    /// Only the key of this node.
+    Nothing,
+    /// One page, by its name or id.
+    Page(String),
+    /// The pages in which one of these keys takes part, or that this node hosts.
+    Own(Vec<RawKey>),
+}
+
+/// The response to [`MachinesOf`].
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub struct Machines {
+    /// The key of this node.
+    pub node: String,
+    pub pages: Vec<PageMachines>,
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct PageMachines {
+    pub page: String,
+    pub page_id: String,
+    /// The most powerful participants. Empty for [`MachinesOf::Page`], whose caller has the page's report.
+    pub roster: Vec<Participant>,
+    pub participants: usize,
+    pub seal: NextSeal,
+}
+
+/// How far the changes of a page are from being final (S8).
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct NextSeal {
+    /// The accepted changes that wait for a seal.
+    pub waiting: usize,
+    /// The time of the newest seal, and the earliest time of the next.
+    pub sealed: Timestamp,
+    pub due: Timestamp,
+    /// The share of the needed signatures that this node has, in percent.
+    pub percent: u64,
+    /// Some participants whose machines the seal waits for. Any of them brings it further.
+    pub awaited: Vec<String>,
+    /// A daemon of version 0.3 sends only the sentences below. They are empty in the reply to a request for data.
+    #[serde(default)]
+    pub needs: Option<SealNeeds>,
+    /// Whose machines must sign: "3 of 4 members".
+    pub quorum: String,
+    pub delay: Option<String>,
+    pub obstacle: Option<String>,
+}
+
+/// The conditions of the next seal.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct SealNeeds {
+    /// The power of all participants, and the power that has to sign.
+    pub shares: Shares,
+    pub quorum: u64,
+    /// Why this node holds the seal back.
+    pub delay: Option<Problem>,
+    /// Why no seal is possible.
+    pub obstacle: Option<Obstacle>,
+}
+
+impl NextSeal {
+    /// Whether too few nodes can sign.
+    pub fn is_blocked(&self) -> bool {
+        self.needs.as_ref().map_or(self.obstacle.is_some(), |needs| needs.obstacle.is_some())
+    }
+}

@@ -1,0 +1,269 @@
+//! Reports of a running daemon: upstream resolvers, counters and log.
+//!
+//! Plain data with stable field names, as in [`crate::api::report`]. Times are seconds since 1970 (UTC). Only log
+//! lines contain queried names.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+
+/// How names outside the pages are resolved.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Forwarding {
+    /// Where the upstream resolvers are configured: a file, the command line or the default.
+    pub from: String,
+    /// All upstream resolvers.
+    pub upstreams: Vec<UpstreamReport>,
+    /// Upstream resolvers for names without a rule.
+    pub usual: Vec<String>,
+    pub rules: Vec<Rule>,
+    /// Configured resolvers that are not used, with the reason.
+    pub left_out: Vec<String>,
+    /// Whether new names can be expected to resolve.
+    pub works: bool,
+    /// Problems and what to do, as sentences.
+    pub troubles: Vec<String>,
+}
+
+/// The upstream resolvers for a domain and all names below it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Rule {
+    pub domain: String,
+    pub upstreams: Vec<String>,
+}
+
+/// An upstream resolver.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct UpstreamReport {
+    /// As written in the configuration.
+    pub upstream: String,
+    /// Smoothed round-trip time. `None` before the first answer.
+    pub round_trip_seconds: Option<f64>,
+    /// Failures since the last answer, the time of the first, and the reason of the last.
+    pub failures: u32,
+    pub failing_since: Option<u64>,
+    pub last_error: Option<String>,
+    /// Whether it sends its queries back to djdns. It is then not used.
+    pub looped: bool,
+}
+
+/// The answer to `djdns stats`: counts since the start of the daemon.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Stats {
+    pub version: String,
+    pub process: u32,
+    pub started: u64,
+    pub uptime_seconds: u64,
+    /// Resident memory, if known.
+    pub memory_bytes: Option<u64>,
+    pub queries: Queries,
+    pub forwarding: Forwarded,
+    pub upstreams: Vec<UpstreamReport>,
+    /// `None` if peers are disabled.
+    pub peers: Option<PeerStats>,
+    /// `None` if zone transfers are disabled.
+    #[serde(default)]
+    pub mirrors: Option<MirrorStats>,
+    pub pages: Vec<PageStats>,
+    /// Content that pages list.
+    #[serde(default)]
+    pub content: ContentStats,
+    /// The queries of the last 24 hours, oldest first. The newest hour has not ended.
+    #[serde(default)]
+    pub hours: Vec<HourStats>,
+    /// Answers of these hours by source, as in [`Queries::sources`].
+    #[serde(default)]
+    pub day_sources: BTreeMap<String, u64>,
+}
+
+/// Counts of an hour.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct HourStats {
+    /// Its start, in seconds since 1970 (UTC).
+    pub start: u64,
+    pub queries: u64,
+}
+
+/// Counts of content.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct ContentStats {
+    /// Tracks that the pages list.
+    pub tracks: u64,
+    /// Bytes of the content that is here.
+    pub held_bytes: u64,
+    /// Bytes of pieces from and to peers.
+    pub downloaded_bytes: u64,
+    pub uploaded_bytes: u64,
+    /// From the request of the last content to its first piece.
+    pub retrieval_seconds: f64,
+    /// From the start to the first peer.
+    pub peer_discovery_seconds: f64,
+}
+
+/// Where encrypted DNS is served, and which certificate clients have to trust.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct EncryptedDoors {
+    /// Addresses for DNS over TLS.
+    pub dot: Vec<String>,
+    /// URLs for DNS over HTTPS.
+    pub doh: Vec<String>,
+    /// Addresses for DNS over QUIC.
+    pub doq: Vec<String>,
+    /// The file of the certificate.
+    pub certificate: String,
+    /// SHA-256 of its public key in base64.
+    pub pin: String,
+    /// Whether djdns created the certificate. Clients then have to be configured to trust it.
+    pub own: bool,
+    /// When the certificate expires, in seconds since 1970 (UTC). 0 if an older daemon answers.
+    #[serde(default)]
+    pub ends: u64,
+}
+
+/// Counts of queries and answers.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Queries {
+    /// By transport: `udp`, `tcp`, `dot`, `doh` and `doq`.
+    pub transports: BTreeMap<String, u64>,
+    /// By response code.
+    pub rcodes: BTreeMap<String, u64>,
+    /// By source of the answer: `page`, `special`, `override`, `cache`, `forwarded`, `stale`, `failed`,
+    /// `none`.
+    pub sources: BTreeMap<String, u64>,
+    /// Truncated answers.
+    pub truncated: u64,
+    /// Messages that were not queries and got no answer.
+    pub silent: u64,
+    /// Queries that were rejected because of overload.
+    pub overloaded: u64,
+    /// Answer times for local data, for the cache, and for upstream resolvers.
+    pub here: Times,
+    pub cache: Times,
+    pub upstream: Times,
+}
+
+/// A histogram of durations.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct Times {
+    pub count: u64,
+    pub sum_seconds: f64,
+    pub buckets: Vec<Bucket>,
+}
+
+/// The number of durations between the bound of the previous bucket and this one.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Bucket {
+    /// Upper bound. `None` for the last bucket.
+    pub at_most_seconds: Option<f64>,
+    pub count: u64,
+}
+
+/// Counts of names outside the pages.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Forwarded {
+    pub cache_hits: u64,
+    pub cache_misses: u64,
+    pub stale: u64,
+    pub failures: u64,
+    pub coalesced: u64,
+    pub prefetched: u64,
+    pub cache_entries: u64,
+    /// Approximate size.
+    pub cache_bytes: u64,
+}
+
+/// Counts of connected peers.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PeerStats {
+    pub connected: u64,
+    /// Bytes since each connection was made.
+    pub bytes_in: u64,
+    pub bytes_out: u64,
+}
+
+/// Counts of zone transfers to secondaries.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct MirrorStats {
+    /// Secondaries that get NOTIFY.
+    pub mirrors: Vec<Mirror>,
+    /// By answer: `axfr`, `ixfr`, `ixfr-whole` (IXFR answered with the whole page), `soa` (the serial alone),
+    /// `broken-off`.
+    pub transfers: BTreeMap<String, u64>,
+    /// By reason: `not-allowed`, `unsigned`, `other-secret`, `unknown-key`, `other-algorithm`, `other-time`,
+    /// `shortened`, `malformed`, `no-page`, `busy`.
+    pub refused: BTreeMap<String, u64>,
+    /// Octets of all transfer messages.
+    pub sent_bytes: u64,
+}
+
+/// A secondary that gets NOTIFY.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Mirror {
+    pub address: String,
+    /// Number of pages that it accepts.
+    pub pages: u64,
+    /// Problems with their start and a remedy, as sentences.
+    pub troubles: Vec<String>,
+}
+
+/// Counts of a page.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct PageStats {
+    pub name: String,
+    pub page_id: String,
+    pub height: u64,
+    pub entries: u64,
+    pub open_operations: u64,
+}
+
+/// A part of the buffered log.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct LogPart {
+    pub lines: Vec<LogLine>,
+    /// Number of the next line.
+    pub next: u64,
+}
+
+/// A line of the log.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct LogLine {
+    pub time: u64,
+    /// `error`, `warn` or `info`.
+    pub level: String,
+    /// The module that logged it.
+    pub target: String,
+    pub message: String,
+}
+
+impl Times {
+    /// An upper bound of the fastest `per_mille` thousandths. `None` without any, or if it is beyond the last
+    /// bucket.
+    pub fn within(&self, per_mille: u64) -> Option<f64> {
+        let wanted = (self.count * per_mille).div_ceil(1000).max(1);
+        let mut so_far = 0;
+        let bucket = self.buckets.iter().find(|bucket| {
+            so_far += bucket.count;
+            so_far >= wanted
+        });
+        bucket?.at_most_seconds
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn percentiles_come_from_the_buckets() {
+        let bucket = |at_most_seconds, count| Bucket { at_most_seconds, count };
+        let buckets = vec![bucket(Some(0.001), 50), bucket(Some(0.01), 49), bucket(None, 1)];
+        let times = Times { count: 100, sum_seconds: 1.0, buckets };
+        let check = |per_mille, expect| assert_eq!(times.within(per_mille), expect, "{per_mille}");
+        check(0, Some(0.001));
+        check(500, Some(0.001));
+        check(501, Some(0.01));
+        check(990, Some(0.01));
+        check(1000, None);
+        assert_eq!(Times::default().within(500), None);
+    }
+}

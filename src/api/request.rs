@@ -1,0 +1,502 @@
+//! Requests of the command line to a node, and the answers.
+//!
+//! Statements arrive signed, because a node never sees an identity key (P4).
+
+use serde::{Deserialize, Serialize};
+
+use super::{
+    admissions::Admissions,
+    excerpt::{Excerpt, ExcerptOf},
+    report::{
+        connections::Connections,
+        effect::{Effect, OpenAlready},
+        history::{AuditRow, Event},
+        peers::{Connected, Joining, OfferedPage, Peers},
+        replacement::Comparison,
+        running::{LogPart, Stats},
+        *,
+    },
+    review::{ReviewAnswer, VotedPage},
+    sentence::Review,
+};
+use crate::{
+    api::{
+        lookup::{Explained, Lookup},
+        page::{PageAnswer, PageRow},
+        peers::PeerList,
+        status::NodeStatus,
+    },
+    features::{
+        agents::api::{AgentAnswer, AgentRequest},
+        gateway::api::{
+            GatewayReport, WebLink,
+            https::{HttpsReport, HttpsRequest},
+            public::PublicReport,
+        },
+        music::api::{ContentAnswer, ContentRequest},
+        services::api::{ServiceRequest, ShareReport},
+        sites::api::{SiteAnswer, SiteRequest},
+        updates::api::{SecretAnswer, SecretRequest},
+    },
+    governance::presence::Presence,
+    id::Id,
+    key::RawKey,
+    page::{
+        entry::{Rdata, RecordSet},
+        name::{Name, Owner},
+        record::RecordType,
+    },
+    sync::Pace,
+};
+
+/// How users name a page: its domain name, or at least six digits of its page id.
+pub type PageSelector = String;
+
+/// The response to a [`Request::Review`], as data.
+pub(crate) type Changes = ReviewAnswer<crate::api::change::Change, crate::api::proposal::Voted>;
+
+/// A request. Long ones report progress (see [`crate::control::Reply::Progress`]).
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub enum Request {
+    /// The health of the node.
+    Status,
+    /// Counters of the daemon.
+    Stats,
+    /// Peers of the daemon.
+    Peers,
+    /// Connects to a peer by address, name or beacon.
+    Connect { to: String },
+    /// Log lines of the daemon from number `from` on. With `wait`, waits a while for the first one.
+    Log { from: u64, wait: bool },
+    /// All stored pages.
+    Pages,
+    /// One page and its participants.
+    Page { page: PageSelector },
+    /// A part of one page: of its participants and names, or of its history.
+    Excerpt(ExcerptOf),
+    /// The events of a page, newest first.
+    History { page: PageSelector },
+    /// A part of the events of a page, oldest first: those after the first `after`, with the records that each
+    /// operation removes and adds.
+    HistoryDiff { page: PageSelector, after: usize },
+    /// A part of the audit log of a page, oldest first: the rows after number `after`.
+    Audit { page: PageSelector, after: u64 },
+    /// Checks a page from its log: checksums and state root. With `full` also every entry and signature.
+    Verify { page: PageSelector, full: bool },
+    /// A part of a page's ratified content, in canonical DNS order (RFC 4034 section 6.1), after `after`.
+    Contents { page: PageSelector, after: Option<Owner> },
+    /// The same of the page under its seal of this height.
+    ContentsAt { page: PageSelector, height: u64, after: Option<Owner> },
+    /// A part of the page's bundle: from 0, or from the place that the last answer named.
+    Bundle { page: PageSelector, from: u64 },
+    /// The data that a signer needs to create operations or ballots.
+    Draft { page: PageSelector, author: RawKey, owners: Vec<Owner>, slots: usize },
+    /// A part of a page's open operations, after the first `after`. A batch counts as one. `all` includes
+    /// ended operations.
+    Proposals { page: PageSelector, all: bool, after: usize },
+    /// An operation, or a batch with its first operations, by id prefix.
+    Proposal { page: PageSelector, prefix: String },
+    /// All operations of a batch, by id prefix.
+    Batch { page: PageSelector, prefix: String },
+    /// The changes that an operation or a batch has made, by id prefix: a part, after its first `after` operations.
+    Effect { page: PageSelector, prefix: String, after: usize },
+    /// Open operations that propose the same as new ones would. Changes are named by their
+    /// [`fingerprint`](super::report::effect::fingerprint).
+    OpenAlready { page: PageSelector, changes: Vec<Id> },
+    /// Signed statements for one page. All of them are accepted and durable, or none.
+    Submit { statements: Vec<Rdata> },
+    /// The next part of a page to create or import on this connection. `said` has statements and seals with
+    /// their kinds.
+    Stage { genesis: Option<Rdata>, entries: Vec<Rdata>, said: Vec<(u8, Rdata)> },
+    /// Accepts the staged page.
+    Commit,
+    /// Imports the staged bundle: a new page, or an extension of a stored one (N8).
+    Carry,
+    /// Creates the staged page. Its genesis has no state root yet.
+    Found,
+    /// The beacon of this node in at most `letters` letters. `port` is used in the short form if no address
+    /// is known (D1).
+    Beacon { port: u16, letters: usize },
+    /// Known keys whose short form starts with `prefix`.
+    Keys { prefix: String },
+    /// The names that participants of stored pages give themselves.
+    Names,
+    /// A signed petition to a page from this machine (G13).
+    Ask { petition: Rdata },
+    /// A petition to any stored page, by id prefix.
+    Petition { prefix: String },
+    /// Waiting petitions to a page. `all` includes decided and expired ones.
+    Petitions { page: PageSelector, all: bool },
+    /// Petitions to any page that were made on this machine.
+    OwnPetitions,
+    /// Like [`Request::Submit`]. The only operation among the statements proposes what the petition asks for.
+    TakeUp { petition: Id, statements: Vec<Rdata> },
+    /// A participant's signed refusal of a petition.
+    Refuse { refusal: Rdata },
+    /// Operations and petitions that wait for this key.
+    Inbox { key: RawKey },
+    /// Pages that connected peers have and this node lacks, in which these keys take part.
+    OfferedPages { keys: Vec<RawKey> },
+    /// Changes how a page is followed, and returns the result (N8).
+    Follow { page: PageSelector, change: WishChange },
+    /// Chooses a seal of a forked page by id prefix (T4).
+    Choose { page: PageSelector, seal: String },
+    /// Removes a page.
+    Forget { page: PageSelector, untrust: bool },
+    /// Trusts a page for a name and all names below it (T2).
+    Join { name: Name, page: Id },
+    /// Resolves a name like the DNS server, with the sources. `offline` excludes upstream resolvers and
+    /// peers.
+    Resolve { name: Name, rtype: RecordType, offline: bool },
+    /// Explains the answer for a name.
+    Explain { name: Name },
+    /// Which newest seal the nodes of a page attest (T6).
+    Field { page: PageSelector },
+    /// A request about content.
+    Content(ContentRequest),
+    /// A request about agents.
+    Agent(AgentRequest),
+    /// [`Request::Bundle`] without the history below the newest seal. All parts are read on one connection.
+    Snapshot { page: PageSelector, from: u64 },
+    /// Confirms this machine's clock (S6). The answer is the status.
+    ConfirmClock,
+    /// Compares a page with the page that a name comes from now. Fetches it if necessary, but does not trust it (T2).
+    Compare { name: Name, page: Id },
+    /// [`Request::Join`] after a comparison with `current`. Fails if the name comes from a third page by now.
+    Replace { name: Name, page: Id, current: Id },
+    /// Permits entering the public DHT, unless the page is a demonstration. With `is_shared` the page is announced (D3).
+    EnterDht { page: Option<Id>, is_shared: bool },
+    /// The line that invites to a page.
+    Invite { page: PageSelector },
+    /// Begins to meet the node that made an invitation (D8).
+    Accept { line: String },
+    /// Whose node each peer is, whether it is relayed, and whether this node can be reached.
+    Connections,
+    /// Empties the cache of forwarded answers.
+    FlushCache,
+    /// The open operations that admit participants or end the founding of a page (G14).
+    Admissions { page: PageSelector },
+    /// [`Request::Ask`] for a request to join a page that has not arrived yet. The response is [`Answer::Staged`].
+    AskOnArrival { petition: Rdata },
+    /// Creates, lists or revokes secrets for dynamic updates (U2).
+    Secret(SecretRequest),
+    /// The address of the web gateway. Fails if it has nothing to show for `name`.
+    Gateway { name: Option<Name> },
+    /// A request about claimed names. The response is [`Answer::Claims`].
+    Name(super::names::NameRequest),
+    /// A request about the gateway's ports 80 and 443 (W3).
+    Https(HttpsRequest),
+    /// A request about shared services.
+    Service(ServiceRequest),
+    /// Publishes or lists sites.
+    Site(SiteRequest),
+    /// Proposals as sentences, with their votes.
+    Review(super::review::ReviewRequest),
+    /// The people of pages with their machines, and the progress of seals.
+    Machines(super::report::machines::MachinesOf),
+    /// The sites and services of the stored pages.
+    WebNames,
+    /// The settings and the state of the public gateway (W6).
+    PublicGateway,
+    /// The domain and the pages of the public gateway.
+    GatewayScope,
+    /// The counts of each hour of the last day.
+    Day,
+    /// Reports light copies, or chooses between a light and a whole copy (N12).
+    Light(super::light::LightRequest),
+    /// A request about the stored files.
+    Files(super::files::FilesRequest),
+    /// Confirms that no other node has later changes of a page (S5). The response is [`Answer::Confirmed`].
+    Confirm { page: PageSelector },
+    /// Sets whether a page keeps its whole history, or returns to the default (N13).
+    KeepHistory { page: PageSelector, is_whole: Option<bool> },
+    /// The site or service of a name.
+    Trace { name: Name },
+    /// The effect of undoing the latest proposal of these keys, on one page or on any. Changes nothing.
+    Undo { page: Option<PageSelector>, authors: Vec<RawKey> },
+    /// [`Request::Status`] as data.
+    Problems,
+    /// [`Request::Peers`] as data.
+    PeerList,
+    /// [`Request::Resolve`] as data.
+    Lookup { name: Name, rtype: RecordType, offline: bool },
+    /// [`Request::Explain`] as data.
+    Reasons { name: Name },
+    /// Waits until the node's count of changes differs from `known`, for at most a minute.
+    AwaitChange { known: Option<u64>, milliseconds: u64 },
+    /// The news of the clubs of these keys. Without keys, the news for all members.
+    News { keys: Vec<crate::key::PublicKey> },
+    /// A request about changes of people, or about the proposals of some keys.
+    People(crate::api::people::PeopleRequest),
+    /// Proposals, petitions and the inbox as data.
+    Decisions(super::decisions::ProposalRequest),
+    /// A request about the owners of names (G15).
+    Owners(crate::api::owners::OwnersRequest),
+    /// A released request, whose response may have data in place of sentences.
+    AsData(Box<Request>),
+    /// Lists the hierarchy of pages, or follows a tree (N14).
+    Tree(crate::api::tree::TreeRequest),
+    /// A request about the links between pages.
+    Links(crate::api::links::request::LinksRequest),
+}
+
+/// The answer to a request.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub enum Answer {
+    Status(Status),
+    Stats(Box<Stats>),
+    Log(LogPart),
+    Peers(Box<Peers>),
+    Connected(Connected),
+    Pages(Vec<PageSummary>),
+    Page(PageReport),
+    Excerpt(Box<Excerpt>),
+    History(Vec<Event>),
+    /// `more` means that another part follows.
+    HistoryDiff {
+        events: Vec<Event>,
+        more: bool,
+    },
+    /// `more` means that another part follows.
+    Audit {
+        rows: Vec<AuditRow>,
+        more: bool,
+    },
+    Verified(Verified),
+    /// Entries in canonical order. `refused` has the records that only other entries make useless: number of the
+    /// entry, type, and number of the record. `more` means that another part follows.
+    Contents {
+        name: Name,
+        serial: u64,
+        entries: Vec<(Owner, Vec<RecordSet>)>,
+        refused: Vec<(usize, RecordType, usize)>,
+        more: bool,
+    },
+    /// Records of a bundle with kind and bytes. `next` is the start of the following part.
+    Bundle {
+        records: Vec<(u8, Rdata)>,
+        next: Option<u64>,
+    },
+    Draft(Draft),
+    /// `more` operations are left out, because messages are limited. Operations in `batches` are not repeated
+    /// in `operations`. `batch` is set if the requested id was that of a batch.
+    Proposals {
+        page: String,
+        batches: Vec<BatchReport>,
+        operations: Vec<OperationReport>,
+        more: usize,
+        batch: Option<BatchReport>,
+    },
+    Effect(Effect),
+    OpenAlready(OpenAlready),
+    /// The ids of the accepted statements.
+    Submitted {
+        ids: Vec<Id>,
+    },
+    /// A petition and its outcome. `signed` is the statement of its author.
+    Petition {
+        petition: PetitionReport,
+        signed: Rdata,
+    },
+    /// Petitions to one page, or to several if `page` is empty.
+    Petitions {
+        page: String,
+        petitions: Vec<PetitionReport>,
+    },
+    Beacon(BeaconReport),
+    /// Keys as text. Long lists are cut.
+    Keys(Vec<String>),
+    /// Keys and names. Long lists are cut.
+    Names(Vec<(String, String)>),
+    Inbox(InboxReport),
+    OfferedPages(Vec<OfferedPage>),
+    Staged,
+    /// The accepted page.
+    Committed {
+        page: PageSummary,
+    },
+    Carried(Carried),
+    Chosen(Chosen),
+    Forgotten(Forgotten),
+    Following(Following),
+    Joined,
+    /// The page is trusted, but was not stored here at the time of the request.
+    Joining(Joining),
+    Resolved(Resolution),
+    Explained(Explanation),
+    Field(FieldReport),
+    Content(ContentAnswer),
+    Agent(AgentAnswer),
+    /// `None` if the page would replace no other page.
+    Compared(Option<Comparison>),
+    EnteredDht {
+        /// A notice that the user has to see once.
+        notice: Option<String>,
+        is_joined: bool,
+    },
+    Invitation {
+        line: String,
+        /// Whether it has an address of this node.
+        has_address: bool,
+    },
+    Accepted {
+        /// False if the DHT is off or out of reach.
+        is_searching: bool,
+    },
+    Connections(Connections),
+    CacheFlushed {
+        /// The number of answers that the cache had.
+        removed: u64,
+    },
+    Admissions(Admissions),
+    Secret(SecretAnswer),
+    Gateway(GatewayReport),
+    Claims(Vec<super::names::ClaimReport>),
+    Https(HttpsReport),
+    Services(Vec<ShareReport>),
+    Site(SiteAnswer),
+    Review(ReviewAnswer<Review, VotedPage<Review>>),
+    Machines(super::report::machines::Machines),
+    WebNames(Vec<WebLink>),
+    PublicGateway(Option<Box<PublicReport>>),
+    GatewayScope(Option<crate::features::gateway::pass::Scope>),
+    Day(Vec<super::report::day::HourReport>),
+    Light(super::light::LightAnswer),
+    Files(super::files::FilesReport),
+    /// Whether the node had been waiting.
+    Confirmed(bool),
+    /// Whether the page keeps its whole history.
+    KeepsHistory(bool),
+    Trace(Option<crate::api::trace::Web>),
+    Undo(Option<Box<crate::api::undo::Undo>>),
+    Problems(Box<NodeStatus>),
+    PeerList(Box<PeerList>),
+    Lookup(Box<Lookup>),
+    Reasons(Box<Explained>),
+    /// The response to a [`Request::Review`] that accepts data.
+    Changes(Changes),
+    ChangeCount(u64),
+    News(Vec<crate::api::news::ClubNews>),
+    People(crate::api::people::PeopleAnswer),
+    Decisions(super::decisions::ProposalAnswer),
+    Owners(crate::api::owners::OwnersAnswer),
+    PageRows(Vec<PageRow>),
+    PageData(Box<PageAnswer>),
+    HistoryRows(crate::api::history::Rows),
+    EffectData(Box<crate::api::effect::Effect>),
+    NotSubmitted(Box<crate::api::error::submit::SubmitError>),
+    Tree(crate::api::tree::Hierarchy),
+    Links(crate::api::links::request::LinksAnswer),
+}
+
+impl From<PageAnswer> for Answer {
+    fn from(answer: PageAnswer) -> Answer {
+        Answer::PageData(Box::new(answer))
+    }
+}
+
+/// The settings to change (see [`Request::Follow`]). `None` keeps a setting.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct WishChange {
+    pub pace: Option<Pace>,
+    /// In bytes. 0 removes the limit.
+    pub bytes_max: Option<u64>,
+    pub bytes_per_second_max: Option<u64>,
+    /// Whether the page is announced in the DHT.
+    #[serde(default)]
+    pub announce: Option<bool>,
+}
+
+/// The data that a signer needs (see [`Request::Draft`]).
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Draft {
+    pub page: Id,
+    pub name: Name,
+    /// The `base` of a new operation: the newest seal that is due.
+    pub seal: Id,
+    /// Whether the author is a participant.
+    pub takes_part: bool,
+    /// Free slots of the author, at most as many as requested.
+    pub slots: Vec<u32>,
+    /// If there are fewer: the number of the author's operations in each state.
+    pub occupied: Vec<(String, usize)>,
+    /// Free batch slots of the author for these operations.
+    pub batch_slots: Vec<u32>,
+    /// Sequence number of the author's next ballot.
+    pub sequence: u64,
+    /// The author's newest presence, and the sequence number of the next (G6).
+    pub presence: Option<Presence>,
+    pub presence_sequence: u64,
+    /// Delegates of that presence who are no longer participants.
+    pub delegates_gone: Vec<RawKey>,
+    /// The node in the author's newest sealed presence.
+    #[serde(default)]
+    pub sealed_node: Option<RawKey>,
+    /// Another node, that may have voted for the author on the next seal. A third one must not vote there (S2).
+    #[serde(default)]
+    pub unsealed_node: Option<RawKey>,
+    /// The key of this node, if it is usable.
+    pub node: Option<RawKey>,
+    /// Time of the newest seal, in seconds since 1970 (UTC).
+    pub seal_time: u64,
+    pub roster_version: Id,
+    /// The version on which a new participant is added. None: an older daemon, whose `roster_version` serves.
+    #[serde(default)]
+    pub newcomer_version: Option<Id>,
+    /// For each requested owner: the parent version for an operation, and the current records.
+    pub entries: Vec<(Id, Vec<RecordSet>)>,
+    /// The parameters of the page by name.
+    pub parameters: Vec<(String, u32)>,
+}
+
+/// Why a request failed.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
+#[error("{message}")]
+pub struct Failure {
+    pub kind: FailureKind,
+    /// The failure, its cause and its remedy.
+    pub message: String,
+}
+
+/// Kinds of failure, which set the exit code of a command.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum FailureKind {
+    /// Refused or failed: 1.
+    Refused,
+    /// Not found, or NXDOMAIN: 3.
+    NotFound,
+    /// Not reachable: 4.
+    Unreachable,
+    /// Another change was accepted first. The request works again with a new [`Draft`].
+    Overtaken,
+}
+
+impl Failure {
+    /// Creates a failure of kind [`FailureKind::Refused`].
+    pub fn refused(message: impl std::fmt::Display) -> Failure {
+        Failure { kind: FailureKind::Refused, message: message.to_string() }
+    }
+
+    /// Creates a failure of kind [`FailureKind::Unreachable`].
+    pub fn unreachable(message: impl std::fmt::Display) -> Failure {
+        Failure { kind: FailureKind::Unreachable, message: message.to_string() }
+    }
+
+    /// Creates a failure of kind [`FailureKind::NotFound`].
+    pub fn not_found(message: impl std::fmt::Display) -> Failure {
+        Failure { kind: FailureKind::NotFound, message: message.to_string() }
+    }
+}
+
+/// The answer does not belong to the request.
+#[derive(Debug, thiserror::Error)]
+#[error(
+    "the daemon sent an unexpected response\nIt may be a different version of djdns. Restart it"
+)]
+pub(crate) struct UnexpectedAnswer;
+
+impl From<UnexpectedAnswer> for Failure {
+    fn from(error: UnexpectedAnswer) -> Failure {
+        Failure::refused(error)
+    }
+}

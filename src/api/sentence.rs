@@ -1,0 +1,72 @@
+//! A described change, as the released response to a review request carries it. `text` makes and renders it.
+
+use serde::{Deserialize, Serialize};
+
+use super::{
+    change::{Diff, Tense},
+    review::Votes,
+};
+use crate::{features::music::api::review::ProposedAlbum, id::Id};
+
+/// A piece of a sentence.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Word {
+    /// The program's own words, with their spaces.
+    Plain(String),
+    /// A domain name or an address.
+    Name(String),
+    /// Text that a user wrote. It is shown in quotation marks.
+    Quoted(String),
+    /// A person, as `did:key:…`.
+    Person(String),
+    /// A person as an owner: "ben's".
+    Possessive(String),
+}
+
+/// Words in order.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Text(pub Vec<Word>);
+
+/// One thing that a change does.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Clause {
+    /// The name that is to do something. Empty if the author does it.
+    pub(crate) subject: Text,
+    pub(crate) verb: String,
+    pub(crate) rest: Text,
+}
+
+/// A consequence that the sentence does not state.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Note {
+    pub text: Text,
+    /// Whether the change gives control away, or cannot be checked.
+    pub is_warning: bool,
+}
+
+/// Everything that a change does.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Description {
+    /// Summarizes the clauses if they are too many for one sentence.
+    pub summary: Option<Clause>,
+    pub clauses: Vec<Clause>,
+    pub notes: Vec<Note>,
+}
+
+/// An operation, a batch or a petition, as a voter reads it. Version 0.3 sends it in place of a [`Change`].
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Review {
+    pub id: Id,
+    pub author: String,
+    pub tense: Tense,
+    pub description: Description,
+    /// The albums that it adds or changes.
+    pub albums: Vec<ProposedAlbum>,
+    /// The names of proposed sites, with the addresses of their previews.
+    pub previews: Vec<(String, String)>,
+    /// `None` for a petition, and if the votes on an ended proposal were not looked up.
+    pub votes: Option<Votes>,
+    /// Empty if the daemon sent sentences. The lines of its report are then all that can be shown.
+    #[serde(skip)]
+    pub diffs: Vec<Diff>,
+}

@@ -1,0 +1,47 @@
+//! What the command line needs from features.
+
+use std::{
+    any::Any,
+    io,
+    net::SocketAddr,
+    path::{Path, PathBuf},
+    sync::Arc,
+};
+
+use clap::Subcommand;
+
+use crate::{
+    client::{Result, status::UserStatus},
+    hooks::Features,
+    node::Node,
+};
+
+/// Implemented by [`crate::hooks::Features`].
+pub(crate) trait CliHooks {
+    /// The commands at the top level, declared with `commands!`.
+    type Command: Subcommand;
+    /// The subcommands of `djdns name`, declared in the same way.
+    type NameCommand: Subcommand;
+
+    /// Whether a command is usually run with sudo.
+    fn needs_root(command: &Self::Command) -> bool;
+
+    /// Whether another program runs a command, so that it must not remind of votes or sign anything on the side.
+    fn is_run_by_programs(command: &Self::Command) -> bool;
+
+    /// Runs `serve` for `djdns serve --service DIR`.
+    fn run_service(dir: &Path, serve: impl FnOnce() -> Result<()> + Send + 'static) -> Result<()>;
+
+    /// Starts what only `djdns serve --service DIR` runs, until the result is dropped. `dns` has the addresses of DNS.
+    fn serve_for_service(
+        node: &Arc<Node>,
+        dns: &[SocketAddr],
+        dir: PathBuf,
+    ) -> io::Result<Box<dyn Any>>;
+
+    /// The rows that features add to `djdns status`, each with its label.
+    fn status_rows(status: &UserStatus) -> Vec<(&'static str, String)>;
+}
+
+pub(crate) type FeatureCommand = <Features as CliHooks>::Command;
+pub(crate) type FeatureNameCommand = <Features as CliHooks>::NameCommand;

@@ -1,0 +1,46 @@
+//! What the console's views need from features.
+
+use maud::Markup;
+
+use super::{Console, FeatureView, OwnKey};
+use crate::{
+    api::{report::PageSummary, sentence::Review},
+    page::{name::Name, record::RecordType},
+};
+
+/// Implemented by [`crate::hooks::Features`].
+pub(crate) trait ViewHooks {
+    const VIEWS: &[FeatureView];
+    const STYLES: &[&str];
+    const SCRIPTS: &[&str];
+
+    /// The buttons of the names in one view.
+    fn name_buttons(console: &mut Console<'_>) -> Box<dyn NameButtons>;
+
+    /// The parts that stay when the view changes.
+    fn below_every_view() -> Markup;
+
+    /// The sections of the home view for these clubs, and a name of the first club that opens in a browser.
+    fn home_sections(
+        console: &mut Console<'_>,
+        clubs: &[(&PageSummary, Vec<OwnKey>)],
+    ) -> (Markup, Option<String>);
+
+    /// The buttons beside the name of a club. `seats` are the user's keys in it.
+    fn club_buttons(club: &PageSummary, seats: &[OwnKey]) -> Markup;
+
+    /// For the explanation of a name: the card of its destination in a browser, and remarks below its records.
+    fn explain(console: &mut Console<'_>, name: &Name) -> (Option<Markup>, Markup);
+
+    /// The parts of a proposal's card. `media` is the server of songs and pictures.
+    fn proposal_parts(review: &Review, media: Option<&str>) -> Markup;
+}
+
+/// The buttons beside a name. `has` says whether the name has records of a type.
+pub(crate) trait NameButtons {
+    /// The buttons in a table.
+    fn main(&self, name: &Name, has: &dyn Fn(RecordType) -> bool) -> Markup;
+
+    /// The buttons in the name's own view.
+    fn all(&self, name: &Name, has: &dyn Fn(RecordType) -> bool) -> Markup;
+}

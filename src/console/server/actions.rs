@@ -1,0 +1,150 @@
+//! The actions of the console's buttons. Each part parses its own forms, and performs them with a client.
+
+mod autostart;
+mod machines;
+mod membership;
+mod names;
+mod people;
+mod record_fields;
+mod records;
+pub mod recovery;
+mod requests;
+mod start;
+mod undo;
+mod uploads;
+mod votes;
+
+use super::{
+    dismissed,
+    form_ui::passphrase_needed,
+    hooks::ServerHooks,
+    submission::{Action, Parsed, Refusal, Submission},
+};
+use crate::{console::OwnKey, hooks::Features};
+
+const PARTS: &[fn(&mut Submission<'_>) -> Parsed] = &[
+    machines::parse,
+    names::parse,
+    records::parse,
+    uploads::parse,
+    people::parse,
+    membership::parse,
+    start::parse,
+    autostart::parse,
+    recovery::parse,
+    requests::parse,
+    votes::parse,
+    undo::parse,
+    dismissed::parse,
+    Features::parse_action,
+];
+
+/// Checks a form, writes its equivalent command, and returns its action. It changes nothing yet.
+///
+/// # Errors
+/// A message for the user if a field is missing or invalid.
+pub fn parse(form: &mut Submission<'_>, keys: &[OwnKey]) -> Result<Action, Refusal> {
+    let unknown =
+        Refusal::new(format!("the console has no action `{}`. Reload the page", form.get("act")));
+    let action = PARTS.iter().find_map(|part| part(form).transpose()).ok_or(unknown)??;
+    // Checked here, because some actions change something before they sign.
+    let encrypted = keys.iter().find(|own| own.locked && own.name == form.get("as"));
+    if let (Some(own), None) = (encrypted, form.passphrase()) {
+        return Err(Refusal::at("passphrase", passphrase_needed(&own.name)));
+    }
+    if form.get("back") == "inbox" {
+        "inbox".clone_into(&mut form.back);
+    }
+    Ok(action)
+}
+
+#[cfg(test)]
+pub mod tests {
+    use super::*;
+    use crate::{beacon::Invitation, console::Fields, id::Id, page::name::Name};
+
+    /// The equivalent command of a form.
+    pub fn parsed(form: &str) -> Result<String, Refusal> {
+        let keys = [("ann", false), ("safe", true)].map(|(name, locked)| {
+            OwnKey::new(
+                name.to_owned(),
+                crate::key::SecretKey::from_seed(&[1; 32]).public(),
+                locked,
+            )
+        });
+        let fields = Fields::read(form.as_bytes());
+        let mut form = Submission::new(&fields, 1_800_000_000);
+        parse(&mut form, &keys).map(|_| form.command_text())
+    }
+
+    #[test]
+    fn each_form_has_an_equivalent_command() {
+        let check = |form: &str, expect: &str| {
+            assert_eq!(parsed(form), Ok(format!("djdns {expect}")));
+        };
+        let vote = "page=ab&id=cd&as=ann";
+        check(&format!("act=approve&{vote}&reason="), "vote ab cd --as=ann");
+        check(
+            &format!("act=reject&{vote}&reason=not+his"),
+            "vote ab cd --reject --as=ann '--reason=not his'",
+        );
+        check("act=set&page=ab&owner=www&type=MX&data=10+mail", "propose ab set www MX '10 mail'");
+        check(
+            "act=ask&page=ab&owner=www&type=A&data=192.0.2.1&reason=hi",
+            "request ab set www A 192.0.2.1 --words=hi",
+        );
+        check(
+            "act=lend&page=ab&to=ben&percent=50+%25&until=14d",
+            "delegate ab --to=ben=50 --until=14d",
+        );
+        let (name, page) = (Name::parse("club").unwrap(), Id::hash(&[b"page"]));
+        let line = Invitation { name, page, beacon: None }.to_string();
+        check(&format!("act=join&line={line}%0D%0A&name=ben"), &format!("join {line} --name=ben"));
+        check("act=new-key&name=ann&passphrase=+x", "key new ann --passphrase");
+        check(
+            "act=found&name=club&me=ann&friends=ben,+cleo",
+            "page create club --participant=ann --participant=ben --participant=cleo",
+        );
+        check(
+            "act=found-for-friends&name=OurClub&count=4&person=ann&start=on",
+            "found ourclub --friends=4 --name=ann --start-daemon",
+        );
+        check("act=end-founding&page=ab&as=ann", "admit ab --done --as=ann");
+        let id = "ab".repeat(32);
+        check(
+            &format!("act=set&page={id}&owner=www&type=TXT&data={id}"),
+            &format!("propose abababab set www TXT {id}"),
+        );
+    }
+
+    #[test]
+    fn data_that_looks_like_an_option_stays_data() {
+        for data in ["--help", "-h", "--data-dir=/x"] {
+            let form = parsed(&format!("act=set&page=ab&owner=www&type=TXT&data={data}&as=ann"));
+            assert_eq!(form.unwrap(), format!("djdns propose ab set www TXT --as=ann -- {data}"));
+        }
+    }
+
+    #[test]
+    fn missing_and_invalid_fields_are_refused() {
+        let check = |form: &str, says: &str| {
+            let refused = parsed(form).unwrap_err().message;
+            assert!(refused.contains(says), "{form}: {refused}");
+        };
+        check("act=approve&page=ab", "`id` is empty");
+        check("act=refuse&id=ab", "enter a reason");
+        check("act=join&line=+", "invitation is missing");
+        check("act=explode", "no action `explode`");
+        check("act=approve&page=ab&id=cd&as=safe", "has a passphrase");
+        check("act=trust&name=club&page=ab", "not a full page id");
+        check("act=found&name=club&me=ann&friends=ben%3D0", "not a power");
+        check("act=lend&page=ab&to=ben&percent=half", "not a share");
+        check("act=found-for-friends&name=ourclub&count=many", "not a number of friends");
+        check("act=found-for-friends&name=ourclub&count=0", "not a number of friends");
+        check("act=found-for-friends&name=our+club&count=2", "without spaces");
+        check("act=found-for-friends&name=localhost&count=2", "reserved");
+        check("act=found-for-friends&name=band&count=2", "such as “ourband”");
+        check("act=join&line=hello", "not an invitation");
+        check("act=join&line=DJDNS:CLUB/AAAA", "cut off or damaged");
+    }
+}

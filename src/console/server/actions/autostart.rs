@@ -1,0 +1,53 @@
+//! Actions for notices and the start at login.
+
+use std::{env, path::PathBuf};
+
+use crate::{
+    client::{Client, notices::settings::NoticeSettings},
+    console::server::submission::{AtField, Parsed, Refusal, Submission, action},
+    text::plain_text::one_line,
+};
+
+pub fn parse(form: &mut Submission<'_>) -> Parsed {
+    match form.get("act") {
+        "notices" => {
+            let url = form.optional("url");
+            form.command.arguments(&["autostart"]).option("url", url.as_deref().unwrap_or("off"));
+            form.back = String::new();
+            action(move |client, _| {
+                let result = match url {
+                    Some(_) => "Notices are on, also for your phone.",
+                    None => "Notices are on.",
+                };
+                let settings = NoticeSettings { url, ..client.notice_settings() };
+                let saved = client.save_notice_settings(&settings);
+                saved.map_err(|error| one_line(&error.to_string())).at("url")?;
+                start_at_login(client)?;
+                Ok(result.to_owned())
+            })
+        }
+        "autostart-off" => {
+            form.command.arguments(&["autostart"]).flag("off", true);
+            form.back = String::new();
+            action(|client, _| {
+                client.remove_login_entries()?;
+                Ok("djdns no longer starts when you log in, and notices are off.".to_owned())
+            })
+        }
+        _ => Ok(None),
+    }
+}
+
+/// Starts the daemon and the notices, now and at each login.
+pub fn start_at_login(client: &mut Client) -> Result<(), Refusal> {
+    client.start_at_login(&program()?)?;
+    client.note(
+        "djdns now starts each time you log in, and shows a notice when something waits for you",
+    );
+    Ok(())
+}
+
+pub fn program() -> Result<PathBuf, Refusal> {
+    env::current_exe()
+        .map_err(|error| Refusal::new(format!("cannot find the djdns program: {error}")))
+}

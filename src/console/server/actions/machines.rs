@@ -1,0 +1,73 @@
+//! Actions on the user's machines: adding this machine, removing a machine, naming an always-on machine, and merging their settings.
+
+use crate::{
+    client::{AddMachineOptions, HostOptions, KeyRef, PublicKey, RemoveMachineOptions},
+    console::{
+        link,
+        server::submission::{AtField, Parsed, Submission, action},
+    },
+    text::{capitalized, machines as text, page_title},
+};
+
+pub fn parse(form: &mut Submission<'_>) -> Parsed {
+    let (fields, short_page) = (form.fields, form.short("page"));
+    if matches!(form.get("act"), "add-machine" | "remove-machine" | "host-on" | "merge-machines") {
+        form.back = link("page", &[("id", fields.get("page")), ("show", "people")]);
+    }
+    match form.get("act") {
+        "add-machine" => {
+            let (page, name) = (form.page()?, form.optional("name"));
+            form.command
+                .arguments(&["machines", "add", &short_page])
+                .option("name", fields.get("name"));
+            action(move |client, form| {
+                let list =
+                    client.add_this_machine(&page, &AddMachineOptions { key: form.key(), name })?;
+                Ok(sentences(&text::added(&list)))
+            })
+        }
+        "remove-machine" => {
+            let (page, is_lost) = (form.page()?, form.is_checked("lost"));
+            let node = PublicKey::parse(&form.required("node")?).at("node")?;
+            form.command
+                .arguments(&["machines", "remove", fields.get("name"), &short_page])
+                .flag("lost", is_lost);
+            action(move |client, form| {
+                let removal = client.remove_machine(
+                    &page,
+                    node,
+                    &RemoveMachineOptions { key: form.key(), is_lost },
+                )?;
+                let mut result =
+                    format!("{}\n{}", text::removed(&removal, is_lost), text::KEY_STAYS);
+                if is_lost {
+                    "key".clone_into(&mut form.back);
+                    result += "\nTo prevent that, press “Replace my key” below";
+                }
+                Ok(sentences(&result))
+            })
+        }
+        "host-on" => {
+            let (page, node) = (form.page()?, form.required("node")?);
+            form.command.arguments(&["host", &short_page]).option("node", &node);
+            action(move |client, form| {
+                let node = Some(KeyRef::from(node));
+                let options = HostOptions { key: form.key(), node, ..HostOptions::default() };
+                let club = page_title(client.host(&page, &options)?.page);
+                Ok(format!("The always-on machine will make changes of {club} final for you."))
+            })
+        }
+        "merge-machines" => {
+            form.command.arguments(&["machines", &short_page]);
+            action(|client, _| {
+                client.merge_machines(true)?;
+                Ok("The changes of all your machines are kept.".to_owned())
+            })
+        }
+        _ => Ok(None),
+    }
+}
+
+fn sentences(lines: &str) -> String {
+    lines.lines().map(|line| capitalized(line) + ".").collect::<Vec<_>>().join("\n")
+}

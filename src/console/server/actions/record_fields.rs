@@ -1,0 +1,239 @@
+//! Reads a name and a record from the fields of a form, with errors in everyday words.
+
+use std::net::{IpAddr, SocketAddr};
+
+use crate::{
+    client::{Client, Id, Name, RecordType},
+    console::{
+        bare,
+        records::{self, Kind},
+        server::submission::{AtField, Refusal, Submission},
+    },
+    page::{
+        entry::{Rdata, RecordSet},
+        name::{NameRefusal, Owner, to_ascii},
+        rdata,
+    },
+};
+
+/// The name in the field `owner`, with the service of an SRV record. An empty field means the page itself.
+pub fn owner(form: &Submission<'_>, page: &Name) -> Result<Owner, Refusal> {
+    let text = form.get("owner");
+    let owner = match text {
+        "" => Owner::apex(),
+        // The view wrote it, and it may have any characters.
+        _ if form.is_checked("exists") => Owner::parse(text, page).at("owner")?,
+        "@" => Owner::apex(),
+        _ => {
+            let ascii =
+                host_text(text.strip_prefix("*.").unwrap_or(text), text == "*").at("owner")?;
+            let ascii = if text.starts_with("*.") { format!("*.{ascii}") } else { ascii };
+            let whole = Name::parse(&ascii).ok().and_then(|name| name.relative_to(page).ok());
+            whole.map_or_else(|| Owner::parse(&ascii, page), Ok).map_err(explain).at("owner")?
+        }
+    };
+    // Only the form of a new SRV record has this field.
+    let Some(protocol) = form.optional("protocol") else { return Ok(owner) };
+    let service = form.get("service").trim_start_matches('_');
+    let is_word = |word: &str| {
+        !word.is_empty() && word.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'-')
+    };
+    if !is_word(service) || !is_word(&protocol) {
+        return Err(Refusal::at("service", "enter one word for the service, such as minecraft"));
+    }
+    let below = if owner.is_apex() { String::new() } else { format!(".{owner}") };
+    Owner::parse(&format!("_{service}._{protocol}{below}"), page).map_err(explain).at("service")
+}
+
+/// A typed host name in ASCII. DNS allows any byte, but here other characters are typing errors.
+fn host_text(text: &str, may_be_wildcard: bool) -> Result<String, String> {
+    let ascii = to_ascii(text).map_err(explain)?;
+    let is_allowed = |letter: char| letter.is_ascii_alphanumeric() || "-_.".contains(letter);
+    match ascii.chars().find(|letter| !is_allowed(*letter)) {
+        Some(letter) if !may_be_wildcard => {
+            Err(format!("a name cannot have “{letter}”. Use letters, digits and hyphens"))
+        }
+        _ => Ok(ascii),
+    }
+}
+
+fn explain(refusal: NameRefusal) -> String {
+    match refusal {
+        NameRefusal::EmptyLabel => {
+            "a name cannot begin with a dot, or have two dots in a row".to_owned()
+        }
+        NameRefusal::LabelTooLong(_) => {
+            "a name can have at most 63 characters between two dots".to_owned()
+        }
+        NameRefusal::NameTooLong => "the full name can have at most 253 characters".to_owned(),
+        NameRefusal::Blank(_) => "a name cannot have spaces. Use a hyphen instead".to_owned(),
+        NameRefusal::WebAddress(_, host) => {
+            format!("enter only the name, without the rest of the web address: {host}")
+        }
+        other => other.to_string(),
+    }
+}
+
+/// The type and data of the record that a form describes, and the field that holds its main value.
+pub fn record(
+    form: &Submission<'_>,
+    kind: Kind,
+    page: &Name,
+) -> Result<(RecordType, Rdata, &'static str), Refusal> {
+    let filled = |field: &'static str, missing: &str| {
+        form.optional(field).ok_or_else(|| Refusal::at(field, missing))
+    };
+    let target = || target(&filled("target", "enter the name to point to")?, page).at("target");
+    let octets = |field| number(form, field, 0).map(u16::to_be_bytes);
+    let (rtype, data, field) = match kind {
+        Kind::Address => {
+            match address(&filled("address", "enter an IP address, such as 192.168.1.20")?)
+                .at("address")?
+            {
+                IpAddr::V4(address) => (RecordType::A, address.octets().to_vec(), "address"),
+                IpAddr::V6(address) => (RecordType::AAAA, address.octets().to_vec(), "address"),
+            }
+        }
+        Kind::Alias => (RecordType::CNAME, target()?.wire().to_vec(), "target"),
+        Kind::Text => {
+            (RecordType::TXT, records::text_data(&filled("text", "enter the text")?), "text")
+        }
+        Kind::Mail => {
+            let target = target()?;
+            (RecordType::MX, [&octets("priority")?[..], target.wire()].concat(), "target")
+        }
+        Kind::Server => {
+            let (target, port) = (target()?, octets("port")?);
+            (
+                RecordType::SRV,
+                [&octets("priority")?[..], &octets("weight")?, &port, target.wire()].concat(),
+                "target",
+            )
+        }
+        Kind::Service | Kind::Other => {
+            let rtype: RecordType =
+                filled("type", "enter the record's type, such as CAA")?.parse().at("type")?;
+            if !rtype.is_data() {
+                return Err(Refusal::at("type", format!("a page cannot have {rtype} records")));
+            }
+            let data = filled("data", "enter the record's data")?;
+            (rtype, rdata::parse_text(rtype, &data, page).at("data")?, "data")
+        }
+    };
+    Ok((rtype, Rdata(data.into()), field))
+}
+
+/// A field with a number of 16 bits.
+pub fn number(form: &Submission<'_>, field: &'static str, least: u16) -> Result<u16, Refusal> {
+    let number = form.get(field).parse::<u16>().ok().filter(|number| *number >= least);
+    number.ok_or_else(|| Refusal::at(field, format!("enter a number from {least} to 65535")))
+}
+
+fn address(text: &str) -> Result<IpAddr, &'static str> {
+    text.parse().map_err(|_| match text.parse::<SocketAddr>() {
+        Ok(_) => "enter the address without a port. The port goes after the name when you use it",
+        Err(_) if text.contains('/') => "enter only the IP address, such as 192.168.1.20",
+        Err(_) if !text.contains(':') && text.contains(char::is_alphabetic) => {
+            "this is not an IP address. To point to another name, add an alias instead"
+        }
+        Err(_) => {
+            "this is not an IP address. It has four numbers from 0 to 255, such as 192.168.1.20"
+        }
+    })
+}
+
+/// The name that a record points to. A name without a dot is in the page.
+fn target(text: &str, page: &Name) -> Result<Name, String> {
+    if text.parse::<IpAddr>().is_ok() {
+        return Err("enter a name, not an IP address. First add a name for the address".to_owned());
+    }
+    let ascii = host_text(text, false)?;
+    let name = Name::parse(&ascii).map_err(explain)?;
+    match ascii.contains('.') || name == *page {
+        true => Ok(name),
+        false => Owner::parse(&ascii, page).and_then(|owner| owner.at(page)).map_err(explain),
+    }
+}
+
+/// Checks that the records of a name allow a record of this type.
+pub fn check_free_for(rtype: RecordType, sets: &[RecordSet], name: &str) -> Result<(), String> {
+    let has = |wanted| sets.iter().any(|set| set.rtype == wanted);
+    let problem = match rtype {
+        _ if has(RecordType::PAGE) => "is a subpage",
+        _ if has(RecordType::CNAME) => "is an alias, which can have no other records",
+        RecordType::CNAME if !sets.is_empty() => "has other records, so it cannot be an alias",
+        RecordType::SITE if has(RecordType::SERVICE) => "is a service",
+        RecordType::SERVICE if has(RecordType::SITE) => "is a site",
+        _ => return Ok(()),
+    };
+    Err(format!("the name {name} {problem}. Choose another name, or remove this name first"))
+}
+
+/// Checks that a name can become a site or an app, and that this machine finds the name in this page.
+pub fn check_web_name(
+    client: &mut Client,
+    page: &str,
+    name: &Name,
+    rtype: RecordType,
+) -> Result<(), Refusal> {
+    let (place, name) = (client.site_place(name).at("owner")?, name.to_string());
+    if Id::from_hex(page).is_some_and(|page| page != place.page) {
+        let elsewhere = format!(
+            "on this machine, {} belongs to another page. Choose another name, or trust this page first",
+            bare(&name)
+        );
+        return Err(Refusal::at("owner", elsewhere));
+    }
+    check_free_for(rtype, &place.sets, bare(&name)).at("owner")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{console::Fields, text::change::diff::data_text};
+
+    /// The owner and the record of a form for the page `club`, or the field with the error.
+    fn read(fields: &str) -> Result<String, &'static str> {
+        let (fields, page) = (Fields::read(fields.as_bytes()), Name::parse("club").unwrap());
+        let form = Submission::new(&fields, 0);
+        let read = owner(&form, &page).and_then(|owner| {
+            let (rtype, data, _) = record(&form, Kind::parse(form.get("kind")).unwrap(), &page)?;
+            Ok(format!("{owner} {rtype} {}", data_text(rtype, &data.0)))
+        });
+        read.map_err(|refusal| refusal.field.unwrap())
+    }
+
+    #[test]
+    fn everyday_fields_become_records() {
+        let check = |fields: &str, expect: &str| assert_eq!(read(fields).as_deref(), Ok(expect));
+        check("kind=address&owner=NAS.club&address=192.0.2.1", "nas A 192.0.2.1");
+        check("kind=address&owner=&address=2001:db8::1", "@ AAAA 2001:db8::1");
+        check("kind=alias&owner=*.a&target=nas", "*.a CNAME nas.club.");
+        check("kind=alias&owner=küche&target=club", "xn--kche-0ra CNAME club.");
+        check("kind=mail&owner=*&target=example.org&priority=5", "* MX 5 example.org.");
+        check("kind=mail&target=.&priority=0", "@ MX 0 .");
+        check(r#"kind=text&owner=a&text=say+"hi";\"#, r#"a TXT "say \"hi\";\\""#);
+        check(
+            "kind=server&owner=mc&service=minecraft&protocol=tcp&target=nas&port=9&priority=1&weight=2",
+            "_minecraft._tcp.mc SRV 1 2 9 nas.club.",
+        );
+        check("kind=other&owner=a%5C032b&exists=on&type=ns&data=nas", r"a\032b NS nas.club.");
+    }
+
+    #[test]
+    fn an_error_names_the_field_to_correct() {
+        let check = |fields: &str, field: &str| assert_eq!(read(fields), Err(field), "{fields}");
+        for owner in ["a+b", "a..b", "a/b", "http://a.club", "a.other.", "a*", &"a".repeat(64)] {
+            check(&format!("kind=text&text=x&owner={owner}"), "owner");
+        }
+        for address in ["", "192.0.2", "192.0.2.1:80", "nas", "192.0.2.256"] {
+            check(&format!("kind=address&address={address}"), "address");
+        }
+        check("kind=alias&target=192.0.2.1", "target");
+        check("kind=mail&target=a&priority=65536", "priority");
+        check("kind=server&protocol=tcp&service=", "service");
+        check("kind=server&target=a&port=x", "port");
+        check("kind=other&type=ANY&data=x", "type");
+        check("kind=other&type=MX&data=x", "data");
+    }
+}

@@ -1,0 +1,278 @@
+//! Actions that add, change and remove the records of a name, as a proposal or as a request.
+
+use std::cell::Cell;
+
+use super::record_fields;
+use crate::{
+    client::{
+        Client, ClientError, Name, RecordType, ShareOptions,
+        propose::{
+            edit::Submitted,
+            entry::{self, Sets},
+        },
+    },
+    console::{
+        records::Kind,
+        server::{
+            outcome,
+            submission::{AtField, Parsed, Refusal, Submission, action},
+        },
+    },
+    page::{
+        entry::{EntryRefusal, Rdata, RecordSets},
+        name::Owner,
+        rdata,
+    },
+    text::change::{diff::data_text, full_name},
+    util::plural::counted,
+};
+
+pub fn parse(form: &mut Submission<'_>) -> Parsed {
+    let run = match form.get("act") {
+        "add-record" if form.get("kind") == Kind::Service.word() => share,
+        "add-record" => add,
+        "change-record" => change,
+        "remove-record" => remove,
+        "remove-name" => remove_name,
+        _ => return Ok(None),
+    };
+    let page = form.page()?;
+    action(move |client, form| {
+        let origin = client.page_name(&page)?;
+        let owner = record_fields::owner(form, &origin)?;
+        let name = full_name(&origin, &owner);
+        run(client, form, &Target { page, origin, owner, name })
+    })
+}
+
+/// The name that a form is about.
+struct Target {
+    /// The page as the form names it.
+    page: String,
+    origin: Name,
+    owner: Owner,
+    /// The full name, for messages.
+    name: String,
+}
+
+/// A record from the fields of a form.
+struct Typed {
+    rtype: RecordType,
+    data: Rdata,
+    ttl: Option<u32>,
+    /// The field at which errors about the record are shown.
+    field: &'static str,
+}
+
+impl Typed {
+    fn read(form: &Submission<'_>, target: &Target) -> Result<Typed, Refusal> {
+        let kind = Kind::parse(form.get("kind"))
+            .ok_or_else(|| Refusal::new("the form has no kind of record. Reload the page"))?;
+        let (rtype, data, field) = record_fields::record(form, kind, &target.origin)?;
+        let ttl = form.optional("ttl").map(|ttl| ttl.parse::<u32>()).transpose().at("ttl")?;
+        if rtype == RecordType::CNAME
+            && target.owner.at(&target.origin).is_ok_and(|name| *name.wire() == *data.0)
+        {
+            return Err(Refusal::at(field, "an alias cannot point to itself"));
+        }
+        Ok(Typed { rtype, data, ttl, field })
+    }
+
+    /// Adds the record, and checks the result.
+    fn add_to(
+        &self,
+        sets: &mut Sets,
+        target: &Target,
+        name_field: &'static str,
+    ) -> Result<(), Refusal> {
+        record_fields::check_free_for(self.rtype, sets, &target.name).at(name_field)?;
+        entry::add(sets, self.rtype, self.ttl, self.data.clone())?;
+        match RecordSets::admit(sets.clone(), &target.owner, &target.origin) {
+            Ok(_) => Ok(()),
+            Err(EntryRefusal::TooLarge(_)) => {
+                Err(Refusal::at(self.field, "this is too long for one name"))
+            }
+            Err(EntryRefusal::AtApex(RecordType::CNAME)) => {
+                Err(Refusal::at(name_field, "enter a name. The page itself cannot be an alias"))
+            }
+            Err(refusal) => Err(Refusal::at(self.field, refusal)),
+        }
+    }
+
+    /// The words of the command that sets or adds it.
+    fn words(&self, verb: &str, target: &Target) -> Vec<String> {
+        vec![
+            verb.to_owned(),
+            target.owner.to_string(),
+            self.rtype.to_string(),
+            data_text(self.rtype, &self.data.0),
+        ]
+    }
+}
+
+fn add(client: &mut Client, form: &mut Submission<'_>, target: &Target) -> Result<String, Refusal> {
+    let record = Typed::read(form, target)?;
+    let exists = form.is_checked("exists");
+    submit(client, form, target, record.field, &|sets| {
+        // A second address is rarely what a person means who adds a name.
+        if !exists && sets.iter().any(|set| set.rtype == record.rtype) {
+            let taken = format!(
+                "the name {} exists already. Choose another name, or edit it in the list of names",
+                target.name
+            );
+            return Err(Refusal::at("owner", taken));
+        }
+        record.add_to(sets, target, if exists { record.field } else { "owner" })?;
+        Ok(record.words("add", target))
+    })
+}
+
+fn change(
+    client: &mut Client,
+    form: &mut Submission<'_>,
+    target: &Target,
+) -> Result<String, Refusal> {
+    let (record, old) = (Typed::read(form, target)?, old_record(form)?);
+    submit(client, form, target, record.field, &|sets| {
+        let was_last = take_out(sets, &old)?;
+        record.add_to(sets, target, record.field)?;
+        // No single command replaces one record of several.
+        Ok(if was_last && old.0 == record.rtype { record.words("set", target) } else { Vec::new() })
+    })
+}
+
+fn remove(
+    client: &mut Client,
+    form: &mut Submission<'_>,
+    target: &Target,
+) -> Result<String, Refusal> {
+    let old = old_record(form)?;
+    let result = submit(client, form, target, "owner", &|sets| {
+        let words = ["delete".to_owned(), target.owner.to_string(), old.0.to_string()];
+        Ok(if take_out(sets, &old)? { words.to_vec() } else { Vec::new() })
+    })?;
+    Ok(if old.0 == RecordType::SERVICE { result + stop_sharing(client, target) } else { result })
+}
+
+fn remove_name(
+    client: &mut Client,
+    form: &mut Submission<'_>,
+    target: &Target,
+) -> Result<String, Refusal> {
+    if form.is_checked("below") {
+        let (page, name) = (form.short("page"), target.owner.to_string());
+        form.command.arguments(&["propose", &page, "delete", &name]).flag("below", true);
+        let batch =
+            client.remove_with_below(&target.page, &target.owner, &form.propose_options())?;
+        let mut result = match batch.vote_on[..] {
+            [id] => outcome::proposed(client, &target.page, id),
+            _ => format!("You proposed to remove {} and the names below it.", target.name),
+        };
+        if batch.left_out > 0 {
+            let left = counted(batch.left_out, "name");
+            result += &format!(
+                "\nYou have no free slots for {left}. Remove the rest when this is final."
+            );
+        }
+        return Ok(result + stop_sharing(client, target));
+    }
+    let result = submit(client, form, target, "owner", &|sets| {
+        entry::delete(sets, None)?;
+        Ok(vec!["delete".to_owned(), target.owner.to_string()])
+    })?;
+    Ok(result + stop_sharing(client, target))
+}
+
+/// Stops sharing the app of a name that is to be removed. Returns a line that says so, if this machine shared it.
+fn stop_sharing(client: &mut Client, target: &Target) -> &'static str {
+    let options = ShareOptions { no_propose: true, ..ShareOptions::default() };
+    match target.owner.at(&target.origin).map(|name| client.unshare(&name, &options)) {
+        Ok(Ok(_)) => "\nThis machine no longer shares the app.",
+        _ => "",
+    }
+}
+
+fn share(
+    client: &mut Client,
+    form: &mut Submission<'_>,
+    target: &Target,
+) -> Result<String, Refusal> {
+    let port = record_fields::number(form, "port", 1)?;
+    let name = target.owner.at(&target.origin).at("owner")?;
+    form.command.arguments(&["share", &port.to_string()]).option("at", &target.name);
+    record_fields::check_web_name(client, &target.page, &name, RecordType::SERVICE)?;
+    let options = ShareOptions { propose: form.propose_options(), ..ShareOptions::default() };
+    let shared =
+        client.share(port, &name, &options).map_err(|error| Refusal::from(error).or_at("port"))?;
+    let result = match &shared.proposal {
+        Some(proposal) => outcome::proposed(client, &target.page, proposal.id),
+        None => format!("{} now leads to port {port} of this machine.", target.name),
+    };
+    if !shared.service.is_listening {
+        client.warn(format!("no app listens on port {port}. Start the app, or add the name again with the right port."));
+    }
+    Ok(result)
+}
+
+/// The record that the form showed.
+fn old_record(form: &Submission<'_>) -> Result<(RecordType, Rdata), Refusal> {
+    let rtype: RecordType = form.required("old-type")?.parse().map_err(Refusal::new)?;
+    let data = rdata::parse_text(rtype, form.get("old"), &Name::root()).map_err(Refusal::new)?;
+    Ok((rtype, Rdata(data.into())))
+}
+
+/// Removes a record. Returns whether it was the last record of its type.
+fn take_out(sets: &mut Sets, (rtype, data): &(RecordType, Rdata)) -> Result<bool, Refusal> {
+    let set = sets.iter_mut().find(|set| set.rtype == *rtype && set.rdata.contains(data));
+    let set = set.ok_or_else(|| {
+        Refusal::new("this record was changed in the meantime\nCheck its new value, and try again")
+    })?;
+    set.rdata.retain(|other| other != data);
+    let was_last = set.rdata.is_empty();
+    sets.retain(|set| !set.rdata.is_empty());
+    Ok(was_last)
+}
+
+/// Changes the records of a name. Returns the words of the equivalent command after the page, if there is a command.
+type Edit<'e> = &'e dyn Fn(&mut Sets) -> Result<Vec<String>, Refusal>;
+
+/// Proposes or requests an edit. An edit that changes nothing is an error at `field`.
+fn submit(
+    client: &mut Client,
+    form: &mut Submission<'_>,
+    target: &Target,
+    field: &'static str,
+    edit: Edit<'_>,
+) -> Result<String, Refusal> {
+    // The client knows nothing of fields, so the edit's result takes this way.
+    let edited = Cell::new(Ok(Vec::new()));
+    let submitted =
+        client.propose_or_request(&target.page, &target.owner, &form.propose_options(), &|sets| {
+            let result = edit(sets);
+            let error =
+                result.as_ref().err().map(|refusal| ClientError::refused(refusal.message.clone()));
+            edited.set(result);
+            error.map_or(Ok(()), Err)
+        });
+    let words = edited.into_inner()?;
+    let submitted = submitted.map_err(|error| match error {
+        ClientError::Unchanged { .. } => {
+            Refusal::at(field, "the name has exactly this record already")
+        }
+        error => error.into(),
+    })?;
+    let (verb, result) = match submitted {
+        Submitted::Proposal(id) => ("propose", outcome::proposed(client, &target.page, id)),
+        Submitted::Petition(id) => {
+            form.reason_option = "words";
+            ("request", outcome::requested(client, &target.page, id))
+        }
+    };
+    if !words.is_empty() {
+        let (page, ttl) = (form.short("page"), form.get("ttl"));
+        let words: Vec<&str> = words.iter().map(String::as_str).collect();
+        form.command.arguments(&[verb, &page]).arguments(&words);
+        form.command.option("ttl", if words[0] == "delete" { "" } else { ttl });
+    }
+    Ok(result)
+}

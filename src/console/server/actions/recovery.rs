@@ -1,0 +1,148 @@
+//! Actions on the user's key: its recovery code, its replacement, and the return of a member on a new machine.
+
+use http_body_util::Full;
+use hyper::{
+    Response, StatusCode,
+    body::Bytes,
+    header::{CONTENT_DISPOSITION, HeaderValue},
+};
+
+use super::start::{consent_refusal, invitation, start_daemon};
+use crate::{
+    beacon::Invitation,
+    client::{
+        Id, PublicKey, SecretText,
+        keys::{code, copies},
+    },
+    console::{
+        Fields, link,
+        server::submission::{AtField, Parsed, Submission, action},
+    },
+    http::plain,
+    text::{advice::Advice, bare, recovery::restored},
+};
+
+pub fn parse(form: &mut Submission<'_>) -> Parsed {
+    match form.get("act") {
+        "show-code" => {
+            "key".clone_into(&mut form.back);
+            action(|client, form| {
+                form.recovery_code = Some(client.recovery_code(form.key().as_deref())?.code);
+                Ok("Your recovery code is shown below.".to_owned())
+            })
+        }
+        "skip-code" => {
+            let key = PublicKey::parse(form.get("key")).at("key")?;
+            form.back = String::new();
+            action(move |client, _| {
+                copies::stop_reminding(client, key);
+                Ok("You can get your recovery code at any time, under “Your key”.".to_owned())
+            })
+        }
+        "replace-key" => replace_key(form),
+        "recover" => recover(form),
+        "restore" => restore(form),
+        "lost-key" => request_new_key(form),
+        _ => Ok(None),
+    }
+}
+
+fn replace_key(form: &mut Submission<'_>) -> Parsed {
+    "key".clone_into(&mut form.back);
+    action(|client, form| {
+        let replaced = client.replace_key(form.key().as_deref())?;
+        for proposal in replaced.proposals.iter().filter(|one| one.needs_other_machine) {
+            client.warn(format!(
+                "{} cannot make this final without your other machine. If that machine is gone for good, remove it as lost",
+                bare(&proposal.page)
+            ));
+        }
+        let clubs: Vec<String> = replaced.proposals.iter().map(|one| bare(&one.page)).collect();
+        Ok(format!(
+            "You proposed to replace your key in {}.\n\
+             Tell the other members in person or by phone that your new key begins with {}.\n\
+             The old key can vote until the change is final. Then save the recovery code of the new key.",
+            clubs.join(", "),
+            replaced.new.key.stub().trim_end_matches('…')
+        ))
+    })
+}
+
+/// Stores the key of a recovery code. If the club arrives in time, this machine becomes a further machine of the member.
+fn recover(form: &mut Submission<'_>) -> Parsed {
+    let (line, Invitation { name, page, .. }) = invitation(form)?;
+    let text = SecretText::new(form.get("code").to_owned());
+    code::read(&text).at("code")?;
+    let replace = form.is_checked("replace");
+    form.command.arguments(&["join", &line]).flag("recover", true).flag("replace", replace);
+    form.back = link("returning", &[("id", &page.to_string())]);
+    action(move |client, form| {
+        form.folds_notes = true;
+        if form.is_checked("start") {
+            start_daemon(client)?;
+        }
+        client.confirm_takeover(&name, replace).map_err(consent_refusal)?;
+        let joined = client.begin_to_fetch(&line, replace).map_err(consent_refusal)?;
+        let member = client.recover_key(page, &text)?.key;
+        // The next view reports a failure, such as the limit of machines, and offers the remedy.
+        if joined.trusted.is_here()
+            && let Err(error) = client.restore_member(page, member, &[])
+        {
+            client.advise(Advice::quoting(error));
+        }
+        Ok("Your key is on this machine again.".to_owned())
+    })
+}
+
+fn restore(form: &mut Submission<'_>) -> Parsed {
+    let page = Id::from_hex(form.get("page"))
+        .ok_or("the field `page` is not a full page id")
+        .at("page")?;
+    let member = PublicKey::parse(form.get("member")).at("member")?;
+    let lost = form.optional("lost").map(|node| PublicKey::parse(&node)).transpose().at("lost")?;
+    form.back = String::new();
+    action(move |client, form| {
+        form.folds_notes = true;
+        let mut result = restored(&client.restore_member(page, member, lost.as_slice())?)
+            .replace('\n', ".\n")
+            + ".";
+        if lost.is_some() {
+            result += "\nIf the old machine was stolen, its key can still vote as you. Replace the key under “Your key”.";
+        }
+        Ok(result)
+    })
+}
+
+fn request_new_key(form: &mut Submission<'_>) -> Parsed {
+    let (line, Invitation { name, page, .. }) = invitation(form)?;
+    let (lost, person) = (PublicKey::parse(form.get("member")).at("member")?, form.get("name"));
+    form.command.arguments(&["join", &line]).option("name", person).flag("lost-key", true);
+    form.back = link("joining", &[("id", &page.to_string())]);
+    action(move |client, form| {
+        form.folds_notes = true;
+        let request = client.request_new_key(page, lost, form.key().as_deref())?;
+        client.remind_to_host(&name, page, request.key, Some(request.petition));
+        form.accepted_invitation = Some((page, line));
+        Ok(format!(
+            "You asked the other members to replace your lost key.\n\
+             Tell them in person or by phone that your new key begins with {}.",
+            request.key.stub().trim_end_matches('…')
+        ))
+    })
+}
+
+/// The download of a recovery code. The code comes in the body of the request, so that it is in no address.
+pub fn code_file(fields: &Fields) -> Response<Full<Bytes>> {
+    let Ok(key) = code::read(fields.get("code")) else {
+        return plain(StatusCode::BAD_REQUEST, "The form has no recovery code.\n".to_owned());
+    };
+    let text = format!(
+        "djdns recovery code\n\n{}\n\n\
+         Anyone who has this code can vote as you. Keep it secret, and away from your machine.\n\
+         On a new machine, choose \"Join a club\", and then \"I have a recovery code\".\n",
+        code::write(&key).as_str()
+    );
+    let mut response = plain(StatusCode::OK, text);
+    response.headers_mut().insert(CONTENT_DISPOSITION, HeaderValue::from_static("attachment"));
+    response
+}

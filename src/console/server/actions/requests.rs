@@ -1,0 +1,70 @@
+//! Actions that approve or refuse many requests at once.
+
+use crate::{
+    client::Id,
+    console::{
+        link,
+        server::{
+            outcome,
+            submission::{Parsed, Refusal, Submission, action},
+        },
+    },
+    util::plural::counted,
+};
+
+/// The requests that are left out and listed with their cause (choice: a few lines).
+const FAILURES_SHOWN: usize = 5;
+
+pub fn parse(form: &mut Submission<'_>) -> Parsed {
+    let is_approval = match form.get("act") {
+        "approve-requests" => true,
+        "refuse-requests" => false,
+        _ => return Ok(None),
+    };
+    let page = form.page()?;
+    let ids: Option<Vec<Id>> = form.fields.all("request").map(Id::from_hex).collect();
+    let ids = ids.ok_or_else(|| Refusal::new("the form has an invalid id. Reload the page"))?;
+    if ids.is_empty() {
+        return Err(Refusal::new("no request is selected"));
+    }
+    if !is_approval && form.reason().is_none() {
+        return Err(Refusal::at(
+            "reason",
+            "enter a reason. The senders of the requests can read it",
+        ));
+    }
+    let words: Vec<String> =
+        [form.short("page")].into_iter().chain(ids.iter().map(Id::short)).collect();
+    form.command
+        .arguments(&["requests"])
+        .arguments(&Vec::from_iter(words.iter().map(String::as_str)));
+    form.command.flag("approve", is_approval).flag("refuse", !is_approval);
+    form.back = link("inbox", &[("requests", &page)]);
+    action(move |client, form| {
+        let (result, verb) = if is_approval {
+            (client.approve_requests(&page, &ids, &form.sign_options())?, "approved")
+        } else {
+            (client.refuse_requests(&page, &ids, &form.sign_options())?, "refused")
+        };
+        let failed = result.failed.iter().take(FAILURES_SHOWN);
+        let mut failed: Vec<String> = failed
+            .map(|(id, error)| format!("Request {} is left out: {error}", id.short()))
+            .collect();
+        if result.failed.len() > FAILURES_SHOWN {
+            failed
+                .push(format!("In all, {} are left out.", counted(result.failed.len(), "request")));
+        }
+        if result.decided.is_empty() {
+            return Err(Refusal::new(failed.join("\n")));
+        }
+        let headline = format!("You {verb} {}.", counted(result.decided.len(), "request"));
+        failed.insert(
+            0,
+            match result.batch.or(result.proposals.first().copied()) {
+                Some(id) => outcome::with_votes(client, &page, id, &headline),
+                None => headline,
+            },
+        );
+        Ok(failed.join("\n"))
+    })
+}

@@ -1,0 +1,413 @@
+//! Actions of the first steps: keys, the daemon, founding, joining, admitting, trusting and hosting a page.
+
+use super::autostart;
+use crate::{
+    beacon::{Invitation, InvitationRefusal},
+    client::{
+        AdmitOptions, Applicant, Client, ClientError, FoundOptions, FoundingState, HostOptions, Id,
+        JoinOptions, Name, NewPage, Result, TrustedPage, ZoneFile, founding::Founding, parse,
+        presence::person_name, signing,
+    },
+    console::{
+        link,
+        server::{
+            command_line::abbreviated,
+            joins,
+            submission::{AtField, Parsed, Refusal, Submission, action},
+        },
+    },
+    governance::founding::FRIENDS_MAX,
+    page::icann,
+    text::{advice::Advice, bare, links::parent_of, page_title},
+    util::plural::counted,
+};
+
+/// The actions of people who may never have seen a terminal.
+const FIRST_STEPS: [&str; 6] =
+    ["found-for-friends", "join", "admit", "host", "end-founding", "start-daemon"];
+
+/// The reason that a refused person reads.
+const DECLINED: &str = "no reason was given";
+
+pub fn parse(form: &mut Submission<'_>) -> Parsed {
+    let Some(perform) = parse_fields(form)? else { return Ok(None) };
+    let is_first_step = FIRST_STEPS.contains(&form.get("act"));
+    action(move |client, form| {
+        let result = perform(client, form)?;
+        form.folds_notes = is_first_step;
+        Ok(result)
+    })
+}
+
+fn parse_fields(form: &mut Submission<'_>) -> Parsed {
+    let (fields, short_page) = (form.fields, form.short("page"));
+    let replace = form.is_checked("replace");
+    match form.get("act") {
+        "trust" => {
+            form.command.arguments(&["page", "join", fields.get("name"), fields.get("page")]);
+            form.command.flag("replace", replace);
+            let page = Id::from_hex(&form.required("page")?)
+                .ok_or("the field `page` is not a full page id")
+                .at("page")?;
+            let name = form.name()?;
+            action(move |client, _| {
+                client.confirm_takeover(&name, replace).map_err(consent_refusal)?;
+                Ok(trusted(&client.trust_page(&name, page, replace)?))
+            })
+        }
+        "host" => {
+            let page = form.page()?;
+            form.command.arguments(&["host", &short_page]);
+            if form.get("back") == "joining" {
+                form.back = link("joining", &[("id", &page)]);
+            }
+            action(move |client, form| {
+                let update = client
+                    .host(&page, &HostOptions { key: form.key(), ..HostOptions::default() })?;
+                Ok(format!(
+                    "This machine now makes changes of {} final for you.",
+                    page_title(&update.page)
+                ))
+            })
+        }
+        "found" => {
+            form.command.arguments(&["page", "create", fields.get("name")]);
+            let (name, founder) = (form.name()?, form.required("me")?);
+            let friends = form.get("friends").split([',', ' ']).filter(|friend| !friend.is_empty());
+            let mut participants = Vec::new();
+            for text in [founder.as_str()].into_iter().chain(friends) {
+                form.command.option("participant", text);
+                participants.push(parse::key_and_power(text).at("friends")?);
+            }
+            action(move |client, form| {
+                let (id, result) = create(client, name, &participants)?;
+                // By id, because another page may have the same name.
+                form.back = link("page", &[("id", &id.to_string())]);
+                Ok(result)
+            })
+        }
+        "found-for-friends" => found(form),
+        "admit" => admit(form),
+        "decline" => {
+            let (id, page) = (form.required("id")?, form.page()?);
+            form.command
+                .arguments(&["request", "refuse", &abbreviated(&id)])
+                .option("reason", DECLINED);
+            form.back = invitation_view(&page);
+            action(move |client, form| {
+                let petition = client.refuse_petition(&id, DECLINED, form.key().as_deref())?;
+                Ok(format!("You refused the request of {}.", petition.joins_as.unwrap_or_default()))
+            })
+        }
+        "start-daemon" => {
+            form.back = String::new();
+            action(|client, _| start_daemon(client).map(|()| "djdns is running.".to_owned()))
+        }
+        "cancel-join" => {
+            let page = Id::from_hex(form.get("page"))
+                .ok_or("the field `page` is not a full page id")
+                .at("page")?;
+            form.back = String::new();
+            action(move |client, _| cancel_join(client, page))
+        }
+        "end-founding" => {
+            let page = form.page()?;
+            form.command.arguments(&["admit", &short_page]).flag("done", true);
+            form.back = invitation_view(&page);
+            action(move |client, form| {
+                let admitted =
+                    client.admit(&page, &[], &AdmitOptions { key: form.key(), done: true })?;
+                Ok(next_step(&admitted.page, admitted.founding))
+            })
+        }
+        "join" => join(form),
+        "new-key" => {
+            let name = form.required("name")?;
+            form.command.arguments(&["key", "new", &name]);
+            form.command.flag("passphrase", !fields.exact("passphrase").is_empty());
+            form.back = if form.get("back") == "found" { "found" } else { "pages" }.to_owned();
+            action(move |client, form| {
+                let identity = client.new_key(&name, form.passphrase()).at("name")?;
+                Ok(format!(
+                    "You created the key {}.\nKeep its file secret, and keep a copy in a safe place: {}",
+                    identity.name,
+                    identity.file.display()
+                ))
+            })
+        }
+        _ => Ok(None),
+    }
+}
+
+/// Creates a page with these participants. Returns its id and the result.
+fn create(client: &mut Client, name: Name, participants: &[(String, u32)]) -> Result<(Id, String)> {
+    client.allow_creating();
+    let mut new = NewPage::new(name);
+    for (text, power) in participants {
+        let key = signing::key_named(client, text)?;
+        if new.participants.iter().any(|(other, _)| *other == key) {
+            return Err(ClientError::invalid(format!("`{text}` is listed twice")));
+        }
+        if signing::is_demonstration(&key) {
+            client.warn(format!("the key of `{text}` is public, so anyone can vote with it"));
+        }
+        new = new.participant(key, *power);
+    }
+    let created = client.create_page(&new)?;
+    let result = format!(
+        "You founded {} with {}.\n{}",
+        page_title(&created.page.name),
+        counted(created.page.participants, "member"),
+        created.survival.sentence()
+    );
+    Ok((created.page.id, result))
+}
+
+fn trusted(page: &TrustedPage) -> String {
+    let mut result = format!("This machine now uses the names of {}.", page_title(&page.name));
+    if let Some(replaced) = page.replaced {
+        result += &format!("\nPage {} replaces page {}.", page.page.short(), replaced.short());
+    }
+    if !page.is_here() {
+        result += "\nThey have not arrived yet. djdns continues to look for them.";
+    }
+    result
+}
+
+fn invitation_view(page: &str) -> String {
+    link("page", &[("id", page), ("show", "invite")])
+}
+
+/// Starts the daemon and its notices now and at each login, unless the daemon runs.
+pub fn start_daemon(client: &mut Client) -> Result<(), Refusal> {
+    if client.daemon_runs()? {
+        return Ok(());
+    }
+    client.start_daemon(&autostart::program()?)?;
+    // The club works without notices.
+    if let Err(refusal) = autostart::start_at_login(client) {
+        client.advise(Advice::quoting(refusal.message));
+    }
+    Ok(())
+}
+
+/// The optional field with the user's own name.
+fn own_name(form: &mut Submission<'_>, field: &'static str) -> Result<Option<String>, Refusal> {
+    let fields = form.fields;
+    form.command
+        .option("name", fields.get(field))
+        .flag("start-daemon", fields.get("start") == "on");
+    form.optional(field).map(|name| person_name(&name)).transpose().at(field)
+}
+
+/// The name of a new club. Browsers must be able to open its names, and it must not hide a public domain.
+fn club_name(form: &Submission<'_>) -> Result<Name, Refusal> {
+    let name = parse::name(&form.required("name")?.to_lowercase()).ok();
+    let name = name.filter(|name| name.is_root() || Name::from_host(&name.to_host()).is_some());
+    let name = name.ok_or("use only letters, digits and hyphens, without spaces").at("name")?;
+    let text = name.to_host();
+    if text == "djdns" || name.labels().last().is_some_and(|label| label == b"localhost") {
+        return Err(Refusal::at("name", format!("“{text}” is reserved. Choose another name")));
+    }
+    if name.labels().count() == 1 && name.labels().any(icann::is_delegated) {
+        let why = format!(
+            "public web sites also end in .{text}, and would no longer open. Choose another name, such as “our{text}”"
+        );
+        return Err(Refusal::at("name", why));
+    }
+    Ok(name)
+}
+
+/// The number of friends. `None` if the founder stays alone.
+fn friends(form: &mut Submission<'_>) -> Result<Option<u32>, Refusal> {
+    if form.is_checked("alone") {
+        form.command.flag("alone", true);
+        return Ok(None);
+    }
+
+    let count = form.required("count")?;
+    form.command.option("friends", &count);
+    let friends = count.parse::<u32>().ok().filter(|friends| (1..=FRIENDS_MAX).contains(friends));
+    friends
+        .map(Some)
+        .ok_or_else(|| format!("`{count}` is not a number of friends from 1 to {FRIENDS_MAX}"))
+        .at("count")
+}
+
+/// Founds a page, and creates the user's key if there is none.
+fn found(form: &mut Submission<'_>) -> Parsed {
+    let name = club_name(form)?;
+    form.command.arguments(&["found", &bare(&name)]);
+
+    let wants_link = form.is_checked("request-link");
+    let founding = Founding {
+        name: name.clone(),
+        friends: friends(form)?,
+        zone: form.optional("zone").map(|text| ZoneFile::new("the first records", text + "\n")),
+        replace: form.is_checked("replace"),
+        needs_parent: wants_link,
+    };
+    if founding.zone.is_some() {
+        form.command.option("zone", "FILE");
+    }
+    form.command.flag("request-link", wants_link).flag("replace", founding.replace);
+    let person = own_name(form, "person")?;
+
+    action(move |client, form| {
+        if form.is_checked("start") {
+            start_daemon(client)?;
+        }
+
+        let options = FoundOptions { name: person, key: form.key() };
+        let (founded, key) =
+            client.found_page(founding, &options).map_err(|error| match error {
+                ClientError::NameInUse { .. } => Refusal::at(
+                    "name",
+                    "this machine already has a club of this name. Choose another name",
+                ),
+                other => consent_refusal(other),
+            })?;
+
+        let page = founded.invitation.page;
+        let verb = if founded.is_new { "You founded" } else { "You have already founded" };
+        let mut result = format!("{verb} {}.", page_title(&name));
+        if founded.friends == 0 {
+            form.back = link("page", &[("id", &page.to_string())]);
+        } else {
+            form.back = invitation_view(&page.to_string());
+            result += &format!(" Now invite your {}.", counted(founded.friends, "friend"));
+        }
+
+        if wants_link {
+            match client.link_to_parent(&name, page, key) {
+                Ok(Some(_)) => result += &format!("\nYou asked {} for the link.", parent_of(&name)),
+                Ok(None) => {}
+                Err(error) => client.warn(format!("the link is not requested: {error}")),
+            }
+        }
+        Ok(result)
+    })
+}
+
+/// Admits a person, or after the founding proposes that.
+fn admit(form: &mut Submission<'_>) -> Parsed {
+    let (page, person) = (form.page()?, form.required("person")?);
+    form.command.arguments(&["admit", &abbreviated(&page), &person]);
+    form.back = invitation_view(&page);
+    action(move |client, form| {
+        let applicant = client
+            .applicants_and_returning(&page)?
+            .into_iter()
+            .find(|one| one.key.to_string() == person);
+        let applicant = applicant.ok_or_else(|| Refusal::new("this request is already decided"))?;
+        Ok(admit_applicant(client, &page, applicant, form.key())?)
+    })
+}
+
+/// Admits a person with a key, and says what follows.
+pub fn admit_applicant(
+    client: &mut Client,
+    page: &str,
+    applicant: Applicant,
+    key: Option<String>,
+) -> Result<String> {
+    let name = applicant.name.clone();
+    let admitted = client.admit(page, &[applicant], &AdmitOptions { key, done: false })?;
+    let verb =
+        if admitted.founding == FoundingState::Ended { "voted to admit" } else { "admitted" };
+    Ok(format!("You {verb} {name}.\n{}", next_step(&admitted.page, admitted.founding)))
+}
+
+/// The field `line`, as one line and as an invitation.
+pub fn invitation(form: &Submission<'_>) -> Result<(String, Invitation), Refusal> {
+    let line = form.get("line").split_whitespace().collect::<Vec<_>>().join(" ");
+    if line.is_empty() {
+        return Err(Refusal::at("line", "the invitation is missing. It begins with DJDNS:"));
+    }
+    let invitation: Invitation = line
+        .parse()
+        .map_err(|refusal| match refusal {
+            InvitationRefusal::Foreign => {
+                "this is not an invitation. An invitation begins with DJDNS:".to_owned()
+            }
+            other => other.to_string(),
+        })
+        .at("line")?;
+    Ok((line, invitation))
+}
+
+/// Signs the request to join, and leaves the other steps to [`Joins`](crate::console::server::joins::Joins).
+fn join(form: &mut Submission<'_>) -> Parsed {
+    let (line, invitation) = invitation(form)?;
+    let replace = form.is_checked("replace");
+    form.command.arguments(&["join", &line]).flag("replace", replace);
+    let name = own_name(form, "name")?;
+    let Invitation { name: page_name, page, .. } = invitation;
+    form.back = link("joining", &[("id", &page.to_string())]);
+    action(move |client, form| {
+        if form.is_checked("start") {
+            start_daemon(client)?;
+        }
+        client.confirm_takeover(&page_name, replace).map_err(consent_refusal)?;
+        let options = JoinOptions { name, key: form.key(), replace, ..JoinOptions::default() };
+        let request = match client.request_before_arrival(&line, &options)? {
+            Some(request) => Some(request),
+            None => {
+                let joined = client.begin_to_fetch(&line, replace).map_err(consent_refusal)?;
+                let (id, person) =
+                    (page.to_string(), options.name.clone().or(form.key()).unwrap_or_default());
+                let own = client.machines(Some(&id), options.key.as_deref()).unwrap_or_default();
+                if own.is_empty() && !client.namesakes(page, &person).is_empty() {
+                    form.back = link("namesake", &[("id", &id), ("name", &person)]);
+                    return Ok("One question is left before your request is sent.".to_owned());
+                }
+                if own.iter().any(|list| !list.machines.is_empty() && list.this_machine().is_none())
+                {
+                    form.back = link("returning", &[("id", &id)]);
+                }
+                client.request_to_join(&joined.trusted, &options)?
+            }
+        };
+        let Some(request) = request else {
+            return Ok(format!("You are already in {}.", page_title(&page_name)));
+        };
+        client.remind_to_host(&page_name, page, request.key, Some(request.petition));
+        form.accepted_invitation = Some((page, line));
+        Ok(format!("You asked to join {}.", page_title(&page_name)))
+    })
+}
+
+/// Points an error about a missing consent to the form's checkbox.
+pub fn consent_refusal(error: ClientError) -> Refusal {
+    match error {
+        ClientError::WouldReplacePage { .. } | ClientError::WouldReplacePublicNames { .. } => {
+            Refusal::at("replace", error.to_string())
+        }
+        other => other.into(),
+    }
+}
+
+/// Stops working on a request to join. A page that has not arrived is no longer trusted.
+fn cancel_join(client: &mut Client, page: Id) -> Result<String, Refusal> {
+    client.forget_reminders(page);
+    Ok(match joins::untrust_if_missing(client, page)? {
+        true => "You cancelled the request.",
+        false => "You dismissed the request.\nThis machine still uses the club's names. You can end that in the club's settings.",
+    }
+    .to_owned())
+}
+
+/// Says what follows an admission.
+fn next_step(page: &Name, founding: FoundingState) -> String {
+    let page = page_title(page);
+    match founding {
+        FoundingState::Open { places } => {
+            format!("{page} expects {}.", counted(places, "more friend"))
+        }
+        FoundingState::Closing => format!(
+            "The founding of {page} is ending. \
+             All votes become equal once every friend has finished joining and a friend has approved this."
+        ),
+        FoundingState::Ended => "A new member needs 70 % of the votes.".to_owned(),
+    }
+}

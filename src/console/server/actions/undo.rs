@@ -1,0 +1,37 @@
+//! Actions that undo the latest proposal, and that remove djdns.
+
+use crate::{
+    api::uninstall::Deleting,
+    client::{Id, SystemOptions},
+    console::{
+        server::submission::{Parsed, Refusal, Submission, action},
+        uninstall::PATH,
+    },
+};
+
+pub fn parse(form: &mut Submission<'_>) -> Parsed {
+    match form.get("act") {
+        "undo" => {
+            let (page, step) = (form.page()?, form.required("step")?);
+            let id = Id::from_hex(form.get("id")).ok_or_else(|| Refusal::new("reload the page"))?;
+            form.command.arguments(&["undo"]);
+            action(move |client, form| {
+                Ok(client.undo((id, &step), &page, form.key().as_deref())?.message)
+            })
+        }
+        "uninstall" => {
+            let deleting =
+                Deleting { data: form.is_checked("data"), keys: form.is_checked("keys") };
+            if !form.is_checked("sure") {
+                return Err(Refusal::at("sure", "check “Yes, remove djdns” first"));
+            }
+            let command = form.command.arguments(&["uninstall"]);
+            command.flag("delete-data", deleting.data).flag("delete-keys", deleting.keys);
+            PATH.clone_into(&mut form.back);
+            action(move |client, _| {
+                Ok(client.uninstall(deleting, &SystemOptions::default())?.lines().join("\n"))
+            })
+        }
+        _ => Ok(None),
+    }
+}

@@ -1,0 +1,86 @@
+//! Actions on proposals and requests: voting, taking up, refusing, undoing.
+
+use super::start::admit_applicant;
+use crate::{
+    client::{Choice, Client, FoundingState, Id, Result, Reverted},
+    console::server::{
+        command_line::{CommandLine, abbreviated},
+        outcome,
+        submission::{Parsed, Refusal, Submission, action},
+    },
+    util::plural::counted,
+};
+
+pub fn parse(form: &mut Submission<'_>) -> Parsed {
+    let (page_word, id_word) = (form.short("page"), form.short("id"));
+    match form.get("act") {
+        act @ ("approve" | "reject" | "withdraw") => {
+            let (page, id) = (form.page()?, form.required("id")?);
+            form.command.arguments(&["vote", &page_word, &id_word]).flag(act, act != "approve");
+            let choice = match act {
+                "approve" => Choice::Approve,
+                "reject" => Choice::Reject,
+                _ => Choice::Withdraw,
+            };
+            action(move |client, form| {
+                let tally = client.vote(&page, &[id], choice, &form.sign_options())?;
+                let batch = tally.batches.first().map(|batch| batch.id);
+                let voted = batch.or(tally.proposals.first().map(|proposal| proposal.id));
+                Ok(outcome::voted(client, &page, voted.unwrap_or(Id::ZERO), choice))
+            })
+        }
+        "take-up" => {
+            let (page, id) = (form.page()?, form.required("id")?);
+            form.command.arguments(&["propose", &page_word]).option("from-request", &id_word);
+            action(move |client, form| Ok(take_up(client, &page, &id, form)?))
+        }
+        "refuse" => {
+            let missing = "enter a reason. The person who sent the request can read it";
+            let reason = form.reason().ok_or_else(|| Refusal::at("reason", missing))?;
+            let id = form.required("id")?;
+            form.command.arguments(&["request", "refuse", &id_word]);
+            action(move |client, form| {
+                let petition = client.refuse_petition(&id, &reason, form.key().as_deref())?;
+                Ok(outcome::refused(client, &petition.page_id.to_string(), petition.id))
+            })
+        }
+        "revert" => {
+            let (page, id) = (form.page()?, form.required("id")?);
+            form.command.arguments(&["propose", &page_word, "revert", &id_word]);
+            action(move |client, form| {
+                Ok(match client.revert(&page, &id, &form.propose_options())? {
+                    Reverted::Proposal(proposal) => outcome::proposed(client, &page, proposal.id),
+                    Reverted::Batch(batch) => match batch.vote_on[..] {
+                        [id] => outcome::proposed(client, &page, id),
+                        _ => format!(
+                            "You proposed to undo the changes of {}.",
+                            counted(batch.changes.len(), "name")
+                        ),
+                    },
+                })
+            })
+        }
+        _ => Ok(None),
+    }
+}
+
+/// Admits the author of a request to join, or proposes any other request.
+fn take_up(client: &mut Client, page: &str, id: &str, form: &mut Submission<'_>) -> Result<String> {
+    let options = &form.propose_options();
+    let petition = client.petition(id)?;
+    // An admission carries no reason. After the founding, a proposal does the same and keeps the reason.
+    let admits = petition.joins_as.is_some()
+        && !petition.replaces_key()
+        && (options.reason.is_none() || client.founding_state(page)? != FoundingState::Ended);
+    let applicants = if admits { client.applicants_and_returning(page)? } else { Vec::new() };
+    let Some(applicant) = applicants.into_iter().find(|person| person.key == petition.author)
+    else {
+        let proposal = client.propose_petition(page, id, options)?;
+        return Ok(outcome::proposed(client, page, proposal.id));
+    };
+    let person = applicant.key.to_string();
+    form.command = CommandLine::default();
+    form.reason_option = "";
+    form.command.arguments(&["admit", &abbreviated(page), &person]);
+    admit_applicant(client, page, applicant, form.key())
+}

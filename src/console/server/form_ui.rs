@@ -1,0 +1,134 @@
+//! The user interface of one submitted form.
+
+use std::sync::{Arc, Mutex};
+
+use super::uploads::Upload;
+use crate::{
+    api::report::states::ProgressTask,
+    client::{ClientError, NoteKind, Passphrase, Result, Ui},
+    console::Notes,
+    text::advice::Advice,
+    util::mutex::lock,
+};
+
+/// Supplies the form's passphrase and collects notes. It confirms nothing: consent is a checkbox of the form.
+///
+/// The passphrase is erased when the action's client is dropped.
+pub struct FormUi {
+    pub passphrase: Option<Passphrase>,
+    pub notes: Arc<Mutex<Vec<(NoteKind, Advice)>>>,
+    /// The upload whose browser shows the progress.
+    pub upload: Option<Arc<Upload>>,
+}
+
+impl Ui for FormUi {
+    fn passphrase(&self, key: &str) -> Result<Passphrase> {
+        self.passphrase.clone().ok_or_else(|| ClientError::refused(passphrase_needed(key)))
+    }
+
+    fn note(&self, message: &str) {
+        self.note_of_kind(NoteKind::Detail, message);
+    }
+
+    fn note_of_kind(&self, kind: NoteKind, message: &str) {
+        lock(&self.notes).push((kind, message.to_owned().into()));
+    }
+
+    fn warning(&self, fact: &str, remedy: &str) {
+        lock(&self.notes)
+            .push((NoteKind::Warning, Advice::new(fact.to_owned(), remedy.to_owned())));
+    }
+
+    fn names_owners(&self) -> bool {
+        true
+    }
+
+    fn how_to_replace(&self) -> &'static str {
+        "check the box in the form"
+    }
+
+    fn progress(&self, task: &str, done: u64, total: u64) {
+        if let Some(upload) = &self.upload {
+            let is_hashing = ProgressTask::parse(task) == Some(ProgressTask::Hashing);
+            upload.report_progress(if is_hashing { "checking" } else { task }, done, total);
+        }
+    }
+}
+
+/// Sorts the client's notes for display. The fact of a warning gets its own box.
+pub fn sorted(notes: &[(NoteKind, Advice)]) -> Notes {
+    let mut sorted = Notes::default();
+    for (kind, note) in notes {
+        if *kind == NoteKind::Warning {
+            sorted.warnings.push(note.fact.clone());
+            sorted.remarks.push(note.remedy.clone());
+        } else {
+            sorted.remarks.push(format!("{}{note}", kind.label()));
+        }
+    }
+    sorted
+}
+
+/// Sorts the client's notes for a user who may never have seen a terminal. Only warnings and a summary stay in sight.
+pub fn folded(notes: &[(NoteKind, Advice)]) -> Notes {
+    let mut folded = Notes::default();
+    for (kind, note) in notes {
+        let list =
+            if *kind == NoteKind::Warning { &mut folded.warnings } else { &mut folded.details };
+        list.push(note.to_string().lines().collect::<Vec<_>>().join(". ") + ".");
+    }
+    let summary = SUMMARIES.iter().filter(|(meant, _)| notes.iter().any(|(kind, _)| kind == meant));
+    let summary: Vec<&str> = summary.map(|(_, sentence)| *sentence).collect();
+    folded.remarks.extend((!summary.is_empty()).then(|| summary.join(" ")));
+    folded
+}
+
+/// The notes that the user must not miss, each with its sentence outside the fold.
+const SUMMARIES: [(NoteKind, &str); 2] = [
+    (
+        NoteKind::NewKey,
+        "You now have a key for voting. Save its recovery code, under “Your key” on Home.",
+    ),
+    (
+        NoteKind::PublicDht,
+        "Friends find this machine through a public network, in which strangers can see its address.",
+    ),
+];
+
+/// The error for a form that has no passphrase for an encrypted key.
+pub fn passphrase_needed(key: &str) -> String {
+    format!("the key `{key}` has a passphrase. Enter it in the form")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn warnings_and_a_summary_stay_in_sight() {
+        let notes = folded(&[
+            (NoteKind::Warning, Advice::new("few".to_owned(), "One is lost".to_owned())),
+            (NoteKind::PublicDht, "the DHT\nTurn it off".to_owned().into()),
+        ]);
+        assert_eq!(notes.warnings, ["few. One is lost."]);
+        assert_eq!(notes.details, ["the DHT. Turn it off."]);
+        assert_eq!(notes.remarks, [SUMMARIES[1].1]);
+    }
+
+    #[test]
+    fn a_form_has_a_passphrase_and_confirms_nothing() {
+        let notes = Arc::new(Mutex::new(Vec::new()));
+        let ui = FormUi {
+            passphrase: Some("secret".to_owned().into()),
+            notes: notes.clone(),
+            upload: None,
+        };
+        assert_eq!(ui.passphrase("ann").unwrap().as_str(), "secret");
+        assert!(!ui.can_confirm() && !ui.confirm("Replace the page?").unwrap());
+        ui.warning("a warning", "Its remedy");
+        let Notes { warnings, remarks, .. } = sorted(&lock(&notes));
+        assert_eq!([warnings, remarks], [["a warning"], ["Its remedy"]]);
+        let error = FormUi { passphrase: None, notes, upload: None }.passphrase("ann").unwrap_err();
+        assert!(error.to_string().contains("`ann` has a passphrase"), "{error}");
+    }
+}

@@ -1,0 +1,185 @@
+//! Completes the requests to join that were made in the console: fetches the page, waits for the admission, and hosts the page.
+//!
+//! The requests are in the client's reminders, so the next `djdns open` resumes them. No passphrase is kept: with an encrypted
+//! key, the last step needs another form.
+
+use std::{
+    collections::HashMap,
+    sync::{Arc, Mutex},
+    thread,
+};
+
+use crate::{
+    client::{
+        Client, ClientError, ErrorKind, Id, JoinRequest, Options, Result, dht_entry,
+        founding::{newcomer::POLL_INTERVAL, reminders::Reminder},
+    },
+    clock,
+    console::PendingJoin,
+    util::mutex::lock,
+};
+
+/// The requests that are in progress. Clones share their state.
+#[derive(Clone)]
+pub struct Joins {
+    options: Options,
+    /// By petition.
+    states: Arc<Mutex<HashMap<Id, State>>>,
+}
+
+#[derive(Clone)]
+enum State {
+    /// A thread works on the request. It has yet to trust the page of `invitation`.
+    Running {
+        invitation: Option<String>,
+    },
+    Failed(String),
+}
+
+impl Joins {
+    pub fn new(options: &Options) -> Joins {
+        Joins { options: options.clone(), states: Arc::default() }
+    }
+
+    /// Starts a thread for each remembered request that has none. The page of `invitation` is trusted and fetched first.
+    pub fn resume(&self, invitation: Option<(Id, String)>) {
+        let reminders = Client::new(self.options.clone()).reminders();
+        let mut states = lock(&self.states);
+        states.retain(|id, state| {
+            matches!(state, State::Running { .. })
+                || reminders.iter().any(|row| row.console_petition == Some(*id))
+        });
+        for row in reminders {
+            let Some(petition) = row.console_petition else { continue };
+            let line = invitation.as_ref().filter(|(page, _)| *page == row.page);
+            let line = line.map(|(_, line)| line.clone());
+            match states.get_mut(&petition) {
+                Some(_) if line.is_none() => {}
+                // A request that is cancelled and repeated within a second has the same id, but its page is no longer trusted.
+                Some(State::Running { invitation }) => *invitation = line,
+                _ => {
+                    let (joins, builder) = (self.clone(), thread::Builder::new());
+                    let state = match builder
+                        .name("join".into())
+                        .spawn(move || joins.run(&row, petition))
+                    {
+                        Ok(_) => State::Running { invitation: line },
+                        Err(error) => State::Failed(error.to_string()),
+                    };
+                    states.insert(petition, state);
+                }
+            }
+        }
+    }
+
+    /// The requests whose pages this machine does not host yet.
+    pub fn pending(&self, client: &mut Client) -> Vec<PendingJoin> {
+        // This removes the completed requests. If it fails, the view reports why.
+        let _ = client.pages_to_host();
+        let states = lock(&self.states).clone();
+        let rows = client.reminders();
+        let pending = |row: Reminder| {
+            let state = row.console_petition.and_then(|petition| states.get(&petition));
+            Some(PendingJoin {
+                page: row.page.to_string(),
+                name: row.name?.to_string(),
+                key: row.key,
+                taken_name: client.unsent_request(row.page).map(|(_, name)| name),
+                is_automatic: matches!(state, Some(State::Running { .. })),
+                failure: match state {
+                    Some(State::Failed(error)) => Some(error.clone()),
+                    _ => None,
+                },
+            })
+        };
+        rows.into_iter().filter_map(pending).collect()
+    }
+
+    /// The thread of a request.
+    fn run(&self, row: &Reminder, petition: Id) {
+        loop {
+            let outcome = self.complete(row, petition);
+            let mut states = lock(&self.states);
+            if !matches!(states.get(&petition), Some(State::Running { invitation: Some(_) })) {
+                match outcome {
+                    Ok(()) => states.remove(&petition),
+                    Err(error) => states.insert(petition, State::Failed(error.to_string())),
+                };
+                return;
+            }
+        }
+    }
+
+    fn take_invitation(&self, petition: Id) -> Option<String> {
+        match lock(&self.states).get_mut(&petition)? {
+            State::Running { invitation } => invitation.take(),
+            State::Failed(_) => None,
+        }
+    }
+
+    /// Returns when the page is hosted, the user has cancelled the request, or hosting needs a passphrase.
+    fn complete(&self, row: &Reminder, petition: Id) -> Result<()> {
+        let mut client = Client::new(self.options.clone());
+        let request = JoinRequest { key: row.key, petition };
+        for poll in 0..u32::MAX {
+            if let Some(line) = self.take_invitation(petition) {
+                trust_while_requested(&mut client, row.page, &line)?;
+            }
+            if client.reminders().iter().all(|row| row.console_petition != Some(petition)) {
+                break;
+            }
+            let hosted = client.is_admitted(row.page, &request, poll).and_then(|is_admitted| {
+                is_admitted.then(|| host_once(&mut client, row.page, &request)).transpose()
+            });
+            match hosted {
+                Ok(Some(())) | Err(ClientError::PassphraseRequired { .. }) => break,
+                Ok(None) => {}
+                // The daemon may be restarting.
+                Err(error) if error.kind() == ErrorKind::Unreachable => client.disconnect(),
+                Err(error) => return Err(error),
+            }
+            clock::pause(POLL_INTERVAL);
+        }
+        Ok(())
+    }
+}
+
+/// Trusts the page of an invitation, and withdraws the trust if the user has cancelled the request in the meantime.
+fn trust_while_requested(client: &mut Client, page: Id, line: &str) -> Result<()> {
+    let is_requested = |client: &Client| client.reminders().iter().any(|row| row.page == page);
+    // The user may ask again while the trust is being withdrawn.
+    while is_requested(client) {
+        client.begin_to_fetch(line, false)?;
+        if is_requested(client) {
+            dht_entry::permit(client, Some(page), true);
+            break;
+        }
+        untrust_if_missing(client, page)?;
+    }
+    Ok(())
+}
+
+/// Hosts the page, unless the user has chosen a machine for it in the meantime, which may be another machine.
+fn host_once(client: &mut Client, page: Id, request: &JoinRequest) -> Result<()> {
+    // This removes the requests whose pages are hosted.
+    client.pages_to_host()?;
+    if client.reminders().iter().any(|row| row.console_petition == Some(request.petition)) {
+        client.host_after_admission(page, request)?;
+        // The request must end even if no tab is open, or a later console would host the page again.
+        client.pages_to_host()?;
+    }
+    Ok(())
+}
+
+/// Withdraws the trust in a page that has not arrived. Returns false if the page is here.
+pub fn untrust_if_missing(client: &mut Client, page: Id) -> Result<bool> {
+    let is_missing = |error: &ClientError| error.kind() == ErrorKind::NotFound;
+    match client.page_report(&page.to_string()) {
+        Err(error) if is_missing(&error) => {}
+        found => return found.map(|_| false),
+    }
+    match client.forget_page_unchecked(&page.to_string(), true) {
+        Err(error) if !is_missing(&error) => Err(error),
+        _ => Ok(true),
+    }
+}

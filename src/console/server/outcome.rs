@@ -1,0 +1,89 @@
+//! Says what a vote or a proposal has done, in the sentences that the views use.
+
+use crate::{
+    api::{
+        change::Tense,
+        review::Votes,
+        sentence::{Review, Text, Word},
+    },
+    client::{Choice, Client, Id, signing::Acquaintances},
+    text::sentence::{Reader, words},
+};
+
+/// "You proposed to …", and what became of the proposal or batch.
+pub fn proposed(client: &mut Client, page: &str, id: Id) -> String {
+    describe(client, page, id, "You proposed the change.", &|review| {
+        words!["You proposed ", review.description.aim(), "."]
+    })
+}
+
+/// A headline, and what became of the proposal or batch.
+pub fn with_votes(client: &mut Client, page: &str, id: Id, headline: &str) -> String {
+    describe(client, page, id, headline, &|_| headline.into())
+}
+
+/// "You approved ben's proposal to …", and what became of the proposal or batch.
+pub fn voted(client: &mut Client, page: &str, id: Id, choice: Choice) -> String {
+    let verb = match choice {
+        Choice::Approve => "You approved ",
+        Choice::Reject => "You rejected ",
+        Choice::Withdraw => "You withdrew your vote on ",
+    };
+    describe(client, page, id, "Your vote is recorded.", &|review| {
+        words![
+            verb,
+            Word::Possessive(review.author.clone()),
+            " proposal ",
+            review.description.aim(),
+            "."
+        ]
+    })
+}
+
+/// "You refused dan's request to …".
+pub fn refused(client: &mut Client, page: &str, id: Id) -> String {
+    let message = describe(client, page, id, "You refused the request.", &|review| {
+        words![
+            "You refused ",
+            Word::Possessive(review.author.clone()),
+            " request ",
+            review.description.aim(),
+            "."
+        ]
+    });
+    message + "\nThe sender can read your reason."
+}
+
+/// "You asked to …".
+pub fn requested(client: &mut Client, page: &str, id: Id) -> String {
+    let message = describe(client, page, id, "You sent the request.", &|review| {
+        words!["You asked ", review.description.aim(), "."]
+    });
+    message + "\nThe members decide. “Votes” shows what became of your request."
+}
+
+/// The headline, and a line about the votes. `plain` is the headline if the daemon is too old for sentences.
+fn describe(
+    client: &mut Client,
+    page: &str,
+    id: Id,
+    plain: &str,
+    headline: &dyn Fn(&Review) -> Text,
+) -> String {
+    let reviews = client.reviews(page, [id]);
+    let Some(review) = reviews.get(id) else { return plain.to_owned() };
+    let known = Acquaintances::of(client);
+    let keys = client.keys().unwrap_or_default();
+    let own = keys.first().filter(|_| keys.len() == 1).map(|own| own.key.to_string());
+    let reader = Reader { people: known.people(), own: own.as_deref() };
+    let outlook = review.votes.as_ref().map(Votes::outlook).unwrap_or_default();
+    let state = match review.tense {
+        Tense::Done => "The change has enough votes and is in effect.".to_owned(),
+        _ if outlook.is_empty() && review.votes.as_ref().is_some_and(|votes| votes.is_accepted) => {
+            "The change has enough votes. It takes effect when enough machines have signed it."
+                .to_owned()
+        }
+        _ => outlook.iter().map(|text| text.line(reader)).collect::<Vec<_>>().join(" "),
+    };
+    format!("{}\n{state}", headline(review).line(reader)).trim_end().to_owned()
+}

@@ -1,0 +1,275 @@
+//! Handles the browser's requests: shows pages, and performs the actions of forms.
+
+use std::{
+    net::IpAddr,
+    sync::{Arc, Mutex},
+    time::Duration,
+};
+
+use http_body_util::Full;
+use hyper::{
+    Method, Request as HttpRequest, Response, StatusCode,
+    body::Bytes,
+    header::{self, HeaderValue},
+};
+
+use super::{
+    actions, dismissed,
+    form_ui::{self, FormUi},
+    gate::{Gate, Passage},
+    hooks::ServerHooks,
+    joins::Joins,
+    limits::UPLOAD_REQUEST_BYTES_MAX,
+    submission::{Refusal, Submission},
+    uploads::Uploads,
+};
+use crate::{
+    client::{Client, Options, SystemOptions, signing::Acquaintances},
+    clock,
+    console::{
+        ActionReport, Console, Fields, OwnKey, Page, RefusedForm, recovery, response, uninstall,
+    },
+    hooks::Features,
+    http::{Site, host_of, plain, refusal},
+    limits::HTTP_BODY_BYTES_MAX,
+    time::{Tick, Timestamp},
+    util::mutex::lock,
+};
+
+/// The console of one user.
+pub struct ConsoleSite {
+    gate: Mutex<Gate>,
+    options: Options,
+    /// The client that reads for pages. Each action has its own client, so that a slow action blocks no page.
+    reader: Mutex<Client>,
+    joins: Joins,
+    /// The result of the last action, for the next page.
+    report: Mutex<Option<ActionReport>>,
+    /// The time of the browser's last request, in ticks.
+    used: Mutex<Tick>,
+    /// [`Console::dht_entered_at`], for live updates.
+    dht_entered_at: Mutex<Option<Timestamp>>,
+    uploads: Uploads,
+}
+
+impl ConsoleSite {
+    pub fn new(options: &Options) -> ConsoleSite {
+        let joins = Joins::new(options);
+        joins.resume(None);
+        ConsoleSite {
+            joins,
+            gate: Mutex::new(Gate::new()),
+            options: options.clone(),
+            reader: Mutex::new(Client::new(options.clone())),
+            report: Mutex::default(),
+            used: Mutex::new(clock::tick()),
+            dht_entered_at: Mutex::default(),
+            uploads: Uploads::new(&std::env::temp_dir()),
+        }
+    }
+
+    /// The path that lets a browser in, without the first slash.
+    pub fn entrance(&self) -> String {
+        lock(&self.gate).entrance()
+    }
+
+    /// Deletes the uploads that no action has taken.
+    pub fn discard_uploads(&self) {
+        self.uploads.discard_idle(Tick::NEVER);
+    }
+
+    /// The time since the browser's last request.
+    pub fn idle_for(&self) -> Duration {
+        clock::tick().since(*lock(&self.used))
+    }
+
+    fn show(&self, path: &str, request: &HttpRequest<Bytes>) -> Option<Response<Full<Bytes>>> {
+        let query = Fields::read(request.uri().query().unwrap_or_default().as_bytes());
+        let mut client = lock(&self.reader);
+        // After a failure, the next view tries again.
+        let _ = client.finish_key_replacements();
+        let key_without_copy = path.is_empty().then(|| client.key_without_copy()).flatten();
+        let keys = keys(&client);
+        let known = Acquaintances::of(&mut client);
+        let machine = if path.is_empty() { Features::this_machine(&mut client) } else { None };
+        let joins = self.joins.pending(&mut client);
+        let installation =
+            (path == uninstall::PATH).then(|| client.installation(&SystemOptions::default()));
+        let unmerged = client.merge_machines_silently();
+        // A live update must not take the outcome that the next view is about to show.
+        let is_update = request.headers().get("x-djdns").is_some_and(|kind| kind == "update");
+        let report = if is_update { None } else { lock(&self.report).take() };
+        let dismissed = dismissed::all(&client);
+        let autostart =
+            (path.is_empty() && !keys.is_empty()).then(|| crate::console::NoticeState {
+                is_on: client.watches_at_login(),
+                url: client.notice_settings().url.unwrap_or_default(),
+            });
+        let dht_entered_at = *lock(&self.dht_entered_at);
+        let mut console = Console {
+            client: &mut client,
+            people: known.people(),
+            keys: Some(&keys),
+            machine,
+            joins: &joins,
+            key_without_copy: key_without_copy.map(|key| key.to_string()),
+            unmerged: &unmerged,
+            dismissed: &dismissed,
+            autostart,
+            report,
+            dht_entered_at: dht_entered_at.filter(|_| is_update),
+            host: host_of(request).unwrap_or_default(),
+            now: clock::timestamp(),
+        };
+        let page = match installation {
+            Some(found) => Some(uninstall::page(&mut console, found)),
+            None => console.show(path, &query),
+        };
+        *lock(&self.dht_entered_at) = console.dht_entered_at.or(dht_entered_at);
+        // Without a daemon this client locks the data directory, which actions and commands need.
+        client.disconnect();
+        page.map(response::of_page)
+    }
+
+    /// The download of a feature, or a page with the reason why it fails. `None` if no download has this path.
+    fn download(&self, path: &str, request: &HttpRequest<Bytes>) -> Option<Response<Full<Bytes>>> {
+        let (_, download) = Features::DOWNLOADS.iter().find(|(known, _)| *known == path)?;
+        let query = Fields::read(request.uri().query().unwrap_or_default().as_bytes());
+        let mut client = Client::new(self.options.clone());
+        Some(download(&mut client, &query).unwrap_or_else(|error| {
+            let report = ActionReport { result: error.to_string(), ..ActionReport::default() };
+            response::of_page(Console::refused(&report))
+        }))
+    }
+
+    /// Performs the action of a form, and redirects to a page.
+    fn act(&self, request: &HttpRequest<Bytes>) -> Response<Full<Bytes>> {
+        let (report, back) = self.submit(&Fields::read(request.body()));
+        let folder = lock(&self.gate).folder();
+        // A refused form leads back to its view, which shows the input and the error. So does an action without a result.
+        let is_silent = report.succeeded && report.result.is_empty();
+        let view = referring_view(request, &folder).filter(|_| is_silent || !report.succeeded);
+        let back = view.or(report.succeeded.then_some(back));
+        // A script that sends a form reads the response, and navigates by itself.
+        let is_script = request.headers().contains_key("x-djdns");
+        let Some(back) = back else {
+            let page = Console::refused(&report);
+            let status = if is_script { 200 } else { page.status };
+            return response::of_page(Page { status, ..page });
+        };
+        let to = format!("{folder}{back}");
+        *lock(&self.report) = (!is_silent).then_some(report);
+        if is_script { plain(StatusCode::OK, to) } else { redirect(&to) }
+    }
+
+    /// Performs the action of a form. Returns its report, and the relative address to show next.
+    fn submit(&self, fields: &Fields) -> (ActionReport, String) {
+        let client = Client::new(self.options.clone());
+        let keys = keys(&client);
+        let mut form = Submission::new(fields, clock::now());
+        form.upload = self.uploads.get(fields.get("upload"));
+        let notes = form.notes.clone();
+        let mut client = client.with_ui(FormUi {
+            passphrase: form.passphrase(),
+            notes: notes.clone(),
+            upload: form.upload.clone(),
+        });
+        let mut command = String::new();
+        let outcome = actions::parse(&mut form, &keys).and_then(|action| {
+            let outcome = action(&mut client, &mut form);
+            command = form.command_text();
+            outcome
+        });
+        if let Some(invitation) = form.accepted_invitation.take() {
+            self.joins.resume(Some(invitation));
+        }
+        self.uploads.discard(fields.get("upload"));
+        let (result, refused) = match outcome {
+            Ok(result) => (result, None),
+            Err(Refusal { field, message }) => {
+                let refused = RefusedForm::new(fields, field, &message);
+                (message, Some(Arc::new(refused)))
+            }
+        };
+        let sort = if form.folds_notes { form_ui::folded } else { form_ui::sorted };
+        let notes = sort(&lock(&notes));
+        let (succeeded, recovery_code) = (refused.is_none(), form.recovery_code);
+        let pass_link = form.pass_link;
+        let report =
+            ActionReport { command, succeeded, result, notes, refused, recovery_code, pass_link };
+        (report, form.back)
+    }
+}
+
+/// The relative address of the view from which a form was sent.
+fn referring_view(request: &HttpRequest<Bytes>, folder: &str) -> Option<String> {
+    let referrer = request.headers().get(header::REFERER)?.to_str().ok()?;
+    let (_, view) = referrer.split_once(folder)?;
+    (view != "do").then(|| view.to_owned())
+}
+
+impl Site for ConsoleSite {
+    fn body_bytes_max(&self, head: &HttpRequest<()>) -> usize {
+        // Only a POST, which never uses up the gate's token.
+        let passage = (head.method() == Method::POST).then(|| lock(&self.gate).pass(head));
+        match passage {
+            Some(Passage::Inside(path)) if Uploads::is_for(&path) => UPLOAD_REQUEST_BYTES_MAX,
+            _ => HTTP_BODY_BYTES_MAX,
+        }
+    }
+
+    fn answer(&self, request: &HttpRequest<Bytes>, here: IpAddr) -> Response<Full<Bytes>> {
+        if let Some(refused) = refusal(request, here) {
+            return refused;
+        }
+        let passage = lock(&self.gate).pass(request);
+        if passage != Passage::Refused {
+            *lock(&self.used) = clock::tick();
+            self.uploads.discard_idle(clock::tick());
+        }
+        match passage {
+            Passage::Refused => {
+                let words = "This console address has expired or was already used. Run `djdns open` again.\n";
+                plain(StatusCode::FORBIDDEN, words.to_owned())
+            }
+            Passage::Enter => {
+                let gate = lock(&self.gate);
+                let mut response = redirect(&gate.folder());
+                if let Ok(cookie) = HeaderValue::from_str(&gate.cookie()) {
+                    response.headers_mut().insert(header::SET_COOKIE, cookie);
+                }
+                response
+            }
+            Passage::Inside(path) if Uploads::is_for(&path) => {
+                self.uploads.answer(&path, request, clock::tick())
+            }
+            Passage::Inside(path) => match *request.method() {
+                Method::POST if path == "do" => self.act(request),
+                Method::POST if path == recovery::CODE_FILE => {
+                    actions::recovery::code_file(&Fields::read(request.body()))
+                }
+                Method::GET if let Some(download) = self.download(&path, request) => download,
+                Method::GET | Method::HEAD => response::of_asset(&path)
+                    .or_else(|| self.show(&path, request))
+                    .unwrap_or_else(|| {
+                        plain(StatusCode::NOT_FOUND, "The console has no such page.\n".to_owned())
+                    }),
+                _ => plain(StatusCode::METHOD_NOT_ALLOWED, "Use GET.\n".to_owned()),
+            },
+        }
+    }
+}
+
+fn redirect(to: &str) -> Response<Full<Bytes>> {
+    let mut response = plain(StatusCode::SEE_OTHER, String::new());
+    if let Ok(to) = HeaderValue::from_str(to) {
+        response.headers_mut().insert(header::LOCATION, to);
+    }
+    response
+}
+
+/// The user's keys, without the keys that cannot be read.
+fn keys(client: &Client) -> Vec<OwnKey> {
+    let keys = client.keys().unwrap_or_default().into_iter();
+    keys.map(|own| OwnKey::new(own.name, own.key, own.is_encrypted)).collect()
+}

@@ -1,0 +1,21 @@
+//! The calls about the owners of names (G15). Version 0.3 does not know them.
+
+use crate::{
+    api::{
+        owners::{OwnersAnswer, OwnersRequest, OwnersRequests},
+        request::{Answer, Request},
+    },
+    control::calls::declare_calls,
+    governance::owners::{Registry, direct::Companion},
+    id::Id,
+    page::name::Owner,
+};
+
+declare_calls! {
+    within Request::Owners, Answer::Owners;
+    registry(page: Id, names: Vec<Owner>) -> Registry
+        = OwnersRequest::Registry { page, names }, OwnersAnswer::Registry(registry) => *registry;
+    undecided(page: Id) -> OwnersRequests = OwnersRequest::Undecided { page }, OwnersAnswer::Undecided(all) => *all;
+    companions(page: &str, operations: Vec<Id>) -> Vec<Companion>
+        = OwnersRequest::Companions { page: page.into(), operations }, OwnersAnswer::Companions(all) => all;
+}

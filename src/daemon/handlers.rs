@@ -1,0 +1,84 @@
+//! The responses of the control socket and the HTTP API.
+//!
+//! A report that needs only pages takes a [`Node`]. A report that also needs sockets or peers takes an `Api`.
+
+use super::handle::DaemonHandle;
+use crate::{node::Node, peers::Peers};
+
+mod admissions;
+mod after_restore;
+pub(crate) mod attestations;
+pub(crate) mod audit_log;
+pub(crate) mod batch;
+pub mod beacon;
+mod clock;
+pub(crate) mod effect;
+pub(crate) mod excerpt;
+pub(crate) mod explain;
+mod files;
+pub(crate) mod forget;
+pub(crate) mod history;
+pub(crate) mod hooks;
+pub(crate) mod invitations;
+pub(crate) mod keys;
+mod light;
+mod linked_page;
+mod links;
+mod lost_nodes;
+mod machines;
+mod marks;
+mod name_news;
+mod names;
+mod newcomers;
+pub(crate) mod news;
+pub(crate) mod open_already;
+pub(crate) mod operations;
+mod owners;
+mod people;
+mod petition_changes;
+pub mod petitions;
+mod problems;
+mod proposals;
+pub(crate) mod quorum;
+pub(crate) mod reading;
+pub(crate) mod removed;
+pub(crate) mod resolve;
+pub(crate) mod review;
+mod seal_progress;
+pub(crate) mod sealed_nodes;
+pub(crate) mod session;
+pub(crate) mod stats;
+pub mod status;
+pub(crate) mod superseded;
+mod survey;
+mod tree;
+pub(crate) mod trust;
+mod unchosen;
+mod undo;
+pub(crate) mod undone;
+
+/// The sources of reports: a node, and the daemon that serves it.
+#[derive(Clone, Copy)]
+pub(crate) struct Api<'a> {
+    pub node: &'a Node,
+    /// `None` if a command has opened the data directory itself.
+    pub daemon: Option<&'a DaemonHandle>,
+}
+
+impl<'a> Api<'a> {
+    /// The API of a node that a daemon serves.
+    pub(crate) fn new(node: &'a Node, daemon: &'a DaemonHandle) -> Api<'a> {
+        Api { node, daemon: Some(daemon) }
+    }
+
+    /// The API of a node without a daemon.
+    #[cfg(test)]
+    pub(crate) fn offline(node: &'a Node) -> Api<'a> {
+        Api { node, daemon: None }
+    }
+
+    /// The daemon's peers, once they have started.
+    pub(crate) fn peers(self) -> Option<&'a Peers> {
+        self.daemon?.peers()
+    }
+}

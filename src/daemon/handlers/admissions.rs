@@ -1,0 +1,47 @@
+//! Reports the open operations that admit participants or end the founding of a page (G14).
+
+use crate::{
+    api::admissions::{Addition, Admissions},
+    governance::{
+        Governance, Proposal, State,
+        ballot::Choice,
+        operation::{Change, RosterChange, SetRoster},
+    },
+    limits::INBOX_OPERATIONS_MAX,
+};
+
+/// The open additions and the founder's handover.
+pub(crate) fn of(page: &Governance) -> Admissions {
+    let is_open =
+        |proposal: &&Proposal| matches!(page.state(proposal), State::Open | State::Passed);
+    let of_roster =
+        |proposal: &&Proposal| matches!(proposal.operation().change, Change::SetRoster(_));
+    let open = || page.proposals().filter(of_roster).filter(is_open);
+    let handover = open().find(|proposal| page.is_handover(proposal));
+    let additions =
+        open().filter(|proposal| page.has_founders_approval(proposal)).filter_map(addition);
+    Admissions {
+        additions: additions.take(INBOX_OPERATIONS_MAX).collect(),
+        handover: handover.map(|proposal| proposal.statement().id()),
+        handover_voters: handover
+            .iter()
+            .flat_map(|proposal| proposal.cast())
+            .map(|(voter, _)| voter.raw())
+            .collect(),
+    }
+}
+
+fn addition(proposal: &Proposal) -> Option<Addition> {
+    let Change::SetRoster(SetRoster { change: RosterChange::Add(new), .. }) =
+        &proposal.operation().change
+    else {
+        return None;
+    };
+    let approvals = proposal.cast().filter(|(_, cast)| cast.choice == Choice::Approve);
+    // A request to join is for power 1. Any other power needs a vote that shows it.
+    (new.power == 1).then(|| Addition {
+        operation: proposal.statement().id(),
+        key: new.key,
+        approved_by: approvals.map(|(voter, _)| voter.raw()).collect(),
+    })
+}

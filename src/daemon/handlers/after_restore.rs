@@ -1,0 +1,85 @@
+//! Finds what worked on the machine of a restored backup, and does not work here yet.
+
+use std::path::Path;
+
+use super::{Api, hooks::HandlerHooks, survey::Survey};
+use crate::{
+    api::{
+        files::{OldMachine, SYSTEM_RECORD},
+        problem::{Problem, ProblemKind, Remedy, RestoreStep},
+    },
+    daemon::handle::DaemonHandle,
+    governance::{Governance, presence::Presence, statement::Statement},
+    hooks::Features,
+    key::PublicKey,
+    store::files::{Declared, OLD_MACHINE},
+};
+
+/// The steps that are left. The old machine is forgotten when none is left.
+pub(super) fn problems(survey: &Survey<'_>) -> Vec<Problem> {
+    let api = survey.api;
+    let Some(old) = api.node.old_machine() else { return Vec::new() };
+    let hosting = survey.pages.iter().filter_map(|page| hosting(api, &old, page));
+    let mut problems: Vec<Problem> = hosting.chain(steps(api, &old)).collect();
+    match problems.last_mut().map(|last| &mut last.kind) {
+        Some(ProblemKind::AfterRestore { is_last, .. }) => *is_last = true,
+        // The next call tries again.
+        None if api.daemon.is_some() => _ = api.node.store.save(OLD_MACHINE, &[]),
+        _ => {}
+    }
+    problems
+}
+
+fn problem(step: RestoreStep, remedy: Remedy) -> Problem {
+    Problem::new(ProblemKind::AfterRestore { step, is_last: false }).with(remedy)
+}
+
+/// The secrets that the backup left out, and that were not made again.
+pub(super) fn missing_secrets(
+    api: Api<'_>,
+    old: &OldMachine,
+) -> impl Iterator<Item = &'static Declared> {
+    let left_out = old.left_out.iter().filter_map(|name| Declared::of(name));
+    left_out.filter(move |file| !api.node.store.has_file(file))
+}
+
+/// The steps that need no other participant.
+pub(super) fn steps(api: Api<'_>, old: &OldMachine) -> Vec<Problem> {
+    let mut steps = Vec::new();
+    for file in missing_secrets(api, old) {
+        let file = file.name.to_owned();
+        steps.push(problem(RestoreStep::SecretMissing { file }, Remedy::RepairFromBackup));
+    }
+    steps.extend(
+        Features::restore_steps(api).into_iter().map(|(step, remedy)| problem(step, remedy)),
+    );
+    if old.had_daemon && api.daemon.is_none() {
+        steps.push(problem(RestoreStep::NoDaemon, Remedy::StartAtLogin));
+    }
+    if old.was_nameserver && !Path::new(SYSTEM_RECORD).exists() {
+        steps.push(problem(RestoreStep::NoNameserver, Remedy::EnableNameserver));
+    }
+    let https = api.daemon.and_then(DaemonHandle::https);
+    if old.had_https && https.is_none_or(|https| https.report().labels.is_empty()) {
+        steps.push(problem(RestoreStep::NoHttps, Remedy::EnableHttps));
+    }
+    steps
+}
+
+/// The step for a page whose participants still name the old node.
+fn hosting(api: Api<'_>, old: &OldMachine, page: &Governance) -> Option<Problem> {
+    let own = api.node.key();
+    let old = PublicKey::parse(old.node.as_deref()?).ok().filter(|old| *old != own)?;
+    // A claimed name has a notice of its own.
+    if page.page().is_demonstration() || api.node.name_key(&page.page().id()).is_some() {
+        return None;
+    }
+    let named = |key| page.presence(key).and_then(Statement::as_presence).and_then(Presence::node);
+    let count = page.page().roster().iter().filter(|(key, _)| named(key) == Some(old)).count();
+    let page = page.page().name();
+    (count > 0).then(|| {
+        let step =
+            RestoreStep::OldNodeSigns { page: page.clone(), participants: count, new_node: own };
+        problem(step, Remedy::Host { selector: page.to_string() })
+    })
+}

@@ -1,0 +1,158 @@
+//! The answer to `djdns attestations`: which seal is the newest, and which nodes confirm it (T6).
+
+use std::{collections::BTreeMap, time::Duration};
+
+use super::{Api, survey::Survey};
+use crate::{
+    api::{
+        page::{Freshness, FreshnessReason},
+        problem::{Problem, ProblemKind, Remedy, StaleReason},
+        report::{CandidateReport, Contradiction, FieldReport, VoiceReport},
+    },
+    governance::{
+        Governance,
+        attest::Attestation,
+        attestations::{self, Candidate, Picture, Stale, Voice},
+    },
+    key::PublicKey,
+    limits::{BASIS_POINTS, FIELD_ROWS_MAX, FIELD_SEATS_NAMED_MAX, SEAL_AHEAD},
+    node::Node,
+    page::Head,
+    time::Timestamp,
+};
+
+/// The answer to `djdns attestations`.
+pub fn report(api: Api<'_>, governance: &Governance) -> (FieldReport, Freshness) {
+    let page = governance.page();
+    let field = api.node.field(&page.id());
+    let picture = field.picture(governance, api.node.now());
+    let seats = seats_of(governance);
+    let candidates = picture.candidates.iter().take(FIELD_ROWS_MAX);
+    let freshness = freshness(api, governance, &picture);
+    let report = FieldReport {
+        page: page.name().to_string(),
+        page_id: page.id().to_string(),
+        height: page.height(),
+        seal: page.seal().to_string(),
+        total_power: picture.total,
+        attested: picture.attested,
+        strength_bp: picture.strength_bp,
+        coherence_bp: picture.coherence_bp,
+        fresh: freshness.is_fresh(),
+        freshness: String::new(),
+        candidates: candidates.map(|one| candidate(one, picture.total, &seats)).collect(),
+        contradictions: field.evidence().take(FIELD_ROWS_MAX).map(contradiction).collect(),
+    };
+    (report, freshness)
+}
+
+/// Why the page is served as stale, or `None` if it is not.
+pub fn stale(api: Api<'_>, page: &Governance, picture: &Picture) -> Option<StaleReason> {
+    let (node, id) = (api.node, page.page().id());
+    let forked = node.forked_at(&id).map(|height| StaleReason::Forked { height });
+    let in_repair =
+        || node.repair_target(&id).map(|(fault, height)| StaleReason::InRepair { fault, height });
+    let awaited = || {
+        node.awaited_seal(page).map(|(seal, height)| StaleReason::AwaitsChosenSeal { seal, height })
+    };
+    forked.or_else(in_repair).or_else(awaited).or_else(|| {
+        let attestations::Freshness::Stale(reason) = picture.freshness else { return None };
+        if is_ahead(node, page) {
+            let Head { height, time, .. } = page.page().head();
+            return Some(StaleReason::Ahead { height, sealed: Timestamp(time) });
+        }
+        let last_seen =
+            matches!(reason, Stale::Behind(_)).then(|| last_seen(api, picture)).flatten();
+        Some(StaleReason::Unconfirmed { reason, last_seen })
+    })
+}
+
+/// The stale pages. Forked and damaged pages have a problem of their own.
+pub(super) fn problems(survey: &Survey<'_>) -> Vec<Problem> {
+    let node = survey.node;
+    let problem = |page: &Governance| {
+        let (id, name) = (page.page().id(), page.page().name());
+        if node.forked_at(&id).is_some() || node.repair_target(&id).is_some() {
+            return None;
+        }
+        let reason = stale(survey.api, page, &node.picture(page))?;
+        let kind =
+            ProblemKind::PageStale { page: name.clone(), is_ahead: is_ahead(node, page), reason };
+        Some(Problem::new(kind).with(Remedy::ShowAttestations { page: name.clone() }))
+    };
+    survey.served.iter().filter_map(problem).collect()
+}
+
+/// Whether the newest seal here is dated so far ahead that peers do not accept it yet (T7).
+pub fn is_ahead(node: &Node, page: &Governance) -> bool {
+    page.page().head().time > node.now().saturating_add(SEAL_AHEAD.as_secs())
+}
+
+/// The node that last confirmed a missing seal and the time since, if none that did is connected.
+fn last_seen(api: Api<'_>, picture: &Picture) -> Option<(PublicKey, Duration)> {
+    let node = api.node;
+    let voices = &picture.candidates.first()?.voices;
+    let newest = voices.iter().max_by_key(|voice| voice.time)?;
+    let peers = api.peers();
+    if peers.is_some_and(|peers| voices.iter().any(|one| peers.is_connected(&one.node))) {
+        return None;
+    }
+    let seen = peers.and_then(|peers| peers.met(&newest.node)).map_or(0, |at| at.0);
+    Some((newest.node, Duration::from_secs(node.now().saturating_sub(newest.time.max(seen)))))
+}
+
+/// Why the page is fresh or stale.
+pub fn freshness(api: Api<'_>, page: &Governance, picture: &Picture) -> Freshness {
+    // The text about a stale page already names its own seal.
+    let peers = api.peers().filter(|_| !is_ahead(api.node, page));
+    let postponed = peers.and_then(|peers| peers.postponed(&page.page().id()));
+    let reason = match (stale(api, page, picture), picture.freshness) {
+        (Some(reason), _) => FreshnessReason::Stale(reason),
+        (_, attestations::Freshness::Demonstration) => FreshnessReason::Demonstration,
+        (_, attestations::Freshness::Unsealable) => FreshnessReason::Unsealable,
+        _ => FreshnessReason::Confirmed,
+    };
+    Freshness { reason, postponed }
+}
+
+/// The participants that each node seals for.
+fn seats_of(page: &Governance) -> BTreeMap<PublicKey, Vec<PublicKey>> {
+    let mut seats: BTreeMap<PublicKey, Vec<PublicKey>> = BTreeMap::new();
+    for (participant, node) in page.seats() {
+        let named = seats.entry(node).or_default();
+        if named.len() < FIELD_SEATS_NAMED_MAX && !named.contains(&participant) {
+            named.push(participant);
+        }
+    }
+    seats
+}
+
+fn candidate(
+    candidate: &Candidate,
+    total: u64,
+    seats: &BTreeMap<PublicKey, Vec<PublicKey>>,
+) -> CandidateReport {
+    let voice = |voice: &Voice| VoiceReport {
+        node: voice.node.to_string(),
+        power: voice.power,
+        seats: seats.get(&voice.node).into_iter().flatten().map(ToString::to_string).collect(),
+        seats_count: voice.seats,
+        time: voice.time,
+        commit: voice.is_commit,
+    };
+    let share = candidate.support * u64::from(BASIS_POINTS) / total.max(1);
+    CandidateReport {
+        height: candidate.height,
+        seal: candidate.seal.to_string(),
+        support: candidate.support,
+        share_bp: share as u16,
+        held: candidate.is_held,
+        voices: candidate.voices.iter().take(FIELD_ROWS_MAX).map(voice).collect(),
+    }
+}
+
+fn contradiction((one, other): &(Attestation, Attestation)) -> Contradiction {
+    let seal = |said: &Attestation| (said.height(), said.seal().to_string());
+    let seals = [one, other].map(seal).to_vec();
+    Contradiction { node: one.node().to_string(), time: one.time(), seals }
+}

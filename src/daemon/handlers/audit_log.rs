@@ -1,0 +1,283 @@
+//! Reads the log of a page as rows, for `djdns page history` and `djdns audit`.
+//!
+//! A row is a statement, a seal, a fork, a decision or a snapshot, with the time at which this node
+//! stored it.
+
+use std::collections::{BTreeMap, HashMap};
+
+use super::sealed_nodes::SealedNodes;
+use crate::{
+    api::{
+        change::Subject,
+        history::{Contents, Row, Sealed, Signed},
+        report::history::RowKind,
+        request::Failure,
+    },
+    governance::{
+        forks::Decision,
+        operation::{Change, Operation},
+        seal::SealRecord,
+        statement::{Body, Statement},
+    },
+    id::{Id, Kind},
+    key::PublicKey,
+    limits::LOG_LOOKUP_BYTES,
+    node::{
+        Node,
+        log::{
+            replay::{self, Cause, Note},
+            snapshot::leaves_of,
+        },
+        sentence,
+    },
+    page::{
+        bundle,
+        entry::{Rdata, RecordSet},
+        genesis::Genesis,
+    },
+    store::Cursor,
+    text::{change::diff::data_text, shortened},
+    time::Timestamp,
+};
+
+/// All rows of a page's log, oldest first.
+///
+/// # Errors
+/// [`Failure`] when the log cannot be read.
+pub fn of(node: &Node, page: &Id) -> Result<Vec<Row>, Failure> {
+    let mut reader = Reader::default();
+    let read = node.store.read(page, Cursor::START, &mut |record| {
+        reader.take(record.kind, &record.bytes);
+    });
+    read.map_err(sentence)?;
+    Ok(reader.rows)
+}
+
+/// The rows of about the last `bytes` of a page's log before `end`, oldest first, and where they begin.
+///
+/// Forks, snapshots and certificates that leave out their seats (S1) depend on all earlier records. If the range has
+/// such a record, the rows begin at the start of the log.
+///
+/// # Errors
+/// [`Failure`] when the log cannot be read.
+pub fn before(
+    node: &Node,
+    page: &Id,
+    end: Cursor,
+    bytes: u64,
+) -> Result<(Vec<Row>, Cursor), Failure> {
+    let mut reader = Reader::default();
+    let read = node.store.read_before(page, end, bytes, &mut |record| {
+        reader.take(record.kind, &record.bytes);
+    });
+    let start = read.map_err(sentence)?;
+    let Reader { mut rows, needs_earlier, .. } = reader;
+    if start == Cursor::START {
+        return Ok((rows, start));
+    }
+    // The statements of a seal may be older than the range.
+    let listed = rows.iter_mut().flat_map(|row| &mut row.seal).flat_map(|seal| &mut seal.applied);
+    let missing: Vec<_> =
+        listed.filter(|(_, contents)| matches!(contents, Contents::Unknown)).collect();
+    if needs_earlier || missing.len() as u64 * LOG_LOOKUP_BYTES > start.offset() {
+        return before(node, page, end, u64::MAX);
+    }
+    for (id, contents) in missing {
+        let statement = node.stored_statement(page, id);
+        *contents =
+            statement.and_then(|statement| applied(&statement)).unwrap_or(Contents::Unknown);
+    }
+    // One note dates all records of an import, which fill many frames.
+    if rows.first().is_some_and(|row| row.time.is_none())
+        && let Some(note) = note_before(node, page, start)?
+    {
+        for row in rows.iter_mut().take_while(|row| row.time.is_none()) {
+            row.time = Some(Timestamp(note.time));
+            row.cause.clone_from(&note.what);
+        }
+    }
+    Ok((rows, start))
+}
+
+/// The last note before a position in a log.
+fn note_before(node: &Node, page: &Id, mut end: Cursor) -> Result<Option<Note>, Failure> {
+    let (mut note, mut bytes) = (None, LOG_LOOKUP_BYTES);
+    while note.is_none() && end != Cursor::START {
+        let read = node.store.read_before(page, end, bytes, &mut |record| {
+            if record.kind == replay::NOTE {
+                note = Note::read(&record.bytes);
+            }
+        });
+        (end, bytes) = (read.map_err(sentence)?, bytes.saturating_mul(2));
+    }
+    Ok(note)
+}
+
+#[derive(Default)]
+struct Reader {
+    /// Whether a row is correct only if the reader has processed all earlier records.
+    needs_earlier: bool,
+    note: Option<Note>,
+    /// The operations and presences, for the seals that apply them.
+    applied: HashMap<Id, Contents>,
+    /// The seals so far, by height, with their signatures.
+    seals: BTreeMap<u64, (Id, Signed)>,
+    /// The nodes of the participants under the last seal.
+    nodes: SealedNodes,
+    /// The number of state entries since the last snapshot.
+    leaves: usize,
+    rows: Vec<Row>,
+}
+
+impl Reader {
+    fn take(&mut self, kind: u8, bytes: &[u8]) {
+        match (kind, Kind::from_tag(kind)) {
+            (replay::NOTE, _) => self.note(bytes),
+            (replay::FORK, _) => self.seal(bytes, true),
+            (replay::DECISION, _) => self.decision(bytes),
+            (bundle::LEAVES | bundle::PART, _) => {
+                let leaves = leaves_of(kind, bytes);
+                self.leaves += leaves.len();
+                leaves.iter().for_each(|(_, value)| self.nodes.leaf(&value.0));
+            }
+            (bundle::JUMP, _) => self.jump(bytes),
+            (_, Some(Kind::Genesis)) => self.genesis(bytes),
+            (_, Some(Kind::Seal)) => self.seal(bytes, false),
+            (_, Some(kind)) if replay::is_said(kind) => self.statement(bytes),
+            _ => {}
+        }
+    }
+
+    fn note(&mut self, bytes: &[u8]) {
+        let note = Note::read(bytes);
+        // The first note follows the genesis, and says how the page came here.
+        if let (None, [founding], Some(note)) = (&self.note, &mut self.rows[..], &note) {
+            founding.cause.clone_from(&note.what);
+        }
+        self.note = note;
+    }
+
+    fn genesis(&mut self, bytes: &[u8]) {
+        let Ok(genesis) = Genesis::decode(bytes) else { return };
+        let raw = genesis.raw();
+        self.rows.push(Row {
+            time: Some(Timestamp(raw.created)),
+            cause: Cause::Founded.into(),
+            kind: RowKind::Founded,
+            id: genesis.id(),
+            author: None,
+            contents: Contents::Founding { name: raw.name.clone(), participants: raw.roster.len() },
+            seal: None,
+            diff: Vec::new(),
+        });
+    }
+
+    /// Adds a row for a snapshot. The log does not contain the history before it.
+    fn jump(&mut self, bytes: &[u8]) {
+        let leaves = std::mem::take(&mut self.leaves);
+        self.needs_earlier = true;
+        let Ok(landing) = bundle::read_landing(bytes) else { return };
+        if landing.height == 0 {
+            return;
+        }
+        let contents = Contents::Snapshot { height: landing.height, leaves };
+        self.push(RowKind::Jump, landing.seal, None, contents, None);
+    }
+
+    fn decision(&mut self, bytes: &[u8]) {
+        let Ok(Decision { height, seal, .. }) = Decision::decode(bytes) else { return };
+        self.push(RowKind::Decision, seal, None, Contents::Decision { height }, None);
+    }
+
+    fn statement(&mut self, bytes: &[u8]) {
+        let Ok(statement) = Statement::reopen(bytes) else { return };
+        self.nodes.statement(&statement);
+        let (kind, contents) = match statement.body() {
+            Body::Operation(operation) => (RowKind::Operation, with_records(operation)),
+            Body::Ballot(ballot) => {
+                let (rows, reason) = (ballot.rows.clone(), ballot.reason.clone());
+                (RowKind::Ballot, Contents::Ballot { rows, reason })
+            }
+            Body::Batch(batch) => {
+                (RowKind::Batch, Contents::Batch { operations: batch.operations.len() })
+            }
+            Body::Presence(presence) => {
+                (RowKind::Presence, Contents::Presence(Box::new(presence.clone())))
+            }
+        };
+        let id = statement.id();
+        self.applied.extend(applied(&statement).map(|contents| (id, contents)));
+        self.push(kind, id, Some(statement.author()), contents, None);
+    }
+
+    /// Adds a row for a seal. With `is_fork` it contradicts a seal of this page (T4).
+    fn seal(&mut self, bytes: &[u8], is_fork: bool) {
+        let Ok(record) = SealRecord::decode(bytes) else { return };
+        let (seal, contents) = (&record.seal, &record.contents);
+        self.needs_earlier |= is_fork || record.certificate.is_short();
+        let ids = contents.presences.iter().chain(&contents.operations);
+        let line = |id: &Id| (*id, self.applied.get(id).cloned().unwrap_or(Contents::Unknown));
+        let applied: Vec<(Id, Contents)> = ids.map(line).collect();
+        let nodes = record.certificate.commits.iter().filter_map(|c| PublicKey::admit(c.node).ok());
+        let signers = self.nodes.signers(&record.certificate);
+        let signed = Signed { signers, nodes: nodes.collect() };
+        let (height, time) = (seal.height, Timestamp(seal.time));
+        let mut contradicts = None;
+        if is_fork {
+            contradicts = self.seals.get(&height).cloned();
+        } else {
+            self.seals.insert(height, (seal.id(), signed.clone()));
+            self.nodes.sealed(contents);
+        }
+        let sealed = Sealed { height, time, signed, applied, contradicts, voted_twice: Vec::new() };
+        let (operations, presences) = (contents.operations.len(), contents.presences.len());
+        self.push(
+            if is_fork { RowKind::Fork } else { RowKind::Seal },
+            seal.id(),
+            None,
+            Contents::Seal { operations, presences },
+            Some(Box::new(sealed)),
+        );
+    }
+
+    fn push(
+        &mut self,
+        kind: RowKind,
+        id: Id,
+        author: Option<PublicKey>,
+        contents: Contents,
+        seal: Option<Box<Sealed>>,
+    ) {
+        let time = self.note.as_ref().map(|note| Timestamp(note.time));
+        let cause = self.note.as_ref().map_or(String::new(), |note| note.what.clone());
+        self.rows.push(Row { time, cause, kind, id, author, contents, seal, diff: Vec::new() });
+    }
+}
+
+/// An operation or a presence, for the seal that applies it.
+fn applied(statement: &Statement) -> Option<Contents> {
+    match statement.body() {
+        Body::Operation(operation) => Some(with_records(operation)),
+        Body::Presence(presence) => Some(Contents::SealedPresence(Box::new(presence.clone()))),
+        _ => None,
+    }
+}
+
+/// The longest text of records in a summary, in characters (choice: enough to recognize a long
+/// record).
+const RECORDS_CHARS: usize = 200;
+
+/// An operation with the records that it sets. The audit log hashes their text, so it must not change.
+fn with_records(operation: &Operation) -> Contents {
+    let of_set = |set: &RecordSet| {
+        let rtype = set.rtype;
+        let line = move |rdata: &Rdata| format!("{rtype} {}", data_text(rtype, &rdata.0));
+        set.rdata.iter().map(line).collect::<Vec<_>>()
+    };
+    let records: Vec<String> = match &operation.change {
+        Change::SetEntry(set) => set.sets.iter().flat_map(of_set).collect(),
+        _ => Vec::new(),
+    };
+    let records = shortened(records.join(", "), RECORDS_CHARS);
+    Contents::Operation { subject: Subject::of(&operation.change, None), records }
+}

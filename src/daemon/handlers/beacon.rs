@@ -1,0 +1,95 @@
+//! This node's own beacon (D1), and the beacons at a name (D6).
+//!
+//! It also reminds of published beacons that expire. `crate::peers` finds the addresses; this
+//! module only signs them.
+
+use super::Api;
+pub use crate::compat::paths::beacon::*;
+use crate::{
+    api::{
+        error::seal::SealError,
+        problem::{Problem, ProblemKind, Remedy},
+        report::BeaconReport,
+        request::Failure,
+    },
+    beacon::{Beacon, Short, beacons_at, beacons_of, beacons_of_node},
+    daemon::{attached, handle::DaemonHandle},
+    governance::Governance,
+    limits::{BEACON_LIFE, BEACON_REMINDED},
+    node::{Node, select},
+    page::{name::Name, record::RecordType},
+    time::Timestamp,
+};
+
+impl Api<'_> {
+    /// The answer to `djdns beacon`: a newly signed beacon of at most `letters` letters. `port` is used
+    /// in the short form if no address is known.
+    ///
+    /// # Errors
+    /// When this node has no usable key.
+    pub(crate) fn beacon_report(self, port: u16, letters: usize) -> Result<BeaconReport, Failure> {
+        let node = self.node;
+        let key = node.nameable_key().ok_or(SealError::NoKey)?;
+        let running = self.daemon;
+        let known = running.and_then(DaemonHandle::beacon);
+        let addresses = known.as_ref().map_or(&[][..], Beacon::addresses);
+        let expires = node.now() + BEACON_LIFE.as_secs();
+        let beacon = Beacon::sign_within(&node.key, addresses, expires, letters).ok();
+        let short = beacon.as_ref().map_or_else(|| Short::of(&key, port), Beacon::short);
+        let addresses = beacon.iter().flat_map(Beacon::addresses).map(ToString::to_string);
+        Ok(BeaconReport {
+            key: key.to_string(),
+            short: short.to_string(),
+            long: beacon.as_ref().map(ToString::to_string),
+            addresses: addresses.collect(),
+            expires: beacon.as_ref().map(Beacon::expires),
+            daemon: running.is_some(),
+        })
+    }
+}
+
+/// The beacons at a name. For the name of a page these are the beacons of all its hosts.
+pub fn named(node: &Node, name: &Name) -> Vec<Beacon> {
+    let view = node.view().load_full();
+    match select::locate(node, &view, name) {
+        Some((page, owner)) if owner.wire().is_empty() => beacons_of(&page, &mut node.verified()),
+        Some((page, owner)) => beacons_at(&page, &owner, &mut node.verified()),
+        None => Vec::new(),
+    }
+}
+
+/// The published beacons of this node that have expired or will soon. The node has no
+/// participant's key, so it cannot propose new ones itself.
+pub(crate) fn problems(node: &Node) -> Vec<Problem> {
+    let (Some(key), now) = (node.nameable_key(), node.now()) else { return Vec::new() };
+    let mut problems = Vec::new();
+    // Any page can copy a beacon.
+    let is_chosen = |page: &Governance| node.page_choice(&page.page().id()).is_chosen();
+    for page in node.pages().into_iter().filter(is_chosen) {
+        let beacons = beacons_of_node(&page, &key, &mut node.verified());
+        for (owner, beacon) in beacons {
+            // The beacons of a link are only a first hint, and need no renewal.
+            if page.ratified(&owner).0.get(RecordType::BEACON).is_none() {
+                continue;
+            }
+
+            let is_misdated = beacon.is_too_far_ahead(now);
+            if !is_misdated && beacon.expires().saturating_sub(now) > BEACON_REMINDED.as_secs() {
+                continue;
+            }
+            let (page, owner) = (page.page().name().clone(), owner.to_string());
+            let remedy = Remedy::PublishBeacon { page: page.clone(), owner: owner.clone() };
+            let (expires, is_expired) = (Timestamp(beacon.expires()), beacon.is_expired(now));
+            let kind =
+                ProblemKind::BeaconExpiring { page, owner, expires, is_expired, is_misdated };
+            problems.push(Problem::new(kind).with(remedy));
+        }
+    }
+    problems
+}
+
+#[doc(hidden)]
+#[deprecated(note = "use `djdns::client`")]
+pub fn report(node: &Node, port: u16, letters: usize) -> Result<BeaconReport, Failure> {
+    attached::api(node).beacon_report(port, letters)
+}

@@ -1,0 +1,204 @@
+//! Reports what an operation or a batch has changed, so that `djdns propose PAGE revert` can propose the opposite.
+
+use super::operations;
+use crate::{
+    api::{
+        change::Subject,
+        effect::{Effect, Irreversible, LaterChange, Previous},
+        error::proposal::ProposalError,
+        report::effect::ChangedEntry,
+        request::Failure,
+    },
+    governance::{
+        Governance,
+        history::Outcome,
+        operation::{Change, Register, RosterChange},
+        statement::Statement,
+    },
+    id::Id,
+    key::PublicKey,
+    limits::CONTROL_PART_BYTES,
+    node::{Node, Progress, log::versions::Versions, sentence},
+    page::{Page, entry::RecordSets},
+};
+
+/// Later changes of an entry that are listed (choice: a line for each).
+const LATER_MAX: usize = 3;
+/// Statements that are looked up one by one (choice: a batch within the default number of slots).
+const LOOKED_UP_MAX: usize = 300;
+
+/// The effect of the operation or batch whose id starts with `prefix`, without its first `after` operations.
+///
+/// # Errors
+/// [`Failure`] when none or several match, or an operation has changed nothing.
+pub fn of(
+    node: &Node,
+    page: &Governance,
+    prefix: &str,
+    after: usize,
+    progress: Progress,
+) -> Result<Effect, Failure> {
+    let versions = versions(node, page, prefix)?;
+    let sealed_at = |id: &Id| match page.outcome(id) {
+        Some(Outcome::Sealed(height)) => Some(height),
+        _ => versions.sealed_at(id),
+    };
+    let id = find(page, &versions, prefix)?;
+    let batch = versions.statement(&id).and_then(|statement| statement.as_batch());
+    let ids = batch.map_or(std::slice::from_ref(&id), |batch| &batch.operations);
+    let mut effect = Effect {
+        page: page.page().name().clone(),
+        id,
+        subject: subject(&versions, &id),
+        batch: batch.map(|batch| batch.operations.len()),
+        entries: Vec::new(),
+        others: Vec::new(),
+        next: None,
+    };
+    let mut bytes = 0;
+    for (nth, id) in ids.iter().enumerate().skip(after) {
+        if bytes >= CONTROL_PART_BYTES {
+            effect.next = Some(nth);
+            break;
+        }
+        let Some(change) = versions.operation(id).map(|operation| &operation.change) else {
+            continue;
+        };
+        let register = change.register();
+        let is_applied = sealed_at(id).is_some() || page.chain(&register).contains(id);
+        if !is_applied && batch.is_none() {
+            return Err(Failure::refused(without_effect(page, &versions, id)));
+        }
+        if !is_applied {
+            continue;
+        }
+        // A link of a subpage is made like a change of names, but ends like a change of its owner.
+        let links = |sets: &RecordSets| sets.page_link().map(|link| link.page);
+        let changed = versions.changed(id).filter(|changed| {
+            let before = changed.before.as_ref().map(links);
+            matches!(change, Change::SetEntry(_))
+                && before.is_none_or(|before| before == links(&changed.after))
+        });
+        let Some(changed) = changed else {
+            let before = sealed_at(id).and_then(|height| height.checked_sub(1));
+            let before = before.and_then(|height| node.page_at(page, height, progress).ok());
+            let before = before.as_ref().map(Governance::page);
+            let entry = versions.changed(id).and_then(|changed| changed.before);
+            let previous = Box::new(previous(change, before, entry.as_ref()));
+            let why =
+                subject(&versions, id).map(|subject| Irreversible::NotNames(subject, previous));
+            effect.others.extend(why.map(|why| (*id, why)));
+            continue;
+        };
+        let Some(before) = changed.before else {
+            effect.others.push((*id, Irreversible::RecordsNotStored(changed.owner)));
+            continue;
+        };
+        bytes += size(&before) + size(&changed.after);
+        let (before, after) = (before.into_vec(), changed.after.into_vec());
+        let entry = ChangedEntry { owner: changed.owner, before, after, later: Vec::new() };
+        effect.entries.push((entry, later(page, &versions, &register, id)));
+    }
+    Ok(effect)
+}
+
+/// The statements with this prefix, the operations of their batches, and the newest changes of the same entries.
+///
+/// Reads the whole log for a large batch, and for an operation whose outcome is no longer in memory.
+fn versions(node: &Node, page: &Governance, prefix: &str) -> Result<Versions, Failure> {
+    let stored = |id: &Id| node.stored_statement(&page.page().id(), id);
+    let mut ids = node.store.ids_with_prefix(prefix).map_err(sentence)?;
+    ids.truncate(LOOKED_UP_MAX + 1);
+    let found: Vec<Statement> = ids.iter().filter_map(stored).collect();
+    ids.extend(found.iter().filter_map(Statement::as_batch).flat_map(|batch| &batch.operations));
+    if ids.len() > LOOKED_UP_MAX {
+        return Versions::read(node, page.page());
+    }
+    for statement in ids.clone().iter().filter_map(stored) {
+        let Some(operation) = statement.as_operation() else { continue };
+        if page.proposal(&statement.id()).is_none() && page.outcome(&statement.id()).is_none() {
+            return Versions::read(node, page.page());
+        }
+        let newest = page.version(&operation.change.register());
+        let parent = |id: &Id| Some(stored(id)?.as_operation()?.change.parent());
+        ids.extend(std::iter::successors(Some(newest), parent).take(LATER_MAX));
+    }
+    Versions::of(node, page.page(), &ids)
+}
+
+/// Bytes of an entry in a message (about).
+fn size(sets: &RecordSets) -> usize {
+    let records = sets.iter().flat_map(|set| &set.rdata);
+    records.map(|rdata| rdata.0.len() + 16).sum::<usize>() + 64
+}
+
+fn find(page: &Governance, versions: &Versions, prefix: &str) -> Result<Id, Failure> {
+    match &versions.with_prefix(prefix)[..] {
+        [id] => Ok(*id),
+        [] => Err(ProposalError::NotInHistory {
+            page: page.page().name().clone(),
+            prefix: prefix.to_owned(),
+        }
+        .into()),
+        [one, other, ..] => Err(Failure::refused(format!(
+            "`{prefix}` matches both {one} and {other}: give more digits"
+        ))),
+    }
+}
+
+fn subject(versions: &Versions, id: &Id) -> Option<Subject> {
+    let change = &versions.operation(id)?.change;
+    let changed = versions.changed(id).filter(|_| matches!(change, Change::SetEntry(_)));
+    Some(changed.map_or_else(|| Subject::of(change, None), |changed| Subject::of_entry(&changed)))
+}
+
+/// `before` is the page before the change, and `entry` the entry that it relinked, if they are known.
+fn previous(change: &Change, before: Option<&Page>, entry: Option<&RecordSets>) -> Previous {
+    let key = match change {
+        Change::SetRoster(set) => match &set.change {
+            RosterChange::Remove(key) => Some(*key),
+            RosterChange::SetPower(set) => Some(set.key),
+            _ => None,
+        },
+        _ => None,
+    };
+    Previous {
+        link: entry.and_then(RecordSets::page_link).map(|link| link.page),
+        power: key.and_then(|key| before?.roster().power(&PublicKey::admit(key).ok()?)),
+        parameters: before.map(|page| page.parameters().clone()),
+    }
+}
+
+/// Why there is nothing to undo, and what to do instead.
+fn without_effect(page: &Governance, versions: &Versions, id: &Id) -> String {
+    let (short, change) =
+        (id.short(), subject(versions, id).map(|it| it.to_string()).unwrap_or_default());
+    if let Some(outcome) = page.outcome(id) {
+        return format!(
+            "{short} ({change}) never took effect: {outcome}. There is nothing to undo"
+        );
+    }
+    match operations::state(page, id) {
+        Some(_) => {
+            ProposalError::NotInEffect { page: page.page().name().clone(), operation: *id, change }
+                .to_string()
+        }
+        None => format!("{short} ({change}) never took effect. There is nothing to undo"),
+    }
+}
+
+/// The newest changes of a value since an operation, newest first.
+fn later(page: &Governance, versions: &Versions, register: &Register, id: &Id) -> Vec<LaterChange> {
+    let mut later = Vec::new();
+    let mut version = page.version(register);
+    while version != *id
+        && later.len() < LATER_MAX
+        && let Some(statement) = versions.statement(&version)
+        && let Some(operation) = statement.as_operation()
+        && let Some(subject) = subject(versions, &version)
+    {
+        later.push(LaterChange { id: version, author: statement.author(), subject });
+        version = operation.change.parent();
+    }
+    later
+}

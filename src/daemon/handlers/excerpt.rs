@@ -1,0 +1,152 @@
+//! Reads a bounded part of a page, in a time that hardly grows with it.
+
+use super::{Api, history, keys};
+use crate::{
+    api::{
+        excerpt::{Excerpt, ExcerptOf, NameRow, RecordRow, Subject},
+        page::PageAnswer,
+        request::{Answer, Failure},
+    },
+    governance::{Governance, Ratified},
+    key::PublicKey,
+    node::Node,
+    page::{
+        entry::RecordSet,
+        name::{Name, Owner},
+        rdata::Album,
+        record::RecordType,
+        zonefile::canonical,
+    },
+    text::change::diff::data_text,
+    util::sort::Order as _,
+};
+
+/// Participants that are listed as signers of the newest seal (choice: a line).
+const SIGNERS_SHOWN: usize = 8;
+/// Records of one name and type that are listed (choice: more than the console's table shows).
+const RECORDS_SHOWN: usize = 8;
+
+/// The requested part of a page.
+///
+/// # Errors
+/// [`Failure`] when the history cannot be read.
+pub fn excerpt(api: Api<'_>, page: &Governance, of: &ExcerptOf) -> Result<Answer, Failure> {
+    let node = api.node;
+    let (mut excerpt, mut details) = (Excerpt::default(), None);
+    match &of.subject {
+        Subject::Overview => {
+            if of.names > 0 {
+                (excerpt.names, excerpt.more) = names(page, of);
+            }
+            (excerpt.sealed_by, excerpt.sealed_by_count) = signers(node, page);
+            details = Some(Box::new(api.page_details(page, of.participants)));
+        }
+        Subject::History(part) => return history::part(node, page, part).map(Answer::HistoryRows),
+        Subject::People => excerpt.people = Some(keys::names_on(node, page)),
+    }
+    Ok(PageAnswer::Excerpt(Box::new(excerpt), details).into())
+}
+
+/// The first names after a given name, and the number of remaining names.
+fn names(page: &Governance, of: &ExcerptOf) -> (Vec<NameRow>, usize) {
+    let search = Search::new(&of.find, page.page().name());
+    let mut found: Vec<(Owner, Ratified)> = page
+        .outline()
+        .filter(|(owner, ..)| of.after.as_ref().is_none_or(|after| canonical(owner, after).is_gt()))
+        .filter(|(owner, types, entry)| search.matches(owner, types, entry))
+        .map(|(owner, _, entry)| (owner, entry))
+        .collect();
+    let more = found.len().saturating_sub(of.names);
+    let by_name = |one: &(Owner, Ratified), other: &(Owner, Ratified)| canonical(&one.0, &other.0);
+    if more > 0 {
+        found.select_nth_unstable_by(of.names - 1, by_name);
+    }
+    found.truncate(of.names);
+    found.order_by(by_name);
+    (found.into_iter().map(|(owner, entry)| row(owner, &entry)).collect(), more)
+}
+
+/// A text that is looked for in names and in the readable data of their records.
+struct Search<'p> {
+    /// In lower case.
+    text: String,
+    page: &'p Name,
+}
+
+impl<'p> Search<'p> {
+    fn new(text: &str, page: &'p Name) -> Search<'p> {
+        Search { text: text.to_lowercase(), page }
+    }
+
+    fn matches(&self, owner: &Owner, types: &[RecordType], entry: &Ratified) -> bool {
+        // Decoding the records costs most, and most names have only addresses.
+        let may_match = |rtype: &RecordType| match *rtype {
+            RecordType::A => self.text.bytes().all(|byte| byte.is_ascii_digit() || byte == b'.'),
+            RecordType::AAAA => {
+                self.text.bytes().all(|byte| byte.is_ascii_hexdigit() || b":.".contains(&byte))
+            }
+            _ => true,
+        };
+        self.text.is_empty()
+            || self.is_in_name(owner)
+            || types.iter().any(may_match)
+                && entry
+                    .sets()
+                    .iter()
+                    .any(|set| set.rdata.iter().any(|data| self.is_in_data(set.rtype, &data.0)))
+    }
+
+    fn is_in_name(&self, owner: &Owner) -> bool {
+        // The page's own name would match every name, so it counts only after a dot.
+        let name = match owner.at(self.page) {
+            Ok(name) if owner.is_apex() || self.text.contains('.') => name.to_string(),
+            _ => owner.to_string(),
+        };
+        name.contains(&self.text)
+            || name.contains("xn--") && idna::domain_to_unicode(&name).0.contains(&self.text)
+    }
+
+    fn is_in_data(&self, rtype: RecordType, data: &[u8]) -> bool {
+        let text = match rtype {
+            RecordType::TXT => {
+                String::from_utf8_lossy(data.get(1..).unwrap_or_default()).into_owned()
+            }
+            RecordType::ALBUM => match Album::from_rdata(data) {
+                Some(album) => format!("{}, {}", album.title, album.artist),
+                None => return false,
+            },
+            // Hashes and keys would match by chance.
+            _ if rtype.is_private() => return false,
+            _ => data_text(rtype, data),
+        };
+        text.to_lowercase().contains(&self.text)
+    }
+}
+
+fn row(owner: Owner, entry: &Ratified) -> NameRow {
+    let sets = entry.sets();
+    let line = |set: &RecordSet| {
+        let (rtype, ttl) = (set.rtype, set.ttl);
+        let row = move |data: &[u8]| RecordRow {
+            rtype: rtype.to_string(),
+            ttl,
+            data: data_text(rtype, data),
+        };
+        set.rdata.iter().take(RECORDS_SHOWN).map(|data| row(&data.0)).collect::<Vec<_>>()
+    };
+    let count: usize = sets.iter().map(|set| set.rdata.len()).sum();
+    let records: Vec<RecordRow> = sets.iter().flat_map(line).collect();
+    let more = count - records.len();
+    NameRow { owner, soft: matches!(entry, Ratified::Soft(_)), records, more }
+}
+
+/// Some of the participants whose seats signed the newest seal, and their number.
+fn signers(node: &Node, page: &Governance) -> (Vec<String>, usize) {
+    let certificates = node.state().certificates(page);
+    let newest = certificates.top().filter(|(seal, _)| seal.id() == page.page().seal());
+    let commits = newest.map_or(&[][..], |(_, certificate)| &certificate.commits);
+    // Checking a key costs more than all else, and there may be a million.
+    let seats = commits.iter().flat_map(|commit| &commit.seats).take(SIGNERS_SHOWN);
+    let keys = seats.filter_map(|seat| PublicKey::admit(*seat).ok()).map(|key| key.to_string());
+    (keys.collect(), commits.iter().map(|commit| commit.seats.len()).sum())
+}

@@ -1,0 +1,261 @@
+//! Finds why a name has its answer, and what is missing until that is final.
+
+use super::{
+    Api,
+    hooks::ReviewHooks,
+    operations,
+    quorum::{Attendance, Seats},
+    resolve::{code, fetch, light_doubt, page_source, source, steps},
+};
+use crate::{
+    api::{
+        lookup::{AnswerStatus, Explained, Note, Reason, Step, Verdict},
+        problem::{FetchProgress, Problem, ProblemKind},
+        proposal::{Proposal as Reported, ProposalState},
+    },
+    dns::{
+        Answer, Lacking, Rcode, Source, Wanted,
+        forward::dnssec::{self, Chain},
+        query_name::QueryName,
+        referral::delegation,
+    },
+    governance::{Governance, Proposal, State, operation::Register},
+    hooks::Features,
+    node::{Node, forks, select::locate},
+    page::{
+        name::{Name, Owner},
+        origin_version,
+        record::RecordType,
+    },
+    sync::error::SyncError,
+};
+
+/// Explains the answer for a name.
+pub fn explain(api: Api<'_>, name: &Name) -> Explained {
+    let mut explained = explain_pages(api, name);
+    explain_delegation(api, &mut explained);
+    explain_hidden(api.node, &mut explained);
+    explained
+}
+
+/// Queries the servers of a delegation for the name's address, and adds the result.
+fn explain_delegation(api: Api<'_>, explained: &mut Explained) {
+    let name = QueryName::from(&explained.name);
+    let view = api.node.view().load_full();
+    let begun = Answer::look_up(&view, &name, RecordType::A);
+    let Some(daemon) = api.daemon else { return };
+    let Some((zone, servers)) = delegation(&begun, &name) else { return };
+
+    let of_pages = begun.errors.clone();
+    let wanted = Wanted { name, qtype: RecordType::A, dnssec_ok: false, checking_disabled: false };
+    let answer = daemon.follow_fetching(&view, begun, wanted, page_source(api));
+    if !has_answer(&answer) {
+        explained.code = Some(code(answer.rcode));
+    }
+
+    let reasons = &mut explained.reasons;
+    let told = answer.told.as_ref().filter(|_| answer.source != Source::Stale);
+    reasons.push(Reason::Delegated {
+        zone: zone.to_name(),
+        servers: servers.iter().map(QueryName::to_name).collect(),
+        response: told.map(|told| (told.by.to_string(), code(answer.rcode))),
+    });
+    let errors = answer.errors.iter().filter(|error| !of_pages.contains(error));
+    reasons.extend(errors.map(|error| Reason::Extended(error.text.to_string())));
+    if let Some((server, name)) = daemon.foreign_answer(&name) {
+        reasons.push(Reason::ForeignRecords { server: server.to_string(), name });
+    }
+}
+
+/// Says first if the root page has the name's top-level domain, and the public DNS hides it.
+fn explain_hidden(node: &Node, explained: &mut Explained) {
+    let name = QueryName::from(&explained.name);
+    if !node.view().load().hides(&name) {
+        return;
+    }
+
+    let names = Vec::from_iter(Name::from_wire(name.suffix(name.labels() - 1)));
+    let problem = Problem::new(ProblemKind::RootNamesHidden { names });
+    explained.reasons.insert(0, Reason::Problem(problem));
+}
+
+/// Explains what the pages answer, or that they leave the name to the upstream resolvers.
+fn explain_pages(api: Api<'_>, name: &Name) -> Explained {
+    let node = api.node;
+    let Some(path) = QueryName::read(name.wire()) else { unreachable!("a name is a path") };
+    let mut view = node.view().load_full();
+    let lacking = Answer::look_up(&view, &path, RecordType::ANY).lacking;
+    if lacking.is_some_and(|_| !view.walk(name).is_empty()) {
+        fetch(api, &path, RecordType::ANY);
+        view = node.view().load_full();
+    }
+    let answer = Answer::look_up(&view, &path, RecordType::ANY);
+    let errors = answer.errors.iter().map(|error| Reason::Extended(error.text.to_string()));
+    let (name, status) = (name.clone(), AnswerStatus::OutsidePages);
+    let (page, owner, reasons, operations) = Default::default();
+    let outside = Explained { name, page, owner, status, code: None, reasons, operations };
+    if let Some(reasons) = upstream_answer(api, &answer, &path) {
+        return Explained { reasons, ..outside };
+    }
+    let mut way = steps(api, &view, &outside.name);
+    let (page, code) = (way.pop(), Some(code(answer.rcode)));
+    let mut explained = Explained { page, code, status: AnswerStatus::NotFound, ..outside };
+    if let Some(light) = explained.page.as_ref().filter(|page| page.is_light && has_answer(&answer))
+    {
+        let has_records = !answer.answer.is_empty() || !answer.authoritative;
+        let first = Reason::LightCopy { page: light.name.clone(), has_records };
+        let status = if has_records { AnswerStatus::Final } else { AnswerStatus::NotFound };
+        let doubt = light_doubt(api, light, &explained.name, &answer);
+        let wildcard = matches!(doubt, Some(Note::FarWildcard)).then_some(Reason::FarWildcard);
+        return Explained {
+            status,
+            reasons: [first].into_iter().chain(wildcard).chain(errors).collect(),
+            ..explained
+        };
+    }
+    let place = locate(node, &view, &explained.name).filter(|_| has_answer(&answer));
+    let Some((governance, owner)) = place else {
+        let missing = answer.lacking.as_ref().and_then(|lacking| missing_page(api, lacking));
+        return Explained { reasons: errors.chain(missing).collect(), ..explained };
+    };
+    let source = source(&view, &governance, &owner);
+    if source != owner {
+        let page = governance.page().name().clone();
+        explained.reasons.push(Reason::Inherited { page, owner: source.clone() });
+    }
+    explain_entry(api, &governance, source, &mut explained);
+    explain_way(node, &way, &mut explained);
+    explained
+}
+
+/// Why a link does not lead to its page.
+fn missing_page(api: Api<'_>, Lacking { page, name }: &Lacking) -> Option<Reason> {
+    api.node.parent_of(name, page)?;
+
+    let stored_as = api.node.state().name_of(page).cloned();
+    let progress = match stored_as {
+        None => api.peers().map(|peers| peers.fetch_progress(page)),
+        Some(stored_as) if stored_as == *name => return None,
+        Some(stored_as) => {
+            let cause = SyncError::OtherName { name: &stored_as, linked_as: name }.to_string();
+            Some(FetchProgress::Failed { cause, is_retried: false })
+        }
+    };
+    let kind = ProblemKind::LinkedPageMissing { page: *page, name: name.clone(), progress };
+    Some(Reason::Problem(Problem::new(kind)))
+}
+
+/// Adds the state of an entry, the operations that concern it, and what their seal waits for.
+fn explain_entry(api: Api<'_>, page: &Governance, owner: Owner, explained: &mut Explained) {
+    let on = |register: Register| {
+        page.proposals().filter(move |one| one.operation().change.register() == register)
+    };
+    let entry = || on(Register::Entry(owner.clone()));
+    let attendance = Attendance::of(api);
+    let seats = Seats::of(page, &attendance);
+    let report = |proposal: &Proposal| operations::operation(page, &seats, proposal);
+    let mut operations: Vec<Reported> = entry().map(report).collect();
+    let is_contested = entry().any(|proposal| matches!(page.state(proposal), State::Outvoted(_)));
+    let (status, reason) = entry_state(page, owner.clone(), is_contested);
+    let is_live = |one: &Reported| matches!(one.state, ProposalState::Open | ProposalState::Passed);
+    let of_entry = operations.len();
+    operations.extend(on(Register::Roster).map(report).filter(is_live));
+    let reasons = &mut explained.reasons;
+    reasons.push(reason);
+    reasons.extend((0..operations.len()).map(|index| Reason::Operation {
+        index,
+        roster_of: (index >= of_entry).then(|| page.page().name().clone()),
+    }));
+    if operations.iter().any(|one| one.state.awaits_seal()) {
+        let (node, id) = (api.node, page.page().id());
+        let seal = if seats.are_enough() {
+            seats.progress(page).map(ProblemKind::SealPending)
+        } else {
+            Some(ProblemKind::SealBlocked(Box::new(seats.obstacle(page))))
+        };
+        let here =
+            forks::missing_seal(page, &node.decisions(&id)).or_else(|| node.held_back_problem(&id));
+        reasons.extend(seal.map(Problem::new).into_iter().chain(here).map(Reason::Problem));
+    }
+    Features::complete_lines(api, operations.iter_mut().map(|one| (page, one)).collect());
+    (explained.status, explained.owner, explained.operations) = (status, Some(owner), operations);
+}
+
+fn entry_state(
+    governance: &Governance,
+    owner: Owner,
+    is_contested: bool,
+) -> (AnswerStatus, Reason) {
+    let ((sets, is_soft), sealed) = (governance.ratified(&owner), governance.page());
+    let page = sealed.name().clone();
+    if is_contested {
+        (AnswerStatus::Contested, Reason::Contested { page, owner })
+    } else if is_soft {
+        let ttl_max = sealed.parameters().soft_ttl_max;
+        (AnswerStatus::NotFinal, Reason::NotFinal { page, owner, ttl_max })
+    } else if sets.is_empty() {
+        (AnswerStatus::NotFound, Reason::NoEntry { page, owner })
+    } else {
+        let set_by = Some(sealed.version(&owner))
+            .filter(|version| *version != origin_version(&sealed.id(), &owner));
+        (AnswerStatus::Final, Reason::Final { page, owner, set_by })
+    }
+}
+
+/// Adds the forks, stale pages and links that are not final. `way` has the pages above the answering page.
+fn explain_way(node: &Node, way: &[Step], explained: &mut Explained) {
+    let Explained { page, reasons, status, .. } = explained;
+    let steps = way.iter().chain(page.as_ref());
+    let is_on_way = |problem: &Problem| matches!(problem.kind, ProblemKind::PageForked { page, .. } if steps.clone().any(|step| step.page == page));
+    reasons.extend(node.fork_problems().into_iter().filter(is_on_way).map(Reason::Problem));
+    let stale =
+        |step: &Step| Some(Reason::Stale { page: step.name.clone(), reason: step.stale.clone()? });
+    reasons.extend(steps.filter(|step| step.forked.is_none()).filter_map(stale));
+    for step in way.iter().filter(|step| step.operation.is_some()) {
+        reasons.push(Reason::LinkNotFinal { page: step.name.clone() });
+        if *status == AnswerStatus::Final {
+            *status = AnswerStatus::NotFinal;
+        }
+    }
+}
+
+/// Explains that upstream resolvers answer a name, or returns `None` if the pages do.
+fn upstream_answer(api: Api<'_>, answer: &Answer, path: &QueryName) -> Option<Vec<Reason>> {
+    answer.outside.filter(|outside| outside.wire() == path.wire() && !has_answer(answer))?;
+    let daemon = api.daemon?;
+    let asked = Some(daemon.upstreams()).filter(|asked| !asked.defaults.is_empty())?;
+    let mut reasons = Vec::from_iter(unlinked_page(api.node, path));
+    reasons.push(Reason::Upstreams { upstreams: asked.defaults, from: asked.from });
+    reasons.extend(daemon.chain(path).map(validation));
+    reasons.extend(daemon.upstream_problems().into_iter().map(Reason::Problem));
+    Some(reasons)
+}
+
+fn validation(Chain { links, verdict }: Chain) -> Reason {
+    let verdict = match verdict {
+        dnssec::Verdict::Secure => Verdict::Secure,
+        dnssec::Verdict::Insecure => Verdict::Insecure,
+        dnssec::Verdict::Ruled => Verdict::Ruled,
+        dnssec::Verdict::Private => Verdict::Private,
+        dnssec::Verdict::Bogus(bogus) => Verdict::Bogus { cause: bogus.to_string() },
+        dnssec::Verdict::Unanswered => Verdict::Unanswered,
+    };
+    Reason::Dnssec {
+        verdict,
+        zones: links.into_iter().map(|link| (link.zone, link.keys)).collect(),
+    }
+}
+
+/// A stored page that would answer the name if a link led to it.
+fn unlinked_page(node: &Node, path: &QueryName) -> Option<Reason> {
+    let pages = node.pages();
+    let above = pages.iter().filter(|page| path.cut_at(page.page().name().wire()).is_some());
+    let page = above.max_by_key(|page| page.page().name().wire().len())?.page();
+    (!page.name().is_root() && !node.is_linked(page))
+        .then(|| Reason::Unlinked { page: page.name().clone(), id: page.id() })
+}
+
+/// Whether the pages answer the name, even with NXDOMAIN.
+fn has_answer(answer: &Answer) -> bool {
+    [Rcode::NOERROR, Rcode::NXDOMAIN, Rcode::YXDOMAIN].contains(&answer.rcode)
+}

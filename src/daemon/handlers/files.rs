@@ -1,0 +1,39 @@
+//! Handles requests about the stored files.
+
+use super::{Api, after_restore};
+use crate::{
+    api::{
+        files::{FilesReport, FilesRequest},
+        request::Failure,
+    },
+    node::sentence,
+    store::files::OLD_MACHINE,
+};
+
+pub(super) fn handle(api: Api<'_>, request: FilesRequest) -> Result<FilesReport, Failure> {
+    let node = api.node;
+    node.check_files();
+    match request {
+        FilesRequest::Check => {}
+        FilesRequest::Reset { name } => node.reset_file(&name)?,
+        FilesRequest::Restored { machine } => {
+            node.store.save(OLD_MACHINE, machine.as_bytes()).map_err(sentence)?;
+        }
+        FilesRequest::Dismiss => node.store.save(OLD_MACHINE, &[]).map_err(sentence)?,
+    }
+    let mut steps = Vec::new();
+    let lost = node.store.lost_files().into_iter().map(|lost| (lost.file, lost.fingerprint));
+    let mut wanted: Vec<_> = lost.collect();
+    if let Some(old) = node.old_machine() {
+        wanted.extend(after_restore::missing_secrets(api, &old).map(|file| (file, None)));
+        steps = after_restore::steps(api, &old);
+        steps.extend(super::names::problems(node));
+        let pages = node.pages();
+        let pages = pages.iter().filter(|page| super::survey::concerns_user(node, page));
+        steps.extend(pages.filter_map(|page| node.behind_problem(&node.state(), page)));
+    }
+    let wanted = wanted.into_iter().map(|(file, hash)| (file.name.to_owned(), hash)).collect();
+    let [troubles, steps] =
+        [node.file_problems(), steps].map(|list| list.iter().map(ToString::to_string).collect());
+    Ok(FilesReport { troubles, wanted, steps })
+}

@@ -1,0 +1,186 @@
+//! The answers to `djdns page history` and `djdns audit`.
+
+use std::collections::BTreeSet;
+
+use super::audit_log;
+use crate::{
+    api::{
+        change::{EntryChange, Subject},
+        excerpt::{HistoryOf, Position},
+        history::{Contents, Row, Rows},
+        report::history::{AuditRow, Decided, Event, RowKind},
+        request::{Answer, Failure},
+    },
+    governance::{Governance, forks::Decision},
+    id::Id,
+    key::PublicKey,
+    limits::CONTROL_PART_BYTES,
+    node::{Node, log::versions::Versions, sentence},
+    store::Cursor,
+    text::{change::diff, people::People},
+    util::plural::texts,
+};
+
+/// The history of a page, newest first.
+///
+/// # Errors
+/// [`Failure`] when the log cannot be read.
+pub fn of(node: &Node, page: &Governance) -> Result<Vec<Event>, Failure> {
+    let id = page.page().id();
+    let rows = audit_log::of(node, &id)?;
+    let contradicting = node.contradicting_at(&id);
+    Ok(rows.into_iter().rev().map(|row| completed(row, &contradicting, None).into()).collect())
+}
+
+/// A part of the history, oldest first, with the records that each operation removes and adds.
+///
+/// # Errors
+/// [`Failure`] when the log cannot be read.
+pub fn with_diff(node: &Node, page: &Governance, after: usize) -> Result<Answer, Failure> {
+    let id = page.page().id();
+    let versions = Versions::read(node, page.page())?;
+    let contradicting = node.contradicting_at(&id);
+    let mut rows = audit_log::of(node, &id)?.into_iter().skip(after).peekable();
+    let (mut events, mut bytes) = (Vec::new(), 0);
+    while bytes < CONTROL_PART_BYTES
+        && let Some(row) = rows.next()
+    {
+        let row = completed(row, &contradicting, Some(&versions));
+        bytes += size(&row);
+        events.push(row.into());
+    }
+    Ok(Answer::HistoryDiff { events, more: rows.peek().is_some() })
+}
+
+/// A part of the history, newest first. Reads only that part of the log.
+///
+/// # Errors
+/// [`Failure`] when the log cannot be read, or was replaced since the previous part.
+pub fn part(node: &Node, page: &Governance, of: &HistoryOf) -> Result<Rows, Failure> {
+    let id = page.page().id();
+    let log = node.store.log_id(&id).map_err(sentence)?;
+    let newest = || Position { log, end: node.store.bytes(&id).unwrap_or(0), sent: 0 };
+    let from = of.from.unwrap_or_else(newest);
+    if from.log != log {
+        return Err(Failure::refused(format!(
+            "the history of {} was replaced while it was listed. Run the command again",
+            page.page().name()
+        )));
+    }
+    let rows = rows_from(node, &id, from, of.count.clamp(1, CONTROL_PART_BYTES / EVENT_BYTES))?;
+    let versions = of.diff.then(|| {
+        let ids: BTreeSet<Id> = rows.iter().flat_map(|(row, _)| operations_in(row)).collect();
+        Versions::of(node, page.page(), &Vec::from_iter(ids))
+    });
+    let versions = versions.transpose()?;
+    let contradicting = node.contradicting_at(&id);
+    let (mut part, mut bytes) = (Rows { rows: Vec::new(), next: None }, 0);
+    for (row, next) in rows {
+        let row = completed(row, &contradicting, versions.as_ref());
+        bytes += size(&row);
+        part.rows.push(row);
+        part.next = next;
+        if bytes >= CONTROL_PART_BYTES {
+            break;
+        }
+    }
+    Ok(part)
+}
+
+/// Up to `count` rows before a position, newest first, each with the position of the next older row.
+fn rows_from(
+    node: &Node,
+    page: &Id,
+    from: Position,
+    count: usize,
+) -> Result<Vec<(Row, Option<Position>)>, Failure> {
+    let (mut rows, mut next, mut bytes) = (Vec::new(), Some(from), count * EVENT_BYTES);
+    while let Some(from) = next.filter(|_| rows.len() < count) {
+        let (found, start) = audit_log::before(node, page, Cursor::at(from.end), bytes as u64)?;
+        let total = found.len();
+        let earlier =
+            Position { end: start.offset(), sent: from.sent.saturating_sub(total), ..from };
+        next = (start != Cursor::START).then_some(earlier);
+        let after = |sent| if sent < total { Some(Position { sent, ..from }) } else { next };
+        let unsent = found.into_iter().rev().zip(1..).skip(from.sent).take(count - rows.len());
+        rows.extend(unsent.map(|(row, sent)| (row, after(sent))));
+        bytes = (2 * bytes).min(CONTROL_PART_BYTES);
+    }
+    Ok(rows)
+}
+
+/// The operation of a row, or the statements that its seal applied.
+fn operations_in(row: &Row) -> impl Iterator<Item = Id> {
+    let applied = row.seal.iter().flat_map(|seal| &seal.applied).map(|(id, _)| *id);
+    applied.chain((row.kind == RowKind::Operation).then_some(row.id))
+}
+
+/// Adds the nodes that voted twice, and with `versions` the records that an operation removes and adds.
+fn completed(mut row: Row, contradicting: &[(PublicKey, u64)], versions: Option<&Versions>) -> Row {
+    let changed = |id: &Id| versions?.changed(id);
+    let with_types = |changed: &EntryChange| Contents::Operation {
+        subject: Subject::of_entry(changed),
+        records: String::new(),
+    };
+    if let Some(changed) = changed(&row.id) {
+        (row.contents, row.diff) = (with_types(&changed), diff::records(&changed, false, true));
+    }
+    if let Some(seal) = &mut row.seal {
+        let twice = contradicting.iter().filter(|(_, height)| *height == seal.height);
+        seal.voted_twice = twice.map(|(node, _)| *node).collect();
+        // The records are with the operations, so a seal only names the operations.
+        for (id, contents) in &mut seal.applied {
+            changed(id).iter().for_each(|changed| *contents = with_types(changed));
+        }
+    }
+    row
+}
+
+/// Bytes of a row in a message, as data or as a released event (about).
+fn size(row: &Row) -> usize {
+    let (applied, keys) = row.seal.as_ref().map_or((0, 0), |seal| {
+        (seal.applied.len(), seal.signed.signers.len() + seal.signed.nodes.len())
+    });
+    let votes = if let Contents::Ballot { rows, .. } = &row.contents { rows.len() } else { 0 };
+    let diff: usize = row.diff.iter().map(|line| line.text.len()).sum();
+    EVENT_BYTES * (1 + applied) + KEY_BYTES * (keys + votes) + diff
+}
+
+/// Bytes of a statement's summary in a message, and of a key or an id (choice: slight overestimates).
+const EVENT_BYTES: usize = 300;
+const KEY_BYTES: usize = 60;
+
+/// Rows in one audit response (choice: some megabytes).
+const AUDIT_PART: usize = 20_000;
+
+/// The audit rows after number `after`, oldest first. Each row contains a hash over the one before.
+///
+/// # Errors
+/// [`Failure`] when the log cannot be read.
+pub fn audit(node: &Node, page: &Governance, after: u64) -> Result<Answer, Failure> {
+    let mut rows: Vec<AuditRow> = Vec::new();
+    for (number, row) in (1..).zip(audit_log::of(node, &page.page().id())?) {
+        let (by, what) = (texts(row.signers()), row.audited(&People::unnamed()));
+        let mut audited = AuditRow {
+            number,
+            time: row.time.map(|time| time.0),
+            cause: row.cause,
+            kind: row.kind.into(),
+            id: row.id.to_string(),
+            by,
+            what,
+            chain: String::new(),
+        };
+        audited.chain = audited.chained_to(rows.last());
+        rows.push(audited);
+    }
+    rows.retain(|row| row.number > after);
+    let more = rows.len() > AUDIT_PART;
+    rows.truncate(AUDIT_PART);
+    Ok(Answer::Audit { rows, more })
+}
+
+/// Converts a decision about a fork for reports.
+pub fn decided(decision: &Decision) -> Decided {
+    Decided { height: decision.height, seal: decision.seal.to_string() }
+}

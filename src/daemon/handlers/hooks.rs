@@ -1,0 +1,77 @@
+//! What requests and reports need from features.
+
+use super::Api;
+use crate::{
+    api::{
+        change::{Change, EntryChange, Operations},
+        problem::{Problem, Remedy, RestoreStep},
+        proposal::Proposal,
+        report::running::ContentStats,
+        request::{Answer, Failure, Request},
+        trace::Web,
+    },
+    control::server::Takeover,
+    governance::Governance,
+    hooks::Features,
+    node::{Node, Progress},
+    page::name::Name,
+};
+
+/// Implemented by [`crate::hooks::Features`].
+pub(crate) trait HandlerHooks {
+    /// The state that features keep for one client.
+    type SessionState: Default;
+
+    /// Handles a request that the core does not handle.
+    fn handle(
+        api: Api<'_>,
+        session: &mut FeatureSession,
+        request: Request,
+        progress: Progress,
+    ) -> Result<Answer, Failure>;
+
+    /// The problems of the features, for `djdns status`, `/health` and the console.
+    fn problems(api: Api<'_>) -> Vec<Problem>;
+
+    /// The problems with the settings of features. They are listed earlier, near the problems with the core's settings.
+    fn setting_problems(api: Api<'_>) -> Vec<Problem>;
+
+    /// The steps that are left after a restore.
+    fn restore_steps(api: Api<'_>) -> Vec<(RestoreStep, Remedy)>;
+
+    /// The destination that a name opens in a browser.
+    fn destination(api: Api<'_>, name: &Name) -> Option<Web>;
+
+    /// Adds the numbers of the features.
+    fn complete_stats(node: &Node, stats: &mut ContentStats);
+}
+
+/// The part of a client's session that features use.
+pub(crate) struct FeatureSession {
+    /// The user of the client, by number.
+    pub user: u32,
+    /// The pipe that the last request has opened.
+    pub takeover: Option<Takeover>,
+    pub state: <Features as HandlerHooks>::SessionState,
+}
+
+impl FeatureSession {
+    pub(crate) fn new(user: u32) -> FeatureSession {
+        FeatureSession { user, takeover: None, state: Default::default() }
+    }
+}
+
+/// What the review of a change needs from features.
+pub(crate) trait ReviewHooks {
+    /// Adds what the changed entries of a batch mean as a whole, such as albums.
+    fn summarize(page: &Governance, entries: &[&EntryChange], into: &mut Operations);
+
+    /// The address at which a browser shows an open change of an entry.
+    fn preview(api: Api<'_>, entry: &EntryChange) -> Option<String>;
+
+    /// Adds details that may take a moment to fetch, such as the changed files of a site.
+    fn complete(api: Api<'_>, page: &Governance, changes: &mut [Change]);
+
+    /// Does the same for the lines of open proposals, each with its page.
+    fn complete_lines(api: Api<'_>, proposals: Vec<(&Governance, &mut Proposal)>);
+}

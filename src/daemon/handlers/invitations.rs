@@ -1,0 +1,63 @@
+//! Makes and accepts invitations, and permits entering the public DHT (D3, D8).
+
+use super::Api;
+use crate::{
+    api::request::{Answer, Failure, PageSelector},
+    beacon::{Invitation, hints::Hints},
+    id::Id,
+    limits::{PEERS_PORT, PRESENCE_BEACON_BYTES_MAX},
+    node::dht_memory::Permission,
+    peers::Peers,
+};
+
+/// Notes that the user has done something that concerns other machines. Demonstration pages concern none.
+///
+/// With `is_shared`, the page is announced unless the user has said otherwise, so that other members' invitations lead here.
+pub fn enter_dht(api: Api<'_>, page: Option<Id>, is_shared: bool) -> Result<Answer, Failure> {
+    let node = api.node;
+    let held = page.and_then(|page| node.page(&page));
+    if held.is_some_and(|held| held.page().is_demonstration()) {
+        return Ok(Answer::EnteredDht { notice: None, is_joined: false });
+    }
+    if let Some(page) = page.filter(|_| is_shared) {
+        node.announce_by_default(&page)?;
+    }
+    let Some(peers) = api.peers() else {
+        node.update_dht_memory(|own| own.permission = own.permission.max(Permission::Given))?;
+        return Ok(Answer::EnteredDht { notice: None, is_joined: false });
+    };
+    let notice = peers.permit_dht()?.map(str::to_owned);
+    if is_shared {
+        peers.expect_callers();
+    }
+    Ok(Answer::EnteredDht { notice, is_joined: peers.is_in_dht() })
+}
+
+/// The line that invites to a page.
+pub fn invite(api: Api<'_>, page: &PageSelector) -> Result<Answer, Failure> {
+    let held = api.node.select(page)?;
+    let hints =
+        api.peers().map(|peers| peers.invitation_hints(&held.page().id())).unwrap_or_default();
+    let long = api.beacon_report(PEERS_PORT, PRESENCE_BEACON_BYTES_MAX)?.long;
+    let beacon = long.and_then(|long| match long.parse() {
+        Ok(crate::beacon::Code::Long(beacon)) => Some(beacon),
+        _ => None,
+    });
+    let has_address = beacon.is_some();
+    let invitation =
+        Invitation { name: held.page().name().clone(), page: held.page().id(), beacon };
+    let line =
+        if hints.is_empty() { invitation.to_string() } else { format!("{invitation} {hints}") };
+    Ok(Answer::Invitation { line, has_address })
+}
+
+/// Begins to meet the node that made an invitation.
+pub fn accept(api: Api<'_>, line: &str) -> Result<Answer, Failure> {
+    let invitation: Invitation = line.parse().map_err(Failure::refused)?;
+    // Participants need the whole page.
+    if api.node.light_choice(&invitation.page) == Some(true) {
+        api.node.choose_light(&invitation.page, None)?;
+    }
+    let accept = |peers: &Peers| peers.accept_invitation(&invitation, Hints::find(line));
+    Ok(Answer::Accepted { is_searching: api.peers().is_some_and(accept) })
+}

@@ -1,0 +1,234 @@
+//! Reports light copies, and changes pages between light and whole (N12).
+
+use super::{Api, survey::Survey};
+use crate::{
+    api::{
+        error::page::{PageError, WholeReason},
+        light::{LightAnswer, LightFacts, LightReport, LightRequest},
+        lookup::{Proof, Step},
+        page::{CopyState, PageAnswer},
+        problem::{Problem, ProblemKind, Remedy, StaleReason},
+        report::{PageSummary, peers::JoinState},
+        request::{Answer, Failure},
+    },
+    dns::Lacking,
+    governance::Governance,
+    id::Id,
+    limits::BASIS_POINTS,
+    node::{Progress, follow_policy},
+    page::{Page, entry::Entry, name::Name},
+    sync::light_copy::{LightCopy, Staleness},
+};
+
+pub(super) fn handle(
+    api: Api<'_>,
+    request: LightRequest,
+    progress: Progress,
+) -> Result<Answer, Failure> {
+    let (id, copy) = match request {
+        LightRequest::Report { page } => {
+            let all = page.map_or_else(
+                || api.node.light_copies(),
+                |page| Vec::from_iter(api.node.select_light_copy(&page)),
+            );
+            let copies = all.iter().map(|copy| report(api, copy)).collect();
+            return Ok(PageAnswer::LightCopies(copies).into());
+        }
+        LightRequest::BeforeJoin { name, page } => {
+            check_allowed(api, Some(&name))?;
+            let before = api.node.light_choice(&page);
+            let copy = api.node.page(&page).map(|_| CopyState::AlreadyWhole(name));
+            if copy.is_none() {
+                choose_light(api, &page)?;
+            }
+            return Ok(PageAnswer::CopyChosen { before, copy }.into());
+        }
+        LightRequest::OwnKeys { keys } => {
+            return api.node.add_own_keys(&keys).map(|()| Answer::Light(LightAnswer::KeysStored));
+        }
+        LightRequest::Restore { page, is_light } => {
+            api.node.choose_light(&page, is_light)?;
+            (page, None)
+        }
+        LightRequest::Follow { page, is_light } => {
+            let (id, name) = follow_policy::meant(api.node, &page)?;
+            let copy = match is_light {
+                true => make_light(api, &id, name.as_ref())?,
+                false => make_whole(api, &id, name, progress)?,
+            };
+            (id, Some(copy))
+        }
+    };
+    api.node.choice_changed(&id);
+    Ok(PageAnswer::CopyChosen { before: api.node.light_choice(&id), copy }.into())
+}
+
+fn check_allowed(api: Api<'_>, name: Option<&Name>) -> Result<(), Failure> {
+    if api.node.forbids_light_copies() {
+        return Err(Failure::refused(
+            "the configuration forbids light copies\nRemove `light-copies = false` from [peers], or leave out --light",
+        ));
+    }
+    if name.is_some_and(Name::is_root) {
+        return Err(Failure::refused(
+            "the root page cannot be a light copy\nIts peers would learn about queries for names outside all pages",
+        ));
+    }
+    Ok(())
+}
+
+/// Stores the choice, and ends a download of the whole page that would replace a light copy.
+fn choose_light(api: Api<'_>, id: &Id) -> Result<(), Failure> {
+    api.node.choose_light(id, Some(true))?;
+    if api.node.has_light_copy(id) {
+        api.peers().into_iter().for_each(|peers| peers.cancel_fetch(id));
+        api.node.drop_download(id);
+    }
+    Ok(())
+}
+
+fn make_light(api: Api<'_>, id: &Id, name: Option<&Name>) -> Result<CopyState, Failure> {
+    check_allowed(api, name)?;
+    let Some(whole) = api.node.page(id) else {
+        choose_light(api, id)?;
+        let is_here = api.node.has_light_copy(id);
+        return Ok(if is_here { CopyState::Light } else { CopyState::LightOnceFetched });
+    };
+    if let Some(reason) = reason_to_stay_whole(api, &whole) {
+        return Err(PageError::StaysWhole { name: whole.page().name().clone(), reason }.into());
+    }
+    api.node.shrink_to_light_copy(&whole)?;
+    Ok(CopyState::Shrunk)
+}
+
+fn reason_to_stay_whole(api: Api<'_>, whole: &Governance) -> Option<WholeReason> {
+    let (node, id) = (api.node, whole.page().id());
+    let state = node.state();
+    let (is_fetched, is_used) =
+        state.pages.get(&id).map_or((false, false), |page| (page.is_fetched, page.is_used));
+    let has_trouble = state.is_forked(&id) || state.is_in_repair(&id);
+    drop(state);
+    let has_peers = || {
+        let progress = api.peers().and_then(|peers| peers.progress(&id));
+        progress.is_some_and(|it| it.peers.iter().any(|it| it.height >= whole.page().height()))
+    };
+    Some(if whole.page().is_demonstration() {
+        WholeReason::Demonstration
+    } else if node.is_hosted(whole) {
+        WholeReason::SealedHere
+    } else if is_used || node.name_key(&id).is_some() {
+        WholeReason::UsedHere
+    } else if !is_fetched {
+        WholeReason::NotFetched
+    } else if has_trouble {
+        WholeReason::ForkedOrInRepair
+    } else if !has_peers() {
+        WholeReason::NoPeerHasIt
+    } else {
+        return None;
+    })
+}
+
+fn make_whole(
+    api: Api<'_>,
+    id: &Id,
+    name: Option<Name>,
+    progress: Progress,
+) -> Result<CopyState, Failure> {
+    let before = api.node.light_choice(id);
+    api.node.choose_light(id, Some(false))?;
+    if api.node.page(id).is_some() {
+        return Ok(CopyState::Whole);
+    }
+    let Some((name, peers)) = name.filter(|_| api.node.has_light_copy(id)).zip(api.peers()) else {
+        return Ok(CopyState::WholeOnceFetched(None));
+    };
+    match peers.join(&Lacking { page: *id, name }, progress) {
+        Ok(joining) if joining.state() == JoinState::Fetched => Ok(CopyState::Whole),
+        Ok(joining) => Ok(CopyState::WholeOnceFetched(Some(joining))),
+        Err(why) => {
+            api.node.choose_light(id, before)?;
+            Err(Failure::refused(format!("the page stays a light copy: {why}")))
+        }
+    }
+}
+
+fn report(api: Api<'_>, copy: &LightCopy) -> (LightReport, Option<Staleness>) {
+    let (node, id) = (api.node, copy.id());
+    let (newest, stale) = (copy.seal.newest, copy.staleness(node.timestamp()));
+    let progress = api.peers().and_then(|peers| peers.progress(&id));
+    let entries = copy.buckets.leaves().iter().filter_map(|(_, it)| Page::entry_of(it));
+    let summary = PageSummary {
+        name: copy.name.to_string(),
+        page_id: id.to_string(),
+        height: newest.height,
+        entries: entries.filter(|entry| Entry::is_deleted(entry) == Some(false)).count(),
+        linked: node.is_linked_by_light_copy(copy),
+        forked: copy.forked,
+        stale: stale.is_some(),
+        kept: node.kept(&id),
+        ..PageSummary::default()
+    };
+    let light = LightFacts {
+        seal: newest.id.to_string(),
+        sealed: newest.time,
+        state_root: newest.state_root.to_string(),
+        buckets: copy.buckets.iter().len(),
+        bytes: copy.buckets.bytes() as u64,
+        page_entries: copy.names(),
+        chosen: node.light_choice(&id) == Some(true),
+        stale: None,
+        peers: progress.as_ref().map_or(0, |progress| progress.peers.len()),
+        whole_thousandths: progress.filter(|it| it.is_snapshot).map(|it| it.fetched_thousandths),
+    };
+    let following = follow_policy::following(Some(summary.name.clone()), &id, node.wishes.of(&id));
+    (LightReport { summary, light, following }, stale)
+}
+
+/// The light copies whose answers may be out of date, or that cannot fetch the names that they lack.
+pub(super) fn problems(survey: &Survey<'_>) -> Vec<Problem> {
+    let (api, mut problems) = (survey.api, Vec::new());
+    let copies = api.node.light_copies();
+    // Any query can bring a copy of a stranger's page, whose peers do not concern the user.
+    let chosen = copies.iter().map(LightCopy::id).filter(|id| api.node.page_choice(id).is_chosen());
+    let without_peer = match (api.peers(), api.daemon) {
+        (Some(peers), _) => peers.without_peer(chosen.collect()),
+        (None, Some(_)) => chosen.collect(),
+        (None, None) => Vec::new(),
+    };
+    for copy in &copies {
+        let page = || copy.name.clone();
+        if let Some(reason) = copy.staleness(api.node.timestamp()) {
+            let kind =
+                ProblemKind::LightCopyStale { page: page(), reason: StaleReason::Light(reason) };
+            let remedy = copy.forked.map(|_| Remedy::FetchWholePage { page: page() });
+            problems.push(Problem::new(kind).with(remedy));
+        }
+        if without_peer.contains(&copy.id()) {
+            let kind = ProblemKind::LightCopyWithoutPeer { page: page() };
+            problems.push(Problem::new(kind).with(Remedy::ShowPeers));
+        }
+    }
+    problems
+}
+
+/// A light copy on the way to a name. Its support is the power that signed its seal.
+pub(super) fn step(api: Api<'_>, copy: &LightCopy, proof: Proof) -> Step {
+    let stale = copy.staleness(api.node.timestamp());
+    let (power, total) = copy.seal.signed();
+    let share = power * u64::from(BASIS_POINTS) / total.max(1);
+    let strength_bp = if stale.is_none() { share as u16 } else { 0 };
+    Step {
+        name: copy.name.clone(),
+        page: copy.id(),
+        is_light: true,
+        height: copy.seal.newest.height,
+        seal: copy.seal.newest.id,
+        strength_bp,
+        coherence_bp: if strength_bp > 0 { BASIS_POINTS } else { 0 },
+        stale: stale.map(StaleReason::Light),
+        forked: copy.forked,
+        proof,
+        operation: None,
+    }
+}

@@ -1,0 +1,105 @@
+//! Fetches the linked page that a command names, by the lookup that queries use (N2).
+
+use super::Api;
+use crate::{
+    api::{
+        decisions::ProposalRequest,
+        error::page::PageError,
+        light::LightRequest,
+        names::NameRequest,
+        report::machines::MachinesOf,
+        request::{Failure, Request},
+        review::ReviewRequest,
+    },
+    demo,
+    dns::{Answer, Lacking, View, query_name::QueryName},
+    governance::Governance,
+    limits::JOIN_PATIENCE,
+    page::{name::Name, record::RecordType},
+};
+
+impl Api<'_> {
+    /// The page that a feature's request names. It is fetched if a link leads to it.
+    pub(crate) fn select(self, selector: &str) -> Result<Governance, Failure> {
+        self.fetch_linked(selector)?;
+        self.node.select(&selector.to_owned())
+    }
+
+    /// Fetches the missing pages down to the page with this name. Does nothing if no link leads towards the name.
+    ///
+    /// # Errors
+    /// If a linked page does not arrive.
+    pub(crate) fn fetch_linked(self, selector: &str) -> Result<(), Failure> {
+        let Ok(name) = Name::parse(selector) else { return Ok(()) };
+        let missing = match self.peers() {
+            Some(peers) => peers.fetch_in_turn(JOIN_PATIENCE, &|view| next_link(view, &name)),
+            None => self.node.missing_link(&name),
+        };
+
+        // `Node::select` explains a stored page that is damaged, or has the name of another page.
+        let is_stored = |link: &Lacking| {
+            let state = self.node.state();
+            let has_namesake = state.directory.named(&name).any(|id| !demo::has_page(id));
+            has_namesake || state.name_of(&link.page).is_some()
+        };
+        match missing.filter(|link| !is_stored(link) && !self.node.is_damaged(&link.page)) {
+            Some(Lacking { page, name }) => {
+                let progress = self.peers().map(|peers| peers.fetch_progress(&page));
+                Err(PageError::LinkedMissing { name, page, progress }.into())
+            }
+            None => Ok(()),
+        }
+    }
+}
+
+/// The next page or bucket that is missing on the way to the page of a name. A missing anchor has a search of its own.
+fn next_link(view: &View, name: &Name) -> Option<Lacking> {
+    let last = view.walk(name).pop()?;
+    if last.meta().name == *name && !view.is_arriving(&last.meta().id) {
+        return None;
+    }
+
+    let lacking = Answer::look_up(view, &QueryName::from(name), RecordType::SOA).lacking?;
+    Some(lacking).filter(|lacking| name.is_at_or_below(&lacking.name))
+}
+
+/// The page that a request needs. Requests that remove or repair a stored page need none.
+pub(super) fn needed_by(request: &Request) -> Option<&str> {
+    use Request::*;
+    match request {
+        Page { page }
+        | History { page }
+        | HistoryDiff { page, .. }
+        | Audit { page, .. }
+        | Verify { page, .. }
+        | Contents { page, .. }
+        | ContentsAt { page, .. }
+        | Bundle { page, .. }
+        | Snapshot { page, .. }
+        | Draft { page, .. }
+        | Proposals { page, .. }
+        | Proposal { page, .. }
+        | Batch { page, .. }
+        | Effect { page, .. }
+        | Petitions { page, .. }
+        | Follow { page, .. }
+        | KeepHistory { page, .. }
+        | Field { page }
+        | Invite { page }
+        | Admissions { page }
+        | Undo { page: Some(page), .. }
+        | Machines(MachinesOf::Page(page))
+        | Name(NameRequest::Claim { parent: Some(page), .. })
+        | Light(LightRequest::Follow { page, .. })
+        | Review(ReviewRequest::Describe { page, .. } | ReviewRequest::Timeline { page, .. })
+        | Decisions(
+            ProposalRequest::List { page, .. }
+            | ProposalRequest::Find { page, .. }
+            | ProposalRequest::Batch { page, .. }
+            | ProposalRequest::Petitions { page, .. }
+            | ProposalRequest::DraftRequest { page, .. },
+        ) => Some(page),
+        Excerpt(excerpt) => Some(&excerpt.page),
+        _ => None,
+    }
+}

@@ -1,0 +1,87 @@
+//! Reports whose machines are on, and how far the next seal of each page is (S8).
+
+use std::collections::BTreeSet;
+
+use super::{
+    Api, operations,
+    quorum::{Attendance, Seats},
+    status,
+};
+use crate::{
+    api::{
+        report::machines::{Machines, MachinesOf, NextSeal, PageMachines, SealNeeds},
+        request::Failure,
+        shares::Shares,
+    },
+    governance::{Governance, State, rounds::progress::Awaited},
+    key::{PublicKey, RawKey},
+    limits::REVIEW_PEOPLE_MAX,
+    time::Timestamp,
+};
+
+/// The pages, and the participants of each, that are listed (choice: a few screens).
+const PAGES_MAX: usize = 12;
+const PARTICIPANTS_MAX: usize = 30;
+
+pub(super) fn report(api: Api<'_>, of: &MachinesOf) -> Result<Machines, Failure> {
+    let (node, attendance) = (api.node, Attendance::of(api));
+    let (pages, listed) = match of {
+        MachinesOf::Nothing => (Vec::new(), 0),
+        MachinesOf::Page(page) => (vec![node.select(page)?], 0),
+        MachinesOf::Own(keys) => {
+            let keys: Vec<PublicKey> =
+                keys.iter().filter_map(|key| PublicKey::admit(*key).ok()).collect();
+            let is_own = |page: &Governance| {
+                let takes_part = keys.iter().any(|key| page.page().roster().power(key).is_some());
+                // The page of a claimed name has a key of this node as its only participant.
+                let is_claimed = node.name_key(&page.page().id()).is_some();
+                (takes_part || node.is_hosted(page))
+                    && !is_claimed
+                    && !page.page().is_demonstration()
+                    && node.successor_page(page.page()).is_none()
+            };
+            let pages = status::in_order(node).into_iter().filter(is_own);
+            (pages.take(PAGES_MAX).collect(), PARTICIPANTS_MAX)
+        }
+    };
+    let of_page = |page: &Governance| PageMachines {
+        page: page.page().name().to_string(),
+        page_id: page.page().id().to_string(),
+        roster: if listed > 0 { api.page_details(page, listed).report.roster } else { Vec::new() },
+        participants: page.page().roster().len(),
+        seal: next_seal(api, page, &Seats::of(page, &attendance)),
+    };
+    Ok(Machines { node: node.key().to_string(), pages: pages.iter().map(of_page).collect() })
+}
+
+fn next_seal(api: Api<'_>, page: &Governance, seats: &Seats<'_>) -> NextSeal {
+    let accepted = page.proposals().map(|proposal| page.state(proposal));
+    let waiting = accepted.filter(|state| matches!(state, State::Ratified | State::Passed)).count();
+    let progress = api.node.seal_progress(&page.page().id());
+    let (sealed, is_possible) = (Timestamp(page.page().head().time), seats.are_enough());
+    let mut nodes: BTreeSet<RawKey> = match progress.as_ref().map(|progress| &progress.awaited) {
+        Some(Awaited::Votes(nodes)) => nodes.iter().copied().collect(),
+        Some(Awaited::Proposal { node, .. }) => node.iter().copied().collect(),
+        None => BTreeSet::new(),
+    };
+    nodes.remove(&api.node.key().raw());
+    let listed = if waiting > 0 { nodes.len().min(REVIEW_PEOPLE_MAX) } else { 0 };
+    let awaited = page.speakers().filter(|speaker| nodes.remove(&speaker.node.raw())).take(listed);
+    let needs = SealNeeds {
+        shares: Shares::of(page.page().roster().iter().map(|(_, power)| power)),
+        quorum: seats.quorum,
+        delay: operations::unsealed(api.node, page).filter(|_| waiting > 0),
+        obstacle: (!is_possible).then(|| seats.obstacle(page)),
+    };
+    NextSeal {
+        waiting,
+        sealed,
+        due: operations::seal_due(page),
+        percent: progress.map_or(0, |progress| progress.percent),
+        awaited: awaited.map(|speaker| speaker.participant.to_string()).collect(),
+        needs: Some(needs),
+        quorum: String::new(),
+        delay: None,
+        obstacle: None,
+    }
+}

@@ -1,0 +1,138 @@
+//! Marks waiting requests for moderators: how each author stands to the name, and who else has requested it (G15).
+
+use std::collections::{BTreeMap, BTreeSet, HashMap};
+
+use crate::{
+    api::{
+        petition::{Petition, PetitionState, mark::Related},
+        request::Failure,
+    },
+    governance::{
+        Governance,
+        owners::{Registry, recorded_name},
+    },
+    node::{Node, petitions::inbox},
+    page::name::Owner,
+    time::Timestamp,
+    util::sort::Order as _,
+};
+
+/// The related requests that are named with a request (choice: a line).
+const RELATED_MAX: usize = 5;
+
+/// Adds the marks to the waiting requests for records, and moves the requests for one name together.
+pub(super) fn marked(
+    node: &Node,
+    page: &Governance,
+    mut requests: Vec<Petition>,
+    now: Timestamp,
+) -> Result<Vec<Petition>, Failure> {
+    if !requests.iter().any(is_marked) {
+        return Ok(requests);
+    }
+    let rows = inbox::rows(node, &page.page().id(), true, now)?;
+    let signed: HashMap<_, _> = rows.iter().map(|row| (row.petition.id(), &row.petition)).collect();
+    let parts = requests.iter().filter(|one| is_marked(one)).flat_map(|one| &one.parts);
+    let registry = Registry::around(page, parts.map(|part| &part.owner));
+    for request in requests.iter_mut().filter(|one| is_marked(one)) {
+        let parts = request.parts.iter().filter_map(|part| signed.get(&part.id).copied());
+        request.standing = registry.standing_of(parts);
+    }
+    Ok(together(requests))
+}
+
+fn is_marked(request: &Petition) -> bool {
+    request.state == PetitionState::Waiting && request.joins_as.is_none()
+}
+
+/// Relates the requests for the same name, or for names above each other, and lists them after the earliest of them.
+fn together(mut requests: Vec<Petition>) -> Vec<Petition> {
+    let mut by_name: BTreeMap<Owner, Vec<usize>> = BTreeMap::new();
+    for (at, request) in requests.iter().enumerate().filter(|(_, one)| is_marked(one)) {
+        for part in &request.parts {
+            let name = recorded_name(&part.owner).unwrap_or_else(|| part.owner.clone());
+            by_name.entry(name).or_default().push(at);
+        }
+    }
+    // A few requests of one name stand for all of them, so that a flood for one name takes linear time.
+    let mut related = vec![BTreeSet::new(); requests.len()];
+    let hubs: BTreeMap<&Owner, Vec<usize>> = by_name
+        .iter()
+        .map(|(name, all)| {
+            let other = all.iter().find(|at| requests[**at].author != requests[all[0]].author);
+            (name, all.iter().take(RELATED_MAX + 1).chain(other).copied().collect())
+        })
+        .collect();
+    for (name, all) in &by_name {
+        let above = std::iter::successors(name.parent(), Owner::parent).filter(|it| !it.is_apex());
+        for top in above.chain([name.clone()]).filter(|top| by_name.contains_key(top)) {
+            for (many, few) in [(all, &hubs[&top]), (&by_name[&top], &hubs[name])] {
+                for (one, other) in
+                    many.iter().flat_map(|one| few.iter().map(move |it| (*one, *it)))
+                {
+                    related[one].insert(other);
+                    related[other].insert(one);
+                }
+            }
+        }
+    }
+    let mut first = vec![usize::MAX; requests.len()];
+    for at in 0..requests.len() {
+        let mut pending = vec![at];
+        while let Some(next) = pending.pop() {
+            if first[next] == usize::MAX {
+                first[next] = at;
+                pending.extend(&related[next]);
+            }
+        }
+        let others =
+            related[at].iter().filter(|other| **other != at).map(|other| &requests[*other]);
+        let mut others: Vec<Related> =
+            others.map(|it| Related { id: it.id, author: it.author }).collect();
+        others.order_by_key(|other| other.author == requests[at].author);
+        others.truncate(RELATED_MAX);
+        requests[at].related = others;
+    }
+    let mut ordered: Vec<(usize, Petition)> = first.into_iter().zip(requests).collect();
+    ordered.order_by_key(|(first, _)| *first);
+    ordered.into_iter().map(|(_, request)| request).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{api::petition::mark::Mark, governance::owners::Standing};
+
+    fn arranged(requests: &[(u8, &str)]) -> Vec<(u8, Option<Mark>)> {
+        let request = |((author, name), id): (&(u8, &str), u8)| {
+            Petition::example_for(id, *author, name, Standing::Free)
+        };
+        let requests = together(requests.iter().zip(0..).map(request).collect());
+        assert!(requests.iter().all(|one| one.related.len() <= RELATED_MAX));
+        requests.iter().map(|one| (one.id.as_bytes()[0], one.mark())).collect()
+    }
+
+    #[test]
+    fn requests_for_one_name_are_listed_together() {
+        let (new, contested) = (Some(Mark::New), Some(Mark::Contested));
+        let requests = [
+            (1, "shop"),
+            (2, "a.users"),
+            (3, "blog"),
+            (4, "www.shop"),
+            (5, "b.users"),
+            (3, "blog"),
+            (6, "@"),
+        ];
+        let expect =
+            [(0, contested), (3, contested), (1, new), (2, new), (5, new), (4, new), (6, new)];
+        assert_eq!(arranged(&requests), expect);
+    }
+
+    #[test]
+    fn many_requests_of_one_key_hide_no_rival() {
+        let mut requests = vec![(1, "shop"); 20];
+        requests.push((2, "shop"));
+        assert!(arranged(&requests).iter().all(|(_, mark)| *mark == Some(Mark::Contested)));
+    }
+}

@@ -1,0 +1,291 @@
+//! The responses to `djdns name`, and what the status says about names and addresses (U1).
+
+use super::Api;
+use crate::{
+    api::{
+        error::claim::ClaimError,
+        names::{ClaimReport, ClaimState, FollowedName, NameRequest, Scope},
+        problem::{NameProblem, Problem, ProblemKind, Remedy},
+        request::{Answer, Failure, PageSelector},
+    },
+    daemon::follower::evidence,
+    governance::{Governance, State},
+    id::Id,
+    limits::OPEN_OPERATIONS_DEFAULT,
+    node::{
+        Node,
+        addresses::{self, OutdatedName},
+        follower,
+        name_keys::NameKey,
+        sentence,
+    },
+    page::{
+        change::Change,
+        entry::RecordSets,
+        name::{Name, Owner},
+        record::RecordType,
+    },
+    store::files,
+    text::shell_word::typed_page,
+};
+
+/// Handles a request. The response lists the claimed names that it concerns.
+pub(super) fn handle(api: Api<'_>, request: NameRequest) -> Result<Answer, Failure> {
+    let node = api.node;
+    Ok(Answer::Claims(match request {
+        NameRequest::Claim { name, parent } => vec![claim(node, &name, parent.as_ref())?],
+        NameRequest::Release { name } => vec![release(node, &name)?],
+        NameRequest::Follow { name, scope } => vec![follow(api, &name, scope)?],
+        NameRequest::List => {
+            let mut all: Vec<_> = node.name_keys()?.iter().map(|key| report(node, key)).collect();
+            all.sort_by_cached_key(|claim| claim.name.to_string());
+            all
+        }
+    }))
+}
+
+fn claim(node: &Node, name: &Name, parent: Option<&PageSelector>) -> Result<ClaimReport, Failure> {
+    let _one_at_a_time = node.name_key_claiming();
+    if name.is_root() || name.labels().any(|label| label == b"*") {
+        return Err(Failure::refused(format!(
+            "{name} cannot be claimed: a page needs a name without `*`, such as `home.ourclub`"
+        )));
+    }
+    if name.labels().next_back() == Some(&b"localhost"[..]) {
+        return Err(Failure::refused(format!(
+            "{name} cannot be claimed: every machine answers it itself (RFC 6761)"
+        )));
+    }
+    let earlier = node.name_key_covering(name)?;
+    if let Some(above) = earlier.as_ref().filter(|key| key.name() != name && parent.is_some()) {
+        return Err(Failure::refused(format!(
+            "{name} needs no claim: it is below {}, which this machine has claimed",
+            above.name()
+        )));
+    }
+    let earlier = earlier.filter(|key| key.name() == name);
+    let own = earlier.as_ref().map_or(Id::ZERO, |key| key.page());
+    let records = match parent {
+        Some(parent) => records_to_move(node, &node.select(parent)?, name, &own)?,
+        None if node.replaced_by(name, &own).is_some() => {
+            return Err(ClaimError::HidesPage { name: name.clone() }.into());
+        }
+        None => RecordSets::default(),
+    };
+    let key = match earlier {
+        Some(key) => key,
+        None => node.found_name_page(name, records)?,
+    };
+    node.host_name_page(&key)?;
+    node.follower.due.notify_one();
+    if parent.is_none() {
+        node.join(name, &key.page())?;
+    }
+    Ok(report(node, &key))
+}
+
+/// The records that a name has in its parent page. They move into the subpage, so that the name keeps resolving.
+fn records_to_move(
+    node: &Node,
+    parent: &Governance,
+    name: &Name,
+    own: &Id,
+) -> Result<RecordSets, Failure> {
+    let owner =
+        name.relative_to(parent.page().name()).ok().filter(|owner| owner.label_count() == 1);
+    let page = typed_page(parent.page().name());
+    let owner = owner
+        .ok_or_else(|| Failure::refused(format!("{name} is not directly below the page {page}")))?;
+    let (sets, id) = (parent.ratified(&owner).0, parent.page().id());
+    let (name, parent) = (name.clone(), parent.page().name().clone());
+    match sets.page_link() {
+        Some(link) if link.page == *own => return Ok(RecordSets::default()),
+        Some(link) => {
+            return Err(ClaimError::Taken { name, parent, owner, subpage: link.page }.into());
+        }
+        None => {}
+    }
+    let view = node.view().load_full();
+    let served = view.page(&id).and_then(|page| page.node(owner.wire()));
+    if served.is_some_and(|served| served.children() > 0) {
+        return Err(ClaimError::HidesNames { name, parent }.into());
+    }
+    let moved = sets.into_vec().into_iter().filter(|set| set.rtype != RecordType::BEACON);
+    RecordSets::admit(moved.collect(), &Owner::apex(), &name).map_err(|refusal| {
+        ClaimError::RecordsCannotMove { name, parent, owner, cause: refusal.to_string() }.into()
+    })
+}
+
+/// Deletes a name key. A subpage is emptied first, because its link stays until the participants remove it.
+fn release(node: &Node, name: &Name) -> Result<ClaimReport, Failure> {
+    let _one_at_a_time = node.name_key_claiming();
+    let key = node
+        .name_key_covering(name)?
+        .filter(|key| key.name() == name)
+        .ok_or_else(|| unclaimed(name))?;
+    let before = report(node, &key);
+    if before.state != ClaimState::Trusted && node.own_name_page(&key).is_ok() {
+        key.followed().keys().try_for_each(|name| node.follow_name(&key.page(), name, None))?;
+        // Waits for a pass that has read the followed names already.
+        follower::wait_for_pass(node);
+        empty(node, &key)?;
+    }
+    node.remove_name_key(&key.page())?;
+    if before.state == ClaimState::NotGranted && node.store.has(&key.page()) {
+        node.remove_page(&key.page()).map_err(sentence)?;
+    }
+    Ok(before)
+}
+
+/// Deletes all names of a page, except the links to its own subpages.
+fn empty(node: &Node, key: &NameKey) -> Result<(), Failure> {
+    let contents = node.page(&key.page()).map(|page| page.contents()).unwrap_or_default();
+    let owners = contents.iter().filter(|(_, sets)| sets.page_link().is_none());
+    let names: Vec<Name> = owners.filter_map(|(owner, _)| owner.at(key.name()).ok()).collect();
+    for part in names.chunks(OPEN_OPERATIONS_DEFAULT as usize) {
+        let changes = part.iter().cloned().map(Change::DeleteName).collect();
+        node.apply_updates(&key.page(), changes).map_err(|refusal| {
+            Failure::refused(format!(
+                "{} is not released, because its records cannot be deleted\n{refusal}",
+                key.name()
+            ))
+        })?;
+    }
+    Ok(())
+}
+
+fn follow(api: Api<'_>, name: &Name, scope: Option<Scope>) -> Result<ClaimReport, Failure> {
+    let node = api.node;
+    let key = node.name_key_covering(name)?.ok_or_else(|| unclaimed(name))?;
+    match scope {
+        Some(_) => check_can_follow(&node.own_name_page(&key).map_err(Failure::refused)?, name)?,
+        None if key.followed().contains_key(name) => {}
+        None => {
+            return Err(ClaimError::NotFollowed { name: name.clone() }.into());
+        }
+    }
+    node.follow_name(&key.page(), name, scope)?;
+    if api.daemon.is_some() {
+        follower::follow(node, &|| evidence(api.peers()));
+        // The daemon's task sets the timers.
+        node.follower.due.notify_one();
+    }
+    Ok(report(node, &node.name_key(&key.page()).unwrap_or(key)))
+}
+
+/// Refuses a name whose address records would be invalid or never served.
+fn check_can_follow(page: &Governance, name: &Name) -> Result<(), Failure> {
+    let owner = name.relative_to(page.page().name()).map_err(Failure::refused)?;
+    for above in std::iter::successors(Some(owner.clone()), Owner::parent) {
+        let is_in_the_way = |rtype: &RecordType| match *rtype {
+            RecordType::PAGE | RecordType::NS => !above.is_apex(),
+            RecordType::CNAME => above == owner,
+            RecordType::DNAME => above != owner,
+            _ => false,
+        };
+        if let Some(rtype) = page.ratified(&above).0.iter().map(|set| set.rtype).find(is_in_the_way)
+        {
+            return Err(Failure::refused(format!(
+                "{name} cannot have addresses, because of the {rtype} record at `{above}`"
+            )));
+        }
+    }
+    Ok(())
+}
+
+fn unclaimed(name: &Name) -> Failure {
+    ClaimError::NotClaimed { name: name.clone() }.into()
+}
+
+fn report(node: &Node, key: &NameKey) -> ClaimReport {
+    let (id, name) = (key.page(), key.name());
+    let parent = name.parent().and_then(|parent| node.select(&parent.to_string()).ok());
+    let links = |sets: &RecordSets| sets.page_link().is_some_and(|link| link.page == id);
+    let is_linked = parent.as_ref().is_some_and(|parent| {
+        name.relative_to(parent.page().name()).is_ok_and(|owner| links(&parent.ratified(&owner).0))
+    });
+    let proposal = parent.as_ref().and_then(|parent| {
+        let mut all = parent.proposals().filter(|one| one.sets().is_some_and(links));
+        let open = all.find(|one| matches!(parent.state(one), State::Open) && !one.is_taken_back());
+        Some(open?.statement().id())
+    });
+    let state = match () {
+        () if is_linked => ClaimState::Granted,
+        () if node.anchors().get(name) == Some(&id) => ClaimState::Trusted,
+        () if proposal.is_some() || is_petitioned(node, &id) => ClaimState::Waiting,
+        () => ClaimState::NotGranted,
+    };
+    let page = node.page(&id);
+    let followed = key.followed().iter().map(|(followed, scope)| {
+        let entry = page.as_ref().zip(followed.relative_to(name).ok());
+        let sets = entry.map(|(page, owner)| page.ratified(&owner).0).unwrap_or_default();
+        FollowedName {
+            name: followed.clone(),
+            scope: *scope,
+            addresses: addresses::in_records(&sets).collect(),
+            trouble: follower::trouble(node, followed).map(|problem| problem.to_string()),
+        }
+    });
+    ClaimReport {
+        name: name.clone(),
+        page: id,
+        key: key.public().raw(),
+        state,
+        parent: parent.as_ref().map(|parent| parent.page().id()),
+        proposal,
+        followed: followed.collect(),
+        trouble: node.own_name_page(key).err().map(|problem| problem.to_string()),
+    }
+}
+
+/// Whether an undecided petition of this machine requests a link to the page.
+fn is_petitioned(node: &Node, page: &Id) -> bool {
+    let own = super::petitions::list_own(node, node.timestamp());
+    own.is_ok_and(|own| own.petitions.iter().any(|petition| petition.awaits_link_to(page)))
+}
+
+/// The claimed names that cannot be kept current, and the names that have a lost address.
+pub(super) fn problems(node: &Node) -> Vec<Problem> {
+    let mut problems = Vec::new();
+    match node.name_keys() {
+        // The list of lost files has this problem.
+        Err(_) if node.store.is_lost(files::NAME_KEYS) => {}
+        Err(failure) => {
+            problems.push(NameProblem::KeysUnreadable { cause: failure.message }.into());
+        }
+        Ok(keys) => {
+            for key in keys.iter().filter(|key| !node.loading.has(&key.page())) {
+                if let Err(why) = node.own_name_page(key) {
+                    problems.push(why.into());
+                    continue;
+                }
+                problems.extend(key.followed().keys().filter_map(|name| {
+                    let reason = follower::trouble(node, name)?;
+                    Some(Problem::new(ProblemKind::NameNotUpdated { name: name.clone(), reason }))
+                }));
+            }
+        }
+    }
+    let outdated = addresses::outdated_names(node);
+    problems.extend(outdated.iter().filter_map(|name| lost_address(node, name)));
+    problems
+}
+
+fn lost_address(node: &Node, outdated: &OutdatedName) -> Option<Problem> {
+    let OutdatedName { page, owner, address, lost_at, successor } = outdated;
+    let kind = ProblemKind::AddressLost {
+        name: owner.at(page.page().name()).ok()?,
+        address: *address,
+        ago: node.timestamp().since(*lost_at),
+        can_be_claimed: owner.label_count() == 1 && !owner.is_wildcard(),
+    };
+    Some(Problem::new(kind).with(Remedy::SetAddress {
+        page: page.page().name().clone(),
+        owner: owner.to_string(),
+        address: *successor,
+        is_request: !page.is_named(&node.key()),
+    }))
+}
+
+#[cfg(test)]
+mod tests;

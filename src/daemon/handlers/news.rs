@@ -1,0 +1,258 @@
+//! Collects the news of the user's clubs. Nothing is stored for it: a client remembers what it has sent.
+
+use std::{
+    collections::{BTreeMap, HashMap, HashSet},
+    time::Duration,
+};
+
+use super::{
+    Api,
+    people::own_proposals,
+    petitions,
+    quorum::{Attendance, Seats},
+    survey,
+};
+use crate::{
+    api::{
+        news::{ClubNews, NewsItem, NewsKind, OwnMachine, RequestAnswer, Verdict},
+        petition::{Petition, PetitionState},
+        proposal::ProposalState,
+        request::Failure,
+    },
+    governance::{
+        Governance, Proposal, State,
+        history::{Ended, Outcome},
+        operation::Track,
+        statement::Statement,
+        tally::Tally,
+    },
+    id::Id,
+    key::PublicKey,
+    node::Node,
+    time::Timestamp,
+};
+
+/// The longest wait for a change (choice). Expiry raises no event, and the session of a client that has left must end.
+const WAIT_MAX: Duration = Duration::from_secs(60);
+/// Seconds before its expiry at which a proposal is news (choice: time to remind friends).
+const EXPIRY_WARNING: Duration = Duration::from_hours(3 * 24);
+/// Seconds after a request's expiry for which its answer is news (choice: a proposal is open for 30 days).
+const ANSWER_KEPT: Duration = Duration::from_hours(30 * 24);
+/// Seconds that a daemon has to find its peers before a machine counts as missing (choice).
+const PEER_SEARCH: Duration = Duration::from_secs(60);
+/// The most clubs, and the most proposals of each (choice: far more than a person reads).
+const CLUBS_MAX: usize = 32;
+const ITEMS_MAX: usize = 1000;
+/// The most ended batches that are read from the log of a page (choice).
+const BATCHES_MAX: usize = 64;
+/// The most members whose missing machines are named (choice: one line).
+const OFFLINE_MAX: usize = 4;
+
+/// Waits until the count of changes differs from `known`, and returns the count.
+pub(super) fn await_change(node: &Node, known: Option<u64>, milliseconds: u64) -> u64 {
+    node.change_counter.wait(known, Duration::from_millis(milliseconds).min(WAIT_MAX))
+}
+
+/// The news for these keys. Without keys, the news for all members.
+pub(crate) fn of(api: Api<'_>, keys: &[PublicKey]) -> Result<Vec<ClubNews>, Failure> {
+    let (node, mut clubs) = (api.node, Vec::new());
+    let setbacks = own_proposals::of(api, keys)?;
+    for page in survey::in_order(node) {
+        let id = page.page().id();
+        let is_member = |key: &PublicKey| page.page().roster().power(key).is_some();
+        let own: Vec<PublicKey> = keys.iter().copied().filter(is_member).collect();
+        if own.is_empty() && !keys.is_empty()
+            || page.page().is_demonstration()
+            || !survey::concerns_user(node, &page)
+            || node.successor_page(page.page()).is_some()
+            || node.name_key(&id).is_some()
+        {
+            continue;
+        }
+        let mut items = proposals(node, &page, &own);
+        items.extend(setbacks.iter().filter(|proposal| proposal.page == id).map(|proposal| {
+            NewsItem { id: proposal.change.id, kind: NewsKind::Setback(Box::new(proposal.clone())) }
+        }));
+        for request in petitions::petitions(node, &page, false, node.timestamp())? {
+            let kind = match request.joins_as.clone() {
+                Some(name) if !request.replaces_key() => NewsKind::Join { name },
+                _ => NewsKind::Request,
+            };
+            items.push(NewsItem { id: request.id, kind });
+        }
+        let seal = page.page().head().seal;
+        items.extend(needed_machine(api, &page, &own).map(|kind| NewsItem { id: seal, kind }));
+        clubs.push(ClubNews { page: page.page().name().clone(), page_id: id, items });
+        if clubs.len() == CLUBS_MAX {
+            break;
+        }
+    }
+    add_answers(node, keys, &mut clubs)?;
+    Ok(clubs)
+}
+
+/// Adds the answers to the requests that these keys have made on this machine.
+fn add_answers(node: &Node, keys: &[PublicKey], clubs: &mut Vec<ClubNews>) -> Result<(), Failure> {
+    let now = node.timestamp();
+    let mut own = petitions::list_own(node, now)?.petitions;
+    own.retain(|request| {
+        keys.contains(&request.author)
+            && request.joins_as.is_none()
+            && now < request.expires_at + ANSWER_KEPT
+    });
+    for request in own.into_iter().take(ITEMS_MAX) {
+        let Some(answer) = answer(&request) else { continue };
+        let Petition { id, page, page_id, owner: name, parts, .. } = request;
+        let more = parts.len().saturating_sub(1);
+        let item = NewsItem { id, kind: NewsKind::Answered { name, more, answer } };
+        match clubs.iter_mut().find(|club| club.page_id == page_id) {
+            Some(club) => club.items.push(item),
+            None => clubs.push(ClubNews { page, page_id, items: vec![item] }),
+        }
+    }
+    Ok(())
+}
+
+fn answer(request: &Petition) -> Option<RequestAnswer> {
+    use ProposalState::*;
+    Some(match (request.state, request.proposal_state) {
+        (PetitionState::Refused, _) => RequestAnswer::Refused(request.reason.clone()),
+        (PetitionState::Expired, _) => RequestAnswer::Expired,
+        (PetitionState::TakenUp, Some(Ratified | Passed | Sealed)) => RequestAnswer::Granted,
+        (PetitionState::TakenUp, Some(Open)) => RequestAnswer::Proposed,
+        // An outvoted proposal may be one of several that grant the request.
+        (PetitionState::TakenUp, Some(Defeated | Faulty | Superseded | Expired | Dropped)) => {
+            RequestAnswer::Rejected
+        }
+        _ => return None,
+    })
+}
+
+/// The news about open and recently ended proposals. A batch counts as one proposal.
+fn proposals(node: &Node, page: &Governance, own: &[PublicKey]) -> Vec<NewsItem> {
+    let heights: HashSet<u64> = page.known_seals().map(|head| head.height).collect();
+    let mut batches: Vec<Statement> = page.batches().cloned().collect();
+    let (mut ended_kinds, mut batches_read) = (Vec::new(), 0);
+    for (id, ended) in page.closed() {
+        if !heights.contains(&ended.outcome.height()) {
+            continue;
+        }
+        if ended.author.is_none() {
+            // A batch ends after its operations, so they are left out with it.
+            if batches_read == BATCHES_MAX {
+                break;
+            }
+            batches_read += 1;
+            batches.extend(node.stored_statement(&page.page().id(), id));
+        }
+        ended_kinds.extend(of_ended(page, own, &ended).map(|kind| (*id, kind)));
+    }
+    let mut batch_of: HashMap<Id, (Id, usize)> = HashMap::new();
+    for statement in &batches {
+        let Some(batch) = statement.as_batch() else { continue };
+        let whole = (statement.id(), batch.operations.len());
+        batch_of.extend(batch.operations.iter().map(|id| (*id, whole)));
+    }
+    let now = node.timestamp().max(Timestamp(page.page().head().time));
+    let open_kinds = page
+        .proposals()
+        .filter_map(|open| Some((open.statement().id(), of_open(page, own, open, now)?)));
+    // Each item with the number of its batch's operations that have other news.
+    let mut items: BTreeMap<(Id, &str), (NewsKind, usize)> = BTreeMap::new();
+    for (operation, kind) in open_kinds.chain(ended_kinds) {
+        let (id, size) = batch_of.get(&operation).copied().unwrap_or((operation, 1));
+        let key = (id, kind.topic());
+        if items.len() < ITEMS_MAX || items.contains_key(&key) {
+            let (_, others) = items.entry(key).or_insert((kind, size));
+            *others = others.saturating_sub(1);
+        }
+    }
+    let mut news = Vec::new();
+    for ((id, _), (mut kind, others)) in items {
+        if let NewsKind::Decided { is_partial, .. } = &mut kind {
+            *is_partial = others > 0;
+        }
+        news.push(NewsItem { id, kind });
+    }
+    news
+}
+
+fn of_open(
+    page: &Governance,
+    own: &[PublicKey],
+    open: &Proposal,
+    now: Timestamp,
+) -> Option<NewsKind> {
+    let is_author = own.contains(&open.statement().author());
+    if !is_author && !own.is_empty() {
+        return own.iter().any(|key| petitions::awaits(page, open, key)).then_some(NewsKind::Vote);
+    }
+    if open.is_taken_back() {
+        return None;
+    }
+    let result = match page.state(open) {
+        State::Open if now + EXPIRY_WARNING >= Timestamp(page.expiry(open)) => {
+            return Some(NewsKind::Expiring);
+        }
+        State::Open => return (!is_author).then_some(NewsKind::Vote),
+        State::Waiting => return None,
+        State::Passed if page.hindrance(open).is_some() => return None,
+        State::Ratified | State::Passed => Verdict::Accepted,
+        State::Defeated => Verdict::Rejected,
+        State::Outvoted(_) => Verdict::Replaced,
+        State::Displaced(_) | State::Faulty(_) => Verdict::Dropped,
+    };
+    decided(result, Some(open.tally()), is_author)
+}
+
+fn of_ended(page: &Governance, own: &[PublicKey], ended: &Ended) -> Option<NewsKind> {
+    let is_author = own.contains(&ended.author?);
+    // A proposal that its author has withdrawn has no approval.
+    if !is_author && !own.is_empty() || ended.tally.is_some_and(|tally| tally.approve == 0) {
+        return None;
+    }
+    let is_defeated = |tally: Tally| tally.is_defeated(Track::One, page.page().parameters());
+    let result = match ended.outcome {
+        Outcome::Sealed(_) => Verdict::Accepted,
+        _ if ended.tally.is_some_and(is_defeated) => Verdict::Rejected,
+        Outcome::Superseded { .. } => Verdict::Replaced,
+        Outcome::Expired(_) => Verdict::Expired,
+        Outcome::AuthorGone(_) | Outcome::Impossible(_) => Verdict::Dropped,
+    };
+    decided(result, ended.tally, is_author)
+}
+
+/// An author learns of a failure as a setback, and knows the result of a vote that needed no other member.
+fn decided(result: Verdict, tally: Option<Tally>, is_author: bool) -> Option<NewsKind> {
+    let is_known = result != Verdict::Accepted || tally.is_some_and(|tally| tally.approvers <= 1);
+    (!is_author || !is_known).then_some(NewsKind::Decided { result, is_partial: false })
+}
+
+/// The news that a change waits for its seal while too few machines are online (S8).
+fn needed_machine(api: Api<'_>, page: &Governance, own: &[PublicKey]) -> Option<NewsKind> {
+    let node = api.node;
+    if api.peers().is_none() || !survey::waits_for_a_seal(page) {
+        return None;
+    }
+    let (attendance, online) = (Attendance::of(api), node.online_sealers(&page.page().id()));
+    let is_settled = online.as_ref().is_some_and(|online| online.is_settled);
+    let is_searching = !is_settled && node.timestamp() < node.started() + PEER_SEARCH;
+    if is_searching || Seats::of(page, &attendance).has_quorum_online {
+        return None;
+    }
+    let is_online = |machine: &PublicKey| {
+        *machine == node.key()
+            || online.as_ref().is_some_and(|online| online.nodes.contains(&machine.raw()))
+    };
+    let machine_of = |key: &PublicKey| match page.speaker(key) {
+        None => Some(OwnMachine::Unnamed),
+        Some(speaker) if speaker.node == node.key() => Some(OwnMachine::This),
+        Some(speaker) => (!is_online(&speaker.node)).then_some(OwnMachine::Offline),
+    };
+    let machine = own.iter().find_map(machine_of);
+    let members = page.page().roster().iter().map(|(key, _)| *key);
+    let is_missing = |key: &PublicKey| !matches!(machine_of(key), None | Some(OwnMachine::This));
+    let offline = members.filter(is_missing).take(OFFLINE_MAX).collect();
+    (own.is_empty() || machine.is_some())
+        .then_some(NewsKind::MachineNeeded { own: machine, offline })
+}

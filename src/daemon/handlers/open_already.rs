@@ -1,0 +1,40 @@
+//! Finds open operations that propose the same as new ones would.
+
+use std::collections::{BTreeSet, HashMap};
+
+use crate::{
+    api::report::effect::{OpenAlready, fingerprint},
+    governance::{
+        Governance, Proposal, State, lineage::Hindrance, operation::Change, statement::Statement,
+    },
+    id::Id,
+};
+
+/// The open operations that propose the changes with these fingerprints.
+pub fn of(page: &Governance, changes: &[Id]) -> OpenAlready {
+    let open = page.proposals().filter(|proposal| may_stand_for_another(page, proposal));
+    let open: HashMap<Id, Id> =
+        open.map(|one| (fingerprint(&one.operation().change), one.statement().id())).collect();
+    let operations: Vec<Option<Id>> =
+        changes.iter().map(|change| open.get(change).copied()).collect();
+    let all: Option<BTreeSet<Id>> = operations.iter().copied().collect();
+    let is_of_these = |ids: &[Id]| all.as_ref().is_some_and(|all| all.iter().eq(ids));
+    let mut batches = page.batches();
+    let batch = batches.find(|one| one.as_batch().is_some_and(|one| is_of_these(&one.operations)));
+    OpenAlready { operations, batch: batch.map(Statement::id) }
+}
+
+/// Whether votes on an operation do what a new operation with its change would.
+///
+/// An operation based on an earlier version would not take effect once that version has a successor.
+fn may_stand_for_another(page: &Governance, proposal: &Proposal) -> bool {
+    let change = &proposal.operation().change;
+    let is_current = match change {
+        // Changes of the roster build on each other.
+        Change::SetRoster(_) => {
+            matches!(page.hindrance(proposal), None | Some(Hindrance::OpenParent(_)))
+        }
+        _ => change.parent() == page.version(&change.register()),
+    };
+    matches!(page.state(proposal), State::Open | State::Passed) && is_current
+}

@@ -1,0 +1,542 @@
+//! Reports operations: what they change, how the votes stand, and what is missing.
+
+use std::time::Duration;
+
+use super::{
+    Api, batch,
+    quorum::{Attendance, Seats},
+    undone,
+};
+use crate::{
+    api::{
+        change::{Diff, EntryChange, PageContext, Subject},
+        error::proposal::ProposalError,
+        problem::{Problem, ProblemKind},
+        proposal::{Cause, Delay, Proposal, ProposalList, ProposalState, Rival, Vote, VotesNeeded},
+        quorum::QuorumWarning,
+        report::{Away, Power},
+        request::Failure,
+    },
+    governance::{
+        Cast, Governance, Proposal as Open, State,
+        ballot::Choice,
+        history::Outcome,
+        operation::{Change, Operation},
+        statement::Statement,
+        tally::{self, Tally},
+    },
+    id::Id,
+    key::{PublicKey, RawKey},
+    limits::{OPERATION_LIFE, POWER_UNITS},
+    node::{Node, forks},
+    page::{entry::RecordSets, name::Owner},
+    text::change::diff::full,
+    time::Timestamp,
+};
+
+/// The response to `djdns proposals`: open operations (G10), and with `all` also closed operations.
+/// Operations that can still take effect come first.
+///
+/// Batches appear as one entry each. A response has at most [`REPORTED_MAX`] operations, starting
+/// after the first `after`. Batches come with the first answer.
+pub fn proposals(api: Api<'_>, page: &Governance, all: bool, after: usize) -> ProposalList {
+    let attendance = Attendance::of(api);
+    let seats = Seats::of(page, &attendance);
+    let (batches, batched) = batch::of(api.node, page, &seats, all);
+    let batches = if after == 0 { batches } else { Vec::new() };
+    let concerns = |proposal: &&Open| {
+        let state = page.state(proposal);
+        matches!(state, State::Open | State::Ratified | State::Passed | State::Waiting)
+    };
+    let alone = page.proposals().filter(|p| !batched.contains(&p.statement().id()));
+    let alone = alone.filter(|proposal| all || !proposal.is_taken_back());
+    let (mut open, lost): (Vec<&Open>, Vec<&Open>) = alone.partition(concerns);
+    open.extend(lost);
+    let closed = page.closed().filter(|(id, _)| all && !batched.contains(*id));
+    let ended_ids: Vec<&Id> = closed.map(|(id, _)| id).collect();
+    let mut operations: Vec<Proposal> =
+        open.iter().skip(after).take(REPORTED_MAX).map(|p| operation(page, &seats, p)).collect();
+    let remaining = REPORTED_MAX - operations.len();
+    let ended_ones = ended_ids.iter().skip(after.saturating_sub(open.len())).take(remaining);
+    operations.extend(ended_ones.filter_map(|id| ended(api.node, page, id)));
+    add_seal_delay(api, page, &seats, &mut operations);
+    let more = (open.len() + ended_ids.len()).saturating_sub(after.saturating_add(REPORTED_MAX));
+    let page = page.page().name().to_string();
+    ProposalList { page, batches, proposals: operations, more }
+}
+
+/// Operations in one response (choice: a few megabytes), and in the response for a batch that is not
+/// requested in full.
+const REPORTED_MAX: usize = 5000;
+const REPORTED_OF_BATCH_MAX: usize = 20;
+
+/// The operation, or the batch with its first operations, whose id starts with `prefix`.
+///
+/// # Errors
+/// [`Failure`] when none or several match.
+pub fn proposal(api: Api<'_>, page: &Governance, prefix: &str) -> Result<ProposalList, Failure> {
+    named(api, page, prefix, REPORTED_OF_BATCH_MAX)
+}
+
+/// The batch whose id starts with `prefix`, with all of its operations.
+///
+/// # Errors
+/// [`Failure`] when no batch or several match.
+pub fn whole_batch(api: Api<'_>, page: &Governance, prefix: &str) -> Result<ProposalList, Failure> {
+    match named(api, page, prefix, REPORTED_MAX)? {
+        list if list.batches.is_empty() => Err(ProposalError::NoBatch {
+            page: page.page().name().clone(),
+            prefix: prefix.to_owned(),
+        }
+        .into()),
+        batch => Ok(batch),
+    }
+}
+
+fn named(
+    api: Api<'_>,
+    page: &Governance,
+    prefix: &str,
+    reported_max: usize,
+) -> Result<ProposalList, Failure> {
+    let node = api.node;
+    let found = page.with_prefix(prefix);
+    let id = match found.as_slice() {
+        [id] => *id,
+        [] => {
+            return Err(ProposalError::NoOperation {
+                page: page.page().name().clone(),
+                prefix: prefix.to_owned(),
+            }
+            .into());
+        }
+        several => {
+            let ids: Vec<String> = several.iter().take(5).map(Id::to_string).collect();
+            return Err(Failure::refused(format!(
+                "`{prefix}` matches {} operations, including {}: give more digits",
+                several.len(),
+                ids.join(", ")
+            )));
+        }
+    };
+    let statement = batch::statement(node, page, &id);
+    let attendance = Attendance::of(api);
+    let seats = Seats::of(page, &attendance);
+    let members =
+        statement.as_ref().and_then(|said| Some((said, &said.as_batch()?.operations[..])));
+    let batches =
+        Vec::from_iter(members.map(|(said, ids)| batch::report(node, page, &seats, said, ids)));
+    let ids = members.map_or(std::slice::from_ref(&id), |(_, ids)| ids);
+    let mut proposals: Vec<Proposal> = ids
+        .iter()
+        .take(reported_max)
+        .filter_map(|id| open_or_ended(node, page, &seats, id))
+        .collect();
+    add_seal_delay(api, page, &seats, &mut proposals);
+    let more = members.map_or(0, |_| ids.len() - proposals.len());
+    Ok(ProposalList { page: page.page().name().to_string(), batches, proposals, more })
+}
+
+pub(super) fn open_or_ended(
+    node: &Node,
+    page: &Governance,
+    seats: &Seats,
+    id: &Id,
+) -> Option<Proposal> {
+    match page.proposal(id) {
+        Some(proposal) => Some(operation(page, seats, proposal)),
+        None => ended(node, page, id),
+    }
+}
+
+/// The state of an open or closed operation.
+pub fn state(page: &Governance, id: &Id) -> Option<ProposalState> {
+    let Some(proposal) = page.proposal(id) else { return page.outcome(id).map(closed_state) };
+    Some(open_state(proposal, &page.state(proposal)))
+}
+
+fn open_state(proposal: &Open, state: &State) -> ProposalState {
+    match state {
+        State::Open if proposal.is_taken_back() => ProposalState::Withdrawn,
+        State::Open => ProposalState::Open,
+        State::Ratified => ProposalState::Ratified,
+        State::Passed => ProposalState::Passed,
+        State::Outvoted(_) => ProposalState::Outvoted,
+        State::Defeated => ProposalState::Defeated,
+        State::Waiting => ProposalState::Waiting,
+        State::Displaced(_) => ProposalState::Displaced,
+        State::Faulty(_) => ProposalState::Faulty,
+    }
+}
+
+fn closed_state(outcome: Outcome) -> ProposalState {
+    match outcome {
+        Outcome::Sealed(_) => ProposalState::Sealed,
+        Outcome::Superseded { .. } => ProposalState::Superseded,
+        Outcome::Expired(_) => ProposalState::Expired,
+        Outcome::AuthorGone(_) | Outcome::Impossible(_) => ProposalState::Dropped,
+    }
+}
+
+/// Reads a statement from the logs.
+pub fn read_statement(node: &Node, id: &Id) -> Option<Statement> {
+    Statement::reopen(&node.store.find(id).ok()??.bytes).ok()
+}
+
+/// Adds to operations that wait for a seal why there is none yet, if that is known.
+pub(super) fn add_seal_delay(
+    api: Api<'_>,
+    page: &Governance,
+    seats: &Seats,
+    operations: &mut [Proposal],
+) {
+    let node = api.node;
+    let mut waiting = operations
+        .iter_mut()
+        .filter(|operation| operation.state.awaits_seal() && operation.delay.is_none())
+        .peekable();
+    let Some(first) = waiting.peek() else { return };
+    let lag = node.clock_lag(page);
+    let now = node.timestamp() - lag;
+    let is_due = first.seal_due.is_some_and(|due| due <= now);
+    let delay = if !seats.are_enough() {
+        Delay::Obstacle(Box::new(seats.obstacle(page)))
+    } else if let Some(problem) = unsealed(node, page)
+        .or_else(|| Some(Problem::new(ProblemKind::SealPending(seats.progress(page)?))))
+    {
+        Delay::Sealing(Box::new(problem))
+    } else if api.daemon.is_none() {
+        return;
+    } else if let Some(due) = first.seal_due.filter(|_| !lag.is_zero() && !is_due) {
+        // A client would compare the due time with the machine's clock (S6).
+        Delay::NotDue(due.since(now).as_secs())
+    } else if !is_due {
+        return;
+    } else if seats.own > 0 && node.is_recalling(&page.page().id()) {
+        Delay::Recalling
+    } else {
+        Delay::Imminent
+    };
+    waiting.for_each(|operation| operation.delay = Some(delay.clone()));
+}
+
+/// Why this node does not seal a page although it could.
+pub fn unsealed(node: &Node, page: &Governance) -> Option<Problem> {
+    let id = page.page().id();
+    forks::missing_seal(page, &node.decisions(&id)).or_else(|| node.held_back_problem(&id))
+}
+
+/// The earliest time of the page's next seal.
+pub(super) fn seal_due(page: &Governance) -> Timestamp {
+    Timestamp(page.page().head().time)
+        + Duration::from_secs(page.page().parameters().seal_interval.into())
+}
+
+/// The report about an open operation.
+pub fn operation(page: &Governance, seats: &Seats, proposal: &Open) -> Proposal {
+    let state = page.state(proposal);
+    let Awaited { named, more } = match state {
+        State::Open if !proposal.is_taken_back() => awaited(page, proposal),
+        _ => Awaited::default(),
+    };
+    let waits_for_a_seal = matches!(state, State::Ratified | State::Passed);
+    let due = seal_due(page);
+    let ballot = |(voter, cast): (&PublicKey, &Cast)| {
+        let absorbed = page.absorbed(proposal, voter);
+        Vote {
+            voter: *voter,
+            choice: cast.choice,
+            power: Power(absorbed.map_or(0, |absorbed| absorbed.own.into())),
+            lent: Power(absorbed.map_or(0, |absorbed| absorbed.lent.into())),
+            reason: cast.ballot.as_ballot().map_or("", |ballot| &ballot.reason).to_owned(),
+        }
+    };
+    let expires = Timestamp(proposal.base_time()) + OPERATION_LIFE;
+    let (state_now, cause) = (open_state(proposal, &state), cause(page, seats, proposal, &state));
+    let awaits_nodes = waits_for_a_seal && page.awaits_nodes(proposal);
+    Proposal {
+        rivals: rivals_of(page, proposal, &state),
+        votes_needed: least_votes(page, proposal),
+        expires_at: Some(expires),
+        expires_in: Some(expires.since(Timestamp(page.page().head().time))),
+        awaited_away: named.iter().filter_map(|key| away(page, key)).collect(),
+        awaited: named,
+        awaited_more: more,
+        seal_due: (waits_for_a_seal && seats.has_quorum_online && !awaits_nodes).then_some(due),
+        delay: awaits_nodes.then_some(Delay::Unhosted),
+        quorum_warning: quorum_warning(page, seats, proposal),
+        votes: votes(proposal).map(ballot).collect(),
+        ..outline(
+            page,
+            proposal.statement(),
+            proposal.operation(),
+            proposal.tally(),
+            state_now,
+            cause,
+        )
+    }
+}
+
+/// How an operation that can still take effect would make seals harder.
+fn quorum_warning(page: &Governance, seats: &Seats, proposal: &Open) -> Option<QuorumWarning> {
+    let Change::SetRoster(set) = &proposal.operation().change else { return None };
+    let is_pending = matches!(page.state(proposal), State::Open | State::Passed | State::Waiting);
+    is_pending.then(|| seats.quorum_warning(page, &set.change)).flatten()
+}
+
+/// The report about a closed operation, with its last tally.
+pub fn ended(node: &Node, page: &Governance, id: &Id) -> Option<Proposal> {
+    let ended = page.ended(id)?;
+    let statement = read_statement(node, id)?;
+    let operation = statement.as_operation()?;
+    let tally = ended.tally.unwrap_or(Tally::empty(page.page().roster()));
+    Some(outline(
+        page,
+        &statement,
+        operation,
+        tally,
+        closed_state(ended.outcome),
+        Cause::Ended(ended.outcome),
+    ))
+}
+
+/// The part of the report that open and closed operations share.
+fn outline(
+    page: &Governance,
+    statement: &Statement,
+    operation: &Operation,
+    tally: Tally,
+    state: ProposalState,
+    cause: Cause,
+) -> Proposal {
+    let (track, parameters) = (operation.change.track(), page.page().parameters());
+    Proposal {
+        id: statement.id(),
+        track: track as u8,
+        author: statement.author(),
+        subject: subject(page, operation),
+        lines: diff(page, statement.id(), operation).map_or_else(Vec::new, |diff| full(&diff)),
+        state,
+        cause,
+        approving: Power(tally.approve),
+        rejecting: Power(tally.reject),
+        abstaining: Power(tally.abstain()),
+        total: Power(tally.total),
+        required: Power(tally.needed(track, parameters)),
+        approvers: tally.approvers,
+        approvers_needed: tally::voters_needed(parameters, page.page().roster().len()),
+        votes_needed: None,
+        votes: Vec::new(),
+        rivals: Vec::new(),
+        expires_at: None,
+        expires_in: None,
+        awaited: Vec::new(),
+        awaited_more: 0,
+        awaited_away: Vec::new(),
+        seal_due: None,
+        delay: None,
+        quorum_warning: None,
+        name: None,
+        summary: String::new(),
+        diff: Vec::new(),
+        reason: String::new(),
+        conflicts: Vec::new(),
+        warning: None,
+    }
+}
+
+/// Rivals that are named with an operation, and those that are examined (choice: a line each, so
+/// that a list of five thousand operations is fast).
+const RIVALS_MAX: usize = 3;
+const RIVALS_SOUGHT_MAX: usize = 100;
+
+/// The operations that an operation competes with.
+fn rivals_of(page: &Governance, proposal: &Open, state: &State) -> Vec<Rival> {
+    if !matches!(state, State::Open | State::Ratified | State::Passed) {
+        return Vec::new();
+    }
+    let may_count = |other: &&Open| {
+        let state = page.state(other);
+        matches!(state, State::Open | State::Ratified | State::Passed | State::Outvoted(_))
+            && !other.is_taken_back()
+            && !page.has_failed_parent(other)
+    };
+    let rival = |other: &Open| Rival {
+        id: other.statement().id(),
+        author: other.statement().author(),
+        subject: subject(page, other.operation()),
+    };
+    let rivals = page.rivals(proposal).take(RIVALS_SOUGHT_MAX).filter(may_count);
+    rivals.take(RIVALS_MAX).map(rival).collect()
+}
+
+/// Participants named as missing (choice: one line. More are counted).
+const AWAITED_MAX: usize = 8;
+
+/// Participants that have not voted, the strongest first, and how many more there are.
+#[derive(Default)]
+struct Awaited {
+    named: Vec<PublicKey>,
+    more: usize,
+}
+
+fn awaited(page: &Governance, proposal: &Open) -> Awaited {
+    let Some(silent) = missing_voters(page, proposal) else {
+        let spoken = votes(proposal).count();
+        return Awaited { named: Vec::new(), more: page.page().roster().len() - spoken };
+    };
+    let more = silent.len().saturating_sub(AWAITED_MAX);
+    Awaited { named: silent.into_iter().take(AWAITED_MAX).map(|(key, _)| key).collect(), more }
+}
+
+/// Participants that have not voted, the strongest first. `None` if the page has too many to list.
+fn missing_voters(page: &Governance, proposal: &Open) -> Option<Vec<(PublicKey, u32)>> {
+    let roster = page.page().roster();
+    if roster.len() > AWAITED_NAMED_MAX {
+        return None;
+    }
+    let has_spoken = |key: &PublicKey| votes(proposal).any(|(voter, _)| voter == key);
+    let silent = roster.iter().filter(|(key, _)| !has_spoken(key));
+    let mut silent: Vec<(PublicKey, u32)> = silent.map(|(key, power)| (*key, power)).collect();
+    silent.sort_by_key(|(key, power)| (std::cmp::Reverse(*power), *key));
+    Some(silent)
+}
+
+fn votes(proposal: &Open) -> impl Iterator<Item = (&PublicKey, &Cast)> {
+    proposal.cast().filter(|(_, cast)| cast.choice != Choice::Withdraw)
+}
+
+/// The delegates of a participant that is away.
+fn away(page: &Governance, key: &PublicKey) -> Option<Away> {
+    let presence = page.presence(key).and_then(Statement::as_presence);
+    let presence = presence.filter(|_| page.is_away(key))?;
+    let delegate = |key: &RawKey| PublicKey::admit(*key).map(|k| k.to_string()).unwrap_or_default();
+    let to = presence.away.iter().map(|(key, share)| (delegate(key), *share)).collect();
+    Some(Away { participant: key.to_string(), to })
+}
+
+/// The largest page whose missing voters are listed by name (choice: a longer list is not read).
+const AWAITED_NAMED_MAX: usize = 200;
+
+fn cause(page: &Governance, seats: &Seats, proposal: &Open, state: &State) -> Cause {
+    let shortfall = seats.shortfall;
+    match state {
+        State::Open if proposal.is_taken_back() => Cause::Withdrawn,
+        State::Open => Cause::NeedsVotes(votes_needed(page, proposal)),
+        State::Ratified => Cause::Ratified { undone_by: undone::by(page, proposal), shortfall },
+        State::Passed => Cause::Passed { shortfall },
+        State::Outvoted(by) => {
+            let rival = page.proposal(by).map_or(0, |other| other.tally().approve);
+            Cause::Outvoted { by: *by, is_tie: rival <= proposal.tally().approve }
+        }
+        State::Defeated => Cause::Defeated,
+        State::Waiting => Cause::Waiting,
+        State::Displaced(by) => Cause::Displaced(*by),
+        State::Faulty(fault) => Cause::Faulty(fault.clone()),
+    }
+}
+
+fn votes_needed(page: &Governance, proposal: &Open) -> VotesNeeded {
+    let Some(silent) = missing_voters(page, proposal) else { return VotesNeeded::Unknown };
+    if silent.iter().any(|(key, _)| page.is_away(key)) {
+        return VotesNeeded::Lent;
+    }
+    let (track, page) = (proposal.operation().change.track(), page.page());
+    let powers: Vec<u32> = silent.iter().map(|(_, power)| *power).collect();
+    fewest(&powers, proposal.tally(), |tally| {
+        tally.is_eligible(track, page.parameters(), page.roster().len())
+    })
+}
+
+/// The fewest of these powers, the greatest first, that make a tally suffice.
+fn fewest(powers: &[u32], tally: Tally, suffices: impl Fn(&Tally) -> bool) -> VotesNeeded {
+    let with = |tally: &mut Tally, power: &u32| {
+        tally.approve += u128::from(*power) * POWER_UNITS;
+        tally.approvers += 1;
+    };
+    let mut strongest = tally;
+    let last = powers.iter().position(|power| {
+        with(&mut strongest, power);
+        suffices(&strongest)
+    });
+    let Some(count) = last.map(|last| last + 1) else { return VotesNeeded::Rejected };
+    let mut weakest = tally;
+    powers[powers.len() - count..].iter().for_each(|power| with(&mut weakest, power));
+    if suffices(&weakest) { VotesNeeded::Any(count) } else { VotesNeeded::Strongest(count) }
+}
+
+/// The least number of further votes for an open operation, if it is known.
+pub(super) fn least_votes(page: &Governance, proposal: &Open) -> Option<usize> {
+    let is_open = matches!(page.state(proposal), State::Open) && !proposal.is_taken_back();
+    match is_open.then(|| votes_needed(page, proposal))? {
+        VotesNeeded::Any(n) | VotesNeeded::Strongest(n) => Some(n),
+        _ => None,
+    }
+}
+
+/// The subject of an operation, with the record types.
+pub(crate) fn subject(page: &Governance, operation: &Operation) -> Subject {
+    let Change::SetEntry(set) = &operation.change else {
+        return Subject::of(&operation.change, None);
+    };
+    Subject::of(&operation.change, Some(&at_version(page, &set.owner, set.parent)))
+}
+
+/// The records that an operation removes, adds and keeps. `None` for an operation on track 2.
+pub(super) fn diff(page: &Governance, id: Id, operation: &Operation) -> Option<Diff> {
+    let Change::SetEntry(set) = &operation.change else { return None };
+    let before = Some(at_version(page, &set.owner, set.parent));
+    let after = RecordSets::admit(set.sets.clone(), &set.owner, page.page().name());
+    let entry = EntryChange { owner: set.owner.clone(), before, after: after.unwrap_or_default() };
+    let grant = page.proposal(&id).and_then(Open::sets).and_then(|_| grant(page, &entry));
+    Some(Diff { id, entry, lists_unchanged: true, grant, site: None })
+}
+
+/// The page, if a change creates a link to a subpage and so grants a name away (U1).
+pub(super) fn grant(page: &Governance, entry: &EntryChange) -> Option<PageContext> {
+    let is_new_link =
+        entry.after.page_link().is_some() && page.ratified(&entry.owner).0.page_link().is_none();
+    is_new_link.then(|| context(page))
+}
+
+pub(super) fn context(page: &Governance) -> PageContext {
+    PageContext { name: page.page().name().clone(), track2_bp: page.page().parameters().track2_bp }
+}
+
+/// The record sets in a version of an entry.
+pub fn at_version(page: &Governance, owner: &Owner, version: Id) -> RecordSets {
+    if version == page.page().version(owner) {
+        return page.page().entry(owner).map(|entry| entry.sets).unwrap_or_default();
+    }
+    page.proposal(&version).and_then(Open::sets).cloned().unwrap_or_default()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_fewest_votes_that_suffice_are_counted() {
+        // More than 3 of 10 power from two voters, and more than rejects.
+        let check = |approve: &[u32], reject: u128, silent: &[u32], expect: VotesNeeded| {
+            let power: u32 = approve.iter().sum();
+            let tally = Tally {
+                approve: u128::from(power) * POWER_UNITS,
+                reject: reject * POWER_UNITS,
+                total: 10 * POWER_UNITS,
+                approvers: approve.len() as u32,
+            };
+            let found = fewest(silent, tally, |tally| {
+                tally.approve > (3 * POWER_UNITS).max(tally.reject) && tally.approvers >= 2
+            });
+            assert_eq!(found, expect, "{approve:?} {reject} {silent:?}");
+        };
+        check(&[2], 0, &[2; 4], VotesNeeded::Any(1));
+        check(&[], 0, &[2; 5], VotesNeeded::Any(2));
+        check(&[4], 0, &[3, 2, 1], VotesNeeded::Any(1));
+        check(&[2], 0, &[5, 1, 1, 1], VotesNeeded::Strongest(1));
+        check(&[2], 4, &[2, 2], VotesNeeded::Any(2));
+        check(&[2], 6, &[1, 1], VotesNeeded::Rejected);
+        check(&[9], 1, &[], VotesNeeded::Rejected);
+    }
+}

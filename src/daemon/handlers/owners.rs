@@ -1,0 +1,62 @@
+//! Handles the requests about the owners of names (G15).
+
+use crate::{
+    api::{
+        owners::{OwnersAnswer, OwnersRequest, OwnersRequests},
+        request::Failure,
+    },
+    governance::{
+        Governance, State,
+        owners::{Registry, direct, recorded_key},
+        petition::inbox::{Fate, Row},
+    },
+    node::{
+        Node,
+        petitions::{hosts, inbox, requested},
+    },
+    page::entry::Rdata,
+    time::Timestamp,
+};
+
+pub(super) fn handle(node: &Node, request: OwnersRequest) -> Result<OwnersAnswer, Failure> {
+    Ok(match request {
+        OwnersRequest::Registry { page, names } => {
+            let page = node.select(&page.to_string())?;
+            OwnersAnswer::Registry(Box::new(Registry::around(&page, &names)))
+        }
+        OwnersRequest::Undecided { page } => {
+            OwnersAnswer::Undecided(Box::new(undecided(node, &node.select(&page.to_string())?)?))
+        }
+        OwnersRequest::Companions { page, operations } => {
+            OwnersAnswer::Companions(direct::companions(&node.select(&page)?, &operations))
+        }
+    })
+}
+
+/// Requests of strangers cost a few lookups each. The page is walked only if an owner's request is undecided.
+fn undecided(node: &Node, page: &Governance) -> Result<OwnersRequests, Failure> {
+    let now = node.now();
+    let is_undecided = |row: &Row| match row.fate(now) {
+        Fate::Waiting => true,
+        Fate::TakenUp(id) => page.proposal(&id).is_some_and(|open| page.state(open) == State::Open),
+        Fate::Refused(_) | Fate::Expired => false,
+    };
+    let is_refused = |row: &Row| matches!(row.fate(now), Fate::Refused(_));
+    let is_from_owner =
+        |row: &Row| recorded_key(page, &row.petition.asking().owner) == Some(row.petition.author());
+    let rows: Vec<Row> = inbox::requests(node, page, true, Timestamp(now))?
+        .into_iter()
+        .map(|request| request.parts)
+        .filter(|parts| parts.iter().any(is_undecided) && !parts.iter().any(is_refused))
+        .filter(|parts| parts.iter().any(is_from_owner))
+        .flatten()
+        .collect();
+    let signed =
+        |row: &Row| Some((Rdata(row.petition.bytes().into()), requested::edit(node, page, row)?));
+    Ok(OwnersRequests {
+        petitions: rows.iter().filter_map(signed).collect(),
+        registry: Registry::around(page, rows.iter().map(|row| &row.petition.asking().owner)),
+        moderators: page.hosted().map(|(participant, _)| participant).collect(),
+        receives_requests: page.page().is_demonstration() || hosts::is_host(node, page),
+    })
+}

@@ -1,0 +1,108 @@
+//! Finds out whether an open proposal lacks more votes than it would with the participants and rules that it was made under.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::{
+    daemon::handlers::superseded::last_choices,
+    governance::{
+        Governance, Proposal,
+        ballot::Choice,
+        operation::{RosterChange, Track},
+        tally::{Tally, voters_needed},
+    },
+    id::Id,
+    key::{PublicKey, RawKey},
+    limits::POWER_UNITS,
+    node::{Node, log::roster_changes::SealedChange},
+    page::genesis::Parameters,
+};
+
+/// The newest change of the roster, if the changes since the proposal have left it further from being accepted.
+///
+/// `changes` are the sealed changes of the roster, newest first.
+pub(super) fn cause(
+    node: &Node,
+    page: &Governance,
+    changes: &[SealedChange],
+    proposal: &Proposal,
+) -> Option<Id> {
+    let base = page.known_seal(&proposal.operation().base)?.height;
+    let (since, earlier) =
+        changes.split_at(changes.iter().take_while(|one| one.height > Some(base)).count());
+    let newest = since.first()?.id;
+    let (sealed, id) = (page.page(), proposal.statement().id());
+    let genesis = sealed.genesis();
+    let power_then = |key: RawKey| {
+        let founding = || genesis.roster().power(&PublicKey::admit(key).ok()?);
+        power_after(earlier, key, &founding)
+    };
+    let (mut then, mut participants) = (proposal.tally(), sealed.roster().len());
+    let changed: BTreeSet<RawKey> =
+        since.iter().flat_map(|one| keys(&one.change)).flatten().collect();
+    for raw in changed {
+        let key = PublicKey::admit(raw).ok()?;
+        let (old, new) = (power_then(raw), sealed.roster().power(&key));
+        // The page has forgotten the ballots of a key that has left.
+        let choices = match new {
+            Some(_) => proposal.cast_of(&key).map(|cast| (id, cast.choice)).into_iter().collect(),
+            None if old.is_some() => last_choices(node, &sealed.id(), &key, &BTreeSet::from([id])),
+            None => BTreeMap::new(),
+        };
+        let [old_units, new_units] =
+            [old, new].map(|power| u128::from(power.unwrap_or(0)) * POWER_UNITS);
+        then.total = (then.total + old_units).saturating_sub(new_units);
+        participants =
+            (participants + usize::from(old.is_some())).saturating_sub(usize::from(new.is_some()));
+        if choices.get(&id) == Some(&Choice::Approve) {
+            then.approve = (then.approve + old_units).saturating_sub(new_units);
+            then.approvers = (then.approvers + u32::from(old.is_some()))
+                .saturating_sub(u32::from(new.is_some()));
+        }
+    }
+    let rules = match rules_after(since) {
+        Some(_) => rules_after(earlier).unwrap_or(&genesis.raw().parameters),
+        None => sealed.parameters(),
+    };
+    let track = proposal.operation().change.track();
+    let now = missing(&proposal.tally(), track, sealed.parameters(), sealed.roster().len());
+    (now > missing(&then, track, rules, participants)).then_some(newest)
+}
+
+/// The keys whose power a change sets.
+fn keys(change: &RosterChange) -> [Option<RawKey>; 2] {
+    match change {
+        RosterChange::Add(new) => [Some(new.key), None],
+        RosterChange::Remove(key) => [Some(*key), None],
+        RosterChange::SetPower(new) => [Some(new.key), None],
+        RosterChange::Replace(keys) => [Some(keys.old), Some(keys.new)],
+        RosterChange::SetParameters(_) => [None, None],
+    }
+}
+
+/// The power of a key after these changes. A key that has replaced another key counts as one vote.
+fn power_after(
+    changes: &[SealedChange],
+    key: RawKey,
+    founding: &dyn Fn() -> Option<u32>,
+) -> Option<u32> {
+    match changes.iter().map(|one| &one.change).find(|change| keys(change).contains(&Some(key))) {
+        Some(RosterChange::Add(new)) => Some(new.power),
+        Some(RosterChange::SetPower(new)) => Some(new.power),
+        Some(RosterChange::Replace(keys)) if keys.new == key => Some(1),
+        Some(_) => None,
+        None => founding(),
+    }
+}
+
+fn rules_after(changes: &[SealedChange]) -> Option<&Parameters> {
+    changes.iter().find_map(|one| match &one.change {
+        RosterChange::SetParameters(rules) => Some(rules),
+        _ => None,
+    })
+}
+
+/// The missing approval, in votes of power 1.
+fn missing(tally: &Tally, track: Track, rules: &Parameters, participants: usize) -> u128 {
+    let power = tally.needed(track, rules).saturating_sub(tally.approve).div_ceil(POWER_UNITS);
+    power.max(voters_needed(rules, participants).saturating_sub(tally.approvers as usize) as u128)
+}

@@ -1,0 +1,300 @@
+//! Finds the proposals of a participant that have failed or are held up, and the reasons (G10).
+
+use std::{
+    cell::OnceCell,
+    collections::{BTreeMap, BTreeSet},
+};
+
+use super::{more_votes, reported::Reported};
+use crate::{
+    api::{
+        people::{OwnProposal, Setback},
+        report::effect::fingerprint,
+        request::Failure,
+        review::{ReviewAnswer, ReviewRequest},
+    },
+    daemon::handlers::{Api, operations::read_statement, review, superseded::last_choices, survey},
+    governance::{
+        Fault, Governance, Proposal, State,
+        ballot::Choice,
+        history::{Ended, Outcome},
+        lineage::Hindrance,
+        operation::{Operation, Register},
+        statement::Statement,
+    },
+    id::Id,
+    key::PublicKey,
+    limits::{INBOX_OPERATIONS_MAX, SOFT_CHAIN_MAX, SUPERSEDED_TOLD_MAX},
+    node::{Node, log::roster_changes::SealedChange},
+    util::sort::Order as _,
+};
+
+/// An operation or a batch, before it is described.
+#[derive(Clone, Copy)]
+struct Row {
+    id: Id,
+    setback: Setback,
+    cause: Option<Id>,
+    /// Whether the author has nothing to do about it, because the change was taken back or proposed again.
+    is_settled: bool,
+}
+
+impl Row {
+    fn new(id: Id, setback: Setback, cause: Option<Id>) -> Row {
+        Row { id, setback, cause, is_settled: false }
+    }
+
+    fn has_failed(&self) -> bool {
+        !self.setback.awaits_votes()
+    }
+}
+
+/// The setbacks of these keys. For each page and key, open proposals come first, and then the newest ended proposals.
+pub(in crate::daemon::handlers) fn of(
+    api: Api<'_>,
+    authors: &[PublicKey],
+) -> Result<Vec<OwnProposal>, Failure> {
+    let (node, mut all) = (api.node, Vec::new());
+    for page in survey::in_order(node) {
+        let id = page.page().id();
+        let is_known = |key: &PublicKey| {
+            page.page().roster().power(key).is_some()
+                || page.closed().any(|(_, ended)| ended.author == Some(*key))
+        };
+        if !authors.iter().any(is_known) || node.successor_page(page.page()).is_some() {
+            continue;
+        }
+        let reported = Reported::read(node, &id);
+        let history = History {
+            node,
+            page: &page,
+            old_height: reported.old_height(node.timestamp()),
+            roster: OnceCell::new(),
+        };
+        let rows: Vec<Row> = authors.iter().flat_map(|author| history.rows(author)).collect();
+        let failed = rows.iter().filter_map(|row| page.outcome(&row.id));
+        if let Some(newest) = failed.map(Outcome::height).max() {
+            reported.save(node, &id, newest);
+        }
+        let rows: Vec<Row> = rows.into_iter().filter(|row| !row.is_settled).collect();
+        if rows.is_empty() {
+            continue;
+        }
+        let ids: BTreeSet<Id> =
+            rows.iter().flat_map(|row| row.cause.into_iter().chain([row.id])).collect();
+        let request = ReviewRequest::Describe {
+            page: id.to_string(),
+            ids: ids.into_iter().collect(),
+            viewers: Vec::new(),
+            accepts_data: true,
+        };
+        let ReviewAnswer::Reviews(changes) = review::handle(api, request)? else { continue };
+        let change = |id: Id| changes.iter().find(|change| change.id == id).cloned();
+        all.extend(rows.iter().filter_map(|row| {
+            let cause = row.cause.and_then(change);
+            Some(OwnProposal { page: id, change: change(row.id)?, setback: row.setback, cause })
+        }));
+    }
+    Ok(all)
+}
+
+/// The proposals of one page.
+struct History<'a> {
+    node: &'a Node,
+    page: &'a Governance,
+    /// Proposals that failed up to this height are no longer reported.
+    old_height: Option<u64>,
+    /// The sealed changes of the roster, read at the first use.
+    roster: OnceCell<Vec<SealedChange>>,
+}
+
+impl History<'_> {
+    fn rows(&self, author: &PublicKey) -> Vec<Row> {
+        let page = self.page;
+        let open = page.proposals().filter(|one| one.statement().author() == *author);
+        let mut rows: Vec<Row> =
+            open.take(INBOX_OPERATIONS_MAX).filter_map(|one| self.of_open(one)).collect();
+        let recent =
+            || page.closed().filter(|(_, ended)| Some(ended.outcome.height()) > self.old_height);
+        let failed = recent().filter(|(_, ended)| {
+            ended.author == Some(*author) && !matches!(ended.outcome, Outcome::Sealed(_))
+        });
+        rows.extend(
+            failed.take(INBOX_OPERATIONS_MAX).filter_map(|(id, ended)| self.of_failed(*id, ended)),
+        );
+        if rows.is_empty() {
+            return rows;
+        }
+        self.settle(author, &mut rows);
+        let ended_batches =
+            recent().filter(|(_, ended)| ended.author.is_none()).take(INBOX_OPERATIONS_MAX);
+        let batches =
+            page.batches().cloned().chain(ended_batches.filter_map(|(id, _)| self.statement(id)));
+        batches
+            .filter(|batch| batch.author() == *author)
+            .for_each(|batch| group(&mut rows, &batch));
+        // A failure is easier to understand before its consequences.
+        rows.order_by_key(|row| row.setback == Setback::ParentFailed);
+        let (settled, rows): (Vec<Row>, Vec<Row>) =
+            rows.into_iter().partition(|row| row.is_settled);
+        [rows, settled]
+            .into_iter()
+            .flat_map(|rows| rows.into_iter().take(SUPERSEDED_TOLD_MAX))
+            .collect()
+    }
+
+    fn statement(&self, id: &Id) -> Option<Statement> {
+        let open = self.page.proposal(id).map(|open| open.statement().clone());
+        open.or_else(|| read_statement(self.node, id))
+    }
+
+    /// `None` if the proposal has no setback, or its author has taken it back.
+    fn of_open(&self, proposal: &Proposal) -> Option<Row> {
+        let (page, id, author) =
+            (self.page, proposal.statement().id(), proposal.statement().author());
+        let own_choice =
+            proposal.cast().find(|(voter, _)| **voter == author).map(|(_, cast)| cast.choice);
+        let (state, hindrance) = (page.state(proposal), page.hindrance(proposal));
+        let setback = |setback, cause| Row::new(id, setback, cause);
+        Some(match (&state, hindrance) {
+            (State::Ratified | State::Faulty(Fault::ChainFull), _) | (State::Passed, None) => {
+                return None;
+            }
+            _ if own_choice.is_some_and(|choice| choice != Choice::Approve) => return None,
+            (State::Defeated, _) => setback(Setback::Rejected, None),
+            (State::Displaced(by), _) => setback(Setback::Displaced, Some(*by)),
+            (State::Faulty(_), _) => setback(Setback::Impossible, None),
+            (_, Some(Hindrance::Rival(by))) => setback(Setback::Outranked, Some(by)),
+            (State::Outvoted(by), _) => setback(Setback::Outranked, Some(*by)),
+            (_, Some(Hindrance::FailedParent(parent))) => {
+                setback(Setback::ParentFailed, Some(parent))
+            }
+            (State::Passed | State::Waiting, Some(Hindrance::OpenParent(parent))) => {
+                setback(Setback::Blocked, Some(parent))
+            }
+            (State::Open | State::Waiting, _) => self.of_undecided(proposal)?,
+        })
+    }
+
+    fn of_undecided(&self, proposal: &Proposal) -> Option<Row> {
+        let id = proposal.statement().id();
+        let changes = self.roster.get_or_init(|| self.node.roster_changes(self.page).collect());
+        // The votes on the steps of a founding are cast without a person (G14).
+        let is_founding = self.page.founder().is_some() && proposal.register() == Register::Roster;
+        let cause = if is_founding {
+            None
+        } else {
+            more_votes::cause(self.node, self.page, changes, proposal)
+        };
+        if cause.is_some() {
+            return Some(Row::new(id, Setback::NeedsMoreVotes, cause));
+        }
+        let has_lost_a_vote = proposal.cast().any(|(_, cast)| cast.choice == Choice::Withdraw);
+        has_lost_a_vote.then(|| Row::new(id, Setback::VoteWithdrawn, None))
+    }
+
+    fn of_failed(&self, id: Id, ended: Ended) -> Option<Row> {
+        let statement = self.statement(&id)?;
+        let (operation, sealed) = (statement.as_operation()?, self.page.page());
+        let (track, rules, parent) =
+            (operation.change.track(), sealed.parameters(), operation.change.parent());
+        let is_rejected =
+            ended.tally.is_some_and(|tally| tally.reject > 0 && tally.is_defeated(track, rules));
+        let had_votes =
+            ended.tally.is_some_and(|tally| tally.is_eligible(track, rules, sealed.roster().len()));
+        let base = |id: &Id| Some(self.statement(id)?.as_operation()?.base);
+        let has_parent_failed = match self.page.outcome(&parent) {
+            None | Some(Outcome::Sealed(_)) => false,
+            // With the same base, both have expired at once.
+            Some(Outcome::Expired(_)) => had_votes || base(&parent) != Some(operation.base),
+            Some(_) => true,
+        };
+        let (setback, cause) = match ended.outcome {
+            Outcome::AuthorGone(_) if !has_parent_failed => (Setback::AuthorLeft, None),
+            _ if is_rejected => (Setback::Rejected, None),
+            _ if has_parent_failed => (Setback::ParentFailed, Some(parent)),
+            Outcome::Superseded { by, .. } => (Setback::Superseded, Some(by)),
+            Outcome::Expired(_) if had_votes => (Setback::NotSealedInTime, None),
+            Outcome::Expired(_) => (Setback::Expired, None),
+            _ => (Setback::Impossible, None),
+        };
+        Some(Row::new(id, setback, cause))
+    }
+
+    /// Marks the failed operations that were taken back or made again. Of equal operations only the first stays.
+    fn settle(&self, author: &PublicKey, rows: &mut [Row]) {
+        let is_unapproved = |id: &Id| {
+            self.page.ended(id).and_then(|ended| ended.tally).is_some_and(|it| it.approvers == 0)
+        };
+        let unapproved = rows
+            .iter()
+            .filter(|row| row.has_failed())
+            .map(|row| row.id)
+            .filter(is_unapproved)
+            .collect();
+        let choices = last_choices(self.node, &self.page.page().id(), author, &unapproved);
+        let mut seen = BTreeSet::new();
+        for row in rows.iter_mut().filter(|row| row.has_failed()) {
+            let Some(statement) = self.statement(&row.id) else { continue };
+            let Some(operation) = statement.as_operation() else { continue };
+            row.is_settled = !seen.insert(fingerprint(&operation.change))
+                || choices.get(&row.id).is_some_and(|choice| *choice != Choice::Approve)
+                || self.is_made_again(row.id, operation);
+        }
+    }
+
+    /// Whether an operation that is on its way, or that was sealed since, takes the place of a failed operation.
+    fn is_made_again(&self, id: Id, failed: &Operation) -> bool {
+        let (page, register) = (self.page, failed.change.register());
+        // A change of records is made again from the present records, so the two operations can differ.
+        let takes_its_place = |other: &Operation| {
+            fingerprint(&other.change) == fingerprint(&failed.change)
+                || register != Register::Roster && other.author == failed.author
+        };
+        let is_on_its_way = |other: &Proposal| {
+            takes_its_place(other.operation())
+                && matches!(page.state(other), State::Open | State::Passed | State::Ratified)
+                && !other.is_taken_back()
+                && !matches!(
+                    page.hindrance(other),
+                    Some(Hindrance::Rival(_) | Hindrance::FailedParent(_))
+                )
+        };
+        if let Some(open) = page.proposal(&id) {
+            return page.rivals(open).any(is_on_its_way);
+        }
+        let ended_at = page.outcome(&id).map(Outcome::height);
+        let is_since = |version: &Id| {
+            *version != failed.change.parent()
+                && page.outcome(version).is_none_or(|it| Some(it.height()) >= ended_at)
+        };
+        let read = |version: Id| {
+            Some(version)
+                .filter(is_since)
+                .and_then(|id| self.statement(&id)?.as_operation().cloned())
+        };
+        let since =
+            std::iter::successors(read(page.version(&register)), |one| read(one.change.parent()));
+        page.proposals_on(&register).any(is_on_its_way)
+            || since.take(SOFT_CHAIN_MAX).any(|other| takes_its_place(&other))
+    }
+}
+
+/// Replaces the rows of a batch's operations with one row, if they all have the same setback.
+fn group(rows: &mut Vec<Row>, statement: &Statement) {
+    let Some(batch) = statement.as_batch() else { return };
+    let is_member = |row: &Row| batch.operations.binary_search(&row.id).is_ok();
+    let members: BTreeMap<usize, Row> =
+        rows.iter().copied().enumerate().filter(|(_, row)| is_member(row)).collect();
+    let Some((&at, &first)) = members.first_key_value() else { return };
+    if members.len() == batch.operations.len()
+        && members.values().all(|row| row.setback == first.setback)
+    {
+        rows[at] = Row {
+            id: statement.id(),
+            is_settled: members.values().all(|row| row.is_settled),
+            ..first
+        };
+        rows.retain(|row| !is_member(row));
+    }
+}

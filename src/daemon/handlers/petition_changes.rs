@@ -1,0 +1,111 @@
+//! The records that a petition changes (G13).
+
+use super::operations;
+use crate::{
+    api::{
+        change::{Diff, EntryChange},
+        request::Failure,
+    },
+    governance::{
+        Governance,
+        petition::{Petition, edit::Edit, inbox::Fate, request::RequestKey},
+    },
+    id::Id,
+    node::{
+        Node,
+        petitions::{inbox, outbox, requested},
+    },
+    page::{entry::RecordSets, name::Name},
+    sync::outbox::SentFate,
+};
+
+/// The entry before and after a petition, as people are shown it.
+///
+/// Without an edit, or with one that no longer fits the entry, it is the whole entry of the petition.
+pub(super) fn shown_change(
+    page: &Name,
+    petition: &Petition,
+    edit: Option<&Edit>,
+    before: RecordSets,
+) -> EntryChange {
+    let asking = petition.asking();
+    let admit = |sets| RecordSets::admit(sets, &asking.owner, page).ok();
+    let edited = |before: &RecordSets| admit(edit?.apply(&asking.sets, &before.clone().into_vec()));
+    let whole = || admit(asking.sets.clone()).unwrap_or_default();
+    let (before, after) = match edited(&before).unwrap_or_else(whole) {
+        // Once the request is granted, the version that it changed is forgotten. The requested records are shown then.
+        after if after == before => {
+            let requested = edited(&RecordSets::NONE).filter(|sets| *sets != RecordSets::NONE);
+            (RecordSets::NONE, requested.unwrap_or_else(whole))
+        }
+        after => (before, after),
+    };
+    EntryChange { owner: asking.owner.clone(), before: Some(before), after }
+}
+
+/// The records that a petition changes. `operation` is the operation that proposes it.
+pub(super) fn diff(
+    page: &Governance,
+    petition: &Petition,
+    edit: Option<&Edit>,
+    operation: Option<Id>,
+) -> Diff {
+    let owner = &petition.asking().owner;
+    // An accepted petition may be ratified already. The diff shows the version that it changed.
+    let before = match operation.and_then(|operation| page.proposal(&operation)) {
+        Some(proposal) => operations::at_version(page, owner, proposal.operation().change.parent()),
+        None => page.ratified(owner).0,
+    };
+    let entry = shown_change(page.page().name(), petition, edit, before);
+    let grant = operations::grant(page, &entry);
+    Diff { id: petition.id(), entry, lists_unchanged: false, grant, site: None }
+}
+
+/// The ids of the other petitions of a petition's request, as far as they are here.
+pub(super) fn other_parts(
+    node: &Node,
+    page: &Governance,
+    first: &Petition,
+) -> Result<Vec<Id>, Failure> {
+    let (key, now) = (RequestKey::of(first), node.timestamp());
+    if matches!(key, RequestKey::Single(_)) {
+        return Ok(Vec::new());
+    }
+    let parts: Vec<Petition> = match inbox::request_of(node, page, &first.id(), now)? {
+        Some(request) => request.parts.into_iter().map(|row| row.petition).collect(),
+        None => {
+            let sent = outbox::rows(node, &page.page().id(), true, now)?;
+            sent.into_iter()
+                .map(|row| row.petition)
+                .filter(|it| RequestKey::of(it) == key)
+                .collect()
+        }
+    };
+    Ok(parts.iter().map(Petition::id).filter(|id| *id != first.id()).collect())
+}
+
+/// A petition in an inbox or an outbox.
+pub(super) struct Stored {
+    pub petition: Petition,
+    pub edit: Option<Edit>,
+    /// The operation with which a participant has taken it up.
+    pub operation: Option<Id>,
+}
+
+pub(super) fn find(node: &Node, page: &Governance, id: &Id) -> Result<Option<Stored>, Failure> {
+    let (page_id, now) = (page.page().id(), node.timestamp());
+    let sent = outbox::row(node, &page_id, id)?;
+    let Some(row) = inbox::with_prefix(node, &page_id, &id.to_string())?.pop() else {
+        return Ok(sent.map(|sent| Stored {
+            edit: Edit::read(sent.petition.asking()).1,
+            operation: if let SentFate::TakenUp(id) = sent.fate(now.0) { Some(id) } else { None },
+            petition: sent.petition,
+        }));
+    };
+    let fate = outbox::fate(&row, sent.as_ref(), now);
+    Ok(Some(Stored {
+        edit: requested::edit(node, page, &row),
+        operation: if let Fate::TakenUp(id) = fate { Some(id) } else { None },
+        petition: row.petition,
+    }))
+}

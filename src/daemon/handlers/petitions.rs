@@ -1,0 +1,577 @@
+//! The answers about petitions (G13).
+//!
+//! A petition is in the inbox of a host or the outbox of a sender. The petitions of one request are reported as one.
+
+pub(super) mod light;
+
+use std::cmp::Reverse;
+
+use super::{
+    Api, batch, links,
+    marks::marked,
+    operations, petition_changes,
+    quorum::{Attendance, Seats},
+    removed, superseded, survey,
+};
+use crate::{
+    api::{
+        change::{EntryChange, Subject},
+        decisions::ProposalAnswer,
+        error::proposal::ProposalError,
+        inbox::{Inbox, PageInbox},
+        petition::{
+            HostResponse, Origin, Petition as Reported, PetitionList, PetitionState, Purpose,
+            RequestDraft, RequestPart,
+        },
+        proposal::ProposalState,
+        request::Failure,
+    },
+    governance::{
+        Governance, Proposal, State,
+        history::Outcome,
+        owners::nearest_record,
+        petition::{
+            Petition, Refusal,
+            edit::Edit,
+            inbox::{Fate, Row, Source},
+            request::{self, Request, Words},
+        },
+        seal::quorum,
+    },
+    id::Id,
+    key::{PublicKey, RawKey},
+    limits::INBOX_OPERATIONS_MAX,
+    node::{
+        Node,
+        petitions::{
+            decided,
+            hosts::{self, Addressee, is_elsewhere, other_hosts},
+            inbox, outbox, requested,
+        },
+    },
+    page::{entry::Rdata, name::Owner, record::RecordType},
+    sync::{
+        message::PetitionAnswer,
+        outbox::{Sent, SentFate},
+        petition_stages::Stage,
+    },
+    text::change::diff::full,
+    time::Timestamp,
+};
+
+#[doc(hidden)]
+pub use crate::compat::paths::petitions::*;
+
+/// What a person needs to sign a request to a page, which may be a light copy.
+pub(crate) fn draft(
+    api: Api<'_>,
+    page: &str,
+    author: RawKey,
+    owners: &[Owner],
+) -> Result<RequestDraft, Failure> {
+    let (node, now) = (api.node, api.node.timestamp());
+    let author = PublicKey::admit(author).map_err(Failure::refused)?;
+    let (draft, received) = match node.select(&page.to_owned()) {
+        Ok(page) => {
+            // After a handover the record has a date from the former owner's clock.
+            let records = owners.iter().filter_map(|owner| nearest_record(&page, owner));
+            let applied = records.filter(|record| record.key == author).map(|record| record.date);
+            let draft = RequestDraft {
+                page: page.page().id(),
+                name: page.page().name().clone(),
+                takes_part: page.page().roster().power(&author).is_some(),
+                entries: owners.iter().map(|owner| page.ratified(owner).0.into_vec()).collect(),
+                newest: applied.max().unwrap_or_default(),
+                is_demonstration: page.page().is_demonstration(),
+            };
+            (draft, inbox::rows(node, &page.page().id(), true, now)?)
+        }
+        Err(failure) => {
+            let copy = node.select_light_copy(page).ok_or(failure)?;
+            (light::draft(api, copy, &author, owners)?, Vec::new())
+        }
+    };
+    let sent = outbox::rows(node, &draft.page, true, now)?;
+    let known =
+        sent.iter().map(|row| &row.petition).chain(received.iter().map(|row| &row.petition));
+    let dates =
+        known.filter(|one| one.author() == author).map(|one| Timestamp(one.asking().created));
+    Ok(RequestDraft { newest: dates.fold(draft.newest, Ord::max), ..draft })
+}
+
+/// Accepts a petition made on this machine. It waits here if this node hosts the page or none does, and is sent to all others
+/// that do, now or later.
+pub(crate) fn submit(
+    node: &Node,
+    petition: &Rdata,
+    now: Timestamp,
+) -> Result<ProposalAnswer, Failure> {
+    if let Ok(petition) = Petition::admit(&petition.0)
+        && let Some(Addressee::Light(copy)) = Addressee::of(node, &petition.page())
+    {
+        light::send(node, &copy, &petition, now)?;
+        return answer_of_sent(node, &Addressee::Light(copy), &petition, now);
+    }
+    let (page, petition) = inbox::judged(node, &petition.0)?;
+    node.note_used(&petition.page());
+    if is_elsewhere(node, &page) {
+        return send(node, &page, &petition, now);
+    }
+    inbox::put(node, &page, &petition, now)?;
+    // A host may have been named meanwhile, and the inbox searched before this petition was in it.
+    let page = node.page(&petition.page()).unwrap_or(page);
+    if !other_hosts(node, &page).is_empty()
+        && let Err(failure) = outbox::share(node, &petition, now)
+    {
+        inbox::take_back(node, &petition)?;
+        return Err(failure);
+    }
+    answer(node, &page, &petition, now)
+}
+
+/// Puts a petition into the outbox, for the hosts of its page.
+pub(crate) fn send(
+    node: &Node,
+    page: &Governance,
+    petition: &Petition,
+    now: Timestamp,
+) -> Result<ProposalAnswer, Failure> {
+    outbox::put(node, petition, now)?;
+    answer_of_sent(node, &Addressee::Whole(Box::new(page.clone())), petition, now)
+}
+
+/// The petition whose id starts with `prefix`, on any page.
+pub(crate) fn find(node: &Node, prefix: &str, now: Timestamp) -> Result<ProposalAnswer, Failure> {
+    let mut found = Vec::new();
+    for page in node.pages() {
+        let rows = inbox::with_prefix(node, &page.page().id(), prefix)?;
+        for row in &rows {
+            found.push(answer(node, &page, &row.petition, now)?);
+        }
+        found.extend(find_sent(node, &page, prefix, now)?);
+    }
+    for page in hosts::petitioned_copies(node).into_iter().map(Addressee::Light) {
+        for row in outbox::hurried(node, &page.id(), prefix)? {
+            found.push(answer_of_sent(node, &page, &row.petition, now)?);
+        }
+    }
+    match (found.len(), found.pop()) {
+        (1, Some(only)) => Ok(only),
+        (_, None) => Err(ProposalError::NoPetition { prefix: prefix.to_owned() }.into()),
+        (count, Some(last)) => {
+            let ids: Vec<String> = found.iter().chain([&last]).take(5).filter_map(id_of).collect();
+            Err(Failure::refused(format!(
+                "`{prefix}` matches {count} petitions, including {}: give more digits",
+                ids.join(", ")
+            )))
+        }
+    }
+}
+
+fn id_of(answer: &ProposalAnswer) -> Option<String> {
+    match answer {
+        ProposalAnswer::Petition(petition, _) => Some(petition.id.to_string()),
+        _ => None,
+    }
+}
+
+/// The sent petitions to a page whose ids start with `prefix`, except petitions in the local inbox.
+pub(crate) fn find_sent(
+    node: &Node,
+    page: &Governance,
+    prefix: &str,
+    now: Timestamp,
+) -> Result<Vec<ProposalAnswer>, Failure> {
+    let rows = sent_only(node, outbox::hurried(node, &page.page().id(), prefix)?)?;
+    let page = Addressee::Whole(Box::new(page.clone()));
+    rows.iter().map(|row| answer_of_sent(node, &page, &row.petition, now)).collect()
+}
+
+/// The sent petitions that are not in an inbox here as well.
+fn sent_only(node: &Node, rows: Vec<Sent>) -> Result<Vec<Sent>, Failure> {
+    let rows = rows.into_iter().map(|row| Ok((inbox::has(node, &row.petition)?, row)));
+    let rows = rows.filter(|row| !matches!(row, Ok((true, _))));
+    rows.map(|row| row.map(|(_, row)| row)).collect()
+}
+
+/// The petitions to a page in order of arrival, then those sent from here to its hosts.
+pub(crate) fn list(
+    node: &Node,
+    page: &Governance,
+    all: bool,
+    now: Timestamp,
+) -> Result<PetitionList, Failure> {
+    let mut petitions = marked(node, page, petitions(node, page, all, now)?, now)?;
+    petitions.extend(list_sent(node, page, all, now)?);
+    Ok(PetitionList { page: page.page().name().to_string(), petitions })
+}
+
+/// The sent petitions to a page, except petitions in the local inbox: undecided only, or `all`.
+pub(crate) fn list_sent(
+    node: &Node,
+    page: &Governance,
+    all: bool,
+    now: Timestamp,
+) -> Result<Vec<Reported>, Failure> {
+    let rows = sent_only(node, outbox::rows(node, &page.page().id(), true, now)?)?;
+    let is_listed =
+        |row: &Sent| all || !row.is_over(now) && !inbox::has_joined(page, &row.petition);
+    let mut requests = request::group(rows, |row| &row.petition);
+    requests.retain(|request| request.parts.iter().any(is_listed));
+    Ok(requests.iter().map(|request| report_of_sent(page, request, now)).collect())
+}
+
+/// The petitions made on this machine, to any page, newest first.
+pub(crate) fn list_own(node: &Node, now: Timestamp) -> Result<PetitionList, Failure> {
+    let mut own = Vec::new();
+    for page in survey::in_order(node) {
+        // Most inboxes have only the petitions of other machines.
+        let rows = inbox::rows(node, &page.page().id(), true, now)?;
+        if rows.iter().any(|row| row.source == Source::Local) {
+            for request in inbox::requests(node, &page, true, now)? {
+                if request.parts.iter().any(|row| row.source == Source::Local) {
+                    own.push(report(node, &page, &request, now)?);
+                }
+            }
+        }
+        own.extend(list_sent(node, &page, true, now)?);
+    }
+    for copy in hosts::petitioned_copies(node) {
+        let requests =
+            request::group(outbox::rows(node, &copy.id(), true, now)?, |it| &it.petition);
+        own.extend(requests.iter().map(|request| light::report(&copy, request, now)));
+    }
+    own.sort_by_key(|petition| (Reverse(petition.received), petition.id));
+    Ok(PetitionList { page: String::new(), petitions: own })
+}
+
+/// Records a participant's refusal of a petition.
+pub(crate) fn decline(
+    node: &Node,
+    refusal: &Rdata,
+    now: Timestamp,
+) -> Result<ProposalAnswer, Failure> {
+    let (page, row) = inbox::decline(node, &refusal.0, now)?;
+    answer(node, &page, &row.petition, now)
+}
+
+impl Api<'_> {
+    /// Everything that waits for this participant, on all pages.
+    ///
+    /// # Errors
+    /// [`Failure`] when the key is invalid, or an inbox cannot be read.
+    pub(crate) fn awaiting(self, key: RawKey, now: Timestamp) -> Result<Inbox, Failure> {
+        let node = self.node;
+        let key = PublicKey::admit(key).map_err(Failure::refused)?;
+        let (mut pages, mut unsealed, mut unhosted, mut gone) =
+            <(Vec<_>, Vec<_>, Vec<_>, Vec<_>)>::default();
+        let attendance = Attendance::of(self);
+        for page in survey::in_order(node) {
+            if node.successor_page(page.page()).is_some() {
+                continue;
+            }
+            if page.page().roster().power(&key).is_none() {
+                gone.extend(removed::of(node, &page, &key, now.0));
+                continue;
+            }
+            let seats = Seats::of(&page, &attendance);
+            let (batches, batched) =
+                batch::awaiting(node, &page, &seats, |proposal| awaits(&page, proposal, &key));
+            let alone = page.proposals().filter(|one| !batched.contains(&one.statement().id()));
+            let open: Vec<&Proposal> =
+                alone.filter(|proposal| awaits(&page, proposal, &key)).collect();
+            let listed = open.iter().take(INBOX_OPERATIONS_MAX);
+            let missing = survey::obstacle(&page, &attendance);
+            let is_sealed = missing.is_none() && page.seating().power() > 0;
+            unsealed.extend(missing.filter(|_| page.speaker(&key).is_none()));
+            let waits_for_host = is_sealed && page.presence(&key).is_none();
+            unhosted.extend(waits_for_host.then(|| node.name_selector(page.page())));
+            let mut awaiting = PageInbox {
+                page: node.name_selector(page.page()),
+                page_id: page.page().id(),
+                name: page.page().name().clone(),
+                batches,
+                proposals: listed
+                    .map(|proposal| operations::operation(&page, &seats, proposal))
+                    .collect(),
+                more: open.len().saturating_sub(INBOX_OPERATIONS_MAX),
+                petitions: marked(node, &page, petitions(node, &page, false, now)?, now)?,
+                superseded: superseded::of(node, &page, &key, now),
+            };
+            links::check_requests(self, &page, &mut awaiting.petitions);
+            if awaiting.ids().next().is_some() || !awaiting.superseded.is_empty() {
+                pages.push(awaiting);
+            }
+        }
+        Ok(Inbox { key, pages, obstacles: unsealed, unhosted, removed: gone, offered: Vec::new() })
+    }
+}
+
+/// Whether the participant can vote on this operation and has not. A withdrawn ballot can be
+/// replaced.
+pub(super) fn awaits(page: &Governance, proposal: &Proposal, key: &PublicKey) -> bool {
+    page.state(proposal) == State::Open
+        && !proposal.is_taken_back()
+        && proposal.cast_of(key).is_none()
+        && !page.has_failed_parent(proposal)
+}
+
+/// The petitions in the inbox of a page: undecided only, or `all`.
+pub(super) fn petitions(
+    node: &Node,
+    page: &Governance,
+    all: bool,
+    now: Timestamp,
+) -> Result<Vec<Reported>, Failure> {
+    let requests = inbox::requests(node, page, all, now)?;
+    let reports = requests.iter().map(|request| report(node, page, request, now));
+    let mut reports = reports.collect::<Result<Vec<Reported>, Failure>>()?;
+    // Another host may have reported a decision.
+    reports.retain(|report| all || report.state == PetitionState::Waiting);
+    Ok(reports)
+}
+
+/// The request that a petition in an inbox is a part of, and that petition.
+fn answer(
+    node: &Node,
+    page: &Governance,
+    petition: &Petition,
+    now: Timestamp,
+) -> Result<ProposalAnswer, Failure> {
+    let request = inbox::request_of(node, page, &petition.id(), now)?;
+    let report = report(node, page, &request.ok_or_else(|| gone(petition))?, now)?;
+    Ok(ProposalAnswer::Petition(Box::new(report), Rdata(petition.bytes().into())))
+}
+
+/// The same for a petition in an outbox.
+fn answer_of_sent(
+    node: &Node,
+    page: &Addressee,
+    petition: &Petition,
+    now: Timestamp,
+) -> Result<ProposalAnswer, Failure> {
+    let request = outbox::request_of(node, petition)?.ok_or_else(|| gone(petition))?;
+    let report = match page {
+        Addressee::Whole(page) => report_of_sent(page, &request, now),
+        Addressee::Light(copy) => light::report(copy, &request, now),
+    };
+    Ok(ProposalAnswer::Petition(Box::new(report), Rdata(petition.bytes().into())))
+}
+
+fn gone(petition: &Petition) -> ProposalError {
+    ProposalError::NoPetition { prefix: petition.id().short() }
+}
+
+fn report(
+    node: &Node,
+    page: &Governance,
+    request: &Request<Row>,
+    now: Timestamp,
+) -> Result<Reported, Failure> {
+    let parts = request.parts.iter().map(|row| row_report(node, page, row, now));
+    Ok(merged(request, parts.collect::<Result<_, Failure>>()?))
+}
+
+/// One report from the reports of a request's parts. A request is as far as its least advanced part.
+fn merged<T>(request: &Request<T>, mut reports: Vec<Reported>) -> Reported {
+    use PetitionState::*;
+    let order = [Refused, NotTaken, OnItsWay, Expired, Waiting, TakenUp];
+    let rank = |report: &Reported| {
+        let is_accepted =
+            matches!(report.proposal_state, Some(ProposalState::Ratified | ProposalState::Sealed));
+        (order.iter().position(|state| *state == report.state), is_accepted)
+    };
+    let least = (0..reports.len()).min_by_key(|place| rank(&reports[*place])).unwrap_or_default();
+    let (owner, purpose) = (reports[0].owner.clone(), reports[0].purpose.clone());
+    let link = reports.iter().find_map(|report| report.link);
+    let lines = reports.iter_mut().flat_map(|report| std::mem::take(&mut report.lines)).collect();
+    let parts = reports.iter_mut().flat_map(|report| std::mem::take(&mut report.parts)).collect();
+    let (id, is_whole) = (request.id, request.is_whole);
+    Reported { id, owner, purpose, link, lines, parts, is_whole, ..reports.swap_remove(least) }
+}
+
+/// Reports a petition in an inbox. One that was made here may have been decided at another host of the page.
+fn row_report(
+    node: &Node,
+    page: &Governance,
+    row: &Row,
+    now: Timestamp,
+) -> Result<Reported, Failure> {
+    let (origin, sent) = match row.source {
+        Source::Local => {
+            (Origin::Local, outbox::row(node, &row.petition.page(), &row.petition.id())?)
+        }
+        Source::Address(address) => (Origin::Peer(address), None),
+    };
+    let fate = outbox::fate(row, sent.as_ref(), now);
+    let (state, operation, refusal) = match &fate {
+        Fate::Waiting => (PetitionState::Waiting, None, None),
+        Fate::TakenUp(operation) => (PetitionState::TakenUp, Some(*operation), None),
+        Fate::Refused(refusal) => (PetitionState::Refused, None, Some(refusal)),
+        Fate::Expired => (PetitionState::Expired, None, None),
+    };
+    let (received, expires) = (Timestamp(row.received), Timestamp(row.expires()));
+    let responses = sent.iter().flat_map(responses).collect();
+    let progress = Progress { origin, state, received, operation, refusal, expires, responses };
+    let edit = requested::edit(node, page, row);
+    let mut report = with_progress(page, &row.petition, edit.as_ref(), progress, now);
+    let is_undecided =
+        inbox::proposed(page, &row.petition).is_none() && !inbox::has_joined(page, &row.petition);
+    // A rejected proposal ends as superseded or expired, which would offer the request again.
+    if let Some(rejected) =
+        is_undecided.then(|| decided::rejection(node, page, &row.petition)).flatten()
+    {
+        report.state = PetitionState::TakenUp;
+        (report.proposal, report.proposal_state) = (Some(rejected), Some(ProposalState::Defeated));
+    }
+    Ok(report)
+}
+
+fn report_of_sent(page: &Governance, request: &Request<Sent>, now: Timestamp) -> Reported {
+    let part = |row: &Sent| {
+        let (fate, edit) = (row.fate(now.0), Words::read(row.petition.asking()).edit);
+        let report =
+            with_progress(page, &row.petition, edit.as_ref(), sent_progress(row, &fate), now);
+        // The operation that was sealed in its place may grant the request too. Its hosts know that.
+        let own = report.proposal_state;
+        let certain = own.filter(|state| *state != ProposalState::Superseded);
+        let claimed =
+            claimed_state(row).filter(|it| own.is_none() || *it != ProposalState::Defeated);
+        Reported { proposal_state: certain.or(claimed).or(own), ..report }
+    };
+    merged(request, request.parts.iter().map(part).collect())
+}
+
+/// The state of a sent petition's proposal, as its hosts claim.
+fn claimed_state(row: &Sent) -> Option<ProposalState> {
+    Some(match row.stage()? {
+        Stage::Rejected => ProposalState::Defeated,
+        Stage::Accepted => ProposalState::Ratified,
+        Stage::Final => ProposalState::Sealed,
+        _ => ProposalState::Open,
+    })
+}
+
+fn sent_progress<'a>(row: &Sent, fate: &'a SentFate) -> Progress<'a> {
+    let (state, operation, refusal) = match fate {
+        SentFate::OnItsWay => (PetitionState::OnItsWay, None, None),
+        SentFate::NotTaken(_) => (PetitionState::NotTaken, None, None),
+        SentFate::Waiting => (PetitionState::Waiting, None, None),
+        SentFate::TakenUp(operation) => (PetitionState::TakenUp, Some(*operation), None),
+        SentFate::Refused(refusal) => (PetitionState::Refused, None, Some(refusal)),
+        SentFate::Expired => (PetitionState::Expired, None, None),
+    };
+    let (received, expires) = (Timestamp(row.kept), Timestamp(row.expires()));
+    let responses = responses(row).collect();
+    Progress { origin: Origin::Sent, state, received, operation, refusal, expires, responses }
+}
+
+fn responses(sent: &Sent) -> impl Iterator<Item = HostResponse> {
+    sent.words().map(|(host, word)| {
+        let (state, reason) = match &word.answer {
+            PetitionAnswer::Waiting(_) => (PetitionState::Waiting, ""),
+            PetitionAnswer::TakenUp(_) => (PetitionState::TakenUp, ""),
+            PetitionAnswer::Refused(_) => (PetitionState::Refused, ""),
+            PetitionAnswer::Expired(_) => (PetitionState::Expired, ""),
+            PetitionAnswer::Unknown(_) => (PetitionState::Unknown, ""),
+            PetitionAnswer::NotTaken(why) => (PetitionState::NotTaken, why.as_str()),
+        };
+        HostResponse { host: *host, state, at: Timestamp(word.at), reason: reason.to_owned() }
+    })
+}
+
+/// How far a petition is, according to an inbox or an outbox.
+pub(crate) struct Progress<'a> {
+    pub origin: Origin,
+    pub state: PetitionState,
+    pub received: Timestamp,
+    pub operation: Option<Id>,
+    pub refusal: Option<&'a Refusal>,
+    pub expires: Timestamp,
+    pub responses: Vec<HostResponse>,
+}
+
+/// Reports a petition. What the page shows takes precedence over `status`.
+pub(crate) fn with_progress(
+    page: &Governance,
+    petition: &Petition,
+    edit: Option<&Edit>,
+    status: Progress<'_>,
+    now: Timestamp,
+) -> Reported {
+    let (asking, refusal) = (petition.asking(), status.refusal);
+    // Another participant may have proposed it, also on another node.
+    let proposed = inbox::proposed(page, petition);
+    // After a failed proposal, a second proposal may have admitted the author.
+    let is_current = |id: &Id| {
+        matches!(page.outcome(id), None | Some(Outcome::Sealed(_)))
+            || !inbox::has_joined(page, petition)
+    };
+    let operation = proposed.or(status.operation.filter(is_current));
+    let joins_as = inbox::applicant_name(page, petition);
+    let (purpose, lines, link, message) = match &joins_as {
+        Some(_) if petition.lost_key().is_some() => (Purpose::ReplaceKey, Vec::new(), None, ""),
+        Some(name) => (Purpose::Join(name.clone()), Vec::new(), None, ""),
+        None => {
+            let diff = petition_changes::diff(page, petition, edit, operation);
+            (
+                Purpose::Records(Subject::of_entry(&diff.entry)),
+                full(&diff),
+                new_link(&diff.entry),
+                Words::read(asking).message,
+            )
+        }
+    };
+    let is_taken_up = proposed.is_some() || inbox::has_joined(page, petition);
+    Reported {
+        id: petition.id(),
+        page: page.page().name().clone(),
+        page_id: page.page().id(),
+        author: petition.author(),
+        owner: asking.owner.clone(),
+        purpose,
+        lines,
+        link,
+        message: message.to_owned(),
+        joins_as,
+        created: Timestamp(asking.created),
+        received: status.received,
+        state: if is_taken_up { PetitionState::TakenUp } else { status.state },
+        proposal: operation,
+        proposal_state: operation.and_then(|id| operations::state(page, &id)),
+        final_from: operation.and_then(|id| final_from(page, &id)),
+        refused_by: refusal.map(Refusal::author),
+        reason: refusal.map_or("", |refusal| refusal.words()).to_owned(),
+        expires_at: status.expires,
+        expires_in: status.expires.since(now),
+        origin: status.origin,
+        responses: status.responses,
+        parts: vec![RequestPart { id: petition.id(), owner: asking.owner.clone() }],
+        is_whole: true,
+        standing: None,
+        related: Vec::new(),
+        checked_links: Vec::new(),
+        summary: String::new(),
+        diff: Vec::new(),
+    }
+}
+
+/// The subpage that a change links.
+fn new_link(EntryChange { before, after, .. }: &EntryChange) -> Option<Id> {
+    let old = before.as_ref().and_then(|old| old.get(RecordType::PAGE));
+    after.page_link().filter(|_| old != after.get(RecordType::PAGE)).map(|link| link.page)
+}
+
+/// When an accepted change of participants becomes final. `None` while too few of them have named a node.
+fn final_from(page: &Governance, operation: &Id) -> Option<Timestamp> {
+    let state = page.proposal(operation).map(|proposal| page.state(proposal));
+    let (roster, parameters) = (page.page().roster(), page.page().parameters());
+    let seated = roster.iter().filter(|(key, _)| page.speaker(key).is_some());
+    let seated: u64 = seated.map(|(_, power)| u64::from(power)).sum();
+    let is_due =
+        state == Some(State::Passed) && seated >= quorum(parameters.track2_bp, roster.total());
+    is_due.then(|| operations::seal_due(page))
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,145 @@
+//! Requests from a light copy, which has no proposals and only some entries of its page (G13, N12).
+
+use super::{Api, merged, sent_progress};
+use crate::{
+    api::{
+        change::{Diff, Subject},
+        error::proposal::ProposalError,
+        page::JoinProgress,
+        petition::{Petition as Reported, Purpose, RequestDraft, RequestPart},
+        request::Failure,
+    },
+    daemon::handlers::petition_changes::shown_change,
+    dns::Lacking,
+    governance::petition::{
+        Petition, PetitionRefusal, Refusal,
+        request::{Request, Words},
+    },
+    id::Id,
+    key::PublicKey,
+    node::{
+        Node, Progress,
+        petitions::{hosts, outbox},
+    },
+    page::{
+        entry::RecordSets,
+        entry_key,
+        name::{Name, Owner},
+        participant_key,
+    },
+    sync::{light_copy::LightCopy, outbox::Sent},
+    text::change::diff::full,
+    time::Timestamp,
+};
+
+/// Fetches a page for a request, as a light copy where that is allowed. No name resolves from it because of this.
+///
+/// Returns `None` if the page is here already.
+pub(crate) fn fetch(api: Api<'_>, name: Name, page: Id) -> Result<Option<JoinProgress>, Failure> {
+    let node = api.node;
+    let stored = node.page(&page).map(|whole| whole.page().name().clone());
+    if let Some(its_name) = stored.or_else(|| Some(node.light_copy(&page)?.name)) {
+        let is_meant = its_name == name;
+        return is_meant
+            .then_some(None)
+            .ok_or_else(|| ProposalError::OtherName { page, name, its_name }.into());
+    }
+    let peers = api.peers().ok_or(ProposalError::NoPeersForRequest { page })?;
+    let before = node.light_choice(&page);
+    node.choose_light(&page, Some(!node.forbids_light_copies() && !name.is_root()))?;
+    let progress: Progress = &mut |_, _, _| {};
+    peers.join(&Lacking { page, name }, progress).map(Some).or_else(|why| {
+        node.choose_light(&page, before)?;
+        Err(Failure::refused(format!("{page} cannot be fetched: {why}")))
+    })
+}
+
+/// Fetches the entries that a request changes, and the seats that name the page's hosts.
+pub(super) fn draft(
+    api: Api<'_>,
+    copy: LightCopy,
+    author: &PublicKey,
+    owners: &[Owner],
+) -> Result<RequestDraft, Failure> {
+    let (page, seat) = (copy.id(), participant_key(author));
+    let keys = owners.iter().map(entry_key).chain([seat]).chain(hosts::seat_keys(&copy));
+    let keys: Vec<Id> = keys.collect();
+    if let Some(peers) = api.peers() {
+        peers.fetch_buckets(&page, &keys);
+    }
+    let copy = api.node.light_copy(&page).unwrap_or(copy);
+    let entry = |owner: &Owner| {
+        let missing = || ProposalError::NoBucket { page: copy.name.clone(), owner: owner.clone() };
+        copy.sets(owner).map(RecordSets::into_vec).ok_or_else(missing)
+    };
+    Ok(RequestDraft {
+        page,
+        name: copy.name.clone(),
+        takes_part: copy.buckets.leaves().get(&seat).is_some(),
+        entries: owners.iter().map(entry).collect::<Result<_, ProposalError>>()?,
+        newest: Timestamp::EPOCH,
+        is_demonstration: false,
+    })
+}
+
+/// Puts a petition into the outbox. The copy is kept from then on.
+pub(super) fn send(
+    node: &Node,
+    copy: &LightCopy,
+    petition: &Petition,
+    now: Timestamp,
+) -> Result<(), Failure> {
+    let asking = petition.asking();
+    RecordSets::admit(asking.sets.clone(), &asking.owner, &copy.name).map_err(|refusal| {
+        Failure::refused(format!("the petition is refused: {}", PetitionRefusal::from(refusal)))
+    })?;
+    if node.light_choice(&copy.id()).is_none() {
+        node.choose_light(&copy.id(), Some(true))?;
+    }
+    outbox::put(node, petition, now).map(drop)
+}
+
+pub(super) fn report(copy: &LightCopy, request: &Request<Sent>, now: Timestamp) -> Reported {
+    merged(request, request.parts.iter().map(|row| part(copy, row, now)).collect())
+}
+
+fn part(copy: &LightCopy, row: &Sent, now: Timestamp) -> Reported {
+    let (petition, fate) = (&row.petition, row.fate(now.0));
+    let (asking, progress) = (petition.asking(), sent_progress(row, &fate));
+    let (id, words) = (petition.id(), Words::read(asking));
+    let before = copy.sets(&asking.owner).unwrap_or_default();
+    let entry = shown_change(&copy.name, petition, words.edit.as_ref(), before);
+    let (purpose, link) = (Purpose::Records(Subject::of_entry(&entry)), super::new_link(&entry));
+    let lines = full(&Diff { id, entry, lists_unchanged: false, grant: None, site: None });
+    Reported {
+        id,
+        page: copy.name.clone(),
+        page_id: copy.id(),
+        author: petition.author(),
+        owner: asking.owner.clone(),
+        purpose,
+        lines,
+        link,
+        message: words.message.to_owned(),
+        joins_as: None,
+        created: Timestamp(asking.created),
+        received: progress.received,
+        state: progress.state,
+        proposal: progress.operation,
+        proposal_state: super::claimed_state(row),
+        final_from: None,
+        refused_by: progress.refusal.map(Refusal::author),
+        reason: progress.refusal.map_or("", Refusal::words).to_owned(),
+        expires_at: progress.expires,
+        expires_in: progress.expires.since(now),
+        origin: progress.origin,
+        responses: progress.responses,
+        parts: vec![RequestPart { id, owner: asking.owner.clone() }],
+        is_whole: true,
+        standing: None,
+        related: Vec::new(),
+        checked_links: Vec::new(),
+        summary: String::new(),
+        diff: Vec::new(),
+    }
+}

@@ -1,0 +1,164 @@
+//! Collects the problems of a node from all its parts.
+
+use super::{
+    after_restore, attestations, beacon, clock,
+    hooks::HandlerHooks,
+    light, lost_nodes, names,
+    quorum::Seats,
+    survey::{Survey, concerns_user, obstacle, waits_for_a_seal},
+    unchosen,
+};
+use crate::{
+    api::problem::{Problem, ProblemKind, Remedy},
+    daemon::handle::DaemonHandle,
+    governance::{Governance, Proposal, State},
+    hooks::Features,
+    node::{forks, petitions::inbox},
+    page::name::Name,
+};
+
+/// The functions that find problems. Within an area, problems are listed in this order.
+const SOURCES: &[fn(&Survey<'_>) -> Vec<Problem>] = &[
+    daemon,
+    sealing,
+    attestations::problems,
+    light::problems,
+    |survey| survey.node.repair_problems(),
+    behind,
+    after_restore::problems,
+    |survey| survey.node.view_problems(),
+    |survey| survey.node.memory_problems(&survey.node.state()),
+    |survey| beacon::problems(survey.node),
+    |survey| names::problems(survey.node),
+    |survey| Features::setting_problems(survey.api),
+    unchosen::special_names,
+    settings,
+    anchors,
+    |survey| super::tree::problems(survey.node),
+    clock::problems,
+    lost_nodes::problems,
+    |survey| survey.node.voting_problems(),
+    |survey| survey.node.fork_problems(),
+    unchosen::only_sealed,
+    |survey| Features::problems(survey.api),
+    waiting,
+    |survey| survey.peer_problems.clone(),
+    // Last, because the other functions may find a damaged file when they read it.
+    storage,
+];
+
+/// All problems, sorted by area.
+pub(super) fn all(survey: &Survey<'_>) -> Vec<Problem> {
+    let mut problems: Vec<Problem> = SOURCES.iter().flat_map(|source| source(survey)).collect();
+    problems.sort_by_key(Problem::area);
+    problems
+}
+
+fn daemon(survey: &Survey<'_>) -> Vec<Problem> {
+    let none = || vec![Problem::new(ProblemKind::NoDaemon).with(Remedy::StartDaemon)];
+    survey.api.daemon.map_or_else(none, DaemonHandle::problems)
+}
+
+fn storage(survey: &Survey<'_>) -> Vec<Problem> {
+    let node = survey.node;
+    let mut problems = Vec::new();
+    if node.store.is_read_only() {
+        problems.push(Problem::new(ProblemKind::ReadOnly));
+    } else if node.store.is_full() || node.store.has_no_free_space() {
+        problems.push(Problem::new(ProblemKind::DiskFull));
+    }
+    problems.extend(node.damage_problems());
+    problems.extend(node.file_problems());
+    problems
+}
+
+/// Settings that have no effect.
+fn settings(survey: &Survey<'_>) -> Vec<Problem> {
+    let mut problems = Vec::new();
+    let mut names = survey.node.own_names_in_pages();
+    names.sort();
+    if !names.is_empty() {
+        problems.push(Problem::new(ProblemKind::AddressesOverridden { names }));
+    }
+    let unused = survey.api.daemon.iter().flat_map(|daemon| daemon.unused_settings(survey.node));
+    problems.extend(unused.map(Problem::from));
+    problems
+}
+
+fn anchors(survey: &Survey<'_>) -> Vec<Problem> {
+    let (node, peers) = (survey.node, survey.api.peers());
+    let mut problems = Vec::new();
+    if !node.anchors().contains_key(&Name::root()) {
+        let remedy = Remedy::JoinPage { name: Name::root(), page: None };
+        problems.push(Problem::new(ProblemKind::NoRoot).with(remedy));
+    }
+    for (name, page) in survey.missing_anchors() {
+        if !node.is_damaged(&page) {
+            let is_out_of_space = peers.is_some_and(|peers| peers.fetch_delay(&page).is_some())
+                && node.is_out_of_space(&page);
+            let progress = peers.map(|peers| peers.fetch_progress(&page));
+            problems.push(Problem::new(ProblemKind::PageMissing {
+                page,
+                name,
+                is_out_of_space,
+                progress,
+            }));
+        }
+    }
+    problems
+}
+
+fn behind(survey: &Survey<'_>) -> Vec<Problem> {
+    let node = survey.node;
+    let pages = survey.pages.iter().filter(|page| concerns_user(node, page));
+    pages.filter_map(|page| node.behind_problem(&node.state(), page)).collect()
+}
+
+/// Why changes do not become final, and the seals that are not expected within seconds (S8).
+fn sealing(survey: &Survey<'_>) -> Vec<Problem> {
+    let Survey { node, own, attendance, .. } = survey;
+    let blocked = own.iter().filter_map(|page| obstacle(page, attendance).map(Box::new));
+    let held_back = own.iter().filter_map(|page| node.held_back_problem(&page.page().id()));
+    // `behind` reports that problem.
+    let held_back =
+        held_back.filter(|problem| !matches!(problem.kind, ProblemKind::PageBehind { .. }));
+    let chosen =
+        own.iter().filter_map(|page| forks::missing_seal(page, &node.decisions(&page.page().id())));
+    let pending = own.iter().filter(|page| waits_for_a_seal(page));
+    let pending = pending.filter_map(|page| {
+        Some(Seats::of(page, attendance)).filter(Seats::are_enough)?.progress(page)
+    });
+    let (blocked, pending) =
+        (blocked.map(ProblemKind::SealBlocked), pending.map(ProblemKind::SealPending));
+    blocked
+        .map(Problem::new)
+        .chain(held_back)
+        .chain(chosen)
+        .chain(pending.map(Problem::new))
+        .collect()
+}
+
+/// The proposals of a page that wait for votes.
+pub(super) fn awaiting_votes(page: &Governance) -> impl Iterator<Item = &Proposal> {
+    page.proposals().filter(|one| {
+        page.state(one) == State::Open && !one.is_taken_back() && !page.has_failed_parent(one)
+    })
+}
+
+/// Proposals that wait for votes, and requests that wait for a response.
+fn waiting(survey: &Survey<'_>) -> Vec<Problem> {
+    let (node, mut problems) = (survey.node, Vec::new());
+    for page in survey.voting() {
+        let selector = || node.name_selector(page.page());
+        if let count @ 1.. = awaiting_votes(page).count() {
+            let kind = ProblemKind::VotesAwaited { selector: selector(), count };
+            problems.push(Problem::new(kind).with(Remedy::ShowProposals { selector: selector() }));
+        }
+        // An unreadable inbox is reported when it is opened.
+        if let Ok(count @ 1..) = inbox::waiting(node, page, node.now()) {
+            let kind = ProblemKind::RequestsWaiting { selector: selector(), count };
+            problems.push(Problem::new(kind).with(Remedy::ShowRequests { selector: selector() }));
+        }
+    }
+    problems
+}

@@ -1,0 +1,88 @@
+//! Handles the requests about proposals, petitions and the inbox.
+
+use super::{Api, hooks::ReviewHooks, operations, petitions};
+use crate::{
+    api::{
+        change::Subject,
+        decisions::{ProposalAnswer, ProposalRequest},
+        inbox::Inbox,
+        proposal::{Proposal, ProposalList, all_mut},
+        request::{Failure, PageSelector},
+    },
+    governance::Governance,
+    hooks::Features,
+    id::Id,
+    text::change::diff,
+};
+
+pub(super) fn handle(api: Api<'_>, request: ProposalRequest) -> Result<ProposalAnswer, Failure> {
+    let (node, now) = (api.node, api.node.timestamp());
+    let listed = |page: PageSelector,
+                  list: &dyn Fn(&Governance) -> Result<ProposalList, Failure>| {
+        let page = node.select(&page)?;
+        with_changes(api, &page, list(&page)?)
+    };
+    Ok(match request {
+        ProposalRequest::List { page, all, after } => {
+            ProposalAnswer::List(listed(page, &|page| {
+                Ok(operations::proposals(api, page, all, after))
+            })?)
+        }
+        ProposalRequest::Find { page, prefix } => {
+            ProposalAnswer::Found(listed(page, &|page| operations::proposal(api, page, &prefix))?)
+        }
+        ProposalRequest::Batch { page, prefix } => ProposalAnswer::Found(listed(page, &|page| {
+            operations::whole_batch(api, page, &prefix)
+        })?),
+        ProposalRequest::Inbox { key } => {
+            ProposalAnswer::Inbox(with_files(api, api.awaiting(key, now)?))
+        }
+        ProposalRequest::Ask { petition } => petitions::submit(node, &petition, now)?,
+        ProposalRequest::Refuse { refusal } => petitions::decline(node, &refusal, now)?,
+        ProposalRequest::Petition { prefix } => petitions::find(node, &prefix, now)?,
+        ProposalRequest::Petitions { page, all } => {
+            let page = node.select(&page)?;
+            let mut list = petitions::list(node, &page, all, now)?;
+            super::links::check_requests(api, &page, &mut list.petitions);
+            ProposalAnswer::Petitions(list)
+        }
+        ProposalRequest::DraftRequest { page, author, owners } => {
+            ProposalAnswer::RequestDraft(petitions::draft(api, &page, author, &owners)?)
+        }
+        ProposalRequest::FetchForRequest { name, page } => {
+            ProposalAnswer::Fetched(petitions::light::fetch(api, name, page)?)
+        }
+        ProposalRequest::OwnPetitions => ProposalAnswer::Petitions(petitions::list_own(node, now)?),
+    })
+}
+
+/// Completes a list with the records that ended proposals replaced, and with the files of sites.
+pub(super) fn with_changes(
+    api: Api<'_>,
+    page: &Governance,
+    mut list: ProposalList,
+) -> Result<ProposalList, Failure> {
+    let (ended, open): (Vec<&mut Proposal>, Vec<&mut Proposal>) =
+        all_mut(&mut list.batches, &mut list.proposals).partition(|one| one.ended_at().is_some());
+    let ids: Vec<Id> = ended.iter().map(|one| one.id).collect();
+    for (one, changed) in ended.into_iter().zip(api.node.page_changes(page.page(), &ids)?) {
+        if let Some(changed) = changed {
+            (one.subject, one.lines) =
+                (Subject::of_entry(&changed), diff::records(&changed, false, true));
+        }
+    }
+    Features::complete_lines(api, open.into_iter().map(|one| (page, one)).collect());
+    Ok(list)
+}
+
+fn with_files(api: Api<'_>, mut inbox: Inbox) -> Inbox {
+    let pages: Vec<_> = inbox.pages.iter().map(|one| api.node.page(&one.page_id)).collect();
+    let mut proposals = Vec::new();
+    for (waiting, page) in inbox.pages.iter_mut().zip(&pages) {
+        let Some(page) = page else { continue };
+        proposals
+            .extend(all_mut(&mut waiting.batches, &mut waiting.proposals).map(|one| (page, one)));
+    }
+    Features::complete_lines(api, proposals);
+    inbox
+}

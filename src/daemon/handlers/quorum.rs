@@ -1,0 +1,540 @@
+//! Finds out whether enough nodes can sign to make changes of a page final, and what helps if not (S2, S8).
+
+use std::{cell::RefCell, collections::BTreeMap, time::Duration};
+
+use imbl::OrdSet;
+
+use super::{Api, seal_progress::SealStatus};
+use crate::{
+    api::{
+        quorum::{Obstacle, Participants, QuorumWarning, SealProgress, Shortfall},
+        shares::Shares,
+    },
+    governance::{
+        Governance, operation::RosterChange, presence::Presence, rounds::waiting::Online,
+        seal::quorum, statement::Statement,
+    },
+    id::{Id, Kind},
+    key::PublicKey,
+    limits::NODE_LOST_AFTER,
+    node::{Node, liveness::Liveness},
+    page::genesis::Roster,
+    peers::Peers,
+    store::Cursor,
+    sync::last_heard::LastHeard,
+    time::Timestamp,
+};
+
+/// How long after its last connection a node still counts as there (choice: a restart, or a laptop that is carried to
+/// another room).
+const RECENT: Duration = Duration::from_secs(60);
+
+/// This node's view of the other nodes that vote on seals.
+#[derive(Clone)]
+pub struct Attendance<'n> {
+    own: PublicKey,
+    now: Timestamp,
+    /// When each other node was last connected. `None` without a daemon or without peers: then nothing is known.
+    met: Option<BTreeMap<PublicKey, Timestamp>>,
+    /// Pages whose other nodes are still looked for.
+    new_pages: OrdSet<Id>,
+    /// This node, if other nodes' signatures can arrive because a peer is connected.
+    connected: Option<&'n Node>,
+    /// The recent signatures of the nodes of each page. Read when a node of the page is not connected.
+    liveness: RefCell<BTreeMap<Id, Liveness>>,
+    /// This node, if it has a daemon that looks for peers.
+    node: Option<&'n Node>,
+    /// When the nodes of each page were last online. None while this node has not listened for them.
+    heard: RefCell<BTreeMap<Id, Option<LastHeard>>>,
+}
+
+/// The node that votes for a seat.
+enum Voter {
+    /// The node is online at times, or nothing else is known.
+    Named,
+    /// The node has not been seen for this many seconds, which is a week or more.
+    Lost(Duration),
+    /// The participant has named none that can vote.
+    Unnamed,
+}
+
+impl Attendance<'_> {
+    /// Collects the current state of a node's peers.
+    pub(crate) fn of(api: Api<'_>) -> Attendance<'_> {
+        let (node, peers) = (api.node, api.peers());
+        let met = peers.map(Peers::all_met);
+        let (own, now, new_pages) = (node.key(), node.timestamp(), node.new_pages());
+        let connected = peers.filter(|peers| peers.stats().connected > 0).map(|_| node);
+        let (liveness, heard, node) = (RefCell::default(), RefCell::default(), peers.map(|_| node));
+        Attendance { own, now, met, new_pages, connected, liveness, node, heard }
+    }
+
+    /// Whether a node of a page is present: it was connected recently, or its signatures arrive through other peers.
+    /// `None` if nothing is known of other nodes.
+    pub fn is_there(&self, page: &Governance, node: &PublicKey) -> Option<bool> {
+        if *node == self.own {
+            return Some(true);
+        }
+        let met = self.met.as_ref()?.get(node).copied();
+        if met.is_some_and(|met| self.now.since(met) < RECENT) {
+            return Some(true);
+        }
+        let indirect = self.with_liveness(page, |liveness| {
+            let signed = liveness.last_signed(node)?;
+            // Otherwise the node signed while it was connected, and has left since.
+            let is_indirect = met.is_none_or(|met| signed >= met + RECENT);
+            Some(self.now.since(signed) < RECENT || is_indirect && liveness.keeps_up(node))
+        });
+        Some(indirect == Some(true))
+    }
+
+    fn with_liveness<T>(
+        &self,
+        page: &Governance,
+        read: impl FnOnce(&Liveness) -> Option<T>,
+    ) -> Option<T> {
+        let node = self.connected?;
+        let mut pages = self.liveness.borrow_mut();
+        read(pages.entry(page.page().id()).or_insert_with(|| node.liveness(page)))
+    }
+
+    /// Whether this is the local node.
+    pub fn is_own(&self, node: &PublicKey) -> bool {
+        *node == self.own
+    }
+
+    /// When another node was last connected or signed for a page, if that is known.
+    pub fn last_met(&self, page: &Governance, node: &PublicKey) -> Option<Timestamp> {
+        let met = self.met.as_ref().filter(|_| *node != self.own)?.get(node).copied();
+        let heard = self.with_heard(page, |heard| heard.time(node));
+        met.max(heard).max(self.with_liveness(page, |liveness| liveness.last_signed(node)))
+    }
+
+    fn with_heard<T>(
+        &self,
+        page: &Governance,
+        read: impl FnOnce(&LastHeard) -> Option<T>,
+    ) -> Option<T> {
+        let (id, mut pages) = (page.page().id(), self.heard.borrow_mut());
+        let listened = || self.node.filter(|node| node.has_listened(&id))?.last_heard(&id);
+        read(pages.entry(id).or_insert_with(listened).as_ref()?)
+    }
+
+    /// For how long another node has not been seen, not even through peers, if that is a week or more.
+    pub fn lost_for(&self, page: &Governance, node: &PublicKey) -> Option<Duration> {
+        let since = |heard: &LastHeard| heard.since().max(named_at(page, node));
+        let heard =
+            self.with_heard(page, |heard| Some(heard.time(node).unwrap_or_else(|| since(heard))))?;
+        let silence = self.now.since(heard.max(self.last_met(page, node).unwrap_or_default()));
+        (*node != self.own && silence >= NODE_LOST_AFTER).then_some(silence)
+    }
+
+    fn voter(&self, page: &Governance, participant: &PublicKey) -> Voter {
+        match signer(page, participant, &self.own) {
+            None => Voter::Unnamed,
+            Some(node) => self.lost_for(page, &node).map_or(Voter::Named, Voter::Lost),
+        }
+    }
+
+    /// The power of the participants whose nodes pass a test.
+    fn power(
+        &self,
+        page: &Governance,
+        roster: &Roster,
+        counts: impl Fn(&PublicKey) -> bool,
+    ) -> u64 {
+        // Thousands of seats may share a few nodes.
+        let mut nodes: BTreeMap<PublicKey, u64> = BTreeMap::new();
+        for (key, power) in roster.iter() {
+            if let Some(node) = signer(page, key, &self.own) {
+                *nodes.entry(node).or_default() += u64::from(power);
+            }
+        }
+        nodes.into_iter().filter(|(node, _)| counts(node)).map(|(_, power)| power).sum()
+    }
+
+    /// The power of the participants whose nodes can sign, now or when they are next online.
+    fn able(&self, page: &Governance, roster: &Roster) -> u64 {
+        self.power(page, roster, |node| self.lost_for(page, node).is_none())
+    }
+
+    fn shortfall(&self, page: &Governance, roster: &Roster, quorum: u64) -> Shortfall {
+        let shares = Shares::of(roster.iter().map(|(_, power)| power));
+        let (named, able) = (self.power(page, roster, |_| true), self.able(page, roster));
+        Shortfall { shares, quorum, named, able }
+    }
+
+    /// The participants of this roster whose nodes cannot sign.
+    fn obstacle(&self, page: &Governance, roster: &Roster, quorum: u64) -> Obstacle {
+        let [mut moved, mut lost, mut unnamed] = <[Participants; 3]>::default();
+        let (mut newcomers, mut can_remove_lost) = (0, false);
+        for (key, power) in roster.iter() {
+            let chosen = page.presence(key).and_then(Statement::as_presence);
+            match self.voter(page, key) {
+                Voter::Named => {}
+                Voter::Lost(_) if chosen.and_then(Presence::node) == Some(self.own) => {
+                    moved.add(key.raw(), None);
+                }
+                Voter::Lost(silence) => {
+                    lost.add(key.raw(), Some(silence.as_secs()));
+                    can_remove_lost |= roster.total() - u64::from(power) >= quorum;
+                }
+                Voter::Unnamed => {
+                    unnamed.add(key.raw(), None);
+                    let is_sealed = std::ptr::eq(roster, page.page().roster());
+                    newcomers +=
+                        usize::from(!is_sealed && page.page().roster().power(key).is_none());
+                }
+            }
+        }
+        Obstacle {
+            page: page.page().name().clone(),
+            is_demonstration: page.page().is_demonstration(),
+            shortfall: self.shortfall(page, roster, quorum),
+            moved,
+            lost,
+            unnamed,
+            newcomers,
+            can_remove_lost,
+        }
+    }
+}
+
+/// When a participant last named a node (G6).
+fn named_at(page: &Governance, node: &PublicKey) -> Timestamp {
+    let presences =
+        page.page().roster().iter().filter_map(|(key, _)| page.presence(key)?.as_presence());
+    let naming = presences.filter(|presence| presence.node.contains(&node.raw()));
+    naming.map(|presence| Timestamp(presence.sequence / 1000)).max().unwrap_or_default()
+}
+
+/// The node that votes for a seat. A demonstration is never synced, so no other node votes on it (P6).
+fn signer(page: &Governance, participant: &PublicKey, own: &PublicKey) -> Option<PublicKey> {
+    let node = page.speaker(participant)?.node;
+    (!page.page().is_demonstration() || node == *own).then_some(node)
+}
+
+/// The nodes that vote on the next seal of a page.
+pub struct Seats<'a> {
+    attendance: &'a Attendance<'a>,
+    /// The power of the seats for which this node votes.
+    pub own: u64,
+    /// The power of the seats whose nodes are present or, when that is unknown, that have one.
+    pub held: u64,
+    /// The power that a seal needs.
+    pub quorum: u64,
+    /// `None` if enough nodes can sign.
+    pub shortfall: Option<Shortfall>,
+    /// The power of the seats whose nodes can sign, now or when they are next online.
+    able: u64,
+    /// The nodes that are online. None if no peer of the page has been seen.
+    online: Option<Online>,
+    /// Whether a quorum is online, or nothing is known of other nodes.
+    pub has_quorum_online: bool,
+}
+
+impl Seats<'_> {
+    /// Adds up the seats of a page.
+    pub fn of<'a>(page: &Governance, attendance: &'a Attendance<'a>) -> Seats<'a> {
+        let roster = page.page().roster();
+        let total = roster.total();
+        let quorum = quorum(page.page().parameters().track2_bp, total);
+        let online = attendance.node.and_then(|node| node.online_sealers(&page.page().id()));
+        let is_online = |node: &PublicKey| {
+            attendance.is_own(node)
+                || attendance.met.is_none()
+                || online.as_ref().is_some_and(|online| online.nodes.contains(&node.raw()))
+        };
+        // The nodes of a new page are still being looked for.
+        let is_new = attendance.new_pages.contains(&page.page().id());
+        let is_there = |node: &PublicKey| is_new || attendance.is_there(page, node) != Some(false);
+        let (mut own, mut held, mut able, mut has_quorum_online) = (0, 0, 0, false);
+        // Most pages that are only followed have many participants and no node.
+        if page.seating().power() > 0 {
+            own = attendance.power(page, roster, |node| attendance.is_own(node));
+            held = attendance.power(page, roster, is_there);
+            able = attendance.able(page, roster);
+            has_quorum_online = attendance.power(page, roster, is_online) >= quorum;
+        }
+        let shortfall = (able < quorum).then(|| attendance.shortfall(page, roster, quorum));
+        Seats { attendance, own, held, quorum, shortfall, able, online, has_quorum_online }
+    }
+
+    /// Whether changes become final, if need be by passing the seal from node to node.
+    pub fn are_enough(&self) -> bool {
+        self.able >= self.quorum
+    }
+
+    /// The progress of the next seal. None if it is expected within seconds, or nothing is known of other nodes.
+    pub fn progress(&self, page: &Governance) -> Option<SealProgress> {
+        let node = self.attendance.node.filter(|_| self.own < self.quorum)?;
+        if self.has_quorum_online && !node.liveness(page).is_overdue() {
+            return None;
+        }
+        let progress = node.seal_progress(&page.page().id())?;
+        let (own, online) = (self.attendance.own.raw(), self.online.as_ref());
+        Some(
+            SealStatus { progress, own, online, has_quorum_online: self.has_quorum_online }
+                .report(page),
+        )
+    }
+
+    /// The participants whose nodes cannot sign the next seal.
+    pub fn obstacle(&self, page: &Governance) -> Obstacle {
+        self.attendance.obstacle(page, page.page().roster(), self.quorum)
+    }
+
+    /// A warning if every node has to sign after a change of participants.
+    fn all_needed_warning(
+        &self,
+        page: &Governance,
+        roster: &Roster,
+        quorum: u64,
+    ) -> Option<QuorumWarning> {
+        let now = page.page().roster();
+        if takes_all(page, now, self.quorum) || !takes_all(page, roster, quorum) {
+            return None;
+        }
+        Some(QuorumWarning::AllNeeded {
+            page: page.page().name().clone(),
+            participants: roster.len(),
+        })
+    }
+
+    /// A warning if too few nodes can sign the seals after a change of participants.
+    pub fn quorum_warning(
+        &self,
+        page: &Governance,
+        change: &RosterChange,
+    ) -> Option<QuorumWarning> {
+        let (roster, parameters) = page.roster_after(change).ok()?;
+        let quorum = quorum(parameters.track2_bp, roster.total());
+        let able = self.attendance.able(page, &roster);
+        if able >= quorum {
+            return self.all_needed_warning(page, &roster, quorum);
+        }
+        // A change that makes nothing worse, such as the removal of a lost participant, is not warned of.
+        let is_worse = quorum.saturating_sub(able) > self.quorum.saturating_sub(self.able);
+        let adds = matches!(change, RosterChange::Add(_));
+        if !is_worse && !adds {
+            return None;
+        }
+        Some(QuorumWarning::Obstacle(Box::new(self.attendance.obstacle(page, &roster, quorum))))
+    }
+}
+
+/// Whether a seal needs every participant's signature, with no single node holding a quorum.
+fn takes_all(page: &Governance, roster: &Roster, quorum: u64) -> bool {
+    let Some(least) = roster.iter().map(|(_, power)| power).min() else { return false };
+    let mut power: BTreeMap<PublicKey, u64> = BTreeMap::new();
+    for (key, seat) in roster.iter() {
+        if let Some(speaker) = page.speaker(key) {
+            *power.entry(speaker.node).or_default() += u64::from(seat);
+        }
+    }
+    let has_one_node = power.values().any(|power| *power >= quorum);
+    roster.len() > 1 && !has_one_node && roster.total() - u64::from(least) < quorum
+}
+
+/// A node that may have voted for a participant on the next seal, although the newest seal does not name it (S2).
+///
+/// Another node that votes there too can fork the page.
+pub fn unsealed_node(node: &Node, page: &Governance, participant: &PublicKey) -> Option<PublicKey> {
+    let sealed = page.sealed_presence(participant);
+    let named = |statement: &Statement| statement.as_presence().and_then(Presence::node);
+    if let Some(speaker) = page.speaker(participant) {
+        let is_sealed = sealed.and_then(named) == Some(speaker.node);
+        return (!is_sealed).then_some(speaker.node);
+    }
+    let newest = page.presence(participant)?;
+    if sealed.is_some_and(|sealed| sealed.id() == newest.id()) {
+        return None;
+    }
+    // The participant withdrew their choice of node. Only the log still has it.
+    let mut last = None;
+    let read =
+        node.store.read(&page.page().id(), Cursor::START, &mut |record| match Kind::from_tag(
+            record.kind,
+        ) {
+            Some(Kind::Seal) => last = None,
+            Some(Kind::Presence) => {
+                let said = Statement::reopen(&record.bytes).ok();
+                let said = said.filter(|said| said.author() == *participant);
+                last = said.as_ref().and_then(named).or(last);
+            }
+            _ => {}
+        });
+    read.ok().and(last)
+}
+
+#[cfg(test)]
+pub(super) mod tests {
+    use super::*;
+    use crate::{
+        governance::{operation::Power, statement::Body},
+        id::Id,
+        key::SecretKey,
+        page::{
+            Page,
+            genesis::{Parameters, RawGenesis},
+            name::Name,
+            roster_rows,
+        },
+    };
+
+    pub const NOW: u64 = 1_800_000_000;
+    const DAY: u64 = 86_400;
+
+    pub fn key(n: u8) -> SecretKey {
+        SecretKey::from_seed(&[n; 32])
+    }
+
+    /// A page of so many participants. Participant n names node 100 + n, unless n is in `unnamed`.
+    pub fn page(participants: u8, unnamed: &[u8]) -> Governance {
+        let roster = roster_rows((0..participants).map(|n| (key(n).public(), 1)));
+        let name = Name::parse("club").unwrap();
+        let raw = RawGenesis::new(name, roster, Parameters::default(), 1, Id::ZERO);
+        let mut page = Governance::new(Page::found(raw, []).unwrap().0);
+        for n in (0..participants).filter(|n| !unnamed.contains(n)) {
+            let node = vec![key(100 + n).public().raw()];
+            let presence = Presence { node, ..Presence::new(key(n).public().raw(), 1) };
+            let presence = Body::Presence(presence);
+            page.admit(&Statement::sign(&page.page().id(), presence, &key(n)).unwrap()).unwrap();
+        }
+        page
+    }
+
+    /// Node 100 reports. It has listened for 30 days, and met other nodes so many seconds ago.
+    fn attendance(page: &Governance, met: Option<&[(u8, u64)]>) -> Attendance<'static> {
+        let seen = |(n, ago): &(u8, u64)| (key(100 + n).public(), Timestamp(NOW - ago));
+        let heard = BTreeMap::from([(
+            page.page().id(),
+            met.map(|_| LastHeard::new(Timestamp(NOW - 30 * DAY))),
+        )]);
+        let met = met.map(|met| met.iter().map(seen).collect());
+        let (own, new_pages) = (key(100).public(), OrdSet::new());
+        let (connected, node, liveness, heard) =
+            (None, None, RefCell::default(), RefCell::new(heard));
+        Attendance { own, now: Timestamp(NOW), met, new_pages, connected, liveness, node, heard }
+    }
+
+    /// S8 accepts: advice about a node that was not seen for a week.
+    /// S8 refuses: such advice about a laptop that is merely closed.
+    #[test]
+    fn a_sentence_says_whose_nodes_are_missing() {
+        let check = |page: &Governance, met: Option<&[(u8, u64)]>, held, expect: Option<&str>| {
+            let attendance = attendance(page, met);
+            let seats = Seats::of(page, &attendance);
+            assert_eq!((seats.own, seats.held), (1, held));
+            let said = (!seats.are_enough()).then(|| {
+                crate::text::quorum::obstacle(
+                    &seats.obstacle(page),
+                    &crate::text::people::People::unnamed(),
+                )
+                .to_string()
+            });
+            let names = |said: String| {
+                (0..5).fold(said, |said, n| {
+                    said.replace(&key(n).public().to_string(), &n.to_string())
+                })
+            };
+            assert_eq!(said.map(names).as_deref(), expect);
+        };
+        let five = page(5, &[]);
+        check(&five, None, 5, None);
+        check(&five, Some(&[(1, 0), (2, 3600), (3, 7 * DAY - 1)]), 2, None);
+        let (three, four) = ("3 (not seen for 7 days)", "4 (not seen for 30 days)");
+        // They are listed in the order of their keys.
+        let is_third_first = key(3).public().raw() < key(4).public().raw();
+        let away = if is_third_first { [three, four] } else { [four, three] }.join(", ");
+        let lost = "if a node is permanently lost, have its participant run `djdns host club. --old-node-lost` on \
+         another machine";
+        let begin =
+            "changes of club. do not become final, though names can still be changed, until";
+        let expect = format!(
+            "{begin} the nodes of 4 of 5 participants can sign (now 3): start the nodes of {away}; {lost}, or vote \
+             them out with `djdns propose club. participant remove KEY` once enough other nodes can sign"
+        );
+        check(&five, Some(&[(1, 0), (2, 9), (3, 7 * DAY)]), 3, Some(&expect));
+        // Two of two are needed: the other one cannot vote participant 1 out.
+        let expect = format!(
+            "{begin} the nodes of 2 of 2 participants can sign (now 1): start the node of 1 (not seen for 9 days); \
+             {lost}"
+        );
+        check(&page(2, &[]), Some(&[(1, 9 * DAY)]), 1, Some(&expect));
+        let expect = format!(
+            "{begin} 2 of 2 participants have named a node (so far 1): have 1 run `djdns host club.` on their \
+             machine"
+        );
+        check(&page(2, &[1]), Some(&[]), 1, Some(&expect));
+        check(&page(2, &[1]), None, 1, Some(&expect));
+    }
+
+    #[test]
+    fn a_new_page_has_no_missing_nodes_yet() {
+        let page = page(5, &[]);
+        let new_pages = OrdSet::unit(page.page().id());
+        let found = |met| {
+            Seats::of(&page, &Attendance { new_pages: new_pages.clone(), ..attendance(&page, met) })
+                .held
+        };
+        assert_eq!(found(Some(&[(1, 0), (2, 86_400)])), 5);
+        assert_eq!(Seats::of(&page, &attendance(&page, Some(&[(1, 0), (2, 86_400)]))).held, 2);
+    }
+
+    #[test]
+    fn a_seat_that_moved_here_waits_for_its_old_node() {
+        let page = page(1, &[]);
+        let old = key(100);
+        let (_, proposal) = page.seal_alone(&old, NOW).unwrap();
+        let said = page.said();
+        let (mut page, _) = page.sealed(&proposal, &|id| said.get(id).cloned());
+        let here = key(50).public();
+        let presence =
+            Presence { node: vec![here.raw()], ..Presence::new(key(0).public().raw(), 2) };
+        let presence = Body::Presence(presence);
+        page.admit(&Statement::sign(&page.page().id(), presence, &key(0)).unwrap()).unwrap();
+        let attendance = Attendance { own: here, ..attendance(&page, Some(&[])) };
+        let obstacle = Seats::of(&page, &attendance).obstacle(&page);
+        let said =
+            crate::text::quorum::obstacle(&obstacle, &crate::text::people::People::unnamed())
+                .to_string();
+        assert!(
+            said.contains("--old-node-lost` here") && !said.contains("another machine"),
+            "{said}"
+        );
+    }
+
+    #[test]
+    fn a_change_that_needs_missing_nodes_is_warned_of() {
+        let power =
+            |n: u8, power| RosterChange::SetPower(Power { key: key(n).public().raw(), power });
+        let remove = |n: u8| RosterChange::Remove(key(n).public().raw());
+        let check = |page: &Governance, met: &[(u8, u64)], change, expect: Option<&str>| {
+            let attendance = attendance(page, Some(met));
+            let said = Seats::of(page, &attendance).quorum_warning(page, &change);
+            let said = said.map(|warning| {
+                crate::text::quorum::warning(&warning, &crate::text::people::People::unnamed())
+                    .to_string()
+            });
+            assert_eq!(said.is_some(), expect.is_some(), "{said:?}");
+            assert!(said.is_none_or(|said| said.contains(expect.unwrap_or_default())));
+        };
+        let five = page(5, &[]);
+        let four = [(1, 0), (2, 0), (3, 0)];
+        check(
+            &five,
+            &four,
+            power(4, 3),
+            Some("with 5 of 7 power can sign (now 4): start the node of"),
+        );
+        check(&five, &four, power(1, 2), None);
+        check(&five, &four, remove(3), None);
+        // Three of three are needed, where three of four were.
+        check(&page(4, &[]), &four, remove(3), Some("the nodes of all 3 participants have signed"));
+        check(&page(3, &[]), &four, remove(2), None);
+        // Less is missing after the removal of a lost participant than before.
+        check(&five, &four[..1], remove(4), None);
+        check(&five, &four[..1], power(4, 3), Some("do not become final until"));
+    }
+}

@@ -1,0 +1,81 @@
+//! Reads the contents of a page in parts.
+
+use crate::{
+    api::request::{Answer, PageSelector},
+    governance::{Governance, Ratified},
+    limits::CONTROL_PART_BYTES,
+    page::{
+        name::{Name, Owner},
+        zonefile::{Neighbours, servers_of},
+    },
+};
+
+/// A page as it was when a client began to read it. Its records are decoded part by part.
+pub struct Reading {
+    /// By which the client names the page.
+    selector: PageSelector,
+    /// The height that the client requested; none for the page as it is served.
+    height: Option<u64>,
+    name: Name,
+    serial: u64,
+    names: Neighbours<Ratified>,
+    /// The index of the next name.
+    next: usize,
+}
+
+impl Reading {
+    /// Begins after this owner, or with the first.
+    pub fn new(
+        selector: PageSelector,
+        height: Option<u64>,
+        page: &Governance,
+        after: Option<&Owner>,
+    ) -> Reading {
+        let (name, serial) = (page.page().name().clone(), page.page().height());
+        let servers = |entry: &Ratified| servers_of(&entry.sets());
+        let names = Neighbours::new(&name, page.outline(), &servers);
+        let next = after.map_or(0, |after| names.after(after));
+        Reading { selector, height, name, serial, names, next }
+    }
+
+    /// Whether the next part belongs to this page and height and follows this owner.
+    pub fn goes_on(
+        &self,
+        selector: &PageSelector,
+        height: Option<u64>,
+        after: Option<&Owner>,
+    ) -> bool {
+        let last =
+            self.next.checked_sub(1).and_then(|last| self.names.get(last)).map(|(owner, _)| owner);
+        (selector, height) == (&self.selector, self.height) && last == after
+    }
+
+    /// The next part.
+    pub fn part(&mut self) -> Answer {
+        let (mut entries, mut refused) = (Vec::new(), Vec::new());
+        let mut bytes = 0;
+        while bytes <= CONTROL_PART_BYTES
+            && let Some((owner, entry)) = self.names.get(self.next)
+        {
+            let sets = entry.sets().into_vec();
+            bytes += owner.wire().len();
+            for set in &sets {
+                for (nth, rdata) in set.rdata.iter().enumerate() {
+                    bytes += rdata.0.len() + 16;
+                    if self.names.refuse(self.next, set.rtype, nth) {
+                        refused.push((entries.len(), set.rtype, nth));
+                    }
+                }
+            }
+            entries.push((owner.clone(), sets));
+            self.next += 1;
+        }
+        let (name, serial, more) = (self.name.clone(), self.serial, !self.is_done());
+        Answer::Contents { name, serial, entries, refused, more }
+    }
+
+    /// Whether there is no further part.
+    pub fn is_done(&self) -> bool {
+        self.next >= self.names.len()
+    }
+}

@@ -1,0 +1,107 @@
+//! Notifies removed participants, for a few days, that they were removed from a page and why.
+
+use std::collections::BTreeMap;
+
+use super::operations::read_statement;
+use crate::{
+    api::report::Removed,
+    governance::{
+        Governance,
+        history::Outcome,
+        operation::{Change, RosterChange, SetRoster},
+        statement::Statement,
+    },
+    id::{Id, Kind},
+    key::PublicKey,
+    limits::{REMOVALS_SOUGHT_MAX, SUPERSEDED_TOLD},
+    node::Node,
+    store::Cursor,
+};
+
+/// The newest operation that removed this key from a page in the last days. `now` is in seconds since 1970.
+pub fn of(node: &Node, page: &Governance, key: &PublicKey, now: u64) -> Option<Removed> {
+    if page.page().roster().power(key).is_some() {
+        return None;
+    }
+    let begin = now.saturating_sub(SUPERSEDED_TOLD.as_secs());
+    let seals = page.known_seals().filter(|head| head.time >= begin);
+    let times: BTreeMap<u64, u64> = seals.map(|head| (head.height, head.time)).collect();
+    let sealed = page.closed().filter_map(|(id, ended)| match ended.outcome {
+        Outcome::Sealed(height) => Some((*times.get(&height)?, *id)),
+        _ => None,
+    });
+    let removal = |(time, id): (u64, Id)| {
+        let operation = read_statement(node, &id)?;
+        removed_key(&operation, key).map(|successor| (time, operation, successor))
+    };
+    let (time, operation, successor) = sealed.take(REMOVALS_SOUGHT_MAX).find_map(removal)?;
+    Some(Removed {
+        page: page.page().name().to_string(),
+        id: operation.id().to_string(),
+        by: operation.author().to_string(),
+        time,
+        reason: reason(node, page, &operation),
+        replaced_by: successor.map(|key| key.to_string()),
+    })
+}
+
+/// The successor of a removed key, if it has one. `None` if the operation does not remove this key.
+fn removed_key(statement: &Statement, key: &PublicKey) -> Option<Option<PublicKey>> {
+    let Change::SetRoster(SetRoster { change, .. }) = &statement.as_operation()?.change else {
+        return None;
+    };
+    match change {
+        RosterChange::Remove(gone) if *gone == key.raw() => Some(None),
+        RosterChange::Replace(change) if change.old == key.raw() => {
+            Some(PublicKey::admit(change.new).ok())
+        }
+        _ => None,
+    }
+}
+
+/// The reason that the author of an operation gave with their vote.
+fn reason(node: &Node, page: &Governance, operation: &Statement) -> String {
+    let (mut found, id) = (String::new(), operation.id());
+    // Without a readable log there is no reason, and the removal is still reported.
+    let _ = node.store.read(&page.page().id(), Cursor::START, &mut |record| {
+        let is_ballot = Kind::from_tag(record.kind) == Some(Kind::Ballot);
+        let said = is_ballot.then(|| Statement::reopen(&record.bytes).ok()).flatten();
+        let said = said.filter(|said| said.author() == operation.author());
+        let ballot = said.as_ref().and_then(Statement::as_ballot);
+        if let Some(ballot) = ballot.filter(|ballot| ballot.rows.iter().any(|(on, _)| *on == id)) {
+            found.clone_from(&ballot.reason);
+        }
+    });
+    found
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{
+        governance::{
+            operation::{Operation, Replacement, accept},
+            statement::Body,
+        },
+        key::SecretKey,
+    };
+
+    #[test]
+    fn a_replaced_key_is_removed_by_its_successor() {
+        let [ann, old, new] = [1, 2, 3].map(|n| SecretKey::from_seed(&[n; 32]));
+        let found = |change: RosterChange, key: &SecretKey| {
+            let change = Change::SetRoster(SetRoster { parent: Id::ZERO, change });
+            let author = ann.public().raw();
+            let operation = Operation { author, slot: 0, base: Id::ZERO, change };
+            let operation = Statement::sign(&Id::ZERO, Body::Operation(operation), &ann).unwrap();
+            removed_key(&operation, &key.public())
+        };
+        let acceptance = accept(&Id::ZERO, &new);
+        let (from, to) = (old.public().raw(), new.public().raw());
+        let replaced = RosterChange::Replace(Replacement { old: from, new: to, acceptance });
+        assert_eq!(found(replaced.clone(), &old), Some(Some(new.public())));
+        assert_eq!(found(replaced, &ann), None);
+        assert_eq!(found(RosterChange::Remove(from), &old), Some(None));
+        assert_eq!(found(RosterChange::Remove(from), &new), None);
+    }
+}

@@ -1,0 +1,426 @@
+//! Collects what voters have to know about operations, batches and petitions, as [`Change`]s with their votes.
+
+mod batch;
+mod past;
+mod power;
+mod requests;
+mod roster;
+mod votes;
+
+use std::{
+    cell::{OnceCell, RefCell},
+    collections::{BTreeMap, HashSet},
+};
+
+use super::{
+    Api,
+    batch::FIRST,
+    hooks::ReviewHooks,
+    links, operations,
+    petition_changes::{self, Stored},
+    petitions,
+};
+use crate::{
+    api::{
+        change::{Change, Content, Diff, EntryChange, Tense},
+        links::{CheckedLink, LinkCheck, NewLink},
+        request::{Changes, Failure},
+        review::{Needed, ReviewAnswer, ReviewRequest},
+    },
+    governance::{
+        Governance, Proposal, State,
+        ballot::{Ballot, Choice},
+        history::Outcome,
+        operation,
+        petition::citation::Citation,
+        statement::Statement,
+    },
+    hooks::Features,
+    id::Id,
+    key::{PublicKey, RawKey},
+    limits::{REVIEW_ENDED_MAX, REVIEW_PARTS_MAX, REVIEWS_MAX},
+    node::{
+        Node,
+        log::versions::Versions,
+        petitions::{inbox, requested},
+    },
+    peers::genesis_lookup::LookupPurpose,
+    util::sort::Order as _,
+};
+use power::Powers;
+
+/// Responds to a request.
+pub(crate) fn handle(api: Api<'_>, request: ReviewRequest) -> Result<Changes, Failure> {
+    let keys = |keys: Vec<RawKey>| -> Result<Vec<PublicKey>, Failure> {
+        keys.into_iter().map(|key| PublicKey::admit(key).map_err(Failure::refused)).collect()
+    };
+    Ok(match request {
+        ReviewRequest::Describe { page, mut ids, viewers, .. } => {
+            ids.truncate(REVIEWS_MAX);
+            let page = api.node.select(&page)?;
+            let changes = Reviewer::new(api, &page).complete(&ids, &keys(viewers)?)?;
+            ReviewAnswer::Reviews(changes)
+        }
+        ReviewRequest::Members { page, batch, from, count, .. } => {
+            let page = api.node.select(&page)?;
+            let mut reviewer = Reviewer::new(api, &page);
+            let statement = reviewer.statement(&batch);
+            let ids = statement.as_ref().and_then(Statement::as_batch).map(|it| &it.operations);
+            let ids = ids.ok_or_else(|| Failure::not_found("this page has no such batch"))?;
+            let part: Vec<Id> =
+                ids.iter().skip(from).take(count.min(REVIEWS_MAX)).copied().collect();
+            ReviewAnswer::Members { reviews: reviewer.all(&part, &[])?, total: ids.len() }
+        }
+        ReviewRequest::Waiting { viewers } => {
+            ReviewAnswer::Waiting(waiting(api.node, &keys(viewers)?)?)
+        }
+        ReviewRequest::Voted { viewers, .. } => {
+            ReviewAnswer::Voted(past::voted(api, &keys(viewers)?)?)
+        }
+        ReviewRequest::Timeline { page, below, count, is_recent, .. } => {
+            let page = api.node.select(&page)?;
+            ReviewAnswer::Timeline(past::timeline(api, &page, below, count, is_recent)?)
+        }
+        ReviewRequest::Requested { page, petition } => {
+            let page = api.node.select(&page.to_string())?;
+            let row = inbox::with_prefix(api.node, &page.page().id(), &petition.to_string())?.pop();
+            let row = row.ok_or_else(|| Failure::not_found("this node has no such petition"))?;
+            let edit = requested::edit(api.node, &page, &row);
+            ReviewAnswer::Requested(edit.ok_or_else(|| requested::unclear(&row).message))
+        }
+    })
+}
+
+/// The current pages in which one of these keys takes part, each with its participating keys.
+fn pages_of(node: &Node, viewers: &[PublicKey]) -> Vec<(Governance, Vec<PublicKey>)> {
+    let with_keys = |page: Governance| {
+        let takes_part = |key: &&PublicKey| page.page().roster().power(key).is_some();
+        let keys: Vec<PublicKey> = viewers.iter().filter(takes_part).copied().collect();
+        let is_meant = !keys.is_empty() && node.successor_page(page.page()).is_none();
+        is_meant.then_some((page, keys))
+    };
+    node.pages().into_iter().filter_map(with_keys).collect()
+}
+
+/// The number of batches, other operations and petitions that wait for any of these keys.
+fn waiting(node: &Node, viewers: &[PublicKey]) -> Result<usize, Failure> {
+    let mut count = 0;
+    for (page, keys) in pages_of(node, viewers) {
+        let awaits = |one: &&Proposal| keys.iter().any(|key| petitions::awaits(&page, one, key));
+        let open: HashSet<Id> =
+            page.proposals().filter(awaits).map(|one| one.statement().id()).collect();
+        let mut alone = open.clone();
+        for batch in page.batches().filter_map(Statement::as_batch) {
+            count += usize::from(batch.operations.iter().any(|id| open.contains(id)));
+            for id in &batch.operations {
+                alone.remove(id);
+            }
+        }
+        count += alone.len() + petitions::petitions(node, &page, false, node.timestamp())?.len();
+    }
+    Ok(count)
+}
+
+/// An operation as this machine knows it.
+enum Found {
+    Entry(EntryChange),
+    /// A change on track 2.
+    Other(Statement),
+    /// The operation is not on this machine.
+    Unknown,
+}
+
+/// Reads the statements of one page.
+struct Reviewer<'a> {
+    api: Api<'a>,
+    page: &'a Governance,
+    /// Counted at the first use, and only once: a page can have a million participants.
+    powers: OnceCell<Powers>,
+    /// The missing votes by track and ballots. Many proposals have the same ballots, and lent votes are slow to count.
+    needed: RefCell<BTreeMap<votes::Ballots, Needed>>,
+    /// The ended operations that [`Reviewer::load`] has read.
+    versions: Option<Versions>,
+    held: OnceCell<requests::Held>,
+}
+
+impl<'a> Reviewer<'a> {
+    fn new(api: Api<'a>, page: &'a Governance) -> Reviewer<'a> {
+        let (powers, needed, versions, held) = Default::default();
+        Reviewer { api, page, powers, needed, versions, held }
+    }
+
+    fn powers(&self) -> &Powers {
+        self.powers.get_or_init(|| self.page.page().roster().iter().map(|(_, own)| own).collect())
+    }
+
+    fn change(&self, id: Id, author: PublicKey, tense: Tense, content: Content) -> Change {
+        let (author, page) = (author.raw(), operations::context(self.page));
+        let (previews, votes, diffs, more_in_seal, requests, links) = Default::default();
+        Change {
+            id,
+            author,
+            page,
+            tense,
+            content,
+            previews,
+            votes,
+            diffs,
+            more_in_seal,
+            requests,
+            links,
+        }
+    }
+
+    fn all(&mut self, ids: &[Id], viewers: &[PublicKey]) -> Result<Vec<Change>, Failure> {
+        let statements: Vec<Option<Statement>> = ids.iter().map(|id| self.statement(id)).collect();
+        let ballots = statements.iter().flatten().filter_map(Statement::as_ballot);
+        let cited: Vec<Id> = ballots.clone().flat_map(cited_operations).collect();
+        let targets: Vec<Statement> = ballots.filter_map(|ballot| self.target(ballot)).collect();
+        let described = statements.iter().flatten().chain(&targets);
+        let members = described.flat_map(|statement| self.members(statement)).chain(cited);
+        self.load(members.chain(statements.iter().flatten().flat_map(first_operations)).collect())?;
+        let mut changes = Vec::new();
+        for (id, statement) in ids.iter().zip(statements) {
+            changes.extend(match statement {
+                Some(statement) => self.of_ballot(&statement).or_else(|| {
+                    let diffs = first_operations(&statement).into_iter();
+                    let diffs = diffs.filter_map(|id| self.diff(id)).collect();
+                    Some(Change { diffs, ..self.of_statement(&statement, viewers)? })
+                }),
+                None => self.of_petition(id)?,
+            });
+        }
+        Ok(changes)
+    }
+
+    /// [`Reviewer::all`] with the changed files of sites, after asking peers about linked pages.
+    fn complete(&mut self, ids: &[Id], viewers: &[PublicKey]) -> Result<Vec<Change>, Failure> {
+        let open = ids.iter().filter_map(|id| {
+            self.page.proposal(id).map(Proposal::statement).or_else(|| self.page.batch(id))
+        });
+        let operations: Vec<Id> = open.flat_map(|statement| self.members(statement)).collect();
+        links::look_up(self.api, &self.new_links(&operations), LookupPurpose::Proposal);
+
+        let mut changes = self.all(ids, viewers)?;
+        Features::complete(self.api, self.page, &mut changes);
+        Ok(changes)
+    }
+
+    fn new_links(&self, operations: &[Id]) -> Vec<NewLink> {
+        let open = operations.iter().filter_map(|id| self.page.proposal(id));
+        open.filter_map(|proposal| links::proposed_link(self.page, proposal)).collect()
+    }
+
+    fn checked_links(&self, operations: &[Id]) -> Vec<CheckedLink> {
+        let mut checked = links::check(self.api, Some(self.page), self.new_links(operations));
+        checked.order_by_key(|link| match link.check {
+            LinkCheck::Failed(_) => 0,
+            LinkCheck::Unchecked => 1,
+            LinkCheck::Passed => 2,
+        });
+
+        checked.truncate(REVIEW_PARTS_MAX);
+        checked
+    }
+
+    fn diff(&self, id: Id) -> Option<Diff> {
+        if let Some(proposal) = self.page.proposal(&id) {
+            return operations::diff(self.page, id, proposal.operation());
+        }
+        let entry = self.versions.as_ref()?.changed(&id)?;
+        Some(Diff { id, entry, lists_unchanged: false, grant: None, site: None })
+    }
+
+    fn statement(&self, id: &Id) -> Option<Statement> {
+        let open = self.page.proposal(id).map(Proposal::statement).or_else(|| self.page.batch(id));
+        let stored = || self.api.node.stored_statement(&self.page.page().id(), id);
+        open.cloned().or_else(stored)
+    }
+
+    /// The operations that the description of a statement covers.
+    ///
+    /// A vote on a batch does not affect its ended operations, so they are left out while other operations remain.
+    fn members(&self, statement: &Statement) -> Vec<Id> {
+        let Some(batch) = statement.as_batch() else {
+            return statement.as_operation().map(|_| statement.id()).into_iter().collect();
+        };
+        let ids = batch.operations.iter().copied();
+        match ids.clone().any(|id| self.page.proposal(&id).is_some()) {
+            true => ids.filter(|id| self.page.outcome(id).is_none()).collect(),
+            false if batch.operations.len() <= REVIEW_ENDED_MAX => ids.collect(),
+            false => Vec::new(),
+        }
+    }
+
+    /// Reads the ended operations among these from the log, with the records that they replaced.
+    fn load(&mut self, mut ids: Vec<Id>) -> Result<(), Failure> {
+        ids.retain(|id| self.page.proposal(id).is_none());
+        if !ids.is_empty() {
+            self.versions = Some(Versions::of(self.api.node, self.page.page(), &ids)?);
+        }
+        Ok(())
+    }
+
+    fn find(&self, id: &Id) -> Found {
+        let Some(proposal) = self.page.proposal(id) else {
+            let Some(versions) = &self.versions else { return Found::Unknown };
+            let statement = versions.statement(id);
+            return match (statement, versions.operation(id).map(|operation| &operation.change)) {
+                (_, Some(operation::Change::SetEntry(_))) => {
+                    versions.changed(id).map_or(Found::Unknown, Found::Entry)
+                }
+                (Some(statement), Some(_)) => Found::Other(statement.clone()),
+                _ => Found::Unknown,
+            };
+        };
+        let operation::Change::SetEntry(set) = &proposal.operation().change else {
+            return Found::Other(proposal.statement().clone());
+        };
+        let is_known = set.parent == self.page.page().version(&set.owner)
+            || self.page.proposal(&set.parent).is_some();
+        Found::Entry(EntryChange {
+            owner: set.owner.clone(),
+            before: is_known.then(|| operations::at_version(self.page, &set.owner, set.parent)),
+            after: proposal.sets().cloned().unwrap_or_default(),
+        })
+    }
+
+    /// Operations that ended so long ago that their outcome is forgotten count as wanted.
+    fn tense(&self, id: &Id) -> Tense {
+        match (self.page.proposal(id).map(|open| self.page.state(open)), self.page.outcome(id)) {
+            (Some(State::Ratified), _) | (None, Some(Outcome::Sealed(_))) => Tense::Done,
+            (Some(_), _) => Tense::Wants,
+            (None, _) => Tense::Wanted,
+        }
+    }
+
+    fn of_statement(&self, statement: &Statement, viewers: &[PublicKey]) -> Option<Change> {
+        let size = match statement.as_batch() {
+            Some(batch) => batch.operations.len(),
+            None => statement.as_operation().map(|_| 1)?,
+        };
+        let members = self.members(statement);
+        let all = statement.as_batch().filter(|_| members.is_empty());
+        let tenses =
+            all.map_or(&members, |batch| &batch.operations).iter().map(|id| self.tense(id));
+        let tense = tenses.reduce(|one, other| match (one, other) {
+            _ if one == other => one,
+            (Tense::Wants, _) | (_, Tense::Wants) => Tense::Wants,
+            _ => Tense::Wanted,
+        });
+        let tense = tense.unwrap_or(Tense::Wanted);
+        let (id, author) = (statement.id(), statement.author());
+        let mut change = if members.is_empty() {
+            self.change(id, author, tense, Content::Counted(size))
+        } else {
+            self.of_operations(id, author, tense, &members)
+        };
+        let open: Vec<&Proposal> = members.iter().filter_map(|id| self.page.proposal(id)).collect();
+        change.links = self.checked_links(&members);
+        change.votes = votes::of(self, &open, viewers);
+        change.requests = self.requests(&members, &requests::open_ballots(&open), tense);
+        Some(change)
+    }
+
+    /// The operation or batch that a ballot votes on, if the ballot has only one vote.
+    fn target(&self, ballot: &Ballot) -> Option<Statement> {
+        let (id, _) = ballot.rows.first().filter(|_| ballot.rows.len() == 1)?;
+        self.statement(id)
+    }
+
+    /// `None` for other statements.
+    fn of_ballot(&self, statement: &Statement) -> Option<Change> {
+        let ballot = statement.as_ballot()?;
+        let target = self.target(ballot).and_then(|target| self.of_statement(&target, &[]));
+        let is_all = |meant: &Choice| ballot.rows.iter().all(|(_, choice)| choice == meant);
+        let content = Content::Ballot {
+            votes: ballot.rows.len(),
+            choice: [Choice::Approve, Choice::Reject, Choice::Withdraw].into_iter().find(is_all),
+            target: target.map(Box::new),
+            reason: Citation::own_reason(&ballot.reason).to_owned(),
+        };
+        let requests = self.requests(&cited_operations(ballot), &[statement], Tense::Done);
+        let change = self.change(statement.id(), statement.author(), Tense::Done, content);
+        Some(Change { requests, ..change })
+    }
+
+    fn of_operations(&self, id: Id, author: PublicKey, tense: Tense, ids: &[Id]) -> Change {
+        let found: Vec<Found> = ids.iter().map(|id| self.find(id)).collect();
+        let mut ranked = batch::rank(self, &author, &found);
+        let is_foreign = |id: &&Id| self.author_of(id).is_some_and(|other| other != author);
+        ranked.foreign = ids.iter().filter(is_foreign).count();
+        let open = ids.iter().zip(&found).filter(|(id, _)| self.has_preview(id));
+        let previews = open.filter_map(|(_, found)| {
+            let Found::Entry(entry) = found else { return None };
+            Some((entry.owner.clone(), Features::preview(self.api, entry)?))
+        });
+        let previews = previews.take(REVIEW_PARTS_MAX).collect();
+        Change { previews, ..self.change(id, author, tense, Content::Operations(Box::new(ranked))) }
+    }
+
+    fn author_of(&self, id: &Id) -> Option<PublicKey> {
+        let open = self.page.proposal(id).map(Proposal::statement);
+        open.or_else(|| self.versions.as_ref()?.statement(id)).map(Statement::author)
+    }
+
+    /// Showing a preview makes the gateway serve the site, so rejected and withdrawn proposals have none.
+    fn has_preview(&self, id: &Id) -> bool {
+        self.page.proposal(id).is_some_and(|proposal| {
+            matches!(self.page.state(proposal), State::Open | State::Outvoted(_))
+                && !proposal.is_taken_back()
+        })
+    }
+
+    /// A petition is not a proposal yet, so its songs cannot be played and its site has no preview.
+    fn of_petition(&self, id: &Id) -> Result<Option<Change>, Failure> {
+        let page = self.page;
+        let Some(Stored { petition, edit, operation }) =
+            petition_changes::find(self.api.node, page, id)?
+        else {
+            return Ok(None);
+        };
+        let change = |content| self.change(*id, petition.author(), Tense::Wants, content);
+        if petition.joining().is_some() {
+            return Ok(Some(change(match petition.lost_key() {
+                Some(lost) => Content::Rejoin { lost: lost.raw() },
+                None => Content::Join {
+                    thresholds: roster::with_newcomer(self, &petition.author()),
+                    taken_name: inbox::taken_name(page, &petition),
+                },
+            })));
+        }
+        let mut parts = Vec::new();
+        for part in petition_changes::other_parts(self.api.node, page, &petition)? {
+            parts.extend(petition_changes::find(self.api.node, page, &part)?);
+        }
+        parts.insert(0, Stored { petition: petition.clone(), edit, operation });
+        let (mut entries, mut diffs) = (Vec::new(), Vec::new());
+        for Stored { petition, edit, operation } in &parts {
+            let (ratified, edit) = (page.ratified(&petition.asking().owner).0, edit.as_ref());
+            entries.push(Found::Entry(petition_changes::shown_change(
+                page.page().name(),
+                petition,
+                edit,
+                ratified,
+            )));
+            diffs.push(petition_changes::diff(page, petition, edit, *operation));
+        }
+        let mut ranked = batch::rank(self, &petition.author(), &entries);
+        ranked.music.playable.clear();
+        Ok(Some(Change { diffs, ..change(Content::Operations(Box::new(ranked))) }))
+    }
+}
+
+/// The operations of a ballot that cites a request. Empty for other ballots.
+fn cited_operations(ballot: &Ballot) -> Vec<Id> {
+    let rows = Citation::read(&ballot.reason).map_or(&[][..], |_| &ballot.rows);
+    rows.iter().map(|(id, _)| *id).collect()
+}
+
+/// The operations whose records are shown with a statement: the operation itself, or the first operations of a batch.
+fn first_operations(statement: &Statement) -> Vec<Id> {
+    match statement.as_batch() {
+        Some(batch) => batch.operations.iter().take(FIRST).copied().collect(),
+        None => statement.as_operation().map(|_| statement.id()).into_iter().collect(),
+    }
+}

@@ -1,0 +1,137 @@
+//! Ranks one or many operations. The changes that matter most are listed, and the rest is counted by kind.
+
+use std::collections::HashMap;
+
+use super::{Found, Reviewer, roster};
+use crate::{
+    api::change::{Effect, EffectKind, EntryChange, EntryEffect, Operations},
+    daemon::handlers::hooks::ReviewHooks,
+    governance::{
+        Governance,
+        owners::{OwnerRecord, recorded_name},
+        presence::Presence,
+        statement::Statement,
+    },
+    hooks::Features,
+    key::{PublicKey, RawKey},
+    limits::{REVIEW_PARTS_MAX, REVIEW_VALUES_MAX},
+    page::{
+        entry::{RecordSets, data},
+        name::Owner,
+        rdata::ServiceRecord,
+        record::RecordType,
+    },
+    util::sort::Order as _,
+};
+
+/// The changed entries by name. Empty unless a record of an owner is among them.
+type Changed<'a> = HashMap<&'a Owner, &'a EntryChange>;
+
+/// Whether a change only moves the date in the record of an owner forward, as each request of that owner does (G15).
+fn is_bookkeeping(found: &Found) -> bool {
+    let Found::Entry(entry) = found else { return false };
+    let read = |sets: &RecordSets| {
+        OwnerRecord::read(sets.as_slice()).filter(|record| record.sets() == sets.as_slice())
+    };
+    let before = || OwnerRecord::read(entry.known_before().as_slice());
+    recorded_name(&entry.owner).is_some()
+        && entry.known_before().as_slice().len() == 1
+        && before().zip(read(&entry.after)).is_some_and(|(a, b)| a.key == b.key && a.date <= b.date)
+}
+
+/// `None` if the operation is unknown, or changes only music.
+fn kind(found: &Found, changed: &Changed<'_>) -> Option<EffectKind> {
+    let entry = match found {
+        Found::Entry(entry) => entry,
+        Found::Other(_) => return Some(EffectKind::Governance),
+        Found::Unknown => return None,
+    };
+    if let Some(name) = recorded_name(&entry.owner) {
+        let goes_with = |name: &&EntryChange| {
+            let is_new =
+                |entry: &EntryChange| entry.before.as_ref().is_some_and(RecordSets::is_empty);
+            is_new(entry) && is_new(name) || entry.after.is_empty() && name.after.is_empty()
+        };
+        let is_routine = changed.get(&name).is_some_and(goes_with);
+        return Some(if is_routine { EffectKind::Ownership } else { EffectKind::Delegation });
+    }
+    let types = entry.changed_types();
+    let has = |meant: &[RecordType]| types.iter().any(|rtype| meant.contains(rtype));
+    let EntryChange { owner, before, after } = entry;
+    Some(match before {
+        Some(_) if !types.is_empty() && types.iter().copied().all(RecordType::is_music) => {
+            return None;
+        }
+        _ if has(&[RecordType::PAGE, RecordType::NS, RecordType::DNAME]) => EffectKind::Delegation,
+        _ if owner.is_wildcard() => EffectKind::Wildcard,
+        _ if after.is_empty() => EffectKind::Removal,
+        None => EffectKind::Replacement,
+        Some(before) if !before.is_empty() => EffectKind::Replacement,
+        _ if has(&[RecordType::SITE, RecordType::SERVICE, RecordType::AGENT]) => {
+            EffectKind::Publication
+        }
+        _ => EffectKind::Addition,
+    })
+}
+
+pub(super) fn rank(reviewer: &Reviewer<'_>, author: &PublicKey, all: &[Found]) -> Operations {
+    let entries = all.iter().filter_map(|found| match found {
+        Found::Entry(entry) => Some(entry),
+        _ => None,
+    });
+    let mut changed = Changed::new();
+    if entries.clone().any(|entry| recorded_name(&entry.owner).is_some()) {
+        changed.extend(entries.clone().map(|entry| (&entry.owner, entry)));
+    }
+    let is_only_bookkeeping = all.iter().all(is_bookkeeping);
+    let counted = all.iter().filter(|found| is_only_bookkeeping || !is_bookkeeping(found));
+    let mut ranked: Vec<(EffectKind, &Found)> =
+        counted.clone().filter_map(|found| Some((kind(found, &changed)?, found))).collect();
+    ranked.order_by_key(|(kind, found)| match found {
+        Found::Entry(entry) => (*kind, Some(entry.owner.wire().get(1..).unwrap_or_default())),
+        _ => (*kind, None),
+    });
+    let (listed, unlisted) = ranked.split_at(ranked.len().min(REVIEW_PARTS_MAX));
+    let listed = listed.iter().filter_map(|(_, found)| match found {
+        Found::Entry(entry) => Some(Effect::Entry(entry_effect(reviewer, author, entry))),
+        Found::Other(statement) => roster::effect(reviewer, statement),
+        Found::Unknown => None,
+    });
+    let mut operations = Operations {
+        count: counted.count(),
+        listed: listed.collect(),
+        unlisted: unlisted.chunk_by(|a, b| a.0 == b.0).map(|run| (run[0].0, run.len())).collect(),
+        music: Default::default(),
+        unknown: all.iter().filter(|found| matches!(found, Found::Unknown)).count(),
+        foreign: 0,
+    };
+    Features::summarize(reviewer.page, &Vec::from_iter(entries), &mut operations);
+    operations
+}
+
+fn entry_effect(reviewer: &Reviewer<'_>, author: &PublicKey, entry: &EntryChange) -> EntryEffect {
+    let linked = entry.after.page_link().and_then(|link| reviewer.api.node.page(&link.page));
+    let nodes_only_in = |sets: &RecordSets, other: &RecordSets| -> Vec<RawKey> {
+        let services = data(sets.as_slice(), RecordType::SERVICE);
+        let changed = services.filter(|record| {
+            data(other.as_slice(), RecordType::SERVICE).all(|kept| kept != *record)
+        });
+        changed.take(REVIEW_VALUES_MAX).filter_map(ServiceRecord::read).map(|it| it.node).collect()
+    };
+    let (before, after) = (entry.known_before(), &entry.after);
+    let nodes = nodes_only_in(before, after).into_iter().chain(nodes_only_in(after, before));
+    EntryEffect {
+        entry: entry.clone(),
+        linked_participants: linked.map(|page| page.page().roster().len()),
+        hosts: nodes.filter_map(|node| Some((node, host(reviewer.page, author, node)?))).collect(),
+    }
+}
+
+/// The participant who hosts the page on a node, preferably the author.
+fn host(page: &Governance, author: &PublicKey, node: RawKey) -> Option<RawKey> {
+    let own = page.presence(author).and_then(Statement::as_presence).and_then(Presence::node);
+    if own.is_some_and(|own| own.raw() == node) {
+        return Some(author.raw());
+    }
+    page.hosted().find(|(_, named)| named.raw() == node).map(|(owner, _)| owner.raw())
+}

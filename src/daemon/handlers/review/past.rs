@@ -1,0 +1,398 @@
+//! Reads the end of a page's log for its final changes, and for votes on proposals that have ended.
+//!
+//! A page forgets ballots when their operation ends. Only the log still has them.
+
+use std::{
+    cmp::Reverse,
+    collections::{BTreeMap, HashMap, HashSet},
+};
+
+use super::{Found, Reviewer, cited_operations, pages_of, votes::own_reason};
+use crate::{
+    api::{
+        change::{Change, Content, Tense},
+        proposal::{ProposalList, Voted},
+        request::Failure,
+        review::{FinalChange, Group, Timeline, Voter, Votes},
+    },
+    daemon::handlers::{
+        Api, batch as batch_report, operations,
+        proposals::with_changes,
+        quorum::{Attendance, Seats},
+    },
+    governance::{
+        Governance,
+        ballot::Choice,
+        presence::Presence,
+        seal::{Contents, SealRecord},
+        statement::Statement,
+    },
+    id::{Id, Kind},
+    key::PublicKey,
+    limits::{
+        REVIEW_CITING_VOTERS_MAX, REVIEW_ENDED_MAX, REVIEW_HISTORY_READS_MAX, REVIEW_OWN_VOTES_MAX,
+        REVIEW_PARTS_MAX, REVIEW_PEOPLE_MAX, REVIEW_RECENT_BYTES, REVIEW_REQUESTS_MAX,
+    },
+    node::{Node, sentence},
+    store::Cursor,
+    time::Timestamp,
+};
+
+/// A seal that applied something.
+struct Sealed {
+    /// Its batches, and its first ballots.
+    support: Vec<Id>,
+    height: u64,
+    time: Timestamp,
+    operations: Vec<Id>,
+    presences: Vec<Id>,
+}
+
+/// The records at the end of a log, newest first.
+struct Tail {
+    start: Cursor,
+    /// The log has no statements before this position.
+    floor: Cursor,
+    seals: Vec<Sealed>,
+    lowest_height: Option<u64>,
+    /// The newest ballot of each voter on each operation or batch, with its sequence.
+    ballots: HashMap<Id, BTreeMap<PublicKey, (u64, Choice, Statement)>>,
+    batches: Vec<Statement>,
+    presences: Vec<Statement>,
+}
+
+impl Tail {
+    fn read(node: &Node, page: &Id) -> Result<Tail, Failure> {
+        let floor = node.statements_start(page)?;
+        let start = Cursor::at(node.store.bytes(page).unwrap_or(0));
+        let (seals, ballots, batches, presences) = Default::default();
+        let mut tail =
+            Tail { start, floor, seals, lowest_height: None, ballots, batches, presences };
+        tail.extend(node, page)?;
+        Ok(tail)
+    }
+
+    /// Reads further back.
+    fn extend(&mut self, node: &Node, page: &Id) -> Result<(), Failure> {
+        if self.is_whole() {
+            return Ok(());
+        }
+        let mut records = Vec::new();
+        let bytes = REVIEW_RECENT_BYTES.min(self.start.offset() - self.floor.offset());
+        let start = node.store.read_before(page, self.start, bytes, &mut |record| {
+            let kind = Kind::from_tag(record.kind);
+            if matches!(kind, Some(Kind::Seal | Kind::Ballot | Kind::Batch | Kind::Presence)) {
+                records.push((kind, record.bytes));
+            }
+        });
+        self.start = start.map_err(sentence)?;
+        for (kind, bytes) in records.into_iter().rev() {
+            match kind {
+                Some(Kind::Seal) => self.take_seal(&bytes),
+                _ => Statement::reopen(&bytes).into_iter().for_each(|said| self.take(said)),
+            }
+        }
+        Ok(())
+    }
+
+    fn take_seal(&mut self, bytes: &[u8]) {
+        let Ok(SealRecord { seal, contents, .. }) = SealRecord::decode(bytes) else { return };
+        self.lowest_height = Some(seal.height);
+        let Contents { operations, presences, batches: mut support, ballots } = contents;
+        support.extend(ballots.into_iter().take(REVIEW_ENDED_MAX));
+        if !operations.is_empty() || !presences.is_empty() {
+            self.seals.push(Sealed {
+                support,
+                height: seal.height,
+                time: Timestamp(seal.time),
+                operations,
+                presences,
+            });
+        }
+    }
+
+    fn take(&mut self, statement: Statement) {
+        if let Some(ballot) = statement.as_ballot() {
+            for (target, choice) in &ballot.rows {
+                let voters = self.ballots.entry(*target).or_default();
+                let known = voters.get(&statement.author());
+                if known.is_none_or(|(sequence, ..)| *sequence < ballot.sequence) {
+                    voters
+                        .insert(statement.author(), (ballot.sequence, *choice, statement.clone()));
+                }
+            }
+        } else if statement.as_batch().is_some() {
+            self.batches.push(statement);
+        } else {
+            self.presences.push(statement);
+        }
+    }
+
+    fn is_whole(&self) -> bool {
+        self.start <= self.floor
+    }
+
+    /// The votes on an ended operation or batch. Approvals that are older than the tail are only counted.
+    fn votes(&self, page: &Governance, id: &Id, viewers: &[PublicKey]) -> Votes {
+        // A voter who cites requests votes on the operations of a batch, and not on the batch.
+        let batch = self.batches.iter().find(|batch| batch.id() == *id);
+        let first = batch.and_then(|batch| self.ballots.get(batch.as_batch()?.operations.first()?));
+        let citing = first.into_iter().flatten().filter(|(_, (.., ballot))| is_citing(ballot));
+        let all: BTreeMap<_, _> =
+            citing.chain(self.ballots.get(id).into_iter().flatten()).collect();
+        let cast = || all.iter().map(|(key, cast)| (*key, *cast));
+        let group = |meant: Choice| {
+            let mut voters: Vec<_> =
+                cast().filter(|(_, (_, choice, _))| *choice == meant).collect();
+            voters.sort_by_key(|(key, (sequence, ..))| (!viewers.contains(key), *sequence));
+            let named = voters.iter().take(REVIEW_PEOPLE_MAX).map(|(key, (.., ballot))| Voter {
+                key: key.to_string(),
+                reason: own_reason(ballot),
+                ..Voter::default()
+            });
+            Group { named: named.collect(), more: voters.len().saturating_sub(REVIEW_PEOPLE_MAX) }
+        };
+        let mut agreed = group(Choice::Approve);
+        if let Some(tally) = page.ended(id).and_then(|ended| ended.tally) {
+            agreed.more = (tally.approvers as usize).saturating_sub(agreed.named.len());
+        }
+        let own = cast()
+            .filter(|(key, (_, choice, _))| viewers.contains(key) && *choice != Choice::Withdraw);
+        let own = own.map(|(key, (_, choice, _))| (key.to_string(), *choice)).collect();
+        Votes { agreed, against: group(Choice::Reject), own, ..Votes::default() }
+    }
+
+    /// Whether these ended operations are few enough to describe them. A request has an operation for its owner too.
+    fn is_read(&self, ids: &[Id]) -> bool {
+        let is_cited = || {
+            let cast = ids.first().and_then(|id| self.ballots.get(id));
+            cast.is_some_and(|cast| cast.values().any(|(.., ballot)| is_citing(ballot)))
+        };
+        ids.len() <= REVIEW_ENDED_MAX || ids.len() <= 2 * REVIEW_REQUESTS_MAX && is_cited()
+    }
+
+    /// The approvals of ended operations, the approvals by their author first.
+    fn approvals(&self, ids: &[Id], author: &PublicKey) -> Vec<&Statement> {
+        let cast = ids.iter().filter_map(|id| self.ballots.get(id));
+        let own = cast.clone().filter_map(|voters| voters.get(author));
+        let all = own.chain(cast.flat_map(|voters| voters.values().take(REVIEW_CITING_VOTERS_MAX)));
+        all.filter(|(_, choice, _)| *choice == Choice::Approve).map(|(.., it)| it).collect()
+    }
+
+    /// The operations of a seal by batch. An operation outside a batch is a group of its own.
+    fn groups(&self, seal: &Sealed) -> Vec<(Id, Vec<Id>)> {
+        let mut left: HashSet<Id> = seal.operations.iter().copied().collect();
+        let mut groups = Vec::new();
+        for statement in &self.batches {
+            let Some(batch) = statement.as_batch() else { continue };
+            if !batch.operations.is_empty() && batch.operations.iter().all(|id| left.contains(id)) {
+                for id in &batch.operations {
+                    left.remove(id);
+                }
+                groups.push((statement.id(), batch.operations.clone()));
+            }
+        }
+        let alone = seal.operations.iter().rev().filter(|id| left.contains(id));
+        groups.extend(alone.map(|id| (*id, vec![*id])));
+        groups
+    }
+}
+
+fn is_citing(ballot: &Statement) -> bool {
+    ballot.as_ballot().is_some_and(|ballot| !cited_operations(ballot).is_empty())
+}
+
+/// The proposals that the viewers have voted on, by page.
+pub(super) fn voted(api: Api<'_>, viewers: &[PublicKey]) -> Result<Vec<Voted>, Failure> {
+    let (node, attendance) = (api.node, Attendance::of(api));
+    let mut pages = Vec::new();
+    for (page, keys) in pages_of(node, viewers) {
+        let tail = Tail::read(node, &page.page().id())?;
+        let ids = voted_on(&page, &tail, &keys);
+        if ids.is_empty() {
+            continue;
+        }
+        let mut reviewer = Reviewer::new(api, &page);
+        let mut reviews = reviewer.complete(&ids, &keys)?;
+        let seats = Seats::of(&page, &attendance);
+        let (mut batches, mut reports) = (Vec::new(), Vec::new());
+        for review in &mut reviews {
+            if review.votes.is_none() {
+                review.votes = Some(tail.votes(&page, &review.id, &keys));
+            }
+            let Some(statement) = reviewer.statement(&review.id) else { continue };
+            match statement.as_batch() {
+                Some(batch) => batches.push(batch_report::report(
+                    node,
+                    &page,
+                    &seats,
+                    &statement,
+                    &batch.operations,
+                )),
+                None => reports.extend(operations::open_or_ended(node, &page, &seats, &review.id)),
+            }
+        }
+        operations::add_seal_delay(api, &page, &seats, &mut reports);
+        let list = ProposalList {
+            page: page.page().name().to_string(),
+            batches,
+            proposals: reports,
+            more: 0,
+        };
+        let list = with_changes(api, &page, list)?;
+        pages.push(Voted { page_id: page.page().id(), changes: reviews, list });
+    }
+    Ok(pages)
+}
+
+/// The proposals that the keys have voted on, newest vote first. Open proposals are found even if the vote is older than the tail.
+fn voted_on(page: &Governance, tail: &Tail, keys: &[PublicKey]) -> Vec<Id> {
+    let mut newest: HashMap<Id, u64> = HashMap::new();
+    let mut cited: HashSet<Id> = HashSet::new();
+    for (target, voters) in &tail.ballots {
+        let own = keys.iter().filter_map(|key| voters.get(key));
+        let own = own.filter(|(_, choice, _)| *choice != Choice::Withdraw);
+        cited.extend(own.clone().any(|(.., ballot)| is_citing(ballot)).then_some(*target));
+        newest.extend(own.map(|(sequence, ..)| *sequence).max().map(|at| (*target, at)));
+    }
+    let mut seen = HashSet::new();
+    let cast = page.proposals().flat_map(|open| keys.iter().filter_map(|key| open.cast_of(key)));
+    for ballot in cast.filter(|cast| seen.insert(cast.ballot.id())) {
+        let Some(ballot) = ballot.ballot.as_ballot() else { continue };
+        cited.extend(cited_operations(ballot));
+        for (target, _) in ballot.rows.iter().filter(|(id, _)| !tail.ballots.contains_key(id)) {
+            newest.entry(*target).or_insert(ballot.sequence);
+        }
+    }
+    // The votes on the requests of a batch count as one vote on the batch.
+    for batch in tail.batches.iter().chain(page.batches()).filter(|_| !cited.is_empty()) {
+        let members = batch.as_batch().into_iter().flat_map(|batch| &batch.operations);
+        let votes = members.filter(|id| cited.contains(*id)).filter_map(|id| newest.remove(id));
+        if let Some(sequence) = votes.max() {
+            newest.entry(batch.id()).or_insert(sequence);
+        }
+    }
+    let mut ids: Vec<(Id, u64)> = newest.into_iter().collect();
+    ids.sort_unstable_by_key(|(id, sequence)| (Reverse(*sequence), *id));
+    ids.into_iter().take(REVIEW_OWN_VOTES_MAX).map(|(id, _)| id).collect()
+}
+
+/// About `count` final changes below a height. A seal is never split between two parts.
+pub(super) fn timeline(
+    api: Api<'_>,
+    page: &Governance,
+    below: Option<u64>,
+    count: usize,
+    is_recent: bool,
+) -> Result<Timeline<Change>, Failure> {
+    let (node, id, count) = (api.node, page.page().id(), count.clamp(1, REVIEW_ENDED_MAX));
+    let is_meant = |seal: &&Sealed| below.is_none_or(|below| seal.height < below);
+    let mut tail = Tail::read(node, &id)?;
+    // The changes that are asked for are below this height. The first seal has height 1.
+    let top = below.unwrap_or(u64::MAX).min(page.page().height() + 1);
+    let mut reads_left = if is_recent || top <= 1 { 0 } else { REVIEW_HISTORY_READS_MAX };
+    while reads_left > 0 && !tail.is_whole() && tail.seals.iter().filter(is_meant).count() <= count
+    {
+        // Skipping newer seals is not counted, so that the next part always begins at a lower height.
+        reads_left -= usize::from(tail.lowest_height.is_some_and(|lowest| lowest < top));
+        // Everything that was read is newer than the changes that are asked for.
+        if !tail.seals.iter().any(|seal| is_meant(&seal)) {
+            tail.seals.clear();
+            tail.ballots.clear();
+            tail.batches.clear();
+            tail.presences.clear();
+        }
+        tail.extend(node, &id)?;
+    }
+    // The ballots and batches of a seal can be older than the part that was read.
+    if !tail.is_whole() {
+        let support = tail.seals.iter().filter(is_meant).take(count).flat_map(|seal| &seal.support);
+        let support: Vec<Statement> =
+            support.filter_map(|said| node.stored_statement(&id, said)).collect();
+        support.into_iter().for_each(|statement| tail.take(statement));
+    }
+    let (mut seals, mut listed) = (Vec::new(), 0);
+    let mut rest = tail.seals.iter().filter(is_meant).peekable();
+    while listed < count
+        && let Some(seal) = rest.next()
+    {
+        let groups = tail.groups(seal);
+        listed += (groups.len() + seal.presences.len()).min(REVIEW_PARTS_MAX);
+        seals.push((seal, groups));
+    }
+    let unread_below = tail.lowest_height.map_or(top, |lowest| lowest.min(top));
+    let next = match rest.peek() {
+        Some(_) => seals.last().map(|(seal, _)| seal.height),
+        None => (!tail.is_whole() && unread_below > 1).then_some(unread_below),
+    };
+    let mut reviewer = Reviewer::new(api, page);
+    let groups = seals.iter().flat_map(|(_, groups)| groups.iter().take(REVIEW_ENDED_MAX));
+    let small = groups.filter(|(_, ids)| tail.is_read(ids));
+    reviewer.load(small.flat_map(|(_, ids)| ids.iter().copied()).collect())?;
+    let mut changes = Vec::new();
+    for (seal, groups) in &seals {
+        changes.extend(of_seal(&reviewer, &tail, seal, groups));
+    }
+    let genesis = page.page().genesis().raw();
+    Ok(Timeline {
+        changes,
+        next,
+        founded: (Timestamp(genesis.created), genesis.roster.len()),
+        has_gap: tail.is_whole() && tail.lowest_height.unwrap_or(page.page().height() + 1) > 1,
+    })
+}
+
+fn of_seal(
+    reviewer: &Reviewer<'_>,
+    tail: &Tail,
+    seal: &Sealed,
+    groups: &[(Id, Vec<Id>)],
+) -> Vec<FinalChange<Change>> {
+    let mut changes = Vec::new();
+    for (id, ids) in groups.iter().take(REVIEW_ENDED_MAX) {
+        let Some(author) = reviewer.statement(id).map(|said| said.author()) else { continue };
+        let is_small = tail.is_read(ids);
+        let mut review = if is_small {
+            reviewer.of_operations(*id, author, Tense::Done, ids)
+        } else {
+            reviewer.change(*id, author, Tense::Done, Content::Counted(ids.len()))
+        };
+        review.votes = Some(tail.votes(reviewer.page, id, &[]));
+        review.requests = reviewer.requests(ids, &tail.approvals(ids, &author), Tense::Done);
+        let is_entry = |id: &Id| matches!(reviewer.find(id), Found::Entry(_));
+        let can_undo = !is_small || ids.iter().all(is_entry);
+        changes.push(FinalChange { review, time: seal.time, can_undo });
+    }
+    if let Some(last) = changes.last_mut() {
+        last.review.more_in_seal =
+            groups.iter().skip(REVIEW_ENDED_MAX).map(|(_, ids)| ids.len()).sum();
+    }
+    for id in seal.presences.iter().take(REVIEW_PARTS_MAX) {
+        let Some(statement) = reviewer.statement(id) else { continue };
+        let Some(presence) = statement.as_presence() else { continue };
+        let earlier = tail.presences.iter().filter_map(Statement::as_presence).filter(|other| {
+            other.participant == presence.participant && other.sequence < presence.sequence
+        });
+        let content = match earlier.max_by_key(|other| other.sequence) {
+            None if !tail.is_whole() && presence.away.is_empty() => Some(Content::PresenceUpdate),
+            None if !tail.is_whole() => {
+                of_presence(Some(&Presence { away: Vec::new(), ..presence.clone() }), presence)
+            }
+            earlier => of_presence(earlier, presence),
+        };
+        if let Some(content) = content {
+            let review = reviewer.change(*id, statement.author(), Tense::Done, content);
+            changes.push(FinalChange { review, time: seal.time, can_undo: false });
+        }
+    }
+    changes
+}
+
+/// `None` if a presence changes neither the participant's machine nor the lending.
+fn of_presence(before: Option<&Presence>, after: &Presence) -> Option<Content> {
+    let (node, lent) = before.map_or((None, &[][..]), |before| (before.node(), &before.away));
+    (node != after.node() || after.away != lent).then(|| Content::Presence {
+        before: before.cloned().map(Box::new),
+        after: Box::new(after.clone()),
+    })
+}

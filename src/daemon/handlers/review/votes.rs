@@ -1,0 +1,167 @@
+//! Reports the votes on a proposal as people: who agreed, who is missing, and how many more are needed (G7, G8).
+
+use std::cmp::Reverse;
+
+use super::Reviewer;
+use crate::{
+    api::review::{Group, Needed, Voter, Votes},
+    governance::{
+        Cast, Governance, Proposal, State, ballot::Choice, operation::Track,
+        petition::citation::Citation, statement::Statement, tally::Tally,
+    },
+    key::PublicKey,
+    limits::{REVIEW_COMBINED_VOTERS_MAX, REVIEW_PEOPLE_MAX},
+    util::sort::Order as _,
+};
+
+/// The largest page whose missing voters are named (choice: on a larger page, eight names are a random sample).
+const NAMED_ROSTER_MAX: usize = 200;
+
+/// All that the missing votes of a proposal depend on.
+pub(super) type Ballots = (Track, Vec<(PublicKey, Choice)>);
+
+/// The votes on an operation, or on the operations of a batch. `None` without open operations.
+pub(super) fn of(
+    reviewer: &Reviewer<'_>,
+    open: &[&Proposal],
+    viewers: &[PublicKey],
+) -> Option<Votes> {
+    let page = reviewer.page;
+    let needs_votes = |one: &Proposal| matches!(page.state(one), State::Open | State::Defeated);
+    let required = |one: &Proposal| {
+        one.tally().needed(one.operation().change.track(), page.page().parameters())
+    };
+    let weakest = open.iter().copied().max_by_key(|one| {
+        (needs_votes(one), required(one).saturating_sub(one.tally().approve), one.tally().reject)
+    })?;
+    let tally = weakest.tally();
+    let choice_on = |one: &Proposal, key| one.cast_of(key).map(|cast| cast.choice);
+    let own = viewers.iter().filter_map(|key| {
+        let choice = choice_on(weakest, key)?;
+        let is_on_all = open.iter().all(|one| choice_on(one, key) == Some(choice));
+        is_on_all.then(|| (key.to_string(), choice))
+    });
+    let mut votes = Votes {
+        agreed: group(page, weakest, Choice::Approve, viewers),
+        against: group(page, weakest, Choice::Reject, viewers),
+        percent: (tally.approve * 100 / required(weakest).max(1)).min(100) as u8,
+        is_accepted: open
+            .iter()
+            .all(|one| matches!(page.state(one), State::Ratified | State::Passed)),
+        own: own.collect(),
+        is_uneven: open.iter().any(|one| one.tally() != tally),
+        ..Votes::default()
+    };
+    if needs_votes(weakest) {
+        let missing = missing(page, weakest);
+        let named: Vec<Voter> =
+            missing.iter().take(REVIEW_PEOPLE_MAX).map(|key| absent(page, key)).collect();
+        let count =
+            page.page().roster().len().saturating_sub(votes.agreed.len() + votes.against.len());
+        votes.missing = Group { more: count.saturating_sub(named.len()), named };
+        let needed = needed(reviewer, weakest, &missing);
+        // The power can be enough while too few people have agreed.
+        if let Needed::Between { least, .. } | Needed::About { least, .. } = needed {
+            let agreed = votes.agreed.len();
+            votes.percent = votes.percent.min((agreed * 100 / (agreed + least).max(1)) as u8);
+        }
+        votes.needed = Some(needed);
+    }
+    Some(votes)
+}
+
+/// Orders the voters of a [`group`].
+type Rank = (bool, bool, Reverse<Option<u32>>);
+
+/// The voters with one choice: the author, the viewers, and then the strongest.
+fn group(page: &Governance, proposal: &Proposal, choice: Choice, viewers: &[PublicKey]) -> Group {
+    let (author, roster) = (proposal.statement().author(), page.page().roster());
+    // Only the first few are kept in order, because a proposal can have many thousand voters.
+    let mut first: Vec<(Rank, &PublicKey, &Cast)> = Vec::new();
+    let mut count = 0;
+    for (key, cast) in proposal.cast().filter(|(_, cast)| cast.choice == choice) {
+        count += 1;
+        let rank = (*key != author, !viewers.contains(key), Reverse(roster.power(key)));
+        let at = first.partition_point(|(other, ..)| *other <= rank);
+        first.insert(at, (rank, key, cast));
+        first.truncate(REVIEW_PEOPLE_MAX);
+    }
+    let voter = |(_, key, cast): &(Rank, &PublicKey, &Cast)| Voter {
+        key: key.to_string(),
+        reason: own_reason(&cast.ballot),
+        has_lent_power: page.absorbed(proposal, key).is_some_and(|power| power.lent > 0),
+        lends_to: Vec::new(),
+    };
+    Group { named: first.iter().map(voter).collect(), more: count - first.len() }
+}
+
+/// The reason of a ballot, without the citation of a request.
+pub(super) fn own_reason(ballot: &Statement) -> String {
+    ballot.as_ballot().map_or("", |ballot| Citation::own_reason(&ballot.reason)).to_owned()
+}
+
+/// The participants without a vote, the strongest first. Empty on a large page.
+fn missing(page: &Governance, proposal: &Proposal) -> Vec<PublicKey> {
+    let roster = page.page().roster();
+    if roster.len() > NAMED_ROSTER_MAX {
+        return Vec::new();
+    }
+    let mut missing: Vec<(&PublicKey, u32)> =
+        roster.iter().filter(|(key, _)| proposal.cast_of(key).is_none()).collect();
+    missing.order_by_key(|(_, power)| Reverse(*power));
+    missing.into_iter().map(|(key, _)| *key).collect()
+}
+
+fn absent(page: &Governance, key: &PublicKey) -> Voter {
+    let presence =
+        page.presence(key).and_then(Statement::as_presence).filter(|_| page.is_away(key));
+    let delegates = presence.iter().flat_map(|presence| &presence.away);
+    let lends_to = delegates.filter_map(|(to, _)| Some(PublicKey::admit(*to).ok()?.to_string()));
+    Voter { key: key.to_string(), lends_to: lends_to.collect(), ..Voter::default() }
+}
+
+fn needed(reviewer: &Reviewer<'_>, proposal: &Proposal, missing: &[PublicKey]) -> Needed {
+    let (page, track) = (reviewer.page, proposal.operation().change.track());
+    let (roster, parameters) = (page.page().roster(), page.page().parameters());
+    let is_enough = |tally: &Tally| tally.is_eligible(track, parameters, roster.len());
+    let is_lent = page.has_lent_power(proposal);
+    if is_lent && (1..=REVIEW_COMBINED_VOTERS_MAX).contains(&missing.len()) {
+        let ballots = (track, proposal.cast().map(|(key, cast)| (*key, cast.choice)).collect());
+        let count = || by_combination(page, proposal, missing, &is_enough);
+        return reviewer.needed.borrow_mut().entry(ballots).or_insert_with(count).clone();
+    }
+    let mut powers = reviewer.powers().clone();
+    let voters = proposal.cast().filter(|(_, cast)| cast.choice != Choice::Withdraw);
+    voters.filter_map(|(key, _)| roster.power(key)).for_each(|power| powers.remove(power));
+    match powers.needed(proposal.tally(), &is_enough) {
+        None => Needed::Blocked,
+        Some((least, most)) if is_lent => Needed::About { least, most },
+        Some((least, most)) => {
+            let enough = missing.get(..least).filter(|_| least <= REVIEW_PEOPLE_MAX);
+            let enough = enough.unwrap_or_default().iter().map(ToString::to_string).collect();
+            Needed::Between { least, most, enough }
+        }
+    }
+}
+
+/// Tries every set of missing voters, because a vote also moves the power that is lent to or by the voter.
+fn by_combination(
+    page: &Governance,
+    proposal: &Proposal,
+    missing: &[PublicKey],
+    is_enough: &dyn Fn(&Tally) -> bool,
+) -> Needed {
+    let members = |set: u32| {
+        missing.iter().enumerate().filter(move |(n, _)| set >> n & 1 == 1).map(|(_, key)| key)
+    };
+    let (enough, too_few): (Vec<u32>, Vec<u32>) = (0..1u32 << missing.len())
+        .partition(|set| is_enough(&page.tally_with(proposal, &mut members(*set))));
+    let Some(smallest) = enough.into_iter().min_by_key(|set| set.count_ones()) else {
+        return Needed::Blocked;
+    };
+    Needed::Between {
+        least: smallest.count_ones() as usize,
+        most: too_few.iter().map(|set| set.count_ones() as usize + 1).max().unwrap_or(0),
+        enough: members(smallest).map(ToString::to_string).collect(),
+    }
+}

@@ -1,0 +1,118 @@
+//! The answer to `djdns stats`, which is also the source of the metrics.
+
+use std::sync::atomic::{AtomicU64, Ordering};
+
+use super::{hooks::HandlerHooks, status::in_order};
+use crate::{
+    api::report::running::{
+        Bucket, ContentStats, Forwarded, HourStats, PageStats, Queries, Stats, Times,
+    },
+    clock,
+    daemon::{handle::DaemonHandle, hours},
+    dns::counters::{self, BOUNDS, Counted},
+    governance::Governance,
+    hooks::Features,
+    node::Node,
+    os::process,
+    peers::{Peers, content::Counts},
+};
+
+/// Collects all counters.
+pub fn stats(node: &Node, running: &DaemonHandle) -> Stats {
+    let counted = running.witness.counted();
+    let day = hours::day(running, node.now());
+    let hours =
+        day.iter().map(|hour| HourStats { start: hour.start, queries: hour.queries() }).collect();
+    let of_day = |word: &str| day.iter().map(|hour| hour.responses(&[word])).sum::<u64>();
+    let day_sources =
+        counted.sources.iter().map(|(word, _)| ((*word).to_owned(), of_day(word))).collect();
+    let (now, started) = (node.now(), node.started().0);
+    Stats {
+        version: env!("CARGO_PKG_VERSION").to_owned(),
+        process: std::process::id(),
+        started,
+        uptime_seconds: now.saturating_sub(started),
+        memory_bytes: process::resident_bytes(),
+        queries: queries(&counted),
+        forwarding: forwarded(running),
+        upstreams: running.upstreams().all,
+        peers: running.peers().map(Peers::stats),
+        mirrors: running.notifier().and_then(|notifier| notifier.numbers()),
+        pages: in_order(node).iter().map(page).collect(),
+        content: content(node, running.peers()),
+        hours,
+        day_sources,
+    }
+}
+
+fn content(node: &Node, peers: Option<&Peers>) -> ContentStats {
+    let counts = peers.map(|peers| &peers.transfers().counts);
+    let count = |of: fn(&Counts) -> &AtomicU64| {
+        counts.map_or(0, |counts| of(counts).load(Ordering::Relaxed))
+    };
+    let mut stats = ContentStats {
+        tracks: 0,
+        held_bytes: node.content().map_or(0, |store| store.room().0),
+        downloaded_bytes: count(|counts| &counts.downloaded),
+        uploaded_bytes: count(|counts| &counts.uploaded),
+        retrieval_seconds: count(|counts| &counts.retrieval) as f64 / 1000.0,
+        peer_discovery_seconds: count(|counts| &counts.discovery) as f64 / 1000.0,
+    };
+    Features::complete_stats(node, &mut stats);
+    stats
+}
+
+fn queries(counted: &Counted) -> Queries {
+    let named = |list: &[(&'static str, u64)]| {
+        list.iter().map(|(word, count)| ((*word).to_owned(), *count)).collect()
+    };
+    Queries {
+        transports: named(&counted.transports),
+        rcodes: counted.rcodes.iter().cloned().collect(),
+        sources: named(&counted.sources),
+        truncated: counted.truncated,
+        silent: counted.silent,
+        overloaded: counted.overloaded,
+        here: times(&counted.here),
+        cache: times(&counted.cache),
+        upstream: times(&counted.upstream),
+    }
+}
+
+fn times(times: &counters::Times) -> Times {
+    let bounds = BOUNDS.iter().map(|bound| Some(bound.as_secs_f64())).chain([None]);
+    let bucket =
+        |(at_most_seconds, count): (Option<f64>, &u64)| Bucket { at_most_seconds, count: *count };
+    Times {
+        count: times.buckets.iter().sum(),
+        sum_seconds: times.sum.as_secs_f64(),
+        buckets: bounds.zip(&times.buckets).map(bucket).collect(),
+    }
+}
+
+fn forwarded(running: &DaemonHandle) -> Forwarded {
+    let counters = running.forward().counters();
+    let get = |number: &AtomicU64| number.load(Ordering::Relaxed);
+    let (entries, bytes) = running.forward().cache_size();
+    Forwarded {
+        cache_hits: get(&counters.hits),
+        cache_misses: get(&counters.misses),
+        stale: get(&counters.stale),
+        failures: get(&counters.failures),
+        coalesced: get(&counters.coalesced),
+        prefetched: get(&counters.prefetched),
+        cache_entries: entries as u64,
+        cache_bytes: bytes as u64,
+    }
+}
+
+fn page(governance: &Governance) -> PageStats {
+    let page = governance.page();
+    PageStats {
+        name: page.name().to_string(),
+        page_id: page.id().to_string(),
+        height: page.height(),
+        entries: page.entry_count() as u64,
+        open_operations: governance.proposals().count() as u64,
+    }
+}

@@ -1,0 +1,246 @@
+//! The answers to `djdns status`, `djdns page list` and `djdns page show`.
+
+use std::cmp::Reverse;
+
+pub use super::survey::{in_order, unsealed_page};
+use super::{
+    Api, attestations, history, operations,
+    problems::{self, awaiting_votes},
+    quorum::{Attendance, Seats},
+    survey::{Survey, labels},
+};
+use crate::{
+    api::{
+        page::{Condition, PageDamage, PageDetails, PageRow},
+        problem::ProblemKind,
+        report::{
+            Counted, Following, Kept, PageReport, PageSummary, Participant, running::EncryptedDoors,
+        },
+        status::{NodeStatus, WaitingProposal},
+    },
+    daemon::handle::DaemonHandle,
+    governance::{Governance, Proposal, presence::Presence, statement::Statement},
+    key::{PublicKey, RawKey},
+    node::{damage::Damage, follow_policy},
+    page::{genesis::Roster, name::Name},
+    peers::Peers,
+};
+pub use crate::{compat::paths::status::*, text::problem::QUERY_LOG_IS_ON};
+
+impl Api<'_> {
+    /// The state of this node, and its problems.
+    pub(crate) fn node_status(self) -> NodeStatus {
+        let (node, daemon, survey) = (self.node, self.daemon, Survey::of(self));
+        let (pages, problems, anchors) = (&survey.pages, problems::all(&survey), node.anchors());
+        let root = anchors.get(&Name::root());
+        let root_page = pages.iter().find(|page| Some(&page.page().id()) == root);
+        let (mut waiting_more, mut petitions) = (Vec::new(), Vec::new());
+        for problem in &problems {
+            match &problem.kind {
+                ProblemKind::VotesAwaited { selector, count } if *count > WAITING_MAX => {
+                    waiting_more
+                        .push(Counted { page: selector.clone(), count: count - WAITING_MAX });
+                }
+                ProblemKind::RequestsWaiting { selector, count } => {
+                    petitions.push(Counted { page: selector.clone(), count: *count });
+                }
+                _ => {}
+            }
+        }
+        NodeStatus {
+            version: env!("CARGO_PKG_VERSION").to_owned(),
+            daemon: daemon.map(|_| std::process::id()),
+            data_dir: node.data_dir().display().to_string(),
+            dns: daemon.map(|daemon| daemon.dns.clone()).unwrap_or_default(),
+            encrypted: daemon.and_then(DaemonHandle::encrypted).map(Box::new),
+            http: daemon.and_then(DaemonHandle::http),
+            secondaries: daemon.and_then(DaemonHandle::secondaries),
+            upstreams: daemon.map(DaemonHandle::upstreams),
+            peers: survey.peers.clone(),
+            resolves: root.is_some() && survey.missing_anchors().next().is_none(),
+            pages: pages.len(),
+            entries: pages.iter().map(|page| page.page().entry_count()).sum(),
+            open_operations: survey.own.iter().map(open_operations).sum(),
+            is_demonstration: root_page.is_some_and(|page| page.page().is_demonstration()),
+            anchors: anchors.into_iter().collect(),
+            waiting: survey.voting().flat_map(|page| waiting(&survey, page)).collect(),
+            older_waiting: Vec::new(),
+            waiting_more,
+            petitions,
+            problems,
+        }
+    }
+
+    /// All pages, sorted by name from the root down.
+    pub(crate) fn page_rows(self) -> Vec<PageRow> {
+        let node = self.node;
+        let sound = in_order(node);
+        let alongside = self.peers().map(Peers::alongside);
+        let mut alongside = alongside.unwrap_or_default();
+        let kept = node.all_kept();
+        let sound = sound.iter().map(|page| {
+            let id = page.page().id();
+            let mut row = outline(self, page, kept.get(&id).copied());
+            row.summary.alongside = alongside.remove(&id);
+            (page.page().name().clone(), row)
+        });
+        let damaged = node.damaged();
+        // A page whose name cannot be read is sorted like the root.
+        let name = |damage: &Damage| damage.name.clone().unwrap_or(Name::root());
+        let damaged = damaged.iter().map(|damage| (name(damage), damage.row()));
+        let mut rows: Vec<(Name, PageRow)> = sound.chain(damaged).collect();
+        rows.sort_by_cached_key(|(name, row)| (labels(name), row.summary.page_id.clone()));
+        rows.into_iter().map(|(_, row)| row).collect()
+    }
+
+    /// The row of a page in a list.
+    pub(crate) fn page_row(self, governance: &Governance) -> PageRow {
+        outline(self, governance, self.node.kept(&governance.page().id()))
+    }
+
+    /// The details of a page with its most powerful participants.
+    pub(crate) fn page_details(self, governance: &Governance, participants: usize) -> PageDetails {
+        let node = self.node;
+        let page = governance.page();
+        let total = page.roster().total();
+        let picture = node.picture(governance);
+        let attendance = Attendance::of(self);
+        let seats = Seats::of(governance, &attendance);
+        let participant = |(key, power): (&PublicKey, u32)| {
+            let presence = governance.presence(key).and_then(Statement::as_presence);
+            let lending = presence.filter(|_| governance.is_away(key));
+            let away = lending.map(|presence| presence.away.as_slice()).unwrap_or_default();
+            let to =
+                |key: &RawKey| PublicKey::admit(*key).map(|k| k.to_string()).unwrap_or_default();
+            let voting = governance.speaker(key).map(|speaker| speaker.node);
+            Participant {
+                key: key.to_string(),
+                name: presence.and_then(Presence::name).map(str::to_owned),
+                power,
+                share_bp: (u64::from(power) * 10_000 / total) as u32,
+                node: presence.and_then(Presence::node).map(|node| node.to_string()),
+                voting_node: voting.map(|node| node.to_string()),
+                there: voting.and_then(|node| attendance.is_there(governance, &node)),
+                last_met: voting.and_then(|node| Some(attendance.last_met(governance, &node)?.0)),
+                away: away.iter().map(|(key, share)| (to(key), *share)).collect(),
+                until: lending.map(|presence| presence.until).filter(|until| *until > 0),
+                contradiction: governance
+                    .contradiction_of(key)
+                    .map(|(one, other)| [one.id().to_string(), other.id().to_string()]),
+            }
+        };
+        let alongside = self.peers().map(Peers::alongside);
+        let alongside = alongside.and_then(|mut alongside| alongside.remove(&page.id()));
+        let PageRow { summary, condition } = self.page_row(governance);
+        let freshness = attestations::freshness(self, governance, &picture);
+        let report = PageReport {
+            summary: PageSummary { alongside, ..summary },
+            seal: page.seal().to_string(),
+            sealed: page.head().time,
+            following: Following {
+                announced: node.is_announced(&page.id()),
+                ..follow_policy::following(
+                    Some(page.name().to_string()),
+                    &page.id(),
+                    node.wishes.of(&page.id()),
+                )
+            },
+            own_seats: seats.own,
+            quorum: seats.quorum,
+            hosted: seats.held,
+            strength_bp: picture.strength_bp,
+            coherence_bp: picture.coherence_bp,
+            fresh: freshness.is_fresh(),
+            freshness: String::new(),
+            state_root: page.state_root().to_string(),
+            created: page.genesis().raw().created,
+            total_power: total,
+            parameters: page.parameters().rows().map(|(name, n)| (name.to_owned(), n)).to_vec(),
+            decided: node.decisions(&page.id()).iter().map(history::decided).collect(),
+            roster: most_powerful(page.roster(), participants)
+                .into_iter()
+                .map(participant)
+                .collect(),
+        };
+        PageDetails { report, condition, freshness }
+    }
+}
+
+/// The addresses of DNS over TLS, HTTPS and QUIC, and the certificate to trust.
+pub fn encrypted_words(encrypted: &EncryptedDoors) -> Vec<String> {
+    let ways = [("DoT", &encrypted.dot), ("DoH", &encrypted.doh), ("DoQ", &encrypted.doq)];
+    let ways = ways.into_iter().filter(|(_, places)| !places.is_empty());
+    let ways: Vec<String> =
+        ways.map(|(way, places)| format!("{way} on {}", places.join(", "))).collect();
+    let EncryptedDoors { certificate, pin, own, .. } = encrypted;
+    let trust = match own {
+        true => "clients must trust",
+        false => "with",
+    };
+    vec![format!("also {}", ways.join("; ")), format!("{trust} {certificate} (pin sha256 {pin})")]
+}
+
+fn outline(api: Api<'_>, governance: &Governance, kept: Option<Kept>) -> PageRow {
+    let node = api.node;
+    let page = governance.page();
+    let summary = PageSummary {
+        name: page.name().to_string(),
+        page_id: page.id().to_string(),
+        height: page.height(),
+        entries: page.entry_count(),
+        participants: page.roster().len(),
+        open_operations: open_operations(governance),
+        soft_entries: governance.soft_owners().count(),
+        linked: node.is_linked(page),
+        forked: node.forked_at(&page.id()),
+        damaged: None,
+        demonstration: page.is_demonstration(),
+        stale: attestations::stale(api, governance, &node.picture(governance)).is_some(),
+        awaited: None,
+        alongside: None,
+        kept,
+    };
+    let repair = node.repair_target(&page.id());
+    let damage = repair.map(|(fault, height)| PageDamage::InRepair { fault, height });
+    PageRow {
+        summary,
+        condition: Condition { damage, awaited_seal: node.awaited_seal(governance) },
+    }
+}
+
+/// Participants in the order of their keys. If there are more, the most powerful first.
+fn most_powerful(roster: &Roster, most: usize) -> Vec<(&PublicKey, u32)> {
+    let mut all: Vec<(&PublicKey, u32)> = roster.iter().collect();
+    if all.len() > most {
+        all.sort_by_key(|(_, power)| Reverse(*power));
+        all.truncate(most);
+    }
+    all
+}
+
+/// Operations of a page that are listed as waiting (choice: a few lines, so that a batch does not
+/// hide other pages).
+const WAITING_MAX: usize = 5;
+
+/// The first operations of a page that wait for votes.
+fn waiting(survey: &Survey<'_>, page: &Governance) -> Vec<WaitingProposal> {
+    let seats = Seats::of(page, &survey.attendance);
+    let row = |proposal: &Proposal| {
+        let open = operations::operation(page, &seats, proposal);
+        WaitingProposal {
+            selector: survey.node.name_selector(page.page()),
+            id: open.id,
+            subject: open.subject,
+            cause: open.cause,
+            awaited: open.awaited,
+            awaited_more: open.awaited_more,
+            awaited_away: open.awaited_away,
+        }
+    };
+    awaiting_votes(page).take(WAITING_MAX).map(row).collect()
+}
+
+/// The number of open operations (G10), as in `djdns proposals`.
+fn open_operations(page: &Governance) -> usize {
+    page.proposals().filter(|proposal| !proposal.is_taken_back()).count()
+}

@@ -1,0 +1,238 @@
+//! The field `superseded` of the released reports. People read what `people::own_proposals` finds.
+//!
+//! The list is computed from the page's closed operations (G10). Nothing is stored for it.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::operations;
+use crate::{
+    api::{inbox::Superseded, report::effect::fingerprint},
+    governance::{
+        Governance, Proposal, State,
+        ballot::Choice,
+        history::{Ended, Outcome},
+        operation::Change,
+        statement::Statement,
+    },
+    id::{Id, Kind},
+    key::PublicKey,
+    limits::{SUPERSEDED_TOLD, SUPERSEDED_TOLD_MAX},
+    node::Node,
+    store::Cursor,
+    time::Timestamp,
+};
+
+/// The operations of an author that were superseded in the last days, or are about to be. `now` is
+/// in seconds since 1970.
+///
+/// Omits operations that the author has proposed again, or in whose place the author approves another operation.
+pub(crate) fn of(
+    node: &Node,
+    page: &Governance,
+    author: &PublicKey,
+    now: Timestamp,
+) -> Vec<Superseded> {
+    let own = || page.proposals().filter(|one| one.statement().author() == *author);
+    let about_to_be = own().filter_map(|one| {
+        let by = excluded_by(page, one)?;
+        let is_settled = approves(page, author, &by) && is_alternative(node, one.statement(), &by)
+            || is_open_again(page, author, one.statement());
+        (!is_settled).then(|| row(node, page, one.statement(), &by, None))?
+    });
+    about_to_be.chain(ended(node, page, author, now)).take(SUPERSEDED_TOLD_MAX).collect()
+}
+
+/// Superseded operations, newest first.
+fn ended<'a>(
+    node: &'a Node,
+    page: &'a Governance,
+    author: &'a PublicKey,
+    now: Timestamp,
+) -> impl Iterator<Item = Superseded> + 'a {
+    let begin = now - SUPERSEDED_TOLD;
+    let times: BTreeMap<u64, u64> = page
+        .known_seals()
+        .filter(|head| Timestamp(head.time) >= begin)
+        .map(|head| (head.height, head.time))
+        .collect();
+    let superseded: Vec<_> = recent(page.closed(), author, times).collect();
+    let rivals = superseded.iter().map(|(_, by, _)| *by).collect();
+    let choices = last_choices(node, &page.page().id(), author, &rivals);
+    superseded.into_iter().filter_map(move |(id, by, sealed)| {
+        let statement = operations::read_statement(node, &id)?;
+        let is_settled = choices.get(&by) == Some(&Choice::Approve)
+            && is_alternative(node, &statement, &by)
+            || is_open_again(page, author, &statement)
+            || has_ended_again(node, page, author, &statement, sealed.0);
+        (!is_settled).then(|| row(node, page, &statement, &by, Some(sealed)))?
+    })
+}
+
+/// Whether a vote for the rival is a choice against this operation. Any two changes of participants are rivals, also if
+/// they are about different people (G4).
+fn is_alternative(node: &Node, statement: &Statement, rival: &Id) -> bool {
+    let change = statement.as_operation().map(|operation| &operation.change);
+    !matches!(change, Some(Change::SetRoster(_)))
+        || operations::read_statement(node, rival)
+            .is_some_and(|rival| proposes_the_same(&rival, statement))
+}
+
+/// Whether the author approves an open operation.
+fn approves(page: &Governance, author: &PublicKey, operation: &Id) -> bool {
+    let cast = page.proposal(operation).into_iter().flat_map(Proposal::cast);
+    cast.into_iter().any(|(voter, cast)| voter == author && cast.choice == Choice::Approve)
+}
+
+/// Whether another open operation of the author, which no rival excludes, proposes the same.
+fn is_open_again(page: &Governance, author: &PublicKey, before: &Statement) -> bool {
+    let is_again = |one: &Proposal| {
+        one.statement().author() == *author
+            && one.statement().id() != before.id()
+            && proposes_the_same(one.statement(), before)
+            && excluded_by(page, one).is_none()
+    };
+    page.proposals().any(is_again)
+}
+
+/// Whether the author has proposed the same again, and that has ended after this height.
+fn has_ended_again(
+    node: &Node,
+    page: &Governance,
+    author: &PublicKey,
+    before: &Statement,
+    height: u64,
+) -> bool {
+    let later = page.closed().filter(|(_, ended)| {
+        let at = match ended.outcome {
+            Outcome::Sealed(at) | Outcome::Superseded { height: at, .. } => at,
+            _ => 0,
+        };
+        at > height && ended.author == Some(*author)
+    });
+    let later = later.take(SUPERSEDED_TOLD_MAX);
+    let later = later.filter_map(|(id, _)| operations::read_statement(node, id));
+    later.into_iter().any(|one| proposes_the_same(&one, before))
+}
+
+fn proposes_the_same(one: &Statement, other: &Statement) -> bool {
+    let change = |said: &Statement| Some(fingerprint(&said.as_operation()?.change));
+    change(one) == change(other)
+}
+
+/// A voter's last choices on these operations, individually or in a batch. Reads the whole log.
+pub(super) fn last_choices(
+    node: &Node,
+    page: &Id,
+    author: &PublicKey,
+    operations: &BTreeSet<Id>,
+) -> BTreeMap<Id, Choice> {
+    let mut choices: BTreeMap<Id, (u64, Choice)> = BTreeMap::new();
+    let mut batches: BTreeMap<Id, Vec<Id>> = BTreeMap::new();
+    if operations.is_empty() {
+        return BTreeMap::new();
+    }
+    // Without a readable log all of them are reported.
+    let _ = node.store.read(page, Cursor::START, &mut |record| {
+        let kind = Kind::from_tag(record.kind);
+        let is_meant =
+            kind == Some(Kind::Batch) || kind == Some(Kind::Ballot) && names(&record.bytes, author);
+        let Some(said) = is_meant.then(|| Statement::reopen(&record.bytes).ok()).flatten() else {
+            return;
+        };
+        if let Some(batch) = said.as_batch() {
+            let listed = batch.operations.iter().filter(|id| operations.contains(id));
+            batches.insert(said.id(), listed.copied().collect());
+        }
+        for (on, choice) in said.as_ballot().into_iter().flat_map(|ballot| &ballot.rows) {
+            let sequence = said.as_ballot().map_or(0, |ballot| ballot.sequence);
+            let last = choices.entry(*on).or_insert((sequence, *choice));
+            if sequence > last.0 {
+                *last = (sequence, *choice);
+            }
+        }
+    });
+    let mut oldest_first = Vec::from_iter(choices);
+    oldest_first.sort_by_key(|(_, (sequence, _))| *sequence);
+    let listed = oldest_first.iter().flat_map(|(on, (_, choice))| {
+        batches.get(on).into_iter().flatten().chain([on]).map(|id| (*id, *choice))
+    });
+    listed.filter(|(id, _)| operations.contains(id)).collect()
+}
+
+/// Whether the bytes of a statement contain this key.
+fn names(statement: &[u8], key: &PublicKey) -> bool {
+    statement.windows(32).any(|part| part == key.as_bytes())
+}
+
+/// Operations of an author that were superseded at one of these heights, newest first.
+///
+/// Each comes with the operation that took its place, the height and the time.
+fn recent<'a>(
+    closed: impl Iterator<Item = (&'a Id, Ended)>,
+    author: &PublicKey,
+    times: BTreeMap<u64, u64>,
+) -> impl Iterator<Item = (Id, Id, (u64, u64))> {
+    let own = closed.filter(move |(_, ended)| ended.author == Some(*author));
+    let superseded = own.filter_map(move |(id, ended)| match ended.outcome {
+        Outcome::Superseded { height, by } => Some((*id, by, (height, *times.get(&height)?))),
+        _ => None,
+    });
+    superseded.take(SUPERSEDED_TOLD_MAX)
+}
+
+/// The operation that will take effect in place of this one, unless votes change.
+fn excluded_by(page: &Governance, proposal: &Proposal) -> Option<Id> {
+    let counts = |other: &&Proposal| matches!(page.state(other), State::Ratified | State::Passed);
+    match page.state(proposal) {
+        State::Outvoted(by) => Some(by),
+        State::Open => page.rivals(proposal).find(counts).map(|other| other.statement().id()),
+        _ => None,
+    }
+}
+
+fn row(
+    node: &Node,
+    page: &Governance,
+    statement: &Statement,
+    by: &Id,
+    sealed: Option<(u64, u64)>,
+) -> Option<Superseded> {
+    let subject = |said: &Statement| Some(operations::subject(page, said.as_operation()?));
+    let other = operations::read_statement(node, by);
+    Some(Superseded {
+        id: statement.id(),
+        subject: subject(statement)?,
+        by: *by,
+        by_author: other.as_ref().map(Statement::author),
+        by_subject: other.as_ref().and_then(subject),
+        sealed: sealed.map(|(height, time)| (height, Timestamp(time))),
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{key::SecretKey, limits::CLOSED_KEPT_MAX};
+
+    #[test]
+    fn other_authors_do_not_crowd_out_the_list() {
+        let id = |n: usize| Id::hash(&[&n.to_be_bytes()]);
+        let [ann, ben] = [1, 2].map(|n| SecretKey::from_seed(&[n; 32]).public());
+        let by = id(0);
+        let lost = |author, height| Ended {
+            outcome: Outcome::Superseded { height, by },
+            author: Some(author),
+            tally: None,
+        };
+        let ids: Vec<Id> = (0..CLOSED_KEPT_MAX).map(id).collect();
+        let rows = |who: PublicKey| {
+            let newest = ids.iter().map(|id| (id, lost(ben, 7)));
+            let oldest = ids.iter().take(100).map(|id| (id, lost(ann, 7)));
+            let too_old = ids.iter().map(|id| (id, lost(who, 3)));
+            let closed = too_old.chain(newest).chain(oldest);
+            recent(closed, &who, BTreeMap::from([(7, 700)])).collect::<Vec<_>>()
+        };
+        assert_eq!(rows(ann).first(), Some(&(ids[0], by, (7, 700))));
+        assert_eq!([ann, ben].map(|who| rows(who).len()), [SUPERSEDED_TOLD_MAX; 2]);
+    }
+}

@@ -1,0 +1,128 @@
+//! Lists the hierarchy of pages, and sets which trees are followed (N14).
+
+use super::{Api, attestations};
+use crate::{
+    api::{
+        error::page::PageError,
+        problem::{Problem, ProblemKind},
+        request::Failure,
+        tree::{Hierarchy, Storage, TreeRequest, TreeRow},
+    },
+    limits::{TREE_DEFAULT_BYTES, TREE_LINKS_MAX},
+    node::{
+        Node, follow_policy, pages_towards,
+        retention::trees::{TreePlan, selection::Branch},
+    },
+    page::name::Name,
+    time::Timestamp,
+};
+
+pub(super) fn handle(api: Api<'_>, request: TreeRequest) -> Result<Hierarchy, Failure> {
+    let limits = api.node.tree_limits();
+    match request {
+        TreeRequest::List => Ok(list(api)),
+        TreeRequest::Follow { page, bytes_max } => {
+            let name = tree_name(api, &page)?;
+            let bytes_max = bytes_max.or(limits.get(&name).copied()).unwrap_or(TREE_DEFAULT_BYTES);
+            set_limit(api, &name, Some(bytes_max))
+        }
+        TreeRequest::Unfollow { page } => {
+            // The page of a followed name may be gone.
+            let followed = Name::parse(&page).ok().filter(|name| limits.contains_key(name));
+            let name = followed.map_or_else(|| tree_name(api, &page), Ok)?;
+            if !limits.contains_key(&name) {
+                return Err(PageError::TreeNotFollowed { name }.into());
+            }
+            set_limit(api, &name, None)
+        }
+    }
+}
+
+/// The followed trees that would not resolve whole without a network.
+pub(super) fn problems(node: &Node) -> Vec<Problem> {
+    let trees = node.plan_trees().trees.into_iter();
+    let incomplete = trees.filter(|tree| tree.missing + tree.excess > 0 || tree.stored == 0);
+    incomplete.map(|tree| Problem::new(ProblemKind::TreeIncomplete(tree))).collect()
+}
+
+/// The name of a selected page, if that name leads to the page.
+fn tree_name(api: Api<'_>, selector: &str) -> Result<Name, Failure> {
+    // A trusted or linked page need not have arrived.
+    let fetched = api.fetch_linked(selector);
+    let is_expected = |name: &Name| {
+        api.node.anchors().contains_key(name)
+            || api.node.missing_link(name).is_some_and(|link| link.name == *name)
+    };
+    if let Some(name) = Name::parse(selector).ok().filter(is_expected) {
+        return Ok(name);
+    }
+    fetched?;
+
+    let (page, name) = follow_policy::meant(api.node, selector)?;
+    let name = name.ok_or_else(|| PageError::Unknown { selector: selector.to_owned() })?;
+    if pages_towards(&api.node.state(), &name).last() != Some(&page) {
+        return Err(PageError::NoTree { name }.into());
+    }
+    Ok(name)
+}
+
+fn set_limit(api: Api<'_>, name: &Name, bytes_max: Option<u64>) -> Result<Hierarchy, Failure> {
+    // A lower limit removes only pages that the tree has kept.
+    api.node.select_trees_once();
+    api.node.set_tree_limit(name, bytes_max)?;
+
+    let mut trees = api.node.select_trees().trees;
+    trees.retain(|tree| tree.name == *name);
+    if let Some(peers) = api.peers() {
+        peers.on_trees_changed();
+    }
+    Ok(Hierarchy { pages: Vec::new(), trees })
+}
+
+fn list(api: Api<'_>) -> Hierarchy {
+    let plan = api.node.plan_trees();
+    let tops = api.node.branches_at(&Name::root());
+
+    let mut pages = Vec::new();
+    let mut stack: Vec<(usize, &Branch)> = tops.iter().rev().map(|top| (0, top)).collect();
+    while let Some((depth, branch)) = stack.pop() {
+        // Stored pages have limits of their own.
+        if (pages.len() as u64) < TREE_LINKS_MAX || api.node.store.has(&branch.link.page) {
+            pages.push(row(api, branch, depth, &plan));
+        }
+        stack.extend(branch.children.iter().rev().map(|child| (depth + 1, child)));
+    }
+    Hierarchy { pages, trees: plan.trees }
+}
+
+fn row(api: Api<'_>, branch: &Branch, depth: usize, plan: &TreePlan) -> TreeRow {
+    let node = api.node;
+    let id = branch.link.page;
+    let mut row = TreeRow {
+        name: branch.link.name.clone(),
+        page: id,
+        depth,
+        storage: node.storage(&branch.link),
+        bytes: None,
+        is_fresh: None,
+        sealed_at: None,
+        is_demonstration: false,
+        is_in_tree: plan.kept.contains(&id),
+        is_excess: plan.excess.contains_key(&id),
+    };
+
+    match row.storage {
+        Storage::Whole if let Some(page) = node.page(&id) => {
+            row.bytes = Some(branch.size.bytes);
+            row.is_fresh = Some(attestations::stale(api, &page, &node.picture(&page)).is_none());
+            row.sealed_at = Some(Timestamp(page.page().head().time));
+            row.is_demonstration = page.page().is_demonstration();
+        }
+        Storage::Light if let Some(copy) = node.light_copy(&id) => {
+            row.is_fresh = Some(copy.staleness(node.timestamp()).is_none());
+            row.sealed_at = Some(Timestamp(copy.seal.newest.time));
+        }
+        _ => {}
+    }
+    row
+}

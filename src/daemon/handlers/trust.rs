@@ -1,0 +1,246 @@
+//! Trusts a page for a name, and compares it with the page that it would replace (T2).
+
+use std::collections::BTreeSet;
+
+use super::{Api, resolve};
+use crate::{
+    api::{
+        error::page::PageError,
+        page::PageAnswer,
+        report::replacement::{Comparison, NameSource, Rosters, SomeKeys},
+        request::{Answer, Failure},
+    },
+    daemon::handle::DaemonHandle,
+    dns::{Lacking, query_name::QueryName},
+    governance::{
+        Governance,
+        operation::{Change, RosterChange, SetRoster},
+        statement::Statement,
+    },
+    id::{Id, Kind},
+    key::PublicKey,
+    node::{Node, Progress, log::replay, sentence},
+    page::{Page, name::Name, record::RecordType},
+    peers::Peers,
+    store::Cursor,
+};
+
+/// Keys that a comparison lists as signers, and as participants without a signature (choice: a line or two).
+const KEYS_SHOWN: usize = 12;
+
+/// Trusts a page, and fetches it if it is missing.
+pub fn join(api: Api<'_>, name: Name, page: Id, progress: Progress) -> Result<Answer, Failure> {
+    let node = api.node;
+    let Some(peers) = peers_to_fetch_from(api, &name, &page)? else {
+        return node.join(&name, &page).map(|()| Answer::Joined);
+    };
+    let before = node.set_anchor(&name, Some(page))?;
+    let joining = peers.join(&Lacking { page, name: name.clone() }, progress);
+    joining.map(|progress| PageAnswer::Joining(progress).into()).map_err(|why| {
+        match node.set_anchor(&name, before) {
+            Ok(_) => Failure::refused(format!("{page} is not trusted: {why}")),
+            Err(failure) => Failure::refused(format!(
+                "{page} cannot be fetched: {why}\n\
+             It stays trusted for {name}, because the trust could not be withdrawn: {failure}"
+            )),
+        }
+    })
+}
+
+/// Compares a page with the page that its name comes from, and fetches both if they are missing. Changes no anchor.
+///
+/// Responds with no comparison if the page would replace no other page.
+pub fn compare(api: Api<'_>, name: &Name, page: Id, progress: Progress) -> Result<Answer, Failure> {
+    let node = api.node;
+    let peers = peers_to_fetch_from(api, name, &page)?;
+    let other_source = || node.name_source(name).filter(|(current, _)| *current != page);
+    let needs_consent = |current: &Id| !node.hides_only_demonstration(current, name);
+    if other_source().is_some_and(|(id, _)| node.page(&id).is_none() && needs_consent(&id)) {
+        resolve::fetch(api, &QueryName::from(name), RecordType::SOA);
+    }
+    let Some((current, source)) = other_source() else { return Ok(Answer::Compared(None)) };
+    let needs_consent = needs_consent(&current);
+    if !needs_consent && matches!(source, NameSource::Records | NameSource::Unknown) {
+        return Ok(Answer::Compared(None));
+    }
+    let lacking = Lacking { page, name: name.clone() };
+    let fetch = peers.filter(|_| needs_consent).map(|all| all.fetch_candidate(&lacking, progress));
+    let fetch = fetch.transpose();
+    let fetch = fetch.map_err(|why| Failure::refused(format!("{page} is not trusted: {why}")))?;
+    let rosters = match (node.page(&current), node.page(&page)) {
+        (Some(old), Some(new)) => {
+            Some(rosters(old.page(), new.page(), &signers(node, &old, &new)?))
+        }
+        _ => None,
+    };
+    let peers = api.peers();
+    let is_temporary = peers.is_some_and(|all| all.is_candidate(&page)) && node.is_unused(&page);
+    let comparison =
+        Comparison { current, source, needs_consent, fetch: None, is_temporary, rosters };
+    Ok(PageAnswer::Compared(Box::new(comparison), fetch).into())
+}
+
+/// Trusts a page in place of `current`, to which the user has agreed. A missing page is fetched later.
+pub fn replace(api: Api<'_>, name: &Name, page: Id, current: Id) -> Result<(), Failure> {
+    let node = api.node;
+    if let Some((other, _)) = node.name_source(name).filter(|(id, _)| ![current, page].contains(id))
+    {
+        return Err(Failure::refused(format!(
+            "the page in use has changed since the comparison, so nothing was replaced\n\
+             {name} now comes from the page {other}\nRun the command again"
+        )));
+    }
+    let Some(peers) = peers_to_fetch_from(api, name, &page)? else {
+        return node.join(name, &page);
+    };
+    node.set_anchor(name, Some(page))?;
+    peers.fetch_anchors();
+    Ok(())
+}
+
+/// The peers, if a page has to be fetched. `None` if it is stored and can be trusted for the name.
+fn peers_to_fetch_from<'n>(
+    api: Api<'n>,
+    name: &Name,
+    page: &Id,
+) -> Result<Option<&'n Peers>, Failure> {
+    let node = api.node;
+    // Joining replaces a light copy by the whole page, unless the user chose the light copy.
+    let is_light = node.has_light_copy(page) && node.light_choice(page) == Some(true);
+    let is_absent = node.page(page).is_none() && !node.is_damaged(page) && !is_light;
+    match api.daemon.filter(|_| is_absent).map(DaemonHandle::peers) {
+        Some(Some(peers)) => Ok(Some(peers)),
+        Some(None) => {
+            Err(PageError::MissingWithoutPeers { name: name.clone(), page: *page }.into())
+        }
+        None => node.check_bound(name, page).map(|()| None),
+    }
+}
+
+/// The participants of `old` that have signed a statement or an acceptance which this node holds of `new`.
+fn signers(
+    node: &Node,
+    old: &Governance,
+    new: &Governance,
+) -> Result<BTreeSet<PublicKey>, Failure> {
+    let id = new.page().id();
+    let mut signers = Signers { old: old.page(), new: id, found: BTreeSet::new() };
+    new.presences().chain(new.open_set()).for_each(|statement| signers.add(statement));
+    let read = node.store.read(&id, Cursor::START, &mut |record| {
+        let kind = Kind::from_tag(record.kind);
+        if kind.is_some_and(|kind| replay::is_said(kind) && kind != Kind::Seal)
+            && let Ok(statement) = Statement::reopen(&record.bytes)
+        {
+            signers.add(&statement);
+        }
+    });
+    read.map_err(sentence)?;
+    Ok(signers.found)
+}
+
+/// Collects the participants of an old page whose signatures are on a new page.
+struct Signers<'p> {
+    old: &'p Page,
+    new: Id,
+    found: BTreeSet<PublicKey>,
+}
+
+impl Signers<'_> {
+    /// Verifies each signature again: a snapshot is certified only by the participants of the new page.
+    fn add(&mut self, statement: &Statement) {
+        let author = statement.author();
+        if self.is_sought(&author)
+            && Statement::admit(statement.bytes()).is_ok_and(|one| one.page() == self.new)
+        {
+            self.found.insert(author);
+        }
+        let Some(Change::SetRoster(SetRoster { change, .. })) =
+            statement.as_operation().map(|one| &one.change)
+        else {
+            return;
+        };
+        let newcomer = match change {
+            RosterChange::Add(new) => new.key,
+            RosterChange::Replace(replacement) => replacement.new,
+            _ => return,
+        };
+        if let Ok(newcomer) = PublicKey::admit(newcomer)
+            && self.is_sought(&newcomer)
+            && change.check_acceptance(&self.new).is_ok()
+        {
+            self.found.insert(newcomer);
+        }
+    }
+
+    fn is_sought(&self, key: &PublicKey) -> bool {
+        self.old.roster().power(key).is_some() && !self.found.contains(key)
+    }
+}
+
+fn rosters(old: &Page, new: &Page, signers: &BTreeSet<PublicKey>) -> Rosters {
+    let (mut signed, mut unsigned) = <(SomeKeys, SomeKeys)>::default();
+    for (key, _) in old.roster().iter() {
+        let keys = if signers.contains(key) { &mut signed } else { &mut unsigned };
+        keys.count += 1;
+        if keys.first.len() < KEYS_SHOWN {
+            keys.first.push(key.to_string());
+        }
+    }
+    Rosters {
+        signed,
+        unsigned,
+        listed: new.roster().iter().count(),
+        shared: new.roster().iter().filter(|(key, _)| old.roster().power(key).is_some()).count(),
+        is_older: new.genesis().raw().created < old.genesis().raw().created,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{
+        governance::{presence::Presence, statement::Body},
+        key::SecretKey,
+        page::{
+            genesis::{Parameters, RawGenesis},
+            roster_rows,
+        },
+    };
+
+    fn key(n: u8) -> SecretKey {
+        SecretKey::from_seed(&[n; 32])
+    }
+
+    fn page(participants: impl Iterator<Item = u8>, created: u64) -> Page {
+        let roster = roster_rows(participants.map(|n| (key(n).public(), 1)));
+        let name = Name::parse("club").unwrap();
+        let raw = RawGenesis::new(name, roster, Parameters::default(), created, Id::ZERO);
+        Page::found(raw, []).unwrap().0
+    }
+
+    /// T2 refuses: a signature for another page, a forged signature and a stranger's signature as evidence.
+    #[test]
+    fn only_valid_signatures_on_the_new_page_count() {
+        let (old, new) = (page(1..=3, 7), page(1..=4, 8));
+        let presence = |n: u8, page: &Page| {
+            let body = Body::Presence(Presence::new(key(n).public().raw(), 1));
+            Statement::sign(&page.id(), body, &key(n)).unwrap()
+        };
+        let mut forged = presence(3, &new).bytes().to_vec();
+        *forged.last_mut().unwrap() ^= 1;
+        let forged = Statement::reopen(&forged).unwrap();
+        let mut signers = Signers { old: &old, new: new.id(), found: BTreeSet::new() };
+        for statement in [presence(1, &new), presence(2, &old), forged, presence(4, &new)] {
+            signers.add(&statement);
+        }
+        assert_eq!(signers.found, [key(1).public()].into());
+    }
+
+    #[test]
+    fn long_rosters_are_counted_and_cut() {
+        let found = rosters(&page(1..=40, 7), &page(39..=41, 6), &[key(40).public()].into());
+        assert_eq!(found.signed, SomeKeys { count: 1, first: vec![key(40).public().to_string()] });
+        assert_eq!((found.unsigned.count, found.unsigned.first.len()), (39, KEYS_SHOWN));
+        assert_eq!((found.listed, found.shared, found.is_older), (3, 2, true));
+    }
+}

@@ -1,0 +1,198 @@
+//! Finds a member's latest proposal, and the step that undoes it.
+
+use std::collections::HashSet;
+
+use super::{Api, effect, review};
+use crate::{
+    api::{
+        report::effect::{ChangedEntry, undo},
+        request::Failure,
+        review::{ReviewAnswer, ReviewRequest},
+        undo::{Hindrance, Undo, UndoStep},
+    },
+    governance::{
+        Governance, Proposal, State,
+        ballot::Choice,
+        history::Outcome,
+        operation::{Change, RosterChange},
+        statement::Statement,
+    },
+    id::{Id, Kind},
+    key::{PublicKey, RawKey},
+    limits::REVIEW_RECENT_BYTES,
+    node::{
+        Node, Progress,
+        log::replay::{self, Note},
+        sentence,
+    },
+    page::entry::RecordSet,
+    store::Cursor,
+};
+
+/// Reads from the end of a log that are searched for a proposal (choice: 64 MB, years of a club).
+const READS_MAX: usize = 256;
+
+/// The latest proposal of these keys that they have not taken back, on one page or on any.
+pub(super) fn latest(
+    api: Api<'_>,
+    page: Option<&str>,
+    authors: &[RawKey],
+    progress: Progress,
+) -> Result<Option<Box<Undo>>, Failure> {
+    let node = api.node;
+    let pages = match page {
+        Some(page) => vec![node.select(&page.to_owned())?],
+        None => {
+            node.pages().into_iter().filter(|it| node.successor_page(it.page()).is_none()).collect()
+        }
+    };
+    let mut found = Vec::new();
+    for page in &pages {
+        let keys = authors.iter().filter_map(|key| PublicKey::admit(*key).ok());
+        let members: Vec<PublicKey> =
+            keys.filter(|key| page.page().roster().power(key).is_some()).collect();
+        if !members.is_empty() {
+            found.extend(newest(node, page, &members)?.map(|(time, it)| (time, page, it)));
+        }
+    }
+    let Some((_, page, statement)) = found.into_iter().max_by_key(|(time, ..)| *time) else {
+        return Ok(None);
+    };
+    let (id, ids) = (page.page().id(), vec![statement.id()]);
+    let request =
+        ReviewRequest::Describe { page: id.to_string(), ids, viewers: vec![], accepts_data: true };
+    let ReviewAnswer::Reviews(mut changes) = review::handle(api, request)? else { return Ok(None) };
+    let step = step(node, page, &statement, progress)?;
+    Ok(changes.pop().map(|proposal| Box::new(Undo { page: id, proposal, step })))
+}
+
+/// The newest operation or batch of these members that is not taken back, with the time at which this node stored it.
+fn newest(
+    node: &Node,
+    page: &Governance,
+    members: &[PublicKey],
+) -> Result<Option<(u64, Statement)>, Failure> {
+    let id = page.page().id();
+    let floor = node.statements_start(&id)?;
+    let mut end = Cursor::at(node.store.bytes(&id).unwrap_or(0));
+    for _ in 0..READS_MAX {
+        if end <= floor {
+            break;
+        }
+        let (mut own, mut time) = (Vec::new(), 0);
+        let bytes = REVIEW_RECENT_BYTES.min(end.offset() - floor.offset());
+        let read = node.store.read_before(&id, end, bytes, &mut |record| {
+            if record.kind == replay::NOTE {
+                time = Note::read(&record.bytes).map_or(time, |note| note.time);
+            } else if matches!(Kind::from_tag(record.kind), Some(Kind::Operation | Kind::Batch)) {
+                let statement = Statement::reopen(&record.bytes).ok();
+                own.extend(
+                    statement.filter(|it| members.contains(&it.author())).map(|it| (time, it)),
+                );
+            }
+        });
+        end = read.map_err(sentence)?;
+        let batches = own.iter().map(|(_, statement)| statement).chain(page.batches());
+        let batches = batches.filter(|it| members.contains(&it.author()));
+        let batched: HashSet<Id> =
+            batches.filter_map(Statement::as_batch).flat_map(|it| it.operations.clone()).collect();
+        let is_meant = |it: &Statement| !batched.contains(&it.id()) && !is_taken_back(page, it);
+        if let Some(found) = own.into_iter().rev().find(|(_, statement)| is_meant(statement)) {
+            return Ok(Some(found));
+        }
+    }
+    Ok(None)
+}
+
+/// The operations of a batch, or the operation itself.
+fn operations(statement: &Statement) -> Vec<Id> {
+    statement.as_batch().map_or_else(|| vec![statement.id()], |batch| batch.operations.clone())
+}
+
+fn has_passed(page: &Governance, proposal: &Proposal) -> bool {
+    matches!(page.state(proposal), State::Ratified | State::Passed)
+}
+
+/// Whether a member has withdrawn a vote on a proposal, or has voted against it.
+fn is_disowned(proposal: &Proposal, member: &PublicKey) -> bool {
+    proposal.cast().any(|(voter, cast)| voter == member && cast.choice != Choice::Approve)
+}
+
+fn is_taken_back(page: &Governance, statement: &Statement) -> bool {
+    let is_back = |it: &Proposal| is_disowned(it, &statement.author()) && !has_passed(page, it);
+    operations(statement).iter().all(|id| page.proposal(id).is_some_and(is_back))
+}
+
+fn step(
+    node: &Node,
+    page: &Governance,
+    statement: &Statement,
+    progress: Progress,
+) -> Result<UndoStep, Failure> {
+    let (ids, author) = (operations(statement), statement.author());
+    let is_open = |it: &&Proposal| {
+        matches!(page.state(it), State::Open | State::Outvoted(_) | State::Waiting)
+            && !is_disowned(it, &author)
+    };
+    let open: Vec<&Proposal> =
+        ids.iter().filter_map(|id| page.proposal(id)).filter(is_open).collect();
+    if !open.is_empty() {
+        let mut votes = open.iter().flat_map(|proposal| proposal.cast());
+        let has_support = votes.any(|(key, cast)| *key != author && cast.choice == Choice::Approve);
+        return Ok(if has_support { UndoStep::VoteAgainst } else { UndoStep::Withdraw });
+    }
+    // A page forgets old outcomes. Then only its log has them.
+    let may_have_passed = |id: &Id| match page.proposal(id) {
+        Some(proposal) => has_passed(page, proposal),
+        None => matches!(page.outcome(id), Some(Outcome::Sealed(_)) | None),
+    };
+    if !ids.iter().any(may_have_passed) {
+        return Ok(UndoStep::Impossible(Hindrance::NeverPassed));
+    }
+    let hindrance = match statement.as_operation().map(|operation| &operation.change) {
+        Some(Change::SetRoster(set)) => match &set.change {
+            RosterChange::Add(new) => Hindrance::Admitted(new.key),
+            RosterChange::Remove(key) => Hindrance::Removed(*key),
+            _ => Hindrance::NotNames,
+        },
+        Some(Change::SetLink(_)) => Hindrance::NotNames,
+        Some(Change::SetEntry(set)) if set.sets.iter().any(is_link) => Hindrance::NotNames,
+        _ => return revert_step(node, page, statement.id(), progress),
+    };
+    Ok(UndoStep::Impossible(hindrance))
+}
+
+fn is_link(set: &RecordSet) -> bool {
+    set.rtype == crate::page::record::RecordType::PAGE
+}
+
+fn revert_step(
+    node: &Node,
+    page: &Governance,
+    id: Id,
+    progress: Progress,
+) -> Result<UndoStep, Failure> {
+    let (mut entries, mut has_others, mut next) = (Vec::new(), false, Some(0));
+    while let Some(after) = next {
+        let effect = effect::of(node, page, &id.to_string(), after, progress)?;
+        entries.extend(effect.entries.into_iter().map(|(entry, _)| entry));
+        has_others |= !effect.others.is_empty();
+        next = effect.next.filter(|next| *next > after);
+    }
+    if entries.is_empty() {
+        let hindrance = if has_others { Hindrance::HistoryMissing } else { Hindrance::NeverPassed };
+        return Ok(UndoStep::Impossible(hindrance));
+    }
+    let present = |entry: ChangedEntry| (page.ratified(&entry.owner).0.into_vec(), entry);
+    let (mut changes, mut kept) = (0, 0);
+    for (now, entry) in entries.into_iter().map(present) {
+        let undone = undo(&entry, &now);
+        changes += usize::from(undone.sets != now);
+        kept += usize::from(!undone.kept.is_empty());
+    }
+    Ok(match (changes, kept) {
+        (0, 0) => UndoStep::Impossible(Hindrance::AlreadyUndone),
+        (0, _) => UndoStep::Impossible(Hindrance::ChangedSince),
+        _ => UndoStep::Revert { kept },
+    })
+}

@@ -1,0 +1,51 @@
+//! What the start of a daemon needs from features.
+
+use std::{any::Any, net::SocketAddr, sync::Arc};
+
+use super::{ServeOptions, handle::DaemonHandle, live_config::LiveConfig};
+use crate::{
+    api::problem::Problem,
+    config::door::HttpListen,
+    dns::{Access, service::SignedHandler},
+    http::Endpoint,
+    node::Node,
+    peers::handle::PeersHandle,
+    runtime::Spawner,
+};
+
+/// Implemented by [`crate::hooks::Features`].
+pub(crate) trait DaemonHooks {
+    /// The sockets of the features.
+    type Sockets: Default;
+
+    /// The addresses at which browsers open `NAME.localhost`.
+    fn web_addresses(sockets: &Self::Sockets) -> Vec<SocketAddr>;
+
+    /// Binds the sockets, and adds a problem for each that is not available. `web` is the argument `--web`.
+    fn bind_sockets(
+        options: &ServeOptions,
+        web: Option<HttpListen>,
+        access: &Access,
+        problems: &mut Vec<Problem>,
+    ) -> anyhow::Result<Self::Sockets>;
+
+    /// Starts what the features add to the core's listeners for DNS and HTTP, before these listeners serve.
+    fn extend_listeners(
+        runtime: &Spawner,
+        node: &Arc<Node>,
+    ) -> anyhow::Result<(Arc<dyn SignedHandler>, Arc<dyn Endpoint>)>;
+
+    /// Starts the features in the daemon. Their listeners serve until the result is dropped. `dns` has the addresses of DNS.
+    fn serve(
+        runtime: &Spawner,
+        node: &Arc<Node>,
+        daemon: &Arc<DaemonHandle>,
+        peers: &Arc<PeersHandle>,
+        config: &Arc<LiveConfig>,
+        sockets: Self::Sockets,
+        dns: Vec<SocketAddr>,
+    ) -> anyhow::Result<Box<dyn Any>>;
+
+    /// The lines that features add to the greeting of `djdns serve`.
+    fn greeting(daemon: &DaemonHandle) -> Vec<String>;
+}

@@ -1,0 +1,53 @@
+//! What sites, services and the gateway share: web names, their hosts, and helpers for HTTP.
+//!
+//! A web name leads a browser to a site, to a service at home, or to a server with a TLSA record.
+
+use self::origin::Origin;
+use crate::{
+    id::Id,
+    page::{
+        name::Name,
+        rdata::{ServiceRecord, SiteRecord},
+    },
+};
+
+mod daemon;
+pub(crate) mod dns;
+pub(crate) mod host;
+pub(crate) mod http;
+pub(crate) mod limits;
+pub(crate) mod origin;
+
+/// Where a web name leads. A name with several kinds of record gets the first kind in this list.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Destination {
+    Site(SiteRecord),
+    Service(ServiceRecord),
+    Origin(Origin),
+}
+
+/// A name that the gateway serves.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct WebName {
+    /// The name that has the record: after aliases, and without the suffix `djdns.alt.`. For an origin it is the name
+    /// whose TLSA records count.
+    pub name: Name,
+    /// The page that is authoritative for `name`.
+    pub page: Id,
+    pub destination: Destination,
+}
+
+/// The result of looking up a name for the gateway.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Lookup {
+    Found(WebName),
+    /// No page has the name.
+    NoSuchName,
+    /// The name exists, but has no SITE record, no SERVICE record, and no addresses with a TLSA record.
+    NotAWebName,
+    /// This page is on the way to the name, and is not stored here or is damaged.
+    PageMissing {
+        page: Id,
+        name: Name,
+    },
+}

@@ -1,0 +1,18 @@
+//! The address at which a daemon serves `NAME.localhost`.
+
+use std::net::SocketAddr;
+
+use crate::daemon::handle::DaemonHandle;
+
+struct WebAddress(SocketAddr);
+
+impl DaemonHandle {
+    /// The address, unless the gateway is off.
+    pub(crate) fn web(&self) -> Option<SocketAddr> {
+        self.features.cell().get().map(|WebAddress(address)| *address)
+    }
+
+    pub(crate) fn set_web(&self, address: SocketAddr) {
+        let _ = self.features.cell().set(WebAddress(address));
+    }
+}

@@ -1,0 +1,78 @@
+//! Reads what a request's host asks for. Each site, preview and service has a host, and so an origin, of its own (W2).
+
+use crate::page::name::Name;
+
+/// The target of a host below `localhost`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Target {
+    /// `djdns.localhost`.
+    Introduction,
+    /// `LABEL.preview.djdns.localhost`.
+    Preview(String),
+    /// `NAME.localhost`.
+    Name(Name),
+    /// `localhost` itself, or a loopback address. Nothing is served there, because cookies ignore ports.
+    Machine,
+}
+
+/// The target of a host in lower case, on the gateway's own port.
+pub(crate) fn target(host: &str) -> Option<Target> {
+    if ["localhost", "127.0.0.1", "[::1]"].contains(&host) {
+        return Some(Target::Machine);
+    }
+    let name = host.strip_suffix(".localhost")?;
+    if name == "djdns" {
+        return Some(Target::Introduction);
+    }
+    match name.strip_suffix(".djdns") {
+        Some(own) => own.strip_suffix(".preview").map(|label| Target::Preview(label.to_owned())),
+        None => Name::from_host(name).map(Target::Name),
+    }
+}
+
+/// The URL of a name on the gateway's own port. `None` if a browser cannot ask for this name.
+pub(crate) fn name_url(name: &Name, port: u16) -> Option<String> {
+    let host = format!("{}.localhost", name.to_host());
+    matches!(target(&host), Some(Target::Name(_))).then(|| format!("http://{host}:{port}/"))
+}
+
+/// The URL of the built-in introduction.
+pub(crate) fn introduction_url(port: u16) -> String {
+    format!("http://djdns.localhost:{port}/")
+}
+
+/// The URL of a proposed site.
+pub(crate) fn preview_url(label: &str, port: u16) -> String {
+    format!("http://{label}.preview.djdns.localhost:{port}/")
+}
+
+/// Whether a name can be a gateway's domain: a host of several labels that no program takes for this machine or for an address.
+pub(crate) fn is_domain(name: &Name) -> bool {
+    let is_number = |label: &[u8]| label.iter().all(u8::is_ascii_digit);
+    Name::from_host(&name.to_host()).is_some()
+        && name.labels().count() > 1
+        && name.labels().all(|label| label != b"localhost")
+        && !name.labels().next_back().is_some_and(is_number)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn hosts_have_one_meaning() {
+        let www = Name::parse("www.ourclub").unwrap();
+        assert_eq!(name_url(&www, 8055).unwrap(), "http://www.ourclub.localhost:8055/");
+        assert_eq!(target("www.ourclub.localhost"), Some(Target::Name(www)));
+        assert_eq!(target("djdns.localhost"), Some(Target::Introduction));
+        assert_eq!(target("ab.preview.djdns.localhost"), Some(Target::Preview("ab".to_owned())));
+        assert_eq!(target("[::1]"), Some(Target::Machine));
+        let long = format!("{}.localhost", "a".repeat(64));
+        let foreign = ["www.ourclub", "localhost.example", "a.djdns.localhost", "192.0.2.1", ""];
+        let malformed = [".localhost", "a..b.localhost", "*.a.localhost", "a\\.b.localhost", &long];
+        for host in foreign.into_iter().chain(malformed) {
+            assert_eq!(target(host), None, "{host}");
+        }
+        assert_eq!(name_url(&Name::parse("www.djdns").unwrap(), 1), None);
+    }
+}

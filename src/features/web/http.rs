@@ -1,0 +1,12 @@
+//! Bodies, headers and connections of HTTP, for proxies and their servers.
+
+use tokio::io::{AsyncRead, AsyncWrite};
+
+pub(crate) mod body;
+pub(crate) mod dane;
+pub(crate) mod headers;
+
+/// A connection of any kind.
+pub(crate) trait Stream: AsyncRead + AsyncWrite + Send + Unpin {}
+
+impl<S: AsyncRead + AsyncWrite + Send + Unpin> Stream for S {}

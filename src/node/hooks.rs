@@ -1,0 +1,50 @@
+//! What a node needs from features.
+
+use super::Node;
+use crate::{
+    config::{Config, ConfigError, SettingRow},
+    governance::Governance,
+    hooks::{Extensions, Features},
+    id::Id,
+    store::Store,
+};
+
+/// Implemented by [`crate::hooks::Features`].
+pub(crate) trait NodeHooks {
+    type Settings: FeatureSettings;
+
+    /// Reads the state that has to exist before the first page is loaded.
+    fn open_state(store: &Store) -> Extensions;
+
+    /// Notifies the features that a page was stored, or removed if `page` is `None`. The node is locked meanwhile.
+    fn page_stored(node: &Node, id: &Id, page: Option<&Governance>);
+
+    /// Notifies the features that a page was installed from a peer, or that the choice to hold it has changed. The node may be locked.
+    fn page_touched(node: &Node, id: Id);
+
+    /// Notifies the features that the node's beacon has changed.
+    fn beacon_changed(node: &Node);
+
+    /// Notifies the features that the clock has jumped, while their timers stood still.
+    fn clock_jumped(node: &Node);
+}
+
+pub(crate) type Settings = <Features as NodeHooks>::Settings;
+
+/// The settings of all features.
+pub(crate) trait FeatureSettings: Clone + Default {
+    /// Reads the settings from the file of a configuration.
+    fn load(config: &Config) -> Result<Self, ConfigError>;
+
+    /// Applies the settings. Returns the names of the changes, for the message of a reload.
+    fn apply(&self, node: &Node) -> Vec<&'static str>;
+
+    /// The settings that have changed since the start, and need a restart.
+    fn pending(&self, at_start: &Self) -> Vec<&'static str>;
+
+    /// The rows of the settings at the top of the file.
+    fn rows(&self, config: &Config) -> Vec<SettingRow>;
+
+    /// The rows of the settings in `[content]` and in the features' own sections.
+    fn content_rows(&self) -> Vec<SettingRow>;
+}

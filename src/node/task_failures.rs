@@ -1,0 +1,27 @@
+//! Remembers the background tasks of features whose last run failed.
+
+use std::{collections::BTreeMap, sync::Mutex};
+
+use super::Node;
+use crate::{
+    api::problem::{Problem, ProblemKind},
+    util::mutex::lock,
+};
+
+#[derive(Default)]
+struct TaskFailures(Mutex<BTreeMap<&'static str, Problem>>);
+
+impl Node {
+    /// Records the result of a task. A failure is a problem until the task succeeds.
+    pub(crate) fn record_task_result(&self, task: &'static str, failure: Option<ProblemKind>) {
+        let mut failures = lock(&self.features.get::<TaskFailures>().0);
+        match failure {
+            Some(kind) => failures.insert(task, Problem::new(kind)),
+            None => failures.remove(task),
+        };
+    }
+
+    pub(crate) fn task_failures(&self) -> Vec<Problem> {
+        lock(&self.features.get::<TaskFailures>().0).values().cloned().collect()
+    }
+}

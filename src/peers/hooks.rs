@@ -1,0 +1,36 @@
+//! What the peers need from features.
+
+use std::sync::Arc;
+
+use super::Shared;
+use crate::{
+    governance::Governance,
+    id::Id,
+    key::PublicKey,
+    network::{Network, Peer},
+    node::Node,
+};
+
+/// Implemented by [`crate::hooks::Features`].
+pub(crate) trait PeerHooks {
+    /// Lets the features accept streams from peers.
+    fn accept_streams(node: &Arc<Node>, network: &Network);
+
+    /// Answers the request of a peer. `None` if it is for no feature, and `Some(None)` if the feature gives no answer.
+    fn answer_peer(node: &Node, peer: &Peer, request: &[u8]) -> Option<Option<Vec<u8>>>;
+
+    /// Starts the tasks of the features that talk to peers.
+    fn start_peer_tasks(peers: &Arc<Shared>);
+
+    /// Notifies the features that a peer has connected. It may wait for the disk.
+    fn peer_connected(peers: &Shared, peer: &PublicKey);
+
+    /// The pages that list a content, so that their hosts may have it.
+    fn pages_listing(node: &Node, content: &Id) -> Vec<Governance>;
+
+    /// The size of a content of one piece that a feature stores outside the content store.
+    fn piece_size(node: &Node, root: &Id) -> Option<u32>;
+
+    /// The bytes of such a content.
+    fn read_piece(node: &Node, root: Id, size: u32) -> Option<Vec<u8>>;
+}

@@ -1,0 +1,22 @@
+//! What sentences need from features.
+
+use super::error::files::Consequences;
+use crate::{
+    api::{
+        change::Operations,
+        sentence::{Description, Review, Text},
+    },
+    page::name::Name,
+};
+
+/// Implemented by [`crate::hooks::Features`].
+pub(crate) trait TextHooks {
+    /// What the loss of each file means.
+    const LOSSES: &[Consequences];
+
+    /// Describes what features have added to a batch, such as albums.
+    fn describe(page: &Name, operations: &Operations) -> Description;
+
+    /// The lines that the command line prints below the notes of a review.
+    fn details(review: &Review) -> Vec<Text>;
+}

@@ -1,0 +1,82 @@
+//! The commands of features, and their tools for `djdns mcp`.
+
+use std::{
+    any::Any,
+    io,
+    net::SocketAddr,
+    path::{Path, PathBuf},
+    sync::Arc,
+};
+
+use crate::{
+    cli::{
+        context::{Context, commands},
+        hooks::CliHooks,
+    },
+    client::{Result, status::UserStatus},
+    features::{agents, gateway, music, services, sites, system, updates},
+    hooks::Features,
+    mcp::tools::{Tool, ToolHooks},
+    node::Node,
+};
+
+// The commands of the features, each with its group in `djdns --help`.
+commands! {
+    pub(crate) enum Command {
+        System(system::cli::System) in "This machine",
+        Site(sites::cli::SiteCommand) in "Sites and services",
+        #[command(visible_alias = "music")]
+        Track(music::cli::Track) in "Music and agents",
+        Share(services::cli::Share) in "Sites and services",
+        Unshare(services::cli::Unshare) in "Sites and services",
+        Pipe(services::cli::pipe::Pipe) in "Sites and services",
+        Forward(services::cli::forward::Forward) in "Sites and services",
+        Gateway(gateway::cli::Gateway) in "Sites and services",
+        Agent(agents::cli::Agent) in "Music and agents",
+        #[command(hide = true)]
+        Confine(agents::cli::confine::Confine),
+    }
+}
+
+// The subcommands that features add to `djdns name`.
+commands! {
+    pub(crate) enum NameCommand {
+        Secret(updates::cli::Secret),
+        Secrets(updates::cli::Secrets),
+        Revoke(updates::cli::Revoke),
+    }
+}
+
+impl CliHooks for Features {
+    type Command = Command;
+    type NameCommand = NameCommand;
+
+    fn needs_root(command: &Command) -> bool {
+        matches!(command, Command::System(_))
+    }
+
+    fn is_run_by_programs(command: &Command) -> bool {
+        matches!(command, Command::Confine(_) | Command::Pipe(_))
+    }
+
+    fn run_service(dir: &Path, serve: impl FnOnce() -> Result<()> + Send + 'static) -> Result<()> {
+        system::cli::runner::run_daemon(dir, serve)
+    }
+
+    fn serve_for_service(
+        node: &Arc<Node>,
+        dns: &[SocketAddr],
+        dir: PathBuf,
+    ) -> io::Result<Box<dyn Any>> {
+        let file = dir.join(system::daemon::FILE);
+        Ok(Box::new(system::daemon::Publisher::start(node.clone(), dns, file)?))
+    }
+
+    fn status_rows(status: &UserStatus) -> Vec<(&'static str, String)> {
+        gateway::text::status_rows(status.web, status.https.as_ref())
+    }
+}
+
+impl ToolHooks for Features {
+    const TOOLS: &[&[Tool]] = &[agents::mcp::TOOLS];
+}

@@ -1,0 +1,31 @@
+//! What features add to the actions of the client.
+
+use std::path::Path;
+
+use crate::{
+    api::problem::Problem,
+    client::{
+        Client, Result,
+        hooks::{ClientHooks, ClubLinks},
+    },
+    features::{gateway, system},
+    hooks::Features,
+};
+
+impl ClientHooks for Features {
+    fn check_may_serve(data_dir: &Path) -> Result<()> {
+        system::client::service::check_not_served(data_dir)
+    }
+
+    fn machine_problems(data_dir: &Path) -> Option<Problem> {
+        system::client::service::problem(data_dir)
+    }
+
+    fn club_links(client: &mut Client) -> ClubLinks {
+        let scope = client.gateway_scope();
+        Box::new(move |club| {
+            let scope = scope.as_ref().filter(|scope| scope.pages.contains(club))?;
+            Some(gateway::public::start_url(&scope.domain))
+        })
+    }
+}

@@ -1,0 +1,65 @@
+//! The settings of features.
+
+use crate::{
+    config::{self, Config, ConfigError, SettingRow, door::HttpListen, hooks::ConfigHooks},
+    features::{gateway, sites},
+    hooks::Features,
+    node::{Node, hooks::FeatureSettings},
+};
+
+/// The settings of features. They are no fields of [`Config`], which is released.
+#[derive(Clone, Default)]
+pub(crate) struct Settings {
+    pub public: Option<gateway::public::PublicSettings>,
+    sites: sites::config::SiteSettings,
+    pub web: Option<HttpListen>,
+}
+
+impl Settings {
+    fn parse(text: &str) -> Result<Settings, toml::de::Error> {
+        let sites = sites::config::SiteSettings::parse(text)?;
+        Ok(Settings {
+            public: gateway::config::public::parse(text)?,
+            sites,
+            web: gateway::config::parse(text)?,
+        })
+    }
+}
+
+impl FeatureSettings for Settings {
+    fn load(config: &Config) -> Result<Settings, ConfigError> {
+        config::file::load_settings(config, Settings::parse)
+    }
+
+    fn apply(&self, node: &Node) -> Vec<&'static str> {
+        let public = node.set_public_settings(self.public.as_ref()).then_some("gateway");
+        // This also has the sites of a gateway's new pages fetched.
+        let sites = node.set_site_settings(self.sites).then_some("the limits of sites");
+        sites.into_iter().chain(public).collect()
+    }
+
+    fn pending(&self, at_start: &Settings) -> Vec<&'static str> {
+        let [now, before] = [self, at_start].map(|it| it.public.as_ref().map(|it| it.listen));
+        let web = (self.web != at_start.web).then_some(gateway::config::NAME);
+        web.into_iter().chain((now != before).then_some("gateway.listen")).collect()
+    }
+
+    fn rows(&self, config: &Config) -> Vec<SettingRow> {
+        vec![gateway::config::row(self.web, config.http.unwrap_or_default())]
+    }
+
+    fn content_rows(&self) -> Vec<SettingRow> {
+        let public = gateway::config::public::rows(self.public.as_ref());
+        self.sites.rows().into_iter().chain(public).collect()
+    }
+}
+
+impl ConfigHooks for Features {
+    const NAMES: &[&str] = &[gateway::config::NAME, gateway::config::public::SECTION];
+    const GATEWAY_NAMES: &[&str] = &gateway::config::public::NAMES;
+    const CONTENT_NAMES: &[&str] = &sites::config::NAMES;
+
+    fn check_settings(text: &str) -> Result<(), toml::de::Error> {
+        Settings::parse(text).map(drop)
+    }
+}

@@ -1,0 +1,115 @@
+//! The listeners and tasks of features in the daemon.
+
+use std::{
+    any::Any,
+    net::{SocketAddr, TcpListener},
+    sync::Arc,
+};
+
+use anyhow::Context as _;
+
+use super::config::Settings;
+use crate::{
+    api::problem::{BindFailure, Problem},
+    config::door::HttpListen,
+    daemon::{
+        ServeOptions,
+        handle::{DaemonHandle, ListenerHooks},
+        hooks::DaemonHooks,
+        live_config::LiveConfig,
+    },
+    dns::{Access, service::SignedHandler},
+    features::{agents, gateway, music, services, sites, updates, web},
+    hooks::Features,
+    http::{Endpoint, Http},
+    node::{Node, hooks::FeatureSettings},
+    peers::handle::PeersHandle,
+    runtime::Spawner,
+};
+
+/// The sockets of the features.
+#[derive(Default)]
+pub(crate) struct Sockets {
+    players: Option<Http>,
+    default_players: Option<BindFailure>,
+    /// For the gateway's `NAME.localhost`.
+    web: Vec<TcpListener>,
+    public: Option<gateway::daemon::public::Socket>,
+}
+
+impl DaemonHooks for Features {
+    type Sockets = Sockets;
+
+    fn web_addresses(sockets: &Sockets) -> Vec<SocketAddr> {
+        sockets.web.iter().flat_map(TcpListener::local_addr).collect()
+    }
+
+    fn bind_sockets(
+        options: &ServeOptions,
+        web: Option<HttpListen>,
+        access: &Access,
+        problems: &mut Vec<Problem>,
+    ) -> anyhow::Result<Self::Sockets> {
+        let players = music::daemon::bind(options.config.content.door(), access, problems);
+        let settings = Settings::load(&options.config)?;
+        let web = gateway::config::addresses(web.or(settings.web), options.http);
+        let web = gateway::daemon::bind(&web, access, problems)?;
+        let default_players = players.as_ref().err().cloned();
+        let public =
+            settings.public.map(|it| gateway::daemon::public::bind(&it, access)).transpose()?;
+        Ok(Sockets { players: players.ok().flatten(), default_players, web, public })
+    }
+
+    fn extend_listeners(
+        runtime: &Spawner,
+        node: &Arc<Node>,
+    ) -> anyhow::Result<(Arc<dyn SignedHandler>, Arc<dyn Endpoint>)> {
+        let (dns, http) = updates::daemon::start(runtime, node)?;
+        Ok((Arc::new(Arc::new(dns)), Arc::new(http)))
+    }
+
+    fn serve(
+        runtime: &Spawner,
+        node: &Arc<Node>,
+        daemon: &Arc<DaemonHandle>,
+        peers: &Arc<PeersHandle>,
+        config: &Arc<LiveConfig>,
+        sockets: Self::Sockets,
+        dns: Vec<SocketAddr>,
+    ) -> anyhow::Result<Box<dyn Any>> {
+        let Sockets { players, default_players, web, public } = sockets;
+
+        let _ = daemon.features.cell().set(sites::daemon::Sites::start(runtime, node, peers));
+
+        if let Some(failure) = default_players {
+            let _ = daemon.features.cell().set(music::handlers::DefaultAddressUnbound(failure));
+        }
+        let players = players.map(|http| http.with_names(config.http_names.clone()));
+        let players =
+            players.map(|http| music::daemon::serve(node, daemon, http, config.access.clone()));
+        let players = players.transpose().context("serving content")?;
+        let (gateway, web) = gateway::daemon::start(node, daemon, web, config.access.clone())
+            .context("serving sites")?;
+        let public = public.map(|socket| {
+            gateway::daemon::public::start(node, daemon, &gateway, socket, config.access.clone())
+        });
+        let public = public.transpose().context("serving the public gateway")?;
+        let _ = daemon.features.cell().set(gateway::daemon::https::Https::start(node, gateway));
+        runtime.spawn(gateway::daemon::https::wait_for_address(node.clone(), daemon.clone()));
+        services::handlers::trials::start(runtime, node, daemon);
+        let launcher = agents::daemon::launch::Launcher { config: config.clone(), dns };
+        runtime.spawn(agents::daemon::run(node.clone(), peers.clone(), launcher));
+        Ok(Box::new((players, web, public)))
+    }
+
+    fn greeting(daemon: &DaemonHandle) -> Vec<String> {
+        let url = daemon.web().map(|web| web::host::introduction_url(web.port()));
+        Vec::from_iter(url.map(|url| format!("open: {url}")))
+    }
+}
+
+impl ListenerHooks for Features {
+    fn listener_problems(daemon: &DaemonHandle) -> Vec<Problem> {
+        daemon.https().iter().flat_map(|https| https.problems()).map(Problem::from).collect()
+    }
+}

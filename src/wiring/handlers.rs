@@ -1,0 +1,117 @@
+//! The requests of features, and their parts of reports and reviews.
+
+use crate::{
+    api::{
+        change::{Change, EntryChange, Operations},
+        problem::{Problem, Remedy, RestoreStep},
+        proposal::Proposal,
+        report::running::ContentStats,
+        request::{Answer, Failure, Request},
+        trace::Web,
+    },
+    daemon::{
+        handle::DaemonHandle,
+        handlers::{
+            Api,
+            hooks::{FeatureSession, HandlerHooks, ReviewHooks},
+            session::running,
+        },
+    },
+    features::{agents, gateway, music, services, sites, updates},
+    governance::Governance,
+    hooks::Features,
+    node::{Node, Progress},
+    page::name::Name,
+};
+
+impl HandlerHooks for Features {
+    type SessionState = music::handlers::import::Importing;
+
+    fn handle(
+        api: Api<'_>,
+        session: &mut FeatureSession,
+        request: Request,
+        progress: Progress,
+    ) -> Result<Answer, Failure> {
+        Ok(match request {
+            Request::Agent(request) => {
+                agents::handlers::fetch_page(api, &request)?;
+                Answer::Agent(agents::handlers::handle(api.node, session.user, request)?)
+            }
+            Request::Content(request) => Answer::Content(music::handlers::handle(
+                api,
+                &mut session.state,
+                request,
+                progress,
+            )?),
+            Request::Gateway { name } => {
+                Answer::Gateway(gateway::handlers::report(api, name.as_ref())?)
+            }
+            Request::Https(request) => {
+                let https = running(api)?.https();
+                Answer::Https(
+                    https.map(|https| https.handle(api.node, request)).unwrap_or_default(),
+                )
+            }
+            Request::GatewayScope => Answer::GatewayScope(api.node.gateway_scope()),
+            Request::PublicGateway => Answer::PublicGateway(gateway::handlers::public::report(api)),
+            Request::Secret(request) => Answer::Secret(updates::handlers::handle(api, request)?),
+            Request::Service(request) => {
+                Answer::Services(services::handlers::handle(api, request, &mut session.takeover)?)
+            }
+            Request::Site(request) => Answer::Site(sites::handlers::handle(api, request)?),
+            Request::WebNames => Answer::WebNames(gateway::handlers::links(api)),
+            _ => {
+                return Err(Failure::refused(
+                    "this version of djdns has no handler for the request",
+                ));
+            }
+        })
+    }
+
+    fn problems(api: Api<'_>) -> Vec<Problem> {
+        let mut problems = Vec::new();
+        if let Some(sites) = api.daemon.and_then(DaemonHandle::sites) {
+            problems.extend(sites::daemon::hosting::problems(sites));
+        }
+        problems.extend(services::handlers::problems(api));
+        problems.extend(gateway::handlers::public::problems(api));
+        problems.extend(music::handlers::problems(api));
+        problems.extend(api.node.task_failures());
+        problems
+    }
+
+    fn setting_problems(api: Api<'_>) -> Vec<Problem> {
+        agents::handlers::policy::problems(api.node)
+    }
+
+    fn restore_steps(api: Api<'_>) -> Vec<(RestoreStep, Remedy)> {
+        services::handlers::restore_steps(api).collect()
+    }
+
+    fn destination(api: Api<'_>, name: &Name) -> Option<Web> {
+        gateway::handlers::web_of(api, name)
+    }
+
+    fn complete_stats(node: &Node, stats: &mut ContentStats) {
+        stats.tracks = music::handlers::track_count(node);
+    }
+}
+
+impl ReviewHooks for Features {
+    fn summarize(page: &Governance, entries: &[&EntryChange], into: &mut Operations) {
+        into.music = music::handlers::review::of(page, entries);
+    }
+
+    fn preview(api: Api<'_>, entry: &EntryChange) -> Option<String> {
+        sites::handlers::entry_preview(api, entry)
+    }
+
+    fn complete(api: Api<'_>, page: &Governance, changes: &mut [Change]) {
+        sites::handlers::compare_sites(api, page, changes);
+    }
+
+    fn complete_lines(api: Api<'_>, proposals: Vec<(&Governance, &mut Proposal)>) {
+        sites::handlers::add_changed_files(api, proposals);
+    }
+}

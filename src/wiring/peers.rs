@@ -1,0 +1,73 @@
+//! The protocols of features between nodes.
+
+use std::sync::Arc;
+
+use crate::{
+    api::request::Request,
+    features::{agents, services, sites},
+    governance::Governance,
+    hooks::{Extensions, Features},
+    id::Id,
+    key::{PublicKey, SecretKey},
+    network::{self, FeatureProtocol, Network, Peer, hooks::NetworkHooks, tls::CryptoError},
+    node::Node,
+    peers::{Shared, hooks::PeerHooks},
+};
+
+impl NetworkHooks for Features {
+    fn network_state(key: &SecretKey) -> Result<Extensions, CryptoError> {
+        let state = Extensions::default();
+        let _ = state.cell().set(services::network::Services::new(key)?);
+        Ok(state)
+    }
+
+    fn protocol_for(
+        network: &network::Shared,
+        incoming: &quinn::Incoming,
+        is_relayed: bool,
+    ) -> Option<FeatureProtocol> {
+        Some(FeatureProtocol {
+            config: network.services().config_for(incoming, is_relayed)?,
+            serve: |shared, connection, key, from| {
+                Box::pin(services::network::visitors::serve(shared, connection, key, from))
+            },
+        })
+    }
+}
+
+impl PeerHooks for Features {
+    fn accept_streams(node: &Arc<Node>, network: &Network) {
+        network.set_service_host(Arc::new(services::peers::LocalPorts::new(node)));
+    }
+
+    fn answer_peer(node: &Node, peer: &Peer, request: &[u8]) -> Option<Option<Vec<u8>>> {
+        let is_for_agents = agents::exchange::Request::is_one(request);
+        is_for_agents.then(|| node.serve_agents(peer.key, peer.address.ip(), request))
+    }
+
+    fn start_peer_tasks(peers: &Arc<Shared>) {
+        peers.runtime.spawn(peers.clone().keep_copies());
+        peers.runtime.spawn(peers.clone().exchange_mail());
+    }
+
+    fn peer_connected(peers: &Shared, peer: &PublicKey) {
+        peers.met_for_agents(peer);
+    }
+
+    fn pages_listing(node: &Node, content: &Id) -> Vec<Governance> {
+        let (names, sites) = (node.pages_with_music(content), node.listed_sites());
+        let has_site =
+            |page: Id| sites.iter().any(|site| site.record.root == *content && site.page == page);
+        let mut pages = node.pages();
+        pages.retain(|held| names.contains(held.page().name()) || has_site(held.page().id()));
+        pages
+    }
+
+    fn piece_size(node: &Node, root: &Id) -> Option<u32> {
+        Some(node.site_store().find(root)?.size)
+    }
+
+    fn read_piece(node: &Node, root: Id, size: u32) -> Option<Vec<u8>> {
+        node.read_site_part(&sites::Part { root, size })
+    }
+}

@@ -1,0 +1,30 @@
+//! The files of features in a data directory.
+
+use std::path::Path;
+
+use crate::{
+    features::{agents, gateway, music, services, sites, updates},
+    hooks::Features,
+    store::{Store, StoreError, files::Declared, hooks::StoreHooks},
+};
+
+impl StoreHooks for Features {
+    const TABLES: &[&[Declared]] = &[
+        updates::store::FILES,
+        agents::store::FILES,
+        music::store::FILES,
+        services::store::FILES,
+        sites::store::FILES,
+        gateway::store::FILES,
+    ];
+    const KEEPS: &Declared = music::store::KEEPS;
+    const SITE_VERSIONS: &Declared = sites::store::SITE_VERSIONS;
+
+    fn backup_paths(data_dir: &Path) -> Vec<String> {
+        sites::store::backup_paths(data_dir)
+    }
+
+    fn verify_log(store: &Store) -> Result<u64, StoreError> {
+        store.verify_mail()
+    }
+}

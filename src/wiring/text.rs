@@ -1,0 +1,31 @@
+//! The sentences that features add to reviews and to reports of lost files.
+
+use crate::{
+    api::{
+        change::Operations,
+        sentence::{Description, Review, Text},
+    },
+    features::{agents, gateway, music, services, sites, updates},
+    hooks::Features,
+    page::name::Name,
+    text::{error::files::Consequences, hooks::TextHooks},
+};
+
+impl TextHooks for Features {
+    const LOSSES: &[Consequences] = &[
+        updates::text::FILE_LOSSES,
+        agents::text::FILE_LOSSES,
+        music::text::FILE_LOSSES,
+        services::text::FILE_LOSSES,
+        sites::text::FILE_LOSSES,
+        gateway::text::FILE_LOSSES,
+    ];
+
+    fn describe(page: &Name, operations: &Operations) -> Description {
+        music::text::describe(page, &operations.music)
+    }
+
+    fn details(review: &Review) -> Vec<Text> {
+        review.albums.iter().map(music::text::songs).collect()
+    }
+}
