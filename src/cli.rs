@@ -227,7 +227,7 @@ fn run(arguments: Vec<OsString>) -> ExitCode {
     let recent = LogBuffer::default();
     let kept = matches!(cli.command, Command::Serve(_)).then(|| recent.clone());
     output::log_to_stderr(cli.global.verbose, cli.global.quiet, kept);
-    if let Err(error) = crate::os::signals::survive_file_size_limit() {
+    if let Err(error) = os::signals::survive_file_size_limit() {
         tracing::warn!(%error, "djdns will be killed if it writes a file larger than the limit of `ulimit -f`");
     }
     let mut context = Context::new(&cli.global, &name, recent);

@@ -3,13 +3,12 @@
 #![expect(clippy::disallowed_methods, reason = "the only real clock")]
 
 use std::{
-    cell::RefCell,
-    io, thread,
+    thread,
     time::{Duration, SystemTime, UNIX_EPOCH},
 };
 
 use crate::{
-    os::{clock, process, signals},
+    os::clock,
     time::{Tick, Timestamp},
 };
 
@@ -92,7 +91,7 @@ mod tests {
 
     #[test]
     fn resident_memory_is_plausible() {
-        let bytes = resident_bytes().unwrap();
+        let bytes = crate::os::process::resident_bytes().unwrap();
         assert!(bytes > 100_000 && bytes < 1 << 40, "{bytes}");
     }
 

@@ -5,7 +5,7 @@
 
 use std::{
     io::{self, Write},
-    net::{SocketAddr, TcpListener, UdpSocket},
+    net::{SocketAddr, UdpSocket},
     sync::{Arc, Mutex},
     time::Duration,
 };

@@ -6,33 +6,33 @@
 //!
 //! # For contributors: the layers
 //!
-//! The source has nine layers: a file imports from its own
-//! layer or from a lower one, and modules on layers 2 and 3 do not import each other, except for `control`, `api` and `text`.
-//! `text` may import all of layer 3. `tests/tidy.rs` checks this, and the rule index.
+//! The source has nine layers: a file imports from its own layer or from a lower one. On layers 2 and 3, a module imports
+//! only from the rows below it. `tests/tidy.rs` checks this, and the rule index.
 //!
 //! ```text
-//! layer 8  main, cli, client, simulation      commands, their library, and many nodes in one process
-//!          console, console_server            pages for browsers, and their server, which signs
-//!          mcp                                the tools of `djdns mcp` for assistants
+//! layer 8  wiring                             the list of features, which no module imports
+//!          main, cli, client, simulation      commands, their library, and many nodes in one process
+//!          console, mcp                       the faces for browsers and for assistants
 //!          fuzzing                            the fuzz targets of private parsers
 //!          compat                             released paths and reports
-//! layer 7  daemon                             the process: sockets, systemd, reports
+//! layer 7  daemon                             the process: sockets, systemd, and the handlers of calls
 //! layer 6  peers                              drives sync, network and discovery
 //! layer 5  node                               pages of one data directory
-//! layer 4  config, demo, system               settings; the only real clock and randomness
-//! layer 3  dns, http, control                 interfaces: read an immutable view, submit statements
-//!          api, text                          the data that calls return; the sentences made from it
+//! layer 4  config, demo, clock, random        settings; the only real clock and randomness
+//! layer 3  control                            the control socket and its calls
+//!          text                               the sentences that are made from plain data
+//!          api                                the plain data of requests and responses
+//!          dns, http                          servers that read an immutable view
 //! layer 2  network, discovery                 drivers: execute what the pure machines decide
 //! layer 1  store, os, runtime                 disk; the operating system; tasks off the DNS path
-//! layer 0  limits, time, id, key, text_file,  pure: no clock, no randomness, no runtime, no files,
-//!          util, forwarding, page,            no sockets
-//!          governance, beacon, sync, content,
-//!          secondary, features
+//! layer 0  limits, time, id, key, util,       pure: no clock, no randomness, no runtime, no files,
+//!          page, governance, beacon, sync,    no sockets
+//!          content, hooks, features
 //! ```
 //!
 //! Music, sites, services, the web gateway, agents, updates and the set-up of the system each have a folder in `src/features`. A
 //! file there that is named like a module of the core, such as `sites/node.rs` or `sites/cli.rs`, is on that module's layer. All
-//! other files are pure. `src/features.rs` is the list that connects the features with the core.
+//! other files are pure. `src/hooks.rs` explains how the core reaches them.
 //!
 //! # Rule index
 //!
@@ -65,7 +65,7 @@
 //! | G11 | `governance::evidence`, `governance::admission`, `governance::absence` | built |
 //! | G12 | `client::pages::survival` | built |
 //! | G13 | `governance::petition`, `governance::petition::inbox`, `sync::outbox`, `node::petitions::outbox`, `node::petitions::inbox` | built |
-//! | G14 | `governance::founding`, `crate::api::admissions`, `crate::daemon::handlers::admissions`, `client::founding` | built |
+//! | G14 | `governance::founding`, `api::admissions`, `daemon::handlers::admissions`, `client::founding` | built |
 //! | G15 | `governance::owners`, `governance::owners::plan`, `governance::owners::rule`, `governance::owners::direct`, `client::notices::approver` | built |
 //! | S1 | `governance::seal`, `governance::apply_seal`, `governance::covered`, `node::append_seal` | built |
 //! | S2 | `governance::seal`, `governance::speakers`, `governance::rounds` | built |
@@ -74,10 +74,10 @@
 //! | S5 | `store::journal`, `node::consensus`, `node::behind`, `node::recall`, `node::seal`, `node::seal_delay` | built |
 //! | S6 | `governance::sealing`, `governance::seal_date`, `node::seal`, `node::seal_clock` | built |
 //! | S7 | `governance::solo`, `node::seal` | built |
-//! | S8 | `governance::solo`, `crate::daemon::handlers::problems`, `crate::daemon::handlers::seal_progress`, `sync::last_heard` | built |
+//! | S8 | `governance::solo`, `daemon::handlers::problems`, `daemon::handlers::seal_progress`, `sync::last_heard` | built |
 //! | S9 | `governance::height::carried`, `node::carrying`, `simulation::laptops` | built |
 //! | T1 | `governance::chain`, `governance::chain::certificate_chain`, `node::verify` | built |
-//! | T2 | `node::anchors`, `node::add_page`, `node::name_source`, `crate::daemon::handlers::trust`, `peers::candidates`, `dns::view` | built |
+//! | T2 | `node::anchors`, `node::add_page`, `node::name_source`, `daemon::handlers::trust`, `peers::candidates`, `dns::view` | built |
 //! | T3 | `governance::snapshot`, `node::import`, `node::repair`, `node::resolve_fork` | built |
 //! | T4 | `governance::forks`, `node::forks`, `node::resolve_fork`, `node::import`, `node::remote`, `node::seal`, `node::log::replay`, `sync` | built |
 //! | T5 | `sync`, `sync::peer_manager` | built |
@@ -123,13 +123,13 @@
 //! | A7 | `features::agents::policy`, `features::agents::daemon`, `os::confinement` | built |
 //! | A8 | `features::agents::home_proof`, `features::agents::senders`, `features::agents::policy` | built |
 //! | W1 | `features::sites`, `features::sites::layout`, `features::sites::retention`, `features::sites::store`, `features::sites::node`, `features::sites::peers`, `features::sites::daemon`, `features::sites::client` | built |
-//! | W2 | `features::gateway::http`, `features::gateway::http::router`, `features::gateway::http::isolation`, `features::gateway::http::owners`, `crate::features::web::host`, `features::gateway::daemon` | built |
+//! | W2 | `features::gateway::http`, `features::gateway::http::router`, `features::gateway::http::isolation`, `features::gateway::http::owners`, `features::web::host`, `features::gateway::daemon` | built |
 //! | W3 | `features::gateway::daemon::https`, `features::gateway::daemon::https::authority`, `features::system::client::https` | built |
 //! | W4 | `features::services`, `features::services::network`, `features::services::node`, `features::services::peers`, `features::services::daemon` | built |
-//! | W5 | `crate::features::web::origin`, `features::gateway::dns`, `features::gateway::http::origin`, `crate::features::web::http::dane`, `features::gateway::http::proxy` | built |
+//! | W5 | `features::web::origin`, `features::gateway::dns`, `features::gateway::http::origin`, `features::web::http::dane`, `features::gateway::http::proxy` | built |
 //! | W6 | `features::gateway::public`, `features::gateway::dns::public`, `features::gateway::http::public` | built |
 //! | W7 | `features::gateway::pass`, `features::gateway::node::passes`, `features::gateway::daemon::passes`, `features::gateway::daemon::start_page`, `features::gateway::daemon::players` | built |
-//! | U1 | `node::name_keys`, `node::follower`, `node::addresses`, `node::retention::subpages`, `peers::subpages`, `crate::daemon::handlers::names` | built |
+//! | U1 | `node::name_keys`, `node::follower`, `node::addresses`, `node::retention::subpages`, `peers::subpages`, `daemon::handlers::names` | built |
 //! | U2 | `features::updates`, `features::updates::evaluate`, `page::credential`, `features::updates::credential`, `features::updates::node`, `features::updates::http` | built |
 //! | U3 | `dns::service::signed`, `features::updates::dns`, `features::updates::dns::route`, `features::updates::dns::replays`, `features::updates::store` | built |
 

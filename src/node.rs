@@ -48,7 +48,7 @@ use crate::{
     page::name::Owner,
     store::{Notice, Record, Store, StoreError, files},
     time::{Tick, Timestamp, millis},
-    util::mutex::lock,
+    util::{mutex::lock, opaque::Opaque},
 };
 
 pub(crate) mod add_page;
@@ -68,6 +68,7 @@ pub(crate) mod directory;
 mod entry_index;
 pub mod env;
 pub(crate) mod export_snapshot;
+pub(crate) mod flow;
 pub mod follow_policy;
 pub(crate) mod follower;
 pub(crate) mod forks;
@@ -131,7 +132,7 @@ pub fn is_new(data_dir: &Path) -> bool {
 /// The pages of one data directory.
 pub struct Node {
     pub(crate) data_dir: PathBuf,
-    pub(crate) store: Store,
+    pub(crate) store: Opaque<Store>,
     pub(crate) env: Environment,
     /// Bytes of memory for all pages, if there is a limit.
     memory_max: Option<u64>,
@@ -148,19 +149,19 @@ pub struct Node {
     cut: BTreeMap<Id, Notice>,
     /// Not freed where the node lives as long as its process: a million names take a second. The
     /// store is dropped, so that its index is flushed.
-    state: Mutex<ManuallyDrop<State>>,
+    state: Opaque<Mutex<ManuallyDrop<State>>>,
     /// Wakes the thread that seals.
     pub(crate) alarm: Alarm,
     /// Wakes the clients that wait for a change.
     pub(crate) change_counter: changes::ChangeCounter,
     /// The served view. Replaced only while `state` is locked, so that no change of it is lost.
-    pub(crate) view: ManuallyDrop<Arc<ArcSwap<View>>>,
+    pub(crate) view: Opaque<ManuallyDrop<Arc<ArcSwap<View>>>>,
     /// The daemon's handle, only for released functions that take no daemon (`daemon::attached`).
     pub(crate) attached: OnceLock<Box<dyn Any + Send + Sync>>,
     /// Petitions to pages that this node hosts. Lock it before `state`, never after.
-    pub(crate) inboxes: Inboxes,
+    pub(crate) inboxes: Opaque<Inboxes>,
     /// Petitions to pages that other nodes host. Lock it like `inboxes`, and after them.
-    pub(crate) outboxes: Outboxes,
+    pub(crate) outboxes: Opaque<Outboxes>,
     /// Keys of participants with admitted statements since the start.
     known_keys: Mutex<Arc<KnownKeys>>,
     /// Called when a page has changed.
@@ -170,9 +171,9 @@ pub struct Node {
     /// How each page is followed (N8).
     pub wishes: FollowPolicies,
     /// The files of light copies (N12).
-    pub(crate) light: light::LightFiles,
+    pub(crate) light: Opaque<light::LightFiles>,
     pub(crate) features: Extensions,
-    content_store: content_store::LazyContentStore,
+    content_store: Opaque<content_store::LazyContentStore>,
     announced: announced::Announced,
     name_keys: name_keys::Cached,
     pub(crate) follower: follower::Follower,
@@ -186,13 +187,13 @@ pub struct Node {
     /// Pages that are answered from an image while their log is not read yet.
     pub(crate) loading: Loading,
     /// Checkpoints that were read at the start, until their pages are loaded.
-    checkpoints: Mutex<Checkpoints>,
+    checkpoints: Opaque<Mutex<Checkpoints>>,
     /// When each page that was fetched for queries was queried last.
     last_queried: Mutex<LastQueried>,
     /// Verified beacons of pages. Lock nothing else while this is locked.
     verified: Mutex<Verified>,
     /// The results of lookups in the logs. Lock nothing else while this is locked.
-    log_lookups: Mutex<log::lookups::Lookups>,
+    log_lookups: Opaque<Mutex<log::lookups::Lookups>>,
     /// When the node was opened, in milliseconds of the monotonic clock.
     pub(crate) opened_at: Tick,
 }
@@ -354,21 +355,21 @@ impl Node {
             started: clock::tick_since_boot(),
             clock: ClockState::new(seal_clock, &env),
             startup_delay: Mutex::default(),
-            store,
+            store: Opaque::new(store),
             env,
             memory_max,
-            state: Mutex::new(ManuallyDrop::new(state)),
+            state: Opaque::new(Mutex::new(ManuallyDrop::new(state))),
             alarm: Alarm::default(),
             change_counter: changes::ChangeCounter::default(),
-            view: ManuallyDrop::new(Arc::new(ArcSwap::from_pointee(view))),
+            view: Opaque::new(ManuallyDrop::new(Arc::new(ArcSwap::from_pointee(view)))),
             attached: OnceLock::new(),
-            inboxes: Inboxes::default(),
-            outboxes: Outboxes::default(),
+            inboxes: Opaque::default(),
+            outboxes: Opaque::default(),
             known_keys: Mutex::default(),
             listener: OnceLock::new(),
             secondaries: OnceLock::new(),
             wishes: policies,
-            light: light::LightFiles::default(),
+            light: Opaque::default(),
             announced: announced::Announced::default(),
             name_keys: name_keys::Cached::default(),
             follower: follower::Follower::default(),
@@ -380,12 +381,14 @@ impl Node {
             watchlists: watchlists::Watchlists::default(),
             dht_memory: dht_memory::Cached::default(),
             features,
-            content_store: Default::default(),
+            content_store: Opaque::default(),
             loading,
-            checkpoints: Mutex::new(read_ahead.map(ReadAhead::finish).unwrap_or_default()),
+            checkpoints: Opaque::new(Mutex::new(
+                read_ahead.map(ReadAhead::finish).unwrap_or_default(),
+            )),
             last_queried: Mutex::new(last_queried),
             verified: Mutex::default(),
-            log_lookups: Mutex::default(),
+            log_lookups: Opaque::default(),
             opened_at,
         });
         let is_copy = node.open_recall()?;

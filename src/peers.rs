@@ -32,7 +32,7 @@ use crate::{
     os::interfaces::NetworkChanges,
     runtime::Spawner,
     sync::{Book, Event, Handed, Input, Moment, SyncEngine, Want},
-    util::mutex::lock,
+    util::{mutex::lock, opaque::Opaque},
 };
 
 pub(crate) mod ability;
@@ -76,6 +76,7 @@ mod relay;
 mod report;
 mod retention;
 mod routes;
+mod search_log;
 pub mod sightings;
 pub mod sockets;
 mod subpages;
@@ -112,16 +113,16 @@ pub struct Peers {
 /// State that all parts of the driver share.
 pub(crate) struct Shared {
     /// A reference to itself, for background tasks.
-    pub(crate) me: Weak<Shared>,
+    pub(crate) me: Opaque<Weak<Shared>>,
     pub(crate) node: Arc<Node>,
     /// The DNS view of the pages, which is read without locking the node.
-    view: Arc<ArcSwap<View>>,
-    pub(crate) queue: Queue,
+    view: Opaque<Arc<ArcSwap<View>>>,
+    pub(crate) queue: Opaque<Queue>,
     pub(crate) runtime: Spawner,
-    network: OnceLock<Network>,
-    discovery: Mutex<Option<crate::discovery::Discovery>>,
+    network: Opaque<OnceLock<Network>>,
+    discovery: Opaque<Mutex<Option<crate::discovery::Discovery>>>,
     /// The port mapping on the router.
-    mapping: Mutex<Option<port_mapping::PortMapping>>,
+    mapping: Opaque<Mutex<Option<port_mapping::PortMapping>>>,
     public_address: public_address::ConfiguredAddress,
     /// Notified when the addresses for the beacon may have changed.
     beacon_due: Notify,
@@ -138,18 +139,18 @@ pub(crate) struct Shared {
     handed: ArcSwap<Handed>,
     /// Peers that lied provably. Their connections are refused.
     liars: Mutex<BTreeSet<PublicKey>>,
-    pub(crate) transfers: content::Transfers,
+    pub(crate) transfers: Opaque<content::Transfers>,
     pub(crate) features: Extensions,
     abilities: ability::Abilities,
-    pub(crate) introductions: introductions::Introductions,
+    pub(crate) introductions: Opaque<introductions::Introductions>,
     memberships: memberships::Memberships,
-    dht: dht::DhtService,
-    doorbell: doorbell::Doorbell,
-    searches: Mutex<crate::discovery::port_search::Searches>,
-    outside: reachability::Outside,
+    dht: Opaque<dht::DhtService>,
+    doorbell: Opaque<doorbell::Doorbell>,
+    searches: Opaque<Mutex<crate::discovery::port_search::Searches>>,
+    outside: Opaque<reachability::Outside>,
     pub(crate) log_limiter: LogLimiter,
     duplicates: Mutex<DuplicateKeys>,
-    reported: Reported,
+    reported: Opaque<Reported>,
     /// Wakes the check whether all pages fit.
     page_added: Notify,
     /// Wakes the upkeep of relaying.
@@ -196,14 +197,14 @@ impl Peers {
         network_changes: NetworkChanges,
     ) -> Result<Arc<Peers>, NetworkError> {
         let shared = Arc::new_cyclic(|me| Shared {
-            me: me.clone(),
+            me: Opaque::new(me.clone()),
             node: node.clone(),
-            view: node.view().clone(),
-            queue: Queue::default(),
+            view: Opaque::new(node.view().clone()),
+            queue: Opaque::default(),
             runtime: runtime.clone(),
-            network: OnceLock::new(),
-            discovery: Mutex::default(),
-            mapping: Mutex::default(),
+            network: Opaque::default(),
+            discovery: Opaque::default(),
+            mapping: Opaque::default(),
             public_address: public_address::ConfiguredAddress::default(),
             beacon_due: Notify::new(),
             beacon: ArcSwapOption::empty(),
@@ -216,18 +217,18 @@ impl Peers {
             contacts: Mutex::default(),
             handed: ArcSwap::default(),
             liars: Mutex::default(),
-            transfers: content::Transfers::default(),
+            transfers: Opaque::default(),
             features: Extensions::default(),
             abilities: ability::Abilities::default(),
-            introductions: introductions::Introductions::default(),
+            introductions: Opaque::default(),
             memberships: memberships::Memberships::default(),
-            dht: dht::DhtService::new(options.dht.take()),
-            doorbell: doorbell::Doorbell::default(),
-            searches: Mutex::default(),
-            outside: reachability::Outside::default(),
+            dht: Opaque::new(dht::DhtService::new(options.dht.take())),
+            doorbell: Opaque::default(),
+            searches: Opaque::default(),
+            outside: Opaque::default(),
             log_limiter: LogLimiter::default(),
             duplicates: Mutex::default(),
-            reported: Reported::default(),
+            reported: Opaque::default(),
             page_added: Notify::new(),
             peer_joined: Notify::new(),
             changed_pages: petition_delivery::ChangedPages::default(),

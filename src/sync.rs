@@ -63,6 +63,7 @@ mod peer_manager;
 pub(crate) mod peer_rates;
 mod peer_state;
 mod reconcile;
+pub(crate) mod request_kind;
 mod rounds;
 mod seal_delta;
 mod seals;

@@ -6,15 +6,19 @@
 mod tick;
 mod timestamp;
 
+use time::{Date, Month, Time, UtcDateTime};
+
 pub(crate) use self::tick::{Clock, Tick};
 pub use self::timestamp::Timestamp;
 use crate::util::plural::counted;
 
 /// A time in UTC as in RFC 3339, without fractions of a second.
 pub fn date(seconds: u64) -> String {
-    let (days, second) = (seconds / 86_400, seconds % 86_400);
-    let (year, month, day) = civil(days as i64);
-    let (hour, minute, second) = (second / 3600, second / 60 % 60, second % 60);
+    let time = to_calendar(seconds);
+    let (year, month, day) = time.to_calendar_date();
+    let (hour, minute, second) = time.as_hms();
+    let month = u8::from(month);
+
     format!("{year:04}-{month:02}-{day:02}T{hour:02}:{minute:02}:{second:02}Z")
 }
 
@@ -76,13 +80,7 @@ pub fn span(text: &str) -> Option<u64> {
 
 fn point(text: &str) -> Option<u64> {
     let (day, time) = text.split_once('T').unwrap_or((text, "00:00:00Z"));
-    let [year, month, day] = fields(day, '-')?;
-    let [hour, minute, second] = fields(time.strip_suffix('Z')?, ':')?;
-    let days = days(year as i64, month as i64, day as i64);
-    let is_day = civil(days) == (year as i64, month as i64, day as i64);
-    let is_time = hour < 24 && minute < 60 && second < 60;
-    let seconds = hour * 3600 + minute * 60 + second;
-    (is_day && is_time && days >= 0).then(|| days as u64 * 86_400 + seconds)
+    from_calendar(fields(day, '-')?, fields(time.strip_suffix('Z')?, ':')?)
 }
 
 /// Three whole numbers.
@@ -96,26 +94,23 @@ fn whole(text: &str) -> Option<u64> {
     is_short.then(|| text.parse().ok()).flatten()
 }
 
-/// Year, month and day of a number of days since 1970 (Howard Hinnant, "chrono-compatible low-level
-/// date algorithms", civil_from_days).
-pub(crate) fn civil(days: i64) -> (i64, i64, i64) {
-    let days = days + 719_468;
-    let (era, day) = (days.div_euclid(146_097), days.rem_euclid(146_097));
-    let year = (day - day / 1460 + day / 36_524 - day / 146_096) / 365;
-    let day = day - (365 * year + year / 4 - year / 100);
-    let month = (5 * day + 2) / 153;
-    let of_month = day - (153 * month + 2) / 5 + 1;
-    let month = if month < 10 { month + 3 } else { month - 9 };
-    (year + era * 400 + i64::from(month <= 2), month, of_month)
+/// The date and time of a number of seconds since 1970. Later times than the year 9999 count as its end.
+pub(crate) fn to_calendar(seconds: u64) -> UtcDateTime {
+    let seconds = i64::try_from(seconds).unwrap_or(i64::MAX);
+    UtcDateTime::from_unix_timestamp(seconds).unwrap_or(UtcDateTime::MAX)
 }
 
-/// Days since 1970 of a date (the same source, days_from_civil). For an impossible date, the days
-/// of another one.
-fn days(year: i64, month: i64, day: i64) -> i64 {
-    let year = if month <= 2 { year - 1 } else { year };
-    let (era, of_era) = (year.div_euclid(400), year.rem_euclid(400));
-    let of_year = (153 * (if month > 2 { month - 3 } else { month + 9 }) + 2) / 5 + day - 1;
-    era * 146_097 + of_era * 365 + of_era / 4 - of_era / 100 + of_year - 719_468
+/// The seconds since 1970 of a date and a time in UTC. `None` if they do not exist, or are before 1970.
+pub(crate) fn from_calendar(
+    [year, month, day]: [u64; 3],
+    [hour, minute, second]: [u64; 3],
+) -> Option<u64> {
+    let narrow = |number: u64| u8::try_from(number).ok();
+    let month = Month::try_from(narrow(month)?).ok()?;
+    let date = Date::from_calendar_date(year.try_into().ok()?, month, narrow(day)?).ok()?;
+    let time = Time::from_hms(narrow(hour)?, narrow(minute)?, narrow(second)?).ok()?;
+
+    UtcDateTime::new(date, time).unix_timestamp().try_into().ok()
 }
 
 /// The time until something expires, rounded: a second after 14 days began, 14 are left.

@@ -4,6 +4,7 @@ pub(crate) mod chunks;
 pub(crate) mod folding;
 pub(crate) mod mutex;
 pub(crate) mod octets;
+pub(crate) mod opaque;
 pub(crate) mod pasted;
 pub(crate) mod plural;
 pub(crate) mod quota;

@@ -46,7 +46,7 @@ fn imports_go_to_the_same_or_a_lower_layer() {
 
 #[test]
 fn the_core_names_features_through_one_list() {
-    expect_none(features::check(&SRC, features::EXCEPTIONS));
+    expect_none(features::check(&SRC, features::DATA_USERS));
 }
 
 #[test]

@@ -193,7 +193,7 @@ pub enum Request {
     /// Proposals as sentences, with their votes.
     Review(super::review::ReviewRequest),
     /// The people of pages with their machines, and the progress of seals.
-    Machines(super::report::machines::MachinesOf),
+    Machines(machines::MachinesOf),
     /// The sites and services of the stored pages.
     WebNames,
     /// The settings and the state of the public gateway (W6).
@@ -356,11 +356,11 @@ pub enum Answer {
     Services(Vec<ShareReport>),
     Site(SiteAnswer),
     Review(ReviewAnswer<Review, VotedPage<Review>>),
-    Machines(super::report::machines::Machines),
+    Machines(machines::Machines),
     WebNames(Vec<WebLink>),
     PublicGateway(Option<Box<PublicReport>>),
     GatewayScope(Option<crate::features::gateway::pass::Scope>),
-    Day(Vec<super::report::day::HourReport>),
+    Day(Vec<day::HourReport>),
     Light(super::light::LightAnswer),
     Files(super::files::FilesReport),
     /// Whether the node had been waiting.

@@ -17,6 +17,7 @@ pub use crate::text::plain_text::clean;
 use crate::{
     client::{self, ClientError, Result, json},
     daemon::{log_buffer::LogBuffer, log_output::LogOutput},
+    node::flow,
     os::{process, stdio, terminal::Screen},
     text::shortened,
 };
@@ -246,7 +247,7 @@ pub fn log_to_stderr(verbose: u8, quiet: bool, kept: Option<LogBuffer>) {
         (_, 0) => {
             "warn,h2=error,hickory_proto=error,hickory_net=error,mainline=off,djdns::query=info"
         }
-        (_, 1) => STANDARD_FILTER,
+        (_, 1) => &format!("{STANDARD_FILTER},{}=debug", flow::TARGET),
         _ => "djdns=trace,info",
     };
     let chosen = std::env::var("DJDNS_LOG").ok().and_then(|filter| {

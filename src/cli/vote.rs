@@ -70,6 +70,7 @@ impl Vote {
             Proposals::open(self.page).run(context)?;
             return Err(ClientError::invalid("name the proposal to vote on, by its id"));
         }
+
         let prefixes = prefixes(self.operations)?;
         let options = SignOptions { key: self.author.key, reason: Some(self.reason) };
         let tally = context.vote(&self.page, &prefixes, choice, &options)?;

@@ -8,7 +8,6 @@ use super::{
 };
 use crate::{
     api::{
-        self,
         error::{link::LinkError, note::ActionNote},
         links::{CheckedLink, LinkCheck, LinkDefect, NewLink, Parent},
     },

@@ -14,10 +14,7 @@ use super::{
     signing::{self, Acquaintances},
 };
 use crate::{
-    api::{
-        links,
-        news::{ClubNews, NewsItem, NewsKind},
-    },
+    api::news::{ClubNews, NewsItem, NewsKind},
     control::calls,
     key::PublicKey,
     text::{news::Notice, sentence::Reader},

@@ -16,7 +16,6 @@ use crate::{
             owner::OwnerNote,
         },
         excerpt::{ExcerptOf, Subject},
-        owners,
         proposal::ProposalState,
         report::PageReport,
         request::{Draft, Failure, FailureKind},
@@ -66,6 +65,7 @@ pub(crate) fn signer(client: &Client, name: Option<&str>) -> Result<SecretKey> {
             },
         },
     };
+
     if let Some(stored) = stored {
         if let Some(key) = stored.file.secret() {
             return Ok(key);
@@ -76,6 +76,7 @@ pub(crate) fn signer(client: &Client, name: Option<&str>) -> Result<SecretKey> {
             _ => ClientError::refused(format!("{}: {refusal}", stored.path.display())),
         });
     }
+
     // If there is no key file of that name, `alice` means `demo:alice`.
     let name = name.unwrap_or_default();
     let demo = name.strip_prefix(DEMO).unwrap_or(name);
@@ -479,6 +480,7 @@ fn ballots_in_sequence(
         }
         _ => (draft.sequence, 1),
     };
+
     let ballot = |(n, (mut targets, reason)): (usize, (Vec<Id>, String))| {
         targets.sort_unstable();
         targets.dedup();
@@ -542,6 +544,7 @@ fn submit_for(client: &mut Client, petition: Option<Id>, statements: &[Statement
         Some(petition) => calls::take_up(petition, statements),
         None => calls::submit(statements),
     };
+
     client.call(call)?.map_err(|error| error.failure(Acquaintances::of(client).people()).into())
 }
 

@@ -58,12 +58,15 @@ impl Client {
         if prefixes.is_empty() {
             return Err(ClientError::invalid("a vote needs the id of a proposal"));
         }
+
         let targets: Vec<Id> = prefixes
             .iter()
             .map(|prefix| find(self, page, prefix, prefixes.len() == 1))
             .collect::<Result<_>>()?;
         signing::cast(self, page, key, &targets, choice, reason)?;
-        let (mut tally, mut seen) = (Tally::default(), HashSet::new());
+
+        let mut tally = Tally::default();
+        let mut seen = HashSet::new();
         for (prefix, _) in prefixes.iter().zip(targets).filter(|(_, id)| seen.insert(*id)) {
             let found = self.find_proposal(page, prefix)?;
             if found.batches.is_empty() {
@@ -88,13 +91,16 @@ fn find(client: &mut Client, page: &str, prefix: &str, is_only: bool) -> Result<
         }
         named => named?,
     };
+
     if let ([], [ended]) = (&named.batches[..], &named.proposals[..])
         && is_only
         && ended.ended_at().is_some()
     {
-        let (id, state) = (ended.id.short(), standing::state(ended.state, None));
+        let id = ended.id.short();
+        let state = standing::state(ended.state, None);
         return Err(ClientError::refused(format!("the proposal {id} is closed: it {state}")));
     }
+
     let id = ids(&named.batches, &named.proposals).next();
     id.ok_or_else(|| ClientError::not_found(format!("no operation has the id `{prefix}`")))
 }

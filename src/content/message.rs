@@ -19,6 +19,7 @@ use crate::{
         codec::{self, tagged},
         entry::Rdata,
     },
+    sync::request_kind::RequestKind,
 };
 
 /// Pieces of the content with this root, one after the other.
@@ -99,7 +100,7 @@ impl Request {
 
     /// Whether bytes begin like a request for content.
     pub fn is_one(bytes: &[u8]) -> bool {
-        matches!(bytes, [0x92, 14..=16, ..])
+        RequestKind::Content.matches(bytes)
     }
 
     /// Reads a request. `None` if it is not one for content.

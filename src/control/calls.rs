@@ -36,7 +36,7 @@ use crate::{
             running::{LogPart, Stats},
             *,
         },
-        request::{Answer, Draft, Failure, Request, UnexpectedAnswer, WishChange},
+        request::{Answer, Draft, Request, UnexpectedAnswer, WishChange},
         review::{ReviewAnswer, ReviewRequest, Timeline},
         sentence::Review,
         status::NodeStatus,
@@ -328,6 +328,7 @@ declare_calls! {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::api::request::Failure;
 
     #[test]
     fn a_call_takes_only_its_own_answer() {

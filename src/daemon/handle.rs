@@ -45,7 +45,7 @@ use crate::{
     peers::{Peers, handle::PeersHandle},
     runtime::Spawner,
     time::{Tick, Timestamp},
-    util::{mutex::lock, plural::texts},
+    util::{mutex::lock, opaque::Opaque, plural::texts},
 };
 
 /// A running daemon.
@@ -54,9 +54,9 @@ pub struct DaemonHandle {
     dns_runtime: Handle,
     /// The runtime of all other tasks.
     runtime: Spawner,
-    forward: Forward,
+    forward: Opaque<Forward>,
     /// The upstream resolvers in force.
-    asked: ArcSwap<UpstreamSettings>,
+    asked: Opaque<ArcSwap<UpstreamSettings>>,
     /// Counts all answers, and logs them if the query log is on.
     pub witness: QueryObserver,
     /// The same by hour.
@@ -68,15 +68,15 @@ pub struct DaemonHandle {
     /// The address for players.
     content: OnceLock<SocketAddr>,
     /// The certificate of the encrypted listeners, if there are any.
-    certificate: Mutex<Option<Arc<Certificate>>>,
+    certificate: Opaque<Mutex<Option<Arc<Certificate>>>>,
     /// The sockets that could not be opened.
-    socket_problems: Mutex<Vec<Problem>>,
+    socket_problems: Opaque<Mutex<Vec<Problem>>>,
     /// Sends NOTIFY to secondaries.
-    notifier: OnceLock<Arc<Notifier>>,
+    notifier: Opaque<OnceLock<Arc<Notifier>>>,
     /// Why the last reload of the configuration failed.
-    refused: Mutex<Option<Problem>>,
+    refused: Opaque<Mutex<Option<Problem>>>,
     /// Settings that have no effect.
-    pub(super) unused: ArcSwap<UnusedSettings>,
+    pub(super) unused: Opaque<ArcSwap<UnusedSettings>>,
     pub recent: LogBuffer,
     /// The peers. Empty if no socket is open for them.
     peers: Arc<PeersHandle>,
@@ -118,18 +118,18 @@ impl DaemonHandle {
         DaemonHandle {
             dns_runtime: Handle::current(),
             runtime: Spawner::current(),
-            forward,
-            asked: ArcSwap::default(),
+            forward: Opaque::new(forward),
+            asked: Opaque::default(),
             witness: QueryObserver::new(clock::microseconds),
             hours: Hours::default(),
             dns,
             http: Mutex::default(),
             content: OnceLock::new(),
-            certificate: Mutex::default(),
-            socket_problems: Mutex::default(),
-            notifier: OnceLock::new(),
-            refused: Mutex::default(),
-            unused: ArcSwap::default(),
+            certificate: Opaque::default(),
+            socket_problems: Opaque::default(),
+            notifier: Opaque::default(),
+            refused: Opaque::default(),
+            unused: Opaque::default(),
             recent,
             peers,
             features: Extensions::default(),
@@ -317,7 +317,7 @@ impl DaemonHandle {
     ) -> Answer<'v> {
         // Its timer belongs to the runtime.
         self.dns_runtime
-            .block_on(async { follow::follow(view, begun, wanted, &self.forward, pages).await })
+            .block_on(async { follow::follow(view, begun, wanted, &*self.forward, pages).await })
     }
 
     /// A delegated server for `name` that has answered for a name outside its zone, and that name.

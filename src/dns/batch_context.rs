@@ -145,10 +145,12 @@ impl<'s> BatchContext<'s> {
         from: SocketAddr,
         Datagram { query: message, buffer, .. }: &mut Datagram<'_>,
     ) -> Result<usize, NotNow> {
-        let (service, client) = (self.service, from.ip());
+        let service = self.service;
+        let client = from.ip();
         if Features::may_answer_query(view, simple.path, simple.qtype, client) {
             return self.begin(message, from, buffer).map(|(len, _)| len);
         }
+
         service.give_cookie(simple, client, &mut self.moment);
         let recursive = service.0.outside.is_some();
         let (written, is_outside) = match fast_path::look_at(view, place, simple, recursive, buffer)
@@ -164,6 +166,7 @@ impl<'s> BatchContext<'s> {
             self.tally.add(written.rcode, written.source);
             return Ok(written.len);
         }
+
         let (len, source) = self.begin(message, from, buffer)?;
         // Without a clock stored responses would never expire.
         if is_outside && source == Source::Cache && service.0.observer.is_some() {

@@ -223,12 +223,14 @@ impl Service {
             self.0.observer.iter().for_each(QueryObserver::silent);
             return Begun::Silence("not a DNS query");
         };
+
         // A protocol error, which closes the connection (RFC 9250 section 5.5.2).
         if (via, client.transport) == (Via::Request, Transport::Quic)
             && query.edns.is_some_and(|edns| edns.keepalive != Keepalive::NotAsked)
         {
             return Begun::Silence("edns-tcp-keepalive is not allowed over QUIC");
         }
+
         let mut exchange = self.exchange(message, client);
         let response = match self.route(message, request.as_ref(), &query, &mut exchange, via) {
             Route::Query => self.find_now(&query, &exchange).ok_or(Work::Query),
@@ -236,10 +238,11 @@ impl Service {
             Route::Wait(work) => Err(work),
             Route::TooLong => return self.too_long(&query, &exchange),
             Route::Transfer(transfer) => {
-                self.saw_transfer(&query, &exchange);
+                self.count_transfer(&query, &exchange);
                 return Begun::Transfer(transfer);
             }
         };
+
         match response {
             Ok(response) => Begun::Now(
                 self.write(&query, &response, client, &exchange.signing),
@@ -257,7 +260,7 @@ impl Service {
     }
 
     /// Counts a zone transfer as one answer.
-    fn saw_transfer(&self, query: &Query<'_>, exchange: &Exchange) {
+    fn count_transfer(&self, query: &Query<'_>, exchange: &Exchange) {
         let answer = Answer { source: Source::Page, ..Answer::default() };
         if let Some(observer) = &self.0.observer {
             observer.answered(query, &answer, exchange.client, false, exchange.arrival);
@@ -276,6 +279,7 @@ impl Service {
         if self.0.observer.as_ref().is_some_and(QueryObserver::is_logging) {
             return None;
         }
+
         let (answer, Written { rcode, source, .. }) = self.look(message, client)?;
         if let Some(observer) = &self.0.observer {
             observer.answered_at_once(client.transport, rcode, source, arrival);
@@ -295,10 +299,13 @@ impl Service {
             .filter(|_| self.0.access.load().allows(client.address))?;
         simple.is_on_stream = client.transport != Transport::Udp;
         self.give_cookie(&mut simple, client.address, &mut None);
-        let (view, recursive) = (self.0.views.load(), self.0.outside.is_some());
+
+        let view = self.0.views.load();
+        let recursive = self.0.outside.is_some();
         if Features::may_answer_query(&view, simple.path, simple.qtype, client.address) {
             return None;
         }
+
         let mut buffer = [0; UDP_ANSWER_BYTES_MAX as usize];
         match fast_path::look(&view, &simple, recursive, &mut buffer) {
             FastPathOutcome::Written(written) => Some((buffer[..written.len].to_vec(), written)),
@@ -363,30 +370,33 @@ impl Service {
     /// [`Service::find`] has to wait for it.
     fn find_now(&self, query: &Query<'_>, exchange: &Exchange) -> Option<Response> {
         let view = exchange.view_of(self.0.views.load_full());
-        let mut answer = self.at_once(&view, query, exchange);
+        let mut answer = self.answer_from_view(&view, query, exchange);
         if (view.awaits_hosts() && answer.needs_hosts()) || self.may_come(&answer, query) {
             return None;
         }
-        if let Some((outside, wanted)) = self.sought(&answer, query) {
+
+        if let Some((outside, wanted)) = self.outside_query(&answer, query) {
             answer = follow::follow_known(&view, answer, wanted, outside)?;
             if self.may_come(&answer, query) {
                 return None;
             }
             answer.recursive = true;
         }
-        Some(self.respond(query, &self.without_circle(answer, query), exchange))
+
+        Some(self.respond(query, &self.fail_alias_loop(answer, query), exchange))
     }
 
     /// The response to a query, however long it takes.
     pub(super) async fn find(&self, query: &Query<'_>, exchange: &Exchange) -> Response {
         let mut view = exchange.view_of(self.0.views.load_full());
-        if view.awaits_hosts() && self.at_once(&view, query, exchange).needs_hosts() {
+        if view.awaits_hosts() && self.answer_from_view(&view, query, exchange).needs_hosts() {
             view = exchange.view_of(Box::pin(self.view_with_hosts()).await);
         }
-        let mut patience = None;
+
+        let mut deadline = None;
         let mut pages_left = MISS_PAGES_ON_THE_WAY_MAX;
         loop {
-            let begun = self.at_once(&view, query, exchange);
+            let begun = self.answer_from_view(&view, query, exchange);
             let (fetch, lacking) = match self.awaited(begun, query, pages_left) {
                 Ok(begun) => {
                     // An alias from an upstream resolver, or from a delegated server, may lead into a missing page.
@@ -399,14 +409,15 @@ impl Service {
                 }
                 Err(awaited) => awaited,
             };
+
             // A page that arrives may lead to another missing page. After a timeout the query is answered from the pages
             // that have arrived.
-            let patience = patience.get_or_insert_with(|| Box::pin(sleep(MISS_PATIENCE)));
-            let has_come = tokio::select! {
-                has_come = fetch.wait(lacking) => has_come,
-                () = patience => false,
+            let deadline = deadline.get_or_insert_with(|| Box::pin(sleep(MISS_PATIENCE)));
+            let has_arrived = tokio::select! {
+                has_arrived = fetch.wait(lacking) => has_arrived,
+                () = deadline => false,
             };
-            pages_left = if has_come { pages_left - 1 } else { 0 };
+            pages_left = if has_arrived { pages_left - 1 } else { 0 };
             view = exchange.view_of(self.0.views.load_full());
         }
     }
@@ -448,7 +459,8 @@ impl Service {
         client: Client,
     ) -> Answer<'v> {
         let exchange = self.exchange(message, client);
-        let answer = self.complete(view, self.at_once(view, query, &exchange), query).await;
+        let answer =
+            self.complete(view, self.answer_from_view(view, query, &exchange), query).await;
         Answer { authentic: answer.has_ad(query, exchange.wants_ad), ..answer }
     }
 
@@ -460,15 +472,15 @@ impl Service {
         query: &Query<'_>,
     ) -> Answer<'v> {
         let pages = self.0.fetch.as_deref().map(|fetch| PageSource { fetch, views: &self.0.views });
-        let following = match self.sought(&answer, query) {
+        let following = match self.outside_query(&answer, query) {
             Some((outside, wanted)) => follow::follow(view, answer, wanted, outside, pages),
-            None => return self.without_circle(answer, query),
+            None => return self.fail_alias_loop(answer, query),
         };
-        self.without_circle(Answer { recursive: true, ..following.await }, query)
+        self.fail_alias_loop(Answer { recursive: true, ..following.await }, query)
     }
 
     /// Fails where aliases go in a circle: an authoritative server sends them, a resolver has nothing to say.
-    fn without_circle<'v>(&self, answer: Answer<'v>, query: &Query<'_>) -> Answer<'v> {
+    fn fail_alias_loop<'v>(&self, answer: Answer<'v>, query: &Query<'_>) -> Answer<'v> {
         let is_resolved = query.recursion_desired && self.0.outside.is_some();
         let asked = query.question.as_ref().map(|question| &question.path);
         if !is_resolved || !asked.is_some_and(|asked| follow::ends_in_loop(&answer, asked)) {
@@ -479,15 +491,23 @@ impl Service {
     }
 
     /// The resolver, and the query for it, if the answer leads out of the pages.
-    fn sought(&self, answer: &Answer<'_>, query: &Query<'_>) -> Option<(&dyn Resolver, Wanted)> {
-        let (outside, question) = (self.0.outside.as_deref()?, query.question.as_ref()?);
+    fn outside_query(
+        &self,
+        answer: &Answer<'_>,
+        query: &Query<'_>,
+    ) -> Option<(&dyn Resolver, Wanted)> {
+        let outside = self.0.outside.as_deref()?;
+        let question = query.question.as_ref()?;
         if !follow::leads_out(answer, &question.path) || !query.recursion_desired {
             return None;
         }
+
         let dnssec_ok = query.edns.is_some_and(|edns| edns.dnssec_ok);
         let checking_disabled = query.checking_disabled;
-        let (name, qtype) = (question.path, question.qtype);
-        Some((outside, Wanted { name, qtype, dnssec_ok, checking_disabled }))
+        Some((
+            outside,
+            Wanted { name: question.path, qtype: question.qtype, dnssec_ok, checking_disabled },
+        ))
     }
 
     /// Whether a missing page may arrive soon and change this answer.
@@ -507,12 +527,18 @@ impl Service {
         &self.0.views
     }
 
-    fn at_once<'v>(&self, view: &'v View, query: &Query<'_>, exchange: &Exchange) -> Answer<'v> {
+    fn answer_from_view<'v>(
+        &self,
+        view: &'v View,
+        query: &Query<'_>,
+        exchange: &Exchange,
+    ) -> Answer<'v> {
         let client = exchange.client;
         if !self.0.access.load().allows(client.address) {
             let text = "queries from your address are not allowed";
             return Answer::failed(Rcode::REFUSED, EDE_PROHIBITED, text);
         }
+
         // Clients that sign manage or copy the page, so they get its own records.
         let is_signed = !matches!(exchange.signing, Signing::None);
         let of_feature = || Features::answer_query(view, query, client.address);
@@ -520,6 +546,7 @@ impl Service {
             .by_options(query, client)
             .or_else(|| if is_signed { None } else { of_feature() })
             .unwrap_or_else(|| Answer::of(view, query));
+
         // That page need not be trusted here.
         answer.authentic &= !is_signed;
         // They also get the SOA and NS of a demonstration root.
@@ -585,10 +612,12 @@ impl Service {
         if matches!(signing, Signing::None) {
             return bytes;
         }
+
         if bytes.len() + signing.octets() > client.transport.answer_bytes_max(query) {
             let question = query.question.as_ref();
             wire::truncate(&mut bytes, question.map_or(0, |question| question.raw.len()));
         }
+
         match (&self.0.signed_handler, &self.0.transfers) {
             (Some(handler), _) => signing.apply(&mut bytes, handler.time()),
             (None, Some(transfers)) => signing.apply(&mut bytes, transfers.now()),

@@ -18,11 +18,3 @@ pub(crate) mod pass;
 pub(crate) mod public;
 pub(crate) mod store;
 pub(crate) mod text;
-
-use crate::{
-    id::Id,
-    page::{
-        name::Name,
-        rdata::{ServiceRecord, SiteRecord},
-    },
-};

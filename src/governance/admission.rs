@@ -17,6 +17,7 @@ impl Governance {
         if self.page.roster().power(&statement.author()).is_none() {
             return Err(Refusal::NotParticipant(statement.author()));
         }
+
         let before = self.evidence.get(&statement.author()).cloned();
         match self.take_counted(statement) {
             Err(refusal) if refusal.is_order() => self.set_apart(statement, before, refusal),
@@ -53,25 +54,31 @@ impl Governance {
         if self.operations.contains_key(&id) {
             return Err(Refusal::Known);
         }
+
         let base_time = self.base_time(statement, &operation.base)?;
         let max = self.page.parameters().open_operations_max;
         let max = self.past.slots_since(base_time, max);
         if operation.slot >= max {
             return Err(Refusal::SlotOutOfRange { slot: operation.slot, max });
         }
+
         let register = operation.change.register();
         if self.is_past(&register, &operation.change.parent()) {
             return Err(Refusal::PastVersion(operation.change.parent()));
         }
         let sets = self.check_change(&operation.change)?;
+
         let Some(mut touched) = self.take_slot(statement, operation.slot, base_time)? else {
             return Ok(OrdSet::new());
         };
         self.registers.entry(register.clone()).or_default().operations.insert(id);
         self.by_base.insert((base_time, id));
-        let (cast, flow) = (OrdMap::new(), Flow::new(&self.lending));
+
+        let cast = OrdMap::new();
+        let flow = Flow::new(&self.lending);
         let proposal = Proposal { statement: statement.clone(), sets, base_time, cast, flow };
         self.operations.insert(id, proposal);
+
         self.settle_waiting(&id);
         self.settle_all(&id);
         touched.insert(register);
@@ -123,21 +130,23 @@ impl Governance {
         {
             return Err(Refusal::Closed(first, outcome));
         }
+
         let is_open = |target: &Id| ended(target).is_none();
-        let counts: Vec<Id> = targets()
+        let counted: Vec<Id> = targets()
             .filter(|target| is_open(target) && self.outranks(statement, ballot, target))
             .collect();
-        if counts.is_empty() {
+        if counted.is_empty() {
             return match self.note_contradiction_with_newest(statement, ballot) {
                 true => Ok(OrdSet::new()),
                 false if self.is_kept(statement) => Err(Refusal::Known),
                 false => Err(Refusal::Outranked),
             };
         }
+
         let is_new = |target: &&Id| {
             !self.knows(target) && !self.rows.get(*target).is_some_and(|r| r.contains_key(&voter))
         };
-        let waiting = counts.iter().filter(is_new).count();
+        let waiting = counted.iter().filter(is_new).count();
         let waiting = waiting + self.waiting.get(&voter).copied().unwrap_or(0);
         if self.waits_are_bounded && waiting > WAITING_BALLOTS_PER_VOTER_MAX {
             return Err(Refusal::TooManyWaiting);
@@ -145,9 +154,10 @@ impl Governance {
         if waiting > 0 || self.waiting.contains_key(&voter) {
             self.waiting.insert(voter, waiting);
         }
+
         self.note_ballot(statement, ballot);
         let mut touched = OrdSet::new();
-        for target in counts {
+        for target in counted {
             let before = self.rows.entry(target).or_default().insert(voter, statement.clone());
             if let Some(before) = before.filter(|before| is_contradiction(before, statement)) {
                 self.note_pair(&before, statement);
@@ -161,9 +171,9 @@ impl Governance {
 
     /// Whether this ballot outranks the voter's earlier ballot on `target` (G5).
     fn outranks(&self, statement: &Statement, ballot: &Ballot, target: &Id) -> bool {
-        let present = self.rows.get(target).and_then(|rows| rows.get(&statement.author()));
+        let earlier = self.rows.get(target).and_then(|rows| rows.get(&statement.author()));
         let precedence = ballot.precedence(statement.id(), None);
-        present.and_then(|present| Some(present.as_ballot()?.precedence(present.id(), None)))
+        earlier.and_then(|earlier| Some(earlier.as_ballot()?.precedence(earlier.id(), None)))
             < Some(precedence)
     }
 
@@ -211,12 +221,14 @@ impl Governance {
         if let Some(outcome) = self.batch_outcome(batch) {
             return Err(Refusal::Closed(id, outcome));
         }
+
         let base_time = self.base_time(statement, &batch.base)?;
         let Some(mut touched) = self.take_slot(statement, batch.slot, base_time)? else {
             return Ok(OrdSet::new());
         };
         self.by_base.insert((base_time, id));
         self.batches.insert(id, statement.clone());
+
         self.settle_waiting(&id);
         for operation in &batch.operations {
             self.batches_of.entry(*operation).or_default().insert(id);
@@ -272,6 +284,7 @@ impl Governance {
         if before == cast.as_ref() {
             return None;
         }
+
         proposal.flow.cast(&self.lending, position, cast.as_ref().map(|cast| cast.choice));
         match cast {
             Some(cast) => proposal.cast.insert(*voter, cast),

@@ -6,7 +6,7 @@
 use std::{cell::OnceCell, collections::HashMap};
 
 use super::{
-    State,
+    State, flow,
     log::{append::PendingAppend, replay::Note},
     sentence,
 };
@@ -63,12 +63,14 @@ impl Node {
         if !state.forks_of(id).allow(record.seal.height, &record.seal.id()) {
             return Err(AppendError::DecidedAgainst(record.seal.height));
         }
+
         let (decided, received) = match origin {
             SealOrigin::Decided(proposal) => (Some(proposal), Vec::new()),
             SealOrigin::Received(received) => (None, received),
         };
         let mut received: HashMap<Id, Statement> =
             received.into_iter().map(|statement| (statement.id(), statement)).collect();
+
         let logged = self.logged_statements(&page);
         let mut pending = PendingAppend::new(page.clone(), state.certificates(&page));
         let mut listed: HashMap<Id, Statement> = HashMap::new();
@@ -89,16 +91,20 @@ impl Node {
                 return Err(SealRefusal::Missing(*wanted).into());
             }
         }
+
         let find = |id: &Id| listed.get(id).cloned();
         match decided {
             Some(proposal) => pending.decided_seal(record, proposal, &find),
             None => pending.seal(record, &find)?,
         }
+
         let records: Vec<Record> = [note.record()].into_iter().chain(pending.records).collect();
         let fits = self.check_memory_for_change(state, pending.page.page(), &records);
         fits.map_err(|refusal| AppendError::Disk(refusal.to_string()))?;
         let appended = self.store.append(id, &records);
         appended.map_err(|error| AppendError::Disk(sentence(error).message))?;
+        flow::seal_stored(record, decided.is_some());
+
         state.of(id).certificates = Some(pending.certificates);
         self.show_seal(state, pending.page, (&record.seal, &record.certificate), &pending.changed);
         Ok(())
@@ -109,7 +115,9 @@ impl Node {
         &self,
         page: &Governance,
     ) -> impl Fn(&Id) -> Option<Statement> + use<'_> {
-        let (id, page) = (page.page().id(), page.clone());
+        let id = page.page().id();
+        let page = page.clone();
+
         // Most callers need no statement, and a page may have a hundred thousand.
         let open: OnceCell<HashMap<Id, Statement>> = OnceCell::new();
         let store = &self.store;

@@ -7,6 +7,7 @@ use super::{
     Node, State,
     append_seal::SealOrigin,
     carrying::Stored,
+    flow,
     log::replay::{Cause, Note},
     sentence,
 };
@@ -33,7 +34,7 @@ use crate::{
 const CONTRADICTING_KEPT_MAX: usize = 8;
 
 impl HeldBack {
-    fn of(self, page: &Governance) -> Problem {
+    fn into_problem(self, page: &Governance) -> Problem {
         Problem::new(ProblemKind::SealHeldBack { page: page.page().name().clone(), reason: self })
     }
 }
@@ -52,25 +53,27 @@ impl Node {
         let Some(page) = state.page(id).cloned() else { return false };
         let Some(mut height) = self.take_height(state, &page) else { return false };
         self.recall_votes(state, &page, &mut height);
+
         let clocks = Clocks { unix: self.seal_time(&page, now).0, ticks: self.tick().0 };
-        let held = state.of(id);
-        held.online = held.online_now(Clocks { unix: now.0, ..clocks });
-        if held.peers.is_tracked {
-            height.note_online(&held.online, clocks.unix);
+        let entry = state.of(id);
+        entry.online = entry.online_now(Clocks { unix: now.0, ..clocks });
+        if entry.peers.is_tracked {
+            height.note_online(&entry.online, clocks.unix);
         }
+
         let was_open = height.is_open();
         let electorate = height.electorate();
         let power = electorate.power.get(&self.key().raw()).copied().unwrap_or_default();
         let is_alone = power >= electorate.quorum;
         let behind = is_alone.then(|| self.behind_problem(state, &page)).flatten();
         let is_delayed = || behind.is_some() || self.must_wait_to_seal(id);
-        match is_due && power > 0 && !(is_alone && is_delayed()) {
-            true => height.start(self.tick().0),
-            false if page.check_ready(clocks.unix) == Err(Unready::Nothing) => {
-                height.rest();
-            }
-            false => {}
+
+        if is_due && power > 0 && !(is_alone && is_delayed()) {
+            height.start(self.tick().0);
+        } else if page.check_ready(clocks.unix) == Err(Unready::Nothing) {
+            height.rest();
         }
+
         let must_wait = match is_alone {
             true => is_delayed(),
             false => power > 0 && (height.is_doubled() || !height.may_vote()),
@@ -79,22 +82,23 @@ impl Node {
             tracing::debug!(page = %id, "waits: {height}");
             let restored = (!is_alone && state.is_restored(id)).then_some(HeldBack::Restored);
             let reason = height.is_doubled().then_some(HeldBack::KeyUsedTwice).or(restored);
-            let held = state.of(id);
-            held.held_back = reason.map(|reason| reason.of(&page)).or(behind);
-            held.next_seal = Some(now.next()).filter(|_| is_due).or(held.next_seal);
-            held.height = Some(height);
-            // The others are to be asked what they know.
+            let entry = state.of(id);
+            entry.held_back = reason.map(|reason| reason.into_problem(&page)).or(behind);
+            entry.next_seal = Some(now.next()).filter(|_| is_due).or(entry.next_seal);
+            entry.height = Some(height);
+            // The sync engine then asks the other nodes for their votes.
             if is_due && !is_alone {
                 self.notify_change(id);
             }
             return false;
         }
+
         state.of(id).has_recalled |= power > 0 && !is_alone;
-        let said = self.logged_statements(&page);
+        let find_statement = self.logged_statements(&page);
         let mut held_back = None;
         let mut may_propose = |proposal: &SealProposal| match self
             .may_sign(&page, proposal, is_alone, now)
-            .map_err(|reason| reason.of(&page))
+            .map_err(|reason| reason.into_problem(&page))
         {
             Ok(()) => true,
             Err(why) => {
@@ -103,11 +107,13 @@ impl Node {
                 false
             }
         };
+
         let proposed = height.own_proposal();
-        let stepped = height.step(&page, &self.key, clocks, &said, &mut may_propose);
+        let stepped = height.step(&page, &self.key, clocks, &find_statement, &mut may_propose);
         let Stepped { has_spoken, decided } = stepped;
         tracing::debug!(page = %id, has_spoken, is_decided = decided.is_some(), "{height}");
         state.of(id).held_back = held_back;
+
         if let Some((record, proposal)) = decided {
             // The statements that only the open height has are written with the seal.
             state.of(id).height = Some(height);
@@ -115,6 +121,7 @@ impl Node {
             state.of(id).height = None;
             return is_written;
         }
+
         if has_spoken && !is_alone {
             // A proposal that no peer has yet would be lost in a crash, and its round could only time out.
             if height.own_proposal() != proposed {
@@ -127,7 +134,12 @@ impl Node {
                 return false;
             }
         }
-        // The sync engine runs the timers, also that which waits for the first proposal.
+        if has_spoken {
+            let _page = flow::page_span(id).entered();
+            tracing::debug!(target: flow::TARGET, "voted on the next seal: {height}");
+        }
+
+        // The sync engine runs all timers, including the wait for the first proposal.
         let has_opened = !was_open && height.is_open();
         state.of(id).height = Some(height);
         if has_spoken || has_opened {
@@ -145,18 +157,22 @@ impl Node {
             state.of(&id).height = None;
             return None;
         }
-        let held = state.of(&id);
-        let is_changed = std::mem::take(&mut held.is_changed);
-        let known = held.height.take().filter(|height| height.is_above(page));
+
+        let entry = state.of(&id);
+        let is_changed = std::mem::take(&mut entry.is_changed);
+        let known = entry.height.take().filter(|height| height.is_above(page));
         if let Some(mut known) = known {
             if is_changed {
                 known.page_changed(page);
             }
             return Some(known);
         }
-        let mut height =
-            self.restore_height(page).map_err(|why| held.held_back = Some(why.of(page))).ok()?;
-        self.load_carried(held, &id, &mut height);
+
+        let mut height = self
+            .restore_height(page)
+            .map_err(|why| entry.held_back = Some(why.into_problem(page)))
+            .ok()?;
+        self.load_carried(entry, &id, &mut height);
         Some(height)
     }
 
@@ -165,7 +181,10 @@ impl Node {
     /// # Errors
     /// The journal is damaged, or it is ahead of the page: this node has voted there before (S5).
     fn restore_height(&self, page: &Governance) -> Result<OpenHeight, HeldBack> {
-        let (id, key, next) = (page.page().id(), self.key(), page.page().height() + 1);
+        let id = page.page().id();
+        let key = self.key();
+        let next = page.page().height() + 1;
+
         let unreadable = |error| HeldBack::JournalUnreadable { cause: sentence(error).message };
         let journal = self.store.open_height(&id, &key.raw());
         let journal = journal.map_err(unreadable)?;
@@ -175,11 +194,13 @@ impl Node {
             .map_err(|refusal| HeldBack::JournalDamaged { cause: refusal.to_string() })?
             .flatten();
         let height = restored.unwrap_or_else(|| OpenHeight::new(page, &key));
+
         let electorate = height.electorate();
         // A node that seals alone checks each of its seals against the journal.
         if electorate.power.get(&key.raw()).is_none_or(|power| *power >= electorate.quorum) {
             return Ok(height);
         }
+
         let sealed = self.store.vote(&id, &key.raw()).map_err(unreadable)?;
         let open = journal.as_deref().and_then(OpenHeight::height_in).filter(|open| *open > next);
         match open.max(sealed.map(|vote| vote.height)).filter(|voted| *voted >= next) {
@@ -203,7 +224,8 @@ impl Node {
         let (record, proposal) =
             page.seal_alone_early(&self.key, time.0).map_err(|why| why.to_string())?;
         self.may_sign(&page, &proposal, true, now)
-            .map_err(|reason| reason.of(&page).to_string())?;
+            .map_err(|reason| reason.into_problem(&page).to_string())?;
+
         if !self.write_seal(state, &record, &proposal, now) {
             return Err(SealError::NotWritten.to_string());
         }
@@ -219,7 +241,8 @@ impl Node {
         proposal: &SealProposal,
         now: Timestamp,
     ) -> bool {
-        let (id, note) = (&record.seal.page, Note::new(now.0, Cause::Sealed));
+        let id = &record.seal.page;
+        let note = Note::new(now.0, Cause::Sealed);
         if let Err(error) =
             self.append_seal(state, id, record, SealOrigin::Decided(proposal), &note)
         {
@@ -227,10 +250,11 @@ impl Node {
             state.of(id).next_seal = Some(now + SEAL_LOOK_INTERVAL);
             return false;
         }
+
         // Log before journal: a seal that this node makes alone was seen by no peer if it is in neither, and one in the
         // log is found there.
-        let (height, seal) = (record.seal.height, record.seal.id());
-        if let Err(error) = self.store.note_vote(id, &self.key().raw(), Vote { height, seal }) {
+        let vote = Vote { height: record.seal.height, seal: record.seal.id() };
+        if let Err(error) = self.store.note_vote(id, &self.key().raw(), vote) {
             tracing::error!(page = %id, "a vote could not be recorded: {error}");
         }
         true
@@ -242,32 +266,35 @@ impl Node {
             self.note_any_peer();
         }
         let now = self.round_clocks();
-        self.state().update(id, |held| {
+        self.state().update(id, |entry| {
             let has_seat =
-                |node: &PublicKey| held.governance.iter().any(|page| page.is_named(node));
-            held.peers.update(peers, has_seat, now);
+                |node: &PublicKey| entry.governance.iter().any(|page| page.is_named(node));
+            entry.peers.update(peers, has_seat, now);
         });
     }
 
     /// Runs the timers of a page's next seal. None: no seal is being decided.
     pub(crate) fn run_rounds(&self, id: &Id) -> Option<OpenRounds> {
-        let (mut state, now) = (self.state(), self.round_clocks());
+        let mut state = self.state();
+        let now = self.round_clocks();
         let time = Timestamp(now.unix);
         self.resume_height(&mut state, id);
-        let held = state.pages.get(id)?;
-        let has_other_nodes = held.online != held.online_now(now);
-        if held.open_rounds(time)?.wake_at <= now.ticks || has_other_nodes {
+
+        let entry = state.pages.get(id)?;
+        let has_other_nodes = entry.online != entry.online_now(now);
+        if entry.open_rounds(time)?.wake_at <= now.ticks || has_other_nodes {
             self.step_height(&mut state, id, false, time);
             if has_other_nodes {
                 self.change_counter.raise();
             }
         }
-        let held = state.pages.get_mut(id)?;
-        let open = held.open_rounds(time)?;
-        let is_stalled = held.height.as_ref().is_some_and(OpenHeight::is_stalled);
-        let is_signal_due = held.peers.take_signal(is_stalled, Tick(now.ticks));
+
+        let entry = state.pages.get_mut(id)?;
+        let open = entry.open_rounds(time)?;
+        let is_stalled = entry.height.as_ref().is_some_and(OpenHeight::is_stalled);
+        let is_signal_due = entry.peers.take_signal(is_stalled, Tick(now.ticks));
         let wake_at =
-            open.wake_at.min(held.peers.wake_at(Tick(now.ticks)).unwrap_or(Tick::NEVER).0);
+            open.wake_at.min(entry.peers.wake_at(Tick(now.ticks)).unwrap_or(Tick::NEVER).0);
         if is_signal_due {
             self.signal_online(&mut state, id, time);
         }
@@ -276,8 +303,8 @@ impl Node {
 
     /// Opens the height of a page if messages about it were stored before the start.
     fn resume_height(&self, state: &mut State, id: &Id) {
-        let unread = state.pages.get(id).filter(|held| held.carried == Stored::Unread);
-        let Some(page) = unread.and_then(|held| held.governance.clone()) else { return };
+        let unread = state.pages.get(id).filter(|entry| entry.carried == Stored::Unread);
+        let Some(page) = unread.and_then(|entry| entry.governance.clone()) else { return };
         if self.store.page_file(id, PageFile::Carried).is_some() {
             state.of(id).height = self.take_height(state, &page);
         }
@@ -297,8 +324,8 @@ impl Node {
     /// The nodes of a page that are online. None if no peer of the page was connected since the start.
     pub(crate) fn online_sealers(&self, id: &Id) -> Option<Online> {
         let state = self.state();
-        let held = state.pages.get(id).filter(|held| held.peers.has_met())?;
-        Some(held.online_now(self.round_clocks()))
+        let entry = state.pages.get(id).filter(|entry| entry.peers.has_met())?;
+        Some(entry.online_now(self.round_clocks()))
     }
 
     fn round_clocks(&self) -> Clocks {
@@ -337,18 +364,22 @@ impl Node {
         if page.page().is_demonstration() || state.is_forked(id) {
             return Ok(None);
         }
+
         let Some(mut height) = self.take_height(&mut state, &page) else { return Ok(None) };
         let received = height.receive(peer, messages, is_answer);
-        let (held, place) = (state.of(id), messages.place.height);
+
+        let entry = state.of(id);
+        let place = messages.place.height;
         for node in height.contradicting() {
-            if held.contradicting.insert(node, place).is_none() {
+            if entry.contradicting.insert(node, place).is_none() {
                 tracing::warn!(page = %id, %node, "a node voted for two seals at height {place}");
             }
         }
-        while held.contradicting.len() > CONTRADICTING_KEPT_MAX {
-            held.contradicting.pop_first();
+        while entry.contradicting.len() > CONTRADICTING_KEPT_MAX {
+            entry.contradicting.pop_first();
         }
         state.of(id).height = Some(height);
+
         if received? {
             let is_sealed = self.step_height(&mut state, id, false, self.timestamp());
             // Nodes that are not connected to this peer get its votes through this node.
@@ -356,6 +387,7 @@ impl Node {
                 self.notify_change(id);
             }
         }
+
         let Some(height) = state.of(id).height.as_mut().filter(|_| !is_answer) else {
             return Ok(None);
         };

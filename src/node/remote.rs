@@ -8,6 +8,7 @@ use std::{collections::HashSet, net::SocketAddr, sync::Arc};
 use super::{
     Node, State,
     append_seal::{AppendError, SealOrigin},
+    flow,
     forks::keep_evidence,
     hooks::NodeHooks,
     import::not_due,
@@ -92,9 +93,9 @@ impl Replica for Node {
             let state = self.state();
             synced(&state, page)?;
             let attestations = state.pages.get(page).map(|held| &held.attestations);
-            let said = attestations.and_then(|all| all.statements().get(id).cloned());
-            if let Some(said) = said {
-                return Some(said.bytes().to_vec());
+            let attestation = attestations.and_then(|all| all.statements().get(id).cloned());
+            if let Some(attestation) = attestation {
+                return Some(attestation.bytes().to_vec());
             }
             let forks = state.forks_of(page);
             if let Some(fork) = forks.record(id) {
@@ -116,25 +117,32 @@ impl Replica for Node {
 
     /// N6 refuses here: statements of pages that are not followed, and of keys that take no part.
     fn admit(&self, page: &Id, from: &PublicKey, statements: Vec<Vec<u8>>) -> Vec<Verdict> {
+        let _peer = flow::peer_span(from).entered();
         let Some(present) = self.page(page).filter(|page| !page.page().is_demonstration()) else {
             return vec![not_held(page); statements.len()];
         };
+
         let repaired = self.take_missing(page, statements.iter().map(Vec::as_slice));
-        let read = self.read_statements(&present, &statements);
+        let items = self.verify_items(&present, &statements);
+
         let mut state = self.state();
         let now = self.now();
-        let verdicts = self.take_statements(&mut state, page, from, read, now);
+        let verdicts = self.store_items(&mut state, page, from, items, now);
         let both = repaired.into_iter().zip(verdicts);
         let verdicts: Vec<Verdict> = both.map(|(first, then)| first.unwrap_or(then)).collect();
+
         let refused = statements.iter().zip(&verdicts);
         let refused = refused.filter(|(_, verdict)| matches!(verdict, Verdict::NotNow(_)));
         self.take_late(&mut state, page, refused.map(|(bytes, _)| &bytes[..]));
         tracing::debug!(page = %page.short(), %from, ?verdicts, "statements of a peer");
+
         self.seal_in(&mut state, page, Timestamp(now));
         verdicts
     }
 
     fn follow(&self, page: &Id, from: &PublicKey, seals: Vec<Sealed>) -> Result<usize, Refused> {
+        let _peer = flow::peer_span(from).entered();
+
         let mut taken = 0;
         for sealed in &seals {
             match self.apply_seal(page, from, sealed) {
@@ -143,6 +151,7 @@ impl Replica for Node {
                 Err(_) => break,
             }
         }
+
         self.continue_repair(page);
         self.seal_in(&mut self.state(), page, self.timestamp());
         Ok(taken)
@@ -224,6 +233,8 @@ impl Replica for Node {
         messages: &RoundMessages,
         is_answer: bool,
     ) -> Result<Option<RoundMessages>, String> {
+        // Requests have this span already.
+        let _peer = is_answer.then(|| flow::peer_span(peer).entered());
         self.take_round_messages(page, peer, messages, is_answer)
     }
 
@@ -269,7 +280,7 @@ fn not_held(page: &Id) -> Verdict {
 enum Item {
     Statement(Statement),
     Attestation(Attestation),
-    Not(Verdict),
+    Rejected(Verdict),
 }
 
 impl Node {
@@ -296,49 +307,53 @@ impl Node {
 
     /// Decodes statements and checks their signatures, on all cores. Statements of keys that take
     /// no part are refused unchecked, since such keys cost nothing to make.
-    fn read_statements(&self, page: &Governance, all: &[Vec<u8>]) -> Vec<Item> {
-        let mut read: Vec<Item> = all.iter().map(|bytes| decode(page, bytes)).collect();
-        let is_wanted = |read: &Item| matches!(read, Item::Statement(_));
-        let places: Vec<usize> = (0..all.len()).filter(|n| is_wanted(&read[*n])).collect();
+    fn verify_items(&self, page: &Governance, all: &[Vec<u8>]) -> Vec<Item> {
+        let mut items: Vec<Item> = all.iter().map(|bytes| decode(page, bytes)).collect();
+
+        let is_wanted = |item: &Item| matches!(item, Item::Statement(_));
+        let places: Vec<usize> = (0..all.len()).filter(|n| is_wanted(&items[*n])).collect();
         let bytes: Vec<&[u8]> = places.iter().map(|n| all[*n].as_slice()).collect();
+
         let admitted: Vec<Admitted> = admit_each(&self.known_keys(), &bytes, |each| each.collect());
         for (n, admitted) in places.into_iter().zip(admitted) {
-            read[n] = match admitted {
+            items[n] = match admitted {
                 Ok(statement) => Item::Statement(statement),
-                Err((_, refusal)) => Item::Not(Verdict::Fault(refusal.to_string())),
+                Err((_, refusal)) => Item::Rejected(Verdict::Fault(refusal.to_string())),
             };
         }
-        read
+        items
     }
 
-    fn take_statements(
+    fn store_items(
         &self,
         state: &mut State,
         id: &Id,
         from: &PublicKey,
-        read: Vec<Item>,
+        items: Vec<Item>,
         now: u64,
     ) -> Vec<Verdict> {
         let Some(page) = synced(state, id).cloned() else {
-            return vec![not_held(id); read.len()];
+            return vec![not_held(id); items.len()];
         };
+
         let is_forked = state.is_forked(id);
         let certificates = state.certificates(&page);
         let mut attestations = state.attestations(id);
         let mut pending = PendingAppend::new(page, certificates);
-        let mut authors = Vec::new();
+
+        let mut stored = Vec::new();
         let mut attested: Vec<Attestation> = Vec::new();
         let mut verdicts: Vec<Verdict> = Vec::new();
         let mut has_refused = false;
-        for read in read {
-            verdicts.push(match read {
-                Item::Not(verdict) => verdict,
+        for item in items {
+            verdicts.push(match item {
+                Item::Rejected(verdict) => verdict,
                 Item::Statement(_) if is_forked => Verdict::NotNow(
                     "the page is forked: it has two conflicting seals (T4)".to_owned(),
                 ),
                 Item::Statement(statement) => match pending.statement(&statement, false) {
                     Ok(()) => {
-                        authors.push(statement);
+                        stored.push(statement);
                         Verdict::New
                     }
                     Err(Refusal::Known) => Verdict::Known,
@@ -348,15 +363,15 @@ impl Node {
                         Verdict::NotNow(refusal.to_string())
                     }
                 },
-                Item::Attestation(said) => {
-                    let taken = attestations.take(&pending.page, &said, now);
+                Item::Attestation(attestation) => {
+                    let taken = attestations.take(&pending.page, &attestation, now);
                     let page = &pending.page;
                     // Evidence is taken as a pair, even if the node has attested something newer
                     // since (G11).
                     let is_evidence = attested
                         .iter()
-                        .any(|other| attestations.take_contradiction(page, other, &said));
-                    attested.push(said);
+                        .any(|other| attestations.take_contradiction(page, other, &attestation));
+                    attested.push(attestation);
                     match taken {
                         Ok(is_new) if is_new || is_evidence => Verdict::New,
                         Ok(_) => Verdict::Known,
@@ -365,6 +380,7 @@ impl Node {
                 }
             });
         }
+
         if let Err(why) = self.write_synced(state, id, from, &pending, now) {
             let lost = |verdict| match verdict {
                 Verdict::New => Verdict::NotNow(why.clone()),
@@ -372,8 +388,11 @@ impl Node {
             };
             return verdicts.into_iter().map(lost).collect();
         }
-        self.learn_keys(&authors);
+        flow::statements_stored(id, &stored);
+
+        self.learn_keys(&stored);
         self.note_heard(state, id, &attested);
+
         let has_records = !pending.records.is_empty();
         let PendingAppend { page, changed, .. } = pending;
         match verdicts.contains(&Verdict::New) {
@@ -416,9 +435,11 @@ impl Node {
         if pending.records.is_empty() {
             return Ok(());
         }
+
         let note = synced_note(from, now);
         let records: Vec<Record> =
             [note.record()].into_iter().chain(pending.records.iter().cloned()).collect();
+
         let fits = self.check_memory_for_change(state, pending.page.page(), &records);
         fits.map_err(|refusal| refusal.to_string())?;
         self.store.append(page, &records).map_err(|error| sentence(error).message)
@@ -432,12 +453,15 @@ impl Node {
         if let Some(why) = not_due(&record.seal, now) {
             return Err(Refused::NotNow(why));
         }
+
         let received = self.admit_listed(id, &sealed.statements)?;
         let mut state = self.state();
         if synced(&state, id).is_none() {
             return Err(Refused::NotNow(AppendError::NoPage(*id).to_string()));
         }
-        let (origin, note) = (SealOrigin::Received(received), synced_note(from, now));
+
+        let origin = SealOrigin::Received(received);
+        let note = synced_note(from, now);
         self.append_seal(&mut state, id, &record, origin, &note).map_err(|error| match error {
             AppendError::Refused(refusal) => seal_refusal(&refusal),
             AppendError::Disk(why) => Refused::Here(why),
@@ -467,7 +491,9 @@ impl Node {
         let Some(page) = self.page(id).filter(|page| !page.page().is_demonstration()) else {
             return not_held(id);
         };
-        let (height, seal) = (record.seal.height, record.seal.id());
+
+        let height = record.seal.height;
+        let seal = record.seal.id();
         if record.seal.page != *id || height == 0 {
             return Verdict::Fault(
                 "the seal sent as proof of a fork is invalid: it is for another page, or for height 0".to_owned(),
@@ -482,6 +508,7 @@ impl Node {
                 page.page().height()
             ));
         }
+
         match self.contradicts(id, record) {
             Ok(record) => match keep_evidence(self, &mut self.state(), id, &record) {
                 Ok(true) => Verdict::New,
@@ -546,14 +573,14 @@ fn fork_verdict(refusal: &WholeRefusal) -> Verdict {
 /// The verdict on an item before its signature is checked. A returned statement may still be
 /// forged.
 fn decode(page: &Governance, bytes: &[u8]) -> Item {
-    let fault = |why: &dyn std::fmt::Display| Item::Not(Verdict::Fault(why.to_string()));
+    let fault = |why: &dyn std::fmt::Display| Item::Rejected(Verdict::Fault(why.to_string()));
     match Statement::reopen(bytes) {
         Ok(statement) if statement.page() != page.page().id() => {
             fault(&Refusal::OtherPage(statement.page()))
         }
         Ok(statement) if page.page().roster().power(&statement.author()).is_none() => {
             let refusal = Refusal::NotParticipant(statement.author());
-            Item::Not(Verdict::NotNow(refusal.to_string()))
+            Item::Rejected(Verdict::NotNow(refusal.to_string()))
         }
         Ok(statement) => Item::Statement(statement),
         Err(StatementRefusal::UnknownKind(kind)) if kind == Kind::Attestation as u8 => {
@@ -564,10 +591,10 @@ fn decode(page: &Governance, bytes: &[u8]) -> Item {
 }
 
 fn decode_attestation(page: &Governance, bytes: &[u8]) -> Result<Item, AttestationRefusal> {
-    let said = Attestation::admit(bytes)?;
-    Ok(match said.page() == page.page().id() {
-        true => Item::Attestation(said),
-        false => Item::Not(Verdict::Fault(Refusal::OtherPage(said.page()).to_string())),
+    let attestation = Attestation::admit(bytes)?;
+    Ok(match attestation.page() == page.page().id() {
+        true => Item::Attestation(attestation),
+        false => Item::Rejected(Verdict::Fault(Refusal::OtherPage(attestation.page()).to_string())),
     })
 }
 

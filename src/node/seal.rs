@@ -26,31 +26,37 @@ impl Node {
     /// [`Node::seal_due`]. Returns when it has to run again, unless the node's alarm is raised
     /// before.
     pub(crate) fn run_due_seals(&self) -> Timestamp {
-        let (node, now) = (self, self.timestamp());
+        let now = self.timestamp();
         // A jump of the clock counts from when it is noticed.
-        node.clock_steady_for();
-        let mut state = node.state();
-        let (ticks, checked) = (node.tick(), state.freshness_checked);
+        self.clock_steady_for();
+
+        let mut state = self.state();
+        let ticks = self.tick();
+        let checked = state.freshness_checked;
         let has_paused = state.pages.values().any(|page| page.carried_pause > ticks);
-        node.store_all_carried(&mut state, ticks);
-        node.store_all_heard(&mut state);
+        self.store_all_carried(&mut state, ticks);
+        self.store_all_heard(&mut state);
+
         // Seals were scheduled by the clock as it was before.
-        if node.seal_clock().take_moved() {
+        if self.seal_clock().take_moved() {
             let scheduled = state.pages.values_mut().filter_map(|page| page.next_seal.as_mut());
             scheduled.for_each(|at| *at = Timestamp::EPOCH);
         }
+
         let due = state.pages.iter().filter(|(_, page)| page.next_seal.is_some_and(|at| at <= now));
         let due: Vec<Id> = due.map(|(id, _)| *id).collect();
         for page in &due {
             self.seal_in(&mut state, page, now);
         }
-        node.keep_all_fresh(&mut state, now);
-        node.save_clock(&state);
+
+        self.keep_all_fresh(&mut state, now);
+        self.save_clock(&state);
         // The state is locked, so only this call has changed it since it was read.
-        node.alarm.clear();
+        self.alarm.clear();
+
         // The next call stores what this call has changed.
         let has_worked = !due.is_empty() || state.freshness_checked != checked;
-        if has_worked || has_paused || node.clock_has_news() {
+        if has_worked || has_paused || self.clock_has_news() {
             return now.next();
         }
         let freshness = checked + FRESHNESS_LOOK_INTERVAL;
@@ -65,6 +71,7 @@ impl Node {
         if held.next_seal.is_none_or(|at| at > now) {
             return false;
         }
+
         // A forked page is not sealed until the operator has decided and the chosen seal is here
         // (T4).
         if state.is_forked(id) || state.forks_of(id).decided(page.page().height() + 1).is_some() {
@@ -76,6 +83,7 @@ impl Node {
             state.of(id).seal_at(None);
             return false;
         }
+
         let time = self.seal_time(page, now);
         let ready = page.check_ready(time.0);
         let again = now + SEAL_LOOK_INTERVAL;
@@ -83,6 +91,7 @@ impl Node {
             Err(Unready::TooEarly(at)) => Timestamp(*at) + now.since(time),
             _ => again,
         });
+
         if let Err(why) = &ready {
             tracing::debug!(page = %id, "not sealed: {why}");
             // Adding up the seats of a large page takes long.
@@ -91,6 +100,7 @@ impl Node {
                 return false;
             }
         }
+
         self.step_height(state, id, ready.is_ok(), now)
     }
 
@@ -162,9 +172,10 @@ impl Node {
             held.held_back = None;
         }
         held.attestations.sealed(&page, seal, certificate);
+
         if state.is_shown {
-            let (serial, absence_ttl) =
-                (page.page().height() as u32, page.page().parameters().soft_ttl_max);
+            let serial = page.page().height() as u32;
+            let absence_ttl = page.page().parameters().soft_ttl_max;
             self.view.store(Arc::new(self.view.load().with_seal(&id, serial, absence_ttl)));
         }
         self.replace(state, page, owners);

@@ -1,7 +1,7 @@
 //! Admits statements of this machine's participants: all of a request, or none.
 
 use super::{
-    Node, State,
+    Node, State, flow,
     forks::fork_message,
     log::{
         append::PendingAppend,
@@ -41,26 +41,31 @@ impl Node {
     /// [`Node::submit`], which keeps a refusal as data if it may name a person.
     pub(crate) fn try_submit(&self, statements: &[Statement]) -> Result<Submitted, Failure> {
         let Some(first) = statements.first() else { return Ok(Ok(())) };
+        let id = first.page();
         let mut state = self.state();
-        check_not_forked(&state, &first.page())?;
+
+        check_not_forked(&state, &id)?;
         // A statement that is lost here may have the slot or the sequence of a new one (G11).
-        if let Some(message) = state.repair_message(&first.page()) {
+        if let Some(message) = state.repair_message(&id) {
             return Err(Failure::refused(message));
         }
-        if self.seal_in(&mut state, &first.page(), self.timestamp()) {
+
+        if self.seal_in(&mut state, &id, self.timestamp()) {
             return Err(overtaken("a new seal arrived meanwhile: try again"));
         }
-        let Some(present) = state.page(&first.page()) else {
-            return Err(Failure::not_found(format!("there is no page {} here", first.page())));
+        let Some(current) = state.page(&id) else {
+            return Err(Failure::not_found(format!("there is no page {id} here")));
         };
+
         // A presence names the node that takes over, and its sequence is the time.
         if statements.iter().any(|statement| statement.as_presence().is_none())
-            && let Some(message) = self.behind_message(&state, present)
+            && let Some(message) = self.behind_message(&state, current)
         {
             return Err(Failure::refused(message));
         }
-        check_not_overtaken(present, statements)?;
-        let mut pending = PendingAppend::new(present.clone(), state.certificates(present));
+        check_not_overtaken(current, statements)?;
+
+        let mut pending = PendingAppend::new(current.clone(), state.certificates(current));
         for statement in statements {
             match pending.statement(statement, false) {
                 Ok(()) => {}
@@ -74,15 +79,19 @@ impl Node {
                 return Ok(Err(error));
             }
         }
+
         let note = Note::new(self.now(), Cause::Submitted);
         let records: Vec<Record> = std::iter::once(note.record()).chain(records).collect();
         self.check_memory_for_change(&state, page.page(), &records)?;
-        self.store.append(&first.page(), &records).map_err(sentence)?;
-        state.of(&first.page()).is_used = true;
+        self.store.append(&id, &records).map_err(sentence)?;
+        flow::statements_stored(&id, statements);
+
+        state.of(&id).is_used = true;
         self.replace(&mut state, page, &changed);
-        self.seal_in(&mut state, &first.page(), self.timestamp());
+        self.seal_in(&mut state, &id, self.timestamp());
         self.save_clock(&state);
         drop(state);
+
         self.learn_keys(statements);
         Ok(Ok(()))
     }
@@ -97,6 +106,7 @@ fn check_not_overtaken(page: &Governance, statements: &[Statement]) -> Result<()
             || page.proposal(&statement.id()).is_none() && page.batch(&statement.id()).is_none();
         let is_occupied =
             |slot, base| is_new() && page.is_taken(&author, statement.kind(), slot, base);
+
         let is_taken = match statement.body() {
             Body::Operation(operation) => is_occupied(operation.slot, &operation.base),
             Body::Batch(batch) => is_occupied(batch.slot, &batch.base),
@@ -107,6 +117,7 @@ fn check_not_overtaken(page: &Governance, statements: &[Statement]) -> Result<()
             Body::Presence(presence) => presence.sequence < page.next_presence(&author),
             _ => false,
         };
+
         if is_taken || is_used {
             return Err(overtaken(
                 "another proposal or vote signed with the same key arrived first: try again",
@@ -119,8 +130,8 @@ fn check_not_overtaken(page: &Governance, statements: &[Statement]) -> Result<()
 /// Refuses statements on a forked page (T4), since they may be invalid in one of its histories.
 pub(crate) fn check_not_forked(state: &State, id: &Id) -> Result<(), Failure> {
     let Some(page) = state.page(id) else { return Ok(()) };
-    let words = fork_message(page.page().name(), id, &state.forks_of(id));
-    words.map_or(Ok(()), |words| Err(Failure::refused(words)))
+    let message = fork_message(page.page().name(), id, &state.forks_of(id));
+    message.map_or(Ok(()), |message| Err(Failure::refused(message)))
 }
 
 fn overtaken(message: &str) -> Failure {
@@ -133,6 +144,7 @@ fn overtaken(message: &str) -> Failure {
 fn check_can_count(page: &Governance, statement: &Statement) -> Result<Submitted, Failure> {
     let Some(proposal) = page.proposal(&statement.id()) else { return Ok(Ok(())) };
     let operation = proposal.operation();
+
     let register = proposal.register();
     let chain = page.chain(&register);
     if chain.len() >= SOFT_CHAIN_MAX && chain.last() == Some(&operation.change.parent()) {
@@ -144,6 +156,7 @@ fn check_can_count(page: &Governance, statement: &Statement) -> Result<Submitted
     if let Standing::Faulty(fault) = page.state(proposal) {
         return Ok(Err(SubmitError::Faulty(fault)));
     }
+
     let Change::SetRoster(SetRoster { change, .. }) = &operation.change else { return Ok(Ok(())) };
     match change {
         RosterChange::SetPower(set) => {

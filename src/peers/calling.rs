@@ -9,7 +9,6 @@ use tokio::task::JoinSet;
 
 use super::{Shared, reachability::public_v4};
 use crate::{
-    clock,
     key::PublicKey,
     limits::{NETWORK_ADDRESSES_TRIED_MAX, NETWORK_HANDSHAKE_TIME},
     network::{ConnectError, Network, Peer, PeerLook},

@@ -5,14 +5,17 @@ use std::{
     sync::{Arc, atomic::Ordering},
 };
 
-use super::{Shared, hooks::PeerHooks, lock, reachability};
+use super::{Shared, hooks::PeerHooks, lock};
 use crate::{
-    clock, content, discovery,
+    clock,
     hooks::Features,
     key::PublicKey,
     network::{CloseReason, ConnectionHandler, Misbehaviour, Peer},
-    node::petitions::outbox,
-    sync::{self, Input, introduction, last_heard, membership},
+    node::{
+        flow,
+        petitions::{outbox, polls},
+    },
+    sync::{self, Input, parent_report::ParentReport, request_kind::RequestKind},
 };
 
 /// Handles the connections of the network.
@@ -33,7 +36,7 @@ impl ConnectionHandler for PeerConnections {
     }
 
     fn joined(&self, peer: &Peer) {
-        tracing::debug!(peer = %peer.key, address = %peer.address, "connected");
+        tracing::debug!(target: flow::TARGET, peer = %peer.key, address = %peer.address, "connected");
         let Peer { key: peer, address, outbound } = *peer;
         self.0.queue.push(Input::Joined { peer, address, outbound });
         let discovery = &self.0.transfers.counts.discovery;
@@ -58,7 +61,7 @@ impl ConnectionHandler for PeerConnections {
     }
 
     fn closed(&self, key: &PublicKey, why: &CloseReason) {
-        tracing::debug!(peer = %key, %why, "disconnected");
+        tracing::debug!(target: flow::TARGET, peer = %key, %why, "disconnected");
         self.0.queue.push(Input::Left { peer: *key });
         self.0.dht.wake();
         self.0.abilities.forget(key);
@@ -77,36 +80,29 @@ impl ConnectionHandler for PeerConnections {
     }
 
     fn asked(&self, peer: &Peer, request: Vec<u8>) -> Option<Vec<u8>> {
-        if content::message::Request::is_one(&request) {
-            return self.0.serve_content(&peer.key, &request);
+        let _peer = flow::peer_span(&peer.key).entered();
+        let shared = &self.0;
+
+        match RequestKind::from_request(&request)? {
+            RequestKind::Sync => {
+                shared.note_request(&request);
+                let handed = shared.handed.load();
+                sync::answer(&peer.key, peer.address, &request, &*shared.node, &handed)
+            }
+            RequestKind::Content => shared.serve_content(&peer.key, &request),
+            RequestKind::Introduction => shared.serve_introduction(&peer.key, &request),
+            RequestKind::DhtNodes => shared.serve_dht(&request),
+            RequestKind::Membership => shared.serve_membership(&peer.key, &request),
+            RequestKind::Agents => Features::answer_peer(&shared.node, peer, &request),
+            RequestKind::Probe => shared.serve_probe(&peer.key, &request),
+            RequestKind::Relay => None,
+            RequestKind::LastHeard => shared.node.serve_heard(&request),
+            RequestKind::PetitionStages => polls::answer(&shared.node, &request),
+            RequestKind::ParentReport => {
+                let report = ParentReport::decode(&request)?;
+                Some(shared.serve_parent_report(&peer.key, report))
+            }
         }
-        if introduction::Request::is_one(&request) {
-            return self.0.serve_introduction(&peer.key, &request);
-        }
-        if discovery::dht::message::Request::is_one(&request) {
-            return self.0.serve_dht(&request);
-        }
-        if reachability::Request::is_one(&request) {
-            return self.0.serve_probe(&peer.key, &request);
-        }
-        if membership::Question::is_one(&request) {
-            return self.0.serve_membership(&peer.key, &request);
-        }
-        if last_heard::Request::is_one(&request) {
-            return self.0.node.serve_heard(&request);
-        }
-        if sync::petition_stages::Request::is_one(&request) {
-            return crate::node::petitions::polls::answer(&self.0.node, &request);
-        }
-        if let Some(report) = sync::parent_report::ParentReport::decode(&request) {
-            return Some(self.0.serve_parent_report(&peer.key, report));
-        }
-        if let Some(answer) = Features::answer_peer(&self.0.node, peer, &request) {
-            return answer;
-        }
-        self.0.note_request(&request);
-        let handed = self.0.handed.load();
-        sync::answer(&peer.key, peer.address, &request, &*self.0.node, &handed)
     }
 
     fn misbehaved(&self, key: &PublicKey, what: Misbehaviour) {

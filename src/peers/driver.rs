@@ -12,7 +12,9 @@ use std::{
     time::Duration,
 };
 
-use super::{Shared, known_peers::remembered, moment, page_beacons, queue::Job};
+use super::{
+    Shared, known_peers::remembered, moment, page_beacons, queue::Job, search_log::SearchLog,
+};
 use crate::{
     clock,
     dns::Lacking,
@@ -52,6 +54,7 @@ struct Driver {
     written: Option<Id>,
     /// The pages whose answers are held back until their open statements have arrived (N2).
     arriving: BTreeSet<Id>,
+    search_log: SearchLog,
 }
 
 impl Driver {
@@ -65,19 +68,21 @@ impl Driver {
             is_saved: false,
             written: None,
             arriving: BTreeSet::new(),
+            search_log: SearchLog::default(),
         }
     }
 
     fn run(&mut self) {
         self.push_policies();
         self.shared.queue.add(Job::FindParents);
+
         loop {
-            let patience = self.patience();
-            let job = self.shared.queue.next(patience);
+            let job = self.shared.queue.next(self.timeout());
             if matches!(job, Some(Job::Stop)) {
                 self.save();
                 return;
             }
+
             let done = catch_unwind(AssertUnwindSafe(|| self.work(job)));
             if let Err(panic) = done {
                 tracing::error!("the sync engine failed and restarts: {}", panic_message(&*panic));
@@ -87,13 +92,14 @@ impl Driver {
     }
 
     /// The time until the next timer is due.
-    fn patience(&self) -> Duration {
+    fn timeout(&self) -> Duration {
         let now = clock::tick();
         let missing = self.shared.missing().next();
         let due = [self.engine.wake_at().map(Tick), missing].into_iter().flatten().min();
+
         let is_idle = self.is_saved && self.shared.is_alone();
-        let rest = if is_idle { IDLE_LOOK_INTERVAL } else { MACHINE_REST };
-        due.map_or(rest, |due| due.since(now)).min(rest)
+        let longest = if is_idle { IDLE_LOOK_INTERVAL } else { MACHINE_REST };
+        due.map_or(longest, |due| due.since(now)).min(longest)
     }
 
     fn work(&mut self, job: Option<Job>) {
@@ -130,11 +136,23 @@ impl Driver {
             }
             Some(Job::Stop) | None => {}
         }
+
         let now = clock::tick();
         if self.engine.wake_at().map(Tick).is_some_and(|at| at <= now) {
             self.handle(Input::Wake);
         }
-        // A search that took too long is given up, unless the page is trusted, or kept as a subpage or in a tree.
+        self.cancel_overdue_searches(now);
+        self.release_arrived();
+        self.shared.run_link_tasks();
+        self.note_synced();
+
+        if now.since(self.saved) >= BOOK_SAVED_EVERY {
+            self.save();
+        }
+    }
+
+    /// Gives up the searches that took too long, unless the page is trusted, or kept as a subpage or in a tree.
+    fn cancel_overdue_searches(&mut self, now: Tick) {
         let overdue = self.shared.missing().overdue(now);
         for page in overdue {
             let node = &self.shared.node;
@@ -145,19 +163,17 @@ impl Driver {
                 self.handle(Input::Unwant { page });
             }
         }
-        self.release_arrived();
-        self.shared.run_link_tasks();
-        self.note_synced();
-        if now.since(self.saved) >= BOOK_SAVED_EVERY {
-            self.save();
-        }
     }
 
     fn handle(&mut self, input: Input) {
         let outputs = self.engine.handle(moment(), input, &*self.shared.node);
         let copies = self.shared.node.light_copy_ids();
         self.shared.set_served_copies(self.engine.served_light_copies(copies));
+
         for output in outputs {
+            if let Output::Ask { peer, request, .. } = &output {
+                self.search_log.on_request(peer, request);
+            }
             self.shared.clone().execute(output, &self.engine);
         }
     }
@@ -177,15 +193,18 @@ impl Driver {
         let beacons =
             page_beacons::beacons_towards(&self.shared.node, &lacking.name, &lacking.page);
         let Lacking { page, name } = lacking;
+
         // The user's choice of the whole page lifts the size limit of pages for queries.
         let is_chosen = self.shared.node.light_choice(&page) == Some(false);
         let why = if is_chosen && why == Want::Resolve { Want::Anchor } else { why };
         if why != Want::Resolve {
             self.shared.dht.hurry(page);
         }
+
         let is_served = self.shared.view.load().page(&page).is_some();
         if !is_served && self.arriving.insert(page) {
             self.shared.node.set_arriving(&page, true);
+            self.search_log.begin(page);
         }
 
         let parent = self.shared.node.parent_of(&name, &page);
@@ -221,12 +240,15 @@ impl Driver {
     fn release_arrived(&mut self) {
         for page in self.arriving.extract_if(.., |page| !self.engine.is_arriving(page)) {
             self.shared.node.set_arriving(&page, false);
+            self.search_log.end(&page, self.shared.view.load().page(&page).is_some());
             self.shared.arrived.notify_waiters();
         }
     }
 
     fn save(&mut self) {
-        (self.saved, self.is_saved) = (clock::tick(), true);
+        self.saved = clock::tick();
+        self.is_saved = true;
+
         self.written = self.shared.save_book(&self.engine, self.written);
         self.shared.save_link_hosts();
     }
@@ -243,6 +265,7 @@ impl Driver {
         *self = Driver { arriving, ..Driver::new(&self.shared, remembered(&self.shared.node)) };
         self.push_policies();
         self.shared.queue.add(Job::FindParents);
+
         if let Some(network) = self.shared.network() {
             network.peers().iter().for_each(|peer| network.close(&peer.key, "restarting"));
         }
@@ -255,6 +278,7 @@ impl Shared {
     /// Carries out an output of the engine.
     fn execute(self: Arc<Self>, output: Output, engine: &SyncEngine) {
         let Some(network) = self.network().cloned() else { return };
+
         match output {
             Output::Tell { peer, notice } => {
                 if !network.tell(&peer, notice) {
@@ -264,15 +288,19 @@ impl Shared {
             }
             Output::Ask { ask, peer, request, answer_bytes_max, patience } => {
                 self.runtime.clone().spawn(async move {
-                    let (tag, sent, asked) =
-                        (request.get(1).copied(), request.len(), clock::ticks());
+                    let tag = request.get(1).copied();
+                    let sent = request.len();
+                    let asked = clock::ticks();
+
                     let answer = network.ask(&peer, request, answer_bytes_max, patience).await;
                     if let Ok(response) = &answer {
                         // benches/light.py counts round trips by this line.
-                        let (received, answered) = (response.len(), clock::ticks());
+                        let received = response.len();
+                        let answered = clock::ticks();
                         tracing::trace!(%peer, tag, sent, received, asked, answered, "response");
                     }
-                    let answer = answer.map_err(failed);
+
+                    let answer = answer.map_err(request_failure);
                     self.queue.push(Input::Answered { ask, answer });
                 });
             }
@@ -281,6 +309,7 @@ impl Shared {
                     true => (1, HOST_INTRODUCTION_AFTER),
                     false => (INTRODUCTIONS_KEPT, INTRODUCTION_AFTER),
                 };
+
                 self.runtime.clone().spawn(async move {
                     let why = match self.reach_within(&addresses, key, kept, direct_timeout).await {
                         // The address itself did not answer, so it is retried with backoff.
@@ -290,6 +319,7 @@ impl Shared {
                         Ok(_) => return,
                         Err(error) => error.to_string(),
                     };
+
                     tracing::debug!(why, "cannot connect");
                     self.queue.push(Input::ConnectFailed { key, addresses, why });
                 });
@@ -300,7 +330,7 @@ impl Shared {
     }
 }
 
-fn failed(error: AskError) -> AskFailed {
+fn request_failure(error: AskError) -> AskFailed {
     match error {
         AskError::TimedOut(_) => AskFailed::TimedOut,
         AskError::Oversize(_) => AskFailed::Oversize,

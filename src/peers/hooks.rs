@@ -16,8 +16,8 @@ pub(crate) trait PeerHooks {
     /// Lets the features accept streams from peers.
     fn accept_streams(node: &Arc<Node>, network: &Network);
 
-    /// Answers the request of a peer. `None` if it is for no feature, and `Some(None)` if the feature gives no answer.
-    fn answer_peer(node: &Node, peer: &Peer, request: &[u8]) -> Option<Option<Vec<u8>>>;
+    /// Answers a request with a feature's tag. `None` if the request is not understood.
+    fn answer_peer(node: &Node, peer: &Peer, request: &[u8]) -> Option<Vec<u8>>;
 
     /// Starts the tasks of the features that talk to peers.
     fn start_peer_tasks(peers: &Arc<Shared>);

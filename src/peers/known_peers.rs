@@ -2,7 +2,6 @@
 
 use super::Shared;
 use crate::{
-    clock,
     id::Id,
     node::Node,
     random,

@@ -75,12 +75,7 @@ struct Seen {
     port: Option<u16>,
 }
 
-impl Request {
-    /// Whether bytes begin like this request.
-    pub fn is_one(bytes: &[u8]) -> bool {
-        matches!(bytes, [0x92, 25, ..])
-    }
-}
+impl Request {}
 
 impl Reachability {
     /// Whether the node was reached, or nothing is known to be in the way.

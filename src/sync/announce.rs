@@ -27,85 +27,98 @@ pub struct Waiting {
     open: Arc<Trie>,
 }
 
-/// Announces this node's new standing. Before, it had this seal and open set. `giver` has the news already, so it gets
+/// Announces this node's new standing. Before, it had this seal and open set. `source` has the news already, so it gets
 /// only the standing.
 pub fn announce(
     (seal, open): (Id, &Arc<Trie>),
-    held: &LocalPage,
-    giver: Option<&PublicKey>,
+    local: &LocalPage,
+    source: Option<&PublicKey>,
     page: &mut PageContext,
     manager: &mut PeerManager,
 ) {
     let Some(standing) = page.standing() else { return };
+
     let followers = page.peers.iter().filter(|(_, state)| state.live);
     let mut followers: Vec<PublicKey> = followers.map(|(peer, _)| *peer).collect();
     let turn = manager.pick(followers.len());
     followers.rotate_left(turn);
     let is_inbound = |peer: &PublicKey| manager.peers.get(peer).is_none_or(|peer| !peer.outbound);
     followers.order_by_key(is_inbound);
+
     let waits_until = manager.after(NEWS_PAUSE);
-    let has_sealed = seal != standing.seal && held.governance.is_named(&manager.me);
+    let has_sealed = seal != standing.seal && local.governance.is_named(&manager.me);
     let mut new: Option<Vec<Id>> = None;
     for (n, peer) in followers.iter().enumerate() {
         let Some(state) = page.peers.get_mut(peer) else { continue };
+
         // Votes go only to peers that are known to be at the same seal (S3).
-        let needs_seal = has_sealed && held.governance.is_named(peer);
+        let needs_seal = has_sealed && local.governance.is_named(peer);
         if state.standing == standing && !needs_seal {
             state.news = None;
             continue;
         }
+
         let can_wait =
-            n >= NEWS_AT_ONCE && giver != Some(peer) || manager.has_sent_many_notices(peer);
+            n >= NEWS_AT_ONCE && source != Some(peer) || manager.has_sent_many_notices(peer);
         if can_wait && !needs_seal {
             let waiting = Waiting { at: waits_until, seal, open: open.clone() };
             let at = state.news.get_or_insert(waiting).at;
             page.wake(at);
             continue;
         }
+
         let ids = match state.news.take() {
-            _ if giver == Some(peer) => Vec::new(),
-            Some(before) => new_ids(before.seal, &before.open, held),
-            None => new.get_or_insert_with(|| new_ids(seal, open, held)).clone(),
+            _ if source == Some(peer) => Vec::new(),
+            Some(before) => new_ids(before.seal, &before.open, local),
+            None => new.get_or_insert_with(|| new_ids(seal, open, local)).clone(),
         };
         manager.notify(peer, &Notice::News(News { standing, ids }));
     }
 }
 
 /// Sends the announcements whose time has come.
-pub fn run(held: &LocalPage, page: &mut PageContext, manager: &mut PeerManager) {
-    let (now, Some(standing)) = (manager.now.tick(), page.standing()) else { return };
+pub fn run(local: &LocalPage, page: &mut PageContext, manager: &mut PeerManager) {
+    let Some(standing) = page.standing() else { return };
+    let now = manager.now.tick();
+
     let mut next = None;
     for (peer, state) in &mut page.peers {
         match state.news.take_if(|news| news.at <= now || state.standing == standing) {
             Some(before) if state.standing != standing => {
                 let ids = match manager.has_sent_many_notices(peer) {
                     true => Vec::new(),
-                    false => new_ids(before.seal, &before.open, held),
+                    false => new_ids(before.seal, &before.open, local),
                 };
                 manager.notify(peer, &Notice::News(News { standing, ids }));
             }
             _ => next = next.into_iter().chain(state.news.as_ref().map(|news| news.at)).min(),
         }
     }
-    next.into_iter().for_each(|at| page.wake(at));
+
+    if let Some(at) = next {
+        page.wake(at);
+    }
 }
 
 /// The statements that are open now and were not before. None if there are many, or after a new seal: then set
 /// reconciliation is cheaper.
-fn new_ids(seal: Id, before: &Trie, held: &LocalPage) -> Vec<Id> {
+fn new_ids(seal: Id, before: &Trie, local: &LocalPage) -> Vec<Id> {
     let mut new = Vec::new();
-    if held.governance.page().seal() != seal {
+    if local.governance.page().seal() != seal {
         return new;
     }
-    before.diff(&held.open, &mut |difference| {
+
+    before.diff(&local.open, &mut |difference| {
         if difference.left.is_none() && new.len() < NEWS_LOOKED_AT {
             new.push(difference.key);
         }
     });
+
     // A peer that requests a batch gets its operations as well.
-    let batches = new.iter().filter_map(|id| held.governance.batch(id)?.as_batch());
+    let batches = new.iter().filter_map(|id| local.governance.batch(id)?.as_batch());
     let listed: BTreeSet<Id> = batches.flat_map(|batch| batch.operations.clone()).collect();
     new.retain(|id| !listed.contains(id));
+
     if new.len() > NEWS_IDS_MAX {
         new.clear();
     }

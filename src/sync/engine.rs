@@ -119,10 +119,12 @@ impl SyncEngine {
             self.has_begun = true;
             self.count_pages(replica);
         }
+
         self.take(input, replica);
         self.run_due(replica);
         self.settle(replica);
         self.run_host_searches(replica);
+
         self.manager.take_outputs()
     }
 

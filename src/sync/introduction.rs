@@ -161,11 +161,6 @@ impl Request {
         })
     }
 
-    /// Whether bytes begin like such a request.
-    pub fn is_one(bytes: &[u8]) -> bool {
-        matches!(bytes, [0x92, 17..=18, ..])
-    }
-
     /// Reads a request. `None` if it is malformed.
     pub fn decode(bytes: &[u8]) -> Option<Request> {
         Some(match codec::decode(bytes, ANSWER_BYTES_MAX).ok()? {
@@ -263,7 +258,7 @@ impl Calls {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::key::SecretKey;
+    use crate::{key::SecretKey, sync::request_kind::RequestKind};
 
     const EXPIRES: u64 = 1_800_000_000;
 
@@ -298,7 +293,7 @@ mod tests {
         {
             let request = Request::Meet(who);
             let bytes = request.encode();
-            assert!(Request::is_one(&bytes));
+            assert!(RequestKind::Introduction.matches(&bytes));
             assert_eq!(Request::decode(&bytes), Some(request));
             assert!(crate::sync::message::Request::decode(&bytes).is_err());
             assert!(!who.is(&secret(2).public(), address("192.0.2.1:7001")));

@@ -37,11 +37,6 @@ tagged! {
 }
 
 impl Request {
-    /// Whether bytes begin like such a request.
-    pub fn is_one(bytes: &[u8]) -> bool {
-        matches!(bytes, [0x92, 31, ..])
-    }
-
     pub fn encode(&self) -> Vec<u8> {
         codec::encode(&RawRequest::LastHeard(self.clone()))
     }

@@ -70,11 +70,6 @@ impl Question {
         codec::encode(&RawRequest::Membership(RawQuestion { salt, marks }))
     }
 
-    /// Whether bytes begin like such a question.
-    pub fn is_one(bytes: &[u8]) -> bool {
-        matches!(bytes, [0x92, 20, ..])
-    }
-
     /// Reads a question. `None` if it is malformed, or names no key or too many.
     pub fn decode(bytes: &[u8]) -> Option<Question> {
         let RawRequest::Membership(raw) = codec::decode(bytes, REQUEST_BYTES_MAX).ok()?;
@@ -137,6 +132,7 @@ mod tests {
             genesis::{Parameters, RawGenesis},
             roster_rows,
         },
+        sync::request_kind::RequestKind,
     };
 
     const SALT: [u8; MEMBERSHIP_SALT_BYTES] = [7; MEMBERSHIP_SALT_BYTES];
@@ -166,7 +162,7 @@ mod tests {
     fn pages_are_found_by_the_marks_of_keys() {
         let question = Question::new(&[key(1), key(2)], SALT);
         let bytes = question.encode();
-        assert!(Question::is_one(&bytes));
+        assert!(RequestKind::Membership.matches(&bytes));
         assert_eq!(Question::decode(&bytes), Some(question.clone()));
         assert!(crate::sync::message::Request::decode(&bytes).is_err());
         assert!(!bytes.windows(32).any(|part| part == key(1).as_bytes()), "it tells no key");

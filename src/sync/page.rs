@@ -221,8 +221,10 @@ impl Page {
             self.snapshot.stop();
             return page.give_up(why.to_string(), manager);
         }
+
         let asks_now = page.peers.is_empty() && lookup.asks_now(manager);
-        let (wake_at, rests_until) = (lookup.wake_at(now), lookup.rests_until(now));
+        let wake_at = lookup.wake_at(now);
+        let rests_until = lookup.rests_until(now);
         if asks_now {
             page.ask_standings(manager);
         }
@@ -230,6 +232,7 @@ impl Page {
         if rests_until.is_some() {
             return;
         }
+
         if !self.snapshot.is_active() && !page.peers.is_empty() {
             self.snapshot.begin(0, replica.stashed(&page.id));
         }
@@ -243,6 +246,7 @@ impl Page {
                 }
             }
         }
+
         self.run_snapshot(None, manager, replica);
     }
 

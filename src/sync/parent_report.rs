@@ -30,7 +30,6 @@ impl ParentReport {
 
     /// `None` if the bytes are another request, or malformed.
     pub fn decode(bytes: &[u8]) -> Option<ParentReport> {
-        let [0x92, 33, ..] = bytes else { return None };
         let RawRequest::Parent(report) = codec::decode(bytes, REQUEST_BYTES_MAX).ok()?;
         Some(report)
     }

@@ -66,11 +66,6 @@ impl Stage {
 }
 
 impl Request {
-    /// Whether bytes begin like such a request.
-    pub fn is_one(bytes: &[u8]) -> bool {
-        matches!(bytes, [0x92, 32, ..])
-    }
-
     pub fn encode(&self) -> Vec<u8> {
         codec::encode(&RawRequest::Stages(self.clone()))
     }
@@ -100,13 +95,14 @@ impl Response {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::sync::request_kind::RequestKind;
 
     /// G13 refuses: a request for too many petitions, and a response with another number of stages.
     #[test]
     fn stages_come_back_for_each_petition() {
         let request = |count| Request { page: Id::ZERO, petitions: vec![Id::ZERO; count] };
         let most = request(IDS_MAX);
-        assert!(Request::is_one(&most.encode()));
+        assert!(RequestKind::PetitionStages.matches(&most.encode()));
         assert_eq!(Request::decode(&most.encode()), Some(most.clone()));
         assert_eq!(Request::decode(&request(IDS_MAX + 1).encode()), None);
         let stages = Stage::ALL.into_iter().cycle().take(IDS_MAX).collect();

@@ -208,6 +208,7 @@ impl SnapshotSync {
             return;
         };
         download.genesis_asked.answered();
+
         let Some(item) = items.map(|items| items.into_iter().next()) else {
             return page.timed_out(peer, manager);
         };
@@ -215,6 +216,7 @@ impl SnapshotSync {
             manager.charge(peer, Charge::Withheld);
             return page.back_off(peer, manager);
         };
+
         let genesis = match read_genesis(&page.id, &bytes) {
             Ok(genesis) => genesis,
             Err(what) => return manager.lied(peer, what),
@@ -223,6 +225,7 @@ impl SnapshotSync {
             self.download = None;
             return page.give_up(why, manager);
         }
+
         if let Err(why) = replica.stash(&page.id, Some(&bytes), &[]) {
             self.download = None;
             return page.not_stored(why, manager, replica);

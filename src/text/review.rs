@@ -10,11 +10,10 @@ use super::{
 };
 use crate::{
     api::{
-        change::{Change, Content, Diff, Tense},
+        change::{Change, Content, Diff},
         review::{FinalChange, Group, Needed, Timeline, Votes},
-        sentence::{Description, Review, Text, Word},
+        sentence::{Review, Text, Word},
     },
-    features::music::api::review::ProposedAlbum,
     id::Id,
 };
 

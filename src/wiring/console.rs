@@ -4,7 +4,7 @@ use maud::{Markup, html};
 
 use crate::{
     api::{report::PageSummary, sentence::Review},
-    client::{Client, Result},
+    client::Client,
     console::{
         Console, FeatureView, Machine, OwnKey,
         hooks::{NameButtons, ViewHooks},

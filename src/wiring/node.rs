@@ -1,7 +1,7 @@
 //! The events of a node that features follow.
 
 use crate::{
-    features::{agents, services},
+    features::services,
     governance::Governance,
     hooks::{Extensions, Features},
     id::Id,

@@ -3,8 +3,7 @@
 use std::sync::Arc;
 
 use crate::{
-    api::request::Request,
-    features::{agents, services, sites},
+    features::{services, sites},
     governance::Governance,
     hooks::{Extensions, Features},
     id::Id,
@@ -40,9 +39,8 @@ impl PeerHooks for Features {
         network.set_service_host(Arc::new(services::peers::LocalPorts::new(node)));
     }
 
-    fn answer_peer(node: &Node, peer: &Peer, request: &[u8]) -> Option<Option<Vec<u8>>> {
-        let is_for_agents = agents::exchange::Request::is_one(request);
-        is_for_agents.then(|| node.serve_agents(peer.key, peer.address.ip(), request))
+    fn answer_peer(node: &Node, peer: &Peer, request: &[u8]) -> Option<Vec<u8>> {
+        node.serve_agents(peer.key, peer.address.ip(), request)
     }
 
     fn start_peer_tasks(peers: &Arc<Shared>) {

@@ -1,7 +1,7 @@
 //! Files that import each other in a circle cannot be understood one by one.
 //!
 //! An import leads to the file that defines the item, through every `pub use` on the way. Imports of tests do
-//! not count, nor does a file's use of the modules below it or of the list of features.
+//! not count, nor does a file's use of the modules below it.
 
 use std::collections::{BTreeMap, BTreeSet};
 

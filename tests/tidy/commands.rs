@@ -8,7 +8,7 @@ use super::{
 };
 
 /// The modules that may spell a command, in the core and in a feature's folder.
-const SPELLERS: [&str; 5] = ["cli", "console", "console_server", "mcp", "text"];
+const SPELLERS: [&str; 4] = ["cli", "console", "mcp", "text"];
 
 /// Other files that may, each with the reason.
 pub const EXCEPTIONS: &[(&str, &str)] = &[

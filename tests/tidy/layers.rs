@@ -1,6 +1,7 @@
 //! The source has nine layers: a file imports from its own layer or from a lower one.
 //!
-//! Modules on layers 2 and 3 do not import each other. Those of layer 0 import each other in one direction.
+//! On layers 2 and 3, only `api`, `text` and `control` import siblings, each the siblings before it. The modules of layer 0
+//! import each other in one direction.
 //! [`super::purity`] checks what each layer may do.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -14,35 +15,23 @@ pub const LAYERS: [&[&str]; 9] = [
         "time",
         "id",
         "key",
-        "text_file",
         "util",
-        "forwarding",
+        "hooks",
         "page",
         "governance",
         "beacon",
         "sync",
         "content",
-        "secondary",
         "features",
     ],
     &["store", "os", "runtime"],
     &["network", "discovery"],
-    &["dns", "http", "control", "api", "text"],
-    &["config", "demo", "system"],
+    &["dns", "http", "api", "text", "control"],
+    &["config", "demo", "clock", "random"],
     &["node"],
     &["peers"],
     &["daemon"],
-    &[
-        "main",
-        "cli",
-        "client",
-        "console",
-        "console_server",
-        "mcp",
-        "simulation",
-        "fuzzing",
-        "compat",
-    ],
+    &["main", "cli", "client", "console", "mcp", "simulation", "fuzzing", "compat", "wiring"],
 ];
 
 /// Tests from here on may import from higher layers: a test of the node looks at the answers for people.
@@ -51,9 +40,8 @@ const FREE_TESTS: usize = 5;
 /// Layers whose modules do not import each other.
 const APART: [usize; 2] = [2, 3];
 
-/// The modules of the control interface, which may import each other: its messages, their data, and their sentences.
-/// `text` also describes the errors of `dns` and `http`.
-const CONTROL: [&str; 3] = ["control", "api", "text"];
+/// The modules that may import the siblings before them: plain data, its sentences, and the socket that carries it.
+const ORDERED: [&str; 3] = ["api", "text", "control"];
 
 /// The only files that may use the released reports: the dispatcher of the control socket, and the JSON output.
 const COMPAT_USERS: [&str; 2] = ["src/daemon/handlers/session.rs", "src/cli/json.rs"];
@@ -65,14 +53,13 @@ pub fn layer_of(module: &str) -> Option<usize> {
 
 /// A path into a feature as the path that it would have in the core: `features::sites::node` is `node::sites`.
 ///
-/// The pure parts of a feature keep their path. The list `features.rs` and the released paths have no layer, and get an empty path.
+/// The pure parts of a feature keep their path. The released paths have no layer, and get an empty path.
 pub fn as_core(path: &[String]) -> Vec<&str> {
     let path: Vec<&str> = path.iter().map(String::as_str).collect();
     let (top, feature, rest): (&[&str], _, _) = match &path[..] {
-        ["features"] | ["compat", "paths", ..] => return Vec::new(),
-        ["features", feature, "api", rest @ ..] => (&["control"], feature, rest),
-        ["features", feature, "calls", rest @ ..] => (&["api", "calls"], feature, rest),
-        ["features", feature, "handlers", rest @ ..] => (&["daemon", "api"], feature, rest),
+        ["compat", "paths", ..] => return Vec::new(),
+        ["features", feature, "calls", rest @ ..] => (&["control", "calls"], feature, rest),
+        ["features", feature, "handlers", rest @ ..] => (&["daemon", "handlers"], feature, rest),
         ["features", feature, part, rest @ ..] if layer_of(part).is_some() => {
             (&[*part], feature, rest)
         }
@@ -88,7 +75,7 @@ pub fn check_imports(sources: &[Source]) -> Vec<String> {
     let mut refusals = BTreeSet::new();
     for source in sources {
         let here = source.module();
-        // lib.rs and features.rs have no layer.
+        // lib.rs and the released paths have no layer.
         let Some(&from) = as_core(&here).first() else { continue };
         let Some(layer) = layer_of(from) else {
             refusals.insert(format!("{}: `{from}` has no layer: list it in LAYERS", source.path));
@@ -115,6 +102,8 @@ pub fn check_imports(sources: &[Source]) -> Vec<String> {
 /// Why `from` may not import `to`; `from` has a layer.
 fn refusal(from: &str, to: &str) -> Option<String> {
     let layer = layer_of(from)?;
+    let position = |name| LAYERS[layer].iter().position(|module| *module == name);
+
     match layer_of(to) {
         None => Some(format!("`{from}` imports `{to}`, which has no layer: list it in LAYERS")),
         Some(_) if to == "compat" && from != to => {
@@ -124,7 +113,10 @@ fn refusal(from: &str, to: &str) -> Option<String> {
             "{from} (layer {layer}) imports {to} (layer {above}): \
              move the import up to layer {above}, or the imported item down to layer {layer}"
         )),
-        Some(_) if from == "text" || CONTROL.contains(&from) && CONTROL.contains(&to) => None,
+        Some(_) if to == "wiring" && from != to => {
+            Some("no module imports `wiring`: declare a hook".to_owned())
+        }
+        Some(_) if ORDERED.contains(&from) && position(to) < position(from) => None,
         Some(same) if same == layer && from != to && APART.contains(&layer) => Some(format!(
             "{from} imports {to}, its sibling on layer {layer}: \
              move what both need to layer {}, or connect them on layer 4",
@@ -302,6 +294,10 @@ mod tests {
     #[test]
     fn sibling_imports_on_layers_2_and_3_are_refused() {
         check_import("src/dns.rs", "use crate::control;", Some("its sibling on layer 3"));
+        check_import("src/api.rs", "use crate::text;", Some("its sibling on layer 3"));
+        check_import("src/text.rs", "use crate::control;", Some("its sibling on layer 3"));
+        check_import("src/control.rs", "use crate::{api, text};", None);
+        check_import("src/cli.rs", "use crate::wiring;", Some("declare a hook"));
         check_import("src/network.rs", "use crate::discovery;", Some("both need to layer 1"));
     }
 

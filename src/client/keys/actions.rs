@@ -15,7 +15,6 @@ use super::{
 };
 use crate::{
     client::{Client, ClientError, Passphrase, Result, signing},
-    clock,
     key::{PublicKey, SecretKey},
     random,
     text::advice::Advice,

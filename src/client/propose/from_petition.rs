@@ -14,7 +14,6 @@ use crate::{
             owner::{OwnerError, OwnerNote},
         },
         links::NewLink,
-        owners,
         request::Draft,
     },
     client::{

@@ -9,7 +9,7 @@ use hyper::{
     header::{self, HeaderMap},
 };
 
-use crate::{clock, random};
+use crate::random;
 
 /// The access that a request gets.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -25,7 +25,7 @@ use http_body_util::Full;
 use hyper::{Method, Request, Response, StatusCode, body::Bytes};
 
 use super::limits::{UPLOAD_IDLE, UPLOADS_MAX};
-use crate::{clock, console::Fields, http::plain, random, time::Tick, util::mutex::lock};
+use crate::{console::Fields, http::plain, random, time::Tick, util::mutex::lock};
 
 /// The uploads of one console.
 pub struct Uploads {

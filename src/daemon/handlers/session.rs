@@ -471,23 +471,28 @@ fn draft(
         let version = page.version(&Register::Entry(owner.clone()));
         (version, page.ratified(owner).0.into_vec())
     };
+
     let parameters = page.page().parameters().rows();
     let joined_by = page.joined_by(&author).into_iter().collect();
     let blank = Presence { joined_by, ..Presence::new(author.raw(), 0) };
     let presence = page.presence(&author).and_then(Statement::as_presence).cloned();
     let presence = Some(presence.unwrap_or(blank));
+
     let takes_part = |key: &RawKey| {
         PublicKey::admit(*key).is_ok_and(|key| page.page().roster().power(&key).is_some())
     };
     let away = presence.iter().flat_map(|presence| &presence.away).map(|(delegate, _)| *delegate);
     let delegates_gone = away.filter(|delegate| !takes_part(delegate)).collect();
+
     let base = page.base(&author, node.now());
     let wanted = [slots.min(OPEN_OPERATIONS_MAX as usize), slots.div_ceil(BATCH_ROWS_MAX)];
     let [free, batch_slots] = page.free_slots_at(&node.key(), &author, &base, wanted);
+
     // Sequences are times, so that the later statement counts if one key is used on two machines
     // (G5, G6). A time far ahead would beat all later statements from the other machine (S6).
     let time =
         node.milliseconds().saturating_sub(node.clock_lag(page).as_secs().saturating_mul(1000));
+
     let sealed_node = page.sealed_presence(&author).and_then(Statement::as_presence);
     Ok(Draft {
         page: page.page().id(),
@@ -549,6 +554,7 @@ fn check_ballots(node: &Node, statements: &[Statement]) -> Result<(), Failure> {
             "proposals and votes that are submitted together must be for the same page",
         ));
     }
+
     let new: Vec<Id> = statements
         .iter()
         .filter(|statement| statement.kind() != Kind::Ballot)

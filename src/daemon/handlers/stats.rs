@@ -7,7 +7,6 @@ use crate::{
     api::report::running::{
         Bucket, ContentStats, Forwarded, HourStats, PageStats, Queries, Stats, Times,
     },
-    clock,
     daemon::{handle::DaemonHandle, hours},
     dns::counters::{self, BOUNDS, Counted},
     governance::Governance,

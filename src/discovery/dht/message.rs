@@ -11,6 +11,7 @@ use crate::{
         codec::{self, tagged},
         entry::Rdata,
     },
+    sync::request_kind::RequestKind,
 };
 
 tagged! {
@@ -30,7 +31,7 @@ impl Request {
 
     /// Whether bytes begin like a request about the DHT.
     pub fn is_one(bytes: &[u8]) -> bool {
-        matches!(bytes, [0x92, 19, ..])
+        RequestKind::DhtNodes.matches(bytes)
     }
 
     /// Reads a request. `None` if it is malformed.

@@ -78,7 +78,9 @@ impl Service {
                 _ => return Route::Query,
             },
         };
-        let (client, transfers) = (exchange.client, self.0.transfers.as_ref());
+
+        let client = exchange.client;
+        let transfers = self.0.transfers.as_ref();
         let is_allowed = self.0.access.load().allows(client.address);
         let parsed = Parsed { request, query, via, is_allowed, transfers };
         let transfers = transfers.filter(|transfers| self.is_for(transfers, &taken, query, client));
@@ -202,7 +204,7 @@ mod tests;
 /// Handles the signed messages that do not come from a secondary, such as updates.
 pub(crate) trait SignedHandler: Send + Sync {
     /// Whether a signature names one of this handler's keys.
-    fn knows_key(&self, signed: &tsig::Signed) -> bool;
+    fn knows_key(&self, signed: &Signed) -> bool;
 
     /// The time for the signatures of responses, in seconds since 1970 (UTC).
     fn time(&self) -> u64;

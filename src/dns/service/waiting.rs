@@ -139,7 +139,7 @@ impl Waiting {
                     return Finished::Response(bytes, answer.source);
                 }
                 JobResult::Transfer(transfer) => {
-                    service.saw_transfer(&query, exchange);
+                    service.count_transfer(&query, exchange);
                     return Finished::Transfer(transfer);
                 }
             }

@@ -14,6 +14,7 @@ use crate::{
         codec::{self, tagged},
         entry::Rdata,
     },
+    sync::request_kind::RequestKind,
 };
 
 tagged! {
@@ -69,7 +70,7 @@ impl Request {
 
     /// Whether bytes begin like such a request.
     pub fn is_one(bytes: &[u8]) -> bool {
-        matches!(bytes, [0x92, 21..=24, ..])
+        RequestKind::Agents.matches(bytes)
     }
 
     /// Reads a request. `None` if it is malformed.

@@ -7,28 +7,18 @@ use std::net::IpAddr;
 use super::limits::origins::{GATEWAY_ANSWER_TTL, WEB_NAMES_LISTED_MAX, WEB_NAMES_SEARCHED_MAX};
 use crate::{
     dns::{
-        Answer, Query, Rcode, Source, View,
+        Answer, Query, Source, View,
         answer::{CLASS_IN, Part},
-        follow::alias,
         packed_name::PackedName,
         query_name::QueryName,
-        suffix,
         view::{Authority, PageView},
     },
     features::web::{
-        Destination, Lookup, WebName,
-        dns::{HTTPS_PORT, found, look_up_path},
-        origin::{Origin, Tlsa},
+        Lookup, WebName,
+        dns::{HTTPS_PORT, look_up_path},
     },
-    id::Id,
-    limits::CNAME_CHAIN_MAX,
-    page::{
-        apex,
-        name::Name,
-        rdata::{ServiceRecord, SiteRecord},
-        record::RecordType,
-    },
-    util::{octets, sort::Order as _},
+    page::{apex, name::Name, record::RecordType},
+    util::sort::Order as _,
 };
 
 /// The web names of the stored pages, sorted by their labels from the right. Aliases and wildcards are left out.

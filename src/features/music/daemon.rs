@@ -21,7 +21,6 @@ use super::{
 };
 use crate::{
     api::problem::{BindFailure, Problem},
-    clock,
     config::{content::USUAL, door::HttpListen},
     daemon::handle::DaemonHandle,
     dns::Access,

@@ -1,6 +1,6 @@
 //! Requests about shared services, and the messages of a pipe (W4).
 
-use std::{io, net::SocketAddr};
+use std::net::SocketAddr;
 
 use serde::{Deserialize, Serialize};
 
@@ -10,10 +10,8 @@ use super::{
     visit::{ServiceFault, Visit},
 };
 use crate::{
-    control::{read_message, write_message},
     key::RawKey,
     os::{
-        control_socket::Stream,
         interfaces,
         tcp_owner::{self, ListenerId},
     },

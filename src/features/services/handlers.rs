@@ -18,10 +18,7 @@ use crate::{
     },
     control::server::Takeover,
     daemon::handlers::{Api, resolve},
-    features::{
-        gateway,
-        web::{Destination, Lookup, WebName},
-    },
+    features::web::{Destination, Lookup, WebName},
     node::{Node, select},
     os::tcp_owner,
     page::{name::Name, record::RecordType},

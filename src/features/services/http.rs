@@ -31,15 +31,13 @@ use super::{
     visit::{ProxyError, ServiceFault},
 };
 use crate::{
-    features::{
-        gateway::http::{Body, Stream},
-        web::{
-            http::{
-                body::{BodyError, full},
-                headers::{has_other_coding, is_websocket},
-            },
-            limits::WEB_BUFFER_BYTES,
+    features::web::{
+        http::{
+            Stream,
+            body::{Body, BodyError, full},
+            headers::{has_other_coding, is_websocket},
         },
+        limits::WEB_BUFFER_BYTES,
     },
     http::upstream::Upstream,
     page::name::Name,

@@ -30,7 +30,7 @@ use super::{
 };
 use crate::{
     clock,
-    features::gateway::http::Stream,
+    features::web::http::Stream,
     id::Id,
     key::PublicKey,
     limits::*,

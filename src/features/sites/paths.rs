@@ -2,8 +2,9 @@
 //!
 //! A path here is decoded and has no leading slash, like the paths of an index.
 
-use std::{borrow::Cow, fmt::Write};
+use std::borrow::Cow;
 
+use percent_encoding::{percent_decode_str, percent_encode_byte};
 use unicode_normalization::{UnicodeNormalization, is_nfc};
 
 /// The names of a folder's start page, in the order of preference. Old editors and Windows servers use the later names.
@@ -84,20 +85,15 @@ pub(crate) fn decode(encoded: &str) -> Option<String> {
 
 /// Replaces percent escapes. `None` if an escape is invalid, or stands for a slash or a zero byte.
 pub(crate) fn unescape(encoded: &str) -> Option<String> {
-    let (mut bytes, mut path) = (encoded.bytes(), Vec::with_capacity(encoded.len()));
-    while let Some(byte) = bytes.next() {
-        if byte != b'%' {
-            path.push(byte);
-            continue;
-        }
-        let mut digit = || char::from(bytes.next()?).to_digit(16);
-        let byte = (digit()? * 16 + digit()?) as u8;
-        if matches!(byte, b'/' | 0) {
+    for escape in encoded.split('%').skip(1) {
+        let digits = escape.get(..2)?;
+        let is_hex = digits.bytes().all(|digit| digit.is_ascii_hexdigit());
+        if !is_hex || matches!(digits, "00" | "2f" | "2F") {
             return None;
         }
-        path.push(byte);
     }
-    String::from_utf8(path).ok()
+
+    Some(percent_decode_str(encoded).decode_utf8().ok()?.into_owned())
 }
 
 /// Appends text to a URL. Escapes all but letters, digits, the ordinary characters of a path, and the characters of `kept`.
@@ -107,7 +103,7 @@ pub(crate) fn escape(text: &str, kept: &str, url: &mut String) {
         if byte.is_ascii_alphanumeric() || is_kept {
             url.push(char::from(byte));
         } else {
-            let _ = write!(url, "%{byte:02X}");
+            url.push_str(percent_encode_byte(byte));
         }
     }
 }

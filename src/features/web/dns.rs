@@ -16,7 +16,7 @@ use crate::{
         rdata::{ServiceRecord, SiteRecord},
         record::RecordType,
     },
-    util::{octets, sort::Order as _},
+    util::octets,
 };
 
 /// The labels before a name at which its TLSA records for https are (RFC 6698 section 3).

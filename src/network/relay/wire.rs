@@ -14,6 +14,7 @@ use crate::{
     key::{PublicKey, RawKey},
     limits::RELAY_PACKET_BYTES,
     page::codec::{self, tagged},
+    sync::request_kind::RequestKind,
 };
 
 /// A node key that is not checked: checking takes longer than forwarding a packet.
@@ -36,7 +37,7 @@ pub(super) fn write_request(to: &PublicKey) -> Vec<u8> {
 
 /// The node in a request. `None`: the bytes are another request.
 pub(super) fn read_request(bytes: &[u8]) -> Option<KeyBytes> {
-    matches!(bytes, [0x92, 26, ..]).then_some(())?;
+    RequestKind::Relay.matches(bytes).then_some(())?;
     let Request::Relay(key) = codec::decode(bytes, REQUEST_BYTES).ok()?;
     Some(key.0)
 }

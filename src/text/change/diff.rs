@@ -2,8 +2,6 @@
 
 use std::fmt;
 
-use serde::{Deserialize, Serialize};
-
 use crate::{
     api::{
         change::{Diff, EntryChange, FileChanges, Line, SiteChange, SiteHosts},

@@ -8,7 +8,6 @@ use crate::{
         Client, ClientError, Result,
         input::{Input, Limit},
     },
-    clock,
     control::calls,
     features::{
         agents::{

@@ -7,7 +7,17 @@ use arc_swap::ArcSwap;
 use super::*;
 use crate::{
     dns::{Client, PageMeta, Reply, Service, Transport, Trouble},
-    page::{entry::RecordSets, name::Owner, rdata},
+    features::web::{
+        Destination,
+        dns::look_up,
+        origin::{Origin, Tlsa},
+    },
+    id::Id,
+    page::{
+        entry::RecordSets,
+        name::Owner,
+        rdata::{self, SiteRecord},
+    },
 };
 
 const GATEWAY: [u8; 4] = [198, 18, 0, 53];

@@ -24,7 +24,7 @@ use tokio::time::timeout;
 use self::load::{Client, Load};
 use super::{
     pages::error_page,
-    proxy::{self, headers},
+    proxy,
     router::{self, Router},
     visitor::{Holder, Via, Visitor},
 };

@@ -2,13 +2,12 @@
 //!
 //! A visitor can write any bytes into a stream, so only the proven node key is trusted.
 
-use std::fmt::Write;
-
 use hyper::{
     HeaderMap, StatusCode, Uri, Version,
     header::{self, HeaderName},
     http::{request, response},
 };
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 
 use crate::{
     features::{
@@ -173,15 +172,9 @@ fn is_claim(name: &HeaderName) -> bool {
 }
 
 fn percent_encoded(text: &str) -> String {
-    let mut encoded = String::new();
-    for byte in text.bytes() {
-        if byte.is_ascii_alphanumeric() || b"-._~".contains(&byte) {
-            encoded.push(byte.into());
-        } else {
-            let _ = write!(encoded, "%{byte:02X}");
-        }
-    }
-    encoded
+    const ESCAPED: &AsciiSet =
+        &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
+    utf8_percent_encode(text, ESCAPED).to_string()
 }
 
 #[cfg(test)]

@@ -18,7 +18,6 @@ use crate::{
     clock,
     dns::{Answer, Source, View, Wanted, query_name::QueryName},
     features::{
-        gateway::http::Stream,
         services::{
             http::tls,
             limits::{
@@ -30,7 +29,7 @@ use crate::{
             url::{Host, ServiceUrl, may_lead_to},
             visit::ServiceFault,
         },
-        web::limits::ORIGIN_KEEPALIVE,
+        web::{http::Stream, limits::ORIGIN_KEEPALIVE},
     },
     http::upload_socket::UploadSocket,
     node::Node,

@@ -10,7 +10,6 @@ use tokio::{io::AsyncReadExt, time::timeout};
 use super::connector::Connector;
 use crate::{
     features::{
-        gateway::http::Stream,
         services::{
             http::heads::Translation,
             limits::{
@@ -21,7 +20,7 @@ use crate::{
             url::Host,
             visit::{KnownApplication, Reception, Rejection, ServiceFault, Visit},
         },
-        web::http::{body::full, headers::text},
+        web::http::{Stream, body::full, headers::text},
     },
     http::upstream::Upstream,
     key::PublicKey,

@@ -11,9 +11,7 @@ use hyper::{
     http::{request, response},
 };
 
-use crate::features::web::http::headers::{
-    FROM_PROXIES, is_websocket, items, remove_hop_by_hop, set, text,
-};
+use crate::features::web::http::headers::{FROM_PROXIES, items, remove_hop_by_hop, set, text};
 
 /// Response headers that outlive the records of a name, or that reach other names.
 const LASTING: [&str; 5] =

@@ -1,0 +1,66 @@
+//! The log by which an operator follows a change from node to node. `djdns -v serve` shows it.
+//!
+//! Spans name the peer and the page. Statements and seals have the same ids on every node.
+
+use tracing::{Span, debug, debug_span};
+
+use crate::{
+    governance::{seal::SealRecord, statement::Statement},
+    id::Id,
+    key::PublicKey,
+};
+
+pub(crate) const TARGET: &str = "djdns::flow";
+
+/// Ids that are logged for one change (choice: a large import must not flood the log).
+const IDS_MAX: usize = 16;
+
+pub(crate) fn peer_span(peer: &PublicKey) -> Span {
+    debug_span!(target: TARGET, "peer", key = %peer.stub())
+}
+
+pub(crate) fn page_span(page: &Id) -> Span {
+    debug_span!(target: TARGET, "page", id = %page.short())
+}
+
+/// Logs statements of a page that are on disk now.
+pub(super) fn statements_stored(page: &Id, statements: &[Statement]) {
+    let _page = page_span(page).entered();
+
+    for statement in statements.iter().take(IDS_MAX) {
+        let targets = statement.as_ballot().map(|ballot| ballot.rows.iter().map(|(id, _)| id));
+        debug!(
+            target: TARGET,
+            kind = ?statement.kind(),
+            id = %statement.id().short(),
+            author = %statement.author().stub(),
+            votes_on = targets.map(short_ids),
+            "statement stored"
+        );
+    }
+    if statements.len() > IDS_MAX {
+        debug!(target: TARGET, count = statements.len() - IDS_MAX, "more statements stored");
+    }
+}
+
+/// Logs a seal that is on disk now.
+pub(super) fn seal_stored(record: &SealRecord, is_decided_here: bool) {
+    let _page = page_span(&record.seal.page).entered();
+
+    debug!(
+        target: TARGET,
+        height = record.seal.height,
+        id = %record.seal.id().short(),
+        is_decided_here,
+        statements = short_ids(record.contents.ids()),
+        "seal stored"
+    );
+}
+
+fn short_ids<'a>(mut ids: impl Iterator<Item = &'a Id>) -> String {
+    let mut listed: Vec<String> = ids.by_ref().take(IDS_MAX).map(Id::short).collect();
+    if ids.next().is_some() {
+        listed.push("…".to_owned());
+    }
+    listed.join(" ")
+}

@@ -1,0 +1,60 @@
+//! The table of all requests between peers, by their tags.
+//!
+//! A request is the array `[tag, body]`. A released tag never changes. A new request takes a row here and in `protocol.md`.
+
+/// The part of the protocol that a request belongs to.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum RequestKind {
+    /// Pages, petitions and the rounds of seals: `sync::message` (N3 to N5, G13, S9).
+    Sync,
+    /// Pieces of files: `content::message` (C3).
+    Content,
+    /// `sync::introduction` (N9).
+    Introduction,
+    /// `discovery::dht::message` (D3).
+    DhtNodes,
+    /// `sync::membership` (N10).
+    Membership,
+    /// `features::agents::exchange` (A3).
+    Agents,
+    /// `peers::reachability` (D9).
+    Probe,
+    /// `network::relay` (N11). The network answers it itself.
+    Relay,
+    /// `sync::last_heard` (S8).
+    LastHeard,
+    /// `sync::petition_stages` (G13).
+    PetitionStages,
+    /// `sync::parent_report` (N15).
+    ParentReport,
+}
+
+/// MessagePack's header of an array with two elements.
+const PAIR: u8 = 0x92;
+
+impl RequestKind {
+    /// The kind of an encoded request. `None` if its tag is unknown.
+    pub(crate) fn from_request(request: &[u8]) -> Option<RequestKind> {
+        let [PAIR, tag, ..] = request else { return None };
+
+        Some(match tag {
+            1..=13 => RequestKind::Sync,
+            14..=16 => RequestKind::Content,
+            17 | 18 => RequestKind::Introduction,
+            19 => RequestKind::DhtNodes,
+            20 => RequestKind::Membership,
+            21..=24 => RequestKind::Agents,
+            25 => RequestKind::Probe,
+            26 => RequestKind::Relay,
+            31 => RequestKind::LastHeard,
+            32 => RequestKind::PetitionStages,
+            33 => RequestKind::ParentReport,
+            _ => return None,
+        })
+    }
+
+    /// Whether an encoded request is of this kind.
+    pub(crate) fn matches(self, request: &[u8]) -> bool {
+        RequestKind::from_request(request) == Some(self)
+    }
+}
