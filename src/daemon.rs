@@ -502,7 +502,7 @@ fn announce(api: Api<'_>, addresses: &[SocketAddr], quiet: bool) {
         tracing::warn!("{}", problem::summary(&status.problems));
     }
     if quiet {
-        if cfg!(debug_assertions) {
+        if cfg!(unoptimised) {
             tracing::info!("{UNOPTIMISED_BUILD}");
         }
         return;
@@ -527,7 +527,7 @@ fn greeting(status: &NodeStatus, addresses: &[SocketAddr], of_features: Vec<Stri
     let notices =
         problem::in_areas(&status.problems, &[ProblemArea::Storage, ProblemArea::General]);
     lines.extend(notices.map(|notice| format!("note: {notice}")));
-    if cfg!(debug_assertions) {
+    if cfg!(unoptimised) {
         lines.push(UNOPTIMISED_BUILD.to_owned());
     }
     lines.extend(of_features);

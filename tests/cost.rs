@@ -156,6 +156,7 @@ impl Pair {
 }
 
 #[test]
+#[ignore = "computes for long: tests/run heavy"]
 fn a_change_costs_the_same_on_a_large_node() {
     let median = |pages, seals| {
         let mut pair = Pair::new(pages, seals);
@@ -169,6 +170,7 @@ fn a_change_costs_the_same_on_a_large_node() {
 }
 
 #[test]
+#[ignore = "computes for long: tests/run heavy"]
 fn recent_changes_are_read_without_the_whole_log() {
     let costs = |seals| {
         let grown = in_memory();
@@ -230,6 +232,7 @@ fn check_parts(grown: &Grown, meanwhile: &dyn Fn(u32)) {
 }
 
 #[test]
+#[ignore = "computes for long: tests/run heavy"]
 fn parts_of_the_history_equal_the_whole() {
     let mut pair = Pair::new(1, 110);
     let (host, page) = (&pair.nodes[0], pair.page);
@@ -241,6 +244,7 @@ fn parts_of_the_history_equal_the_whole() {
 }
 
 #[test]
+#[ignore = "computes for long: tests/run heavy"]
 fn the_command_prints_a_long_history_in_order() {
     let (home, seals) = (Home::new(), 500);
     let grown = Grown::open(Arc::new(RealDisk), &home.data_dir(), Environment::real().now() - 600);

@@ -22,6 +22,7 @@ const ROUNDS: usize = 20_000;
 const CHANGES_MAX: u64 = 4;
 
 #[test]
+#[ignore = "computes for long: tests/run heavy"]
 fn no_target_panics_on_seeds_and_small_changes() {
     for (n, (name, body)) in TARGETS.iter().enumerate() {
         let seeds = seeds(name);

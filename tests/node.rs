@@ -290,6 +290,7 @@ fn an_imported_page_has_the_same_soft_state() {
 
 /// More than one part of [`djdns::limits::CONTROL_PART_BYTES`].
 #[test]
+#[ignore = "computes for long: tests/run heavy"]
 fn a_large_page_comes_in_parts_and_verifies() {
     let data = "ab".repeat(60_000);
     let line = |n: u32| format!("n{n} 60 TYPE65400 \\# 60000 {data}\n");

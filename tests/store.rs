@@ -1,16 +1,19 @@
 //! The store returns what was stored, names damaged files, and rebuilds its index.
 
-use std::fs;
-use std::path::{Path, PathBuf};
-use std::sync::Arc;
+use std::{
+    fs,
+    path::{Path, PathBuf},
+    sync::Arc,
+};
 
-use djdns::id::Id;
-use djdns::key::RawKey;
-use djdns::limits::{JOURNAL_KEYS_MAX, LOG_FRAME_BYTES_MAX};
-use djdns::store::disk::RealDisk;
-use djdns::store::fake::FakeDisk;
-use djdns::store::{
-    Cursor, FaultKind, LogFault, Notice, Record, Store, StoreError, Verified, Vote,
+use djdns::{
+    id::Id,
+    key::RawKey,
+    limits::{JOURNAL_KEYS_MAX, LOG_FRAME_BYTES_MAX},
+    store::{
+        Cursor, FaultKind, LogFault, Notice, Record, Store, StoreError, Verified, Vote,
+        disk::RealDisk, fake::FakeDisk,
+    },
 };
 use proptest::prelude::*;
 
@@ -20,8 +23,9 @@ mod store {
     mod inbox;
     mod state_files;
 }
-use store::fixtures::try_read;
-use store::fixtures::{DIR, NONCE, content, id_of, log_path, named, open, open_real, page, read};
+use store::fixtures::{
+    DIR, NONCE, content, id_of, log_path, named, open, open_real, page, read, try_read,
+};
 
 /// A disk in memory with three changes of a page, the changes, and the length of the log after each.
 fn a_small_log() -> (FakeDisk, Vec<Vec<Record>>, Vec<usize>) {
@@ -537,6 +541,7 @@ fn a_large_change_is_read_once_for_many_lookups() {
 
 /// P5 refuses: a change larger than one frame of the log may be; nothing of it is stored.
 #[test]
+#[ignore = "computes for long: tests/run heavy"]
 fn a_change_may_be_as_large_as_a_frame() {
     let record = |bytes: usize| Record::unnamed(1, vec![7; bytes - 6]);
     let check = |bytes: usize, fits: bool| {

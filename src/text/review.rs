@@ -2,8 +2,6 @@
 
 pub mod standing;
 
-use serde::{Deserialize, Serialize};
-
 use super::{
     change::{describe, full_name, key_text},
     sentence::{Reader, count, number, words},

@@ -3,8 +3,6 @@
 //! [`super::change`] builds a [`Description`], and the console, the commands and the MCP server render it. Keys and users' text
 //! stay separate [`Word`]s, so that a reader's names replace only real keys, and a record cannot imitate the sentence.
 
-use serde::{Deserialize, Serialize};
-
 use super::{people::People, plain_text::clean};
 use crate::api::{
     change::Tense,

@@ -171,6 +171,7 @@ fn run(command: &str, examples: &[&str]) -> (usize, Vec<String>) {
 }
 
 #[test]
+#[ignore = "needs an optimised program: tests/run heavy"]
 fn examples_work_as_they_are_written() {
     let shown = Home::new();
     let commands = Mutex::new(commands(&shown, ""));

@@ -60,6 +60,7 @@ fn endless_pipes_are_refused() {
 }
 
 #[test]
+#[ignore = "needs an optimised program: tests/run heavy"]
 fn files_within_the_limit_do_not_cause_an_abort() {
     let home = with_data();
     for megabytes in [600, 1900] {

@@ -19,6 +19,7 @@ const KILLS: u64 = 50;
 const FULL_WORLDS: u64 = 10;
 
 #[test]
+#[ignore = "needs an optimised program: tests/run heavy"]
 fn acknowledged_changes_survive_fifty_kills() {
     let is_full = std::env::var_os("DJDNS_FULL").is_some();
     for world in 0..if is_full { FULL_WORLDS } else { 1 } {

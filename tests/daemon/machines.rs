@@ -14,6 +14,7 @@ use crate::support::{
 use djdns::control::request::{Answer, Request};
 
 #[test]
+#[ignore = "needs an optimised program: tests/run heavy"]
 fn an_unread_log_stops_nothing() {
     let home = Home::new();
     let (log, writer) = std::io::pipe().expect("a pipe");

@@ -15,6 +15,7 @@ use djdns::{
 };
 
 mod crowded;
+mod flow;
 mod hostile;
 mod joining;
 mod light;
@@ -50,7 +51,7 @@ impl Node {
         let mut command = self.home.serve_with_peers();
         command.args(["--listen", &self.reached_at, "--config"]).arg(config);
         // Timeouts of peers are no warnings.
-        command.env("DJDNS_LOG", "info");
+        command.arg("-v");
         for peer in peers {
             command.args(["--peer", peer]);
         }
@@ -163,6 +164,18 @@ impl Node {
 
 #[test]
 fn a_page_resolves_on_a_peer_after_its_founder_ends() {
+    vote_and_lose_the_founder();
+}
+
+#[test]
+#[ignore = "measures time: tests/run heavy"]
+fn a_ballot_reaches_a_peer_within_a_second() {
+    let waited = vote_and_lose_the_founder();
+    assert!(waited < Duration::from_secs(1), "it took {waited:?}");
+}
+
+/// Returns how long a ballot took to the other node.
+fn vote_and_lose_the_founder() -> Duration {
     // Both times the restarted node makes the connection: its peer notices the loss at once.
     let two = Node::start(&[]);
     let mut one = Node::start(&[&two.reached_at]);
@@ -175,7 +188,7 @@ fn a_page_resolves_on_a_peer_after_its_founder_ends() {
     two.types(&["vote", "club", &operation[..8], "--approve", "--as", "demo:bob"]);
     two.answers("new.club.", "192.0.2.81");
     let waited = one.answers("new.club.", "192.0.2.81");
-    assert!(waited < Duration::from_secs(1), "a ballot took {waited:?} to the other node");
+
     // One node ends, and the other takes changes alone. Both have them when the first is back.
     one.kill();
     let said = two.proposes("club", &["set", "alone", "A", "192.0.2.82"]);
@@ -184,6 +197,7 @@ fn a_page_resolves_on_a_peer_after_its_founder_ends() {
     one.run(&[&two.reached_at]);
     one.answers("alone.club.", "192.0.2.82");
     one.answers("www.club.", "192.0.2.80");
+    waited
 }
 
 /// N2 accepts: a question about a page that is missing here, as is its parent, which a page here links. Both
@@ -191,6 +205,18 @@ fn a_page_resolves_on_a_peer_after_its_founder_ends() {
 /// N2 refuses: a page that no page links; and a thousand names that their parent does not link.
 #[test]
 fn a_missing_linked_page_is_fetched_and_answered() {
+    fetch_linked_pages();
+}
+
+#[test]
+#[ignore = "measures time: tests/run heavy"]
+fn linked_pages_arrive_within_five_seconds() {
+    let waited = fetch_linked_pages();
+    assert!(waited < Duration::from_secs(5), "it took {waited:?}");
+}
+
+/// Returns how long the first answer took.
+fn fetch_linked_pages() -> Duration {
     let one = Node::start(&[]);
     let deep = one.founds("deep.sub.above", ZONE);
     let below = one.founds("sub.above", &format!("{ZONE}deep PAGE {deep}\n"));
@@ -200,7 +226,7 @@ fn a_missing_linked_page_is_fetched_and_answered() {
     let said = two.types(&["page", "join", "above", &above]);
     assert!(said.contains("fetched: the page is here"), "{said}");
     let waited = two.answers("www.deep.sub.above.", "192.0.2.80");
-    assert!(waited < Duration::from_secs(5), "it took {waited:?}");
+
     for (page, name) in [("deep.sub.above", "new.deep.sub.above."), ("sub.above", "new.sub.above.")]
     {
         let said = one.proposes(page, &["set", "new", "A", "192.0.2.81"]);
@@ -228,6 +254,7 @@ fn a_missing_linked_page_is_fetched_and_answered() {
     shows(&two, "above", "it is trusted here");
     shows(&two, "sub.above", "it links to another stored page");
     shows(&two, "deep.sub.above", "a user of this machine is a participant");
+    waited
 }
 
 #[test]

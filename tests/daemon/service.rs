@@ -32,6 +32,16 @@ fn sigterm_removes_the_socket_and_exits_with_0() {
 }
 
 #[test]
+fn only_an_unoptimised_daemon_says_so() {
+    let home = Home::new();
+    let mut serve = home.program(env!("CARGO_BIN_EXE_djdns").as_ref());
+    let daemon = home.start_as(serve.args(home.serve().get_args()));
+
+    let says_so = daemon.said.iter().any(|line| line.contains("unoptimised"));
+    assert_eq!(says_so, cfg!(unoptimised), "{:?}", daemon.said);
+}
+
+#[test]
 fn commands_reload_and_stop_the_daemon() {
     let home = Home::new();
     let config = home.write("djdns.toml", "hosts = true\n");

@@ -188,6 +188,7 @@ async fn forwarded_names_are_asked_once_and_cached() {
 /// Within a second the same answer is sent again without building it again. It is counted and replaced like
 /// any other.
 #[tokio::test]
+#[ignore = "measures time: tests/run heavy"]
 async fn repeated_answers_are_counted_aged_and_replaced() {
     let upstream = upstream(helpful(1, 60)).await;
     let resolver = resolver(&[&upstream]);
@@ -373,6 +374,7 @@ async fn without_upstream_old_answers_are_served_as_stale() {
 }
 
 #[tokio::test]
+#[ignore = "measures time: tests/run heavy"]
 async fn silent_upstreams_are_waited_for_once() {
     let is_gone = Arc::new(std::sync::atomic::AtomicBool::new(false));
     let gone = is_gone.clone();

@@ -230,6 +230,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(64))]
 
     #[test]
+    #[ignore = "computes for long: tests/run heavy"]
     fn the_reference_agrees_on_every_name_and_type(
         entries in prop::collection::vec((0usize..3, owner(), content()), 0..12),
     ) {

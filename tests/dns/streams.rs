@@ -121,6 +121,9 @@ async fn stuck_forwards_on_a_connection_delay_no_page_name() {
 
 /// Over the limit on connections the oldest silent ones are closed.
 async fn crowd(connections: usize) {
+    #[cfg(unix)]
+    allow_open_files(connections + 2 * DNS_TCP_CONNECTIONS_MAX.min(connections) + 500);
+
     let node = start();
     let mut silent = Vec::new();
     for _ in 0..connections {
@@ -138,18 +141,23 @@ async fn crowd(connections: usize) {
     node.serving.shutdown().await;
 }
 
-/// Ten times the limit. Both ends belong to this process, which needs as many open files.
-#[cfg(target_os = "linux")]
-#[tokio::test]
-async fn ten_thousand_silent_connections_do_not_matter() {
+/// Both ends of each connection belong to this process, and macOS allows only 256 files by default.
+#[cfg(unix)]
+fn allow_open_files(count: usize) {
     use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
     let Rlimit { current, maximum } = getrlimit(Resource::Nofile);
-    let needed = 10_000 + 2 * DNS_TCP_CONNECTIONS_MAX as u64 + 500;
-    if current.is_some_and(|files| files < needed) {
-        setrlimit(Resource::Nofile, Rlimit { current: Some(needed), maximum })
-            .expect("this test opens 12,548 files: raise the hard limit of `ulimit -n`");
+    if current.is_some_and(|allowed| allowed < count as u64) {
+        setrlimit(Resource::Nofile, Rlimit { current: Some(count as u64), maximum })
+            .unwrap_or_else(|_| panic!("this test opens {count} files: raise `ulimit -Hn`"));
     }
+}
+
+/// Ten times the limit.
+#[cfg(target_os = "linux")]
+#[tokio::test]
+#[ignore = "opens 12,000 files: tests/run heavy"]
+async fn ten_thousand_silent_connections_do_not_matter() {
     crowd(10_000).await;
 }
 

@@ -140,6 +140,7 @@ fn an_older_bundle_changes_nothing() {
 
 /// N8 accepts: the same bundle again, from any earlier state. Nothing of it is new then.
 #[test]
+#[ignore = "computes for long: tests/run heavy"]
 fn a_bundle_is_new_only_once() {
     let mut scripted = ScriptedPage::of("carried.ct", &sealer());
     let said = scripted.three_in_one_slot("brick");

@@ -99,6 +99,7 @@ fn parted_halves_end_equal() {
 }
 
 #[test]
+#[ignore = "needs an optimised program: tests/run heavy"]
 fn acknowledged_changes_survive_stopped_disks() {
     check("crashes", 8);
 }
@@ -109,12 +110,14 @@ fn nodes_whose_clocks_are_wrong_end_equal() {
 }
 
 #[test]
+#[ignore = "needs an optimised program: tests/run heavy"]
 fn a_hundred_nodes_end_equal() {
     check("hundred", 1);
 }
 
 /// N4 accepts: a change reaches each node once, for fewer bytes than plain flooding, and over few others.
 #[test]
+#[ignore = "computes for long: tests/run heavy"]
 fn a_change_costs_less_than_flooding() {
     let costs = scale::costs(100, 1).unwrap();
     for change in [&costs.ballot, &costs.seal] {
@@ -128,6 +131,7 @@ fn a_change_costs_less_than_flooding() {
 
 /// N7 accepts: honest peers of a node that restarts, while one machine takes all its inbound places.
 #[test]
+#[ignore = "computes for long: tests/run heavy"]
 fn a_surrounded_node_keeps_honest_peers() {
     let eclipse = scale::eclipse(40, 150, 1).unwrap();
     assert!(eclipse.outbound_honest >= 2, "{eclipse:?}");
@@ -135,22 +139,26 @@ fn a_surrounded_node_keeps_honest_peers() {
 }
 
 #[test]
+#[ignore = "needs an optimised program: tests/run heavy"]
 fn nodes_behind_one_way_links_end_equal() {
     check("one-way", 3);
 }
 
 #[test]
+#[ignore = "needs an optimised program: tests/run heavy"]
 fn nodes_whose_clocks_jump_end_equal() {
     check("jumps", 3);
 }
 
 /// T7: a seal that is dated ahead is held back, and other statements do not wait for it.
 #[test]
+#[ignore = "needs an optimised program: tests/run heavy"]
 fn statements_pass_a_seal_that_is_held_back() {
     check("ahead", 3);
 }
 
 #[test]
+#[ignore = "needs an optimised program: tests/run heavy"]
 fn withheld_ballots_change_nothing_in_the_end() {
     check("withheld", 3);
 }
@@ -170,6 +178,7 @@ fn nodes_disagree_while_ballots_are_withheld() {
 }
 
 #[test]
+#[ignore = "computes for long: tests/run heavy"]
 fn a_run_continues_after_every_crash() {
     for (n, survival) in Survival::all().enumerate() {
         let scenario = Scenario { survival: Some(n), ..scenario("crashes") };
@@ -181,22 +190,26 @@ fn a_run_continues_after_every_crash() {
 
 /// S2 to S5: each height gets one seal, and every change becomes final. 10,000 seeds in the full run.
 #[test]
+#[ignore = "needs an optimised program: tests/run heavy"]
 fn friends_seal_a_page_with_their_own_nodes() {
     check("friends", if is_full() { 500 } else { 10 });
 }
 
 /// S1, S4: a returning node stores the replaced statements that its seal lists.
 #[test]
+#[ignore = "needs an optimised program: tests/run heavy"]
 fn replaced_statements_leave_logs_whole() {
     check("replaced", 6);
 }
 
 #[test]
+#[ignore = "needs an optimised program: tests/run heavy"]
 fn seven_nodes_seal_through_partitions_and_crashes() {
     check("council", 6);
 }
 
 #[test]
+#[ignore = "needs an optimised program: tests/run heavy"]
 fn a_page_is_sealed_beside_a_two_faced_node() {
     check("two-faced", 6);
 }
@@ -208,11 +221,13 @@ fn fifty_nodes_seal_a_page_together() {
 }
 
 #[test]
+#[ignore = "needs an optimised program: tests/run heavy"]
 fn honest_nodes_end_equal_beside_a_dishonest_one() {
     check("stubborn", 4);
 }
 
 #[test]
+#[ignore = "needs an optimised program: tests/run heavy"]
 fn a_page_fetched_from_dishonest_nodes_is_checked() {
     for outcome in check("fetching", 2) {
         assert!(outcome.taken_over >= 3 && outcome.answered > 40, "{outcome:?}");
@@ -228,6 +243,7 @@ fn three_honest_seats_of_four_decide() {
 
 /// The same where keys count instead of power: then the honest state cannot win.
 #[test]
+#[ignore = "needs an optimised program: tests/run heavy"]
 fn counting_keys_lets_the_dishonest_node_win() {
     for outcome in outcomes("uncounted", 2) {
         let failure = outcome.failure.unwrap_or_default();
@@ -256,6 +272,7 @@ fn check_liars(name: &str) {
 }
 
 #[test]
+#[ignore = "needs an optimised program: tests/run heavy"]
 fn an_old_copy_finds_peers_by_its_own_addresses() {
     check("aged", 1);
 }

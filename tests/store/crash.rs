@@ -3,20 +3,28 @@
 //! A disk in memory crashes at every operation and at every byte of every write, and comes back in every way
 //! of [`Survival`], under the rules of POSIX and of Windows. A real process is killed while it writes.
 
-use std::collections::BTreeMap;
-use std::io::{BufRead, BufReader};
-use std::path::Path;
-use std::process::{Command, Stdio};
-use std::sync::Arc;
+use std::{
+    collections::BTreeMap,
+    io::{BufRead, BufReader},
+    path::Path,
+    process::{Command, Stdio},
+    sync::Arc,
+};
 
-use djdns::id::Id;
-use djdns::limits::IMAGE_SPARES;
-use djdns::store::disk::{Access, Disk, DiskFile};
-use djdns::store::fake::{Bytes, FakeDisk, Names, Operation, Survival};
-use djdns::store::{Notice, Record, Store, StoreError};
+use djdns::{
+    id::Id,
+    limits::IMAGE_SPARES,
+    store::{
+        Notice, Record, Store, StoreError,
+        disk::{Access, Disk, DiskFile},
+        fake::{Bytes, FakeDisk, Names, Operation, Survival},
+    },
+};
 
-use super::fixtures::{Crash, Rules, try_open, try_read};
-use super::fixtures::{DIR, NONCE, content, id_of, log_path, named, open, open_real, page, read};
+use super::fixtures::{
+    Crash, DIR, NONCE, Rules, content, id_of, log_path, named, open, open_real, page, read,
+    try_open, try_read,
+};
 
 /// The nonce of a log that replaces another one.
 const OTHER_NONCE: [u8; 8] = *b"another.";
@@ -144,16 +152,19 @@ fn crashes(life: &[Deed]) -> Vec<Crash> {
 }
 
 #[test]
+#[ignore = "computes for long: tests/run heavy"]
 fn a_crash_loses_nothing_acknowledged() {
     crash_everywhere(&a_life());
 }
 
 #[test]
+#[ignore = "computes for long: tests/run heavy"]
 fn a_crash_leaves_the_old_or_the_new_log() {
     crash_everywhere(&a_life_with_replacements());
 }
 
 #[test]
+#[ignore = "computes for long: tests/run heavy"]
 fn a_crash_leaves_a_large_page_whole_or_absent() {
     crash_everywhere(&a_large_founding());
 }
@@ -269,6 +280,7 @@ fn an_image_leaves_room_for_changes() {
 }
 
 #[test]
+#[ignore = "computes for long: tests/run heavy"]
 fn a_crash_during_recovery_loses_nothing() {
     let life = a_life();
     let is_tried = |crash: &Crash| match (crash.rules, &crash.operation) {
@@ -306,6 +318,7 @@ fn a_crash_during_recovery_loses_nothing() {
 }
 
 #[test]
+#[ignore = "computes for long: tests/run heavy"]
 fn a_full_disk_refuses_a_change_whole() {
     let sizes = {
         let disk = FakeDisk::new();

@@ -95,6 +95,7 @@ fn live(disk: &FakeDisk) -> (World, World) {
 }
 
 #[test]
+#[ignore = "computes for long: tests/run heavy"]
 fn a_crash_loses_no_acknowledged_letter() {
     let mut stops = 0;
     for crash in Crash::all(|disk| {

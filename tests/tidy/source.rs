@@ -16,11 +16,16 @@ pub struct Source {
     pub path: String,
     pub text: String,
     /// The text with comments and literals blanked; lines stay where they are.
-    pub code: String,
+    pub code: &'static str,
     /// Only the comments.
     pub comments: String,
     /// Only what stands in string literals.
     pub literals: String,
+    // Every rule needs the following, so it is computed once.
+    tokens: Vec<Token<'static>>,
+    tokens_outside_tests: Vec<Token<'static>>,
+    /// The modules that only its tests declare.
+    test_modules: Vec<Module>,
 }
 
 /// A word, `::`, or one other character, and its line (from 1).
@@ -97,7 +102,24 @@ fn collect(place: &Path, paths: &mut Vec<PathBuf>) {
 impl Source {
     pub fn new(path: &str, text: &str) -> Source {
         let [code, comments, literals] = separate(text);
-        Source { path: path.to_owned(), text: text.to_owned(), code, comments, literals }
+        let code: &str = code.leak();
+        let tokens = tokens(code);
+        let tokens_outside_tests = without_tests(&tokens);
+
+        let outside = declared(&tokens_outside_tests);
+        let mut test_modules = declared(&tokens);
+        test_modules.retain(|name| !outside.contains(name));
+
+        Source {
+            path: path.to_owned(),
+            text: text.to_owned(),
+            code,
+            comments,
+            literals,
+            tokens,
+            tokens_outside_tests,
+            test_modules,
+        }
     }
 
     /// The module that the file is: `src/page/entry.rs` is `page::entry`.
@@ -108,23 +130,12 @@ impl Source {
     }
 
     pub fn tokens(&self) -> Vec<Token<'_>> {
-        tokens(&self.code)
+        self.tokens.clone()
     }
 
     /// The tokens without what stands behind `#[cfg(test)]`.
     pub fn tokens_outside_tests(&self) -> Vec<Token<'_>> {
-        let tokens = self.tokens();
-        let mut kept = Vec::with_capacity(tokens.len());
-        let mut at = 0;
-        while at < tokens.len() {
-            if is_at(&tokens, at, &CFG_TEST) {
-                at = item_end(&tokens, at + CFG_TEST.len());
-            } else {
-                kept.push(tokens[at]);
-                at += 1;
-            }
-        }
-        kept
+        self.tokens_outside_tests.clone()
     }
 
     /// The string literals without those behind `#[cfg(test)]`. Lines stay where they are.
@@ -140,13 +151,26 @@ impl Source {
 
 const CFG_TEST: [&str; 7] = ["#", "[", "cfg", "(", "test", ")", "]"];
 
+fn without_tests<'a>(tokens: &[Token<'a>]) -> Vec<Token<'a>> {
+    let mut kept = Vec::with_capacity(tokens.len());
+    let mut at = 0;
+    while at < tokens.len() {
+        if is_at(tokens, at, &CFG_TEST) {
+            at = item_end(tokens, at + CFG_TEST.len());
+        } else {
+            kept.push(tokens[at]);
+            at += 1;
+        }
+    }
+    kept
+}
+
 /// The modules that only tests have: files that a `#[cfg(test)] mod name;` leads to,
 /// and those below them.
 pub fn test_modules(sources: &[Source]) -> BTreeSet<Module> {
     let mut found = BTreeSet::new();
     for source in sources {
-        let outside = declared(&source.tokens_outside_tests());
-        let inside = declared(&source.tokens()).into_iter().filter(|name| !outside.contains(name));
+        let inside = source.test_modules.iter().cloned();
         found.extend(inside.map(|name| [source.module(), name].concat()));
     }
     let below = |module: &Module| (1..module.len()).any(|n| found.contains(&module[..n]));

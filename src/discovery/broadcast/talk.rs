@@ -152,6 +152,7 @@ mod tests {
 
     /// D2 accepts: two nodes that started at any time, with the broadcast alone.
     #[test]
+    #[ignore = "computes for long: tests/run heavy"]
     fn two_nodes_meet_within_two_seconds() {
         for (first, second) in [(0, 0), (0, 1), (0, 499), (0, 1600), (0, 20_000), (0, 86_400_000)] {
             let first = first.max(second.min(86_300_000) / 2 * u64::from(second > 1_000_000));

@@ -237,6 +237,7 @@ mod tests {
         #![proptest_config(ProptestConfig::with_cases(64))]
 
         #[test]
+        #[ignore = "computes for long: tests/run heavy"]
         fn a_page_read_from_its_image_is_the_same(
             changes in prop::collection::vec((owners(), values(), prop::option::of(1u32..99)), 0..300),
             later in prop::collection::vec((owners(), values()), 0..40),

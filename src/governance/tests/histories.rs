@@ -477,6 +477,7 @@ proptest! {
 
     /// G9, G10, S1: a pure function of the seals and the open statements, in any order of arrival.
     #[test]
+    #[ignore = "computes for long: tests/run heavy"]
     fn every_copy_comes_to_the_same_page(
         deeds in prop::collection::vec(deed(), 1..60),
         salt in any::<u64>(),
@@ -519,6 +520,7 @@ proptest! {
     /// P5, G9: copies that missed different statements serve the same, while no author contradicts
     /// itself.
     #[test]
+    #[ignore = "computes for long: tests/run heavy"]
     fn copies_of_honest_people_serve_the_same(
         deeds in prop::collection::vec(deed(), 1..60),
         salt in any::<u64>(),
@@ -579,6 +581,7 @@ proptest! {
 
 /// These histories reach every outcome: otherwise the properties above would prove little.
 #[test]
+#[ignore = "computes for long: tests/run heavy"]
 fn the_histories_come_to_every_end() {
     let mut runner = TestRunner::deterministic();
     let mut met: BTreeMap<String, usize> = BTreeMap::new();

@@ -4,7 +4,7 @@ use super::{sealing::*, *};
 use crate::{
     governance::{
         seal::{Contents, Seal},
-        sealing::{SealRefusal, SealRefusal as R},
+        sealing::SealRefusal::{self, self as R},
     },
     page::entry::{Rdata, RecordSet},
 };
@@ -163,6 +163,7 @@ fn text(bytes: usize) -> Vec<RecordSet> {
 /// P5 accepts: as many bytes of statements in one seal as the limit allows.
 /// P5 refuses: one more.
 #[test]
+#[ignore = "computes for long: tests/run heavy"]
 fn the_statements_of_a_seal_are_limited() {
     let mut page = page(5);
     let put = |page: &Governance, n: usize, bytes: usize| {

@@ -170,6 +170,7 @@ fn an_image_answers_like_the_log_that_is_read_later() {
 }
 
 #[test]
+#[ignore = "computes for long: tests/run heavy"]
 fn an_outdated_or_damaged_image_is_not_used() {
     let (disk, node, page) = home(LARGE);
     node.keep_images();

@@ -531,6 +531,7 @@ mod tests {
         #![proptest_config(ProptestConfig::with_cases(48))]
 
         #[test]
+        #[ignore = "computes for long: tests/run heavy"]
         fn encoded_values_are_read(sample in sample()) {
             let arrays = rmp_serde::to_vec(&sample).unwrap();
             prop_assert_eq!(from_slice::<Sample>(&arrays).unwrap(), sample.clone());

@@ -29,6 +29,7 @@ fn trie(map: &Map) -> Trie {
 
 proptest! {
     #[test]
+    #[ignore = "computes for long: tests/run heavy"]
     fn equal_contents_have_equal_roots_in_any_history(
         map in map(),
         strays in prop::collection::vec(key(), 0..20),
@@ -86,6 +87,7 @@ proptest! {
     }
 
     #[test]
+    #[ignore = "computes for long: tests/run heavy"]
     fn a_proof_for_one_key_proves_no_absence_of_another(map in map(), key in key()) {
         let trie = trie(&map);
         for other in map.keys().filter(|other| **other != key) {
@@ -111,6 +113,7 @@ proptest! {
 }
 
 #[test]
+#[ignore = "computes for long: tests/run heavy"]
 fn a_million_entries_agree_with_a_map() {
     let key = |n: u32| Id::hash(&[&n.to_be_bytes()]);
     let value = |n: u32| Box::from(n.to_be_bytes());

@@ -29,6 +29,7 @@ fn pairs() -> impl Strategy<Value = Vec<(Id, Box<[u8]>)>> {
 
 proptest! {
     #[test]
+    #[ignore = "computes for long: tests/run heavy"]
     fn parts_round_trip(pairs in pairs(), budget in 0usize..3000) {
         let trie = Trie::from_pairs(pairs);
         let piece = trie.piece(&Path::ROOT, budget).unwrap();

@@ -24,6 +24,7 @@ fn crowd_hosts(nodes: usize, calls: u64, before: u64) -> Sybil {
 
 /// N7 accepts: a change for all honest nodes within an hour, although attackers keep calling the hosts.
 #[test]
+#[ignore = "computes for long: tests/run heavy"]
 fn a_change_passes_attackers_that_keep_calling() {
     let is_full = std::env::var_os("DJDNS_FULL").is_some_and(|full| full == "1");
     let (nodes, before) = if is_full { (10_000, 3_600_000) } else { (200, 0) };

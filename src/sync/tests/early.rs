@@ -163,6 +163,7 @@ fn a_corrected_clock_releases_seals() {
 /// N5 accepts: more due seals than can be replayed, so the state is fetched. Statements lost by the snapshot are no
 /// fault.
 #[test]
+#[ignore = "computes for long: tests/run heavy"]
 fn many_due_seals_are_replaced_by_a_snapshot() {
     let (mut town, page) = split();
     let id = page.page().id();

@@ -108,6 +108,7 @@ fn three_have_it(page: &Governance, seed: u64) -> Town {
 /// T5 accepts: parts of a state from two other peers, if the first does not send them. That takes the time until an
 /// answer is late, and two round trips.
 #[test]
+#[ignore = "computes for long: tests/run heavy"]
 fn states_are_fetched_despite_a_silent_peer() {
     let page = page(6000);
     let check = |seed: u64, is_killed: bool| {
@@ -521,6 +522,7 @@ fn corrected_clocks_are_compared_again() {
 
 /// D1 refuses: beacons that make nodes connect to machines that are no nodes. Few of many such beacons are tried.
 #[test]
+#[ignore = "computes for long: tests/run heavy"]
 fn few_of_many_unverified_beacons_are_tried() {
     let mut town = Town::new(1, 31);
     let victim: Vec<_> = (0..8).map(|port| ([10, 9, 9, 9], 1000 + port).into()).collect();

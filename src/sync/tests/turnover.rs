@@ -104,6 +104,7 @@ fn chosen_peers_get_news_first() {
 
 /// N4 accepts: a page that changes a thousand times a second, within the bytes of notices that a peer accepts.
 #[test]
+#[ignore = "computes for long: tests/run heavy"]
 fn news_of_a_busy_page_stays_within_the_budget() {
     let mut lone = Lone::new();
     let page = page(3);

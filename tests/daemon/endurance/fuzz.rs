@@ -169,6 +169,7 @@ impl Fuzzer {
 }
 
 #[test]
+#[ignore = "needs an optimised program: tests/run heavy"]
 fn random_packets_do_no_harm() {
     let home = Home::new();
     let daemon = start(&home);

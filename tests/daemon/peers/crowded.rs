@@ -43,6 +43,7 @@ async fn stranger(n: usize, to: SocketAddr) -> Network {
 /// N7 accepts: a node with a seat at a new address, while strangers hold all inbound places.
 /// N7 refuses: one more stranger.
 #[test]
+#[ignore = "needs an optimised program: tests/run heavy"]
 fn a_host_gets_into_a_node_full_of_strangers() {
     let full = Node::start(&[]);
     let mut host = Node::start(&[&full.reached_at]);

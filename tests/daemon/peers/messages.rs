@@ -23,6 +23,7 @@ fn memory(pid: u32) -> u64 {
 
 /// A3 accepts: many messages to one agent, in bounded memory.
 #[test]
+#[ignore = "needs an optimised program: tests/run heavy"]
 fn thousands_of_messages_reach_one_agent() {
     let count = if std::env::var_os("DJDNS_FULL").is_some() { 10_000 } else { 500 };
     let ben = Node::start(&[]);

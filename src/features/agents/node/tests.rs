@@ -350,6 +350,7 @@ fn a_changed_message_does_not_open() {
 
 /// A3 refuses: a flood, before it takes the places of others.
 #[test]
+#[ignore = "computes for long: tests/run heavy"]
 fn a_flood_leaves_space_for_others() {
     let mut world = World::new([1, 2, 3, 4]);
     let [eve, ann] = [1, 3].map(|n| world.agent(n, &[], None));

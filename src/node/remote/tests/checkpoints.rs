@@ -80,6 +80,7 @@ fn a_start_replays_only_what_follows_a_checkpoint() {
 }
 
 #[test]
+#[ignore = "computes for long: tests/run heavy"]
 fn a_checkpoint_keeps_votes_forks_and_snapshots() {
     let (disk, id, time) = &*GROWN;
     let clock = Arc::new(AtomicU64::new(*time));

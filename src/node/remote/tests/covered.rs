@@ -108,6 +108,7 @@ fn by_ids(request: &mut Request) {
 
 /// S1 accepts: operations that a batch covers, also from a node that has them only so.
 #[test]
+#[ignore = "computes for long: tests/run heavy"]
 fn sealed_batches_are_smaller_than_by_ixfr() {
     // An address that is removed and one that is added.
     const IXFR_BYTES: usize = 50;

@@ -167,6 +167,7 @@ fn a_bundle_repairs_a_page() {
 }
 
 #[test]
+#[ignore = "computes for long: tests/run heavy"]
 fn a_flipped_bit_is_repaired_wherever_it_is() {
     let (a, b, id, _) = pair();
     a.node.join(&Name::parse("club.ct").unwrap(), &id).unwrap();

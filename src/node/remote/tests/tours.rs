@@ -104,6 +104,7 @@ impl Friends {
 
 /// S9 accepts: votes that are carried from meeting to meeting, with any proposer and with pauses of days.
 #[test]
+#[ignore = "computes for long: tests/run heavy"]
 fn a_change_is_final_after_three_tours() {
     for (first, pause) in [(0, 0), (1, 5 * 3600), (2, DAY + 1), (3, 3 * DAY), (4, 6 * DAY)] {
         let mut friends = Friends::new();
@@ -249,6 +250,7 @@ fn a_star_skips_a_proposer_within_seconds() {
 
 /// S5 refuses: a second seal after a laptop is restored from a backup at any point of a tour.
 #[test]
+#[ignore = "computes for long: tests/run heavy"]
 fn a_restore_during_a_tour_forks_nothing() {
     for restored_at in 1..9 {
         let mut friends = Friends::new();

@@ -98,6 +98,7 @@ proptest! {
 
     /// N5 accepts: pieces in any order, from several peers, some of which never answer.
     #[test]
+    #[ignore = "computes for long: tests/run heavy"]
     fn any_trie_is_fetched_whatever_is_there_already(
         mine in map(),
         stashed in map(),
@@ -118,6 +119,7 @@ proptest! {
 
     /// N5 accepts: continuing with a newer root and all fetched leaves, also after a restart.
     #[test]
+    #[ignore = "computes for long: tests/run heavy"]
     fn a_fetch_continues_after_a_new_root_or_a_restart(
         mine in map(),
         theirs in map(),
