@@ -5,18 +5,18 @@
 //! The longest tests run in a small version. These commands run the whole:
 //!
 //! ```text
-//! DJDNS_FULL=1 cargo test --release --test daemon endurance -- --nocapture --test-threads 1
+//! DJDNS_FULL=1 tests/run --test daemon endurance -- --nocapture --test-threads 1
 //!     10,000,000 fuzzed packets over UDP and TCP, memory within 5 % of that at 1,000,000;
 //!     10,000 silent TCP connections, 200 slow writers and 200 that never read
-//! DJDNS_FULL=1 cargo test --release --test daemon kills
+//! DJDNS_FULL=1 tests/run --test daemon kills
 //!     500 kills under load in ten directories (tests/daemon/kills.rs)
-//! DJDNS_FULL=1 cargo test --release --test daemon lan::soak -- --nocapture
+//! DJDNS_FULL=1 tests/run --test daemon lan::soak -- --nocapture
 //!     five nodes seal one page through ten minutes of faults; DJDNS_SEED=7 chooses other faults
-//! DJDNS_FULL=1 cargo test --release --test daemon after_a_long_cut
+//! DJDNS_FULL=1 tests/run --test daemon after_a_long_cut
 //!     a seal within 10 s after a partition of five minutes
 //! benches/load_1m.sh and benches/answers_during.sh
 //!     a page of 1,000,000 names: founded, started, imported while others are answered
-//! DJDNS_SEED=7 cargo test --test dns differential
+//! DJDNS_SEED=7 tests/run --test dns differential
 //!     other random questions to djdns, NSD, Knot and Unbound
 //! ```
 //!

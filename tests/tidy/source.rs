@@ -477,7 +477,7 @@ mod tests {
     #[test]
     fn comments_and_literals_are_no_code() {
         let check = |text: &str, code: &[&str]| {
-            assert_eq!(words(&Source::new("x.rs", text).code), code, "{text}");
+            assert_eq!(words(Source::new("x.rs", text).code), code, "{text}");
         };
         check("a // b \"c\n d", &["a", "d"]);
         check("a /* b /* c */ d */ e", &["a", "e"]);

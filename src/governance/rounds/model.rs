@@ -5,7 +5,7 @@
 //! again, and one that never does is lost. The faulty node says whatever helps, and all turns to propose are its own.
 //!
 //! A node's options depend on its own history only, so the engine runs once for each history, not for each state.
-//! Three rounds take a minute in an optimised build: `DJDNS_FULL=1 cargo test --release --lib model`.
+//! Three rounds take a minute in an optimised build: `DJDNS_FULL=1 tests/run --release --lib model`.
 
 use std::{
     collections::{BTreeMap, HashMap},

@@ -1,6 +1,6 @@
 //! Thousands of messages to one agent.
 //!
-//! `DJDNS_FULL=1 cargo test --release --test daemon messages -- --nocapture` sends 10,000 and prints the rate.
+//! `DJDNS_FULL=1 tests/run --test daemon messages -- --nocapture` sends 10,000 and prints the rate.
 
 use std::{fs, time::Duration};
 
