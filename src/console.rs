@@ -1,4 +1,4 @@
-//! The console: web pages that show a node, and forms whose actions `console_server` performs.
+//! The console: web pages that show a node, and forms whose actions `server` performs.
 //!
 //! Pages are built only from what a [`Client`] returns, for `djdns open` and for the daemon's own HTTP address. They are whole
 //! without scripts. Text is escaped where it is written: by `maud`, and by [`markup::plain`], which also takes away

@@ -52,6 +52,10 @@ jobs:
         run: cargo fmt --check
       - name: Lints
         run: cargo clippy --locked --all-targets -- -D warnings
+      - name: Documentation
+        run: cargo doc --locked --no-deps
+        env:
+          RUSTDOCFLAGS: -D warnings
       - name: Tests
         run: tests/run
       - name: Slow tests

@@ -159,7 +159,7 @@ pub mod daemon {
         pub use crate::daemon::handlers::petitions::awaiting;
         pub use crate::daemon::handlers::petitions::{ask, of, one, own, petition_report, refuse};
 
-        #[deprecated(note = "renamed to `daemon::handlers::petitions::PetitionStatus`")]
+        #[deprecated(note = "renamed to `daemon::api::petitions::PetitionStatus`")]
         pub type Told<'a> = crate::daemon::handlers::petitions::PetitionStatus<'a>;
 
         pub use crate::node::petitions::inbox::*;

@@ -195,6 +195,7 @@ fn number(bytes: u32) -> Vec<u8> {
 
 /// N1 accepts: a node that presents its key, over IPv4 and over IPv6.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs IPv6 on loopback: tests/run namespaces"]
 async fn nodes_exchange_requests_and_notices() {
     for listen in ["127.0.0.1:0", "[::1]:0"] {
         let how = || How { listen: Some(listen), ..How::default() };
@@ -224,6 +225,7 @@ async fn nodes_exchange_requests_and_notices() {
 }
 
 #[tokio::test]
+#[ignore = "needs IPv6 on loopback: tests/run namespaces"]
 async fn one_socket_accepts_ipv4_and_ipv6() {
     let bob = node_with(2, How { listen: Some("[::]:0"), ..How::default() });
     let port = bob.address().port();

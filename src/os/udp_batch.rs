@@ -47,6 +47,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "needs IPv6 on loopback: tests/run namespaces"]
     fn each_answer_goes_to_the_source_of_its_query() {
         for address in ["127.0.0.1:0", "[::1]:0"] {
             let (server, client) = pair(address);

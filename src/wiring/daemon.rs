@@ -19,7 +19,13 @@ use crate::{
         live_config::LiveConfig,
     },
     dns::{Access, service::SignedHandler},
-    features::{agents, gateway, music, services, sites, updates, web},
+    features::{
+        agents,
+        gateway::{self, daemon::https::Https},
+        music, services,
+        sites::daemon::Sites,
+        updates, web,
+    },
     hooks::Features,
     http::{Endpoint, Http},
     node::{Node, hooks::FeatureSettings},
@@ -79,7 +85,7 @@ impl DaemonHooks for Features {
     ) -> anyhow::Result<Box<dyn Any>> {
         let Sockets { players, default_players, web, public } = sockets;
 
-        let _ = daemon.features.cell().set(sites::daemon::Sites::start(runtime, node, peers));
+        let _ = daemon.features.cell::<Arc<Sites>>().set(Sites::start(runtime, node, peers));
 
         if let Some(failure) = default_players {
             let _ = daemon.features.cell().set(music::handlers::DefaultAddressUnbound(failure));
@@ -88,14 +94,16 @@ impl DaemonHooks for Features {
         let players =
             players.map(|http| music::daemon::serve(node, daemon, http, config.access.clone()));
         let players = players.transpose().context("serving content")?;
+
         let (gateway, web) = gateway::daemon::start(node, daemon, web, config.access.clone())
             .context("serving sites")?;
         let public = public.map(|socket| {
             gateway::daemon::public::start(node, daemon, &gateway, socket, config.access.clone())
         });
         let public = public.transpose().context("serving the public gateway")?;
-        let _ = daemon.features.cell().set(gateway::daemon::https::Https::start(node, gateway));
+        let _ = daemon.features.cell::<Https>().set(Https::start(node, gateway));
         runtime.spawn(gateway::daemon::https::wait_for_address(node.clone(), daemon.clone()));
+
         services::handlers::trials::start(runtime, node, daemon);
         let launcher = agents::daemon::launch::Launcher { config: config.clone(), dns };
         runtime.spawn(agents::daemon::run(node.clone(), peers.clone(), launcher));

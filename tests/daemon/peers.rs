@@ -168,7 +168,7 @@ fn a_page_resolves_on_a_peer_after_its_founder_ends() {
 }
 
 #[test]
-#[ignore = "measures time: tests/run heavy"]
+#[ignore = "measures time: tests/run timed"]
 fn a_ballot_reaches_a_peer_within_a_second() {
     let waited = vote_and_lose_the_founder();
     assert!(waited < Duration::from_secs(1), "it took {waited:?}");
@@ -209,7 +209,7 @@ fn a_missing_linked_page_is_fetched_and_answered() {
 }
 
 #[test]
-#[ignore = "measures time: tests/run heavy"]
+#[ignore = "measures time: tests/run timed"]
 fn linked_pages_arrive_within_five_seconds() {
     let waited = fetch_linked_pages();
     assert!(waited < Duration::from_secs(5), "it took {waited:?}");

@@ -188,7 +188,7 @@ async fn forwarded_names_are_asked_once_and_cached() {
 /// Within a second the same answer is sent again without building it again. It is counted and replaced like
 /// any other.
 #[tokio::test]
-#[ignore = "measures time: tests/run heavy"]
+#[ignore = "measures time: tests/run timed"]
 async fn repeated_answers_are_counted_aged_and_replaced() {
     let upstream = upstream(helpful(1, 60)).await;
     let resolver = resolver(&[&upstream]);
@@ -374,7 +374,7 @@ async fn without_upstream_old_answers_are_served_as_stale() {
 }
 
 #[tokio::test]
-#[ignore = "measures time: tests/run heavy"]
+#[ignore = "measures time: tests/run timed"]
 async fn silent_upstreams_are_waited_for_once() {
     let is_gone = Arc::new(std::sync::atomic::AtomicBool::new(false));
     let gone = is_gone.clone();
@@ -438,6 +438,7 @@ async fn slow_upstream(wait: Duration) -> SocketAddr {
 }
 
 #[tokio::test]
+#[ignore = "measures time: tests/run timed"]
 async fn a_late_answer_is_used_cached_and_counted() {
     let slow = slow_upstream(Duration::from_millis(2000)).await;
     let upstreams = Upstreams::new(vec![slow.to_string().parse().unwrap()], Vec::new());
@@ -451,6 +452,7 @@ async fn a_late_answer_is_used_cached_and_counted() {
 }
 
 #[tokio::test]
+#[ignore = "measures time: tests/run timed"]
 async fn a_failed_refresh_is_not_repeated_at_once() {
     static NOW: AtomicU64 = AtomicU64::new(1_000_000);
     let fails = Arc::new(std::sync::atomic::AtomicBool::new(false));
@@ -607,6 +609,7 @@ async fn upstreams_that_compare_case_answer_their_names() {
 /// Answers from pages are sent with their batch, and forwarded answers later.
 #[cfg(target_os = "linux")]
 #[tokio::test]
+#[ignore = "measures time: tests/run timed"]
 async fn answers_leave_from_the_asked_address() {
     let upstream = upstream(helpful(1, 0)).await;
     let forward = resolver(&[&upstream]).forward;
@@ -647,6 +650,7 @@ async fn genreport_passes_for_a_forwarded_name() {
 }
 
 #[tokio::test]
+#[ignore = "measures time: tests/run timed"]
 async fn stuck_forwards_do_not_delay_page_names() {
     let upstream = upstream(silent()).await;
     let resolver = resolver(&[&upstream]);

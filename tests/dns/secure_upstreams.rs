@@ -600,6 +600,7 @@ async fn an_answer_that_takes_two_seconds_is_used() {
 }
 
 #[tokio::test]
+#[ignore = "measures time: tests/run timed"]
 async fn a_new_network_gets_new_connections() {
     for scheme in SCHEMES {
         let authority = Authority::new();

@@ -49,7 +49,7 @@ pub fn check(sources: &[Source]) -> Vec<String> {
     for source in outside_tests(sources) {
         let (here, tokens) = (source.module(), source.tokens_outside_tests());
         let module = layers::as_core(&here);
-        if !matches!(module[..], ["client" | "cli" | "console" | "console_server" | "mcp", ..]) {
+        if !matches!(module[..], ["client" | "cli" | "console" | "mcp", ..]) {
             continue;
         }
         let may_print = module[0] == "cli";

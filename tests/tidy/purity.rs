@@ -66,7 +66,7 @@ pub fn check(sources: &[Source]) -> Vec<String> {
 }
 
 /// The suites of `tests/run` that run ignored tests.
-const SUITES: [&str; 4] = ["heavy", "servers", "namespaces", "slow"];
+const SUITES: [&str; 5] = ["heavy", "timed", "servers", "namespaces", "slow"];
 
 /// Whether the `ignore` attribute on this line has a reason that ends with a suite, by which `tests/run` finds the test.
 fn names_suite(source: &Source, line: usize) -> bool {

@@ -83,7 +83,7 @@ fn ask(client: &Client, expect: &[u8]) -> [Duration; 2] {
 }
 
 #[test]
-#[ignore = "needs an optimised program: tests/run heavy"]
+#[ignore = "measures time: tests/run timed"]
 fn silent_and_slow_connections_do_not_block_answers() {
     let silent = if is_full() { SILENT_FULL } else { SILENT };
     let slow = if is_full() { SLOW_FULL } else { SLOW };

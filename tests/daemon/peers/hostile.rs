@@ -245,7 +245,7 @@ impl Town {
 /// N6, T5 refuse: peers that break the rules of a connection, and peers that send what no honest peer sends.
 /// Each is named. Honest peers are served before, meanwhile and afterwards (N6).
 #[test]
-#[ignore = "needs an optimised program: tests/run heavy"]
+#[ignore = "measures time: tests/run timed"]
 fn hostile_peers_are_named_and_limited() {
     let mut town = Town::start();
     let (before, _) = town.resident();
