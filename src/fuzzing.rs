@@ -49,7 +49,6 @@ mod tests {
 
     /// `DJDNS_FUZZ_SEEDS=DIR` also writes the seeds as a libFuzzer corpus.
     #[test]
-    #[ignore = "computes for long: tests/run heavy"]
     fn no_target_panics_on_seeds_and_small_changes() {
         for (name, run, seeds) in targets() {
             for (number, seed) in seeds.iter().enumerate() {

@@ -422,7 +422,6 @@ mod tests {
 
     proptest! {
         #[test]
-        #[ignore = "computes for long: tests/run heavy"]
         fn a_table_has_the_last_version_of_each_name(
             built in prop::collection::vec((0u16..400, 0u32..9), 0..400),
             deeds in prop::collection::vec((0u16..400, prop::option::weighted(0.6, 0u32..9)), 0..600),

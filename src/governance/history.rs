@@ -373,7 +373,6 @@ mod tests {
     }
 
     #[test]
-    #[ignore = "computes for long: tests/run heavy"]
     fn what_ended_is_remembered_up_to_a_limit() {
         let id = |n: usize| Id::hash(&[&n.to_be_bytes()]);
         let mut past = Past::new(head(0, 0));

@@ -34,7 +34,6 @@ mod tests {
     use super::*;
 
     #[test]
-    #[ignore = "computes for long: tests/run heavy"]
     fn few_of_a_million_messages_are_logged() {
         let limiter = LogLimiter::default();
         let logged = (0..1_000_000).filter_map(|_| limiter.count("garbage")).collect::<Vec<_>>();

@@ -55,7 +55,6 @@ mod tests {
 
     /// Frame lengths around the size of a read put headers on the borders between reads.
     #[test]
-    #[ignore = "computes for long: tests/run heavy"]
     fn ranges_from_the_end_have_each_record_once() {
         let (disk, page) = (Arc::new(FakeDisk::new()), Id::from_bytes([1; 32]));
         let (store, _) = Store::open(disk, Path::new("/data"), "a test", &mut |_| {}).unwrap();

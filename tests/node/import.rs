@@ -105,7 +105,6 @@ fn bundles_bring_a_page_forward() {
 
 /// T1 accepts: a long chain, some hundred seals at a time.
 #[test]
-#[ignore = "computes for long: tests/run heavy"]
 fn a_long_page_is_verified_with_a_few_certificates() {
     let mut scripted = ScriptedPage::of("carried.ct", &sealer());
     let seals = CHAIN_WINDOW_SEALS + 3;
@@ -453,7 +452,6 @@ fn flipped(records: &[(u8, Vec<u8>)]) -> impl Iterator<Item = (String, Vec<(u8, 
 /// N8 refuses: a bundle with any flipped bit, whether or not its own hash is corrected.
 /// T1 refuses: the same. A seal with an invalid certificate is no step of a chain.
 #[test]
-#[ignore = "computes for long: tests/run heavy"]
 fn a_flipped_bit_in_a_bundle_is_refused() {
     let scripted = scripted();
     let file = scripted.bundle();

@@ -89,7 +89,6 @@ fn nodes_in_step_end_equal() {
 }
 
 #[test]
-#[ignore = "needs an optimised program: tests/run heavy"]
 fn nodes_end_equal_over_a_network_that_loses_messages() {
     check("lossy", 3);
 }
@@ -106,7 +105,6 @@ fn acknowledged_changes_survive_stopped_disks() {
 }
 
 #[test]
-#[ignore = "needs an optimised program: tests/run heavy"]
 fn nodes_whose_clocks_are_wrong_end_equal() {
     check("clocks", 3);
 }
@@ -280,7 +278,6 @@ fn an_old_copy_finds_peers_by_its_own_addresses() {
 }
 
 #[test]
-#[ignore = "needs an optimised program: tests/run heavy"]
 fn the_same_seed_gives_the_same_run() {
     assert_eq!(outcomes("lossy", 2), outcomes("lossy", 2));
 }

@@ -379,7 +379,6 @@ mod tests {
     }
 
     #[test]
-    #[ignore = "computes for long: tests/run heavy"]
     fn a_cut_or_changed_backup_is_refused() {
         let bytes = written(&about(), &[("people", b"abc"), ("keys/a.key", b"def")]);
         // The end of a tar archive is two empty blocks, which prove nothing.

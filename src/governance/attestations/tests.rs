@@ -338,7 +338,6 @@ proptest! {
 
     /// One more node that agrees increases both; one more that disagrees decreases coherence.
     #[test]
-    #[ignore = "computes for long: tests/run heavy"]
     fn agreement_adds_strength_conflict_costs_coherence(
         (powers, said, _) in stories()
     ) {

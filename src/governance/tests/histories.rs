@@ -537,7 +537,6 @@ proptest! {
 
     /// A page that is read from a checkpoint equals the written page in every field, and so do its certificates.
     #[test]
-    #[ignore = "computes for long: tests/run heavy"]
     fn a_checkpoint_restores_the_page_exactly(
         deeds in prop::collection::vec(deed(), 1..60),
         is_honest in any::<bool>(),

@@ -337,7 +337,6 @@ fn large(bytes: u64) -> Vec<Record> {
 }
 
 #[test]
-#[ignore = "computes for long: tests/run heavy"]
 fn only_large_pages_for_queries_become_light() {
     let fetched = |lab: &mut Lab, why| {
         lab.connect(0);

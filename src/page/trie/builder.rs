@@ -138,7 +138,6 @@ mod tests {
 
     /// P9 accepts: leaves in any order, also many in two heaps, and many of one key.
     #[test]
-    #[ignore = "computes for long: tests/run heavy"]
     fn full_heaps_are_split() {
         let key = |n: u32| {
             let mut key = *Id::hash(&[&n.to_be_bytes()]).as_bytes();

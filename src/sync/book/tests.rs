@@ -287,7 +287,6 @@ fn unreachable_nodes_are_forgotten_unless_configured() {
 
 /// Peers go on naming nodes that this one cannot reach, such as those behind a router.
 #[test]
-#[ignore = "computes for long: tests/run heavy"]
 fn named_again_a_node_keeps_its_failures() {
     let mut book = book();
     let source = Source { how: How::Exchange, teller: Some(key(9)) };

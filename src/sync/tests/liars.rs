@@ -265,7 +265,6 @@ fn silent_and_withholding_peers_lose_credit_slowly() {
 
 /// T5 accepts: several liars, colluding or not. Honest nodes end equal, and disconnect all proven liars.
 #[test]
-#[ignore = "computes for long: tests/run heavy"]
 fn honest_nodes_disconnect_all_liars() {
     let page = page(30);
     let id = page.page().id();

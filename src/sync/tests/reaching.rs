@@ -136,7 +136,6 @@ fn states_are_fetched_despite_a_silent_peer() {
 
 /// T5 accepts: a slow peer whose parts were requested from another one as well. That is no fault and costs no credit.
 #[test]
-#[ignore = "computes for long: tests/run heavy"]
 fn duplicate_parts_of_a_state_are_no_fault() {
     let page = page(6000);
     for seed in 0..6 {
@@ -240,7 +239,6 @@ fn missing_seals_below_a_snapshot_are_no_fault() {
 /// N5 accepts: the statements of a seal from a peer that has them. Another one, which installed a snapshot, is asked as
 /// well, and that it lacks them is no fault.
 #[test]
-#[ignore = "computes for long: tests/run heavy"]
 fn missing_statements_below_a_snapshot_are_no_fault() {
     let page = page(30);
     let mut is_asked = 0;
@@ -342,7 +340,6 @@ fn the_search_for_a_missing_page_ends() {
 /// N8 accepts: a page with a limited rate, in the time that this rate allows.
 /// N8 refuses: more requests than the rate allows.
 #[test]
-#[ignore = "computes for long: tests/run heavy"]
 fn the_rate_of_a_page_is_limited() {
     let page = page(6000);
     let id = page.page().id();

@@ -523,7 +523,6 @@ fn deferred_statements_follow_their_dependency() {
 
 /// N6 refuses: requests for all deferred statements after each new statement of a peer.
 #[test]
-#[ignore = "computes for long: tests/run heavy"]
 fn retries_of_deferred_statements_are_limited() {
     let page = page(3);
     let id = page.page().id();

@@ -177,7 +177,6 @@ fn as_many_petitions_wait_as_their_quotas_allow() {
 /// G13 accepts: the petitions of owners, while thousands of keys ask from the same and from other addresses.
 /// G13 refuses: strangers beyond their places, and an owner beyond a share.
 #[test]
-#[ignore = "computes for long: tests/run heavy"]
 fn owners_get_through_a_flood_of_keys() {
     let mut inbox = Inbox::default();
     let decided = petition(9000, 0, START);
@@ -379,7 +378,6 @@ proptest! {
 
     /// P5 accepts: any events in any order, within the bounds.
     #[test]
-    #[ignore = "computes for long: tests/run heavy"]
     fn an_inbox_stays_within_its_bounds(steps in prop::collection::vec(step(), 1..40)) {
         let (mut inbox, mut now) = (Inbox::default(), START);
         let (mut again, mut then) = (Inbox::default(), START);

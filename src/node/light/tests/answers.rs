@@ -100,7 +100,6 @@ fn use_small_buckets(lab: &Lab) {
 
 /// N12 accepts: answers that equal the whole page's answers, but for the differences that the rule lists.
 #[test]
-#[ignore = "computes for long: tests/run heavy"]
 fn answers_equal_those_of_the_whole_page() {
     let seeds = if std::env::var_os("DJDNS_FULL").is_some() { 400 } else { 8 };
     let types = [RecordType::A, RecordType::MX, RecordType::DS, RecordType::PAGE, RecordType::ANY];

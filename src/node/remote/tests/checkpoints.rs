@@ -118,7 +118,6 @@ fn a_checkpoint_that_was_read_ahead_is_used() {
 }
 
 #[test]
-#[ignore = "computes for long: tests/run heavy"]
 fn an_unusable_checkpoint_is_replaced() {
     let (home, id) = restarted();
     let (path, expect) = (file(&id, "checkpoint"), picture(&home, &id));
@@ -150,7 +149,6 @@ fn an_unusable_checkpoint_is_replaced() {
 
 /// T3: damage before the checkpoint is found at the start.
 #[test]
-#[ignore = "computes for long: tests/run heavy"]
 fn a_checkpoint_hides_no_damage_of_the_log() {
     let (home, id) = restarted();
     let mut log = home.disk.bytes(&file(&id, "log"));
@@ -161,7 +159,6 @@ fn a_checkpoint_hides_no_damage_of_the_log() {
 }
 
 #[test]
-#[ignore = "computes for long: tests/run heavy"]
 fn a_running_node_renews_checkpoints_safely() {
     let (home, id) = restarted();
     let (path, expect) = (file(&id, "checkpoint"), picture(&home, &id));
@@ -180,7 +177,6 @@ fn a_running_node_renews_checkpoints_safely() {
 }
 
 #[test]
-#[ignore = "computes for long: tests/run heavy"]
 fn a_renewal_without_memory_keeps_the_checkpoint() {
     let (home, id) = restarted();
     let (path, log_bytes) = (file(&id, "checkpoint"), home.node.store.bytes(&id).unwrap());

@@ -160,7 +160,6 @@ fn head(network: &TestNetwork, at: usize, id: &Id) -> Id {
 /// keep sending the evidence; it survives a restart, and the page goes on.
 /// T4 refuses: to stop a page again for a decided fork, and to follow the rejected seal.
 #[test]
-#[ignore = "computes for long: tests/run heavy"]
 fn a_decision_holds_while_others_keep_the_evidence() {
     for seals in [1, 3] {
         let (mut network, id, [ours, _], clock) = parted(seals);
@@ -444,7 +443,6 @@ fn seals_of_a_skipped_height_can_be_chosen() {
 /// T4 refuses: to fetch again and again a state that cannot be installed.
 /// T4 accepts: the same state where the operator decided for it.
 #[test]
-#[ignore = "computes for long: tests/run heavy"]
 fn the_state_of_another_history_is_not_fetched() {
     let (old, ahead, id, [ours, theirs], clock) = parted_with_twin(1);
     let left = &old.members[0].home;

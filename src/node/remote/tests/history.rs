@@ -42,7 +42,6 @@ fn a_shortened_log_leads_to_the_same_page() {
 
 /// N13 accepts: a kill at any step of shortening, with any loss of unsynced data.
 #[test]
-#[ignore = "computes for long: tests/run heavy"]
 fn a_kill_while_shortening_loses_nothing() {
     let (a, id) = with_history();
     a.pass(&id, 50, &[1]);

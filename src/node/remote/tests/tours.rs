@@ -135,7 +135,6 @@ fn a_new_participant_is_final_after_three_tours() {
 /// S4 accepts: a seal whose changes are a prefix of the changes that a node knows.
 /// S6 accepts: an early date, by which changes made during the tour of a long quiet page do not expire.
 #[test]
-#[ignore = "computes for long: tests/run heavy"]
 fn names_may_change_during_a_tour() {
     for quiet in [0, 40 * DAY] {
         let mut friends = Friends::new();
