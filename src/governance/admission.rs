@@ -192,7 +192,8 @@ impl Governance {
     /// Whether this very ballot is its voter's newest, or one of two that contradict each other.
     fn is_kept(&self, statement: &Statement) -> bool {
         let voter = statement.author();
-        let pair = self.evidence.get(&voter).into_iter().flat_map(|(one, two)| [one, two]);
+        let pair =
+            self.evidence.get(&voter).into_iter().flat_map(|(first, second)| [first, second]);
         pair.chain(self.newest_ballot.get(&voter)).any(|kept| kept.id() == statement.id())
     }
 

@@ -57,10 +57,14 @@ impl State {
 impl Governance {
     /// The state of this operation.
     pub fn state(&self, proposal: &Proposal) -> State {
-        let (id, operation) = (proposal.statement.id(), proposal.operation());
-        let register = operation.change.register();
-        let track = operation.change.track();
-        if let Some(winner) = self.winner_over(proposal).filter(|winner| *winner != id) {
+        let id = proposal.statement.id();
+        let change = &proposal.operation().change;
+        let register = change.register();
+        let track = change.track();
+
+        if let Some(winner) = self.winner_of_slot(proposal)
+            && winner != id
+        {
             return State::Displaced(winner);
         }
         if self.chain(&register).contains(&id) {
@@ -72,48 +76,51 @@ impl Governance {
         if let Some(fault) = self.fault(proposal) {
             return State::Faulty(fault);
         }
-        if !self.has_the_votes(proposal) {
-            let defeated = proposal.flow.tally().is_defeated(track, self.page.parameters());
-            return if defeated { State::Defeated } else { State::Open };
+
+        if !self.has_enough_votes(proposal) {
+            let is_defeated = proposal.flow.tally().is_defeated(track, self.page.parameters());
+            return if is_defeated { State::Defeated } else { State::Open };
         }
         if track == Track::Two {
             return State::Passed;
         }
-        let parent = operation.change.parent();
-        let rival = self.chain(&register).iter().find(|rival| self.parent(rival) == Some(parent));
-        match rival {
+
+        // It has enough votes, but is not in the chain of ratified operations.
+        let parent = change.parent();
+        let chain = self.chain(&register);
+        match chain.iter().find(|rival| self.parent(rival) == Some(parent)) {
             Some(rival) => State::Outvoted(*rival),
-            None if self.chain(&register).len() >= SOFT_CHAIN_MAX => {
-                State::Faulty(Fault::ChainFull)
-            }
+            None if chain.len() >= SOFT_CHAIN_MAX => State::Faulty(Fault::ChainFull),
             None => State::Waiting,
         }
     }
 
-    /// Walks registers again; returns the owners whose ratified value changed.
+    /// Recomputes the ratified operations of these registers. Returns the owners whose ratified value changed.
     pub(super) fn walk_all(&mut self, registers: OrdSet<Register>) -> Vec<Owner> {
         registers.into_iter().filter_map(|register| self.walk_again(register)).collect()
     }
 
-    /// Walks a register again; returns its owner if the value at the end changed.
+    /// Recomputes the ratified operations of a register. Returns its owner if the ratified value changed.
     fn walk_again(&mut self, register: Register) -> Option<Owner> {
         let chain = self.walk(&register);
         let standing = self.registers.get_mut(&register)?;
-        let changed = standing.chain.last() != chain.last();
+        let has_changed = standing.chain.last() != chain.last();
         standing.chain = chain;
+
         if standing.operations.is_empty() {
             self.registers.remove(&register);
         }
+
         match register {
-            Register::Entry(owner) if changed => Some(owner),
+            Register::Entry(owner) if has_changed => Some(owner),
             _ => None,
         }
     }
 
-    /// The ratified operations of a register (G9): from the sealed version on, repeatedly the
-    /// eligible operation on the current version with the most approving power.
+    /// The ratified operations of a register (G9). The walk starts at the sealed version. Each step
+    /// takes the eligible operation on the current version that has the most approving power.
     pub(super) fn walk(&self, register: &Register) -> Vec<Id> {
-        self.walk_on(register, &[Track::One], |_| true)
+        self.walk_tracks(register, &[Track::One], |_| true)
     }
 
     /// The operations that a seal would apply to a register: the same walk over both tracks, in
@@ -132,14 +139,15 @@ impl Governance {
         register: &Register,
         is_ready: impl Fn(&Proposal) -> bool,
     ) -> Vec<Id> {
-        let mut chain = self.walk_on(register, &[Track::One, Track::Two], is_ready);
+        let mut chain = self.walk_tracks(register, &[Track::One, Track::Two], is_ready);
         if *register == Register::Roster {
             chain.truncate(1);
         }
         chain
     }
 
-    fn walk_on(
+    /// Walks a register, taking only the operations of these tracks that `is_ready` accepts.
+    fn walk_tracks(
         &self,
         register: &Register,
         tracks: &[Track],
@@ -148,19 +156,30 @@ impl Governance {
         let mut chain = Vec::new();
         let mut current = self.sealed_version(register);
         let Some(standing) = self.registers.get(register) else { return chain };
-        let proposals = standing.operations.iter().filter_map(|id| self.operations.get(id));
-        let by_parent: Vec<(Id, &Proposal)> =
-            proposals.map(|proposal| (proposal.operation().change.parent(), proposal)).collect();
+
+        let by_parent: Vec<(Id, &Proposal)> = standing
+            .operations
+            .iter()
+            .filter_map(|id| self.operations.get(id))
+            .map(|proposal| (proposal.operation().change.parent(), proposal))
+            .collect();
+        let is_eligible = |proposal: &Proposal| {
+            tracks.contains(&proposal.operation().change.track())
+                && self.holds_slot(proposal)
+                && self.has_enough_votes(proposal)
+                && self.fault(proposal).is_none()
+                && is_ready(proposal)
+        };
+
         while chain.len() < SOFT_CHAIN_MAX {
-            let next = by_parent.iter().filter(|(parent, _)| *parent == current);
-            let eligible = next.map(|(_, proposal)| *proposal).filter(|proposal| {
-                tracks.contains(&proposal.operation().change.track())
-                    && self.has_its_slot(proposal)
-                    && self.has_the_votes(proposal)
-                    && self.fault(proposal).is_none()
-                    && is_ready(proposal)
-            });
-            let Some(best) = eligible.max_by_key(|proposal| preference(proposal)) else { break };
+            let best = by_parent
+                .iter()
+                .filter(|(parent, _)| *parent == current)
+                .map(|(_, proposal)| *proposal)
+                .filter(|proposal| is_eligible(proposal))
+                .max_by_key(|proposal| preference(proposal));
+            let Some(best) = best else { break };
+
             current = best.statement.id();
             chain.push(current);
         }
@@ -179,15 +198,16 @@ impl Governance {
         Some(self.operations.get(id)?.operation().change.parent())
     }
 
-    fn winner_over(&self, proposal: &Proposal) -> Option<Id> {
+    /// The operation that counts in this proposal's slot.
+    fn winner_of_slot(&self, proposal: &Proposal) -> Option<Id> {
         self.slot_winner(&proposal.statement, proposal.operation().slot)
     }
 
-    fn has_its_slot(&self, proposal: &Proposal) -> bool {
-        self.winner_over(proposal) == Some(proposal.statement.id())
+    fn holds_slot(&self, proposal: &Proposal) -> bool {
+        self.winner_of_slot(proposal) == Some(proposal.statement.id())
     }
 
-    fn has_the_votes(&self, proposal: &Proposal) -> bool {
+    fn has_enough_votes(&self, proposal: &Proposal) -> bool {
         let track = proposal.operation().change.track();
         let participants = self.page.roster().len();
         proposal.flow.tally().is_eligible(track, self.page.parameters(), participants)
@@ -201,6 +221,7 @@ impl Governance {
         self.past.outcome(version).is_some() || *version == self.origin(register)
     }
 
+    /// The version of a register before its first operation.
     fn origin(&self, register: &Register) -> Id {
         match register {
             Register::Entry(owner) => origin_version(&self.page.id(), owner),
@@ -213,49 +234,54 @@ impl Governance {
         self.beginning(proposal) == self.sealed_version(&proposal.register())
     }
 
-    /// The version on which the first of the open operations that lead to this one builds.
+    /// The version that the chain of open operations leading to this proposal starts from.
     pub(super) fn beginning(&self, proposal: &Proposal) -> Id {
         let register = proposal.register();
         let mut version = proposal.operation().change.parent();
+
         for _ in 0..=SOFT_CHAIN_MAX {
-            match self.operations.get(&version) {
-                Some(above) if above.register() == register && self.has_its_slot(above) => {
-                    version = above.operation().change.parent();
-                }
-                _ => break,
+            let Some(parent) = self.operations.get(&version) else { break };
+            if parent.register() != register || !self.holds_slot(parent) {
+                break;
             }
+            version = parent.operation().change.parent();
         }
         version
     }
 
     /// Why an operation can never count (G3, G4), given the version that it replaces.
     fn fault(&self, proposal: &Proposal) -> Option<Fault> {
-        let before = match &proposal.operation().change {
-            Change::SetEntry(set) => self.page_at(&set.owner, set.parent),
-            Change::SetLink(link) => {
-                let before = self.page_at(&link.owner, link.parent);
-                return before.is_none().then_some(Fault::NoPage);
+        match &proposal.operation().change {
+            Change::SetEntry(set) => {
+                let before = self.subpage_at(&set.owner, set.parent)?;
+                let after = proposal.sets.as_ref().and_then(linked_subpage);
+                if after == Some(before) { None } else { Some(Fault::ChangesPage(before)) }
             }
+            Change::SetLink(link) => match self.subpage_at(&link.owner, link.parent) {
+                Some(_) => None,
+                None => Some(Fault::NoPage),
+            },
             Change::SetRoster(set) => {
                 let after = roster::apply(self.page.roster(), self.page.parameters(), &set.change);
-                return after.err().map(Fault::Roster);
+                after.err().map(Fault::Roster)
             }
-        };
-        let after = proposal.sets.as_ref().and_then(RecordSets::page_link);
-        let before = before?;
-        (after.map(|link| link.page) != Some(before)).then_some(Fault::ChangesPage(before))
+        }
     }
 
-    /// The subpage that a version of an entry links to: a sealed, proposed or relinked one.
-    fn page_at(&self, owner: &Owner, version: Id) -> Option<Id> {
-        let in_sets = |sets: &RecordSets| sets.page_link().map(|link| link.page);
+    /// The subpage that a version of an entry links to. The version may be sealed, proposed or a relink.
+    fn subpage_at(&self, owner: &Owner, version: Id) -> Option<Id> {
         if version == self.page.version(owner) {
-            return in_sets(&self.page.entry(owner)?.sets);
+            return linked_subpage(&self.page.entry(owner)?.sets);
         }
+
         let proposal = self.operations.get(&version)?;
         match &proposal.operation().change {
             Change::SetLink(link) => link.page.first().copied(),
-            _ => in_sets(proposal.sets.as_ref()?),
+            _ => linked_subpage(proposal.sets.as_ref()?),
         }
     }
+}
+
+fn linked_subpage(sets: &RecordSets) -> Option<Id> {
+    sets.page_link().map(|link| link.page)
 }
