@@ -2,7 +2,7 @@
 //!
 //! [`OpenHeight`] joins the [`Rounds`] with the page: it makes and judges proposals, signs and checks messages, and
 //! builds the certificate. Callers pass the clocks. What it returns may be sent only once [`OpenHeight::journal`] is
-//! stored.
+//! stored. The module `exchange` receives the messages of peers, and selects the messages to send to them.
 
 use std::{
     collections::{BTreeMap, BTreeSet, HashMap},
@@ -12,11 +12,12 @@ use std::{
 use serde::{Deserialize, Serialize};
 
 pub(crate) mod carried;
+mod exchange;
 
 use super::{
     rounds::{
         Action, Electorate, Judgement, Memory, Rounds, Vote,
-        messages::{RoundMessages, SignedProposal, SignedVote, Value},
+        messages::{SignedProposal, SignedVote, Value},
         objections::{Objections, SignedObjection},
         place::PageHeight,
         progress::Progress,
@@ -47,7 +48,7 @@ pub struct Clocks {
 #[derive(Clone)]
 struct Candidate {
     value: Value,
-    /// The page under it, once it was found to be sound.
+    /// The page under this seal, once the seal has been replayed.
     proposal: Option<SealProposal>,
     /// Whether it was judged since the page last changed.
     is_judged: bool,
@@ -56,7 +57,7 @@ struct Candidate {
 /// The result of a step.
 #[derive(Default)]
 pub struct Stepped {
-    /// Whether there is something new to send.
+    /// Whether there is a new message to send.
     pub has_spoken: bool,
     /// The next seal of the page, with its certificate.
     pub decided: Option<(SealRecord, SealProposal)>,
@@ -78,11 +79,11 @@ pub struct OpenHeight {
     contradicting: BTreeSet<RawKey>,
     /// The number of messages and proposed seals that were new here.
     version: u64,
-    /// As [`OpenHeight::note_waited`].
+    /// Set by [`OpenHeight::note_waited`].
     has_waited: bool,
-    /// As [`OpenHeight::note_recalled`].
+    /// Set by [`OpenHeight::note_recalled`].
     has_recalled: bool,
-    /// Other nodes that have shown all that they have, since this one started.
+    /// Other nodes that have sent all their messages since this node started.
     answered: BTreeSet<RawKey>,
     /// The marks of the messages that each peer has.
     known_by: BTreeMap<PublicKey, BTreeSet<u64>>,
@@ -160,19 +161,21 @@ impl OpenHeight {
         if stored.place != open.place {
             return Ok(None);
         }
-        let first = |seal: Vec<(u32, Id)>| seal.first().copied();
-        let (locked, valid) = (first(stored.locked), first(stored.valid));
+
+        let locked = stored.locked.first().copied();
+        let valid = stored.valid.first().copied();
         open.rounds = Rounds::restore(node.raw(), Memory { round: stored.round, locked, valid });
+
         for statement in stored.statements {
             if let Ok(statement) = Statement::reopen(&statement.0) {
                 open.listed.insert(statement.id(), statement);
             }
         }
         for value in stored.values {
-            open.consider(value);
+            open.add_candidate(value);
         }
         for vote in stored.votes {
-            open.record(vote);
+            open.record_vote(vote);
         }
         Ok(Some(open))
     }
@@ -186,16 +189,25 @@ impl OpenHeight {
     pub fn journal(&self) -> Vec<u8> {
         let Memory { round, locked, valid } = self.rounds.memory();
         let me = self.rounds.me();
-        let is_reason = |vote: &SignedVote| {
+
+        let proves_valid = |vote: &SignedVote| {
             vote.step == Step::Prevote as u8 && valid == Some((vote.round, vote.seal))
         };
-        let votes = self.votes.values().filter(|vote| vote.node == me || is_reason(vote));
+        let votes = self.votes.values().filter(|vote| vote.node == me || proves_valid(vote));
+
         let kept: Vec<Id> = self.rounds.kept().collect();
-        let values = self.candidates.iter().filter(|(id, _)| kept.contains(id));
-        let values: Vec<Value> = values.map(|(_, candidate)| candidate.value.clone()).collect();
-        let listed = values.iter().flat_map(|value| value.contents.ids());
-        let statements = listed.filter_map(|id| self.listed.get(id));
-        let statements = statements.map(|statement| Rdata(statement.bytes().into())).collect();
+        let values: Vec<Value> = self
+            .candidates
+            .iter()
+            .filter(|(id, _)| kept.contains(id))
+            .map(|(_, candidate)| candidate.value.clone())
+            .collect();
+        let statements = values
+            .iter()
+            .flat_map(|value| value.contents.ids())
+            .filter_map(|id| self.listed.get(id))
+            .map(|statement| Rdata(statement.bytes().into()))
+            .collect();
         codec::encode(&Journal {
             place: self.place,
             round,
@@ -222,16 +234,16 @@ impl OpenHeight {
         &self.electorate
     }
 
-    /// The state that the exchange with peers needs. None: no seal is being decided.
+    /// The state that the exchange with peers needs. `None` if no seal is being decided.
     pub fn open_rounds(&self) -> Option<OpenRounds> {
-        // It has to ask its peers before it can join a height that other nodes have opened.
-        let is_open = self.is_open() || self.is_silent() && !self.votes.is_empty();
-        is_open.then(|| self.exchange())
+        // A silent node has to ask its peers before it can join a height that other nodes have opened.
+        let is_open = self.is_open() || (self.is_silent() && !self.votes.is_empty());
+        if is_open { Some(self.exchange()) } else { None }
     }
 
-    /// The same, also if this node only passes messages on.
+    /// The state that the exchange with peers needs, even if this node only passes messages on.
     pub(crate) fn exchange(&self) -> OpenRounds {
-        // A node that may not vote waits for messages alone.
+        // A node that may not vote has no timer, and waits only for messages.
         let wake_at = self.rounds.wake_at().filter(|_| !self.is_silent()).unwrap_or(u64::MAX);
         OpenRounds { wake_at, previous: self.place.previous, version: self.version }
     }
@@ -260,33 +272,44 @@ impl OpenHeight {
         self.has_seat() && !self.is_silent() && self.rounds.is_stalled(&self.electorate)
     }
 
-    /// How far the seal is.
+    /// The progress of the current round.
     pub(crate) fn progress(&self) -> Progress {
         self.rounds.progress(&self.electorate)
     }
 
-    /// Notes that the page has changed: seats may vote through other nodes, and proposals may be judged otherwise.
+    /// Notes that the page has changed: seats may vote through other nodes, and proposals may be judged differently.
     pub fn page_changed(&mut self, page: &Governance) {
         let before = std::mem::replace(&mut self.electorate, page.electorate());
         let me = self.rounds.me();
         if !before.power.contains_key(&me) && self.electorate.power.contains_key(&me) {
             self.rounds.take_seat();
         }
-        // Votes of nodes that had no seat were not kept, and are asked for again.
-        self.version += u64::from(before != self.electorate);
-        self.candidates.values_mut().for_each(|candidate| candidate.is_judged = false);
+
+        // Votes of nodes that had no seat were not kept, and are requested again.
+        if before != self.electorate {
+            self.version += 1;
+        }
+        self.reset_judgements();
     }
 
-    /// Whether a statement is of use only because a proposed seal lists it. It is kept then.
+    /// Makes the next step judge the candidates again.
+    fn reset_judgements(&mut self) {
+        for candidate in self.candidates.values_mut() {
+            candidate.is_judged = false;
+        }
+    }
+
+    /// Keeps a statement if a proposed seal lists it and has not been replayed yet. Returns whether it is kept.
     pub fn take_listed(&mut self, statement: &Statement) -> bool {
         let id = statement.id();
         let is_listed = self.candidates.values().any(|candidate| {
             candidate.proposal.is_none()
                 && candidate.value.contents.ids().any(|listed| *listed == id)
         });
+
         if is_listed {
             self.listed.insert(id, statement.clone());
-            self.candidates.values_mut().for_each(|candidate| candidate.is_judged = false);
+            self.reset_judgements();
         }
         is_listed
     }
@@ -340,10 +363,10 @@ impl OpenHeight {
     }
 
     /// Whether enough peers have shown which votes of this node's key they have: one peer after
-    /// [`OpenHeight::note_waited`], else nodes that hold a quorum together with this node. Before, a node that was
-    /// restored from a backup might contradict itself (S5).
+    /// [`OpenHeight::note_waited`], otherwise nodes that hold a quorum together with this node. Until then, a node that
+    /// was restored from a backup might contradict itself (S5).
     pub fn may_vote(&self) -> bool {
-        if self.has_recalled || self.has_waited && !self.answered.is_empty() {
+        if self.has_recalled || (self.has_waited && !self.answered.is_empty()) {
             return true;
         }
         let me = self.rounds.me();
@@ -352,138 +375,69 @@ impl OpenHeight {
         power >= self.electorate.quorum
     }
 
-    /// Takes what a peer says: in an answer all that it has, else what is new. Returns whether any of it is new here.
-    ///
-    /// # Errors
-    /// A message whose signature is wrong: the peer lies.
-    pub fn receive(
-        &mut self,
-        peer: &PublicKey,
-        messages: &RoundMessages,
-        is_answer: bool,
-    ) -> Result<bool, String> {
-        if messages.place != self.place {
-            return Ok(false);
-        }
-        let is_new = self.take(messages)?;
-        let is_first =
-            is_answer && messages.votes.len() < VOTES_SENT_MAX && self.answered.insert(peer.raw());
-        // A request shows what the peer has kept. Messages that it was just sent, and did not keep, are of no use to it.
-        if self.known_by.len() > PEERS_KNOWN_MAX {
-            self.known_by.clear();
-        }
-        let known = self.known_by.entry(*peer).or_default();
-        if !is_answer {
-            known.clear();
-        }
-        known.extend(messages.marks());
-        self.version += u64::from(is_new);
-        Ok(is_new || is_first)
-    }
-
-    fn take(&mut self, messages: &RoundMessages) -> Result<bool, String> {
-        let mut is_new = false;
-        for value in &messages.values {
-            is_new |= self.consider(value.clone());
-        }
-        for proposal in &messages.proposals {
-            let is_known =
-                self.proposals.get(&proposal.round).is_some_and(|known| known == proposal);
-            if is_known || !self.electorate.power.contains_key(&proposal.node) {
-                continue;
-            }
-            if !proposal.is_signed(&self.place) {
-                return Err("the peer sent a seal proposal with a wrong signature".to_owned());
-            }
-            if self.rounds.proposal(proposal.node, proposal.proposed(), &self.electorate) {
-                self.proposals.insert(proposal.round, proposal.clone());
-                is_new = true;
-            }
-        }
-        for objection in &messages.objections {
-            let has_seat = self.electorate.power.contains_key(&objection.node);
-            if !has_seat || !self.objections.is_news(objection) {
-                continue;
-            }
-            if !objection.is_signed(&self.place) {
-                return Err("the peer sent an objection with a wrong signature".to_owned());
-            }
-            self.objections.record(objection.clone());
-            is_new = true;
-        }
-        for vote in &messages.votes {
-            let slot = (vote.round, vote.step, vote.node, vote.seal);
-            if self.votes.contains_key(&slot) || !self.electorate.power.contains_key(&vote.node) {
-                continue;
-            }
-            if !vote.is_signed(&self.place) {
-                return Err("the peer sent a vote with a wrong signature".to_owned());
-            }
-            is_new |= self.record(vote.clone());
-        }
-        Ok(is_new)
-    }
-
-    fn record(&mut self, signed: SignedVote) -> bool {
+    /// Records a vote whose signature was checked. Returns whether it is new and needed.
+    fn record_vote(&mut self, signed: SignedVote) -> bool {
         let Some(vote) = signed.vote() else { return false };
+
         let slot = (signed.round, signed.step, signed.node);
-        let mut earlier =
-            self.votes.keys().filter(|(round, step, node, _)| (*round, *step, *node) == slot);
-        if earlier.any(|(.., seal)| *seal != signed.seal) {
+        let contradicts = self.votes.keys().any(|(round, step, node, seal)| {
+            (*round, *step, *node) == slot && *seal != signed.seal
+        });
+        if contradicts {
             self.contradicting.insert(signed.node);
         }
-        let is_new = match signed.node == self.rounds.me() {
-            true => {
-                self.rounds.recall(vote);
-                true
-            }
-            false => self.rounds.vote(signed.node, vote),
-        };
-        if is_new {
-            // As the rounds do: of rounds above its own a node keeps the newest of each other node.
-            let present = self.rounds.round();
-            if signed.round > present {
-                self.votes.retain(|(round, _, node, _), _| {
-                    *node != signed.node || *round <= present || *round == signed.round
-                });
-            }
-            self.votes.insert((signed.round, signed.step, signed.node, signed.seal), signed);
+
+        if signed.node == self.rounds.me() {
+            self.rounds.recall(vote);
+        } else if !self.rounds.vote(signed.node, vote) {
+            return false;
         }
-        is_new
+
+        // Like `Rounds`, keep only each node's newest round among the rounds above the current round.
+        let current = self.rounds.round();
+        if signed.round > current {
+            self.votes.retain(|(round, _, node, _), _| {
+                *node != signed.node || *round <= current || *round == signed.round
+            });
+        }
+
+        self.votes.insert((signed.round, signed.step, signed.node, signed.seal), signed);
+        true
     }
 
-    /// Adds a proposed seal with its contents, if it may follow the newest one. Returns whether it is new and a signed
+    /// Adds a proposed seal with its contents, if it may follow the newest seal. Returns whether it is new and a signed
     /// message names it.
-    fn consider(&mut self, value: Value) -> bool {
+    fn add_candidate(&mut self, value: Value) -> bool {
         let Value { seal, contents } = &value;
         let id = seal.id();
-        let follows = (seal.page, seal.height, seal.previous)
-            == (self.place.page, self.place.height, self.place.previous);
+
+        let place = PageHeight { page: seal.page, height: seal.height, previous: seal.previous };
+        if place != self.place || seal.contents != contents.root() {
+            return false;
+        }
+
         let is_named = self.proposals.values().any(|proposal| proposal.seal == id)
             || self.votes.values().any(|vote| vote.seal == id);
         let has_capacity = is_named || self.candidates.len() < CANDIDATES_MAX;
-        if !follows
-            || seal.contents != contents.root()
-            || !has_capacity
-            || self.candidates.contains_key(&id)
-        {
+        if !has_capacity || self.candidates.contains_key(&id) {
             return false;
         }
+
         self.candidates.insert(id, Candidate { value, proposal: None, is_judged: false });
         is_named
     }
 
-    /// Something is to be sealed, by this node's own state and clock.
+    /// Starts the rounds, because this node's own state and clock call for a seal.
     pub fn start(&mut self, ticks: u64) {
         self.rounds.start(ticks);
     }
 
-    /// Nothing is to be sealed any more, by this node's own state.
+    /// Pauses the rounds, because this node's own state has nothing left to seal.
     pub fn rest(&mut self) {
         self.rounds.rest();
     }
 
-    /// Does everything that this node can do now. `may_propose` may refuse a seal of its own.
+    /// Does everything that this node can do now. `may_propose` can refuse a seal that this node would propose.
     pub fn step(
         &mut self,
         page: &Governance,
@@ -496,21 +450,26 @@ impl OpenHeight {
         let mut is_refused = false;
         loop {
             self.judge(page, clocks.unix, find);
+
             if !is_refused && self.rounds.is_to_propose(&self.electorate) {
                 let left_out = self.objections.upheld(&self.electorate);
-                let made = page.propose_without(&left_out, clocks.unix, !self.has_quorum_online());
-                let made = made.ok().filter(&mut *may_propose);
-                is_refused = made.is_none();
-                made.into_iter().for_each(|proposal| self.propose(proposal, node));
+                match page.propose_without(&left_out, clocks.unix, !self.has_quorum_online()) {
+                    Ok(proposal) if may_propose(&proposal) => self.propose(proposal, node),
+                    _ => is_refused = true,
+                }
             }
             let round = self.rounds.round();
             let actions = self.rounds.step(clocks.ticks, &self.electorate);
-            // The proposal of a new round has to be judged, and peers may have votes that were of no use before.
-            let has_moved = self.rounds.round() != round;
-            self.version += u64::from(has_moved);
+
+            // The proposal of a new round has to be judged, and peers may have votes that were not needed before.
+            let is_new_round = self.rounds.round() != round;
+            if is_new_round {
+                self.version += 1;
+            }
             let is_done = actions.is_empty()
-                && !has_moved
+                && !is_new_round
                 && (is_refused || !self.rounds.is_to_propose(&self.electorate));
+
             for action in actions {
                 match action {
                     Action::Vote(vote) => {
@@ -530,8 +489,9 @@ impl OpenHeight {
                     }
                 }
             }
+
             if is_done {
-                self.tidy();
+                self.prune();
                 return stepped;
             }
         }
@@ -544,10 +504,11 @@ impl OpenHeight {
         self.version += 1;
     }
 
-    /// Says to which registers of a proposed seal this node objects (S4).
+    /// Objects to the registers that a proposed seal changes differently than this node would (S4).
     fn object(&mut self, page: &Governance, round: u32, node: &SecretKey, find: Lookup) {
-        let proposed = self.proposals.get(&round).and_then(|one| self.candidates.get(&one.seal));
-        let Some(Candidate { value, proposal: Some(_), .. }) = proposed else { return };
+        let Some(proposed) = self.proposals.get(&round) else { return };
+        let candidate = self.candidates.get(&proposed.seal);
+        let Some(Candidate { value, proposal: Some(_), .. }) = candidate else { return };
         let find = |id: &Id| self.listed.get(id).cloned().or_else(|| find(id));
         let differing = page.differing(&value.contents, &find);
         if !differing.is_empty() {
@@ -556,30 +517,32 @@ impl OpenHeight {
     }
 
     fn propose(&mut self, proposal: SealProposal, node: &SecretKey) {
-        let (seal, contents) = (proposal.seal.clone(), proposal.contents.clone());
-        let id = seal.id();
+        let value = Value { seal: proposal.seal.clone(), contents: proposal.contents.clone() };
+        let id = value.seal.id();
+
         let proposed = self.rounds.propose(id);
-        self.version += 1;
         self.proposals.insert(proposed.round, SignedProposal::sign(&self.place, &proposed, node));
-        let value = Value { seal, contents };
+        self.version += 1;
+
         let candidate = Candidate { value, proposal: Some(proposal), is_judged: true };
         self.candidates.insert(id, candidate);
     }
 
-    /// Judges the seals on which the rounds wait.
+    /// Judges the seals that the rounds are waiting for.
     fn judge(&mut self, page: &Governance, clock: u64, find: Lookup) {
         for id in self.rounds.wanted(&self.electorate) {
-            let Some(candidate) = self.candidates.get_mut(&id).filter(|one| !one.is_judged) else {
+            let Some(candidate) = self.candidates.get_mut(&id) else { continue };
+            if candidate.is_judged {
                 continue;
-            };
+            }
             candidate.is_judged = true;
+
             let listed = &self.listed;
             let find = |id: &Id| listed.get(id).cloned().or_else(|| find(id));
-            let Some((judgement, proposal)) = judged(page, &candidate.value, clock, &find) else {
-                continue;
-            };
-            candidate.proposal = proposal;
-            self.rounds.judge(id, judgement);
+            if let Some((judgement, proposal)) = judge_seal(page, &candidate.value, clock, &find) {
+                candidate.proposal = proposal;
+                self.rounds.judge(id, judgement);
+            }
         }
     }
 
@@ -590,9 +553,11 @@ impl OpenHeight {
         seal: &Id,
     ) -> Option<(SealRecord, SealProposal)> {
         let proposal = self.candidates.get(seal)?.proposal.clone()?;
-        Some((proposal.certified(self.certificate(page, round, seal)), proposal))
+        let record = proposal.certified(self.certificate(page, round, seal));
+        Some((record, proposal))
     }
 
+    /// Builds the certificate from the precommits for a seal.
     fn certificate(&self, page: &Governance, round: u32, seal: &Id) -> Certificate {
         let mut commits: BTreeMap<RawKey, Commit> = BTreeMap::new();
         let mut presences = Vec::new();
@@ -600,46 +565,43 @@ impl OpenHeight {
             let node = speaker.node.raw();
             let slot = (round, Step::Precommit as u8, node, *seal);
             let Some(vote) = self.votes.get(&slot) else { continue };
+
             let commit = Commit { node, seats: Vec::new(), signature: vote.signature };
             commits.entry(node).or_insert(commit).seats.push(speaker.participant.raw());
             presences.extend(speaker.unsealed.map(|presence| Rdata(presence.bytes().into())));
         }
+
         presences.sort_unstable();
         let mut commits: Vec<Commit> = commits.into_values().collect();
-        commits.iter_mut().for_each(|commit| commit.seats.sort_unstable());
+        for commit in &mut commits {
+            commit.seats.sort_unstable();
+        }
         let sealed = |key: &PublicKey| page.sealed_presence(key).cloned();
         Certificate { round, commits, presences }.shortened(SEATS_LISTED_MAX, page.page(), &sealed)
     }
 
-    /// Drops what the rounds have no use for.
-    fn tidy(&mut self) {
-        let (rounds, me) = (&self.rounds, self.rounds.me());
-        let newest = rounds.round();
+    /// Drops the messages, candidates and statements that the rounds no longer need.
+    fn prune(&mut self) {
+        let rounds = &self.rounds;
         self.votes.retain(|(round, ..), _| rounds.keeps(*round));
-        self.proposals.retain(|round, _| *round >= newest);
-        let kept: Vec<Id> = rounds.kept().collect();
-        let named: OrdSet<Id> = self
-            .proposals
-            .values()
-            .map(|proposal| proposal.seal)
-            .chain(self.votes.values().map(|vote| vote.seal))
-            .chain(kept)
-            .collect();
+        self.proposals.retain(|round, _| *round >= rounds.round());
+
+        let proposed = self.proposals.values().map(|proposal| proposal.seal);
+        let voted = self.votes.values().map(|vote| vote.seal);
+        let named: OrdSet<Id> = proposed.chain(voted).chain(rounds.kept()).collect();
         let before = self.candidates.len();
         self.candidates.retain(|id, _| named.contains(id));
+
         if self.candidates.len() < before && !self.listed.is_empty() {
-            let ids = self.candidates.values().flat_map(|one| one.value.contents.ids());
-            let ids: BTreeSet<&Id> = ids.collect();
+            let ids: BTreeSet<&Id> = self
+                .candidates
+                .values()
+                .flat_map(|candidate| candidate.value.contents.ids())
+                .collect();
             self.listed.retain(|id, _| ids.contains(id));
         }
-        debug_assert!(self.votes.values().filter(|vote| vote.node == me).count() < 64);
-    }
 
-    /// The marks of all messages that this node has.
-    pub fn marks(&self) -> impl Iterator<Item = u64> {
-        let votes = self.votes.values().map(SignedVote::mark);
-        let proposals = self.proposals.values().map(SignedProposal::mark);
-        votes.chain(proposals).chain(self.objections.iter().map(SignedObjection::mark))
+        debug_assert!(self.votes.values().filter(|vote| vote.node == rounds.me()).count() < 64);
     }
 
     /// Statements that proposed seals list and that are not here.
@@ -648,86 +610,16 @@ impl OpenHeight {
         let listed = open.flat_map(|candidate| candidate.value.contents.ids());
         listed.filter(|id| !self.listed.contains_key(*id) && find(id).is_none()).copied().collect()
     }
-
-    /// Seals that are voted on, and whose contents are not here.
-    fn wanted(&self) -> Vec<Id> {
-        // A node that no longer needs a proposed seal still passes it on.
-        let proposed = self.proposals.values().map(|proposal| proposal.seal);
-        let named: BTreeSet<Id> = proposed.chain(self.rounds.wanted(&self.electorate)).collect();
-        named.into_iter().filter(|id| !self.candidates.contains_key(id)).collect()
-    }
-
-    /// Whether a peer is missing something.
-    pub fn news_for(&self, peer: &PublicKey) -> News {
-        let known = self.known_by.get(peer);
-        let is_new = |mark: u64| known.is_none_or(|known| !known.contains(&mark));
-        let me = self.rounds.me();
-        let votes = self.votes.values().map(|vote| (vote.node, vote.mark()));
-        let proposals = self.proposals.values().map(|one| (one.node, one.mark()));
-        let decides = self.electorate.power.contains_key(&peer.raw());
-        let objections = self.objections.iter().map(|one| (one.node, one.mark()));
-        let said = votes.chain(proposals).chain(objections);
-        let new = said.filter(|(_, mark)| is_new(*mark));
-        let news = new.map(|(node, _)| match node == me && decides {
-            true => News::Own,
-            false => News::OfOthers,
-        });
-        let is_of_use = decides || self.has_waited && self.electorate.power.contains_key(&me);
-        let is_first = is_of_use && !self.may_vote() && !self.answered.contains(&peer.raw());
-        let is_lacking = !self.wanted().is_empty();
-        let asks = is_first.then_some(News::Own).or(is_lacking.then_some(News::OfOthers));
-        news.chain(asks).max().unwrap_or(News::None)
-    }
-
-    /// Notes that a peer has everything that is here.
-    pub fn told(&mut self, peer: &PublicKey) {
-        let marks = self.marks().collect();
-        self.known_by.insert(*peer, marks);
-    }
-
-    /// Notes that it is not known any more what a peer has.
-    pub fn untold(&mut self, peer: &PublicKey) {
-        self.known_by.remove(peer);
-    }
-
-    /// Everything that a peer is missing, and the seals that it wants, up to a size.
-    pub fn messages_for(&self, peer: &PublicKey, wanted: &[Id], bytes_max: usize) -> RoundMessages {
-        let has = self.known_by.get(peer);
-        let known = |mark: u64| has.is_some_and(|has| has.contains(&mark));
-        let mut messages = RoundMessages::new(self.place);
-        messages.set_marks(self.marks());
-        messages.wanted = self.wanted();
-        let new_votes = self.votes.values().filter(|vote| !known(vote.mark()));
-        messages.votes = new_votes.take(VOTES_SENT_MAX).cloned().collect();
-        let new = self.proposals.values().filter(|proposal| !known(proposal.mark()));
-        messages.proposals = new.cloned().collect();
-        let new = self.objections.iter().filter(|objection| !known(objection.mark()));
-        messages.objections = new.cloned().collect();
-        let mut free_bytes = bytes_max.saturating_sub(codec::encode(&messages).len());
-        let proposed = messages.proposals.iter().map(|proposal| proposal.seal);
-        let mut values: Vec<Id> = proposed.chain(wanted.iter().copied()).collect();
-        values.sort_unstable();
-        values.dedup();
-        for id in values {
-            let Some(candidate) = self.candidates.get(&id) else { continue };
-            let bytes = codec::encode(&candidate.value).len() + 8;
-            if bytes <= free_bytes {
-                free_bytes -= bytes;
-                messages.values.push(candidate.value.clone());
-            }
-        }
-        messages
-    }
 }
 
-/// For the log: the round, and what each node said in it.
+/// For the log: the round, and each node's votes in it.
 impl fmt::Display for OpenHeight {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let round = self.rounds.round();
         write!(f, "height {}, round {round}, may vote: {}", self.place.height, self.may_vote())?;
         for vote in self.votes.values().filter(|vote| vote.round == round) {
-            let (step, node) = (vote.step, Id::from_bytes(vote.node.0));
-            write!(f, "; {} step {step}: {}", node.short(), vote.seal.short())?;
+            let node = Id::from_bytes(vote.node.0);
+            write!(f, "; {} step {}: {}", node.short(), vote.step, vote.seal.short())?;
         }
         Ok(())
     }
@@ -735,18 +627,14 @@ impl fmt::Display for OpenHeight {
 
 /// Proposed seals that are remembered without any vote or proposal that names them (choice).
 const CANDIDATES_MAX: usize = 8;
-/// Peers of which it is remembered what they have (choice: more than can be connected).
-const PEERS_KNOWN_MAX: usize = 1024;
-/// Votes in one message (choice: 150 bytes each).
-const VOTES_SENT_MAX: usize = 256;
 
 fn place_above(page: &Governance) -> PageHeight {
     let head = page.page().head();
     PageHeight { page: page.page().id(), height: head.height + 1, previous: head.seal }
 }
 
-/// A node's judgement of a proposed seal, and the page under that seal. None: statements that it lists are not here.
-fn judged(
+/// A node's judgement of a proposed seal, and the page under that seal. `None` if listed statements are missing.
+fn judge_seal(
     page: &Governance,
     value: &Value,
     clock: u64,
@@ -777,13 +665,17 @@ impl Governance {
         let due = head.time.saturating_add(self.page.parameters().seal_interval.into());
         // A clock behind the newest seal cannot measure an interval.
         let is_early = seal.time < due && self.check_clock(clock).is_ok();
+
         let ends = self.ends.get_min().is_some_and(|(until, _)| *until <= seal.time);
         let expires = self.expiring(seal.time).next().is_some()
             && !self.would_expire_recent(seal.time, clock);
-        match contents.is_empty() && !ends && !expires {
-            true => Err(Unready::Nothing),
-            false if is_early => Err(Unready::TooEarly(due)),
-            false => Ok(()),
+
+        if contents.is_empty() && !ends && !expires {
+            return Err(Unready::Nothing);
         }
+        if is_early {
+            return Err(Unready::TooEarly(due));
+        }
+        Ok(())
     }
 }

@@ -1,12 +1,13 @@
 //! Consensus on the next seal of a page, among the nodes that speak for its seats (S2, S3).
 //!
 //! [`Rounds`] is Tendermint (arXiv 1807.04938) for one height, as a state machine without clock, disk, network and
-//! signatures. Messages are recorded in any order; [`Rounds::step`] then applies every rule that holds, and returns what
-//! this node says. A caller has to store [`Rounds`] durably before it sends any of that (S5).
+//! signatures. Messages are recorded in any order; [`Rounds::step`] then applies every rule that holds, and returns the
+//! messages to send. A caller has to store [`Rounds`] durably before it sends any of them (S5).
 //!
-//! It differs from the paper in three places. A quorum of prevotes needs no proposal, only the seal itself. Votes of one
-//! node for several seals count for each of them, since otherwise the order of arrival would decide what a liar said. A
-//! round in which no seal can get a quorum any more ends immediately. The module `timers` has the waits.
+//! It differs from the paper in three places. A quorum of prevotes needs no proposal, only the seal itself. Votes of
+//! one node for several seals count for each of them, since otherwise the order of arrival would decide which vote of a
+//! dishonest node counts. A round in which no seal can get a quorum any more ends immediately. The module `timers` has
+//! the timeouts.
 
 use std::collections::BTreeMap;
 
@@ -33,14 +34,15 @@ pub struct Electorate {
     pub height: u64,
     /// The power of the seats that each node speaks for.
     pub power: BTreeMap<RawKey, u64>,
-    /// The power of all seats, with a node or without, and that which commits a seal.
+    /// The power of all seats, with or without a node.
     pub total: u64,
+    /// The power that commits a seal.
     pub quorum: u64,
     /// The seats that take turns to propose: the node of each, and the sum of powers up to it.
     pub turns: Vec<(u64, Option<RawKey>)>,
 }
 
-/// A vote of a node. Without a seal it is for none in this round.
+/// A vote of a node. A vote without a seal is Tendermint's nil vote.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Vote {
     pub round: u32,
@@ -122,10 +124,11 @@ pub struct Rounds {
     judged: BTreeMap<Id, Judgement>,
     /// When the phase ends without a quorum, in milliseconds of a monotonic clock.
     deadline: Option<Tick>,
-    /// When the timer of that deadline began.
-    counted_from: Option<Tick>,
+    /// When the timer of that deadline started.
+    timer_started: Option<Tick>,
+    /// Whether the phase has timed out.
     is_late: bool,
-    /// As [`Rounds::note_online`].
+    /// Set by [`Rounds::note_online`].
     online: Option<Online>,
     unix: Timestamp,
     wait: Option<Wait>,
@@ -137,7 +140,7 @@ impl Electorate {
         nodes.into_iter().filter_map(|node| self.power.get(node)).sum()
     }
 
-    /// The least power of which one honest node is a part, whatever the others are: `T - q + 1` (S3).
+    /// The least power that is sure to include an honest node: `T - q + 1` (S3).
     pub fn skip(&self) -> u64 {
         self.total - self.quorum + 1
     }
@@ -148,17 +151,20 @@ impl Electorate {
         if let Some((node, _)) = self.power.iter().find(|(_, power)| **power >= self.quorum) {
             return Some(*node);
         }
-        let (all, _) = self.turns.last()?;
-        let (height, round) = (self.height.to_be_bytes(), round.to_be_bytes());
+
+        let (total_power, _) = self.turns.last()?;
+        let height = self.height.to_be_bytes();
+        let round = round.to_be_bytes();
         let hash = Id::hash(&[b"djdns/1/proposer/", self.page.as_bytes(), &height, &round]);
-        let number = u64::from_be_bytes(*hash.as_bytes().first_chunk()?) % all;
+        let number = u64::from_be_bytes(*hash.as_bytes().first_chunk()?) % total_power;
+
         let seat = self.turns.partition_point(|(up_to, _)| *up_to <= number);
         self.turns.get(seat)?.1
     }
 }
 
 impl Rounds {
-    /// A node that has said nothing at this height.
+    /// A node that has sent nothing at this height.
     pub fn new(me: RawKey) -> Rounds {
         Rounds {
             me,
@@ -172,7 +178,7 @@ impl Rounds {
             proposed: BTreeMap::new(),
             judged: BTreeMap::new(),
             deadline: None,
-            counted_from: None,
+            timer_started: None,
             is_late: false,
             online: None,
             unix: Timestamp::EPOCH,
@@ -180,13 +186,13 @@ impl Rounds {
         }
     }
 
-    /// Continues after a restart. The node's own votes are to be [recalled](Rounds::recall) then.
+    /// Continues after a restart. The caller then has to [recall](Rounds::recall) the node's own votes.
     pub fn restore(me: RawKey, memory: Memory) -> Rounds {
         let Memory { round, locked, valid } = memory;
         Rounds { round, locked, valid, ..Rounds::new(me) }
     }
 
-    /// The bytes to store before anything is sent.
+    /// The state to store before anything is sent.
     pub fn memory(&self) -> Memory {
         Memory { round: self.round, locked: self.locked, valid: self.valid }
     }
@@ -216,7 +222,7 @@ impl Rounds {
         [self.locked, self.valid].into_iter().flatten().map(|(_, seal)| seal)
     }
 
-    /// Whether messages of this round are still of use.
+    /// Whether messages of this round are still needed.
     pub fn keeps(&self, round: u32) -> bool {
         let proposed = self.proposed.get(&self.round).and_then(|proposed| proposed.valid_round);
         round.saturating_add(ROUNDS_KEPT) >= self.round
@@ -231,20 +237,25 @@ impl Rounds {
         }
     }
 
-    /// Records a vote of another node, whose signature was checked. Returns whether it is new and of use.
+    /// Records a vote of another node, whose signature was checked. Returns whether it is new and needed.
     ///
-    /// Of rounds above its own, this node keeps only the newest of each other node: that is enough to follow them.
+    /// Of the rounds above its own, this node keeps only each other node's newest round. That is enough to follow them.
     pub fn vote(&mut self, node: RawKey, vote: Vote) -> bool {
         if node == self.me || !self.keeps(vote.round) {
             return false;
         }
+
         let newest = self.newest.get(&node).copied();
         if vote.round > self.round && newest.is_some_and(|newest| vote.round < newest) {
             return false;
         }
-        if let Some(passed) = newest.filter(|newest| *newest > self.round && *newest < vote.round) {
-            self.drop_votes(&node, passed);
+        if let Some(newest) = newest
+            && self.round < newest
+            && newest < vote.round
+        {
+            self.drop_votes(&node, newest);
         }
+
         self.newest.insert(node, newest.unwrap_or_default().max(vote.round));
         self.record(node, vote)
     }
@@ -261,36 +272,40 @@ impl Rounds {
     fn record(&mut self, node: RawKey, vote: Vote) -> bool {
         let slot = self.votes.entry((vote.round, vote.step)).or_default();
         let is_shared =
-            slot.iter().any(|(other, said)| *other != node && said.contains(&vote.seal));
-        let said = slot.entry(node).or_default();
-        // A seal that other nodes vote for, too, always counts: else a liar could use up its places first.
-        let is_new = !said.contains(&vote.seal) && (said.len() < ROUND_VOTES_MAX || is_shared);
+            slot.iter().any(|(other, seals)| *other != node && seals.contains(&vote.seal));
+        let seals = slot.entry(node).or_default();
+
+        // A vote for a seal that other nodes also vote for always counts. Otherwise a dishonest node could use up its
+        // limit first.
+        let is_new = !seals.contains(&vote.seal) && (seals.len() < ROUND_VOTES_MAX || is_shared);
         if is_new {
-            said.push(vote.seal);
+            seals.push(vote.seal);
         }
         is_new
     }
 
-    /// Records the proposal of another node. Returns whether it is new and of use.
+    /// Records the proposal of another node. Returns whether it is new and needed.
     pub fn proposal(&mut self, node: RawKey, proposed: Proposed, electorate: &Electorate) -> bool {
-        let is_sound = proposed.valid_round.is_none_or(|valid| valid < proposed.round);
-        let is_near =
-            (self.round..=self.round.saturating_add(ROUNDS_KEPT)).contains(&proposed.round);
-        let is_new = is_sound
-            && is_near
-            && !self.proposed.contains_key(&proposed.round)
-            && electorate.proposer(proposed.round) == Some(node);
-        if is_new {
-            self.proposed.insert(proposed.round, proposed);
+        let is_well_formed = proposed.valid_round.is_none_or(|valid| valid < proposed.round);
+        let near_rounds = self.round..=self.round.saturating_add(ROUNDS_KEPT);
+        if !is_well_formed || !near_rounds.contains(&proposed.round) {
+            return false;
         }
-        is_new
+        if self.proposed.contains_key(&proposed.round) {
+            return false;
+        }
+        if electorate.proposer(proposed.round) != Some(node) {
+            return false;
+        }
+
+        self.proposed.insert(proposed.round, proposed);
+        true
     }
 
     /// Re-enters the current round: this node speaks for a seat from now on, and has not voted in it.
     pub fn take_seat(&mut self) {
         if self.is_open() && self.voted < Some((self.round, Step::Prevote)) {
-            (self.phase, self.wait) = (Phase::Idle, None);
-            self.stop_timers();
+            self.become_idle();
         }
     }
 
@@ -300,16 +315,18 @@ impl Rounds {
         *known = judgement.max(*known);
     }
 
-    /// Takes over an earlier vote of this node: from its storage, or from a peer that remembers more than that (S5).
+    /// Restores an earlier vote of this node, from its storage or from a peer that remembers more (S5).
     pub fn recall(&mut self, vote: Vote) {
         self.voted = self.voted.max(Some((vote.round, vote.step)));
         self.record(self.me, vote);
+
         if vote.step == Step::Precommit
             && let Some(seal) = vote.seal
             && self.locked.is_none_or(|(round, _)| round < vote.round)
         {
             self.locked = Some((vote.round, seal));
         }
+
         if self.voted >= Some((self.round, Step::Prevote)) {
             self.round = vote.round.max(self.round);
             self.stop_timers();
@@ -320,12 +337,17 @@ impl Rounds {
         }
     }
 
-    /// Stops taking part until there is something to seal again. Not while a seal may already be decided elsewhere.
+    /// Stops taking part until there is something to seal again, unless a seal may already be decided elsewhere.
     pub fn rest(&mut self) {
         if self.is_open() && self.locked.is_none() && self.valid.is_none() {
-            (self.phase, self.wait) = (Phase::Idle, None);
-            self.stop_timers();
+            self.become_idle();
         }
+    }
+
+    fn become_idle(&mut self) {
+        self.phase = Phase::Idle;
+        self.wait = None;
+        self.stop_timers();
     }
 
     /// Whether it is this node's turn to make and [propose](Rounds::propose) a seal.
@@ -345,28 +367,31 @@ impl Rounds {
         proposed
     }
 
-    /// The seals on which this node needs a (better) judgement to go on.
+    /// The seals that this node has to judge, or judge again, before it can continue.
     pub fn wanted(&self, electorate: &Electorate) -> Vec<Id> {
-        let proposed = self
-            .proposed
-            .get(&self.round)
-            .filter(|_| matches!(self.phase, Phase::Idle | Phase::Propose));
-        let is_open = |seal: &Id| {
-            !matches!(self.judged.get(seal), Some(Judgement::Invalid | Judgement::Fresh))
-        };
-        let mut wanted: Vec<Id> =
-            proposed.map(|proposed| proposed.seal).filter(is_open).into_iter().collect();
-        let supported = self
-            .votes
-            .keys()
-            .filter_map(|(round, step)| self.with_quorum(*round, *step, electorate));
-        wanted.extend(supported.flatten().filter(|seal| !self.judged.contains_key(seal)));
+        let mut wanted = Vec::new();
+
+        if matches!(self.phase, Phase::Idle | Phase::Propose)
+            && let Some(Proposed { seal, .. }) = self.proposed.get(&self.round)
+            && !matches!(self.judged.get(seal), Some(Judgement::Invalid | Judgement::Fresh))
+        {
+            wanted.push(*seal);
+        }
+
+        for (round, step) in self.votes.keys() {
+            if let Some(Some(seal)) = self.with_quorum(*round, *step, electorate)
+                && !self.judged.contains_key(&seal)
+            {
+                wanted.push(seal);
+            }
+        }
+
         wanted.sort_unstable();
         wanted.dedup();
         wanted
     }
 
-    /// Applies every rule that holds, and returns what this node says, in order.
+    /// Applies every rule that holds, and returns this node's actions in order.
     pub fn step(&mut self, now: u64, electorate: &Electorate) -> Vec<Action> {
         let now = Tick(now);
         let mut actions = Vec::new();
@@ -374,87 +399,101 @@ impl Rounds {
         actions
     }
 
-    /// Applies the first rule that changes something.
+    /// Applies the first rule that changes something. Returns whether there was such a rule.
     fn advance(&mut self, now: Tick, electorate: &Electorate, actions: &mut Vec<Action>) -> bool {
+        // A quorum of precommits in any round decides the seal.
         if let Some((round, seal)) = self.committed(electorate) {
             self.phase = Phase::Decided;
             self.deadline = None;
             actions.push(Action::Decide { round, seal });
             return true;
         }
-        if let Some(round) = self.round_of_others(electorate) {
+
+        if let Some(round) = self.round_to_skip_to(electorate) {
             self.enter(round, now);
             return true;
         }
+
         if let Some((round, seal)) = self.late_quorum(electorate)
             && self.valid.is_none_or(|(valid, _)| valid < round)
         {
             self.valid = Some((round, seal));
         }
+
+        // A quorum of prevotes in this round makes the seal valid, and this node votes for it.
         if self.phase != Phase::Idle
             && let Some(Some(seal)) = self.with_quorum(self.round, Step::Prevote, electorate)
             && self.replays(&seal)
         {
             self.valid = Some((self.round, seal));
             match self.phase {
-                Phase::Propose => return self.say(Step::Prevote, Some(seal), electorate, actions),
+                Phase::Propose => {
+                    self.cast_vote(Step::Prevote, Some(seal), electorate, actions);
+                    return true;
+                }
                 Phase::Prevote => {
                     self.locked = Some((self.round, seal));
-                    return self.say(Step::Precommit, Some(seal), electorate, actions);
+                    self.cast_vote(Step::Precommit, Some(seal), electorate, actions);
+                    return true;
                 }
                 _ => {}
             }
         }
+
         self.run_timers(now, electorate);
         match self.phase {
             Phase::Idle => self.join(now),
-            Phase::Propose => {
-                let is_nil = self.with_quorum(self.round, Step::Prevote, electorate) == Some(None);
-                match is_nil {
-                    true => self.say(Step::Prevote, None, electorate, actions),
-                    false => self.prevote(electorate, actions),
-                }
+            Phase::Propose if self.has_nil_quorum(electorate) => {
+                self.cast_vote(Step::Prevote, None, electorate, actions);
+                true
             }
-            Phase::Prevote => {
-                let is_nil = self.with_quorum(self.round, Step::Prevote, electorate) == Some(None);
-                (is_nil || self.is_late) && self.say(Step::Precommit, None, electorate, actions)
+            Phase::Propose => self.propose_or_prevote(electorate, actions),
+            Phase::Prevote if self.has_nil_quorum(electorate) || self.is_late => {
+                self.cast_vote(Step::Precommit, None, electorate, actions);
+                true
             }
-            Phase::Precommit => {
-                let is_over = self.is_late || self.is_hopeless(Step::Precommit, electorate);
-                if is_over {
-                    self.enter(self.round.saturating_add(1), now);
-                }
-                is_over
+            Phase::Precommit if self.is_late || self.is_hopeless(Step::Precommit, electorate) => {
+                self.enter(self.round.saturating_add(1), now);
+                true
             }
-            Phase::Decided => false,
+            Phase::Prevote | Phase::Precommit | Phase::Decided => false,
         }
+    }
+
+    /// Whether a quorum has prevoted for no seal in this round.
+    fn has_nil_quorum(&self, electorate: &Electorate) -> bool {
+        self.with_quorum(self.round, Step::Prevote, electorate) == Some(None)
     }
 
     /// Begins a round.
     fn enter(&mut self, round: u32, now: Tick) {
-        (self.round, self.phase) = (round, Phase::Propose);
+        self.round = round;
+        self.phase = Phase::Propose;
         self.start_timer(now);
-        self.proposed.retain(|of, _| *of >= round);
+
+        self.proposed.retain(|proposed_in, _| *proposed_in >= round);
         let kept: Vec<(u32, Step)> =
-            self.votes.keys().filter(|(of, _)| self.keeps(*of)).copied().collect();
+            self.votes.keys().filter(|(voted_in, _)| self.keeps(*voted_in)).copied().collect();
         self.votes.retain(|slot, _| kept.contains(slot));
     }
 
-    /// Takes part because another node has proposed a seal that this node would make as well.
+    /// Takes part if another node has proposed a seal that this node would make as well. Returns whether it does.
     ///
-    /// It begins with its own round, whatever the round of the proposal. Else one liar could take it away from nodes that
-    /// need its votes, and none of them would ever go on.
+    /// The node starts in its own round, whatever the round of the proposal. Otherwise one dishonest node could draw it
+    /// away from the nodes that need its votes, and none of them would ever continue.
     fn join(&mut self, now: Tick) -> bool {
         let is_fresh =
             |proposed: &Proposed| self.judged.get(&proposed.seal) == Some(&Judgement::Fresh);
-        let is_opened = self.proposed.values().any(is_fresh);
-        if is_opened {
-            self.enter(self.round, now);
+        if !self.proposed.values().any(is_fresh) {
+            return false;
         }
-        is_opened
+
+        self.enter(self.round, now);
+        true
     }
 
-    fn prevote(&mut self, electorate: &Electorate, actions: &mut Vec<Action>) -> bool {
+    /// Proposes the valid seal again if it is this node's turn, and otherwise prevotes. Returns false if it has to wait.
+    fn propose_or_prevote(&mut self, electorate: &Electorate, actions: &mut Vec<Action>) -> bool {
         if let Some((valid_round, seal)) = self.valid
             && !self.proposed.contains_key(&self.round)
             && electorate.proposer(self.round) == Some(self.me)
@@ -464,113 +503,136 @@ impl Rounds {
             actions.push(Action::Propose(proposed));
             return true;
         }
-        match self.choice(electorate) {
-            Some(seal) => self.say(Step::Prevote, seal, electorate, actions),
-            None if self.is_late => self.say(Step::Prevote, None, electorate, actions),
-            None => false,
-        }
+
+        let seal = match self.choose_prevote(electorate) {
+            Some(seal) => seal,
+            None if self.is_late => None,
+            None => return false,
+        };
+        self.cast_vote(Step::Prevote, seal, electorate, actions);
+        true
     }
 
-    /// The prevote that the proposal of this round gets. None: that is not known yet.
-    fn choice(&self, electorate: &Electorate) -> Option<Option<Id>> {
+    /// The prevote on this round's proposal. `Some(None)` is a nil vote, and `None` means that it is too early to choose.
+    fn choose_prevote(&self, electorate: &Electorate) -> Option<Option<Id>> {
         let Proposed { valid_round, seal, .. } = *self.proposed.get(&self.round)?;
-        let is_locked_here = self.locked.is_some_and(|(_, locked)| locked == seal);
-        match (*self.judged.get(&seal)?, valid_round) {
+        let judgement = *self.judged.get(&seal)?;
+        let is_locked_on_it = self.locked.is_some_and(|(_, locked)| locked == seal);
+
+        match (judgement, valid_round) {
             (Judgement::Invalid, _) => Some(None),
-            (_, Some(valid)) => {
-                let slot = self.votes.get(&(valid, Step::Prevote));
-                if slot
-                    .is_none_or(|slot| support(slot, &Some(seal), electorate) < electorate.quorum)
-                {
+            (_, Some(valid_round)) => {
+                // The node waits until it has seen the quorum that the proposer refers to.
+                let prevotes = self.votes.get(&(valid_round, Step::Prevote))?;
+                if support(prevotes, &Some(seal), electorate) < electorate.quorum {
                     return None;
                 }
-                let is_free = self.locked.is_none_or(|(locked, _)| locked <= valid);
-                Some(Some(seal).filter(|_| is_free || is_locked_here))
+
+                let may_unlock = self.locked.is_none_or(|(locked, _)| locked <= valid_round);
+                if may_unlock || is_locked_on_it { Some(Some(seal)) } else { Some(None) }
             }
-            (_, None) if is_locked_here => Some(Some(seal)),
+            (_, None) if is_locked_on_it => Some(Some(seal)),
             (_, None) if self.locked.is_some() => Some(None),
             (Judgement::Fresh, None) => Some(Some(seal)),
-            // Statements that are under way may still settle this.
+            // Statements that are still in transit may change the judgement.
             (Judgement::Replays, None) => None,
         }
     }
 
-    /// Votes, unless this node has voted in this step before, and waits for the others.
-    fn say(
+    /// Enters the phase of this step, and votes unless this node has already voted in it.
+    fn cast_vote(
         &mut self,
         step: Step,
         seal: Option<Id>,
         electorate: &Electorate,
         actions: &mut Vec<Action>,
-    ) -> bool {
+    ) {
         self.phase = match step {
             Step::Prevote => Phase::Prevote,
             Step::Precommit => Phase::Precommit,
         };
         self.stop_timers();
-        // A node that speaks for no seat follows the rounds, and says nothing: it may get a seat, and then has to vote.
+
+        // A node without a seat follows the rounds without voting, because it may get a seat and then has to vote.
         if electorate.power.contains_key(&self.me) && self.voted < Some((self.round, step)) {
-            self.voted = Some((self.round, step));
             let vote = Vote { round: self.round, step, seal };
+            self.voted = Some((self.round, step));
             self.record(self.me, vote);
             actions.push(Action::Vote(vote));
         }
-        true
     }
 
-    /// The highest round above this node's own that an honest node has reached.
-    fn round_of_others(&self, electorate: &Electorate) -> Option<u32> {
-        let is_above =
-            |round: u32| round > self.round || self.phase == Phase::Idle && round == self.round;
+    /// The highest round that an honest node has reached, if it is above this node's round. An idle node also joins
+    /// its own round.
+    fn round_to_skip_to(&self, electorate: &Electorate) -> Option<u32> {
         let mut newest: Vec<(u32, &RawKey)> =
             self.newest.iter().map(|(node, round)| (*round, node)).collect();
-        newest.sort_unstable_by(|one, other| other.cmp(one));
+        newest.sort_unstable_by(|a, b| b.cmp(a));
+
         let mut power = 0;
-        let reached = newest.into_iter().find(|(_, node)| {
-            power += electorate.power([*node]);
-            power >= electorate.skip()
-        });
-        reached.map(|(round, _)| round).filter(|round| is_above(*round))
+        for (round, node) in newest {
+            power += electorate.power([node]);
+            if power >= electorate.skip() {
+                let is_ahead =
+                    round > self.round || (self.phase == Phase::Idle && round == self.round);
+                return is_ahead.then_some(round);
+            }
+        }
+        None
     }
 
-    /// A seal with a quorum of precommits in one round, if it is known to be sound.
+    /// A seal with a quorum of precommits in one round, if it is known to replay.
     fn committed(&self, electorate: &Electorate) -> Option<(u32, Id)> {
-        let precommits = self.votes.keys().filter(|(_, step)| *step == Step::Precommit);
-        let mut seals = precommits.filter_map(|(round, step)| {
-            Some((*round, self.with_quorum(*round, *step, electorate)??))
-        });
-        seals.find(|(_, seal)| self.replays(seal))
+        self.votes
+            .keys()
+            .filter(|(_, step)| *step == Step::Precommit)
+            .find_map(|(round, step)| self.replayed_with_quorum(*round, *step, electorate))
     }
 
-    /// The newest seal that got a quorum of prevotes in an earlier round, even if the last of them came after it.
+    /// The newest seal that got a quorum of prevotes in an earlier round, even if the last prevote arrived after that round.
     ///
-    /// A node may be locked on it. It accepts no other seal, so the others have to propose this one, too.
+    /// A node may be locked on this seal. That node accepts no other seal, so the other nodes have to propose it too.
     fn late_quorum(&self, electorate: &Electorate) -> Option<(u32, Id)> {
-        let earlier = |(round, step): &&(u32, Step)| *step == Step::Prevote && *round < self.round;
-        let mut seals = self.votes.keys().rev().filter(earlier).filter_map(|(round, step)| {
-            Some((*round, self.with_quorum(*round, *step, electorate)??))
-        });
-        seals.find(|(_, seal)| self.replays(seal))
+        self.votes
+            .keys()
+            .rev()
+            .filter(|(round, step)| *step == Step::Prevote && *round < self.round)
+            .find_map(|(round, step)| self.replayed_with_quorum(*round, *step, electorate))
+    }
+
+    /// The round and the seal that has a quorum in this step, if that seal is known to replay.
+    fn replayed_with_quorum(
+        &self,
+        round: u32,
+        step: Step,
+        electorate: &Electorate,
+    ) -> Option<(u32, Id)> {
+        match self.with_quorum(round, step, electorate) {
+            Some(Some(seal)) if self.replays(&seal) => Some((round, seal)),
+            _ => None,
+        }
     }
 
     fn replays(&self, seal: &Id) -> bool {
         self.judged.get(seal).is_some_and(|judged| *judged >= Judgement::Replays)
     }
 
-    /// The value that a quorum has voted for in a step, if there is one: a seal, or none.
+    /// The value that a quorum has voted for in a step, if any. `Some(None)` is a quorum of nil votes.
     fn with_quorum(&self, round: u32, step: Step, electorate: &Electorate) -> Option<Option<Id>> {
         let slot = self.votes.get(&(round, step))?;
         if electorate.power(slot.keys()) < electorate.quorum {
             return None;
         }
+
         let has_quorum = |seal: &&Option<Id>| support(slot, seal, electorate) >= electorate.quorum;
         slot.values().flatten().find(has_quorum).copied()
     }
 }
 
-/// The power of the nodes that voted for this.
+/// The power of the nodes that voted for this seal, or nil.
 fn support(slot: &Slot, seal: &Option<Id>, electorate: &Electorate) -> u64 {
-    electorate.power(slot.iter().filter(|(_, said)| said.contains(seal)).map(|(node, _)| node))
+    let voters = slot.iter().filter(|(_, seals)| seals.contains(seal)).map(|(node, _)| node);
+    electorate.power(voters)
 }
 
 #[cfg(test)]

@@ -50,12 +50,19 @@ impl OpenHeight {
         proposals.find(|proposal| proposal.node == self.rounds.me()).map(|own| own.round)
     }
 
-    /// The revision of what there is to store. None: there is nothing.
+    /// The revision of the state to store. `None` if there is nothing to store.
     pub(crate) fn revision(&self) -> Option<Revision> {
-        let (previous, wait) = (self.place.previous, self.rounds.wait());
-        let revision =
-            Revision { previous, version: self.version, statements: self.listed.len(), wait };
-        (self.has_messages() || wait.is_some()).then_some(revision)
+        let wait = self.rounds.wait();
+        if !self.has_messages() && wait.is_none() {
+            return None;
+        }
+
+        Some(Revision {
+            previous: self.place.previous,
+            version: self.version,
+            statements: self.listed.len(),
+            wait,
+        })
     }
 
     /// The bytes to store. If not everything fits, newer votes and proposed seals come first.
@@ -66,41 +73,55 @@ impl OpenHeight {
         messages.votes.reverse();
         messages.proposals = self.proposals.values().cloned().collect();
         messages.objections = self.objections.iter().cloned().collect();
+
         let proposed = self.proposals.values().map(|proposal| proposal.seal);
         let mut seals = self.rounds.kept().chain(proposed).collect::<Vec<Id>>();
         seals.extend(self.candidates.keys());
-        let (mut left, mut statements, mut seen) = (CARRIED_BYTES_MAX, Vec::new(), BTreeSet::new());
+
+        let mut free_bytes = CARRIED_BYTES_MAX;
+        let mut statements = Vec::new();
+        let mut seen = BTreeSet::new();
         for id in seals.into_iter().filter(|id| seen.insert(*id)) {
             let Some(candidate) = self.candidates.get(&id) else { continue };
             let listed = candidate.value.contents.ids().filter_map(|id| self.listed.get(id));
             let listed: Vec<&[u8]> = listed.map(Statement::bytes).collect();
-            let bytes: usize = listed.iter().map(|statement| statement.len()).sum();
-            let Some(rest) = left.checked_sub(codec::encode(&candidate.value).len() + bytes) else {
+
+            let listed_bytes: usize = listed.iter().map(|statement| statement.len()).sum();
+            let bytes = codec::encode(&candidate.value).len() + listed_bytes;
+            if bytes > free_bytes {
                 continue;
-            };
-            left = rest;
+            }
+
+            free_bytes -= bytes;
             messages.values.push(candidate.value.clone());
             statements.extend(listed.into_iter().map(|statement| Rdata(statement.into())));
         }
-        let (round, wait) = (self.rounds.round(), self.rounds.wait().into_iter().collect());
+
+        let round = self.rounds.round();
+        let wait = self.rounds.wait().into_iter().collect();
         codec::encode(&Carried { messages, statements, round, wait })
     }
 
-    /// Takes back what was stored, after the journal. Returns false if it is damaged or about another height.
+    /// Restores the stored messages, after the journal. Returns false if they are damaged or about another height.
     pub(crate) fn take_carried(&mut self, stored: &[u8]) -> bool {
-        let carried = codec::decode::<Carried>(stored, stored.len()).ok();
-        let Some(mut carried) = carried.filter(|it| it.messages.place == self.place) else {
+        let Ok(mut carried) = codec::decode::<Carried>(stored, stored.len()) else { return false };
+        if carried.messages.place != self.place {
             return false;
-        };
-        self.rounds.resume(carried.round, carried.wait.first().copied());
-        let statements = carried.statements.iter().filter_map(|it| Statement::reopen(&it.0).ok());
-        self.listed.extend(statements.map(|statement| (statement.id(), statement)));
-        // Seals that no message names yet are limited in number.
-        let values = std::mem::take(&mut carried.messages.values);
-        let is_sound = self.take(&carried.messages).is_ok();
-        for value in values {
-            self.consider(value);
         }
-        is_sound
+
+        self.rounds.resume(carried.round, carried.wait.first().copied());
+        for bytes in &carried.statements {
+            if let Ok(statement) = Statement::reopen(&bytes.0) {
+                self.listed.insert(statement.id(), statement);
+            }
+        }
+
+        // The seals are added last, because only a few seals are kept that no message names.
+        let values = std::mem::take(&mut carried.messages.values);
+        let is_valid = self.record_messages(&carried.messages).is_ok();
+        for value in values {
+            self.add_candidate(value);
+        }
+        is_valid
     }
 }

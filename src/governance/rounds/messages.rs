@@ -61,21 +61,20 @@ pub struct RoundMessages {
 impl SignedVote {
     /// Signs a vote.
     pub fn sign(place: &PageHeight, vote: &Vote, node: &SecretKey) -> SignedVote {
-        let (round, step, seal) = (vote.round, vote.step as u8, vote.seal.unwrap_or(Id::ZERO));
+        let round = vote.round;
+        let step = vote.step as u8;
+        let seal = vote.seal.unwrap_or(Id::ZERO);
         let body = codec::encode(&(place.height, round, step, seal));
         let signature = node.sign(Kind::Vote, &place.page, &body);
         SignedVote { node: node.public().raw(), round, step, seal, signature }
     }
 
-    /// The vote. None: there is no such step.
+    /// The vote. `None` if its step is unknown.
     pub fn vote(&self) -> Option<Vote> {
         let step =
             [Step::Prevote, Step::Precommit].into_iter().find(|step| *step as u8 == self.step)?;
-        Some(Vote {
-            round: self.round,
-            step,
-            seal: Some(self.seal).filter(|seal| *seal != Id::ZERO),
-        })
+        let seal = if self.seal == Id::ZERO { None } else { Some(self.seal) };
+        Some(Vote { round: self.round, step, seal })
     }
 
     /// Whether the node signed it, for this height.
@@ -84,7 +83,7 @@ impl SignedVote {
         is_signed(&self.node, Kind::Vote, place, &body, &self.signature)
     }
 
-    /// A short name of the message, by which nodes tell each other what they have.
+    /// A short hash of the message, by which nodes tell each other what they have.
     pub fn mark(&self) -> u64 {
         mark(&codec::encode(&(self.node, self.round, self.step, self.seal)))
     }
@@ -95,6 +94,7 @@ impl SignedProposal {
     pub fn sign(place: &PageHeight, proposed: &Proposed, node: &SecretKey) -> SignedProposal {
         let Proposed { round, valid_round, seal } = *proposed;
         let valid_round: Vec<u32> = valid_round.into_iter().collect();
+
         let body = codec::encode(&(place.height, round, &valid_round, seal));
         let signature = node.sign(Kind::Proposal, &place.page, &body);
         SignedProposal { node: node.public().raw(), round, valid_round, seal, signature }
@@ -119,13 +119,12 @@ impl SignedProposal {
 }
 
 impl RoundMessages {
-    /// Nothing about a height yet.
+    /// An empty set of messages about a height.
     pub fn new(place: PageHeight) -> RoundMessages {
-        let (known, wanted) = (Rdata(Box::default()), Vec::new());
         RoundMessages {
             place,
-            known,
-            wanted,
+            known: Rdata(Box::default()),
+            wanted: Vec::new(),
             votes: Vec::new(),
             proposals: Vec::new(),
             objections: Vec::new(),

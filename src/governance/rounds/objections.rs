@@ -1,8 +1,8 @@
 //! Registers on whose next value the nodes of a page do not agree yet (S4).
 //!
-//! A node that prevotes none because a proposed seal changes a register otherwise than the node would, objects to
-//! that register. The next proposer leaves out the registers to which enough power objects: one that keeps changing
-//! does not keep the other changes from becoming final.
+//! If a proposed seal changes a register differently than a node would, the node prevotes nil and objects to that
+//! register. The next proposer leaves out the registers to which enough power objects. So a register that keeps
+//! changing does not keep the other changes from becoming final.
 
 use std::collections::BTreeMap;
 
@@ -47,6 +47,7 @@ impl SignedObjection {
         let mut registers: Vec<Id> =
             registers.iter().take(REGISTERS_MAX).map(Register::name).collect();
         registers.sort_unstable();
+
         let body = codec::encode(&(place.height, round, &registers));
         let signature = node.sign(Kind::Objection, &place.page, &body);
         SignedObjection { node: node.public().raw(), round, registers, signature }
@@ -92,6 +93,7 @@ impl Objections {
                 *against.entry(*register).or_default() += power;
             }
         }
+
         let upheld = against.into_iter().filter(|(_, power)| *power >= electorate.skip());
         upheld.map(|(register, _)| register).collect()
     }

@@ -32,7 +32,7 @@ pub(super) fn is_signed(
         .is_ok_and(|node| node.verify(kind, &place.page, body, signature).is_ok())
 }
 
-/// A short name, by which nodes tell each other which messages they have.
+/// A short hash, by which nodes tell each other which messages they have.
 pub(super) fn mark(bytes: &[u8]) -> u64 {
     let hash = Id::hash(&[bytes]);
     hash.as_bytes().first_chunk().map_or(0, |head| u64::from_be_bytes(*head))

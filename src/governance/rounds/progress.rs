@@ -3,7 +3,7 @@
 use super::{Electorate, Phase, Rounds, support};
 use crate::{governance::seal::Step, key::RawKey, time::Timestamp};
 
-/// The state of the present round.
+/// The state of the current round.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Progress {
     /// The share of the prevotes and precommits that a seal needs.
@@ -21,26 +21,30 @@ pub(crate) enum Awaited {
 }
 
 impl Rounds {
-    /// The state of the present round, by the votes that this node has.
+    /// The state of the current round, by the votes that this node has.
     pub(crate) fn progress(&self, electorate: &Electorate) -> Progress {
-        let best = |step| {
+        let best_support = |step| {
             let slot = self.votes.get(&(self.round, step))?;
             let seals = slot.values().flatten().filter(|seal| seal.is_some());
             seals.map(|seal| support(slot, seal, electorate).min(electorate.quorum)).max()
         };
-        let (prevotes, precommits) = (best(Step::Prevote), best(Step::Precommit));
+        let prevotes = best_support(Step::Prevote);
+        let precommits = best_support(Step::Precommit);
         let has_begun =
             self.proposed.contains_key(&self.round) || prevotes.or(precommits).is_some();
         if !has_begun && matches!(self.phase, Phase::Idle | Phase::Propose) {
-            let (node, until) = (electorate.proposer(self.round), self.waits_until());
+            let node = electorate.proposer(self.round);
+            let until = self.waits_until();
             return Progress { percent: 0, awaited: Awaited::Proposal { node, until } };
         }
+
         let (step, signed) = match (prevotes.unwrap_or(0), precommits) {
             (_, Some(precommits)) => (Step::Precommit, electorate.quorum + precommits),
             (all, None) if all == electorate.quorum => (Step::Precommit, all),
             (_, None) if self.phase == Phase::Precommit => (Step::Precommit, 0),
             (prevotes, None) => (Step::Prevote, prevotes),
         };
+
         let slot = self.votes.get(&(self.round, step));
         let is_awaited = |node: &&RawKey| slot.is_none_or(|slot| !slot.contains_key(node));
         let nodes = electorate.power.keys().filter(is_awaited).copied().collect();

@@ -29,8 +29,10 @@ impl Rounds {
             self.online = Some(online.clone());
         }
         self.unix = Timestamp(unix);
+
         if self.short_timeout(electorate).is_none() {
-            (self.counted_from, self.deadline) = (None, None);
+            self.timer_started = None;
+            self.deadline = None;
         }
     }
 
@@ -39,10 +41,11 @@ impl Rounds {
         self.wait
     }
 
-    /// Continues in a stored round and wait. The node's own votes are recalled before.
+    /// Continues in a stored round and wait. The caller recalls the node's own votes first.
     pub(crate) fn resume(&mut self, round: u32, wait: Option<Wait>) {
         if round > self.round {
-            (self.round, self.phase) = (round, Phase::Idle);
+            self.round = round;
+            self.phase = Phase::Idle;
         }
         self.wait = wait;
     }
@@ -53,17 +56,22 @@ impl Rounds {
     /// way that they are online.
     pub(crate) fn has_quorum_online(&self, electorate: &Electorate) -> bool {
         let Some(online) = &self.online else { return true };
-        let slots =
-            [Step::Prevote, Step::Precommit].map(|step| self.votes.get(&(self.round, step)));
-        let for_none =
-            slots.into_iter().flatten().flatten().filter(|(_, said)| said.contains(&None));
-        let ahead = self.newest.iter().filter(|(_, round)| **round > self.round);
-        let gave_up = for_none.map(|(node, _)| node).chain(ahead.map(|(node, _)| node));
-        let nodes: BTreeSet<&RawKey> = gave_up.chain(&online.nodes).chain([&self.me]).collect();
+
+        let voted_nil = [Step::Prevote, Step::Precommit]
+            .into_iter()
+            .filter_map(|step| self.votes.get(&(self.round, step)))
+            .flatten()
+            .filter(|(_, seals)| seals.contains(&None))
+            .map(|(node, _)| node);
+        let ahead =
+            self.newest.iter().filter(|(_, round)| **round > self.round).map(|(node, _)| node);
+
+        let nodes: BTreeSet<&RawKey> =
+            voted_nil.chain(ahead).chain(&online.nodes).chain([&self.me]).collect();
         electorate.power(nodes) >= electorate.quorum
     }
 
-    /// Whether the node has heard enough to propose.
+    /// Whether the node knows enough about its peers to propose.
     pub(super) fn may_propose(&self, electorate: &Electorate) -> bool {
         self.is_settled() || self.has_quorum_online(electorate)
     }
@@ -73,28 +81,38 @@ impl Rounds {
         self.is_waiting(electorate) && !self.has_quorum_online(electorate)
     }
 
-    /// When the present wait ends at the earliest without a quorum online.
+    /// The earliest end of the current wait, while no quorum is online.
     pub(super) fn waits_until(&self) -> Option<Timestamp> {
-        let wait = self.wait.filter(|wait| self.is_present(wait))?;
+        let wait = self.wait.filter(|wait| self.is_current(wait))?;
         let timeout = ROUND_LONG_TIME + ROUND_LONG_EXTRA.saturating_mul(self.round);
         Some(wait.since + timeout.min(ROUND_LONG_TIME_MAX))
     }
 
-    /// Starts, stops and checks the timers of the present step.
+    /// Starts, stops and checks the timers of the current step.
     pub(super) fn run_timers(&mut self, now: Tick, electorate: &Electorate) {
         if self.is_late || !self.is_open() {
             return;
         }
+
         let is_waiting = self.is_waiting(electorate);
-        let timeout = self.short_timeout(electorate).filter(|_| is_waiting);
-        self.counted_from = timeout.map(|_| self.counted_from.unwrap_or(now));
-        self.deadline = self.counted_from.zip(timeout).map(|(from, timeout)| from + timeout);
+        match self.short_timeout(electorate) {
+            Some(timeout) if is_waiting => {
+                let started = *self.timer_started.get_or_insert(now);
+                self.deadline = Some(started + timeout);
+            }
+            _ => {
+                self.timer_started = None;
+                self.deadline = None;
+            }
+        }
+
         let mut is_late = self.deadline.is_some_and(|at| at <= now);
         if self.online.is_some() {
             is_late |= is_waiting && self.run_long_timer();
             is_late |= self.is_hopeless(Step::Prevote, electorate)
                 || self.is_hopeless(Step::Precommit, electorate);
         }
+
         if is_late {
             self.stop_timers();
             self.is_late = true;
@@ -105,43 +123,48 @@ impl Rounds {
     pub(super) fn start_timer(&mut self, now: Tick) {
         self.stop_timers();
         if self.online.is_none() {
-            self.counted_from = Some(now);
-            self.deadline = Some(now + patience(ROUND_PROPOSE_TIME, self.round));
+            self.timer_started = Some(now);
+            self.deadline = Some(now + round_timeout(ROUND_PROPOSE_TIME, self.round));
         }
     }
 
     /// Stops the short timer, because its step has ended.
     pub(super) fn stop_timers(&mut self) {
-        (self.counted_from, self.deadline, self.is_late) = (None, None, false);
+        self.timer_started = None;
+        self.deadline = None;
+        self.is_late = false;
     }
 
-    /// Whether no seal can get a quorum in this step of the present round any more.
+    /// Whether no seal can get a quorum in this step of the current round any more.
     pub(super) fn is_hopeless(&self, step: Step, electorate: &Electorate) -> bool {
         let Some(slot) = self.votes.get(&(self.round, step)) else { return false };
+
         let seals: BTreeSet<_> = slot.values().flatten().filter(|seal| seal.is_some()).collect();
-        let best = seals.into_iter().map(|seal| support(slot, seal, electorate)).max();
-        let (voted, best) = (electorate.power(slot.keys()), best.unwrap_or(0));
+        let best = seals.into_iter().map(|seal| support(slot, seal, electorate)).max().unwrap_or(0);
+        let voted = electorate.power(slot.keys());
+
         // Seats without a node are not awaited once all other seats have voted.
         let is_complete = self.online.is_some()
             && voted >= electorate.quorum
             && electorate.power.keys().all(|node| slot.contains_key(node));
-        voted - best >= electorate.skip() || is_complete && best < electorate.quorum
+        voted - best >= electorate.skip() || (is_complete && best < electorate.quorum)
     }
 
     /// Returns whether the wait by the wall clock is over.
     fn run_long_timer(&mut self) -> bool {
-        let since = match self.wait.filter(|wait| self.is_present(wait)) {
-            // The clock was set back. Before a peer is heard it may not have been set at all.
+        let since = match self.wait.filter(|wait| self.is_current(wait)) {
+            // The clock may have been set back. Until the node has met a peer, the clock may not be set at all.
             Some(wait) if self.is_settled() => wait.since.min(self.unix),
             Some(wait) => wait.since,
             None => self.unix,
         };
         self.wait = Some(Wait { round: self.round, phase: self.phase as u8, since });
+
         // A peer may bring what the node waits for.
         self.is_settled() && self.waits_until().is_some_and(|until| until <= self.unix)
     }
 
-    fn is_present(&self, wait: &Wait) -> bool {
+    fn is_current(&self, wait: &Wait) -> bool {
         (wait.round, wait.phase) == (self.round, self.phase as u8)
     }
 
@@ -149,7 +172,7 @@ impl Rounds {
         self.online.as_ref().is_none_or(|online| online.is_settled)
     }
 
-    /// Whether the present step can time out. Votes are awaited without a limit until a quorum has voted.
+    /// Whether the current step can time out. Votes are awaited without a limit until a quorum has voted.
     fn is_waiting(&self, electorate: &Electorate) -> bool {
         let step = match self.phase {
             Phase::Idle | Phase::Decided => return false,
@@ -157,55 +180,61 @@ impl Rounds {
             Phase::Prevote => Step::Prevote,
             Phase::Precommit => Step::Precommit,
         };
+
         let slot = self.votes.get(&(self.round, step));
         slot.is_some_and(|slot| electorate.power(slot.keys()) >= electorate.quorum)
     }
 
-    /// The timeout of the present step, if a short timer runs.
+    /// The timeout of the current step, if a short timer runs.
     fn short_timeout(&self, electorate: &Electorate) -> Option<Duration> {
-        let is_proposal = self.phase == Phase::Propose;
         if !self.has_quorum_online(electorate) {
-            if !is_proposal || !self.is_settled() {
-                return None;
-            }
-            let judged = self.proposed.get(&self.round).and_then(|one| self.judged.get(&one.seal));
-            return match judged {
-                Some(Judgement::Replays) => Some(ROUND_DISPUTE_TIME),
-                _ => self.has_missed_turn(electorate).then_some(ROUND_ABSENT_TIME),
-            };
+            return self.short_timeout_without_quorum(electorate);
         }
-        Some(match is_proposal {
-            true if self.online.is_some()
-                && self.round > 0
-                && self.is_proposer_silent(electorate) =>
-            {
-                ROUND_ABSENT_TIME
-            }
-            true => patience(ROUND_PROPOSE_TIME, self.round),
-            false => patience(ROUND_VOTE_TIME, self.round),
-        })
+        if self.phase != Phase::Propose {
+            return Some(round_timeout(ROUND_VOTE_TIME, self.round));
+        }
+        if self.online.is_some() && self.round > 0 && self.is_proposer_silent(electorate) {
+            return Some(ROUND_ABSENT_TIME);
+        }
+        Some(round_timeout(ROUND_PROPOSE_TIME, self.round))
     }
 
-    /// Whether nothing has arrived from the proposer of this round at this height, but from the proposer of another
-    /// round. Without the latter, skipping would never end.
+    /// Without a quorum online, only a disputed proposal and a proposer that has missed a turn time out soon.
+    fn short_timeout_without_quorum(&self, electorate: &Electorate) -> Option<Duration> {
+        if self.phase != Phase::Propose || !self.is_settled() {
+            return None;
+        }
+
+        let proposed = self.proposed.get(&self.round);
+        match proposed.and_then(|proposed| self.judged.get(&proposed.seal)) {
+            Some(Judgement::Replays) => Some(ROUND_DISPUTE_TIME),
+            _ if self.has_missed_turn(electorate) => Some(ROUND_ABSENT_TIME),
+            _ => None,
+        }
+    }
+
+    /// Whether this round's proposer has sent nothing at this height, while the proposer of another round has.
+    /// Without the second condition, skipping would never end.
     fn is_proposer_silent(&self, electorate: &Electorate) -> bool {
-        let has_spoken = |node: RawKey| node == self.me || self.newest.contains_key(&node);
+        let is_active = |node: RawKey| node == self.me || self.newest.contains_key(&node);
         !self.proposed.contains_key(&self.round)
-            && !electorate.proposer(self.round).is_some_and(has_spoken)
-            && electorate.turns.iter().any(|(_, node)| node.is_some_and(has_spoken))
+            && !electorate.proposer(self.round).is_some_and(is_active)
+            && electorate.turns.iter().any(|(_, node)| node.is_some_and(is_active))
     }
 
     /// Whether the proposer is silent, and had the turn in an earlier round as well.
     fn has_missed_turn(&self, electorate: &Electorate) -> bool {
         let mut earlier = self.round.saturating_sub(ROUNDS_MISSED_CHECKED)..self.round;
-        !earlier.is_empty() && self.is_proposer_silent(electorate) && {
-            let proposer = electorate.proposer(self.round);
-            earlier.any(|round| electorate.proposer(round) == proposer)
+        if earlier.is_empty() || !self.is_proposer_silent(electorate) {
+            return false;
         }
+
+        let proposer = electorate.proposer(self.round);
+        earlier.any(|round| electorate.proposer(round) == proposer)
     }
 }
 
-/// The time for a step. Later rounds take longer, so that one is long enough for a slow network.
-fn patience(first: Duration, round: u32) -> Duration {
+/// The timeout of a step. Later rounds take longer, so that some round is long enough for a slow network.
+fn round_timeout(first: Duration, round: u32) -> Duration {
     (first + ROUND_EXTRA.saturating_mul(round)).min(ROUND_TIME_MAX)
 }
