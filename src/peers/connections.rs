@@ -39,18 +39,21 @@ impl ConnectionHandler for PeerConnections {
         tracing::debug!(target: flow::TARGET, peer = %peer.key, address = %peer.address, "connected");
         let Peer { key: peer, address, outbound } = *peer;
         self.0.queue.push(Input::Joined { peer, address, outbound });
-        let discovery = &self.0.transfers.counts.discovery;
-        let passed = clock::ticks().saturating_sub(self.0.node.opened_at.0).max(1);
+        let elapsed = clock::ticks().saturating_sub(self.0.node.opened_at.0).max(1);
         self.0.transfers.copies.notify_one();
         self.0.peer_joined.notify_one();
         self.0.introductions.note_joined();
         self.0.reset_parent_reports(&peer);
         self.0.outside.wake();
         self.0.dht.wake();
-        // Only the first peer counts.
-        let _ = discovery.compare_exchange(0, passed, Ordering::Relaxed, Ordering::Relaxed);
+
+        // Only the first peer counts for the time of discovery.
+        let discovery = &self.0.transfers.counts.discovery;
+        let _ = discovery.compare_exchange(0, elapsed, Ordering::Relaxed, Ordering::Relaxed);
         let warning = lock(&self.0.duplicates).connected(&peer, address, clock::tick());
-        warning.into_iter().for_each(|warning| tracing::warn!("{warning}"));
+        if let Some(warning) = warning {
+            tracing::warn!("{warning}");
+        }
         self.0.runtime.spawn(self.0.clone().ask_new_peer_last_heard(peer));
         let shared = self.0.clone();
         // Reading an outbox may wait for the disk.
@@ -63,15 +66,19 @@ impl ConnectionHandler for PeerConnections {
     fn closed(&self, key: &PublicKey, why: &CloseReason) {
         tracing::debug!(target: flow::TARGET, peer = %key, %why, "disconnected");
         self.0.queue.push(Input::Left { peer: *key });
+
         self.0.dht.wake();
         self.0.abilities.forget(key);
         self.0.reset_parent_reports(key);
         self.0.outside.forget(key);
         lock(&self.0.partings).note(*key, self.0.node.timestamp());
+
         lock(&self.0.duplicates).disconnected(key, *why == CloseReason::Replaced);
         if *why == CloseReason::PushedOff {
             let warning = lock(&self.0.duplicates).replaced(clock::tick());
-            warning.into_iter().for_each(|warning| tracing::warn!("{warning}"));
+            if let Some(warning) = warning {
+                tracing::warn!("{warning}");
+            }
         }
     }
 
@@ -106,8 +113,10 @@ impl ConnectionHandler for PeerConnections {
     }
 
     fn misbehaved(&self, key: &PublicKey, what: Misbehaviour) {
-        let (is_timeout, what) = (what.is_timeout(), what.to_string());
+        let is_timeout = what.is_timeout();
+        let what = what.to_string();
         let count = self.0.log_limiter.count(&what);
+
         if is_timeout {
             if let Some(count) = count {
                 tracing::info!(peer = %key, count, "peer disconnected after a timeout: {what}");

@@ -185,8 +185,10 @@ impl Driver {
             let progress = self.engine.progress(page);
             progress.is_some_and(|progress| !progress.peers.is_empty() && progress.is_in_step)
         };
-        let delayed = node.delayed_seals();
-        delayed.iter().filter(|page| is_synced(page)).for_each(|page| node.note_in_sync(page));
+
+        for page in node.delayed_seals().iter().filter(|page| is_synced(page)) {
+            node.note_in_sync(page);
+        }
     }
 
     fn want(&mut self, lacking: Lacking, why: Want) {
@@ -267,7 +269,9 @@ impl Driver {
         self.shared.queue.add(Job::FindParents);
 
         if let Some(network) = self.shared.network() {
-            network.peers().iter().for_each(|peer| network.close(&peer.key, "restarting"));
+            for peer in network.peers() {
+                network.close(&peer.key, "restarting");
+            }
         }
         self.shared.fetch_anchors();
         self.shared.subpages.due.notify_one();
@@ -286,13 +290,13 @@ impl Shared {
                     self.queue.push(Input::Untold { peer });
                 }
             }
-            Output::Ask { ask, peer, request, answer_bytes_max, patience } => {
+            Output::Ask { ask, peer, request, answer_bytes_max, patience: timeout } => {
                 self.runtime.clone().spawn(async move {
                     let tag = request.get(1).copied();
                     let sent = request.len();
                     let asked = clock::ticks();
 
-                    let answer = network.ask(&peer, request, answer_bytes_max, patience).await;
+                    let answer = network.ask(&peer, request, answer_bytes_max, timeout).await;
                     if let Ok(response) = &answer {
                         // benches/light.py counts round trips by this line.
                         let received = response.len();
@@ -305,10 +309,10 @@ impl Shared {
                 });
             }
             Output::Connect { addresses, key } => {
-                let (kept, direct_timeout) = match key.is_some_and(|key| engine.is_awaited(&key)) {
-                    true => (1, HOST_INTRODUCTION_AFTER),
-                    false => (INTRODUCTIONS_KEPT, INTRODUCTION_AFTER),
-                };
+                let is_awaited = key.is_some_and(|key| engine.is_awaited(&key));
+                let kept = if is_awaited { 1 } else { INTRODUCTIONS_KEPT };
+                let direct_timeout =
+                    if is_awaited { HOST_INTRODUCTION_AFTER } else { INTRODUCTION_AFTER };
 
                 self.runtime.clone().spawn(async move {
                     let why = match self.reach_within(&addresses, key, kept, direct_timeout).await {

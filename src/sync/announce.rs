@@ -18,7 +18,7 @@ use crate::{
     id::Id, key::PublicKey, limits::*, page::trie::Trie, time::Tick, util::sort::Order as _,
 };
 
-/// An announcement that waits.
+/// A delayed announcement.
 pub struct Waiting {
     /// When it is sent.
     at: Tick,
@@ -59,7 +59,7 @@ pub fn announce(
         }
 
         let can_wait =
-            n >= NEWS_AT_ONCE && source != Some(peer) || manager.has_sent_many_notices(peer);
+            (n >= NEWS_AT_ONCE && source != Some(peer)) || manager.has_sent_many_notices(peer);
         if can_wait && !needs_seal {
             let waiting = Waiting { at: waits_until, seal, open: open.clone() };
             let at = state.news.get_or_insert(waiting).at;
@@ -85,9 +85,10 @@ pub fn run(local: &LocalPage, page: &mut PageContext, manager: &mut PeerManager)
     for (peer, state) in &mut page.peers {
         match state.news.take_if(|news| news.at <= now || state.standing == standing) {
             Some(before) if state.standing != standing => {
-                let ids = match manager.has_sent_many_notices(peer) {
-                    true => Vec::new(),
-                    false => new_ids(before.seal, &before.open, local),
+                let ids = if manager.has_sent_many_notices(peer) {
+                    Vec::new()
+                } else {
+                    new_ids(before.seal, &before.open, local)
                 };
                 manager.notify(peer, &Notice::News(News { standing, ids }));
             }

@@ -35,7 +35,7 @@ use crate::{
 #[derive(Default)]
 pub struct CatchUp {
     batch: Option<Batch>,
-    /// Peers that were late with the next seals, so that another one was asked, and that still owe the answer.
+    /// Peers that still owe the next seals, and were so late that another peer was asked.
     overtaken: BTreeSet<PublicKey>,
 }
 
@@ -54,8 +54,9 @@ struct Batch {
     peer: PublicKey,
     /// The height above which they were requested.
     above: u64,
-    /// Whether the answer is still under way, and when it is late.
+    /// Whether the request is still in flight.
     is_asked: bool,
+    /// When its response becomes late.
     late_at: Tick,
     records: VecDeque<SealRecord>,
     /// The seal whose certificate was checked. The fields below are about its statements.
@@ -63,11 +64,11 @@ struct Batch {
     /// The missing statements, each with the peer that was asked for it and when its answer is late.
     lacking: BTreeMap<Id, Option<(PublicKey, Tick)>>,
     /// The received statements, each with its sender.
-    came: BTreeMap<Id, (Statement, PublicKey)>,
+    received: BTreeMap<Id, (Statement, PublicKey)>,
     /// Statements that came along with the seals.
-    given: BTreeMap<Id, Vec<u8>>,
+    attached: BTreeMap<Id, Vec<u8>>,
     /// Peers that have none of the missing statements.
-    without: BTreeSet<PublicKey>,
+    peers_without: BTreeSet<PublicKey>,
 }
 
 impl Batch {
@@ -80,9 +81,9 @@ impl Batch {
             records: VecDeque::new(),
             checked: None,
             lacking: BTreeMap::new(),
-            came: BTreeMap::new(),
-            given: BTreeMap::new(),
-            without: BTreeSet::new(),
+            received: BTreeMap::new(),
+            attached: BTreeMap::new(),
+            peers_without: BTreeSet::new(),
         }
     }
 
@@ -91,22 +92,22 @@ impl Batch {
         self.is_asked && self.peer == *peer && self.above == above.height
     }
 
-    /// Takes a missing statement. Its signature is checked while it is known which peer sent it: the id does not
-    /// include that.
-    fn take(&mut self, id: Id, bytes: &[u8], from: PublicKey) -> Result<(), String> {
+    /// Adds a missing statement. Its id does not cover its signature, so the signature is checked now, while the sender
+    /// is known.
+    fn add_statement(&mut self, id: Id, bytes: &[u8], from: PublicKey) -> Result<(), String> {
         let statement = Statement::admit_listed(&KnownKeys::default(), bytes)
             .map_err(|why| format!("the statement {}: {why}", id.short()))?;
         self.lacking.remove(&id);
-        self.came.insert(id, (statement, from));
+        self.received.insert(id, (statement, from));
         Ok(())
     }
 
-    /// Takes missing statements from the statements that came with the seals.
-    fn take_given(&mut self) -> Result<(), String> {
+    /// Adds the missing statements that came with the seals.
+    fn add_attached(&mut self) -> Result<(), String> {
         let lacking: Vec<Id> = self.lacking.keys().copied().collect();
         for id in lacking {
-            let Some(bytes) = self.given.remove(&id) else { continue };
-            self.take(id, &bytes, self.peer)?;
+            let Some(bytes) = self.attached.remove(&id) else { continue };
+            self.add_statement(id, &bytes, self.peer)?;
         }
         Ok(())
     }
@@ -117,24 +118,50 @@ impl Batch {
     /// # Errors
     /// The sender of the seal itself sent such an operation.
     fn check_covered(&mut self, record: &SealRecord, replica: &dyn Replica) -> Result<(), String> {
-        if !self.lacking.is_empty() || !self.came.values().any(|(it, _)| it.is_covered()) {
+        let has_covered = || self.received.values().any(|(statement, _)| statement.is_covered());
+        if !self.lacking.is_empty() || !has_covered() {
             return Ok(());
         }
-        let find = |id: &Id| match self.came.get(id) {
+
+        let find = |id: &Id| match self.received.get(id) {
             Some((batch, _)) => Some(batch.clone()),
             None => Statement::reopen(&replica.stored(&record.seal.page, id)?).ok(),
         };
         let support = record.contents.batches.iter().chain(&record.contents.ballots);
         let cover = Cover::new(&record.contents, &support.filter_map(find).collect::<Vec<_>>());
-        let unproved = self.came.extract_if(.., |_, (it, _)| it.is_covered() && !cover.proves(it));
+
+        let unproved = self
+            .received
+            .extract_if(.., |_, (statement, _)| statement.is_covered() && !cover.proves(statement));
         for (id, (_, from)) in unproved {
             if from == self.peer {
                 return Err(format!("the statement {}: {}", id.short(), Refusal::NotCovered));
             }
-            self.without.insert(from);
+            self.peers_without.insert(from);
             self.lacking.insert(id, None);
         }
         Ok(())
+    }
+
+    /// Starts to collect the statements that a checked seal lists.
+    ///
+    /// # Errors
+    /// A statement that came with the seals is invalid.
+    fn begin_seal(
+        &mut self,
+        record: &SealRecord,
+        page: &Id,
+        replica: &dyn Replica,
+    ) -> Result<(), String> {
+        self.checked = Some(record.seal.id());
+        self.lacking = listed(&record.contents)
+            .filter(|id| replica.stored(page, id).is_none())
+            .map(|id| (*id, None))
+            .collect();
+        self.received.clear();
+        self.peers_without.clear();
+
+        self.add_attached()
     }
 }
 
@@ -161,21 +188,21 @@ impl CatchUp {
         manager: &mut PeerManager,
         replica: &dyn Replica,
     ) -> Step {
-        let late_at = match &self.batch {
-            Some(batch) if !batch.is_asked => {
+        if let Some(batch) = &self.batch {
+            if !batch.is_asked {
                 return self.apply_next(held, page, want_list, manager, replica);
             }
-            batch => batch.as_ref().map(|batch| batch.late_at),
-        };
-        let now = manager.now.tick();
-        if let Some(at) = late_at.filter(|at| *at > now) {
-            page.wake(at);
-            return Step::Wait;
+            if batch.late_at > manager.now.tick() {
+                page.wake(batch.late_at);
+                return Step::Wait;
+            }
         }
-        self.ask_seals(held, late_at.is_some(), page, manager)
+
+        let is_late = self.batch.is_some();
+        self.ask_seals(held, is_late, page, manager)
     }
 
-    /// Asks a peer for the next seals. `is_late`: another one was asked before, and its answer is late.
+    /// Asks a peer for the next seals. `is_late` means that another peer was asked before, and its response is late.
     fn ask_seals(
         &mut self,
         held: &LocalPage,
@@ -184,7 +211,8 @@ impl CatchUp {
         manager: &mut PeerManager,
     ) -> Step {
         let Some(ours) = page.standing() else { return Step::Wait };
-        let (now, unix) = (manager.now.tick(), manager.now.unix);
+        let now = manager.now.tick();
+        let unix = manager.now.unix;
         let is_ahead = |state: &PeerState| {
             state.standing.height > ours.height
                 && !state.is_early(unix)
@@ -197,11 +225,13 @@ impl CatchUp {
         }
         let Some(peer) = manager.best(peers) else { return Step::Wait };
         let Some(state) = page.peers.get(&peer) else { return Step::Wait };
+
         let behind = state.standing.height - ours.height;
         let has_no_seals = state.no_seals == Some(ours.height);
         if !is_late && (behind > SEALS_REPLAYED_MAX as u64 || has_no_seals) {
             return Step::TooFar;
         }
+
         let next = seal_delta::request(&held.governance);
         let late_at = manager.late_at(&peer);
         if page.ask(&peer, Request::Seals(next), manager) {
@@ -212,8 +242,8 @@ impl CatchUp {
         Step::Wait
     }
 
-    /// Takes the next seals; `items` is none after a failure. Returns them if they were requested as evidence of a
-    /// fork instead (T4).
+    /// Handles a response with the next seals. Returns them if they were requested as evidence of a fork instead (T4).
+    /// `items` is `None` if the request failed.
     pub fn on_seals(
         &mut self,
         peer: &PublicKey,
@@ -228,28 +258,31 @@ impl CatchUp {
             if items.is_none() && (is_overtaken || is_evidence) {
                 page.timed_out(peer, manager);
             }
-            return items.filter(|_| is_evidence && !is_overtaken);
+            return if is_evidence && !is_overtaken { items } else { None };
         };
         let Some(items) = items else {
             self.batch = None;
             page.timed_out(peer, manager);
             return None;
         };
+
         if items.is_empty() {
-            // It may have taken over the state at a higher seal: then it has that state, and no seals below it.
+            // The peer may have fetched a snapshot at a higher seal, and then has no seals below that.
             self.batch = None;
             if let Some(state) = page.peers.get_mut(peer) {
                 state.no_seals = Some(above.height);
             }
             return None;
         }
-        let (given, records): (Vec<Rdata>, Vec<Rdata>) =
+
+        let (attached, records): (Vec<Rdata>, Vec<Rdata>) =
             items.into_iter().partition(|item| kind_of(&item.0).is_some());
         match read_seals(&page.id, above.height, &records) {
             Ok(records) => {
-                (batch.is_asked, batch.records) = (false, records);
-                let row = |item: Rdata| Some((statement_id(&item.0)?, item.0.into_vec()));
-                batch.given = given.into_iter().filter_map(row).collect();
+                batch.is_asked = false;
+                batch.records = records;
+                let with_id = |item: Rdata| Some((statement_id(&item.0)?, item.0.into_vec()));
+                batch.attached = attached.into_iter().filter_map(with_id).collect();
             }
             Err(what) => {
                 self.batch = None;
@@ -259,7 +292,7 @@ impl CatchUp {
         None
     }
 
-    /// Ends a request whose answer is of no use, because the page has moved on since.
+    /// Ends a request whose response is no longer needed, because the page has moved on since.
     pub fn on_outdated(&mut self, peer: &PublicKey, above: CertificatesRequest) {
         self.batch.take_if(|batch| batch.awaits(peer, above));
         self.overtaken.remove(peer);
@@ -275,7 +308,8 @@ impl CatchUp {
         replica: &dyn Replica,
     ) -> Step {
         let Some(batch) = &mut self.batch else { return Step::Wait };
-        let (height, newest) = (held.governance.page().height(), held.governance.page().seal());
+        let height = held.governance.page().height();
+        let newest = held.governance.page().seal();
         while batch.records.front().is_some_and(|record| record.seal.height <= height) {
             batch.records.pop_front();
         }
@@ -284,7 +318,10 @@ impl CatchUp {
             page.wake(manager.now.tick());
             return Step::Wait;
         };
-        let (peer, seal) = (batch.peer, record.seal.id());
+        let peer = batch.peer;
+        let seal = record.seal.id();
+
+        // The seal has to continue this node's history.
         if record.seal.height != height + 1 || record.seal.previous != newest {
             self.batch = None;
             if record.seal.height == height + 1 {
@@ -301,6 +338,8 @@ impl CatchUp {
             page.wake(manager.now.tick());
             return Step::Wait;
         }
+
+        // Its certificate is checked once, before any statement is requested.
         if batch.checked != Some(seal) {
             if let Err(why) = check(&record, &held.governance) {
                 self.batch = None;
@@ -313,18 +352,13 @@ impl CatchUp {
                 hold(&peer, &records, page, want_list, manager, replica);
                 return Step::Wait;
             }
-            let is_lacking = |id: &&Id| replica.stored(&page.id, id).is_none();
-            let lacking = listed(&record.contents).filter(is_lacking).map(|id| (*id, None));
-            batch.lacking = lacking.collect();
-            batch.checked = Some(seal);
-            batch.came.clear();
-            batch.without.clear();
-            if let Err(why) = batch.take_given() {
+            if let Err(why) = batch.begin_seal(&record, &page.id, replica) {
                 self.batch = None;
                 manager.lied(&peer, why);
                 return Step::Wait;
             }
         }
+
         if let Err(why) = batch.check_covered(&record, replica) {
             self.batch = None;
             manager.lied(&peer, why);
@@ -334,10 +368,12 @@ impl CatchUp {
             self.ask_lacking(&record, page, manager);
             return Step::Wait;
         }
-        let came = std::mem::take(&mut batch.came).into_values();
-        let statements = came.map(|(statement, _)| statement.bytes().to_vec()).collect();
+
+        let received = std::mem::take(&mut batch.received).into_values();
+        let statements = received.map(|(statement, _)| statement.bytes().to_vec()).collect();
         batch.records.pop_front();
         let sealed = Sealed { record: record.encode(), statements };
+
         match replica.follow(&page.id, &peer, vec![sealed]) {
             Ok(_) => {
                 page.reward(&peer, manager);
@@ -352,7 +388,7 @@ impl CatchUp {
         }
     }
 
-    /// Requests the statements that the seal lists and that are missing, in parts from all peers that stand there.
+    /// Requests the statements that the seal lists and that are missing, in parts from all peers that have the seal.
     fn ask_lacking(
         &mut self,
         record: &SealRecord,
@@ -362,40 +398,55 @@ impl CatchUp {
         let height = record.seal.height;
         // A peer may have the operations of a batch only without their signatures.
         let for_seal: &[Id] = if record.contents.batches.is_empty() { &[] } else { &[Id::ZERO] };
+
         loop {
             let now = manager.now.tick();
             if let Some(at) = page.blocked_until(now) {
                 return page.wake(at);
             }
-            let most = page.rows_max(STATEMENT_BYTES_LIKELY, STATEMENTS_IDS_MAX - for_seal.len());
+
+            let ids_max =
+                page.rows_max(STATEMENT_BYTES_LIKELY, STATEMENTS_IDS_MAX - for_seal.len());
             let Some(batch) = &mut self.batch else { return };
-            let is_open = |asked: &Option<(PublicKey, Tick)>| asked.is_none_or(|(_, at)| at <= now);
-            let unasked = batch.lacking.iter().filter(|(_, asked)| is_open(asked));
-            let ids: Vec<Id> = unasked.map(|(id, _)| *id).take(most).collect();
+            let ids: Vec<Id> = batch
+                .lacking
+                .iter()
+                .filter(|(_, asked)| asked.is_none_or(|(_, late_at)| late_at <= now))
+                .map(|(id, _)| *id)
+                .take(ids_max)
+                .collect();
             if ids.is_empty() {
                 let late_at = batch.lacking.values().flatten().map(|(_, late_at)| *late_at).min();
-                return late_at.into_iter().for_each(|at| page.wake(at));
+                if let Some(at) = late_at {
+                    page.wake(at);
+                }
+                return;
             }
-            let mut without = batch.without.clone();
-            if ids.iter().any(|id| batch.lacking.get(id).is_some_and(Option::is_some)) {
-                without.extend(manager.late().into_keys());
+
+            let mut excluded = batch.peers_without.clone();
+            let is_retry = ids.iter().any(|id| batch.lacking.get(id).is_some_and(Option::is_some));
+            if is_retry {
+                excluded.extend(manager.late().into_keys());
             }
             let mut peers = page.available(now, |state| state.standing.height >= height);
-            peers.retain(|peer| !without.contains(peer));
+            peers.retain(|peer| !excluded.contains(peer));
+
             let Some(peer) = manager.best(peers.iter().copied()) else {
                 let is_waiting = batch.lacking.values().any(Option::is_some);
                 // No peer has them. Nodes that have the state do not need them, so the state is fetched instead.
                 if peers.is_empty() && !is_waiting {
-                    let giver = batch.peer;
+                    let source = batch.peer;
                     self.batch = None;
-                    let ours = page.standing();
-                    if let (Some(state), Some(ours)) = (page.peers.get_mut(&giver), ours) {
+                    if let Some(ours) = page.standing()
+                        && let Some(state) = page.peers.get_mut(&source)
+                    {
                         state.no_seals = Some(ours.height);
                     }
-                    page.back_off(&giver, manager);
+                    page.back_off(&source, manager);
                 }
                 return page.wake(now + Duration::from_secs(1));
             };
+
             let request = Request::Statements(StatementsRequest {
                 page: page.id,
                 ids: [for_seal, &ids].concat(),
@@ -403,6 +454,7 @@ impl CatchUp {
             if !page.ask(&peer, request, manager) {
                 return page.wake(now + Duration::from_secs(1));
             }
+
             let late_at = manager.late_at(&peer);
             batch.lacking.extend(ids.into_iter().map(|id| (id, Some((peer, late_at)))));
         }
@@ -413,26 +465,29 @@ impl CatchUp {
         &mut self,
         peer: &PublicKey,
         asked: &StatementsRequest,
-        came: Vec<(Id, Vec<u8>)>,
+        received: Vec<(Id, Vec<u8>)>,
         is_answer: bool,
         manager: &mut PeerManager,
     ) -> Vec<(Id, Vec<u8>)> {
-        let Some(batch) = &mut self.batch else { return came };
+        let Some(batch) = &mut self.batch else { return received };
         let was_asked =
             |id: &Id| matches!(batch.lacking.get(id), Some(Some((asked, _))) if asked == peer);
-        let ours: Vec<Id> = asked.ids.iter().filter(|id| was_asked(id)).copied().collect();
+        let for_seal: Vec<Id> = asked.ids.iter().filter(|id| was_asked(id)).copied().collect();
         let (sealed, rest): (Vec<_>, Vec<_>) =
-            came.into_iter().partition(|(id, _)| ours.binary_search(id).is_ok());
-        if is_answer && sealed.is_empty() && !ours.is_empty() {
-            batch.without.insert(*peer);
+            received.into_iter().partition(|(id, _)| for_seal.binary_search(id).is_ok());
+        if is_answer && sealed.is_empty() && !for_seal.is_empty() {
+            batch.peers_without.insert(*peer);
         }
+
         for (id, bytes) in sealed {
-            if let Err(why) = batch.take(id, &bytes, *peer) {
+            if let Err(why) = batch.add_statement(id, &bytes, *peer) {
                 manager.lied(peer, why);
                 break;
             }
         }
-        for id in ours {
+
+        // The statements that are still missing can be requested again.
+        for id in for_seal {
             if let Some(asked) = batch.lacking.get_mut(&id) {
                 *asked = None;
             }

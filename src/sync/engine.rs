@@ -7,11 +7,9 @@ use std::{
 };
 
 use super::{
-    AskFailed, AskId, Event, How, Input, Moment, Output, Pace, PeerReport, Progress, Replica, Want,
-    Wish,
+    AskFailed, Event, How, Input, Moment, Output, Pace, PeerReport, Progress, Replica, Want, Wish,
     book::{BeaconOutcome, Book, Source},
     context::PageContext,
-    delta_codec::Common,
     error::SyncError,
     host_search::HostSearches,
     light::light_store,
@@ -19,8 +17,7 @@ use super::{
     message::{Follow, Hello, News, Notice, Request, Standing},
     page::Page,
     page_lookup::PageLookup,
-    peer_manager::{Asked, Charge, PeerManager},
-    rounds, seal_delta,
+    peer_manager::{Charge, PeerManager},
     serve::Handed,
     timers::Timers,
     turnover::Replacement,
@@ -34,6 +31,8 @@ use crate::{
     time::{Tick, millis},
     util::rate_limiter::{Rate, RateLimiter},
 };
+
+mod responses;
 
 /// Synchronises pages with peers. See the [module](super).
 pub struct SyncEngine {
@@ -81,8 +80,10 @@ impl SyncEngine {
         for (key, known) in book.nodes().filter(|(_, known)| known.hows.contains(&How::Told)) {
             handed.named().add_user_node(Some(*key), &known.addresses());
         }
+
         let mut manager = PeerManager::new(me, seed, book);
         manager.named = handed.named().clone();
+
         SyncEngine {
             manager,
             beacon,
@@ -117,12 +118,12 @@ impl SyncEngine {
         self.set_now(now);
         if !self.has_begun {
             self.has_begun = true;
-            self.count_pages(replica);
+            self.add_held_pages(replica);
         }
 
-        self.take(input, replica);
+        self.handle_input(input, replica);
         self.run_due(replica);
-        self.settle(replica);
+        self.update_dirty_pages(replica);
         self.run_host_searches(replica);
 
         self.manager.take_outputs()
@@ -166,7 +167,7 @@ impl SyncEngine {
     }
 
     /// Adds all held pages.
-    fn count_pages(&mut self, replica: &dyn Replica) {
+    fn add_held_pages(&mut self, replica: &dyn Replica) {
         let light = light_store(&self.manager, replica).map(LightStore::light_pages);
         for id in replica.pages().into_iter().chain(light.into_iter().flatten()) {
             self.pages.entry(id).or_insert_with(|| Page::new(id));
@@ -174,10 +175,10 @@ impl SyncEngine {
         }
     }
 
-    fn take(&mut self, input: Input, replica: &dyn Replica) {
+    fn handle_input(&mut self, input: Input, replica: &dyn Replica) {
         match input {
             Input::Joined { peer, address, outbound } => {
-                self.joined(peer, address, outbound);
+                self.on_joined(peer, address, outbound);
                 self.limit_hosts(&peer, replica);
             }
             Input::Left { peer } => {
@@ -186,33 +187,28 @@ impl SyncEngine {
             }
             Input::Told { peer, notice } => self.receive_notice(&peer, &notice, replica),
             Input::Untold { peer } => self.manager.send_standings_soon(&peer),
-            Input::Unheard { peer } => self.unheard(&peer),
-            Input::Answered { ask, answer } => self.answered(ask, answer, replica),
+            Input::Unheard { peer } => self.request_standings(&peer),
+            Input::Answered { ask, answer } => self.on_response(ask, answer, replica),
             Input::Misbehaved { peer, .. } => self.manager.charge(&peer, Charge::Misbehaved),
-            Input::Changed { page } => self.changed(page, replica),
+            Input::Changed { page } => self.on_changed(page, replica),
             Input::Want { page, name, beacons, why } => {
                 self.want(page, name, beacons, why, replica);
             }
-            Input::Unwant { page } => {
-                if let Some(light) = self.pages.get_mut(&page).filter(|page| page.light.is_held()) {
-                    light.end_lookup();
-                } else if self.pages.get(&page).is_some_and(|page| page.context.local.is_none()) {
-                    self.pages.remove(&page);
-                    self.manager.forget_names(&page);
-                    self.dirty.remove(&page);
-                    self.schedule(page);
+            Input::Unwant { page } => self.unwant(page),
+            Input::Wish { page, wish } => self.set_policy(page, wish, replica),
+            Input::Found { beacon, how } => self.on_found(&beacon, how),
+            Input::HeardAt { key, addresses } => {
+                for address in addresses {
+                    self.manager.book.hint(&key, address);
                 }
             }
-            Input::Wish { page, wish } => self.set_policy(page, wish, replica),
-            Input::Found { beacon, how } => self.found(&beacon, how),
-            Input::HeardAt { key, addresses } => {
-                addresses.iter().for_each(|address| self.manager.book.hint(&key, *address));
-            }
-            Input::FoundAt { address, how } => self.found_at(address, how),
+            Input::FoundAt { address, how } => self.on_found_at(address, how),
             Input::ConnectFailed { key, addresses, .. } => {
                 self.connecting.retain(|address, _| !addresses.contains(address));
-                key.iter().for_each(|key| self.note_need(key, replica));
-                key.iter().for_each(|key| self.wake_seat_calls(key));
+                if let Some(key) = &key {
+                    self.note_need(key, replica);
+                    self.wake_seat_calls(key);
+                }
                 let now = self.manager.now;
                 self.manager.book.failed(key.as_ref(), &addresses, now);
                 self.connect_at = self.connect_at.min(now.tick().next());
@@ -221,21 +217,24 @@ impl SyncEngine {
         }
     }
 
-    fn joined(&mut self, key: PublicKey, address: SocketAddr, outbound: bool) {
+    fn on_joined(&mut self, key: PublicKey, address: SocketAddr, outbound: bool) {
         self.end_attempts(&key, address, outbound);
         if !self.manager.joined(key, address, outbound) {
             let now = self.manager.now;
             self.manager.book.failed(Some(&key), &[], now);
             return self.manager.book.failed(None, &[address], now);
         }
+
         if outbound {
             self.replaced_by(&key);
             self.replace_by_recommended(&key);
             self.limit_strangers(&key);
         }
+
         self.wake_seat_calls(&key);
         self.greet(&key, address, true);
         self.send_standings(&key);
+
         let wanted = self.pages.iter().filter(|(_, page)| page.context.local.is_none());
         let wanted: Vec<Id> = wanted.map(|(id, _)| *id).take(FOLLOW_ROWS_MAX).collect();
         if !wanted.is_empty() {
@@ -279,7 +278,7 @@ impl SyncEngine {
     }
 
     /// Asks a peer for its standings on all pages that it holds.
-    fn unheard(&mut self, key: &PublicKey) {
+    fn request_standings(&mut self, key: &PublicKey) {
         let followed: Vec<Id> = self.pages_of(key).take(PAGES_TOLD_MAX).collect();
         for pages in followed.chunks(FOLLOW_ROWS_MAX) {
             let request = Request::Standings(pages.to_vec());
@@ -306,9 +305,10 @@ impl SyncEngine {
         if !self.manager.listens(peer, bytes.len()) {
             return;
         }
+
         match Notice::decode(bytes) {
             Ok(Notice::Hello(hello)) => self.greeted(peer, &hello, replica),
-            Ok(Notice::Follow(follow)) => self.follows(peer, &follow),
+            Ok(Notice::Follow(follow)) => self.on_follow(peer, &follow),
             Ok(Notice::Leave(pages)) => {
                 for id in pages {
                     if let Some(page) = self.pages.get_mut(&id) {
@@ -317,12 +317,12 @@ impl SyncEngine {
                     }
                 }
             }
-            Ok(Notice::News(news)) => self.news(peer, &news, replica),
+            Ok(Notice::News(news)) => self.on_news(peer, &news, replica),
             Err(why) => self.manager.lied(peer, format!("invalid notice: {why}")),
         }
     }
 
-    fn follows(&mut self, peer: &PublicKey, follow: &Follow) {
+    fn on_follow(&mut self, peer: &PublicKey, follow: &Follow) {
         self.host_searches.has_news = true;
         // A peer that begins to follow a page may have ignored this node's earlier standing, so it gets it again.
         let mut answers: BTreeMap<bool, Vec<Standing>> = BTreeMap::new();
@@ -333,9 +333,11 @@ impl SyncEngine {
                 standing.height,
                 self.manager.now,
             );
+
             let Some(page) = self.pages.get_mut(&standing.page) else { continue };
             page.on_standing(peer, *standing, follow.live, &mut self.manager);
             self.dirty.insert(standing.page);
+
             let page = &mut page.context;
             let state = page.peers.get_mut(peer);
             let is_new = state.is_some_and(|state| !replace(&mut state.follows, true));
@@ -343,112 +345,19 @@ impl SyncEngine {
                 answers.entry(page.policy.pace == Pace::Live).or_default().push(ours);
             }
         }
+
         for (live, standings) in answers {
             self.manager.notify(peer, &Notice::Follow(Follow { live, standings }));
         }
     }
 
-    fn news(&mut self, peer: &PublicKey, news: &News, replica: &dyn Replica) {
+    fn on_news(&mut self, peer: &PublicKey, news: &News, replica: &dyn Replica) {
         let Some(page) = self.pages.get_mut(&news.standing.page) else { return };
         page.on_news(peer, news, &mut self.manager, replica);
         self.dirty.insert(news.standing.page);
     }
 
-    fn answered(&mut self, ask: AskId, answer: Result<Vec<u8>, AskFailed>, replica: &dyn Replica) {
-        let Some(asked) = self.manager.answered(ask) else { return };
-        match answer {
-            Ok(bytes) => {
-                self.manager.spoke(&asked.peer);
-                self.dispatch(&asked, Some(&bytes), replica);
-            }
-            Err(failed) => {
-                let is_whole = asked.bytes_max >= asked.request.answer_bytes_max();
-                match failed {
-                    AskFailed::Oversize if is_whole => {
-                        let what = "its response was too long";
-                        self.manager.lied(&asked.peer, what);
-                    }
-                    failed => self.manager.failed(&asked, failed),
-                }
-                self.dispatch(&asked, None, replica);
-            }
-        }
-    }
-
-    /// Passes an answer to its page; none: the request failed.
-    fn dispatch(&mut self, asked: &Asked, answer: Option<&[u8]>, replica: &dyn Replica) {
-        let Asked { peer, request, .. } = asked;
-        if let Request::Standings(pages) = request {
-            return self.on_standings(peer, request, pages, answer);
-        }
-        if let Request::Peers(_) = request {
-            return self.on_peers(peer, request, answer);
-        }
-        let Some(id) = request.page() else { return };
-        let Some(page) = self.pages.get_mut(&id) else { return };
-        let manager = &mut self.manager;
-        self.dirty.insert(id);
-        if let Some(answer) = answer {
-            page.context.on_answer(asked, answer.len());
-        }
-        if let Request::Open(parts) = request {
-            let open = answer.and_then(|answer| {
-                let read = request.read_open(answer);
-                read.inspect_err(|why| manager.lied(peer, format!("invalid response: {why}"))).ok()
-            });
-            return page.on_open(peer, parts, open, manager, replica);
-        }
-        if let Request::Rounds(_) = request {
-            let read = answer.map(|answer| request.read_rounds(answer));
-            let said = match read {
-                Some(Err(why)) => return manager.lied(peer, format!("invalid response: {why}")),
-                Some(Ok(said)) => said,
-                None => None,
-            };
-            return rounds::on_answer(peer, said.as_ref(), &mut page.context, manager, replica);
-        }
-        let mut sealed = None;
-        if let (Request::Seals(next), Some(_)) = (request, answer) {
-            sealed = replica.held(&id).map(|held| held.governance.page().clone());
-            if seal_delta::is_outdated(next, sealed.as_ref()) {
-                return page.on_outdated_seals(peer, next.above());
-            }
-        }
-        let items: Option<Vec<Rdata>> = answer.and_then(|answer| {
-            let read = match request {
-                Request::Statements(_) => request.read_packed(answer, |_| Some(Common::page(&id))),
-                Request::Seals(next) => seal_delta::read(answer, peer, next, sealed, replica),
-                _ => request.read_items(answer),
-            };
-            read.inspect_err(|why| manager.lied(peer, format!("invalid response: {why}"))).ok()
-        });
-        page.on_items(peer, request, items, manager, replica);
-    }
-
-    fn on_standings(
-        &mut self,
-        peer: &PublicKey,
-        request: &Request,
-        pages: &[Id],
-        answer: Option<&[u8]>,
-    ) {
-        let Some(answer) = answer else { return };
-        let standings = match request.read_standings(answer) {
-            Ok(standings) => standings,
-            Err(why) => return self.manager.lied(peer, format!("invalid response: {why}")),
-        };
-        self.host_searches.has_news = true;
-        for id in pages {
-            let Some(page) = self.pages.get_mut(id) else { continue };
-            match standings.iter().find(|standing| standing.page == *id) {
-                Some(standing) => page.on_new_standing(peer, *standing, &mut self.manager),
-                None => page.on_left(peer),
-            }
-            self.dirty.insert(*id);
-        }
-    }
-
-    fn changed(&mut self, id: Id, replica: &dyn Replica) {
+    fn on_changed(&mut self, id: Id, replica: &dyn Replica) {
         if !self.pages.contains_key(&id)
             && (replica.held(&id).is_some() || self.has_light_copy(&id, replica))
         {
@@ -475,7 +384,9 @@ impl SyncEngine {
     /// The light copies among `copies` whose page a connected peer has.
     pub(crate) fn served_light_copies(&self, mut copies: BTreeSet<Id>) -> BTreeSet<Id> {
         copies.retain(|id| {
-            self.pages.get(id).is_some_and(|it| it.light.is_held() && !it.context.peers.is_empty())
+            self.pages
+                .get(id)
+                .is_some_and(|page| page.light.is_held() && !page.context.peers.is_empty())
         });
         copies
     }
@@ -489,13 +400,15 @@ impl SyncEngine {
         for beacon in &beacons {
             self.hear(beacon, How::Page, None);
         }
+
         let is_light = |store: &dyn LightStore| store.copy_policy(&id) == CopyPolicy::Light;
         let is_light_enough = self.has_light_copy(&id, replica)
             && (why != Want::Anchor || replica.light_store().is_some_and(is_light));
         if replica.held(&id).is_some() || is_light_enough {
-            self.changed(id, replica);
+            self.on_changed(id, replica);
             return self.manager.event(Event::Ready { page: id });
         }
+
         let lookup = self.pages.get_mut(&id).and_then(|page| page.context.lookup.as_mut());
         if let Some(lookup) = lookup {
             lookup.want(why);
@@ -506,6 +419,7 @@ impl SyncEngine {
                 let why = SyncError::TooManyLookups.to_string();
                 return self.manager.event(Event::GaveUp { page: id, why });
             }
+
             self.manager.named.set_beacons(id, &beacons);
             self.manager.update_names(&id);
             let lookup = PageLookup::new(name, why, beacons, &mut self.manager);
@@ -514,8 +428,21 @@ impl SyncEngine {
         self.dirty.insert(id);
     }
 
+    /// Ends the lookup of a page, and forgets the page unless it is held, whole or as a light copy.
+    fn unwant(&mut self, id: Id) {
+        let Some(page) = self.pages.get_mut(&id) else { return };
+        if page.light.is_held() {
+            page.end_lookup();
+        } else if page.context.local.is_none() {
+            self.pages.remove(&id);
+            self.manager.forget_names(&id);
+            self.dirty.remove(&id);
+            self.schedule(id);
+        }
+    }
+
     fn set_policy(&mut self, id: Id, policy: Wish, replica: &dyn Replica) {
-        self.changed(id, replica);
+        self.on_changed(id, replica);
         let page = &mut self.pages.entry(id).or_insert_with(|| Page::new(id)).context;
         let was_live = page.policy.pace == Pace::Live;
         page.policy = policy;
@@ -528,11 +455,15 @@ impl SyncEngine {
     fn run_due(&mut self, replica: &dyn Replica) {
         let now = self.manager.now.tick();
         for ask in self.manager.overdue() {
-            self.answered(ask, Err(AskFailed::TimedOut), replica);
+            self.on_response(ask, Err(AskFailed::TimedOut), replica);
         }
-        self.dirty.clone().into_iter().for_each(|id| self.schedule(id));
+
+        for id in self.dirty.clone() {
+            self.schedule(id);
+        }
         let is_due = |id: &Id| self.pages.get(id).is_some_and(|page| page.context.look_at <= now);
         self.dirty.extend(self.timers.due(now).into_iter().filter(is_due));
+
         let again = self.manager.peers.iter().filter(|(_, peer)| peer.standings_again <= now);
         let again: Vec<PublicKey> = again.map(|(key, _)| *key).collect();
         for key in again {
@@ -542,6 +473,7 @@ impl SyncEngine {
             }
             self.send_standings(&key);
         }
+
         self.greet_again();
         self.check_clock(replica);
         self.meet(replica);
@@ -551,11 +483,13 @@ impl SyncEngine {
     }
 
     /// Updates all changed pages, until there are no more changes.
-    fn settle(&mut self, replica: &dyn Replica) {
+    fn update_dirty_pages(&mut self, replica: &dyn Replica) {
         for _ in 0..SETTLE_ROUNDS_MAX {
             for gone in std::mem::take(&mut self.manager.gone) {
                 for id in self.pages_of(&gone).collect::<Vec<Id>>() {
-                    self.pages.get_mut(&id).into_iter().for_each(|page| page.on_left(&gone));
+                    if let Some(page) = self.pages.get_mut(&id) {
+                        page.on_left(&gone);
+                    }
                     self.dirty.insert(id);
                 }
                 self.connect_at = self.connect_at.min(self.manager.now.tick().next());
@@ -563,22 +497,28 @@ impl SyncEngine {
                 self.handed.link_hosts().on_left(&gone);
                 self.compare_clocks();
             }
+
             for asked in std::mem::take(&mut self.manager.orphaned) {
                 self.dispatch(&asked, None, replica);
             }
+
             let dirty = std::mem::take(&mut self.dirty);
             if dirty.is_empty() && self.manager.gone.is_empty() {
                 return;
             }
             for id in dirty {
-                self.look(&id, replica);
+                self.update_page(&id, replica);
                 self.note_seats(&id, replica);
                 self.schedule(id);
             }
         }
+
+        // Pages that are still changing are updated again at the next tick.
         let now = self.manager.now.tick();
         for id in std::mem::take(&mut self.dirty) {
-            self.pages.get_mut(&id).into_iter().for_each(|page| page.context.look_at = now.next());
+            if let Some(page) = self.pages.get_mut(&id) {
+                page.context.look_at = now.next();
+            }
             self.schedule(id);
         }
     }
@@ -588,20 +528,23 @@ impl SyncEngine {
         self.timers.set(id, self.pages.get(&id).map(Page::wake_at));
     }
 
-    fn look(&mut self, id: &Id, replica: &dyn Replica) {
+    fn update_page(&mut self, id: &Id, replica: &dyn Replica) {
         let Some(page) = self.pages.get_mut(id) else { return };
         page.look(&mut self.manager, replica);
         let is_kept = page.has_policy() || page.light.is_held();
         let page = &page.context;
-        // From a random one on: peers with small keys are not handed out more often.
+
+        // The list starts at a random peer, so that peers with small keys are not handed out more often.
         let count = page.peers.len();
         let keys = page.peers.keys().cycle().skip(self.manager.pick(count)).take(count);
-        let peers = keys.filter_map(|key| self.manager.peers.get(key));
-        let unix = self.manager.now.unix;
-        let beacons = peers.filter_map(|peer| peer.beacon.as_ref());
-        let beacons = beacons.filter(|beacon| !beacon.is_expired(unix));
-        let beacons = beacons.take(PEERS_ANSWER_MAX).cloned().collect();
+        let beacons = keys
+            .filter_map(|key| self.manager.peers.get(key)?.beacon.as_ref())
+            .filter(|beacon| !beacon.is_expired(self.manager.now.unix))
+            .take(PEERS_ANSWER_MAX)
+            .cloned()
+            .collect();
         self.handed.set(*id, beacons);
+
         if page.look_at <= self.manager.now.tick() {
             self.dirty.insert(*id);
         }
@@ -620,7 +563,9 @@ impl SyncEngine {
             due.map(|(key, peer)| (*key, peer.address)).collect();
         for (key, address) in due {
             let at = self.manager.after(GREET_AGAIN);
-            self.manager.peers.get_mut(&key).into_iter().for_each(|peer| peer.greet_again = at);
+            if let Some(peer) = self.manager.peers.get_mut(&key) {
+                peer.greet_again = at;
+            }
             self.greet(&key, address, false);
         }
     }
@@ -630,7 +575,9 @@ impl SyncEngine {
         let peers = self.manager.peers.iter().map(|(key, peer)| (*key, peer.address));
         let relayed: Vec<_> =
             peers.filter(|(_, at)| super::introduction::is_relayed(*at)).collect();
-        relayed.into_iter().for_each(|(key, address)| self.greet(&key, address, true));
+        for (key, address) in relayed {
+            self.greet(&key, address, true);
+        }
     }
 
     /// Limits the size of pages that are wanted with [`Want::Link`] (U1).
@@ -655,15 +602,15 @@ impl SyncEngine {
         self.manager.notify(key, &Notice::Hello(hello));
     }
 
-    fn found(&mut self, beacon: &Beacon, how: How) {
+    fn on_found(&mut self, beacon: &Beacon, how: How) {
         self.hear(beacon, how, None);
         let key = beacon.key();
         if how == How::Told {
             self.manager.name_by_user(Some(key), beacon.addresses());
         }
-        let is_there = self.manager.peers.contains_key(&key);
+        let is_connected = self.manager.peers.contains_key(&key);
         if self.is_sought(how, Some(&key), beacon.addresses())
-            && !is_there
+            && !is_connected
             && self.manager.refuses(&key).is_none()
         {
             self.try_connect(Some(key), beacon.addresses().to_vec());
@@ -680,14 +627,14 @@ impl SyncEngine {
                 && !addresses.iter().all(rests)
     }
 
-    fn found_at(&mut self, address: SocketAddr, how: How) {
+    fn on_found_at(&mut self, address: SocketAddr, how: How) {
         self.manager.book.hear_place(address, how);
         if how == How::Told {
             self.manager.name_by_user(None, &[address]);
         }
         self.connect_at = self.connect_at.min(self.manager.now.tick().next());
-        let is_there = self.manager.peers.values().any(|peer| peer.address == address);
-        if self.is_sought(how, None, &[address]) && !is_there {
+        let is_connected = self.manager.peers.values().any(|peer| peer.address == address);
+        if self.is_sought(how, None, &[address]) && !is_connected {
             self.try_connect(None, vec![address]);
         }
     }
@@ -695,8 +642,8 @@ impl SyncEngine {
     /// Adds a beacon to the address book.
     pub(crate) fn hear(&mut self, beacon: &Beacon, how: How, introducer: Option<PublicKey>) {
         let now = self.manager.now;
-        let heard = self.manager.book.hear(beacon, Source { how, teller: introducer }, now);
-        if matches!(heard, BeaconOutcome::New | BeaconOutcome::Newer) {
+        let outcome = self.manager.book.hear(beacon, Source { how, teller: introducer }, now);
+        if matches!(outcome, BeaconOutcome::New | BeaconOutcome::Newer) {
             self.wake_seat_calls(&beacon.key());
         }
         self.connect_at = self.connect_at.min(now.tick().next());

@@ -148,7 +148,7 @@ impl KnownHosts {
             (false, true) => false,
             _ => is_absent,
         };
-        Some(place).filter(|_| gives_way)
+        gives_way.then_some(place)
     }
 
     /// Adds or updates a node, if it gets a place. Returns whether anything has changed.
@@ -221,7 +221,9 @@ impl LinkHosts {
         for page in added {
             self.links.insert(page, LinkedPage::default());
             let claimants: Vec<PublicKey> = self.claimants(&page).map(Beacon::key).collect();
-            claimants.iter().for_each(|peer| self.consider(peer, page, now));
+            for peer in &claimants {
+                self.consider(peer, page, now);
+            }
         }
     }
 
@@ -231,7 +233,9 @@ impl LinkHosts {
         peer.beacon = Some(beacon.clone());
 
         let pages: Vec<Id> = peer.claims.keys().copied().collect();
-        pages.into_iter().for_each(|page| self.consider(&beacon.key(), page, now));
+        for page in pages {
+            self.consider(&beacon.key(), page, now);
+        }
     }
 
     /// Takes a peer's claim to hold a page. The link may come later.

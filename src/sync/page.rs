@@ -116,10 +116,14 @@ impl Page {
         if self.arriving_until > manager.now.tick() {
             self.context.wake(self.arriving_until);
         }
+
         rounds::run(&mut self.context, &mut self.want_list, manager, replica);
         let held = replica.held(&self.context.id);
         self.refresh(held.as_ref(), manager, None);
-        held.iter().for_each(|held| announce::run(held, &mut self.context, manager));
+        if let Some(held) = &held {
+            announce::run(held, &mut self.context, manager);
+        }
+
         let pulls = self.pulls(manager);
         if let Some(store) =
             light_store(manager, replica).filter(|_| held.is_none() || self.light.is_held())
@@ -129,6 +133,7 @@ impl Page {
         if !pulls {
             return;
         }
+
         future_seals::look(&mut self.context, manager);
         match &held {
             Some(held) if self.is_too_large(held, manager, replica) => return,
@@ -142,6 +147,7 @@ impl Page {
                 self.want_missing(replica);
             }
         }
+
         self.want_list.fetch(&mut self.context, manager);
         self.note_step(manager, replica);
     }
@@ -180,6 +186,7 @@ impl Page {
         let limit = self.context.policy.bytes_max;
         self.context.is_sealed_here = limit.is_some() && held.governance.is_named(&manager.me);
         let Some(max) = limit.filter(|_| !self.context.is_sealed_here) else { return false };
+
         let page = held.governance.page();
         let seal = page.seal();
         let counted = self.size.filter(|(at, _)| *at == seal).map(|(_, bytes)| bytes);
@@ -190,6 +197,7 @@ impl Page {
             self.too_large = None;
             return false;
         }
+
         self.stop();
         if self.too_large.replace((seal, max)) != Some((seal, max)) {
             let why = SyncError::Outgrown { bytes, max }.to_string();
@@ -257,10 +265,11 @@ impl Page {
             return self.snapshot.stop();
         }
         fork_search::search(held, &mut self.context, manager, replica);
+
         let mut held = held.clone();
         while !self.snapshot.is_active() {
-            let (page, want_list) = (&mut self.context, &mut self.want_list);
-            match self.catch_up.step(&held, page, want_list, manager, replica) {
+            let page = &mut self.context;
+            match self.catch_up.step(&held, page, &mut self.want_list, manager, replica) {
                 Step::Wait => return,
                 Step::Applied(peer) => {
                     let Some(next) = replica.held(&page.id) else { return };
@@ -276,6 +285,7 @@ impl Page {
                 }
             }
         }
+
         self.run_snapshot(Some(&held), manager, replica);
     }
 
@@ -286,34 +296,37 @@ impl Page {
         replica: &dyn Replica,
     ) {
         let installed = self.snapshot.run(held, &mut self.context, manager, replica);
-        if let Some(giver) = installed {
-            self.refresh(replica.held(&self.context.id).as_ref(), manager, Some(&giver));
+        if let Some(source) = installed {
+            self.refresh(replica.held(&self.context.id).as_ref(), manager, Some(&source));
             self.context.wake(manager.now.tick());
         }
     }
 
-    /// Updates this node's standing, and notifies the page's followers of the changes. `giver` has the news already,
+    /// Updates this node's standing, and notifies the page's followers of the changes. `source` has the news already,
     /// so it gets only the standing.
     fn refresh(
         &mut self,
         held: Option<&LocalPage>,
         manager: &mut PeerManager,
-        giver: Option<&PublicKey>,
+        source: Option<&PublicKey>,
     ) {
         let page = &mut self.context;
         let Some(held) = held else {
             if page.local.take().is_some() {
                 let leave = Notice::Leave(vec![page.id]);
-                page.peers.keys().for_each(|peer| manager.notify(peer, &leave));
+                for peer in page.peers.keys() {
+                    manager.notify(peer, &leave);
+                }
             }
             return;
         };
+
         let standing = Standing::of(held);
         let before = page.local.replace(LocalState::of(held));
         match before {
             None => self.arrived(standing, manager),
             Some(before) if before.standing == standing => {}
-            Some(before) => self.changed(&before, held, manager, giver),
+            Some(before) => self.changed(&before, held, manager, source),
         }
     }
 
@@ -324,6 +337,7 @@ impl Page {
             self.arriving_until = manager.now.tick() + ARRIVAL_TIMEOUT;
             manager.event(Event::Ready { page: self.context.id });
         }
+
         let live = self.context.policy.pace == Pace::Live;
         let follow = Notice::Follow(Follow { live, standings: vec![standing] });
         manager.notify_all(&follow);
@@ -335,25 +349,30 @@ impl Page {
         before: &LocalState,
         held: &LocalPage,
         manager: &mut PeerManager,
-        giver: Option<&PublicKey>,
+        source: Option<&PublicKey>,
     ) {
         let page = &mut self.context;
         let Some(local) = &page.local else { return };
-        let (was, seal) = (before.standing, local.standing.seal);
-        let is_same_seal = was.seal == seal;
+        let previous = before.standing;
+        let is_same_seal = previous.seal == local.standing.seal;
+
         // Statements that did not count at the last seal may count at this one, here and at peers (N3).
-        let is_refused = !is_same_seal && !self.want_list.deferred.is_empty();
+        let must_compare = !is_same_seal && !self.want_list.deferred.is_empty();
         for state in page.peers.values_mut() {
             // A peer that had nothing more than this node has still nothing more.
-            if (state.standing.seal, state.standing.open) == (was.seal, was.open) {
-                state.compared = Some(was.open);
+            if (state.standing.seal, state.standing.open) == (previous.seal, previous.open) {
+                state.compared = Some(previous.open);
             }
-            state.compared = state.compared.filter(|_| !is_refused);
+            if must_compare {
+                state.compared = None;
+            }
         }
-        match is_same_seal {
-            true => self.want_list.deferred.changed(),
-            false => self.want_list.deferred = Deferred::default(),
+        if is_same_seal {
+            self.want_list.deferred.changed();
+        } else {
+            self.want_list.deferred = Deferred::default();
         }
+
         if local.is_forked && !before.is_forked {
             manager.event(Event::Forked { page: page.id });
         }
@@ -361,10 +380,11 @@ impl Page {
         if !local.forks.decisions().eq(before.forks.decisions()) {
             page.peers.values_mut().for_each(PeerState::reset);
         }
-        if giver.is_none() {
+        if source.is_none() {
             self.seat_calls.hurry(manager.now.tick());
         }
-        announce::announce((was.seal, &before.open), held, giver, page, manager);
+
+        announce::announce((previous.seal, &before.open), held, source, page, manager);
     }
 
     /// Records the standing of a peer.
@@ -378,7 +398,8 @@ impl Page {
         let Some(state) = self.context.peers.get_mut(peer) else {
             let state = PeerState::new(standing, live, manager.now.tick());
             self.context.peers.insert(*peer, state);
-            (self.meetings, self.meet_at) = (0, self.meet_at.min(manager.after(MEET_FIRST)));
+            self.meetings = 0;
+            self.meet_at = self.meet_at.min(manager.after(MEET_FIRST));
             return;
         };
         state.live = live;
@@ -433,6 +454,7 @@ impl Page {
         if missing.first().is_none_or(|first| self.want_list.has(first)) {
             return;
         }
+
         let hash = Id::hash(&missing.iter().map(|id| &id.as_bytes()[..]).collect::<Vec<_>>());
         let mut peers = self.context.peers.iter_mut();
         let unasked = peers.find(|(_, state)| state.asked_for_missing != Some(hash));
@@ -473,6 +495,7 @@ impl Page {
             .filter_map(|(id, bytes)| Some((id, SealRecord::decode(&bytes).ok()?)));
         let (record_ids, records): (Vec<Id>, Vec<SealRecord>) = records.unzip();
         let (ids, bytes): (Vec<Id>, Vec<Vec<u8>>) = statements.into_iter().unzip();
+
         let mut verdicts = Vec::new();
         if !bytes.is_empty() {
             verdicts.extend(ids.into_iter().zip(replica.admit(&page, peer, bytes)));
@@ -481,11 +504,13 @@ impl Page {
             let judged = replica.forks(&page, peer, records);
             verdicts.extend(record_ids.into_iter().zip(judged));
         }
+
         if verdicts.iter().any(|(_, verdict)| *verdict == Verdict::New) {
             self.context.reward(peer, manager);
             manager.gave_news(peer);
             self.refresh(replica.held(&page).as_ref(), manager, Some(peer));
         }
+
         // Deferred after the refresh, because they were judged with all that is new.
         for (id, verdict) in verdicts {
             match verdict {
@@ -506,6 +531,7 @@ impl Page {
         let is_in_step = is_idle
             && !page.peers.is_empty()
             && page.peers.values().all(|state| page.is_matched(state, manager.now.unix));
+
         if is_in_step && !self.is_in_step {
             replica.note_in_step(&page.id);
             manager.event(Event::InStep { page: page.id });
@@ -578,12 +604,14 @@ impl Page {
         manager: &mut PeerManager,
         replica: &dyn Replica,
     ) {
-        let (page, snapshot) = (&mut self.context, &mut self.snapshot);
+        let page = &mut self.context;
         if self.light.claims(peer, request)
             && let Some(store) = light_store(manager, replica)
         {
             return self.light.on_items(peer, request, items, page, manager, store);
         }
+
+        let snapshot = &mut self.snapshot;
         match request {
             Request::Genesis(_) => snapshot.on_genesis(peer, items, page, manager, replica),
             Request::Chain(above) => {
@@ -614,11 +642,13 @@ impl Page {
         manager: &mut PeerManager,
         replica: &dyn Replica,
     ) {
-        let (page, want_list) = (&mut self.context, &mut self.want_list);
-        let shown = items.as_deref();
-        if future_seals::on_seals(peer, above, shown, page, want_list, manager, replica) {
+        let page = &mut self.context;
+        let want_list = &mut self.want_list;
+        if future_seals::on_seals(peer, above, items.as_deref(), page, want_list, manager, replica)
+        {
             return;
         }
+
         let evidence = self.catch_up.on_seals(peer, above, items, page, manager);
         let Some(evidence) = evidence else { return };
         if fork_search::on_evidence(peer, above, evidence, page, manager, replica) {
@@ -637,8 +667,9 @@ impl Page {
     ) {
         let is_answer = items.is_some();
         let page = &mut self.context;
-        let came = self.want_list.on_statements(peer, asked, items, page, manager);
-        let mut rest = self.catch_up.on_statements(peer, asked, came, is_answer, manager);
+        let received = self.want_list.on_statements(peer, asked, items, page, manager);
+        let mut rest = self.catch_up.on_statements(peer, asked, received, is_answer, manager);
+
         // Covered operations count only with their seal, which may have been applied meanwhile.
         rest.retain(|(_, bytes)| !(asked.is_for_seal() && is_covered(bytes)));
         if !rest.is_empty() {

@@ -1,7 +1,7 @@
 //! Set reconciliation of the open set with one peer (N3).
 //!
-//! The open set is a trie of ids. Parts of the peer's trie are requested from the root down, only where their hashes
-//! differ from those here, until every id that is lacking here is found.
+//! The open set is a trie of ids. This node requests the parts of the peer's trie from the root down, wherever their
+//! hashes differ from its own, until it has found every missing id.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -23,7 +23,7 @@ use crate::{
     key::PublicKey,
     limits::*,
     page::{
-        trie::{Fetch, Piece, Trie},
+        trie::{Fetch, Trie},
         trie_codec,
     },
     time::Tick,
@@ -39,10 +39,19 @@ pub struct Reconciliation {
 struct Comparison {
     root: Id,
     fetch: Fetch,
-    /// When the answer is late; none: no request is under way.
+    /// When the response becomes late. `None` if no request is in flight.
     late_at: Option<Tick>,
     /// Whether the want list had space for all ids that were found so far.
-    is_whole: bool,
+    all_ids_fit: bool,
+}
+
+/// The contents of one response.
+#[derive(Default)]
+struct Received {
+    ids: Vec<Id>,
+    valid_parts: usize,
+    /// Why the first invalid part is invalid.
+    error: Option<String>,
 }
 
 impl Reconciliation {
@@ -66,16 +75,19 @@ impl Reconciliation {
         want_list: &WantList,
         manager: &mut PeerManager,
     ) {
-        let under_way: Vec<PublicKey> = self.comparisons.keys().copied().collect();
-        under_way.iter().for_each(|peer| self.ask(peer, page, manager));
-        let now = manager.now.tick();
-        let late_at = self.comparisons.values().filter_map(|comparison| comparison.late_at).max();
+        let peers: Vec<PublicKey> = self.comparisons.keys().copied().collect();
+        for peer in &peers {
+            self.request_parts(peer, page, manager);
+        }
+
         if self.comparisons.len() >= COMPARES_MAX || !may_begin {
             return;
         }
-        match late_at.filter(|late_at| *late_at > now) {
-            Some(late_at) => page.wake(late_at),
-            None => self.begin(page, want_list, manager),
+
+        let late_at = self.comparisons.values().filter_map(|comparison| comparison.late_at).max();
+        match late_at {
+            Some(late_at) if late_at > manager.now.tick() => page.wake(late_at),
+            _ => self.begin(page, want_list, manager),
         }
     }
 
@@ -83,32 +95,49 @@ impl Reconciliation {
     fn begin(&mut self, page: &mut PageContext, want_list: &WantList, manager: &mut PeerManager) {
         let Some(ours) = page.standing() else { return };
         let now = manager.now.tick();
-        page.next_exchange(manager.now).into_iter().for_each(|at| page.wake(at));
+        if let Some(at) = page.next_exchange(manager.now) {
+            page.wake(at);
+        }
+
         let differs = |state: &PeerState| {
             page.exchanges(state, manager.now)
                 && state.standing.open != ours.open
                 && state.compared != Some(state.standing.open)
         };
-        let differing = page.peers.iter().filter(|(_, state)| differs(state));
-        let differing: Vec<(PublicKey, Tick)> = differing
+        let differing: Vec<(PublicKey, Tick)> = page
+            .peers
+            .iter()
+            .filter(|(_, state)| differs(state))
             .map(|(peer, state)| (*peer, state.compare_at.max(state.not_before)))
             .collect();
-        let next = differing.iter().map(|(_, at)| *at).filter(|at| *at > now).min();
-        next.into_iter().for_each(|at| page.wake(at));
-        let ready = differing.into_iter().filter(|(_, at)| *at <= now);
-        let mut peers: Vec<PublicKey> = ready.map(|(peer, _)| peer).collect();
+
         let full = want_list.full();
-        peers.retain(|peer| !self.comparisons.contains_key(peer) && !full.contains(peer));
-        let Some(peer) = manager.best(peers) else { return };
-        let (Some(state), Some(local)) = (page.peers.get(&peer), &page.local) else { return };
+        let mut ready = Vec::new();
+        for (peer, ready_at) in differing {
+            if ready_at > now {
+                page.wake(ready_at);
+            } else if !self.comparisons.contains_key(&peer) && !full.contains(&peer) {
+                ready.push(peer);
+            }
+        }
+
+        let Some(peer) = manager.best(ready) else { return };
+        let Some(state) = page.peers.get(&peer) else { return };
+        let Some(local) = &page.local else { return };
+
         let root = state.standing.open;
         let fetch = Fetch::new(root, (*local.open).clone());
-        self.comparisons.insert(peer, Comparison { root, fetch, late_at: None, is_whole: true });
-        self.ask(&peer, page, manager);
+        self.comparisons.insert(peer, Comparison { root, fetch, late_at: None, all_ids_fit: true });
+        self.request_parts(&peer, page, manager);
     }
 
-    /// Requests the next parts of a peer's open set, unless a request is under way.
-    fn ask(&mut self, peer: &PublicKey, page: &mut PageContext, manager: &mut PeerManager) {
+    /// Requests the next parts of a peer's open set, unless a request is in flight.
+    fn request_parts(
+        &mut self,
+        peer: &PublicKey,
+        page: &mut PageContext,
+        manager: &mut PeerManager,
+    ) {
         let Some(comparison) = self.comparisons.get_mut(peer) else { return };
         if comparison.late_at.is_some() {
             return;
@@ -116,13 +145,13 @@ impl Reconciliation {
         if let Some(at) = page.blocked_until(manager.now.tick()) {
             return page.wake(at);
         }
+
         let rows = page.rows_max(PART_BYTES_LEAST.into(), SUBTREES_ROWS_MAX);
         let wants = comparison.fetch.next(rows);
         if wants.is_empty() {
             return self.end(peer, page, manager);
         }
-        let late_at = manager.late_at(peer);
-        comparison.late_at = Some(late_at);
+
         let parts: Vec<Part> = wants
             .into_iter()
             .map(|want| Part {
@@ -132,19 +161,21 @@ impl Reconciliation {
             })
             .collect();
         let request = Request::Open(Parts { page: page.id, parts });
-        match page.ask(peer, request, manager) {
-            true => page.wake(late_at),
-            false => {
-                self.comparisons.remove(peer);
-                page.wake(manager.now.tick() + Duration::from_secs(1));
-            }
+
+        let late_at = manager.late_at(peer);
+        comparison.late_at = Some(late_at);
+        if page.ask(peer, request, manager) {
+            page.wake(late_at);
+        } else {
+            self.comparisons.remove(peer);
+            page.wake(manager.now.tick() + Duration::from_secs(1));
         }
     }
 
     /// Ends a comparison that has no parts left to request.
     fn end(&mut self, peer: &PublicKey, page: &mut PageContext, manager: &PeerManager) {
         let Some(comparison) = self.comparisons.remove(peer) else { return };
-        if comparison.is_whole && comparison.fetch.is_complete() {
+        if comparison.all_ids_fit && comparison.fetch.is_complete() {
             if let Some(state) = page.peers.get_mut(peer) {
                 state.compared = Some(comparison.root);
             }
@@ -153,12 +184,15 @@ impl Reconciliation {
         }
     }
 
-    /// Notes that the want list had no space for all ids that were found: the comparison is repeated later.
+    /// Notes that the want list had no space for all ids that were found, so that the comparison is repeated later.
     pub fn on_full(&mut self, peer: &PublicKey) {
-        self.comparisons.get_mut(peer).into_iter().for_each(|compared| compared.is_whole = false);
+        if let Some(comparison) = self.comparisons.get_mut(peer) {
+            comparison.all_ids_fit = false;
+        }
     }
 
-    /// Takes parts of a peer's open set; `answer` is none after a failure. Returns the ids in them.
+    /// Handles a response with parts of a peer's open set, and returns the ids in them. `answer` is `None` if the
+    /// request failed.
     pub fn on_open(
         &mut self,
         peer: &PublicKey,
@@ -173,73 +207,87 @@ impl Reconciliation {
             return Vec::new();
         };
         let Some(comparison) = self.comparisons.get_mut(peer) else { return Vec::new() };
+
         comparison.late_at = None;
-        let has_moved = answer.root != comparison.root;
-        let shown = answer.parts.iter().map(|part| &part.0[..]).chain(std::iter::repeat(&[][..]));
-        let mut found = Vec::new();
-        let mut fault = None;
-        let mut came = 0;
-        for (part, bytes) in asked.parts.iter().zip(shown) {
-            let taken = if bytes.is_empty() {
-                Err(None)
-            } else {
-                read(bytes).and_then(|piece| {
-                    let taken = comparison.fetch.take(&part.path, piece);
-                    taken.map_err(|why| Some(why.to_string()))
-                })
-            };
-            match taken {
-                Ok(leaves) => {
-                    came += 1;
-                    found.extend(leaves.into_iter().map(|(id, _)| id));
-                }
-                Err(why) => {
-                    comparison.fetch.failed(&part.path);
-                    fault = fault.or(why);
-                }
-            }
-        }
-        if let Some(why) = fault.filter(|_| !has_moved) {
-            self.comparisons.remove(peer);
-            manager.lied(
-                peer,
-                format!(
-                    "its unsealed proposals and votes do not match \
-                    the hash that it announced: {why}"
-                ),
-            );
-            return Vec::new();
-        }
-        if has_moved {
+        let received = comparison.add_parts(asked, &answer);
+
+        // If the peer's open set has changed meanwhile, parts that do not match are not its fault.
+        if answer.root != comparison.root {
             self.comparisons.remove(peer);
             if let Some(state) = page.peers.get_mut(peer) {
                 state.standing.open = answer.root;
                 state.compare_at = manager.after(SETTLE_TIME);
             }
-        } else if came == 0 {
+            return received.ids;
+        }
+
+        if let Some(why) = received.error {
+            self.comparisons.remove(peer);
+            let what = format!(
+                "its unsealed proposals and votes do not match the hash that it announced: {why}"
+            );
+            manager.lied(peer, what);
+            return Vec::new();
+        }
+
+        if received.valid_parts == 0 {
             self.comparisons.remove(peer);
             manager.charge(peer, Charge::Withheld);
             page.back_off(peer, manager);
         } else {
             page.reward(peer, manager);
         }
-        found
+        received.ids
+    }
+}
+
+impl Comparison {
+    /// Adds the parts of a response to the fetch. Empty, missing and invalid parts count as failed.
+    fn add_parts(&mut self, asked: &Parts, answer: &OpenAnswer) -> Received {
+        let mut received = Received::default();
+        for (n, part) in asked.parts.iter().enumerate() {
+            let bytes = answer.parts.get(n).map_or(&[][..], |bytes| &bytes.0[..]);
+            if bytes.is_empty() {
+                self.fetch.failed(&part.path);
+                continue;
+            }
+
+            match self.add_part(part, bytes) {
+                Ok(ids) => {
+                    received.valid_parts += 1;
+                    received.ids.extend(ids);
+                }
+                Err(why) => {
+                    self.fetch.failed(&part.path);
+                    received.error.get_or_insert(why);
+                }
+            }
+        }
+        received
+    }
+
+    /// Decodes and verifies one part. Returns the ids in it.
+    fn add_part(&mut self, part: &Part, bytes: &[u8]) -> Result<Vec<Id>, String> {
+        let piece =
+            trie_codec::read(bytes, OPEN_ANSWER_BYTES_MAX).map_err(|why| why.to_string())?;
+        let leaves = self.fetch.take(&part.path, piece).map_err(|why| why.to_string())?;
+        Ok(leaves.into_iter().map(|(id, _)| id).collect())
     }
 }
 
 /// The open set of a page (N3), as a trie of ids: open operations and batches, the ballots that count,
-/// presences that are not sealed, attestations, and evidence of every kind; of forks that on which no person
-/// has decided here (T4), with the seals that are `held` of those heights.
+/// presences that are not sealed, attestations, and evidence of every kind. It has only the forks on which no person
+/// has decided here (T4), together with the `held` seals at their heights.
 pub fn open_set(
     page: &Governance,
     field: &Attestations,
     forks: &Forks,
     held: impl Iterator<Item = Id>,
 ) -> Trie {
-    let said = page.open_set().into_iter().map(Statement::id);
+    let statements = page.open_set().into_iter().map(Statement::id);
     let attested = field.statements().keys().copied();
     let forks = forks.open().map(|record| record.seal.id());
-    let ids: BTreeSet<Id> = said.chain(attested).chain(forks).chain(held).collect();
+    let ids: BTreeSet<Id> = statements.chain(attested).chain(forks).chain(held).collect();
     Trie::from_pairs(ids.into_iter().map(|id| (id, Box::default())))
 }
 
@@ -254,8 +302,4 @@ pub fn open_set_with(open: &Trie, before: &Attestations, after: &Attestations) -
         }
     }
     open
-}
-
-fn read(bytes: &[u8]) -> Result<Piece, Option<String>> {
-    trie_codec::read(bytes, OPEN_ANSWER_BYTES_MAX).map_err(|why| Some(why.to_string()))
 }

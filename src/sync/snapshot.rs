@@ -1,8 +1,7 @@
 //! State transfer: fetches the state at the newest seal, for a page that is new here or far behind (N5).
 //!
-//! Certificates prove the seal. The state comes in parts from several peers in parallel, and the page is taken over
-//! once
-//! all parts are here. Each part is requested by its hash, so that any peer that has the part can send it, even one
+//! Certificates prove the seal. The state comes in parts from several peers in parallel, and is installed once all
+//! parts are here. Each part is requested by its hash, so that any peer that has the part can send it, even a peer
 //! at another seal. The replica stores the parts, so that a download continues after a restart.
 
 use std::{collections::BTreeSet, iter::repeat_with, time::Duration};
@@ -35,7 +34,7 @@ use crate::{
     page::{
         entry::Rdata,
         genesis::Genesis,
-        trie::{Fetch, Trie, WHOLE, Want},
+        trie::{Fetch, Trie, WHOLE},
         trie_codec::PartReader,
     },
     time::Tick,
@@ -64,49 +63,51 @@ struct Download {
     window_asked: Hedged,
     in_flight: InFlight,
     /// Peers that are missing parts of the state.
-    missed: BTreeSet<PublicKey>,
+    peers_without: BTreeSet<PublicKey>,
     /// Peers whose history is known to continue the one that is held.
-    known_ways: BTreeSet<PublicKey>,
+    same_history: BTreeSet<PublicKey>,
 }
 
 /// The seal whose state is fetched.
 struct Target {
     known: Known,
     proofs: Vec<ChainProof>,
-    giver: PublicKey,
+    /// The peer that sent the proofs.
+    source: PublicKey,
 }
 
 /// A hedged request: one peer is asked, and a second one if the first is late.
 #[derive(Clone, Copy, Default)]
 struct Hedged {
-    /// Requests without an answer so far.
+    /// The number of requests in flight.
     asked: u8,
-    /// When the last of them is late.
+    /// When the last request becomes late.
     late_at: Tick,
 }
 
 impl Hedged {
-    /// Whether a peer is to be asked now. If not, the page wakes when the first one is late.
-    fn is_open(self, page: &mut PageContext, manager: &PeerManager) -> bool {
+    /// Whether a request may be sent now. If not, the page wakes when the last request becomes late.
+    fn may_send(self, page: &mut PageContext, manager: &PeerManager) -> bool {
         let now = manager.now.tick();
-        let is_open = self.asked == 0 || self.asked == 1 && self.late_at <= now;
-        if !is_open && self.late_at > now {
+        let may_send = self.asked == 0 || (self.asked == 1 && self.late_at <= now);
+        if !may_send && self.late_at > now {
             page.wake(self.late_at);
         }
-        is_open
+        may_send
     }
 
-    fn ask(&mut self, late_at: Tick, page: &mut PageContext) {
-        (self.asked, self.late_at) = (self.asked + 1, late_at);
+    fn on_sent(&mut self, late_at: Tick, page: &mut PageContext) {
+        self.asked += 1;
+        self.late_at = late_at;
         page.wake(late_at);
     }
 
-    fn answered(&mut self) {
+    fn on_response(&mut self) {
         self.asked = self.asked.saturating_sub(1);
     }
 
     /// Leaves out peers that owe a late answer, if this is the second request.
-    fn others(self, mut peers: Vec<PublicKey>, manager: &PeerManager) -> Vec<PublicKey> {
+    fn without_late(self, mut peers: Vec<PublicKey>, manager: &PeerManager) -> Vec<PublicKey> {
         if self.asked > 0 {
             let late = manager.late();
             peers.retain(|peer| !late.contains_key(peer));
@@ -144,19 +145,20 @@ impl SnapshotSync {
     /// The seal whose state is fetched, once it is known.
     pub fn offer(&self) -> Option<Offer<'_>> {
         let download = self.download.as_ref()?;
-        let (genesis, target) = (download.genesis.as_ref()?, download.target.as_ref()?);
+        let genesis = download.genesis.as_ref()?;
+        let target = download.target.as_ref()?;
         let fetched_bytes = download.fetch.as_ref().map_or(0, Fetch::done_bytes);
-        Some(Offer { genesis, proofs: &target.proofs, giver: target.giver, fetched_bytes })
+        Some(Offer { genesis, proofs: &target.proofs, giver: target.source, fetched_bytes })
     }
 
-    /// Bytes that came, and about how much of the state that is, in thousandths.
+    /// The received bytes, and their approximate share of the state in thousandths.
     pub fn progress(&self) -> (u64, u32) {
         let fetch = self.download.as_ref().and_then(|download| download.fetch.as_ref());
         let share = fetch.map_or(0, |fetch| fetch.share() / (WHOLE / 1000));
         (fetch.map_or(0, Fetch::done_bytes), share as u32)
     }
 
-    /// Requests what is missing, and installs the state once it is complete. Returns the peer that gave it then.
+    /// Requests what is missing, and installs the state once it is complete. Returns its source if it was installed.
     pub fn run(
         &mut self,
         held: Option<&LocalPage>,
@@ -171,6 +173,8 @@ impl SnapshotSync {
             page.wake(manager.now.tick());
             return None;
         }
+
+        // Each step needs the one before: the genesis, the target seal, its history, and the state.
         if let Some(held) = held {
             download.genesis = Some(held.governance.page().genesis().clone());
         }
@@ -182,19 +186,21 @@ impl SnapshotSync {
             self.ask_target(held.is_some(), page, manager);
             return None;
         }
-        if !self.continues(held, page, manager) {
+        if !self.continues_history(held, page, manager) {
             return None;
         }
+
         let download = self.download.as_mut()?;
         download.begin_fetch(held);
         download.ask_parts(page, manager);
-        // A query that waits saves a round trip.
+        // If a query is waiting, the window is requested early, which saves a round trip.
         let is_awaited = page.lookup.as_ref().is_some_and(PageLookup::is_on_demand);
         download.ask_window(is_awaited, page, manager);
+
         self.install(page, manager, replica)
     }
 
-    /// Takes the genesis; `items` is none after a failure.
+    /// Handles a response with the genesis. `items` is `None` if the request failed.
     pub fn on_genesis(
         &mut self,
         peer: &PublicKey,
@@ -207,12 +213,10 @@ impl SnapshotSync {
         else {
             return;
         };
-        download.genesis_asked.answered();
+        download.genesis_asked.on_response();
 
-        let Some(item) = items.map(|items| items.into_iter().next()) else {
-            return page.timed_out(peer, manager);
-        };
-        let Some(Rdata(bytes)) = item else {
+        let Some(items) = items else { return page.timed_out(peer, manager) };
+        let Some(Rdata(bytes)) = items.into_iter().next() else {
             manager.charge(peer, Charge::Withheld);
             return page.back_off(peer, manager);
         };
@@ -234,27 +238,32 @@ impl SnapshotSync {
         page.reward(peer, manager);
     }
 
-    /// Requests the certificates that lead to the newest seal, from a peer with one of the highest.
+    /// Requests the certificates that lead to the newest seal, from one of the peers that are furthest ahead.
     fn ask_target(&mut self, is_held: bool, page: &mut PageContext, manager: &mut PeerManager) {
         let Some(download) = &mut self.download else { return };
-        let (from, hedged) = (download.from, download.target_asked);
-        if !hedged.is_open(page, manager) {
+        let from = download.from;
+        let hedged = download.target_asked;
+        if !hedged.may_send(page, manager) {
             return;
         }
-        let (now, unix) = (manager.now.tick(), manager.now.unix);
-        let leads = |state: &PeerState| {
+
+        let now = manager.now.tick();
+        let unix = manager.now.unix;
+        let is_candidate = |state: &PeerState| {
             (state.standing.height > from || !is_held)
                 && !state.is_early(unix)
                 && state.avoided_until <= now
         };
-        let peers = page.available(now, leads);
-        let height = |peer: &PublicKey| page.peers.get(peer).map_or(0, |s| s.standing.height);
+        let peers = page.available(now, is_candidate);
+
+        let height =
+            |peer: &PublicKey| page.peers.get(peer).map_or(0, |state| state.standing.height);
         let top = peers.iter().map(height).max().unwrap_or(0);
         // A peer that claims a height far above all other peers may lie. It is asked first, and only once.
         let highest = peers
             .iter()
             .filter(|peer| height(peer).saturating_add(SEALS_REPLAYED_MAX as u64) >= top);
-        let highest = hedged.others(highest.copied().collect(), manager);
+        let highest = hedged.without_late(highest.copied().collect(), manager);
         let Some(peer) = manager.best(highest) else {
             let is_ahead = |state: &PeerState| state.standing.height > from;
             if is_held && peers.is_empty() && !page.peers.values().any(is_ahead) {
@@ -262,17 +271,19 @@ impl SnapshotSync {
             }
             return;
         };
+
         if height(&peer) == 0 {
-            return download.aim_at_genesis(&peer, page, manager);
+            return download.target_genesis(&peer, page, manager);
         }
+
         let above = CertificatesRequest { page: page.id, height: from };
         let late_at = manager.late_at(&peer);
         if page.ask(&peer, Request::Chain(above), manager) {
-            download.target_asked.ask(late_at, page);
+            download.target_asked.on_sent(late_at, page);
         }
     }
 
-    /// Takes the certificates; `items` is none after a failure.
+    /// Handles a response with certificates. `items` is `None` if the request failed.
     pub fn on_chain(
         &mut self,
         peer: &PublicKey,
@@ -284,18 +295,20 @@ impl SnapshotSync {
     ) {
         let held = replica.held(&page.id);
         let Some(download) = &mut self.download else { return };
-        download.target_asked.answered();
+        download.target_asked.on_response();
         if download.target.is_some() {
             // The other peer of this hedged request was faster.
             return;
         }
         let Some(items) = items else { return page.timed_out(peer, manager) };
-        let at = held.as_ref().map_or(0, |held| held.governance.page().height());
-        let is_current = download.from == at && above.height == at;
+
+        let height = held.as_ref().map_or(0, |held| held.governance.page().height());
+        let is_current = download.from == height && above.height == height;
         let Some(genesis) = download.genesis.clone().filter(|_| is_current) else {
             self.download = None;
             return;
         };
+
         if items.is_empty() {
             manager.charge(peer, Charge::Withheld);
             return page.back_off(peer, manager);
@@ -306,20 +319,23 @@ impl SnapshotSync {
             Ok(proofs) => proofs,
             Err(why) => return manager.lied(peer, format!("invalid certificate proof: {why}")),
         };
+
         let from = match &held {
             Some(held) => Standpoint::Page(held.governance.page()),
             None => Standpoint::Genesis(&genesis),
         };
         match climb(from, &proofs) {
-            // The seal is held back until it is due (T7). Peers at lower seals may be of use before.
-            Ok(known) if known.head.height > at && !is_due(known.head.time, manager.now.unix) => {
+            // The seal is held back until it is due (T7). Peers at lower seals may be useful until then.
+            Ok(known)
+                if known.head.height > height && !is_due(known.head.time, manager.now.unix) =>
+            {
                 if held.is_some() {
                     self.download = None;
                 }
                 postpone(peer, known.head.height, known.head.time, page, manager);
             }
-            Ok(known) if known.head.height > at => {
-                download.aim_at(Target { known, proofs, giver: *peer });
+            Ok(known) if known.head.height > height => {
+                download.set_target(Target { known, proofs, source: *peer });
                 page.reward(peer, manager);
             }
             Ok(_) => {
@@ -331,8 +347,9 @@ impl SnapshotSync {
                 if !matches!(why, ChainRefusal::TooFewKnown { .. }) {
                     manager.charge(peer, Charge::Withheld);
                 }
-                let seal = page.peers.get(peer).map(|state| state.standing.seal);
-                seal.into_iter().for_each(|seal| ask_evidence(peer, at, seal, page, manager));
+                if let Some(state) = page.peers.get(peer) {
+                    ask_evidence(peer, height, state.standing.seal, page, manager);
+                }
                 page.back_off(peer, manager);
                 // Other peers may have the next seals, which then are replayed.
                 self.download = None;
@@ -345,7 +362,7 @@ impl SnapshotSync {
     /// Whether the target continues the history that is held, and agrees with the operator's decisions on forks
     /// (T4). The window of seals below it shows that before the state is fetched, once for each peer that gives a
     /// target.
-    fn continues(
+    fn continues_history(
         &mut self,
         held: Option<&LocalPage>,
         page: &mut PageContext,
@@ -353,20 +370,26 @@ impl SnapshotSync {
     ) -> bool {
         let Some(download) = &mut self.download else { return false };
         let Some(target) = &download.target else { return false };
-        let (to, leader) = (target.known.head.height, target.giver);
+        let to = target.known.head.height;
+        let source = target.source;
+
         // Without a held page there is no history to continue.
-        let Some(held) = held.filter(|_| to > 0 && !download.known_ways.contains(&leader)) else {
+        let Some(held) = held else { return true };
+        if to == 0 || download.same_history.contains(&source) {
             return true;
-        };
-        let Some((window, giver)) = &download.window else {
+        }
+
+        let Some((window, window_source)) = &download.window else {
             download.ask_window(true, page, manager);
             return false;
         };
         if let Err(why) = window.check(&target.known) {
-            manager.lied(giver, format!("the snapshot's list of recent seals is invalid: {why}"));
+            let what = format!("the snapshot's list of recent seals is invalid: {why}");
+            manager.lied(window_source, what);
             download.window = None;
             return false;
         }
+
         let fork = held.governance.check_history(window).err();
         let shown = window.shown(&target.proofs).map(Seal::id);
         let missing = || held.forks.missing(download.from, to, &shown.collect());
@@ -378,20 +401,17 @@ impl SnapshotSync {
                  If they only start above that height, import a bundle from a node that has held the page since then"
             ))
         });
-        match why {
-            Some(why) => {
-                self.download = None;
-                avoid(&leader, &why, page, manager);
-                false
-            }
-            None => {
-                download.known_ways.insert(leader);
-                true
-            }
+        if let Some(why) = why {
+            self.download = None;
+            avoid(&source, &why, page, manager);
+            return false;
         }
+
+        download.same_history.insert(source);
+        true
     }
 
-    /// Takes parts of the state; `items` is none after a failure.
+    /// Handles a response with parts of the state. `items` is `None` if the request failed.
     pub fn on_parts(
         &mut self,
         peer: &PublicKey,
@@ -405,16 +425,17 @@ impl SnapshotSync {
         let is_answer = items.is_some();
         download.in_flight.completed(peer, asked, is_answer, manager.now.tick());
         let Some(fetch) = &mut download.fetch else { return };
+
         // Rows that are missing at the end of an answer count as empty.
         let items =
             items.unwrap_or_default().into_iter().chain(repeat_with(|| Rdata(Box::default())));
         let mut fetched = FetchedParts::default();
         let mut fault = None;
-        let mut came = 0;
+        let mut received = 0;
         for (part, Rdata(bytes)) in asked.parts.iter().zip(items) {
             if !fetch.lacks(&part.path, &part.hash) {
                 // Another peer was faster, or the request was for an earlier root.
-                came += usize::from(!bytes.is_empty());
+                received += usize::from(!bytes.is_empty());
                 continue;
             }
             if bytes.is_empty() {
@@ -423,10 +444,11 @@ impl SnapshotSync {
                 }
                 continue;
             }
+
             let mut nodes = PartReader::new(&bytes, PIECE_SHOWN_BYTES_MAX);
             match fetch.take_nodes(&part.path, &mut nodes) {
                 Ok(leaves) => {
-                    came += 1;
+                    received += 1;
                     if !leaves.is_empty() {
                         fetched.leaves.extend(leaves);
                         fetched.encoded.push(Rdata(bytes));
@@ -438,25 +460,28 @@ impl SnapshotSync {
                 }
             }
         }
-        let done = fetch.done_bytes();
-        if came == 0 {
-            download.missed.insert(*peer);
+
+        let fetched_bytes = fetch.done_bytes();
+        if received == 0 {
+            download.peers_without.insert(*peer);
         }
-        let stored = match fetched.leaves.is_empty() {
-            true => Ok(()),
-            false => replica.stash_fetched(&page.id, fetched),
+        let stored = if fetched.leaves.is_empty() {
+            Ok(())
+        } else {
+            replica.stash_fetched(&page.id, fetched)
         };
         match fault {
             Some(what) => manager.lied(peer, what),
-            None if came > 0 => page.reward(peer, manager),
-            None if is_answer => download.lacks_parts(peer, page, manager),
+            None if received > 0 => page.reward(peer, manager),
+            None if is_answer => download.on_no_parts(peer, page, manager),
             None => page.timed_out(peer, manager),
         }
+
         if let Err(why) = stored {
             self.download = None;
             return page.not_stored(why, manager, replica);
         }
-        if let Some(max) = page.bytes_max().filter(|max| done > *max) {
+        if let Some(max) = page.bytes_max().filter(|max| fetched_bytes > *max) {
             self.download = None;
             if page.lookup.as_ref().is_some_and(|lookup| lookup.tree_bytes_max.is_some()) {
                 manager.too_large_for_tree.insert(page.id, max);
@@ -465,7 +490,7 @@ impl SnapshotSync {
         }
     }
 
-    /// Takes the window of seals; `items` is none after a failure.
+    /// Handles a response with the window of seals. `items` is `None` if the request failed.
     pub fn on_window(
         &mut self,
         peer: &PublicKey,
@@ -475,31 +500,33 @@ impl SnapshotSync {
         manager: &mut PeerManager,
     ) {
         let Some(download) = &mut self.download else { return };
-        download.window_asked.answered();
+        download.window_asked.on_response();
         if download.window.is_some() {
             return;
         }
-        let target = download.target.as_ref().filter(|t| t.known.head.seal == asked.seal);
-        let Some(target) = target else { return };
-        let is_giver = target.giver == *peer;
+        let Some(target) = &download.target else { return };
+        if target.known.head.seal != asked.seal {
+            return;
+        }
         let Some(items) = items else { return page.timed_out(peer, manager) };
         let Some(item) = items.first() else {
-            // It has moved to a higher seal, for which it can be asked again.
-            if is_giver {
+            // The peer has moved to a higher seal, for which it can be asked again.
+            if target.source == *peer {
                 download.target = None;
             }
             return page.back_off(peer, manager);
         };
+
         match Window::decode(&item.0) {
             Ok(window) => download.window = Some((window, *peer)),
             Err(why) => {
-                manager
-                    .lied(peer, format!("the snapshot's list of recent seals is invalid: {why}"));
+                let what = format!("the snapshot's list of recent seals is invalid: {why}");
+                manager.lied(peer, what);
             }
         }
     }
 
-    /// Installs the state if nothing is missing. Returns the peer that gave it.
+    /// Installs the state if nothing is missing. Returns its source if it was installed.
     fn install(
         &mut self,
         page: &mut PageContext,
@@ -517,25 +544,29 @@ impl SnapshotSync {
             };
             download.state = Some(state);
         }
+
         if target.known.head.height > 0 && download.window.is_none() {
             download.ask_window(false, page, manager);
             return None;
         }
-        let (state, genesis) = (download.state.clone()?, download.genesis.as_ref()?);
-        let (window, giver) =
-            download.window.take().unwrap_or_else(|| (Window::default(), target.giver));
+
+        let state = download.state.clone()?;
+        let genesis = download.genesis.as_ref()?;
+        let (window, source) =
+            download.window.take().unwrap_or_else(|| (Window::default(), target.source));
         let proofs = target.proofs.clone();
         let snapshot = Snapshot { genesis: genesis.encode(), proofs, state, window };
+
         match replica.adopt(snapshot) {
             Ok(()) => {
                 self.download = None;
-                page.reward(&giver, manager);
-                return Some(giver);
+                page.reward(&source, manager);
+                return Some(source);
             }
-            Err(Refused::Fault(what)) => manager.lied(&giver, what),
+            Err(Refused::Fault(what)) => manager.lied(&source, what),
             Err(Refused::NotNow(_)) => {
                 self.download = None;
-                page.back_off(&giver, manager);
+                page.back_off(&source, manager);
             }
             Err(Refused::Here(why)) => {
                 self.download = None;
@@ -548,28 +579,36 @@ impl SnapshotSync {
 
 impl Download {
     fn ask_genesis(&mut self, page: &mut PageContext, manager: &mut PeerManager) {
-        if !self.genesis_asked.is_open(page, manager) {
+        if !self.genesis_asked.may_send(page, manager) {
             return;
         }
+
         let peers = page.available(manager.now.tick(), |_| true);
-        let Some(peer) = manager.best(self.genesis_asked.others(peers, manager)) else { return };
+        let Some(peer) = manager.best(self.genesis_asked.without_late(peers, manager)) else {
+            return;
+        };
         let late_at = manager.late_at(&peer);
         if page.ask(&peer, Request::Genesis(page.id), manager) {
-            self.genesis_asked.ask(late_at, page);
+            self.genesis_asked.on_sent(late_at, page);
         }
     }
 
-    /// Aims at the state of a page that was never sealed, which its genesis describes.
-    fn aim_at_genesis(&mut self, giver: &PublicKey, page: &mut PageContext, manager: &PeerManager) {
+    /// Targets the state of a page that was never sealed, which its genesis describes.
+    fn target_genesis(
+        &mut self,
+        source: &PublicKey,
+        page: &mut PageContext,
+        manager: &PeerManager,
+    ) {
         let Some(genesis) = &self.genesis else { return };
         let known = Known::genesis(genesis);
-        self.target = Some(Target { known, proofs: Vec::new(), giver: *giver });
+        self.target = Some(Target { known, proofs: Vec::new(), source: *source });
         page.wake(manager.now.tick());
     }
 
-    /// Aims at another seal. Parts that came for the last one are kept.
-    fn aim_at(&mut self, target: Target) {
-        self.missed.clear();
+    /// Targets another seal. The parts that were received for the previous target are kept.
+    fn set_target(&mut self, target: Target) {
+        self.peers_without.clear();
         self.window = None;
         if let Some(state) = self.state.take() {
             self.stashed = state;
@@ -581,9 +620,9 @@ impl Download {
     fn begin_fetch(&mut self, held: Option<&LocalPage>) {
         let Some(target) = &self.target else { return };
         if self.fetch.is_none() && self.state.is_none() {
-            let mine = held.map(|held| held.governance.page().state().clone()).unwrap_or_default();
+            let local = held.map(|held| held.governance.page().state().clone()).unwrap_or_default();
             let stashed = std::mem::take(&mut self.stashed);
-            self.fetch = Some(Fetch::resumed(target.known.state_root, mine, stashed));
+            self.fetch = Some(Fetch::resumed(target.known.state_root, local, stashed));
         }
     }
 
@@ -601,20 +640,22 @@ impl Download {
             if let Some(at) = page.blocked_until(manager.now.tick()) {
                 return page.wake(at);
             }
+
             let from = self.from;
             let mut peers =
                 page.available(manager.now.tick(), |state| state.standing.height >= from);
-            peers.retain(|peer| !self.missed.contains(peer));
+            peers.retain(|peer| !self.peers_without.contains(peer));
             let Some(peer) = manager.best(peers.iter().copied()) else {
                 // No peer has this state any more: another seal is the newest.
                 if peers.is_empty() && self.in_flight.count() == 0 {
                     self.target = None;
-                    self.missed.clear();
+                    self.peers_without.clear();
                     page.wake(manager.now.tick() + Duration::from_secs(1));
                 }
                 return self.hedge_parts(page, manager);
             };
-            // The parts of a small page come from all peers, too, so that one that is late holds up only its own.
+
+            // Even a small page is spread over all peers, so that a late peer holds up only its own parts.
             if share == usize::MAX && fetch.is_new_copy() {
                 share = fetch.waiting().div_ceil(peers.len());
             }
@@ -623,15 +664,18 @@ impl Download {
             let paths: Vec<_> = wants.iter().map(|want| want.path.clone()).collect();
             let parts: Vec<Part> = wants
                 .into_iter()
-                .map(|Want { path, hash, bytes_max: most }| {
-                    let bytes_max = most.min(bytes_max);
-                    Part { path, hash, bytes_max }
+                .map(|want| Part {
+                    path: want.path,
+                    hash: want.hash,
+                    bytes_max: want.bytes_max.min(bytes_max),
                 })
                 .collect();
             let late_at = manager.late_at(&peer);
             let parts = Parts { page: page.id, parts };
             if !page.ask(&peer, Request::Subtrees(parts.clone()), manager) {
-                paths.iter().for_each(|path| fetch.failed(path));
+                for path in &paths {
+                    fetch.failed(path);
+                }
                 return page.wake(manager.now.tick() + Duration::from_secs(1));
             }
             self.in_flight.sent(&peer, parts, late_at, manager.now.tick());
@@ -644,15 +688,19 @@ impl Download {
         loop {
             let blocked_until = page.blocked_until(now);
             let Some(fetch) = &self.fetch else { return };
-            self.in_flight.next_late(now).into_iter().for_each(|at| page.wake(at));
-            let Some((owing, parts)) = self.in_flight.late(now, fetch) else { return };
+            if let Some(at) = self.in_flight.next_late(now) {
+                page.wake(at);
+            }
+            let Some((late_peer, parts)) = self.in_flight.late(now, fetch) else { return };
             if let Some(at) = blocked_until {
                 return page.wake(at);
             }
-            let (from, late) = (self.from, manager.late());
+
+            let from = self.from;
+            let late = manager.late();
             let mut peers = page.available(now, |state| state.standing.height >= from);
             peers.retain(|peer| {
-                *peer != owing && !self.missed.contains(peer) && !late.contains_key(peer)
+                *peer != late_peer && !self.peers_without.contains(peer) && !late.contains_key(peer)
             });
             let Some(peer) = manager.best(peers) else { return };
             let parts = Parts { page: page.id, parts };
@@ -660,13 +708,13 @@ impl Download {
             if !page.ask(&peer, Request::Subtrees(parts.clone()), manager) {
                 return page.wake(now + Duration::from_secs(1));
             }
-            self.in_flight.hedge(&owing, &peer, parts, late_at, now);
+            self.in_flight.hedge(&late_peer, &peer, parts, late_at, now);
         }
     }
 
     /// Handles a peer that has none of the parts. If it is still known to stand at the target, news of its move is
     /// under way or was lost, so it is asked for its standing.
-    fn lacks_parts(&self, peer: &PublicKey, page: &mut PageContext, manager: &mut PeerManager) {
+    fn on_no_parts(&self, peer: &PublicKey, page: &mut PageContext, manager: &mut PeerManager) {
         let seal = self.target.as_ref().map(|target| target.known.head.seal);
         if page.peers.get(peer).is_some_and(|state| Some(state.standing.seal) == seal) {
             page.ask(peer, Request::Standings(vec![page.id]), manager);
@@ -677,42 +725,44 @@ impl Download {
     /// Requests the window of seals that operations may name (N5): after the state, or first if `is_first`.
     fn ask_window(&mut self, is_first: bool, page: &mut PageContext, manager: &mut PeerManager) {
         let Some(target) = &self.target else { return };
-        let (head, giver) = (target.known.head, target.giver);
+        let head = target.known.head;
+        let source = target.source;
         let is_fetched =
             self.state.is_some() || self.fetch.as_ref().is_some_and(Fetch::is_complete);
         if head.height == 0 || self.window.is_some() || !(is_fetched || is_first) {
             return;
         }
-        if !self.window_asked.is_open(page, manager) {
+        if !self.window_asked.may_send(page, manager) {
             return;
         }
+
+        // The first request goes to the target's source, if possible.
         let mut peers =
             page.available(manager.now.tick(), |state| state.standing.height >= head.height);
-        let is_late = manager.late().contains_key(&giver);
-        if self.window_asked.asked == 0 && peers.contains(&giver) && !is_late {
-            peers = vec![giver];
+        let is_late = manager.late().contains_key(&source);
+        if self.window_asked.asked == 0 && peers.contains(&source) && !is_late {
+            peers = vec![source];
         }
-        let others = self.window_asked.others(peers.clone(), manager);
-        let Some(peer) = manager.best(others) else {
-            // No peer stands there any more: another seal is the newest.
-            let is_there = |state: &PeerState| state.standing.height >= head.height;
-            if peers.is_empty() && !page.peers.values().any(is_there) {
+
+        let candidates = self.window_asked.without_late(peers.clone(), manager);
+        let Some(peer) = manager.best(candidates) else {
+            // If no peer is at the target any more, another seal is the newest.
+            let has_target = |state: &PeerState| state.standing.height >= head.height;
+            if peers.is_empty() && !page.peers.values().any(has_target) {
                 self.target = None;
-                // Peers send no news of a page that is only wanted here, so the giver's standing may be out of date.
+                // Peers send no news of a page that is only wanted here, so the source's standing may be out of date.
                 if page.lookup.is_some() {
-                    page.ask(&giver, Request::Standings(vec![page.id]), manager);
-                    page.back_off(&giver, manager);
+                    page.ask(&source, Request::Standings(vec![page.id]), manager);
+                    page.back_off(&source, manager);
                 }
             }
             return;
         };
+
+        let request = Request::Window(WindowRequest { page: page.id, seal: head.seal });
         let late_at = manager.late_at(&peer);
-        if page.ask(
-            &peer,
-            Request::Window(WindowRequest { page: page.id, seal: head.seal }),
-            manager,
-        ) {
-            self.window_asked.ask(late_at, page);
+        if page.ask(&peer, request, manager) {
+            self.window_asked.on_sent(late_at, page);
         }
     }
 }

@@ -27,8 +27,8 @@ pub struct WantList {
 
 struct Row {
     /// Peers that announced it, at most [`ANNOUNCERS_MAX`].
-    from: Vec<PublicKey>,
-    /// The peer that was asked, and when its answer is late.
+    announcers: Vec<PublicKey>,
+    /// The peer that was asked, and when its response becomes late.
     asked: Option<(PublicKey, Tick)>,
     /// Whether a second peer was asked, because the first one was late.
     is_hedged: bool,
@@ -50,20 +50,22 @@ impl WantList {
         self.rows.contains_key(id)
     }
 
-    /// Counts a row for another peer than before; none: there is no row.
-    fn count(&mut self, before: Option<PublicKey>, after: Option<PublicKey>) {
+    /// Moves a row from one peer's share to another's. `None` means that the row is new, or removed.
+    fn move_share(&mut self, before: Option<PublicKey>, after: Option<PublicKey>) {
         if before == after {
             return;
         }
+
         if let Some(peer) = after {
             *self.shares.entry(peer).or_default() += 1;
         }
-        let share = before.and_then(|peer| self.shares.get_mut(&peer));
-        if let Some(share) = share {
+        if let Some(peer) = before
+            && let Some(share) = self.shares.get_mut(&peer)
+        {
             *share -= 1;
-        }
-        if let Some(peer) = before.filter(|peer| self.shares.get(peer) == Some(&0)) {
-            self.shares.remove(&peer);
+            if *share == 0 {
+                self.shares.remove(&peer);
+            }
         }
     }
 
@@ -76,36 +78,44 @@ impl WantList {
     /// Frees a slot for one more statement of a peer, if its share allows one. In a full list the peer with the
     /// largest share loses a row, so that peers which invent ids take no space from others.
     fn free_slot(&mut self, peer: &PublicKey) -> bool {
-        let own = self.shares.get(peer).copied().unwrap_or_default();
-        if own >= DUE_PER_PEER_MAX || self.rows.len() < DUE_MAX {
-            return own < DUE_PER_PEER_MAX;
-        }
-        let largest = self.shares.iter().max_by_key(|(_, count)| **count);
-        let Some(largest) = largest.filter(|(_, count)| **count > own + 1).map(|(peer, _)| *peer)
-        else {
+        let share = self.shares.get(peer).copied().unwrap_or_default();
+        if share >= DUE_PER_PEER_MAX {
             return false;
-        };
-        let is_its = |row: &Row| row.from.first() == Some(&largest);
-        let evicted = self.rows.iter().rev().find(|(_, row)| is_its(row)).map(|(id, _)| *id);
-        let is_evicted = evicted.is_some_and(|id| self.rows.remove(&id).is_some());
-        self.count(Some(largest).filter(|_| is_evicted), None);
-        is_evicted
+        }
+        if self.rows.len() < DUE_MAX {
+            return true;
+        }
+
+        let largest = self.shares.iter().max_by_key(|(_, count)| **count);
+        let Some((&largest_peer, &largest_share)) = largest else { return false };
+        if largest_share <= share + 1 {
+            return false;
+        }
+
+        let is_in_share = |row: &Row| row.announcers.first() == Some(&largest_peer);
+        let evicted = self.rows.iter().rev().find(|(_, row)| is_in_share(row));
+        let Some((&id, _)) = evicted else { return false };
+        self.rows.remove(&id);
+        self.move_share(Some(largest_peer), None);
+        true
     }
 
     /// Adds a statement that a peer has. Returns whether there was space.
     fn insert(&mut self, id: Id, peer: &PublicKey) -> bool {
         if let Some(row) = self.rows.get_mut(&id) {
-            if row.from.len() < ANNOUNCERS_MAX && !row.from.contains(peer) {
-                row.from.push(*peer);
+            if row.announcers.len() < ANNOUNCERS_MAX && !row.announcers.contains(peer) {
+                row.announcers.push(*peer);
             }
             return true;
         }
+
         if !self.free_slot(peer) {
             return false;
         }
-        let from = vec![*peer];
-        self.rows.insert(id, Row { from, asked: None, is_hedged: false, may_be_gone: false });
-        self.count(None, Some(*peer));
+
+        let announcers = vec![*peer];
+        self.rows.insert(id, Row { announcers, asked: None, is_hedged: false, may_be_gone: false });
+        self.move_share(None, Some(*peer));
         true
     }
 
@@ -138,18 +148,22 @@ impl WantList {
     pub fn on_sealed<'a>(
         &mut self,
         peer: &PublicKey,
-        mut ids: impl Iterator<Item = &'a Id>,
+        ids: impl Iterator<Item = &'a Id>,
         page: &PageContext,
         replica: &dyn Replica,
     ) -> bool {
-        ids.all(|id| {
+        for id in ids {
             if !self.is_lacking(id, page, replica) {
-                return true;
+                continue;
             }
-            let has_capacity = self.insert(*id, peer);
-            self.rows.get_mut(id).into_iter().for_each(|row| row.may_be_gone = true);
-            has_capacity
-        })
+            if !self.insert(*id, peer) {
+                return false;
+            }
+            if let Some(row) = self.rows.get_mut(id) {
+                row.may_be_gone = true;
+            }
+        }
+        true
     }
 
     /// Adds what was found in the open set of a peer. Returns whether there was space for all of it.
@@ -163,39 +177,44 @@ impl WantList {
         // At another seal the peer has statements open that are sealed here.
         let theirs = page.peers.get(peer).map(|state| state.standing.seal);
         let is_other_seal = page.standing().is_some_and(|ours| theirs != Some(ours.seal));
-        let mut is_whole = true;
+
+        let mut all_fit = true;
         for id in ids {
             let is_open = page.local.as_ref().is_some_and(|local| local.open.get(&id).is_some());
             let is_known = self.deferred.contains(&id)
                 || is_open
-                || is_other_seal && replica.stored(&page.id, &id).is_some();
+                || (is_other_seal && replica.stored(&page.id, &id).is_some());
             if !is_known {
-                is_whole &= self.insert(id, peer);
+                all_fit &= self.insert(id, peer);
             }
         }
-        is_whole
+        all_fit
     }
 
     /// Notes that a peer moved to a higher seal. If it took over the state there, it has dropped what it
     /// announced before (N5).
     pub fn on_moved(&mut self, peer: &PublicKey) {
-        let announced = self.rows.values_mut().filter(|row| row.from.contains(peer));
-        announced.for_each(|row| row.may_be_gone = true);
+        for row in self.rows.values_mut() {
+            if row.announcers.contains(peer) {
+                row.may_be_gone = true;
+            }
+        }
     }
 
     /// Removes a peer, and the statements that only it has.
     pub fn on_left(&mut self, peer: &PublicKey) {
         self.shares.clear();
         for row in self.rows.values_mut() {
-            row.from.retain(|from| from != peer);
+            row.announcers.retain(|from| from != peer);
             row.asked = row.asked.filter(|(asked, _)| asked != peer);
-            let first = row.from.first();
-            first.into_iter().for_each(|first| *self.shares.entry(*first).or_default() += 1);
+            if let Some(first) = row.announcers.first() {
+                *self.shares.entry(*first).or_default() += 1;
+            }
         }
-        self.rows.retain(|_, row| !row.from.is_empty());
+        self.rows.retain(|_, row| !row.announcers.is_empty());
     }
 
-    /// Those of these statements that are still lacking, and that their announcers must have.
+    /// The statements among `ids` that are still missing, and that their announcers must have.
     fn owed(&self, ids: &[Id]) -> Vec<Id> {
         let is_owed = |id: &Id| self.rows.get(id).is_some_and(|row| !row.may_be_gone);
         ids.iter().copied().filter(is_owed).collect()
@@ -209,37 +228,46 @@ impl WantList {
                 Some((_, late_at)) if row.is_hedged || late_at > now => continue,
                 asked => asked.map(|(peer, _)| peer),
             };
-            let others = row.from.iter().filter(|peer| asked != Some(**peer));
-            others.for_each(|peer| by_peer.entry(*peer).or_default().push(*id));
+            for peer in row.announcers.iter().filter(|peer| asked != Some(**peer)) {
+                by_peer.entry(*peer).or_default().push(*id);
+            }
         }
         by_peer
     }
 
-    /// When the next answer is late that another peer could give as well.
+    /// When the next response becomes late, among the responses that another peer could also give.
     fn late_at(&self) -> Option<Tick> {
-        let waits = self.rows.values().filter(|row| !row.is_hedged && row.from.len() > 1);
+        let waits = self.rows.values().filter(|row| !row.is_hedged && row.announcers.len() > 1);
         waits.filter_map(|row| row.asked.map(|(_, late_at)| late_at)).min()
     }
 
-    /// Requests what is lacking, each from the best of its announcers.
+    /// Requests each missing statement from the best of its announcers.
     pub fn fetch(&mut self, page: &mut PageContext, manager: &mut PeerManager) {
         loop {
             let now = manager.now.tick();
             let requestable = self.requestable(now);
-            let not_before = |peer| page.peers.get(peer).map(|state| state.not_before);
-            let ready =
-                requestable.keys().filter(|peer| not_before(*peer).is_none_or(|at| at <= now));
-            let ready: Vec<PublicKey> = ready.copied().collect();
+            let not_before = |peer: &PublicKey| page.peers.get(peer).map(|state| state.not_before);
+            let ready: Vec<PublicKey> = requestable
+                .keys()
+                .filter(|peer| not_before(peer).is_none_or(|at| at <= now))
+                .copied()
+                .collect();
+
             if ready.is_empty() {
-                let next = requestable.keys().filter_map(not_before).min();
-                let late = self.late_at().filter(|at| *at > now);
-                next.into_iter().chain(late).for_each(|at| page.wake(at));
+                if let Some(at) = requestable.keys().filter_map(not_before).min() {
+                    page.wake(at);
+                }
+                if let Some(at) = self.late_at().filter(|at| *at > now) {
+                    page.wake(at);
+                }
                 return;
             }
+
             let Some(peer) = manager.best(ready) else { return };
             if let Some(at) = page.blocked_until(now) {
                 return page.wake(at);
             }
+
             let mut ids = requestable.get(&peer).cloned().unwrap_or_default();
             ids.truncate(page.rows_max(STATEMENT_BYTES_LIKELY, STATEMENTS_IDS_MAX));
             let request =
@@ -247,6 +275,7 @@ impl WantList {
             if !page.ask(&peer, request, manager) {
                 return;
             }
+
             let late_at = manager.late_at(&peer);
             for id in ids {
                 if let Some(row) = self.rows.get_mut(&id) {
@@ -257,8 +286,8 @@ impl WantList {
         }
     }
 
-    /// Takes the answer to a request for statements; `items` is none after a failure. Returns the statements that
-    /// were asked for, with their ids.
+    /// Handles the response to a request for statements. Returns the requested statements in it, with their ids.
+    /// `items` is `None` if the request failed.
     pub fn on_statements(
         &mut self,
         peer: &PublicKey,
@@ -268,63 +297,94 @@ impl WantList {
         manager: &mut PeerManager,
     ) -> Vec<(Id, Vec<u8>)> {
         let is_answer = items.is_some();
-        let mut came = Vec::new();
-        for item in items.unwrap_or_default() {
-            let Some(id) = statement_id(&item.0) else {
-                manager.lied(peer, "its response has an item that is not a signed proposal, vote or other statement");
-                break;
-            };
-            came.push((id, item.0.to_vec()));
-        }
-        let was_named = |id: &Id| asked.ids.binary_search(id).is_ok();
-        // A batch comes with its operations.
-        let batches = came.iter().filter(|(id, _)| was_named(id));
-        let listed: BTreeSet<Id> =
-            batches.filter_map(|(_, bytes)| operations_of(bytes)).flatten().collect();
-        let was_asked = |id: &Id| was_named(id) || listed.contains(id);
-        if let Some((id, _)) = came.iter().find(|(id, _)| !was_asked(id)) {
-            manager.lied(
-                peer,
-                format!("it sent the proposal or vote {}, which was not requested", id.short()),
-            );
-            came.retain(|(id, _)| was_asked(id));
-        }
-        let ids: BTreeSet<Id> = came.iter().map(|(id, _)| *id).collect();
-        // The rest of a truncated answer is requested again; an empty answer denies all of it.
+        let received = read_statements(peer, asked, items.unwrap_or_default(), manager);
+        let ids: BTreeSet<Id> = received.iter().map(|(id, _)| *id).collect();
+
+        // The rest of a truncated response is requested again. An empty response denies all statements.
         let is_denied = is_answer && ids.is_empty();
         if is_denied && manager.peers.contains_key(peer) {
             let owed = self.owed(&asked.ids);
             let state = page.peers.get_mut(peer);
-            // An attestation may have been replaced while news of it was under way (N5).
+            // An attestation may have been replaced while its announcement was in transit (N5).
             if !owed.is_empty() && state.is_none_or(|state| state.denies(&owed)) {
                 manager.charge(peer, Charge::Withheld);
             }
-            // Its open set is compared again, so that other peers can be asked for what it shows.
-            page.peers.get_mut(peer).into_iter().for_each(|state| state.compared = None);
+
+            // The peer's open set is compared again, so that other peers can be asked for the statements in it.
+            if let Some(state) = page.peers.get_mut(peer) {
+                state.compared = None;
+            }
             page.back_off(peer, manager);
         }
-        self.settle(peer, &asked.ids, &ids, is_denied);
-        came
+
+        self.end_request(peer, &asked.ids, &ids, is_denied);
+        received
     }
 
-    /// Ends a request: removes what came, and releases the rest for other requests.
-    fn settle(&mut self, peer: &PublicKey, asked: &[Id], came: &BTreeSet<Id>, is_denied: bool) {
+    /// Ends a request: removes the received statements, and releases the rest for other requests.
+    fn end_request(
+        &mut self,
+        peer: &PublicKey,
+        asked: &[Id],
+        received: &BTreeSet<Id>,
+        is_denied: bool,
+    ) {
         for id in asked {
             let Some(row) = self.rows.get_mut(id) else { continue };
-            let before = row.from.first().copied();
+            let is_received = received.contains(id);
+            let before = row.announcers.first().copied();
+
             if row.asked.is_some_and(|(asked, _)| asked == *peer) {
-                (row.asked, row.is_hedged) = (None, false);
+                row.asked = None;
+                row.is_hedged = false;
             }
-            if is_denied && !came.contains(id) {
-                row.from.retain(|from| from != peer);
+            if is_denied && !is_received {
+                row.announcers.retain(|from| from != peer);
             }
-            let after = row.from.first().copied().filter(|_| !came.contains(id));
+
+            let after = if is_received { None } else { row.announcers.first().copied() };
             if after.is_none() {
                 self.rows.remove(id);
             }
-            self.count(before, after);
+            self.move_share(before, after);
         }
     }
+}
+
+/// The requested statements in a response, with their ids. Any other item counts as a lie of the peer.
+fn read_statements(
+    peer: &PublicKey,
+    asked: &StatementsRequest,
+    items: Vec<Rdata>,
+    manager: &mut PeerManager,
+) -> Vec<(Id, Vec<u8>)> {
+    let mut received = Vec::new();
+    for item in items {
+        let Some(id) = statement_id(&item.0) else {
+            let what =
+                "its response has an item that is not a signed proposal, vote or other statement";
+            manager.lied(peer, what);
+            break;
+        };
+        received.push((id, item.0.to_vec()));
+    }
+
+    // A batch comes with its operations.
+    let was_named = |id: &Id| asked.ids.binary_search(id).is_ok();
+    let in_batches: BTreeSet<Id> = received
+        .iter()
+        .filter(|(id, _)| was_named(id))
+        .filter_map(|(_, bytes)| operations_of(bytes))
+        .flatten()
+        .collect();
+
+    let was_requested = |id: &Id| was_named(id) || in_batches.contains(id);
+    if let Some((id, _)) = received.iter().find(|(id, _)| !was_requested(id)) {
+        let what = format!("it sent the proposal or vote {}, which was not requested", id.short());
+        manager.lied(peer, what);
+        received.retain(|(id, _)| was_requested(id));
+    }
+    received
 }
 
 #[cfg(test)]

@@ -1,0 +1,123 @@
+//! Decodes the responses of peers, and passes each response to the page that requested it.
+
+use super::SyncEngine;
+use crate::{
+    id::Id,
+    key::PublicKey,
+    page::entry::Rdata,
+    sync::{
+        AskFailed, AskId, Replica, delta_codec::Common, message::Request, peer_manager::Asked,
+        rounds, seal_delta,
+    },
+};
+
+impl SyncEngine {
+    /// Handles the response to a request, or its failure.
+    pub(super) fn on_response(
+        &mut self,
+        ask: AskId,
+        answer: Result<Vec<u8>, AskFailed>,
+        replica: &dyn Replica,
+    ) {
+        let Some(asked) = self.manager.answered(ask) else { return };
+
+        match answer {
+            Ok(bytes) => {
+                self.manager.spoke(&asked.peer);
+                self.dispatch(&asked, Some(&bytes), replica);
+            }
+            Err(failed) => {
+                // A response may exceed a limit that this node has lowered, but not the protocol's limit.
+                let had_full_limit = asked.bytes_max >= asked.request.answer_bytes_max();
+                match failed {
+                    AskFailed::Oversize if had_full_limit => {
+                        self.manager.lied(&asked.peer, "its response was too long");
+                    }
+                    failed => self.manager.failed(&asked, failed),
+                }
+                self.dispatch(&asked, None, replica);
+            }
+        }
+    }
+
+    /// Passes a response to its page. `answer` is `None` if the request failed.
+    pub(super) fn dispatch(&mut self, asked: &Asked, answer: Option<&[u8]>, replica: &dyn Replica) {
+        let Asked { peer, request, .. } = asked;
+        if let Request::Standings(pages) = request {
+            return self.on_standings(peer, request, pages, answer);
+        }
+        if let Request::Peers(_) = request {
+            return self.on_peers(peer, request, answer);
+        }
+
+        let Some(id) = request.page() else { return };
+        let Some(page) = self.pages.get_mut(&id) else { return };
+        let manager = &mut self.manager;
+        self.dirty.insert(id);
+        if let Some(answer) = answer {
+            page.context.on_answer(asked, answer.len());
+        }
+
+        if let Request::Open(parts) = request {
+            let open = answer.and_then(|answer| {
+                let read = request.read_open(answer);
+                read.inspect_err(|why| manager.lied(peer, format!("invalid response: {why}"))).ok()
+            });
+            return page.on_open(peer, parts, open, manager, replica);
+        }
+
+        if let Request::Rounds(_) = request {
+            let messages = match answer.map(|answer| request.read_rounds(answer)) {
+                Some(Err(why)) => return manager.lied(peer, format!("invalid response: {why}")),
+                Some(Ok(messages)) => messages,
+                None => None,
+            };
+            return rounds::on_answer(peer, messages.as_ref(), &mut page.context, manager, replica);
+        }
+
+        // Seals are decoded against the sealed page.
+        let mut sealed = None;
+        if let Request::Seals(next) = request
+            && answer.is_some()
+        {
+            sealed = replica.held(&id).map(|held| held.governance.page().clone());
+            if seal_delta::is_outdated(next, sealed.as_ref()) {
+                return page.on_outdated_seals(peer, next.above());
+            }
+        }
+
+        let items: Option<Vec<Rdata>> = answer.and_then(|answer| {
+            let read = match request {
+                Request::Statements(_) => request.read_packed(answer, |_| Some(Common::page(&id))),
+                Request::Seals(next) => seal_delta::read(answer, peer, next, sealed, replica),
+                _ => request.read_items(answer),
+            };
+            read.inspect_err(|why| manager.lied(peer, format!("invalid response: {why}"))).ok()
+        });
+        page.on_items(peer, request, items, manager, replica);
+    }
+
+    fn on_standings(
+        &mut self,
+        peer: &PublicKey,
+        request: &Request,
+        pages: &[Id],
+        answer: Option<&[u8]>,
+    ) {
+        let Some(answer) = answer else { return };
+        let standings = match request.read_standings(answer) {
+            Ok(standings) => standings,
+            Err(why) => return self.manager.lied(peer, format!("invalid response: {why}")),
+        };
+
+        self.host_searches.has_news = true;
+        for id in pages {
+            let Some(page) = self.pages.get_mut(id) else { continue };
+            match standings.iter().find(|standing| standing.page == *id) {
+                Some(standing) => page.on_new_standing(peer, *standing, &mut self.manager),
+                None => page.on_left(peer),
+            }
+            self.dirty.insert(*id);
+        }
+    }
+}
