@@ -111,7 +111,8 @@ impl Forward {
     /// Creates a forwarder with these rules.
     pub fn new(rules: Rules, ambient: Ambient) -> Forward {
         let network = Mutex::new(Arc::new(Network::new(rules, ambient)));
-        let (changes, counters) = Default::default();
+        let changes = AtomicU64::new(0);
+        let counters = Counters::default();
         Forward(Arc::new(Inner { ambient, network, changes, counters }))
     }
 
@@ -123,6 +124,7 @@ impl Forward {
     pub fn set_rules(&self, rules: Rules) {
         let new = Arc::new(Network::new(rules, self.0.ambient));
         new.inherit(&self.network());
+
         let old = std::mem::replace(&mut *lock(&self.0.network), new);
         self.0.changes.fetch_add(1, Ordering::Relaxed);
         old.end();
@@ -165,7 +167,7 @@ impl Forward {
         let cached = self.network().cached_in_zone(wanted, &zone);
         let cached = cached.filter(|hit| hit.kept.referred_zone().is_none());
         if let Some(hit) = cached.as_ref().filter(|hit| hit.freshness != Freshness::Stale) {
-            return give(&wanted.name, hit);
+            return answer_from_cache(&wanted.name, hit);
         }
 
         let queries = Budget::new(DELEGATED_QUERIES_MAX);
@@ -178,15 +180,19 @@ impl Forward {
         };
 
         let failed = Answer::failed(Rcode::SERVFAIL, EDE_NO_REACHABLE_AUTHORITY, text);
-        cached.map_or(Answer { source: Source::Failed, ..failed }, |hit| give(&wanted.name, &hit))
+        cached.map_or(Answer { source: Source::Failed, ..failed }, |hit| {
+            answer_from_cache(&wanted.name, &hit)
+        })
     }
 
     /// The upstreams that remove signatures, and why the root's keys are rejected.
     pub(crate) fn validation_faults(&self) -> (Vec<Upstream>, Option<dnssec::Bogus>) {
         let network = self.network();
         let Some(validator) = network.validator() else { return (Vec::new(), None) };
+
         let all = network.upstreams().into_iter().enumerate();
-        let stripping = all.filter(|(n, _)| validator.strips(*n)).map(|(_, it)| it.upstream);
+        let stripping =
+            all.filter(|(n, _)| validator.strips(*n)).map(|(_, server)| server.upstream);
         (stripping.collect(), validator.root_failure())
     }
 
@@ -210,32 +216,29 @@ impl Forward {
     }
 
     async fn answer(&self, wanted: &Wanted) -> Answer<'static> {
-        let begun = self.0.ambient.tick();
+        let started = self.0.ambient.tick();
         loop {
-            let passed = self.0.ambient.tick().since(begun);
-            let patience = CLIENT_PATIENCE.saturating_sub(passed);
+            let elapsed = self.0.ambient.tick().since(started);
+            let time_left = CLIENT_TIMEOUT.saturating_sub(elapsed);
             let network = self.network();
-            match network.answer(wanted, &self.0.counters, patience).await {
-                Some(answer) => return answer,
-                // The rules were replaced meanwhile: the new network is asked.
-                None if !patience.is_zero() => {}
-                None => {
-                    let answer = Answer::failed(
-                        Rcode::SERVFAIL,
-                        EDE_OTHER,
-                        "the upstream resolvers changed: try again",
-                    );
-                    return Answer { source: Source::Failed, ..answer };
-                }
+            if let Some(answer) = network.answer(wanted, &self.0.counters, time_left).await {
+                return answer;
+            }
+
+            // The rules were replaced meanwhile. The new network is asked if there is time left.
+            if time_left.is_zero() {
+                let text = "the upstream resolvers changed: try again";
+                let answer = Answer::failed(Rcode::SERVFAIL, EDE_OTHER, text);
+                return Answer { source: Source::Failed, ..answer };
             }
         }
     }
 }
 
 /// How long a client waits. The answer must still be written and sent in time.
-const CLIENT_PATIENCE: Duration = FORWARD_DEADLINE.saturating_sub(Duration::from_millis(300));
+const CLIENT_TIMEOUT: Duration = FORWARD_DEADLINE.saturating_sub(Duration::from_millis(300));
 /// How long one question may take with all upstreams.
-const FLIGHT_PATIENCE: Duration = FORWARD_DEADLINE.saturating_sub(Duration::from_millis(400));
+const FLIGHT_TIMEOUT: Duration = FORWARD_DEADLINE.saturating_sub(Duration::from_millis(400));
 /// Attempts per upstream (choice: a datagram may be lost).
 const TRIES: usize = 2;
 
@@ -279,7 +282,7 @@ impl ZoneResolver for Forward {
 
     fn cached(&self, wanted: &Wanted, zone: &Zone) -> Option<Answer<'static>> {
         let hit = self.network().cached_in_zone(wanted, zone)?;
-        Some(give(&wanted.name, &hit))
+        Some(answer_from_cache(&wanted.name, &hit))
     }
 
     fn ask<'a>(
@@ -301,10 +304,11 @@ impl ZoneResolver for Forward {
 }
 
 /// Builds the answer from a cached one. An expired answer has an EDE option that says so.
-fn give(name: &QueryName, hit: &Hit) -> Answer<'static> {
+fn answer_from_cache(name: &QueryName, hit: &Hit) -> Answer<'static> {
     if hit.freshness != Freshness::Stale {
         return Answer { source: Source::Cache, ..hit.kept.answer(name, hit.age) };
     }
+
     let stale = hit.kept.stale(name, hit.age, FORWARD_STALE_TTL);
     let mut answer = Answer { source: Source::Stale, ..stale };
     let code = match answer.rcode {

@@ -102,6 +102,7 @@ impl Cache {
             self.forget(key);
             return None;
         }
+
         let freshness = match entry.until.since(now) {
             Duration::ZERO => Freshness::Stale,
             left if left * 10 <= entry.until.since(entry.since) => Freshness::Ending,
@@ -113,17 +114,17 @@ impl Cache {
     /// Stores an answer, unless its TTL is zero.
     pub fn keep(&mut self, key: Key, kept: Arc<Kept>, now: u64) {
         self.failed.pop(&key);
-        let most = match kept.is_negative() {
-            true => FORWARD_NEGATIVE_TTL_MAX,
-            false => FORWARD_TTL_MAX,
-        };
-        let ttl = Duration::from_secs(kept.ttl().into()).min(most);
+
+        let ttl_max = if kept.is_negative() { FORWARD_NEGATIVE_TTL_MAX } else { FORWARD_TTL_MAX };
+        let ttl = Duration::from_secs(kept.ttl().into()).min(ttl_max);
         if ttl.is_zero() {
             return;
         }
+
         self.forget(&key);
         self.bytes += size(&key, &kept);
         self.entries.put(key, Entry { kept, since: Tick(now), until: Tick(now) + ttl });
+
         while self.bytes > self.bytes_max {
             match self.entries.pop_lru() {
                 Some((key, entry)) => self.bytes -= size(&key, &entry.kept),
@@ -156,9 +157,12 @@ impl Cache {
     /// and forgets failures.
     pub fn outdate(&mut self, now: u64, is_kept: impl Fn(&Key) -> bool) {
         self.failed.clear();
+
         let dropped: Vec<Key> =
             self.entries.iter().map(|(key, _)| key).filter(|key| !is_kept(key)).cloned().collect();
-        dropped.iter().for_each(|key| self.forget(key));
+        for key in &dropped {
+            self.forget(key);
+        }
         for (_, entry) in &mut self.entries {
             entry.until = entry.until.min(Tick(now));
         }

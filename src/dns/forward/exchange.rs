@@ -125,6 +125,7 @@ impl Question {
         message.extend_from_slice(&flags);
         message.extend_from_slice(&[0, 1, 0, 0, 0, 0, 0, 1]);
         message.extend_from_slice(question);
+
         // OPT with the datagram size and DO.
         message.extend_from_slice(&[0, 0, 41]);
         message.extend_from_slice(&UDP_ANSWER_BYTES_MAX.to_be_bytes());
@@ -175,6 +176,7 @@ fn read_from_stream(
     {
         question.copy_from_slice(&asked.question);
     }
+
     match read(response, asked, bailiwick)? {
         Response::Whole(kept) => Ok(kept),
         Response::Truncated => Err(Fault::Malformed),
@@ -196,17 +198,21 @@ pub(super) enum LetterCase {
 impl LetterCase {
     /// Chooses for an upstream. Random case guards against forged responses from the internet, which cannot come
     /// from a private address. An upstream of a rule is likely to have names of its own.
-    pub(super) fn of(address: IpAddr, is_of_rule: bool) -> LetterCase {
-        match is_of_rule {
-            _ if special::is_private(address) => LetterCase::Lower,
-            true if address.to_canonical().is_loopback() => LetterCase::Lower,
-            true => LetterCase::RandomThenLower,
-            false => LetterCase::Random,
+    pub(super) fn for_server(address: IpAddr, is_from_rule: bool) -> LetterCase {
+        if special::is_private(address) {
+            return LetterCase::Lower;
         }
+        if !is_from_rule {
+            return LetterCase::Random;
+        }
+        if address.to_canonical().is_loopback() {
+            return LetterCase::Lower;
+        }
+        LetterCase::RandomThenLower
     }
 
     /// Whether this response to a query in random case may be caused by that case.
-    fn doubts(self, kept: &Kept) -> bool {
+    fn may_have_caused(self, kept: &Kept) -> bool {
         let is_denial =
             [Rcode::NOERROR, Rcode::NXDOMAIN].contains(&kept.rcode) && kept.answer.is_empty();
         match self {
@@ -228,20 +234,20 @@ pub struct Plain {
     /// Queries with EDNS that it left unanswered, while it answered the same without.
     dropped: AtomicU8,
     /// Whether it changes the letter case and has no TCP.
-    lowers: AtomicBool,
+    changes_case: AtomicBool,
     /// Set for a delegated server.
     pub(super) bailiwick: Option<Bailiwick>,
     case: LetterCase,
     ports: Ports,
 }
 
-/// How long a server that has never answered a query with EDNS may take, until it is asked without (choice: clients ask
+/// How long a server that has never answered a query with EDNS may take, before it is asked without (choice: clients ask
 /// again after five seconds).
-const EDNS_PATIENCE: Duration = Duration::from_secs(1);
+const EDNS_TIMEOUT: Duration = Duration::from_secs(1);
 /// The same for TCP, after a server has changed the letter case over UDP.
-const TCP_PATIENCE: Duration = Duration::from_secs(1);
+const TCP_TIMEOUT: Duration = Duration::from_secs(1);
 /// How long a denied name waits for the response to its query in lower case.
-const LOWER_CASE_PATIENCE: Duration = Duration::from_secs(1);
+const LOWER_CASE_TIMEOUT: Duration = Duration::from_secs(1);
 /// Dropped queries after which a server is asked without EDNS alone (choice: one may have been lost on the way).
 const DROPPED_MAX: u8 = 3;
 
@@ -253,7 +259,7 @@ impl Plain {
             is_bare: AtomicBool::new(false),
             knows_edns: AtomicBool::new(false),
             dropped: AtomicU8::new(0),
-            lowers: AtomicBool::new(false),
+            changes_case: AtomicBool::new(false),
             bailiwick: None,
             case: LetterCase::Random,
             ports: Ports::default(),
@@ -267,13 +273,14 @@ impl Plain {
 
     /// Creates a server that is asked without RD, so that one that leads back here cannot make a loop.
     pub(super) fn authoritative(server: SocketAddr, zone: Name) -> Plain {
-        let case = LetterCase::of(server.ip(), false);
+        let case = LetterCase::for_server(server.ip(), false);
         Plain { bailiwick: Some(Bailiwick::new(zone)), case, ..Plain::new(server) }
     }
 
     async fn over_udp(&self, message: &[u8], asked: &Asked) -> Result<UdpOutcome, ExchangeError> {
         let mut port = self.ports.open(self.server).await?;
         port.socket.send(&self.with_flags(message)).await?;
+
         let outcome = receive_udp(&mut port, asked, self.bailiwick.as_ref()).await;
         if let Ok(UdpOutcome::Answer(_)) = &outcome {
             self.ports.give_back(port);
@@ -300,15 +307,16 @@ impl Plain {
     /// # Errors
     /// [`ExchangeError`].
     pub async fn ask(&self, question: &Question, draw: Draw<'_>) -> Result<Kept, ExchangeError> {
-        // Only the id is random then.
+        // In lower case, only the id is random.
         let lower: Draw<'_> = &|| [draw()[0], 0, 0, 0, 0];
-        let is_lower = self.case == LetterCase::Lower || self.lowers.load(Ordering::Relaxed);
+        let is_lower = self.case == LetterCase::Lower || self.changes_case.load(Ordering::Relaxed);
         let kept = self.ask_in_case(question, if is_lower { lower } else { draw }).await?;
-        if is_lower || !self.case.doubts(&kept) {
+        if is_lower || !self.case.may_have_caused(&kept) {
             return Ok(kept);
         }
+
         // The outcome is not remembered: one domain could then turn off random case for all names.
-        match Box::pin(timeout(LOWER_CASE_PATIENCE, self.ask_in_case(question, lower))).await {
+        match Box::pin(timeout(LOWER_CASE_TIMEOUT, self.ask_in_case(question, lower))).await {
             Ok(Ok(again)) if again.is_answer() => Ok(again),
             _ => Ok(kept),
         }
@@ -323,16 +331,15 @@ impl Plain {
         if self.is_bare.load(Ordering::Relaxed) {
             return self.exchange(|| question.ask_bare(draw())).await;
         }
-        match self.knows_edns.load(Ordering::Relaxed) {
-            true => {
-                self.without_edns(self.ask_with_edns(question, draw).await?, question, draw).await
-            }
-            false => Box::pin(self.ask_both_ways(question, draw)).await,
+        if !self.knows_edns.load(Ordering::Relaxed) {
+            return Box::pin(self.ask_both_ways(question, draw)).await;
         }
+
+        self.retry_without_edns(self.ask_with_edns(question, draw).await?, question, draw).await
     }
 
-    /// Takes the answer to a query with EDNS, or asks once more without.
-    async fn without_edns(
+    /// Asks again without EDNS if the response rejects it. Returns any other response as it is.
+    async fn retry_without_edns(
         &self,
         kept: Kept,
         question: &Question,
@@ -342,6 +349,7 @@ impl Plain {
             self.knows_edns.store(true, Ordering::Relaxed);
             return Ok(kept);
         }
+
         let bare = self.exchange(|| question.ask_bare(draw())).await?;
         self.is_bare.fetch_or(bare.is_answer(), Ordering::Relaxed);
         Ok(bare)
@@ -354,17 +362,18 @@ impl Plain {
         draw: Draw<'_>,
     ) -> Result<Kept, ExchangeError> {
         let mut with_edns = pin!(self.ask_with_edns(question, draw));
-        if let Ok(kept) = timeout(EDNS_PATIENCE, &mut with_edns).await {
-            return self.without_edns(kept?, question, draw).await;
+        if let Ok(kept) = timeout(EDNS_TIMEOUT, &mut with_edns).await {
+            return self.retry_without_edns(kept?, question, draw).await;
         }
+
         // The answer may also be late, or lost.
         tokio::select! {
             biased;
-            kept = &mut with_edns => self.without_edns(kept?, question, draw).await,
+            kept = &mut with_edns => self.retry_without_edns(kept?, question, draw).await,
             bare = self.exchange(|| question.ask_bare(draw())) => {
                 // The answer to the first query may still come.
                 let Ok(bare) = bare else {
-                    return self.without_edns(with_edns.await?, question, draw).await;
+                    return self.retry_without_edns(with_edns.await?, question, draw).await;
                 };
                 if self.dropped.fetch_add(1, Ordering::Relaxed) + 1 >= DROPPED_MAX {
                     self.is_bare.fetch_or(bare.is_answer(), Ordering::Relaxed);
@@ -381,9 +390,10 @@ impl Plain {
         draw: Draw<'_>,
     ) -> Result<Kept, ExchangeError> {
         let lowered = || question.ask_lowered(draw()[0] as u16);
-        if self.lowers.load(Ordering::Relaxed) {
+        if self.changes_case.load(Ordering::Relaxed) {
             return self.exchange(lowered).await;
         }
+
         let (message, asked) = question.ask(draw());
         match self.over_udp(&message, &asked).await? {
             UdpOutcome::Answer(kept) => return Ok(kept),
@@ -391,14 +401,16 @@ impl Plain {
             UdpOutcome::OtherCase => {
                 let (message, asked) = question.ask(draw());
                 let over_tcp = Box::pin(self.over_tcp(&message, &asked));
-                if let Ok(Ok(kept)) = timeout(TCP_PATIENCE, over_tcp).await {
+                if let Ok(Ok(kept)) = timeout(TCP_TIMEOUT, over_tcp).await {
                     return Ok(kept);
                 }
+
                 let kept = self.exchange(lowered).await?;
-                self.lowers.store(true, Ordering::Relaxed);
+                self.changes_case.store(true, Ordering::Relaxed);
                 return Ok(kept);
             }
         }
+
         let (message, asked) = question.ask(draw());
         Box::pin(self.over_tcp(&message, &asked)).await
     }
@@ -431,8 +443,11 @@ fn bare_refusal(response: &[u8], asked: &Asked) -> Option<Kept> {
     let is_response = header[2] & 0x80 != 0 && header[..2] == asked.id.to_be_bytes();
     let has_no_question = header[4..6] == [0, 0];
     let rcode = Rcode(u16::from(header[3] & 0x0f));
-    let is_it = is_response && has_no_question && NO_EDNS.contains(&rcode);
-    is_it.then(|| Kept { rcode, ..Kept::default() })
+    if !is_response || !has_no_question || !NO_EDNS.contains(&rcode) {
+        return None;
+    }
+
+    Some(Kept { rcode, ..Kept::default() })
 }
 
 /// The outcome of an exchange over UDP.
@@ -460,6 +475,7 @@ async fn receive_udp(
         if len >= DATAGRAM_BYTES {
             return Ok(UdpOutcome::NeedsTcp);
         }
+
         if let Some(refusal) = bare_refusal(buffer, asked) {
             return Ok(UdpOutcome::Answer(refusal));
         }
@@ -487,9 +503,11 @@ async fn over_tcp(
     let mut stream = sockets::connect(server).await?;
     let framed = [&(message.len() as u16).to_be_bytes()[..], message].concat();
     stream.write_all(&framed).await?;
+
     let len = stream.read_u16().await?;
     let mut response = vec![0; usize::from(len)];
     stream.read_exact(&mut response).await?;
+
     if let Some(refusal) = bare_refusal(&response, asked) {
         return Ok(refusal);
     }
@@ -517,8 +535,12 @@ mod tests {
 
     #[test]
     fn private_resolvers_are_asked_in_lower_case() {
-        let check = |address: &str, is_of_rule, expect| {
-            assert_eq!(LetterCase::of(address.parse().unwrap(), is_of_rule), expect, "{address}");
+        let check = |address: &str, is_from_rule, expect| {
+            assert_eq!(
+                LetterCase::for_server(address.parse().unwrap(), is_from_rule),
+                expect,
+                "{address}"
+            );
         };
         check("100.100.100.100", false, LetterCase::Lower);
         check("127.0.0.11", true, LetterCase::Lower);

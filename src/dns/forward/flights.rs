@@ -1,4 +1,4 @@
-//! Questions that are being asked, so that equal ones share one query.
+//! The questions in flight, so that equal questions share one upstream query.
 
 use std::{
     collections::HashMap,
@@ -16,19 +16,19 @@ use crate::util::mutex::lock;
 
 /// The running questions of one network.
 pub struct Flights {
-    /// With all who wait for the result, besides the client that asks.
-    running: Mutex<HashMap<Key, Vec<oneshot::Sender<Landed>>, RandomState>>,
+    /// Each question with the clients that wait for its result, apart from the client that started it.
+    running: Mutex<HashMap<Key, Vec<oneshot::Sender<FlightResult>>, RandomState>>,
     /// Dropped at the end, which all running questions notice.
     end: Mutex<Option<watch::Sender<()>>>,
     ended: watch::Receiver<()>,
 }
 
 /// The result of a question.
-pub type Landed = Result<Arc<Kept>, Nothing>;
+pub type FlightResult = Result<Arc<Kept>, NoAnswer>;
 
 /// Why there is no answer.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Nothing {
+pub enum NoAnswer {
     /// No upstream has an answer.
     Upstreams,
     /// This machine could not send the question. That does not count against the upstreams.
@@ -44,14 +44,14 @@ pub enum Joined {
     /// By asking upstreams.
     First(Flight),
     /// From an equal question.
-    Other(oneshot::Receiver<Landed>),
+    Other(oneshot::Receiver<FlightResult>),
 }
 
 /// A running question. It ends when this is dropped.
 pub struct Flight {
     pub key: Key,
     flights: Arc<Flights>,
-    has_landed: bool,
+    is_finished: bool,
     ended: watch::Receiver<()>,
 }
 
@@ -61,18 +61,21 @@ impl Flights {
         Flights { running: Mutex::default(), end: Mutex::new(Some(end)), ended }
     }
 
-    /// Joins a question, or starts it if it is not running. Returns `None` after the end.
+    /// Joins a question, or starts it if it is not running. Returns `None` after [`Flights::end`].
     pub fn join(self: &Arc<Self>, key: &Key) -> Option<Joined> {
         if lock(&self.end).is_none() {
             return None;
         }
+
         let mut running = lock(&self.running);
         if let Some(waiting) = running.get_mut(key) {
-            return Some(Joined::Other(wait_in(waiting)));
+            return Some(Joined::Other(add_waiter(waiting)));
         }
+
         running.insert(key.clone(), Vec::new());
-        let (flights, ended) = (self.clone(), self.ended.clone());
-        Some(Joined::First(Flight { key: key.clone(), flights, has_landed: false, ended }))
+        let flights = self.clone();
+        let ended = self.ended.clone();
+        Some(Joined::First(Flight { key: key.clone(), flights, is_finished: false, ended }))
     }
 
     /// Cancels all running questions.
@@ -82,39 +85,40 @@ impl Flights {
 }
 
 impl Flight {
-    /// Waits for the result elsewhere. There is none after the end.
-    pub fn subscribe(&self) -> oneshot::Receiver<Landed> {
-        wait_in(lock(&self.flights.running).entry(self.key.clone()).or_default())
+    /// A receiver for the result. It gets none after [`Flights::end`].
+    pub fn subscribe(&self) -> oneshot::Receiver<FlightResult> {
+        add_waiter(lock(&self.flights.running).entry(self.key.clone()).or_default())
     }
 
-    /// Waits for the result, and gives it to all who have joined. Returns `None` after the end.
-    pub async fn land(&mut self, asking: impl Future<Output = Landed>) -> Option<Landed> {
-        let landed = tokio::select! {
+    /// Runs the query, and sends its result to all clients that have joined. Returns `None` after [`Flights::end`].
+    pub async fn run(&mut self, query: impl Future<Output = FlightResult>) -> Option<FlightResult> {
+        let result = tokio::select! {
             biased;
-            landed = asking => landed,
+            result = query => result,
             _ = self.ended.changed() => return None,
         };
-        // The next equal question finds the answer in the cache, or is a new one.
-        self.has_landed = true;
-        let waiting = lock(&self.flights.running).remove(&self.key);
-        for one in waiting.into_iter().flatten() {
-            // It may have given up.
-            let _ = one.send(landed.clone());
+
+        // The next equal question finds the answer in the cache, or starts a new flight.
+        self.is_finished = true;
+        let waiters = lock(&self.flights.running).remove(&self.key);
+        for waiter in waiters.into_iter().flatten() {
+            // The client may have given up.
+            let _ = waiter.send(result.clone());
         }
-        Some(landed)
+        Some(result)
     }
 }
 
 impl Drop for Flight {
     fn drop(&mut self) {
-        if !self.has_landed {
+        if !self.is_finished {
             lock(&self.flights.running).remove(&self.key);
         }
     }
 }
 
-fn wait_in(waiting: &mut Vec<oneshot::Sender<Landed>>) -> oneshot::Receiver<Landed> {
-    let (land, landing) = oneshot::channel();
-    waiting.push(land);
-    landing
+fn add_waiter(waiting: &mut Vec<oneshot::Sender<FlightResult>>) -> oneshot::Receiver<FlightResult> {
+    let (sender, receiver) = oneshot::channel();
+    waiting.push(sender);
+    receiver
 }

@@ -18,12 +18,12 @@ use lru::LruCache;
 use tokio::{sync::oneshot, task::JoinSet, time::timeout};
 
 use super::{
-    Ambient, Counters, FLIGHT_PATIENCE, Rules,
+    Ambient, Counters, FLIGHT_TIMEOUT, Rules, answer_from_cache,
     cache::{Cache, Freshness, Hit, Key, Rejection},
     dnssec::Validator,
     exchange::{LetterCase, Plain, Question},
-    flights::{Flight, Flights, Joined, Landed, Nothing},
-    give, local,
+    flights::{Flight, FlightResult, Flights, Joined, NoAnswer},
+    local,
     loops::Probes,
     pool::Server,
     reply::Kept,
@@ -68,30 +68,38 @@ pub struct Network {
     validator: Option<Validator>,
 }
 
+/// The role of a question while all of its upstreams are silent.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Outage {
+    /// It finds out whether they are back.
+    Probing,
+    /// The next probe is not due yet.
+    Waiting,
+}
+
 impl Network {
     /// Creates the state for these rules, with an empty cache.
     pub fn new(rules: Rules, ambient: Ambient) -> Network {
         let all: Vec<Upstream> = rules.upstreams.all().into_iter().cloned().collect();
-        let of_rules: HashSet<&Upstream> = rules.upstreams.of_rules().collect();
-        let protocol = |upstream: &Upstream| match Line::new(upstream, &rules.roots, ambient) {
-            Some(line) => Protocol::Secure(Arc::new(line)),
-            None => {
-                // A rule that names a default upstream does not weaken the check of all other names.
-                let is_of_rule =
-                    of_rules.contains(upstream) && !rules.upstreams.usual().contains(upstream);
-                let case = LetterCase::of(upstream.address.ip(), is_of_rule);
-                Protocol::Plain(Arc::new(Plain::upstream(
-                    upstream.address,
-                    case,
-                    Clock(ambient.now),
-                )))
+        let in_rules: HashSet<&Upstream> = rules.upstreams.of_rules().collect();
+        let clock = Clock(ambient.now);
+
+        let protocol = |upstream: &Upstream| {
+            if let Some(line) = Line::new(upstream, &rules.roots, ambient) {
+                return Protocol::Secure(Arc::new(line));
             }
+
+            // A rule that names a default upstream does not weaken the check of all other names.
+            let is_from_rule =
+                in_rules.contains(upstream) && !rules.upstreams.usual().contains(upstream);
+            let case = LetterCase::for_server(upstream.address.ip(), is_from_rule);
+            Protocol::Plain(Arc::new(Plain::upstream(upstream.address, case, clock)))
         };
+
         let validation = rules.upstreams.validation.clone();
         Network {
             ambient,
-            validator: validation
-                .map(|settings| Validator::new(settings, all.len(), Clock(ambient.now))),
+            validator: validation.map(|settings| Validator::new(settings, all.len(), clock)),
             servers: Servers::new(&all, protocol, ambient),
             zone_servers: Mutex::new(LruCache::unbounded()),
             roots: rules.roots,
@@ -112,6 +120,7 @@ impl Network {
         if self.upstreams.validation != old.upstreams.validation {
             return;
         }
+
         cache.outdate((self.ambient.now)(), |key| {
             !self.upstreams.has_rule(key.bare_name()) && !old.upstreams.has_rule(key.bare_name())
         });
@@ -120,7 +129,9 @@ impl Network {
 
     /// Replaces the cache by an empty one, and returns it. Validated keys are dropped.
     pub fn take_cache(&self) -> Cache {
-        self.validator.iter().for_each(Validator::flush);
+        if let Some(validator) = &self.validator {
+            validator.flush();
+        }
         let empty = Cache::new(FORWARD_CACHE_BYTES);
         std::mem::replace(&mut *lock(&self.cache), empty)
     }
@@ -148,7 +159,7 @@ impl Network {
         let pool = lock(&self.servers.pool);
         let is_default =
             |server: &Server| !server.looped && self.upstreams.usual().contains(&server.upstream);
-        (0..self.servers.called.len()).filter(|n| is_default(&pool.servers()[*n])).collect()
+        (0..self.servers.names.len()).filter(|n| is_default(&pool.servers()[*n])).collect()
     }
 
     /// Makes one attempt at one upstream, which does not count in its statistics.
@@ -181,26 +192,23 @@ impl Network {
     /// Sends each upstream its probe. A probe that arrives in [`Network::answer`] reveals a loop. The results
     /// also show how the upstreams perform. With validation, it then finds out whether they send signatures.
     pub async fn find_loops(&self) {
-        let mut asked = JoinSet::new();
+        let mut attempts = JoinSet::new();
         for (n, name) in self.probes.names().enumerate() {
             let raw = [name, &RecordType::A.0.to_be_bytes(), &CLASS_IN.to_be_bytes()].concat();
             let question = Question { raw: raw.into(), dnssec_ok: false, checking_disabled: false };
-            asked.spawn(attempt(
-                n,
-                self.servers.protocols[n].clone(),
-                question,
-                self.ambient,
-                FORWARD_ATTEMPT,
-            ));
+            let protocol = self.servers.protocols[n].clone();
+            attempts.spawn(attempt(n, protocol, question, self.ambient, FORWARD_ATTEMPT));
         }
-        while let Some(done) = asked.join_next().await {
+
+        while let Some(done) = attempts.join_next().await {
             match done {
-                Ok((n, Ok(_), took)) => self.servers.note_answer(n, took),
+                Ok((n, Ok(_), elapsed)) => self.servers.note_answer(n, elapsed),
                 Ok((_, Err(error), _)) if error.is_own() => {}
                 Ok((n, Err(error), _)) => self.servers.note_failure(n, &error),
                 Err(_) => {}
             }
         }
+
         if let Some(validator) = &self.validator {
             Box::pin(validator.probe(self)).await;
         }
@@ -214,6 +222,7 @@ impl Network {
                 "the upstream {upstream} forwards queries back to djdns and is no longer used"
             );
         }
+
         let text = "forwarding loop: an upstream resolver forwards queries back to djdns";
         let answer = Answer::failed(Rcode::SERVFAIL, EDE_OTHER, text);
         Answer { source: Source::Failed, ..answer }
@@ -225,85 +234,95 @@ impl Network {
         wanted: &Wanted,
         counters: &Counters,
     ) -> Option<Answer<'static>> {
-        self.known(wanted, &key(wanted), counters).ok()
+        self.answer_locally(wanted, &key(wanted), counters).ok()
     }
 
-    /// Returns the answer within `patience`, or `None` if the network was replaced meanwhile.
+    /// Returns the answer within `time_left`, or `None` if the network was replaced meanwhile.
     pub async fn answer(
         self: &Arc<Self>,
         wanted: &Wanted,
         counters: &Counters,
-        patience: Duration,
+        time_left: Duration,
     ) -> Option<Answer<'static>> {
-        let (name, key) = (&wanted.name, key(wanted));
-        let stale = match self.known(wanted, &key, counters) {
+        let name = &wanted.name;
+        let key = key(wanted);
+        let stale = match self.answer_locally(wanted, &key, counters) {
             Ok(answer) => return Some(answer),
             Err(stale) => stale,
         };
         count(&counters.misses);
-        let (are_silent, may_probe) = {
-            let mut pool = lock(&self.servers.pool);
-            let now = self.ambient.tick();
-            // Upstreams that fail because of a wrong clock still resolve time servers.
-            let are_silent = pool.are_silent(self.upstreams.for_name(name.wire()))
-                && !self.roots.is_time_server(name);
-            (are_silent, are_silent && pool.may_probe(now))
-        };
-        if are_silent && !may_probe && stale.is_some() {
-            return Some(self.give_stale(
-                name,
-                stale.as_ref(),
-                EDE_NO_REACHABLE_AUTHORITY,
-                counters,
-            ));
+
+        // During an outage, an expired answer is given at once. Only a probe still goes upstream.
+        let outage = self.outage(name);
+        if outage == Some(Outage::Waiting) && stale.is_some() {
+            let code = EDE_NO_REACHABLE_AUTHORITY;
+            return Some(self.stale_or_servfail(name, stale.as_ref(), code, counters));
         }
+
         let joined = self.flights.join(&key)?;
-        let patience = match (are_silent, &stale) {
-            (true, Some(_)) => Duration::ZERO,
-            (true, None) => patience.min(FORWARD_HEDGE_MAX),
-            (false, Some(_)) => patience.min(FORWARD_STALE_AFTER),
-            (false, None) => patience,
+        let wait = match (outage, &stale) {
+            (Some(_), Some(_)) => Duration::ZERO,
+            (Some(_), None) => time_left.min(FORWARD_HEDGE_MAX),
+            (None, Some(_)) => time_left.min(FORWARD_STALE_AFTER),
+            (None, None) => time_left,
         };
-        let landed = match joined {
-            // Nothing ends this client's waiting before the question ends.
-            Joined::First(flight) if patience >= FLIGHT_PATIENCE => self.fly(flight).await?,
-            // The probe alone continues, and learns how slow the upstreams are now.
-            Joined::First(flight) if are_silent && !may_probe => {
-                match timeout(patience, Box::pin(self.fly(flight))).await {
-                    Ok(landed) => landed?,
-                    Err(_) => Err(Nothing::Upstreams),
+
+        let result = match joined {
+            // The flight ends before this client's timeout, so it needs neither a timer nor a task.
+            Joined::First(flight) if wait >= FLIGHT_TIMEOUT => self.run_flight(flight).await?,
+            // This flight ends with its client. Only a probe continues, and learns how slow the upstreams are now.
+            Joined::First(flight) if outage == Some(Outage::Waiting) => {
+                match timeout(wait, Box::pin(self.run_flight(flight))).await {
+                    Ok(result) => result?,
+                    Err(_) => Err(NoAnswer::Upstreams),
                 }
             }
             joined => {
-                let landing = match joined {
-                    Joined::First(flight) => self.fly_alone(flight),
-                    Joined::Other(landing) => {
+                let receiver = match joined {
+                    Joined::First(flight) => self.spawn_flight(flight),
+                    Joined::Other(receiver) => {
                         count(&counters.coalesced);
-                        landing
+                        receiver
                     }
                 };
-                match timeout(patience, landing).await {
-                    Ok(landed) => landed.ok()?,
-                    Err(_) => Err(Nothing::Upstreams),
+                match timeout(wait, receiver).await {
+                    Ok(result) => result.ok()?,
+                    Err(_) => Err(NoAnswer::Upstreams),
                 }
             }
         };
-        Some(match landed {
+
+        Some(match result {
             Ok(kept) => Answer { source: Source::Forwarded, ..kept.answer(name, 0) },
-            Err(Nothing::Bogus(rejection)) => rejected(&rejection, counters),
-            Err(Nothing::Machine(why)) if stale.is_none() => {
+            Err(NoAnswer::Bogus(rejection)) => rejected(&rejection, counters),
+            Err(NoAnswer::Machine(why)) if stale.is_none() => {
                 let text = format!("this machine cannot send queries: {why}");
                 failed(EDE_OTHER, text.into(), counters)
             }
-            Err(_) => self.give_stale(name, stale.as_ref(), EDE_NO_REACHABLE_AUTHORITY, counters),
+            Err(_) => {
+                self.stale_or_servfail(name, stale.as_ref(), EDE_NO_REACHABLE_AUTHORITY, counters)
+            }
         })
+    }
+
+    /// Whether all upstreams of a name are silent. If a probe is due, the caller's question becomes that probe.
+    fn outage(&self, name: &QueryName) -> Option<Outage> {
+        let mut pool = lock(&self.servers.pool);
+        let now = self.ambient.tick();
+
+        // Upstreams that fail because of a wrong clock still resolve time servers.
+        let candidates = self.upstreams.for_name(name.wire());
+        if !pool.are_silent(candidates) || self.roots.is_time_server(name) {
+            return None;
+        }
+        Some(if pool.may_probe(now) { Outage::Probing } else { Outage::Waiting })
     }
 
     /// Answers from probes, overrides and cache.
     ///
     /// # Errors
     /// If an upstream has to be asked. The error has the expired answer, if there is one.
-    fn known(
+    fn answer_locally(
         self: &Arc<Self>,
         wanted: &Wanted,
         key: &Key,
@@ -316,6 +335,7 @@ impl Network {
         if let Some(answer) = local::answer(&self.overrides.load(), wanted) {
             return Ok(answer);
         }
+
         let now = (self.ambient.now)();
         let hit = lock(&self.cache).find(key, now);
         match hit {
@@ -325,17 +345,20 @@ impl Network {
                     && !lock(&self.cache).has_failed(key, now)
                     && let Some(Joined::First(flight)) = self.flights.join(key)
                 {
-                    self.fly_alone(flight);
+                    self.spawn_flight(flight);
                     count(&counters.prefetched);
                 }
+
                 count(&counters.hits);
-                Ok(give(name, &hit))
+                Ok(answer_from_cache(name, &hit))
             }
             stale if lock(&self.cache).has_failed(key, now) => {
                 let rejection = lock(&self.cache).rejection(key);
                 Ok(match rejection {
                     Some(rejection) => rejected(&rejection, counters),
-                    None => self.give_stale(name, stale.as_ref(), EDE_CACHED_ERROR, counters),
+                    None => {
+                        self.stale_or_servfail(name, stale.as_ref(), EDE_CACHED_ERROR, counters)
+                    }
                 })
             }
             stale => Err(stale),
@@ -343,7 +366,7 @@ impl Network {
     }
 
     /// Answers with the expired answer, or with SERVFAIL and the reason.
-    fn give_stale(
+    fn stale_or_servfail(
         &self,
         name: &QueryName,
         stale: Option<&Hit>,
@@ -353,27 +376,33 @@ impl Network {
         match stale {
             Some(hit) => {
                 count(&counters.stale);
-                let answer = give(name, hit);
+                let answer = answer_from_cache(name, hit);
                 // Its signatures may have expired.
                 Answer { authentic: answer.authentic && self.validator.is_none(), ..answer }
             }
-            None => failed(why, self.trouble(name), counters),
+            None => failed(why, self.failure_text(name), counters),
         }
     }
 
     /// Why there is no answer, in ASCII like all error texts here.
-    fn trouble(&self, name: &QueryName) -> Cow<'static, str> {
+    fn failure_text(&self, name: &QueryName) -> Cow<'static, str> {
         let candidates = self.upstreams.for_name(name.wire());
-        let pool = lock(&self.servers.pool);
-        let mut servers = pool.servers().iter().filter(|one| candidates.contains(&one.upstream));
         if candidates.is_empty() {
             return "no upstream resolver is configured for this name".into();
         }
-        let Some((one, trouble)) = servers.find_map(|one| Some((one, one.trouble()?))) else {
+
+        let pool = lock(&self.servers.pool);
+        let failing = pool
+            .servers()
+            .iter()
+            .filter(|server| candidates.contains(&server.upstream))
+            .find_map(|server| Some((server, server.trouble()?)));
+        let Some((server, trouble)) = failing else {
             return "no upstream resolver responds".into();
         };
-        let upstream = &one.upstream;
-        match one.refusal {
+
+        let upstream = &server.upstream;
+        let text = match server.refusal {
             Some(Rcode::SERVFAIL) => {
                 format!(
                     "{upstream} responds with SERVFAIL: the domain's name servers or DNSSEC may be broken"
@@ -381,47 +410,57 @@ impl Network {
             }
             Some(_) => format!("{upstream}: {trouble}"),
             None => format!("no upstream resolver responds: {upstream}: {trouble}"),
-        }
-        .into()
+        };
+        text.into()
     }
 
-    /// Asks upstreams, and keeps the answer. Returns `None` if the network is replaced meanwhile.
-    async fn fly(&self, mut flight: Flight) -> Option<Landed> {
+    /// Asks upstreams, and caches the result. Returns `None` if the network is replaced meanwhile.
+    async fn run_flight(&self, mut flight: Flight) -> Option<FlightResult> {
         let key = flight.key.clone();
-        let asking = Box::pin(async {
-            let kept = self.resolve(&key).await.map(Arc::new);
-            let (mut cache, now) = (lock(&self.cache), (self.ambient.now)());
-            match &kept {
+        let query = Box::pin(async {
+            let result = self.resolve(&key).await.map(Arc::new);
+
+            let mut cache = lock(&self.cache);
+            let now = (self.ambient.now)();
+            match &result {
                 Ok(kept) => cache.keep(key.clone(), kept.clone(), now),
-                Err(Nothing::Upstreams) => cache.fail(key.clone(), now),
-                Err(Nothing::Bogus(rejection)) => {
+                Err(NoAnswer::Upstreams) => cache.fail(key.clone(), now),
+                Err(NoAnswer::Bogus(rejection)) => {
                     cache.reject(key.clone(), rejection.clone(), Tick(now));
                 }
-                Err(Nothing::Machine(_) | Nothing::OverBudget) => {}
+                Err(NoAnswer::Machine(_) | NoAnswer::OverBudget) => {}
             }
-            kept
+            result
         });
-        flight.land(asking).await
+
+        flight.run(query).await
     }
 
-    /// Does the same without a client, because the cache keeps the answer.
-    fn fly_alone(self: &Arc<Self>, flight: Flight) -> oneshot::Receiver<Landed> {
-        let (network, landing) = (self.clone(), flight.subscribe());
-        tokio::spawn(async move { network.fly(flight).await });
-        landing
+    /// Runs a flight in a task of its own, so that its answer is cached even if no client waits for it.
+    fn spawn_flight(self: &Arc<Self>, flight: Flight) -> oneshot::Receiver<FlightResult> {
+        let network = self.clone();
+        let receiver = flight.subscribe();
+        tokio::spawn(async move { network.run_flight(flight).await });
+        receiver
     }
 
     /// Asks upstreams, and validates the answer unless the name has a rule or the client validates itself.
-    async fn resolve(&self, key: &Key) -> Result<Kept, Nothing> {
+    async fn resolve(&self, key: &Key) -> Result<Kept, NoAnswer> {
         let validator = self.validator.as_ref().filter(|_| !self.upstreams.has_rule(&key.name));
-        if let Some(validator) = validator.filter(|_| !key.checking_disabled) {
+        if let Some(validator) = validator
+            && !key.checking_disabled
+        {
             return Box::pin(validator.resolve(self, key)).await;
         }
+
         // An upstream that has called the answer bogus is asked alone, so that no other upstream overrules it.
-        let judge = lock(&self.cache).rejection(key).and_then(|rejection| rejection.by);
-        let others =
-            |judge| (0..self.servers.called.len()).filter(|n| *n != judge).collect::<Vec<_>>();
-        let (question, skipped) = (question(key), judge.map(others).unwrap_or_default());
+        let rejected_by = lock(&self.cache).rejection(key).and_then(|rejection| rejection.by);
+        let skipped: Vec<usize> = match rejected_by {
+            Some(upstream) => (0..self.servers.names.len()).filter(|n| *n != upstream).collect(),
+            None => Vec::new(),
+        };
+
+        let question = question(key);
         let (_, kept) = self.ask(&key.name, &question, &skipped).await?;
         Ok(Kept { authentic: kept.authentic && validator.is_none(), ..kept })
     }
@@ -429,13 +468,13 @@ impl Network {
     /// Asks the upstreams of a name. Returns the answer and the index of its upstream.
     ///
     /// # Errors
-    /// [`Nothing`], with the reason.
+    /// [`NoAnswer`], with the reason.
     pub async fn ask(
         &self,
         name: &[u8],
         question: &Question,
         skipped: &[usize],
-    ) -> Result<(usize, Kept), Nothing> {
+    ) -> Result<(usize, Kept), NoAnswer> {
         let mut order =
             lock(&self.servers.pool).order(self.upstreams.for_name(name), (self.ambient.now)());
         order.retain(|n| !skipped.contains(n));
@@ -448,11 +487,11 @@ impl Network {
     }
 
     /// The verdict of a validating upstream, with the upstream's name.
-    fn bogus(&self, n: usize, ExtendedError { code, text }: &ExtendedError) -> Nothing {
+    fn bogus(&self, n: usize, ExtendedError { code, text }: &ExtendedError) -> NoAnswer {
         let colon = if text.is_empty() { "" } else { ": " };
         let text =
-            format!("DNSSEC validation failed at {}{colon}{text}", self.servers.called[n]).into();
-        Nothing::Bogus(Arc::new(Rejection {
+            format!("DNSSEC validation failed at {}{colon}{text}", self.servers.names[n]).into();
+        NoAnswer::Bogus(Arc::new(Rejection {
             error: ExtendedError { code: *code, text },
             by: Some(n),
         }))

@@ -76,50 +76,56 @@ impl Pool {
     /// during [`FORWARD_UNMEASURED_MAX`] answers of others comes first once, since it may have become the
     /// fastest.
     pub fn order(&mut self, candidates: &[Upstream], now: u64) -> Vec<usize> {
-        let may = |server: &Server| !server.looped && candidates.contains(&server.upstream);
-        let mut order: Vec<(bool, Duration, usize)> = self
+        let now = Tick(now);
+        let mut ranked: Vec<(bool, Duration, usize)> = self
             .servers
             .iter()
             .enumerate()
-            .filter(|(_, server)| may(server))
-            .map(|(n, server)| (server.rests(Tick(now)), server.round_trip.unwrap_or_default(), n))
+            .filter(|(_, server)| !server.looped && candidates.contains(&server.upstream))
+            .map(|(n, server)| {
+                (server.is_backing_off(now), server.round_trip.unwrap_or_default(), n)
+            })
             .collect();
-        order.sort();
-        let mut order: Vec<usize> = order.into_iter().map(|(_, _, n)| n).collect();
+        ranked.sort();
+        let mut order: Vec<usize> = ranked.into_iter().map(|(_, _, n)| n).collect();
+
         let is_due = |n: &&usize| {
             let server = &self.servers[**n];
-            server.unmeasured >= FORWARD_UNMEASURED_MAX && !server.rests(Tick(now))
+            server.unmeasured >= FORWARD_UNMEASURED_MAX && !server.is_backing_off(now)
         };
         if let Some(due) = order.iter().find(is_due).copied() {
             order.retain(|n| *n != due);
             order.insert(0, due);
-            (self.servers[due].unmeasured, self.servers[due].is_tried) = (0, true);
+            self.servers[due].unmeasured = 0;
+            self.servers[due].is_tried = true;
         }
         order
     }
 
     /// Whether none of the candidates answers any more.
     pub(super) fn are_silent(&self, candidates: &[Upstream]) -> bool {
-        let mut servers = self.servers.iter().filter(|one| candidates.contains(&one.upstream));
-        let is_silent =
-            |one: &Server| one.failures >= FORWARD_FAILURES_OUTAGE && one.refusal.is_none();
+        let mut servers =
+            self.servers.iter().filter(|server| candidates.contains(&server.upstream));
+        let is_silent = |server: &Server| {
+            server.failures >= FORWARD_FAILURES_OUTAGE && server.refusal.is_none()
+        };
         !candidates.is_empty() && servers.all(is_silent)
     }
 
     /// Whether a question may find out if silent upstreams are back: one every [`FORWARD_PROBE_EVERY`].
     pub(super) fn may_probe(&mut self, now: Tick) -> bool {
-        let may = self.probed_at.is_none_or(|last| now >= last + FORWARD_PROBE_EVERY);
-        if may {
+        let is_due = self.probed_at.is_none_or(|last| now >= last + FORWARD_PROBE_EVERY);
+        if is_due {
             self.probed_at = Some(now);
         }
-        may
+        is_due
     }
 
     /// How long to wait before the second upstream is asked as well: twice the round-trip time of the fastest
     /// one.
     pub fn hedge_after(&self, order: &[usize]) -> Duration {
         let round_trip =
-            |n: &usize| self.servers.get(*n).filter(|one| one.failures == 0)?.round_trip;
+            |n: &usize| self.servers.get(*n).filter(|server| server.failures == 0)?.round_trip;
         order
             .iter()
             .filter_map(round_trip)
@@ -134,6 +140,7 @@ impl Pool {
         for other in &mut self.servers {
             other.unmeasured = other.unmeasured.saturating_add(1);
         }
+
         let Some(server) = self.servers.get_mut(n) else { return false };
         let smoothed = match server.round_trip {
             Some(round_trip) if !server.is_tried => (round_trip * 7 + took) / 8,
@@ -144,6 +151,7 @@ impl Pool {
         if took >= FORWARD_ATTEMPT {
             return false;
         }
+
         let was_reported = server.failures >= FORWARD_FAILURES_TOLD && server.refusal.is_none();
         server.failures = 0;
         server.refusal = None;
@@ -170,6 +178,7 @@ impl Pool {
         server.failures = server.failures.saturating_add(1);
         server.last_error = Some(why);
         server.failed_at = Tick(now);
+
         server.failures == FORWARD_FAILURES_TOLD
     }
 
@@ -192,19 +201,23 @@ impl Server {
     /// The current problem, as a clause whose subject is "it". `None` if the last question was answered, or
     /// if there was none.
     pub fn trouble(&self) -> Option<&str> {
-        match self.looped {
-            true => Some("it forwards queries back to djdns"),
-            false => self.last_error.as_deref().filter(|_| self.failures > 0),
+        if self.looped {
+            return Some("it forwards queries back to djdns");
         }
+        if self.failures == 0 {
+            return None;
+        }
+        self.last_error.as_deref()
     }
 
     fn measured(&mut self) {
-        (self.unmeasured, self.is_tried) = (0, false);
+        self.unmeasured = 0;
+        self.is_tried = false;
     }
 
-    fn rests(&self, now: Tick) -> bool {
-        let rest = FORWARD_REST * self.failures.min(FAILURES_COUNTED);
-        self.failures > 0 && now < self.failed_at + rest
+    fn is_backing_off(&self, now: Tick) -> bool {
+        let backoff = FORWARD_REST * self.failures.min(FAILURES_COUNTED);
+        self.failures > 0 && now < self.failed_at + backoff
     }
 }
 

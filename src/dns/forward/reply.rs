@@ -110,20 +110,24 @@ pub fn read(message: &mut [u8], asked: &Asked) -> Result<Response, Fault> {
         }
         _ => return Err(Fault::OtherQuestion),
     }
+
     // Type and class after the name are not text.
     message[HEADER..end.saturating_sub(4).max(HEADER)].make_ascii_lowercase();
     let message = &*message;
     if header[2] & 0x02 != 0 {
         return Ok(Response::Truncated);
     }
+
     let mut at = end;
-    let (mut is_odd, mut has_servers, mut has_soa) = (false, false, false);
+    let mut has_meta_type = false;
+    let mut has_servers = false;
+    let mut has_soa = false;
     let answer = read_section(message, &mut at, count(6), |rtype| {
-        is_odd |= is_meta(rtype);
+        has_meta_type |= is_meta(rtype);
         true
     });
     let authority = read_section(message, &mut at, count(8), |rtype| {
-        is_odd |= is_meta(rtype);
+        has_meta_type |= is_meta(rtype);
         has_servers |= rtype == RecordType::NS;
         has_soa |= rtype == RecordType::SOA;
         PROOFS.contains(&rtype)
@@ -132,30 +136,34 @@ pub fn read(message: &mut [u8], asked: &Asked) -> Result<Response, Fault> {
     let (Some(answer), Some(authority), Some(additional)) = (answer, authority, additional) else {
         return Err(Fault::Malformed);
     };
-    if is_odd {
+    if has_meta_type {
         return Err(Fault::Malformed);
     }
+
     let extended = additional.first().map_or(0, |opt| (opt.ttl >> 24) as u16);
     let rcode = Rcode(extended << 4 | u16::from(header[3] & 0x0f));
     if rcode == Rcode::NOERROR && answer.is_empty() && has_servers && !has_soa {
         return Err(Fault::Referral);
     }
+
     let name = QueryName::read(&asked.question).ok_or(Fault::Malformed)?;
     let qtype = asked.question.get(name.wire().len()..).and_then(|rest| rest.first_chunk());
     let qtype = RecordType(u16::from_be_bytes(*qtype.ok_or(Fault::Malformed)?));
-    let is_beside = !answer.is_empty();
+
+    let had_answers = !answer.is_empty();
     let names = chain(&answer, name.wire());
     let answer: Box<[Record]> =
         answer.into_iter().filter(|record| answers(record, qtype, &names)).collect();
-    if answer.is_empty() && is_beside {
+    if answer.is_empty() && had_answers {
         return Err(Fault::BesideTheQuestion);
     }
+
     let zones = zones(&authority, &names);
-    let of_type = |record: &Record| record.rtype == qtype || qtype == RecordType::ANY;
+    let has_queried_type = |record: &Record| record.rtype == qtype || qtype == RecordType::ANY;
     let kept = Kept {
         rcode,
         authentic: header[3] & 0x20 != 0,
-        negative: !answer.iter().any(of_type),
+        negative: !answer.iter().any(has_queried_type),
         answer,
         authority: match rcode {
             Rcode::SERVFAIL => additional.into(),
@@ -287,10 +295,13 @@ fn read_section(
     let mut read = Vec::new();
     for _ in 0..records {
         let fixed = *at + skip_name(message.get(*at..)?)?;
-        let (start, head) = (fixed + 10, message.get(fixed..fixed + 10)?);
+        let head = message.get(fixed..fixed + 10)?;
         let number = |at: usize| u16::from_be_bytes([head[at], head[at + 1]]);
-        let (rtype, class, end) =
-            (RecordType(number(0)), number(2), start + usize::from(number(8)));
+        let rtype = RecordType(number(0));
+        let class = number(2);
+
+        let start = fixed + 10;
+        let end = start + usize::from(number(8));
         message.get(start..end)?;
         // The class of an OPT is a size.
         if is_wanted(rtype) && (class == 1 || rtype == RecordType::OPT) {
@@ -350,15 +361,17 @@ fn read_rdata(message: &[u8], mut at: usize, end: usize, rtype: RecordType) -> O
         rdata.extend_from_slice(message.get(at..at + octets)?);
         at += octets;
     }
+
     // A name must not extend beyond the record.
     let rest = message.get(at..end)?;
     rdata.extend_from_slice(rest);
-    (rdata.len() <= usize::from(u16::MAX) && has_its_size(rtype, rest.len())).then_some(rdata)
+    (rdata.len() <= usize::from(u16::MAX) && has_valid_size(rtype, rest.len())).then_some(rdata)
 }
 
 /// Record data with its names in lower case, as it is signed (RFC 4034 section 6.2, RFC 6840 section 5.1).
 pub(super) fn canonical(rtype: RecordType, rdata: &[u8]) -> Vec<u8> {
-    let (mut data, mut at) = (rdata.to_vec(), 0);
+    let mut data = rdata.to_vec();
+    let mut at = 0;
     for field in layout(rtype).iter().filter(|_| rtype != RecordType::NSEC) {
         let Some(rest) = data.get_mut(at..) else { break };
         at += match field {
@@ -375,7 +388,7 @@ pub(super) fn canonical(rtype: RecordType, rdata: &[u8]) -> Vec<u8> {
 }
 
 /// Whether the data after the names has the right length. Only types with a fixed length are checked.
-fn has_its_size(rtype: RecordType, octets: usize) -> bool {
+fn has_valid_size(rtype: RecordType, octets: usize) -> bool {
     match rtype.0 {
         // A, AAAA, and SOA after its names.
         1 => octets == 4,
@@ -392,7 +405,9 @@ const TYPICAL_NAME_BYTES: usize = 48;
 
 /// Reads a name and returns the offset after it. Pointers have to lead backwards, which rules out loops.
 fn read_name(message: &[u8], at: usize) -> Option<(Vec<u8>, usize)> {
-    let (mut name, mut next, mut from) = (Vec::with_capacity(TYPICAL_NAME_BYTES), None, at);
+    let mut name = Vec::with_capacity(TYPICAL_NAME_BYTES);
+    let mut next = None;
+    let mut from = at;
     let mut lowest = at;
     loop {
         let len = usize::from(*message.get(from)?);
@@ -487,17 +502,17 @@ impl Kept {
 
     /// Approximate size in memory.
     pub fn bytes(&self) -> usize {
-        let of = |record: &Record| {
+        let record_bytes = |record: &Record| {
             size_of::<Record>() + allocated(record.owner.len()) + allocated(record.rdata.len())
         };
-        let records = self.answer.iter().chain(&self.authority).map(of).sum::<usize>();
+        let records = self.answer.iter().chain(&self.authority).map(record_bytes).sum::<usize>();
         allocated(size_of::<Kept>() + 16) + records
     }
 
     /// Builds the answer for `name`, with TTLs reduced by `age` seconds.
     pub fn answer(&self, name: &QueryName, age: u32) -> Answer<'static> {
-        let most = FORWARD_TTL_MAX.as_secs() as u32;
-        self.with_ttls(name, age, |ttl| ttl.min(most).saturating_sub(age))
+        let ttl_max = FORWARD_TTL_MAX.as_secs() as u32;
+        self.with_ttls(name, age, |ttl| ttl.min(ttl_max).saturating_sub(age))
     }
 
     /// Builds the answer after its TTLs have expired, with this TTL (RFC 8767 section 4).
@@ -507,8 +522,7 @@ impl Kept {
 
     fn with_ttls(&self, name: &QueryName, age: u32, ttl: impl Fn(u32) -> u32) -> Answer<'static> {
         let parts = |records: &[Record]| -> Vec<Part<'static>> {
-            let same =
-                |one: &Record, other: &Record| one.rtype == other.rtype && one.owner == other.owner;
+            let same = |a: &Record, b: &Record| a.rtype == b.rtype && a.owner == b.owner;
             records.chunk_by(same).map(|set| part(set, name, &ttl)).collect()
         };
         Answer {

@@ -14,9 +14,9 @@ use std::{
 use tokio::time::{sleep, timeout};
 
 use super::{
-    Ambient, FLIGHT_PATIENCE, TRIES,
+    Ambient, FLIGHT_TIMEOUT, TRIES,
     exchange::{ExchangeError, Plain, Question},
-    flights::Nothing,
+    flights::NoAnswer,
     pool::Pool,
     reply::{Fault, Kept},
     secure::Line,
@@ -41,7 +41,7 @@ pub(super) struct Servers {
     ambient: Ambient,
     pub protocols: Vec<Protocol>,
     /// The name of each server.
-    pub called: Vec<Arc<str>>,
+    pub names: Vec<Arc<str>>,
     pub pool: Mutex<Pool>,
     /// The delegated zone. `None` for upstreams.
     zone: Option<Name>,
@@ -63,7 +63,7 @@ impl Servers {
         Servers {
             ambient,
             protocols: all.iter().map(protocol).collect(),
-            called: all.iter().map(|upstream| upstream.to_string().into()).collect(),
+            names: all.iter().map(|upstream| upstream.to_string().into()).collect(),
             pool: Mutex::new(Pool::new(all.iter().cloned())),
             zone: None,
         }
@@ -86,9 +86,9 @@ impl Servers {
 
     /// A server that has answered for a name outside its zone, and that name.
     pub fn foreign_answer(&self) -> Option<(Arc<str>, Name)> {
-        self.protocols.iter().zip(&self.called).find_map(|(protocol, called)| match protocol {
+        self.protocols.iter().zip(&self.names).find_map(|(protocol, name)| match protocol {
             Protocol::Plain(plain) => {
-                Some((called.clone(), plain.bailiwick.as_ref()?.foreign_name()?))
+                Some((name.clone(), plain.bailiwick.as_ref()?.foreign_name()?))
             }
             Protocol::Secure(_) => None,
         })
@@ -97,122 +97,126 @@ impl Servers {
     /// The order in which to ask all of them.
     pub fn order(&self) -> Vec<usize> {
         let mut pool = lock(&self.pool);
-        let all: Vec<Upstream> = pool.servers().iter().map(|one| one.upstream.clone()).collect();
+        let all: Vec<Upstream> =
+            pool.servers().iter().map(|server| server.upstream.clone()).collect();
         pool.order(&all, (self.ambient.now)())
     }
 
     /// The first servers that have failed, each with its last error.
     pub fn errors(&self) -> String {
         let pool = lock(&self.pool);
-        let errors = pool
-            .servers()
-            .iter()
-            .filter_map(|one| Some(format!("{}: {}", one.upstream, one.last_error.as_ref()?)));
+        let errors = pool.servers().iter().filter_map(|server| {
+            Some(format!("{}: {}", server.upstream, server.last_error.as_ref()?))
+        });
         errors.take(ERRORS_LISTED).collect::<Vec<_>>().join("; ")
     }
 
     /// Asks the servers in order, without waiting for the first to fail. Returns the answer and the index of its server.
     ///
-    /// Every answer counts until [`FLIGHT_PATIENCE`]. A late server is recorded as failing meanwhile.
+    /// Every answer counts until [`FLIGHT_TIMEOUT`]. A late server is recorded as failing meanwhile.
     pub async fn ask(
         &self,
         order: &[usize],
         question: &Question,
         budget: Option<&Budget>,
-    ) -> Result<(usize, Kept), Nothing> {
+    ) -> Result<(usize, Kept), NoAnswer> {
         let now = || self.ambient.tick();
-        let until = now() + FLIGHT_PATIENCE;
+        let deadline = now() + FLIGHT_TIMEOUT;
         let hedge = lock(&self.pool).hedge_after(order);
         let attempts = if self.zone.is_some() { ZONE_ADDRESSES_MAX } else { usize::MAX };
-        let mut left = order.repeat(TRIES).into_iter().take(attempts);
+        let mut untried = order.repeat(TRIES).into_iter().take(attempts);
 
-        let mut asked = Vec::with_capacity(1);
-        let mut begun: Vec<Begun> = Vec::new();
-        let mut nothing = Nothing::Upstreams;
+        let mut futures = Vec::with_capacity(1);
+        let mut running: Vec<Running> = Vec::new();
+        let mut failure = NoAnswer::Upstreams;
         loop {
-            let mut next = left.next();
+            // Each turn starts one more attempt, if any is left.
+            let mut next = untried.next();
             if next.is_some() && !budget.is_none_or(Budget::spend) {
                 next = None;
-                nothing = Nothing::OverBudget;
+                failure = NoAnswer::OverBudget;
             }
             if let Some(n) = next {
-                begun.push(Begun { n, since: now(), is_late: false });
+                running.push(Running { n, since: now(), is_late: false });
                 let protocol = self.protocols[n].clone();
-                let attempt =
-                    attempt(n, protocol, question.clone(), self.ambient, FORWARD_DEADLINE);
-                asked.push(Box::pin(attempt));
-            } else if asked.is_empty() {
-                return Err(nothing);
+                let future = attempt(n, protocol, question.clone(), self.ambient, FORWARD_DEADLINE);
+                futures.push(Box::pin(future));
+            } else if futures.is_empty() {
+                return Err(failure);
             }
 
-            let next_late = begun.iter().filter(|one| !one.is_late).map(|one| one.since).min();
-            let mut pause = until.since(now());
+            // The turn ends at the deadline, when an attempt becomes late, or when the next server is due.
+            let next_late = running
+                .iter()
+                .filter(|attempt| !attempt.is_late)
+                .map(|attempt| attempt.since)
+                .min();
+            let mut pause = deadline.since(now());
             if pause.is_zero() {
-                return Err(if nothing == Nothing::OverBudget {
-                    nothing
-                } else {
-                    Nothing::Upstreams
-                });
+                return match failure {
+                    NoAnswer::OverBudget => Err(NoAnswer::OverBudget),
+                    _ => Err(NoAnswer::Upstreams),
+                };
             }
             if let Some(since) = next_late {
                 pause = pause.min((since + FORWARD_ATTEMPT).since(now()));
             }
-            if left.len() > 0 {
+            if untried.len() > 0 {
                 pause = pause.min(hedge);
             }
 
             tokio::select! {
                 biased;
-                (n, result, took) = first_done(&mut asked) => {
+                (n, result, elapsed) = first_done(&mut futures) => {
                     match result {
                         Ok(kept) => {
-                            self.note_answer(n, took);
+                            self.note_answer(n, elapsed);
                             let mut pool = lock(&self.pool);
-                            for other in begun.iter().filter(|one| one.n != n) {
+                            for other in running.iter().filter(|attempt| attempt.n != n) {
                                 pool.outrun(other.n, other.age(now()));
                             }
-                            return Ok((n, Kept { from: Some(self.called[n].clone()), ..kept }));
+                            return Ok((n, Kept { from: Some(self.names[n].clone()), ..kept }));
                         }
                         // A zone may have an address family that this machine lacks, which looks like a shortage.
                         Err(error) if error.is_own() && self.zone.is_none() => {
-                            begun.retain(|one| one.n != n);
-                            tracing::debug!(upstream = %self.called[n], %error, "cannot send a query");
-                            nothing = Nothing::Machine(error.to_string());
+                            running.retain(|attempt| attempt.n != n);
+                            tracing::debug!(upstream = %self.names[n], %error, "cannot send a query");
+                            failure = NoAnswer::Machine(error.to_string());
                             // Other tasks may release the missing resources.
                             sleep(hedge).await;
                         }
                         Err(error) => {
-                            begun.retain(|one| one.n != n);
+                            running.retain(|attempt| attempt.n != n);
                             self.note_failure(n, &error);
                         }
                     }
                 }
                 () = sleep(pause) => {
-                    let is_due = |one: &&mut Begun| !one.is_late && one.age(now()) >= FORWARD_ATTEMPT;
-                    for one in begun.iter_mut().filter(is_due) {
-                        one.is_late = true;
-                        self.note_failure(one.n, &ExchangeError::Timeout);
+                    let is_due = |attempt: &&mut Running| !attempt.is_late && attempt.age(now()) >= FORWARD_ATTEMPT;
+                    for attempt in running.iter_mut().filter(is_due) {
+                        attempt.is_late = true;
+                        self.note_failure(attempt.n, &ExchangeError::Timeout);
                     }
                 }
             }
         }
     }
 
-    pub fn note_answer(&self, n: usize, took: Duration) {
-        if lock(&self.pool).answered(n, took) && self.zone.is_none() {
-            tracing::info!("the upstream {} responds again", self.called[n]);
+    pub fn note_answer(&self, n: usize, elapsed: Duration) {
+        if lock(&self.pool).answered(n, elapsed) && self.zone.is_none() {
+            tracing::info!("the upstream {} responds again", self.names[n]);
         }
     }
 
     pub fn note_failure(&self, n: usize, error: &ExchangeError) {
         if let Some(zone) = &self.zone {
             let why = delegated_error(error);
-            tracing::debug!(%zone, server = %self.called[n], why, "a delegated server failed");
+            tracing::debug!(%zone, server = %self.names[n], why, "a delegated server failed");
             lock(&self.pool).failed(n, why, (self.ambient.now)());
             return;
         }
 
-        let upstream = &self.called[n];
+        let upstream = &self.names[n];
         tracing::debug!(%upstream, %error, "an upstream failed");
         let mut pool = lock(&self.pool);
         let is_news = pool.failed(n, error.to_string(), (self.ambient.now)());
@@ -236,14 +240,14 @@ fn delegated_error(error: &ExchangeError) -> String {
 }
 
 /// A running attempt.
-struct Begun {
+struct Running {
     n: usize,
     since: Tick,
     /// Whether it was recorded as unanswered after [`FORWARD_ATTEMPT`].
     is_late: bool,
 }
 
-impl Begun {
+impl Running {
     fn age(&self, now: Tick) -> Duration {
         now.since(self.since)
     }
@@ -263,36 +267,38 @@ async fn first_done<T>(attempts: &mut Vec<Pin<Box<impl Future<Output = T>>>>) ->
     .await
 }
 
-/// Makes one attempt, and returns its result and duration. What is rare has a future of its own, here as elsewhere: the
-/// allocator takes a kilobyte and more much more slowly.
+/// Makes one attempt, and returns its result and duration. Rare paths are boxed to keep the future small, because
+/// allocations of a kilobyte or more are much slower.
 pub(super) async fn attempt(
     n: usize,
     protocol: Protocol,
     question: Question,
     ambient: Ambient,
-    patience: Duration,
+    time_limit: Duration,
 ) -> (usize, Result<Kept, ExchangeError>, Duration) {
-    let begun = ambient.tick();
+    let started = ambient.tick();
     let result = match protocol {
         // The caller has a deadline that comes first.
-        Protocol::Plain(plain) if patience >= FORWARD_DEADLINE => {
+        Protocol::Plain(plain) if time_limit >= FORWARD_DEADLINE => {
             plain.ask(&question, &ambient.random).await
         }
         Protocol::Plain(plain) => {
-            timeout(patience, Box::pin(plain.ask(&question, &ambient.random)))
+            timeout(time_limit, Box::pin(plain.ask(&question, &ambient.random)))
                 .await
                 .unwrap_or(Err(ExchangeError::Timeout))
         }
         Protocol::Secure(line) => {
-            Box::pin(line.ask(&question, patience)).await.map_err(ExchangeError::from)
+            Box::pin(line.ask(&question, time_limit)).await.map_err(ExchangeError::from)
         }
     };
-    let took = ambient.tick().since(begun);
+    let elapsed = ambient.tick().since(started);
     // CD asks for the unchecked records, so a verdict must not keep them from coming from another upstream.
     let is_verdict = |kept: &Kept| !question.checking_disabled && kept.verdict().is_some();
-    let result = result.and_then(|kept| match kept.is_answer() || is_verdict(&kept) {
-        true => Ok(kept),
-        false => Err(ExchangeError::Refusal(kept.rcode)),
-    });
-    (n, result, took)
+    let result = match result {
+        Ok(kept) if !kept.is_answer() && !is_verdict(&kept) => {
+            Err(ExchangeError::Refusal(kept.rcode))
+        }
+        result => result,
+    };
+    (n, result, elapsed)
 }

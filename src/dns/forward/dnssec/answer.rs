@@ -16,9 +16,9 @@ use crate::{
     dns::{
         Rcode,
         forward::{
-            FLIGHT_PATIENCE,
+            FLIGHT_TIMEOUT,
             cache::{Key, Rejection},
-            flights::Nothing,
+            flights::NoAnswer,
             network::Network,
             reply::{Kept, Record},
             secure::short_lived,
@@ -32,7 +32,7 @@ use crate::{
 /// Why there is no validated answer.
 enum Invalid {
     Bogus(Bogus),
-    Nothing(Nothing),
+    NoAnswer(NoAnswer),
 }
 
 /// The checked part of a response.
@@ -44,19 +44,20 @@ struct Checked {
 
 impl Validator {
     /// Asks upstreams until an answer is secure, or proves to be unsigned.
-    pub async fn resolve(&self, network: &Network, key: &Key) -> Result<Kept, Nothing> {
-        let name = QueryName::read(&key.name).ok_or(Nothing::Upstreams)?;
+    pub async fn resolve(&self, network: &Network, key: &Key) -> Result<Kept, NoAnswer> {
+        let name = QueryName::read(&key.name).ok_or(NoAnswer::Upstreams)?;
         let qtype = RecordType(key.qtype);
         match self.validated(network, &name, qtype).await {
             Ok(kept) if key.dnssec_ok => Ok(kept),
             Ok(kept) => Ok(without_proofs(kept, qtype)),
             Err(Invalid::Bogus(bogus)) if bogus.fault == Fault::Unanswered => {
-                Err(Nothing::Upstreams)
+                Err(NoAnswer::Upstreams)
             }
-            Err(Invalid::Bogus(bogus)) => {
-                Err(Nothing::Bogus(Arc::new(Rejection { error: bogus.extended_error(), by: None })))
-            }
-            Err(Invalid::Nothing(nothing)) => Err(nothing),
+            Err(Invalid::Bogus(bogus)) => Err(NoAnswer::Bogus(Arc::new(Rejection {
+                error: bogus.extended_error(),
+                by: None,
+            }))),
+            Err(Invalid::NoAnswer(reason)) => Err(reason),
         }
     }
 
@@ -71,10 +72,10 @@ impl Validator {
             Ok(_) if is_private(name) => Verdict::Private,
             Ok(_) => Verdict::Insecure,
             Err(Invalid::Bogus(bogus)) => Verdict::Bogus(bogus),
-            Err(Invalid::Nothing(_)) => Verdict::Unanswered,
+            Err(Invalid::NoAnswer(_)) => Verdict::Unanswered,
         };
         if !matches!(verdict, Verdict::Private | Verdict::Unanswered) {
-            let _ = timeout(FLIGHT_PATIENCE, self.zone_of(network, name, Some(&mut links))).await;
+            let _ = timeout(FLIGHT_TIMEOUT, self.zone_of(network, name, Some(&mut links))).await;
         }
         Chain { links, verdict }
     }
@@ -87,8 +88,8 @@ impl Validator {
     ) -> Result<Kept, Invalid> {
         let mut rejected = Rejected::default();
         let asking = self.first_valid(network, name, qtype, &mut rejected);
-        let result = timeout(FLIGHT_PATIENCE, asking).await.unwrap_or(Err(Nothing::Upstreams));
-        result.map_err(|nothing| rejected.reason.map_or(Invalid::Nothing(nothing), Invalid::Bogus))
+        let result = timeout(FLIGHT_TIMEOUT, asking).await.unwrap_or(Err(NoAnswer::Upstreams));
+        result.map_err(|reason| rejected.reason.map_or(Invalid::NoAnswer(reason), Invalid::Bogus))
     }
 
     async fn first_valid(
@@ -97,7 +98,7 @@ impl Validator {
         name: &QueryName,
         qtype: RecordType,
         rejected: &mut Rejected,
-    ) -> Result<Kept, Nothing> {
+    ) -> Result<Kept, NoAnswer> {
         let question = question(name, qtype);
         loop {
             let (upstream, kept) = network.ask(name.wire(), &question, &rejected.upstreams).await?;

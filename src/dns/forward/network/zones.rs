@@ -10,7 +10,7 @@ use crate::{
         answer::{EDE_NO_REACHABLE_AUTHORITY, ExtendedError},
         forward::{
             cache::{Freshness, Hit, Key, Rejection},
-            flights::{Joined, Landed, Nothing},
+            flights::{FlightResult, Joined, NoAnswer},
             servers::Servers,
         },
         query_name::QueryName,
@@ -59,32 +59,32 @@ impl Network {
             return Some(Err(error));
         }
 
-        let landed = match self.flights.join(&flight_key)? {
-            Joined::Other(landing) => landing.await.ok()?,
+        let result = match self.flights.join(&flight_key)? {
+            Joined::Other(receiver) => receiver.await.ok()?,
             Joined::First(mut flight) => {
-                let asking = self.clone().ask_and_keep(
+                let query = self.clone().ask_and_keep(
                     key(wanted),
                     *zone,
                     set,
                     servers.clone(),
                     queries.clone(),
                 );
-                let flying = Box::pin(async move { flight.land(asking).await });
+                let running = Box::pin(async move { flight.run(query).await });
                 match self.cached_in_zone(wanted, zone) {
                     // The refresh continues after the client has received the stale answer.
                     Some(_) => {
-                        tokio::spawn(flying).await.unwrap_or(Some(Err(Nothing::Upstreams)))?
+                        tokio::spawn(running).await.unwrap_or(Some(Err(NoAnswer::Upstreams)))?
                     }
-                    None => flying.await?,
+                    None => running.await?,
                 }
             }
         };
 
-        match landed {
+        match result {
             Ok(kept) => {
                 Some(Ok(Answer { source: Source::Forwarded, ..kept.answer(&wanted.name, 0) }))
             }
-            Err(Nothing::OverBudget) => None,
+            Err(NoAnswer::OverBudget) => None,
             Err(_) => Some(Err(ZoneError::Servers(servers.errors()))),
         }
     }
@@ -105,19 +105,19 @@ impl Network {
         set: Id,
         servers: Arc<Servers>,
         queries: Budget,
-    ) -> Landed {
-        let result = servers.ask(&servers.order(), &question(&key), Some(&queries)).await;
-        let landed = result.map(|(_, kept)| Arc::new(kept));
+    ) -> FlightResult {
+        let response = servers.ask(&servers.order(), &question(&key), Some(&queries)).await;
+        let result = response.map(|(_, kept)| Arc::new(kept));
 
         let now = (self.ambient.now)();
         let mut cache = lock(&self.cache);
-        match &landed {
+        match &result {
             Ok(kept) => match kept.referred_zone() {
                 Some(cut) => cache.keep(referral_key(cut, &zone), kept.clone(), now),
                 None => cache.keep(key.scoped(&zone.scope), kept.clone(), now),
             },
             // Another query may have the budget for this question.
-            Err(Nothing::OverBudget) => {}
+            Err(NoAnswer::OverBudget) => {}
             Err(_) => {
                 let error = ExtendedError {
                     code: EDE_NO_REACHABLE_AUTHORITY,
@@ -126,7 +126,7 @@ impl Network {
                 cache.reject(key.scoped(&set), Arc::new(Rejection { error, by: None }), Tick(now));
             }
         }
-        landed
+        result
     }
 
     /// The servers with their statistics. Zones share none, so that a broken zone cannot slow down another.
