@@ -31,7 +31,7 @@ pub(super) type Paths = [QueryName; Group::NAMES];
 pub(super) struct BatchContext<'s> {
     service: &'s Service,
     access: Guard<Arc<Access>>,
-    is_short: bool,
+    may_use_fast_path: bool,
     arrival: u64,
     /// Set by the first cookie of the batch.
     moment: Option<Moment<'s>>,
@@ -67,7 +67,7 @@ impl<'s> BatchContext<'s> {
             service,
             access: service.0.access.load(),
             // The query log needs details that the fast path does not collect.
-            is_short: !is_logging,
+            may_use_fast_path: !is_logging,
             arrival: service.arrival(),
             moment: None,
             tally: Tally::default(),
@@ -87,7 +87,8 @@ impl<'s> BatchContext<'s> {
         later: &mut Later<'_>,
     ) {
         let view = self.service.0.views.load();
-        let (mut group, mut datagrams) = (Group::new(&view), batch.split().peekable());
+        let mut group = Group::new(&view);
+        let mut datagrams = batch.split().peekable();
         // The first query goes alone, and finds the page that the other queries are likely in.
         let mut size = 1;
         while datagrams.peek().is_some() {
@@ -96,16 +97,19 @@ impl<'s> BatchContext<'s> {
             let mut count = 0;
             for path in &mut paths[..size] {
                 let Some(datagram) = datagrams.next() else { break };
-                let is_short = self.is_short
+                let may_use_fast_path = self.may_use_fast_path
                     && datagram.source().is_some_and(|from| self.access.allows(from.ip()));
-                if is_short {
+                if may_use_fast_path {
                     simple_queries[count] = SimpleQuery::read(datagram.query, path);
                 }
                 taken[count] = Some(datagram);
                 count += 1;
             }
+
             for (n, simple) in simple_queries[..count].iter().enumerate() {
-                simple.iter().for_each(|simple| group.begin(n, simple.path));
+                if let Some(simple) = simple {
+                    group.begin(n, simple.path);
+                }
             }
             if size > 1 {
                 group.load();
@@ -113,6 +117,7 @@ impl<'s> BatchContext<'s> {
                     self.replies.load(&simple_queries[..count]);
                 }
             }
+
             for n in 0..count {
                 let Some(datagram) = &mut taken[n] else { continue };
                 let Some(from) = datagram.source() else { continue };
@@ -131,6 +136,7 @@ impl<'s> BatchContext<'s> {
                     Err(NotNow::Never) => {}
                 }
             }
+
             size = Group::NAMES;
         }
     }
@@ -211,6 +217,7 @@ impl<'s> BatchContext<'s> {
                 }
             }
         };
+
         buffer[..answer.len()].copy_from_slice(&answer);
         Ok((answer.len(), source))
     }

@@ -98,7 +98,9 @@ impl Listeners {
         let tcp = self.tcp.iter().filter_map(|socket| socket.local_addr().ok());
         let mut addresses: Vec<SocketAddr> = self.addresses().into_iter().chain(tcp).collect();
         addresses.extend(
-            self.encrypted.iter().flat_map(|(one, _)| one.places().all().collect::<Vec<_>>()),
+            self.encrypted
+                .iter()
+                .flat_map(|(encrypted, _)| encrypted.places().all().collect::<Vec<_>>()),
         );
         addresses.sort_unstable();
         addresses.dedup();
@@ -115,8 +117,10 @@ impl Listeners {
         let shutdown = Shutdown::when(stopped);
         let mut tasks = JoinSet::new();
         let permits = || Arc::new(Semaphore::new(FORWARD_WAITING_MAX));
-        let (waiting, tcp_permits) = (permits(), permits());
+        let udp_permits = permits();
+        let tcp_permits = permits();
         let connection_limit = ConnectionLimit::new(connections_max());
+
         let mut tcp: Vec<(TcpListener, TcpProtocol)> = Vec::new();
         tcp.extend(self.tcp.into_iter().map(|listener| (listener, TcpProtocol::Dns)));
         if let Some((Encrypted { dot, doh, doq }, tls)) = self.encrypted {
@@ -128,17 +132,17 @@ impl Listeners {
             tcp.extend(dot.into_iter().map(protocol(TcpProtocol::Tls)));
             tcp.extend(doh.into_iter().map(protocol(TcpProtocol::Https)));
             for socket in doq {
-                let (handshaker, service) = (handshaker.clone(), service.clone());
                 let listener = QuicListener::open(
                     socket,
-                    handshaker,
-                    service,
+                    handshaker.clone(),
+                    service.clone(),
                     connection_limit.clone(),
                     tcp_permits.clone(),
                 )?;
                 tasks.spawn(listener.answer(shutdown.clone()));
             }
         }
+
         for (listener, protocol) in tcp {
             let listener = StreamListener {
                 listener: encrypted::listener(listener)?,
@@ -149,7 +153,8 @@ impl Listeners {
             };
             tasks.spawn(listener.answer(shutdown.clone()));
         }
-        let context = WorkerContext { service: service.clone(), waiting, shutdown };
+
+        let context = WorkerContext { service: service.clone(), waiting: udp_permits, shutdown };
         let workers = Workers::start(spread(self.udp)?, &context)?;
         Ok(Serving { stop, tasks, workers })
     }

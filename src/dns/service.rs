@@ -125,16 +125,15 @@ impl Service {
     /// Answers loopback clients from the newest of `views`. Without a resolver, names outside the pages are
     /// REFUSED.
     pub fn new(views: Arc<ArcSwap<View>>, outside: Option<Arc<dyn Resolver>>) -> Service {
-        let (access, fetch, cookies, observer, transfers, signed_handler) = Default::default();
         Service(Arc::new(Parts {
             views,
             outside,
-            fetch,
-            access,
-            cookies,
-            observer,
-            transfers,
-            signed_handler,
+            fetch: None,
+            access: Arc::default(),
+            cookies: None,
+            observer: None,
+            transfers: None,
+            signed_handler: None,
         }))
     }
 
@@ -479,7 +478,7 @@ impl Service {
         self.fail_alias_loop(Answer { recursive: true, ..following.await }, query)
     }
 
-    /// Fails where aliases go in a circle: an authoritative server sends them, a resolver has nothing to say.
+    /// Turns a loop of aliases into SERVFAIL when acting as a resolver. An authoritative server sends the aliases.
     fn fail_alias_loop<'v>(&self, answer: Answer<'v>, query: &Query<'_>) -> Answer<'v> {
         let is_resolved = query.recursion_desired && self.0.outside.is_some();
         let asked = query.question.as_ref().map(|question| &question.path);
@@ -541,10 +540,10 @@ impl Service {
 
         // Clients that sign manage or copy the page, so they get its own records.
         let is_signed = !matches!(exchange.signing, Signing::None);
-        let of_feature = || Features::answer_query(view, query, client.address);
+        let feature_answer = || Features::answer_query(view, query, client.address);
         let mut answer = self
             .by_options(query, client)
-            .or_else(|| if is_signed { None } else { of_feature() })
+            .or_else(|| if is_signed { None } else { feature_answer() })
             .unwrap_or_else(|| Answer::of(view, query));
 
         // That page need not be trusted here.
@@ -567,20 +566,19 @@ impl Service {
             let text = "edns-tcp-keepalive must have no data in a query";
             return Some(Answer::failed(Rcode::FORMERR, EDE_OTHER, text));
         }
+
         // A query without a question asks for a check of its cookie (RFC 7873 section 5.4).
         let (None, Some(cookies), Some(cookie)) = (&query.question, &self.0.cookies, edns.cookie)
         else {
             return None;
         };
-        let is_good = !cookie.has_server_part() || cookies.knows(&cookie, client.address);
-        Some(match is_good {
-            true => Answer::default(),
-            false => Answer::failed(
-                Rcode::BADCOOKIE,
-                EDE_OTHER,
-                "the server cookie is invalid or expired",
-            ),
-        })
+        let is_valid = !cookie.has_server_part() || cookies.knows(&cookie, client.address);
+        if is_valid {
+            return Some(Answer::default());
+        }
+
+        let text = "the server cookie is invalid or expired";
+        Some(Answer::failed(Rcode::BADCOOKIE, EDE_OTHER, text))
     }
 
     pub(super) fn arrival(&self) -> u64 {

@@ -58,15 +58,16 @@ impl StreamListener {
             };
             match accepted {
                 Ok((stream, from)) => {
-                    self.welcome(&mut connections, stream, from, &shutdown);
+                    self.spawn_connection(&mut connections, stream, from, &shutdown);
                 }
-                Err(error) if is_the_clients(&error) => {}
+                Err(error) if is_client_error(&error) => {}
                 Err(error) => {
                     refusals += 1;
-                    self.after_refusal(&error, refusals).await;
+                    self.on_accept_error(&error, refusals).await;
                 }
             }
         }
+
         drop(self.listener);
         let ended = async { while connections.join_next().await.is_some() {} };
         let _ = timeout(DNS_FAREWELL + DNS_FAREWELL_SENDING, ended).await;
@@ -74,7 +75,7 @@ impl StreamListener {
         connections.shutdown().await;
     }
 
-    fn welcome(
+    fn spawn_connection(
         &self,
         connections: &mut JoinSet<()>,
         stream: TcpStream,
@@ -90,6 +91,7 @@ impl StreamListener {
             waiting: self.waiting.clone(),
             shutdown: shutdown.clone(),
         };
+
         match &self.protocol {
             TcpProtocol::Dns => connections.spawn(serve(session, stream)),
             TcpProtocol::Tls(handshaker) => {
@@ -104,7 +106,7 @@ impl StreamListener {
     /// Handles a failed accept, for example without free file descriptors. One connection is evicted, and the
     /// next attempt waits, since the listener stays ready and would be polled in a busy loop. The log has the
     /// 1st, 2nd, 4th, 8th … failure.
-    async fn after_refusal(&self, error: &io::Error, refusals: u64) {
+    async fn on_accept_error(&self, error: &io::Error, refusals: u64) {
         if refusals.is_power_of_two() {
             tracing::warn!(%error, refusals, "could not accept a TCP connection");
         }
@@ -114,7 +116,7 @@ impl StreamListener {
 }
 
 /// Whether an accept failed because the client had closed the connection already.
-fn is_the_clients(error: &io::Error) -> bool {
+fn is_client_error(error: &io::Error) -> bool {
     use io::ErrorKind::{ConnectionAborted, ConnectionReset, Interrupted};
     matches!(error.kind(), ConnectionAborted | ConnectionReset | Interrupted)
 }
@@ -136,9 +138,9 @@ async fn serve_by_tls(session: Session, stream: TcpStream, handshaker: Handshake
 struct Connection {
     session: Session,
     /// The writer buffers, and sends only after a flush.
-    holds_back: bool,
+    is_buffered: bool,
     /// The writer has data that is not flushed.
-    unsent: bool,
+    needs_flush: bool,
     /// Received octets that are not processed yet.
     received: BytesMut,
     /// Answers that are not written yet.
@@ -149,80 +151,83 @@ struct Connection {
     /// The zone transfer that is being sent. No query is read until it ends.
     transfer: Option<Box<Transfer>>,
     /// No more queries are read: the client closed its side, or the server is closing.
-    last: bool,
+    is_closing: bool,
     state: State,
 }
 
 /// State of a connection that its deadlines and its eviction depend on.
 #[derive(Clone, Copy, PartialEq, Eq)]
 struct State {
-    patience: Patience,
+    expecting: Expecting,
     /// The client is waiting for an answer.
     owed: bool,
 }
 
 /// The server's expectation of the client.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Patience {
-    /// Nothing: the client is waiting for an answer, or no more queries are read.
-    Endless,
+enum Expecting {
+    /// The client is waiting for an answer, or no more queries are read.
+    Nothing,
     /// The rest of a message.
     Message,
     /// The next query.
-    Idle,
+    Query,
 }
 
-impl Patience {
-    fn span(self) -> Duration {
+impl Expecting {
+    fn timeout(self) -> Duration {
         match self {
-            Patience::Message => DNS_TCP_MESSAGE,
-            Patience::Endless | Patience::Idle => DNS_TCP_IDLE,
+            Expecting::Message => DNS_TCP_MESSAGE,
+            Expecting::Nothing | Expecting::Query => DNS_TCP_IDLE,
         }
     }
 }
 
 /// An event on a connection.
 enum Event {
-    Taken(io::Result<usize>),
+    Written(io::Result<usize>),
     /// All buffered data is flushed.
-    Sent(io::Result<()>),
+    Flushed(io::Result<()>),
     Resolved(Option<Finished>),
     Received(io::Result<usize>),
     Stopping,
     /// A deadline has passed, or the connection is evicted.
-    Leave,
+    Close,
 }
 
 impl Connection {
-    fn new(session: Session, holds_back: bool) -> Connection {
+    fn new(session: Session, is_buffered: bool) -> Connection {
         Connection {
             session,
-            holds_back,
-            unsent: false,
+            is_buffered,
+            needs_flush: false,
             received: BytesMut::new(),
             unread: BytesMut::new(),
             due: 0,
             in_flight: JoinSet::new(),
             transfer: None,
-            last: false,
-            state: State { patience: Patience::Idle, owed: false },
+            is_closing: false,
+            state: State { expecting: Expecting::Query, owed: false },
         }
     }
 
     /// Serves the connection until the client closes it, a deadline passes, or it is evicted.
     async fn serve(mut self, mut read: impl AsyncRead + Unpin, mut write: impl AsyncWrite + Unpin) {
-        let (listening, reading) = (sleep(DNS_TCP_IDLE), sleep(DNS_TCP_MESSAGE));
+        let read_timer = sleep(DNS_TCP_IDLE);
+        let write_timer = sleep(DNS_TCP_MESSAGE);
         let mut shutdown = self.session.shutdown.clone();
         let stop = shutdown.begun();
-        tokio::pin!(listening, reading, stop);
+        tokio::pin!(read_timer, write_timer, stop);
+
         loop {
-            let heard = self.take_messages();
-            let is_sending = self.go_on();
-            self.set_deadlines(heard, listening.as_mut(), reading.as_mut());
-            if self.last && !self.state.owed {
+            let has_received = self.answer_received();
+            let is_sending = self.continue_transfer();
+            self.set_deadlines(has_received, read_timer.as_mut(), write_timer.as_mut());
+            if self.is_closing && !self.state.owed {
                 break;
             }
-            if heard || is_sending {
+
+            if has_received || is_sending {
                 // Lets other tasks run between the queries of a busy client.
                 yield_now().await;
             }
@@ -230,26 +235,28 @@ impl Connection {
                 // Queries behind the transfer may be in the buffer already, and cause no new event.
                 continue;
             }
-            let open = !self.last && self.may_write();
+
+            let open = !self.is_closing && self.may_write();
             let may_finish = self.may_write() && self.transfer.is_none();
-            let is_untaken = self.is_untaken();
+            let has_unsent = self.has_unsent();
             let event = tokio::select! {
-                event = hand_over(&mut write, &self.unread), if is_untaken => event,
+                event = write_or_flush(&mut write, &self.unread), if has_unsent => event,
                 Some(resolved) = self.in_flight.join_next(), if may_finish => {
                     Event::Resolved(resolved.ok())
                 }
                 received = receive(&mut read, &mut self.received), if open => {
                     Event::Received(received)
                 }
-                () = &mut listening, if self.state.patience != Patience::Endless => Event::Leave,
-                () = &mut reading, if self.due > 0 => Event::Leave,
-                () = self.session.slot.dismissed() => Event::Leave,
-                () = &mut stop, if !self.last => Event::Stopping,
+                () = &mut read_timer, if self.state.expecting != Expecting::Nothing => Event::Close,
+                () = &mut write_timer, if self.due > 0 => Event::Close,
+                () = self.session.slot.dismissed() => Event::Close,
+                () = &mut stop, if !self.is_closing => Event::Stopping,
             };
             if self.handle(event).is_break() {
                 return;
             }
         }
+
         // Sends the TLS close_notify, which may block.
         let _ = timeout(DNS_TCP_MESSAGE, write.shutdown()).await;
     }
@@ -258,32 +265,35 @@ impl Connection {
     /// client has taken all octets that were due.
     fn set_deadlines(
         &mut self,
-        heard: bool,
-        mut listening: Pin<&mut Sleep>,
-        mut reading: Pin<&mut Sleep>,
+        has_received: bool,
+        mut read_timer: Pin<&mut Sleep>,
+        mut write_timer: Pin<&mut Sleep>,
     ) {
-        let is_untaken = self.is_untaken();
-        let owed = is_untaken || !self.in_flight.is_empty();
-        let open = !self.last && self.may_write();
-        let patience = match (open, self.received.is_empty(), owed) {
-            (true, false, _) => Patience::Message,
-            (true, true, false) => Patience::Idle,
-            _ => Patience::Endless,
+        let has_unsent = self.has_unsent();
+        let owed = has_unsent || !self.in_flight.is_empty();
+        let open = !self.is_closing && self.may_write();
+        let expecting = match (open, self.received.is_empty(), owed) {
+            (true, false, _) => Expecting::Message,
+            (true, true, false) => Expecting::Query,
+            _ => Expecting::Nothing,
         };
-        let state = State { patience, owed };
-        if heard || state.patience != self.state.patience {
-            listening.set(sleep(patience.span()));
+        let state = State { expecting, owed };
+
+        if has_received || state.expecting != self.state.expecting {
+            read_timer.set(sleep(expecting.timeout()));
         }
-        if heard || state != self.state {
+        if has_received || state != self.state {
             self.session.slot.active(owed);
         }
-        if patience == Patience::Idle {
+
+        if expecting == Expecting::Query {
             // Frees the buffers, since most connections are idle most of the time.
-            (self.received, self.unread) = (BytesMut::new(), BytesMut::new());
+            self.received = BytesMut::new();
+            self.unread = BytesMut::new();
         }
-        if self.due == 0 && is_untaken {
+        if self.due == 0 && has_unsent {
             self.due = self.unread.len().max(1);
-            reading.set(sleep(DNS_TCP_MESSAGE));
+            write_timer.set(sleep(DNS_TCP_MESSAGE));
         }
         self.state = state;
     }
@@ -291,16 +301,19 @@ impl Connection {
     /// Handles an event. Breaks when the connection must be closed.
     fn handle(&mut self, event: Event) -> ControlFlow<()> {
         match event {
-            Event::Taken(Ok(len @ 1..)) => {
+            Event::Written(Ok(len @ 1..)) => {
                 self.unread.advance(len);
                 self.due = self.due.saturating_sub(len);
-                self.unsent = self.holds_back;
+                self.needs_flush = self.is_buffered;
             }
-            Event::Sent(Ok(())) => (self.unsent, self.due) = (false, 0),
+            Event::Flushed(Ok(())) => {
+                self.needs_flush = false;
+                self.due = 0;
+            }
             Event::Resolved(Some(finished)) => self.send(finished),
-            Event::Received(Ok(0)) | Event::Stopping => self.last = true,
+            Event::Received(Ok(0)) | Event::Stopping => self.is_closing = true,
             Event::Received(Ok(_)) | Event::Resolved(None) => {}
-            Event::Taken(_) | Event::Sent(Err(_)) | Event::Received(Err(_)) | Event::Leave => {
+            Event::Written(_) | Event::Flushed(Err(_)) | Event::Received(Err(_)) | Event::Close => {
                 return ControlFlow::Break(());
             }
         }
@@ -308,20 +321,20 @@ impl Connection {
     }
 
     /// Answers complete messages while there is space for answers. True if there was one.
-    fn take_messages(&mut self) -> bool {
-        let mut heard = false;
+    fn answer_received(&mut self) -> bool {
+        let mut has_received = false;
         while self.may_write()
             && self.transfer.is_none()
             && let Some(message) = next_message(&mut self.received)
         {
-            heard = true;
-            self.take(&message);
+            has_received = true;
+            self.answer(&message);
         }
-        heard
+        has_received
     }
 
     /// Writes more messages of the current zone transfer while there is space. True if there was one.
-    fn go_on(&mut self) -> bool {
+    fn continue_transfer(&mut self) -> bool {
         let Some(mut transfer) = self.transfer.take() else { return false };
         while self.may_write() {
             let Some(message) = self.session.service.next_of(&mut transfer) else { return true };
@@ -333,18 +346,19 @@ impl Connection {
 
     /// Answers a query at once, or as a task. If too many are waiting, the answer is SERVFAIL. Queries behind it are read
     /// in either case.
-    fn take(&mut self, message: &[u8]) {
+    fn answer(&mut self, message: &[u8]) {
         let Session { service, client, waiting, shutdown, .. } = &self.session;
         if let Some(answer) = service.answer_fast(message, *client) {
             return push(&mut self.unread, &answer);
         }
+
         match service.begin(message, *client, Via::Stream) {
             Begun::Silence(_) => {}
             Begun::Now(answer, _) => push(&mut self.unread, &answer),
             Begun::Transfer(transfer) => self.transfer = Some(transfer),
             Begun::WouldBlock(blocked) => {
                 let may_wait = self.in_flight.len() < DNS_TCP_IN_FLIGHT_MAX;
-                let permit = may_wait.then(|| waiting.clone().try_acquire_owned().ok()).flatten();
+                let permit = if may_wait { waiting.clone().try_acquire_owned().ok() } else { None };
                 match blocked.start(permit, shutdown) {
                     Started::Now(finished) => self.send(finished),
                     Started::Later(answering) => drop(self.in_flight.spawn(answering)),
@@ -361,8 +375,8 @@ impl Connection {
     }
 
     /// Whether there is data that the client has not taken.
-    fn is_untaken(&self) -> bool {
-        !self.unread.is_empty() || self.unsent
+    fn has_unsent(&self) -> bool {
+        !self.unread.is_empty() || self.needs_flush
     }
 
     /// Whether there is space for one more answer.
@@ -390,10 +404,10 @@ fn push(unread: &mut BytesMut, answer: &[u8]) {
 }
 
 /// Writes data, or flushes when all is written.
-async fn hand_over(write: &mut (impl AsyncWrite + Unpin), unread: &[u8]) -> Event {
+async fn write_or_flush(write: &mut (impl AsyncWrite + Unpin), unread: &[u8]) -> Event {
     match unread {
-        [] => Event::Sent(write.flush().await),
-        unread => Event::Taken(write.write(unread).await),
+        [] => Event::Flushed(write.flush().await),
+        unread => Event::Written(write.write(unread).await),
     }
 }
 

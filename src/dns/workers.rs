@@ -82,11 +82,13 @@ impl Workers {
         sockets: Vec<Vec<UdpSocket>>,
         context: &WorkerContext,
     ) -> io::Result<Workers> {
-        let ((end, ending), (alive, ended)) = (watch::channel(()), mpsc::channel(1));
+        let (end, ending) = watch::channel(());
+        let (alive, ended) = mpsc::channel(1);
         let (waker, waiter) = waker::pair()?;
         let waiter = Arc::new(waiter);
         let mut workers =
             Workers { end: Some(end), waker: Some(waker), ended, threads: Vec::new() };
+
         for (n, sockets) in sockets.into_iter().enumerate() {
             let runtime = runtime::Builder::new_current_thread()
                 .enable_all()
@@ -94,7 +96,9 @@ impl Workers {
                 .build()?;
             let sockets = sockets.into_iter().map(Source::new).collect::<io::Result<_>>()?;
             let waiter = waiter.clone();
-            let (context, alive, mut ending) = (context.clone(), alive.clone(), ending.clone());
+            let context = context.clone();
+            let alive = alive.clone();
+            let mut ending = ending.clone();
             let thread = thread::Builder::new().name(format!("dns-udp-{n}"));
             workers.threads.push(thread.spawn(move || {
                 scheduling::claim_processor(n);
@@ -184,7 +188,8 @@ impl Worker {
         };
         let mut shutdown = self.context.shutdown.clone();
         let mut stop = std::pin::pin!(shutdown.begun());
-        let (runtime, mut waiter) = (Handle::current().metrics(), Some(waiter));
+        let runtime = Handle::current().metrics();
+        let mut waiter = Some(waiter);
         let mut next = 0;
         loop {
             if runtime.num_alive_tasks() == 0 {
@@ -193,12 +198,13 @@ impl Worker {
                     !self.answer_until_task(&sources, waiter, &runtime, &mut buffers, &alive)
                 });
             }
+
             let at = tokio::select! {
                 biased;
                 at = poll_fn(|context| poll_ready(&sources, next, context)) => at,
                 () = &mut stop => break,
             };
-            // The other sockets come first then.
+            // The other sockets come first in the next turn.
             next = at + 1;
             let is_busy = self.turn(&mut sources[at], &mut buffers, &alive);
             if !is_busy {
@@ -206,11 +212,13 @@ impl Worker {
             } else if stop.as_mut().now_or_never().is_some() {
                 break;
             }
+
             // Between two turns the runtime looks at the other sockets, and answers queries that wait.
             if is_busy || alive.strong_count() > 1 {
                 yield_now().await;
             }
         }
+
         drop((sources, alive));
         // Nothing is ever sent: the channel closes with the last answer.
         let _ = answered.recv().await;
@@ -227,22 +235,24 @@ impl Worker {
         alive: &Alive,
     ) -> bool {
         let mut set = waiter.with(&mut sources.iter().map(|source| &*source.socket));
-        let mut most = FEW;
+        let mut batch_size = FEW;
         while set.wait() {
             for (n, source) in sources.iter().enumerate() {
                 if !set.is_ready(n) {
                     continue;
                 }
                 for _ in 0..TURN {
-                    let Ok(received) = self.answer_batch(&source.socket, most, buffers, alive)
+                    let Ok(received) =
+                        self.answer_batch(&source.socket, batch_size, buffers, alive)
                     else {
                         break;
                     };
                     if buffers.may_have_task && runtime.num_alive_tasks() > 0 {
                         return true;
                     }
-                    let is_drained = received < most;
-                    most = (received * FEW).clamp(FEW, DNS_UDP_BATCH);
+
+                    let is_drained = received < batch_size;
+                    batch_size = (received * FEW).clamp(FEW, DNS_UDP_BATCH);
                     if is_drained {
                         break;
                     }
@@ -257,6 +267,7 @@ impl Worker {
         let socket = source.socket.clone();
         let mut answer_batch = || self.answer_batch(&socket, DNS_UDP_BATCH, buffers, alive);
         let have_tasks = || alive.strong_count() > 1;
+
         if source.watch.is_started() {
             // The runtime waits for new datagrams after `WouldBlock`, the only error here.
             let many = source.watch.try_read(|| {
@@ -278,6 +289,7 @@ impl Worker {
             }
             source.watch.stop();
         }
+
         for round in 1..=TURN {
             match answer_batch() {
                 Err(_) => return false,
@@ -290,15 +302,15 @@ impl Worker {
         true
     }
 
-    /// Receives at most `most` datagrams, answers them, and returns their number.
+    /// Receives at most `batch_size` datagrams, answers them, and returns their number.
     fn answer_batch(
         &self,
         socket: &Arc<UdpSocket>,
-        most: usize,
+        batch_size: usize,
         buffers: &mut Buffers,
         alive: &Alive,
     ) -> io::Result<usize> {
-        let received = receive(socket, &mut buffers.batch, most)?;
+        let received = receive(socket, &mut buffers.batch, batch_size)?;
         // A panic in one query must not stop the worker.
         if catch_unwind(AssertUnwindSafe(|| self.answer_all(socket, buffers, alive))).is_err() {
             tracing::error!("a UDP query was not answered because of a bug in djdns");
@@ -319,6 +331,7 @@ impl Worker {
             answer_later(answering, path, socket.clone(), alive.clone());
         });
         *may_have_task = batch_context.finish();
+
         let lost = batch.send_on(socket);
         if lost > 0 {
             tracing::debug!(lost, "could not send some responses");
@@ -351,9 +364,9 @@ fn poll_ready(sources: &[Source], next: usize, context: &mut Context<'_>) -> Pol
 ///
 /// # Errors
 /// `WouldBlock`, when there is none.
-fn receive(socket: &UdpSocket, batch: &mut Batch, most: usize) -> io::Result<usize> {
+fn receive(socket: &UdpSocket, batch: &mut Batch, batch_size: usize) -> io::Result<usize> {
     for _ in 0..ROUNDS {
-        match batch.receive_on(socket, most) {
+        match batch.receive_on(socket, batch_size) {
             Err(error) if error.kind() != io::ErrorKind::WouldBlock => {
                 // An ICMP error of an earlier answer. The next call returns the datagrams.
                 tracing::debug!(%error, "could not receive a datagram");

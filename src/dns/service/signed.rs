@@ -83,9 +83,10 @@ impl Service {
         let transfers = self.0.transfers.as_ref();
         let is_allowed = self.0.access.load().allows(client.address);
         let parsed = Parsed { request, query, via, is_allowed, transfers };
-        let transfers = transfers.filter(|transfers| self.is_for(transfers, &taken, query, client));
+        let transfers =
+            transfers.filter(|transfers| self.is_from_secondary(transfers, &taken, query, client));
         match (transfers, &self.0.signed_handler) {
-            (Some(transfers), _) => self.of_secondary(transfers, taken, parsed, exchange),
+            (Some(transfers), _) => self.route_secondary(transfers, taken, parsed, exchange),
             (None, Some(handler)) => handler.handle(taken, parsed, exchange),
             (None, None) => Route::Query,
         }
@@ -105,7 +106,7 @@ impl Service {
     }
 
     /// Whether a message has the transfer key, or may come from a secondary whose key is wrong.
-    fn is_for(
+    fn is_from_secondary(
         &self,
         transfers: &Transfers,
         taken: &Taken,
@@ -123,7 +124,7 @@ impl Service {
         })
     }
 
-    fn of_secondary(
+    fn route_secondary(
         &self,
         transfers: &Transfers,
         taken: Taken,
@@ -131,7 +132,8 @@ impl Service {
         exchange: &mut Exchange,
     ) -> Route {
         let Parsed { request, query, via, .. } = parsed;
-        let (view, serial) = (self.0.views.load(), request.and_then(serial));
+        let view = self.0.views.load();
+        let serial = request.and_then(serial);
         match transfers.handle(&view, query, taken, serial, exchange.client) {
             Handled::Not => Route::Query,
             Handled::Signed(signer) => {

@@ -104,7 +104,9 @@ impl Waiting {
             };
             return Started::Now(self.failed(EDE_OTHER, text));
         };
-        let (work, shutdown) = (mem::replace(&mut self.work, Work::Query), shutdown.clone());
+
+        let work = mem::replace(&mut self.work, Work::Query);
+        let shutdown = shutdown.clone();
         let mut answering: Answering = Box::pin(async move {
             let _permit = permit;
             tokio::select! {
@@ -113,6 +115,7 @@ impl Waiting {
                 () = shutdown.grace_ended() => self.failed(EDE_NOT_READY, STOPPING),
             }
         });
+
         // The first step needs no task: it sends the upstream query, or queues the update in the order of arrival.
         match answering.as_mut().poll(&mut Context::from_waker(Waker::noop())) {
             Poll::Ready(finished) => Started::Now(finished),
@@ -129,6 +132,7 @@ impl Waiting {
     async fn finish(&self, work: Work) -> Finished {
         let Waiting { service, exchange, .. } = self;
         let query = self.query.with_raw(&self.question);
+
         if let Work::Job(job) = work {
             match job.run(&query, exchange.client).await {
                 JobResult::Query => {}
@@ -144,6 +148,7 @@ impl Waiting {
                 }
             }
         }
+
         let response = service.find(&query, exchange).await;
         let bytes = service.write(&query, &response, exchange.client, &exchange.signing);
         Finished::Response(bytes, response.source)
