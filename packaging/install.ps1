@@ -146,7 +146,7 @@ param([string]$Source, [string]$To, [switch]$NoPath, [switch]$NoMenu)
     }
     if ($inMenu) { Write-Host 'Added djdns to the Start menu.' }
     if ($updated) {
-        Write-Host 'If the daemon is running, restart it. Until then it runs the previous version.'
+        Write-Host 'If the daemon is running, restart it with `djdns serve --restart`. Until then it runs the previous version.'
         if ([IO.Directory]::Exists("$env:ProgramFiles\djdns-service")) {
             Write-Host 'The service has its own copy of the program. To update it, run `djdns system enable` as administrator.'
         }

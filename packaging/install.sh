@@ -192,7 +192,7 @@ install_program() {
     printf '%s\n' "Installed $version as $program."
     # The program explains a failure, and works without the entry.
     [ "$menu" = no ] || "$program" menu </dev/null || true
-    [ "$updated" = no ] || echo "If the daemon is running, restart it. Until then it runs the previous version."
+    [ "$updated" = no ] || echo "If the daemon is running, restart it with \`djdns serve --restart\`. Until then it runs the previous version."
     [ ! -d /Library/djdns-service ] || echo "The service has its own copy of the program. To update it, run: sudo djdns system enable"
     check_path "$program"
     [ "$updated" = yes ] || printf '\n%s\n' "Next, run \`djdns open\` to found or join a page in your browser."

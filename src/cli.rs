@@ -244,9 +244,13 @@ fn run(arguments: Vec<OsString>) -> ExitCode {
     if is_everyday {
         key::recovery::finish_replacements(&mut context);
     }
+    if merges {
+        context.offer_restart(std::env::current_exe().ok());
+    }
     if let Err(error) = cli.command.run(&mut context) {
         return output::report(&error);
     }
+    context.offer_restart(None);
     if is_everyday && !context.quiet {
         key::recovery::remind(&mut context);
     }

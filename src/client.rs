@@ -96,6 +96,7 @@ pub(crate) mod proposal;
 pub(crate) mod propose;
 mod repair;
 pub(crate) mod report_fields;
+pub(crate) mod restart;
 mod restore;
 mod returning;
 pub(crate) mod review;
@@ -205,9 +206,9 @@ pub use crate::api::machines::{MemberMachine, MemberMachines, RemovedMachine};
 #[doc(inline)]
 pub use crate::api::problem::{
     BindFailure, BindReason, ConfigFault, DaemonProblem, FetchProgress, HeldBack, LiteralPath,
-    LogDamage, MemoryLimit, NameProblem, Outage, PeerProblem, Problem, ProblemArea, ProblemKind,
-    Remedy, RestoreStep, SecondaryFault, SecondaryProblem, SettingProblem, Severity, StaleReason,
-    StorageProblem,
+    LogDamage, MemoryLimit, NameProblem, OtherProblem, OtherRemedy, Outage, PeerProblem, Problem,
+    ProblemArea, ProblemKind, Remedy, RestoreStep, SecondaryFault, SecondaryProblem,
+    SettingProblem, Severity, StaleReason, StorageProblem,
 };
 
 #[doc(inline)]

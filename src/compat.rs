@@ -10,5 +10,6 @@ mod petitions;
 pub mod proposals;
 pub mod review;
 mod secondaries;
-mod serve;
+pub(crate) mod serve;
+pub(crate) mod session;
 pub mod status;

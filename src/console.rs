@@ -112,6 +112,8 @@ pub struct Console<'s> {
     /// The name of this machine in the browser's address, without the port.
     pub host: &'s str,
     pub now: Timestamp,
+    /// The first failure of a part that the view is shown without.
+    pub failure: Option<ClientError>,
 }
 
 /// The outcome of an action.
@@ -265,6 +267,14 @@ impl View {
     pub(crate) fn new(title: impl Into<String>, main: Markup) -> View {
         View { title: title.into(), main }
     }
+
+    fn with_failure(self, failure: Option<ClientError>) -> View {
+        let Some(failure) = failure else { return self };
+
+        let cause = html! { p { (markup::plain(&failure.to_string())) } };
+        let notice = ui::notice(markup::Tone::Bad, "A part of this view is missing", cause);
+        View { main: html! { (notice) (self.main) }, ..self }
+    }
 }
 
 impl<'s> Console<'s> {
@@ -289,7 +299,16 @@ impl<'s> Console<'s> {
             dht_entered_at: None,
             host,
             now,
+            failure: None,
         }
+    }
+
+    /// Loads a part of a view. After a failure the part is empty, and the view shows the failure.
+    pub(crate) fn load<T: Default>(&mut self, read: impl FnOnce(&mut Client) -> Result<T>) -> T {
+        read(self.client).unwrap_or_else(|error| {
+            self.failure.get_or_insert(error);
+            T::default()
+        })
     }
 
     /// The page at a path without its folder. `None` if there is none.
@@ -309,7 +328,7 @@ impl<'s> Console<'s> {
             Route::Page => page::view(self, query),
             Route::Why => why::view(self, query),
             Route::Peers => peers::view(self),
-            Route::Charts => Ok(charts::view(self)),
+            Route::Charts => charts::view(self),
             Route::Inbox => inbox::view(self, query),
             Route::Undo => undo::view(self, query),
             Route::Feature(path) => (FeatureView::at(path)?.show)(self, query),
@@ -319,8 +338,9 @@ impl<'s> Console<'s> {
 
     /// The page with a view, in the section of a route.
     fn framed(&mut self, route: Route, view: Result<View>) -> Page {
+        let waiting = inbox::waiting(self);
         let (status, view) = match view {
-            Ok(view) => (200, view),
+            Ok(view) => (200, view.with_failure(self.failure.take())),
             Err(error) => (status(error.kind()), failed(&error)),
         };
         let is_refused = self.report.as_ref().is_some_and(|report| !report.succeeded);
@@ -329,7 +349,6 @@ impl<'s> Console<'s> {
             report.notes == Notes::default()
                 && report.refused.as_ref().is_some_and(|form| form.is_shown())
         });
-        let waiting = inbox::waiting(self);
         // Every view allows the content server, because the browser keeps the policy of the first view that it loads.
         let media = self.media();
         let (report, is_read_only) = (self.report.as_ref(), self.keys.is_none());

@@ -2,7 +2,7 @@
 //!
 //! It is a UNIX socket in the data directory, open to the same user and group only, or a named pipe on Windows. Messages are
 //! MessagePack with a length prefix. A client sends one request at a time and reads replies until the final one. A
-//! [`server::Session`] executes the requests.
+//! [`server::Session`] executes the requests. The first request of a connection exchanges the versions.
 
 pub(crate) mod calls;
 pub mod client;

@@ -140,6 +140,13 @@ impl Startup {
     }
 }
 
+/// The parts above the daemon that serve its clients.
+pub(crate) struct Faces {
+    pub console: http::ConsoleHook,
+    /// Wraps each session of the control socket, so that it also serves released clients.
+    pub control: fn(Box<dyn Session>) -> Box<dyn Session>,
+}
+
 /// Serves the node until SIGINT or SIGTERM, on the sockets that [`sockets::open`] bound.
 ///
 /// # Errors
@@ -149,7 +156,7 @@ pub(crate) fn serve_with(
     mut bound: BoundSockets,
     options: &ServeOptions,
     public_address: PublicAddressSetting,
-    console: http::ConsoleHook,
+    Faces { console, control: wrap_session }: Faces,
     Startup { runtime, hangup }: Startup,
 ) -> anyhow::Result<()> {
     node.set_content_max(options.config.content.bytes_max());
@@ -230,8 +237,8 @@ pub(crate) fn serve_with(
             http.map(|http| http::serve(node, &daemon, http, config.access.clone(), console));
         let _http = http.transpose().context("serving HTTP")?;
         let (served, serving_daemon) = (node.clone(), daemon.clone());
-        let new_session = move || -> Box<dyn Session> {
-            Box::new(NodeSession::new(served.clone(), Some(serving_daemon.clone())))
+        let new_session = move || {
+            wrap_session(Box::new(NodeSession::new(served.clone(), Some(serving_daemon.clone()))))
         };
         server::start(shared, control, new_session).context("serving the control socket")?;
         shared.spawn(follower::run(node.clone(), started_peers.clone(), network));
@@ -486,12 +493,6 @@ async fn seal_when_due(node: Arc<Node>) {
             sleep(Duration::from_millis(1000 - node.milliseconds() % 1000)).await;
         }
     }
-}
-
-/// Starts a session that handles requests of the control socket in this process. It works without a daemon; while
-/// [`serve`] runs for the node, it also reports on that daemon.
-pub fn session(node: &Arc<Node>) -> Box<dyn Session> {
-    Box::new(NodeSession::new(node.clone(), attached::daemon(node).cloned()))
 }
 
 /// Logs and prints the addresses of DNS, with a command to try.

@@ -24,6 +24,7 @@ pub(crate) mod firewall;
 mod info_plist;
 pub(crate) mod interfaces;
 pub(crate) mod launchd;
+pub(crate) mod launcher;
 pub(crate) mod menu;
 pub(crate) mod nrpt;
 pub(crate) mod open_files;

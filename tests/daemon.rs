@@ -45,6 +45,7 @@ mod daemon {
     mod settings;
     #[cfg(not(feature = "portable"))]
     mod systemd;
+    mod versions;
     /// Thousands of connections and millions of packets.
     mod endurance {
         pub mod crowd;

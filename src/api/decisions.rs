@@ -1,4 +1,4 @@
-//! Requests and responses about proposals, petitions and the inbox. Version 0.3 does not know them.
+//! Requests and responses about proposals, petitions and the inbox.
 
 use serde::{Deserialize, Serialize};
 

@@ -10,5 +10,6 @@ pub mod owner;
 pub mod page;
 pub mod peer;
 pub mod proposal;
+pub mod restart;
 pub mod seal;
 pub mod submit;

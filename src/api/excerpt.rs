@@ -17,7 +17,6 @@ pub struct ExcerptOf {
     /// The largest number of names, and of participants.
     pub names: usize,
     pub participants: usize,
-    /// Older daemons ignore this, and send the overview.
     #[serde(default)]
     pub subject: Subject,
 }
@@ -76,7 +75,7 @@ pub struct HistoryPart {
 pub struct Excerpt {
     /// The page with its most powerful participants. Only in the overview.
     pub page: Option<PageReport>,
-    /// The data of the page's freshness. A daemon of version 0.3 sends only the sentence.
+    /// The data of the page's freshness.
     #[serde(skip)]
     pub freshness: Option<Freshness>,
     /// Names in canonical order, as they are served.

@@ -79,8 +79,6 @@ pub enum Contents {
     },
     /// The statement is not in the log.
     Unknown,
-    /// The sentence of a daemon of version 0.3 or older.
-    Older(String),
 }
 
 /// The effect of a seal on its page.

@@ -16,7 +16,7 @@ use super::{
 };
 use crate::{id::Id, page::name::Name, store::Notice, sync::light_copy::Staleness};
 
-/// The response to a request about pages inside [`Request::AsData`](crate::api::request::Request::AsData).
+/// The response to a request about pages.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum PageAnswer {
     Details(Box<PageDetails>),

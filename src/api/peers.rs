@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{
     problem::Problem,
-    report::peers::{Liar, Neighbourhood, Peer},
+    report::peers::{Liar, Peer},
 };
 use crate::key::PublicKey;
 
@@ -33,9 +33,6 @@ pub struct PeerSummary {
     /// Pages that a connected peer follows, and how many of these pages are in sync with all such peers.
     pub pages: usize,
     pub pages_in_step: usize,
-    /// The sentences that a daemon of version 0.3 sends in place of the network's state.
-    #[serde(skip)]
-    pub older: Option<Neighbourhood>,
 }
 
 /// How other nodes find and reach this node.

@@ -257,7 +257,10 @@ impl Petition {
             related: Vec::new(),
             checked_links: Vec::new(),
             owner,
-            lines: vec![Line::of_report("+ friend 3600 A 192.0.2.7")],
+            lines: vec![Line {
+                kind: Some(crate::page::change::ChangeKind::Added),
+                text: "friend 3600 A 192.0.2.7".to_owned(),
+            }],
             link: None,
             origin: Origin::Local,
             created: Timestamp(0),

@@ -4,6 +4,7 @@
 //! ambiguous. A `cause` is the error of the system, of a library or of a lower layer, as it prints.
 
 mod daemon;
+mod internal;
 mod pages;
 mod peers;
 mod storage;
@@ -15,7 +16,14 @@ use std::{
 
 use serde::{Deserialize, Serialize};
 
-pub use self::{daemon::*, pages::*, peers::*, storage::*};
+pub(crate) use self::internal::{InternalProblem, InternalRemedy};
+pub use self::{
+    daemon::*,
+    internal::{OtherProblem, OtherRemedy},
+    pages::*,
+    peers::*,
+    storage::*,
+};
 use super::{
     quorum::{Obstacle, SealProgress},
     upstream::LeftOut,
@@ -85,7 +93,7 @@ pub enum ProblemArea {
 pub enum ProblemKind {
     /// No daemon runs, so DNS is not served.
     NoDaemon,
-    /// The summary of a daemon that is too old to send a list of problems.
+    /// The daemon runs an older version. `summary` is its own report of its health.
     OlderDaemon { summary: String },
     /// The data directory is on a read-only file system.
     ReadOnly,
@@ -99,10 +107,6 @@ pub enum ProblemKind {
     Storage(StorageProblem),
     /// No root page is configured.
     NoRoot,
-    /// A linked page is not stored here. `progress` is `None` without peers.
-    LinkedPageMissing { page: Id, name: Name, progress: Option<FetchProgress> },
-    /// Pages of a followed tree are missing or do not fit, or the tree has no page (N14).
-    TreeIncomplete(super::tree::TreeSummary),
     /// A trusted page is not stored here.
     PageMissing { page: Id, name: Name, is_out_of_space: bool, progress: Option<FetchProgress> },
     /// The log of a page is damaged, so the page is not served.
@@ -247,8 +251,8 @@ pub enum ProblemKind {
     KeyNotHosted { selector: String },
     /// A sentence of an older daemon, or of a program that embeds a node.
     Foreign { area: ProblemArea, message: String },
-    /// The root page has records at or below these top-level domains, for which the public DNS answers.
-    RootNamesHidden { names: Vec<Name> },
+    /// Any problem that is newer than version 0.4.
+    Other(OtherProblem),
 }
 
 /// A step that is left after a restore.
@@ -335,6 +339,8 @@ pub enum Remedy {
     ShowInbox,
     /// Start the daemon and its notices, now and at each login.
     StartAtLogin,
+    /// Any remedy that is newer than version 0.4.
+    Other(OtherRemedy),
 }
 
 impl Problem {
@@ -344,6 +350,13 @@ impl Problem {
 
     pub(crate) fn with(self, remedy: impl Into<Option<Remedy>>) -> Problem {
         Problem { remedy: remedy.into(), ..self }
+    }
+
+    pub(crate) fn internal(&self) -> Option<&InternalProblem> {
+        match &self.kind {
+            ProblemKind::Other(OtherProblem(problem)) => Some(problem),
+            _ => None,
+        }
     }
 
     /// The part of djdns that has the problem.
@@ -411,6 +424,18 @@ into_problem!(
     PublicGateway(GatewayProblem),
     Music(MusicProblem)
 );
+
+impl From<InternalProblem> for Problem {
+    fn from(problem: InternalProblem) -> Problem {
+        Problem::new(ProblemKind::Other(OtherProblem(problem)))
+    }
+}
+
+impl From<InternalRemedy> for Option<Remedy> {
+    fn from(remedy: InternalRemedy) -> Option<Remedy> {
+        Some(Remedy::Other(OtherRemedy(remedy)))
+    }
+}
 
 impl ProblemKind {
     fn severity(&self) -> Severity {

@@ -307,6 +307,13 @@ pub fn all_mut<'a>(
     proposals.iter_mut().chain(batches.iter_mut().flat_map(|batch| &mut batch.first))
 }
 
+/// Whether one of these changes has enough votes, and waits for a seal.
+pub fn any_awaits_seal(batches: &[Batch], proposals: &[Proposal]) -> bool {
+    let mut states = batches.iter().flat_map(|batch| &batch.states);
+    states.any(|(state, _)| state.awaits_seal())
+        || proposals.iter().any(|proposal| proposal.state.awaits_seal())
+}
+
 /// The ids to vote on: first of the batches, and then of the proposals.
 pub fn ids<'a>(batches: &'a [Batch], proposals: &'a [Proposal]) -> impl Iterator<Item = Id> + 'a {
     batches.iter().map(|batch| batch.id).chain(proposals.iter().map(|proposal| proposal.id))

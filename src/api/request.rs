@@ -1,12 +1,15 @@
 //! Requests of the command line to a node, and the answers.
 //!
-//! Statements arrive signed, because a node never sees an identity key (P4).
+//! Statements arrive signed, because a node never sees an identity key (P4). The enums are released, and get no further variants:
+//! new calls are in [`super::internal`]. Only released clients send the requests whose answers are sentences, and `compat::session`
+//! translates these requests.
 
 use serde::{Deserialize, Serialize};
 
 use super::{
     admissions::Admissions,
     excerpt::{Excerpt, ExcerptOf},
+    internal::{InternalAnswer, InternalRequest},
     report::{
         connections::Connections,
         effect::{Effect, OpenAlready},
@@ -18,6 +21,10 @@ use super::{
     },
     review::{ReviewAnswer, VotedPage},
     sentence::Review,
+};
+pub use super::{
+    draft::{Draft, PageSelector},
+    failure::{Failure, FailureKind},
 };
 use crate::{
     api::{
@@ -38,7 +45,6 @@ use crate::{
         sites::api::{SiteAnswer, SiteRequest},
         updates::api::{SecretAnswer, SecretRequest},
     },
-    governance::presence::Presence,
     id::Id,
     key::RawKey,
     page::{
@@ -49,10 +55,7 @@ use crate::{
     sync::Pace,
 };
 
-/// How users name a page: its domain name, or at least six digits of its page id.
-pub type PageSelector = String;
-
-/// The response to a [`Request::Review`], as data.
+/// The response to a request for reviews, as data.
 pub(crate) type Changes = ReviewAnswer<crate::api::change::Change, crate::api::proposal::Voted>;
 
 /// A request. Long ones report progress (see [`crate::control::Reply::Progress`]).
@@ -191,7 +194,7 @@ pub enum Request {
     /// Publishes or lists sites.
     Site(SiteRequest),
     /// Proposals as sentences, with their votes.
-    Review(super::review::ReviewRequest),
+    Review(super::review::released::ReleasedReviewRequest),
     /// The people of pages with their machines, and the progress of seals.
     Machines(machines::MachinesOf),
     /// The sites and services of the stored pages.
@@ -232,12 +235,10 @@ pub enum Request {
     Decisions(super::decisions::ProposalRequest),
     /// A request about the owners of names (G15).
     Owners(crate::api::owners::OwnersRequest),
-    /// A released request, whose response may have data in place of sentences.
+    /// A request of version 0.4, whose response may have data in place of sentences.
     AsData(Box<Request>),
-    /// Lists the hierarchy of pages, or follows a tree (N14).
-    Tree(crate::api::tree::TreeRequest),
-    /// A request about the links between pages.
-    Links(crate::api::links::request::LinksRequest),
+    /// Every request that is newer than version 0.4. Programs cannot build these requests.
+    Internal(InternalRequest),
 }
 
 /// The answer to a request.
@@ -373,7 +374,7 @@ pub enum Answer {
     PeerList(Box<PeerList>),
     Lookup(Box<Lookup>),
     Reasons(Box<Explained>),
-    /// The response to a [`Request::Review`] that accepts data.
+    /// The response to a request for reviews, as data.
     Changes(Changes),
     ChangeCount(u64),
     News(Vec<crate::api::news::ClubNews>),
@@ -385,8 +386,7 @@ pub enum Answer {
     HistoryRows(crate::api::history::Rows),
     EffectData(Box<crate::api::effect::Effect>),
     NotSubmitted(Box<crate::api::error::submit::SubmitError>),
-    Tree(crate::api::tree::Hierarchy),
-    Links(crate::api::links::request::LinksAnswer),
+    Internal(InternalAnswer),
 }
 
 impl From<PageAnswer> for Answer {
@@ -405,87 +405,6 @@ pub struct WishChange {
     /// Whether the page is announced in the DHT.
     #[serde(default)]
     pub announce: Option<bool>,
-}
-
-/// The data that a signer needs (see [`Request::Draft`]).
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Draft {
-    pub page: Id,
-    pub name: Name,
-    /// The `base` of a new operation: the newest seal that is due.
-    pub seal: Id,
-    /// Whether the author is a participant.
-    pub takes_part: bool,
-    /// Free slots of the author, at most as many as requested.
-    pub slots: Vec<u32>,
-    /// If there are fewer: the number of the author's operations in each state.
-    pub occupied: Vec<(String, usize)>,
-    /// Free batch slots of the author for these operations.
-    pub batch_slots: Vec<u32>,
-    /// Sequence number of the author's next ballot.
-    pub sequence: u64,
-    /// The author's newest presence, and the sequence number of the next (G6).
-    pub presence: Option<Presence>,
-    pub presence_sequence: u64,
-    /// Delegates of that presence who are no longer participants.
-    pub delegates_gone: Vec<RawKey>,
-    /// The node in the author's newest sealed presence.
-    #[serde(default)]
-    pub sealed_node: Option<RawKey>,
-    /// Another node, that may have voted for the author on the next seal. A third one must not vote there (S2).
-    #[serde(default)]
-    pub unsealed_node: Option<RawKey>,
-    /// The key of this node, if it is usable.
-    pub node: Option<RawKey>,
-    /// Time of the newest seal, in seconds since 1970 (UTC).
-    pub seal_time: u64,
-    pub roster_version: Id,
-    /// The version on which a new participant is added. None: an older daemon, whose `roster_version` serves.
-    #[serde(default)]
-    pub newcomer_version: Option<Id>,
-    /// For each requested owner: the parent version for an operation, and the current records.
-    pub entries: Vec<(Id, Vec<RecordSet>)>,
-    /// The parameters of the page by name.
-    pub parameters: Vec<(String, u32)>,
-}
-
-/// Why a request failed.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
-#[error("{message}")]
-pub struct Failure {
-    pub kind: FailureKind,
-    /// The failure, its cause and its remedy.
-    pub message: String,
-}
-
-/// Kinds of failure, which set the exit code of a command.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum FailureKind {
-    /// Refused or failed: 1.
-    Refused,
-    /// Not found, or NXDOMAIN: 3.
-    NotFound,
-    /// Not reachable: 4.
-    Unreachable,
-    /// Another change was accepted first. The request works again with a new [`Draft`].
-    Overtaken,
-}
-
-impl Failure {
-    /// Creates a failure of kind [`FailureKind::Refused`].
-    pub fn refused(message: impl std::fmt::Display) -> Failure {
-        Failure { kind: FailureKind::Refused, message: message.to_string() }
-    }
-
-    /// Creates a failure of kind [`FailureKind::Unreachable`].
-    pub fn unreachable(message: impl std::fmt::Display) -> Failure {
-        Failure { kind: FailureKind::Unreachable, message: message.to_string() }
-    }
-
-    /// Creates a failure of kind [`FailureKind::NotFound`].
-    pub fn not_found(message: impl std::fmt::Display) -> Failure {
-        Failure { kind: FailureKind::NotFound, message: message.to_string() }
-    }
 }
 
 /// The answer does not belong to the request.

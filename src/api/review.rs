@@ -1,5 +1,7 @@
 //! Requests and responses about proposals for voters: the changes, and the votes as people.
 
+pub mod released;
+
 use serde::{Deserialize, Serialize};
 
 use super::report::{BatchReport, OperationReport};
@@ -14,39 +16,15 @@ use crate::{
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum ReviewRequest {
     /// Describes operations, batches, ballots and petitions. Unknown ids are left out.
-    Describe {
-        page: String,
-        ids: Vec<Id>,
-        viewers: Vec<RawKey>,
-        #[serde(default)]
-        accepts_data: bool,
-    },
+    Describe { page: String, ids: Vec<Id>, viewers: Vec<RawKey> },
     /// Describes `count` operations of a batch, after skipping `from`.
-    Members {
-        page: String,
-        batch: Id,
-        from: usize,
-        count: usize,
-        #[serde(default)]
-        accepts_data: bool,
-    },
+    Members { page: String, batch: Id, from: usize, count: usize },
     /// Counts the proposals, batches and petitions that wait for these keys.
     Waiting { viewers: Vec<RawKey> },
     /// The open and the recently ended proposals that these keys have voted on.
-    Voted {
-        viewers: Vec<RawKey>,
-        #[serde(default)]
-        accepts_data: bool,
-    },
+    Voted { viewers: Vec<RawKey> },
     /// About `count` final changes below a height, newest first. `is_recent` reads only the end of the log.
-    Timeline {
-        page: String,
-        below: Option<u64>,
-        count: usize,
-        is_recent: bool,
-        #[serde(default)]
-        accepts_data: bool,
-    },
+    Timeline { page: String, below: Option<u64>, count: usize, is_recent: bool },
     /// The change that a petition in a page's inbox requests (G13).
     Requested { page: Id, petition: Id },
 }
@@ -143,19 +121,6 @@ pub struct FinalChange<R> {
     pub time: Timestamp,
     /// Whether it changed only records, so that `djdns propose PAGE revert` undoes it.
     pub can_undo: bool,
-}
-
-impl ReviewRequest {
-    /// Whether the response may have each [`Change`](crate::api::change::Change) as data, in place of its sentences.
-    pub fn accepts_data(&self) -> bool {
-        match self {
-            ReviewRequest::Describe { accepts_data, .. }
-            | ReviewRequest::Members { accepts_data, .. }
-            | ReviewRequest::Voted { accepts_data, .. }
-            | ReviewRequest::Timeline { accepts_data, .. } => *accepts_data,
-            _ => false,
-        }
-    }
 }
 
 impl Group {

@@ -10,7 +10,7 @@ use super::{
     problem::Problem,
     proposal::Cause,
     report::{
-        Away, Counted, Waiting,
+        Away, Counted,
         running::{EncryptedDoors, Rule, UpstreamReport},
     },
     upstream::LeftOut,
@@ -46,9 +46,6 @@ pub struct NodeStatus {
     /// The first operations of each page that wait for votes, and the numbers of the rest.
     pub waiting: Vec<WaitingProposal>,
     pub waiting_more: Vec<Counted>,
-    /// The first operations from a daemon of version 0.3, as sentences.
-    #[serde(skip)]
-    pub older_waiting: Vec<Waiting>,
     /// The number of waiting petitions of each page.
     pub petitions: Vec<Counted>,
     /// Sorted by area.
@@ -79,9 +76,6 @@ pub struct Upstreams {
     pub rules: Vec<Rule>,
     /// The configured resolvers that are not used.
     pub left_out: Vec<LeftOut>,
-    /// The same from a daemon of version 0.3, as sentences.
-    #[serde(skip)]
-    pub older_left_out: Vec<String>,
 }
 
 impl NodeStatus {

@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::{id::Id, page::name::Name, time::Timestamp};
 
-/// A request about trees. Version 0.4 does not know it.
+/// A request about trees.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[non_exhaustive]
 pub enum TreeRequest {

@@ -52,9 +52,13 @@ impl Context {
         }
     }
 
-    /// Shows text, through a pager if it is long. Disconnects first, because reading takes time.
+    /// Shows text, through a pager if it is long. Reading takes time, so this first disconnects if the reader can hold it up.
     pub fn print_paged(&mut self, text: &str) -> Result<()> {
-        self.disconnect();
+        self.release_data_dir();
+        if output::may_wait_for_reader(text) {
+            self.disconnect();
+        }
+
         output::print_paged(text)
     }
 }

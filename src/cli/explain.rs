@@ -37,7 +37,7 @@ impl Explain {
         if context.json {
             json::explained(&explained)?;
         } else {
-            if let Some(web) = context.web_of(name) {
+            if let Some(web) = context.web_of(name)? {
                 context.note(web.lines(&name.to_host()));
             }
             Explain::show(context, &explained)?;

@@ -149,7 +149,7 @@ impl FoundCommand {
         }
 
         if !matches!(context.founding_state(&page_id)?, FoundingState::Open { .. }) {
-            context.note_founding(&page_id);
+            context.note_founding(&page_id)?;
             return Ok(());
         }
         if !has_daemon || !self.beginning.waits_for_user(context) {
@@ -192,7 +192,7 @@ fn print_invitation(context: &Context, founded: &FoundedPage) -> Result<()> {
 /// Whether the user wants a link from the trusted page above. Without a yes, prints the command for later.
 fn offer_link(context: &mut Context, founded: &FoundedPage) -> Result<bool> {
     let name = &founded.invitation.name;
-    let Parent::Stored { page: parent, linked: None } = context.parent_of(name) else {
+    let Parent::Stored { page: parent, linked: None } = context.parent_of(name)? else {
         return Ok(false);
     };
 

@@ -68,8 +68,8 @@ struct WithNotices {
 impl Inbox {
     pub fn run(self, context: &mut Context) -> Result<()> {
         let mut inboxes = context.inbox(self.author.key.as_deref())?;
-        let setbacks = context.setbacks(self.author.key.as_deref()).unwrap_or_default();
-        let notices = context.name_notices(self.author.key.as_deref()).unwrap_or_default();
+        let setbacks = context.setbacks(self.author.key.as_deref())?;
+        let notices = context.name_notices(self.author.key.as_deref())?;
         if context.json {
             // Requests that peers offer to one key do not keep a script from the inbox of another.
             let mut waiting: Vec<_> =
@@ -80,7 +80,7 @@ impl Inbox {
             return match waiting[..] {
                 [inbox] => output::print_json(&retry::WithSetbacks::new(
                     WithNotices { inbox: InboxReport::from(inbox), notices },
-                    Some(&setbacks[..]),
+                    &setbacks,
                 )),
                 _ => {
                     let keys: Vec<String> =
@@ -98,7 +98,7 @@ impl Inbox {
             // The setbacks include the superseded proposals.
             inbox.pages.retain(|page| page.ids().next().is_some());
             for page in &inbox.pages {
-                reviews.extend(context.reviews(&page.page_id.to_string(), page.ids()));
+                reviews.extend(context.reviews(&page.page_id.to_string(), page.ids())?);
             }
         }
         let mut text = retry::notices(context, &setbacks, &known);

@@ -104,19 +104,18 @@ impl Join {
             explain_missing_page(context, &trusted, is_inviter_reachable);
         }
         if let Some(first) = request {
-            let is_founding =
-                |context: &mut Context| context.founding_notice(&page.to_string()).is_some();
             let waits = self.beginning.wait
                 || (self.beginning.waits_for_user(context)
-                    && (!trusted.is_here() || is_founding(context)));
+                    && (!trusted.is_here()
+                        || context.founding_notice(&page.to_string())?.is_some()));
             if !context.json {
-                explain_request(context, &trusted, &first, waits);
+                explain_request(context, &trusted, &first, waits)?;
             }
             if waits && !trusted.is_here() && context.wait_for_namesake(page)? {
                 let trusted = context.trust_page(name, page, false)?;
                 request = self.returning.join(context, &trusted, &options, None)?;
                 if let Some(request) = request.as_ref().filter(|_| !context.json) {
-                    explain_request(context, &trusted, request, waits);
+                    explain_request(context, &trusted, request, waits)?;
                 }
             }
             if let Some(request) = request.as_ref().filter(|_| waits) {
@@ -158,11 +157,11 @@ fn explain_request(
     trusted: &TrustedPage,
     request: &JoinRequest,
     waits: bool,
-) {
+) -> Result<()> {
     let name = bare(&trusted.name);
     let host = format!("`djdns host {}`", typed_page(&trusted.name));
     if trusted.is_here() {
-        context.note_founding(&trusted.page.to_string());
+        context.note_founding(&trusted.page.to_string())?;
     }
     context.note(format!(
         "your request to join {name} is on its way. Your key begins with {}",
@@ -180,4 +179,5 @@ fn explain_request(
             format!("the daemon sends it when the page arrives. Once you are admitted, run {host}")
         }
     });
+    Ok(())
 }

@@ -48,7 +48,7 @@ pub(super) fn status(status: UserStatus, light_copies: Vec<LightReport>) -> Resu
     let replaced_names = anchors.filter(|name| OutsideUse::of_text(name).is_some()).collect();
     let status = WithConnections { report, connections };
     let whole = WholeStatus { status, web, https, light_copies, replaced_names };
-    print_json(&WithSetbacks::new(whole, setbacks.as_deref()))
+    print_json(&WithSetbacks::new(whole, &setbacks))
 }
 
 pub(super) fn peers(list: PeerList, connections: Option<Connections>) -> Result<()> {

@@ -50,7 +50,7 @@ impl Open {
     pub fn run(self, context: &mut Context) -> Result<()> {
         if let Some(name) = &self.name {
             let url = context.web_url(name)?;
-            if let Some(web) = context.web_of(name).filter(|web| web.trouble().is_some()) {
+            if let Some(web) = context.web_of(name)?.filter(|web| web.trouble().is_some()) {
                 context.warn(web.lines(&name.to_host()));
             }
             if context.json {
@@ -89,7 +89,7 @@ impl Open {
     fn show_site(&self, context: &mut Context, name: &Name, url: &str) -> Result<()> {
         let finds =
             if self.print { FindsLocalhost::Yes } else { browser::default_finds_localhost() };
-        let https = (finds != FindsLocalhost::Yes).then(|| context.https_url(name)).flatten();
+        let https = if finds == FindsLocalhost::Yes { None } else { context.https_url(name)? };
         context.disconnect();
         if let Some(https) = https {
             return self.show(context, &https).map(drop);

@@ -47,7 +47,7 @@ impl Peers {
     pub fn run(self, context: &mut Context) -> Result<()> {
         let peers = context.peer_list()?;
         let known = Acquaintances::with_keys(context);
-        let connections = context.connections(known.people());
+        let connections = context.connections(known.people())?;
         if context.json {
             return json::peers(peers, connections);
         }

@@ -170,7 +170,7 @@ fn list(context: &mut Context, club: &str) -> Result<()> {
         ]);
     }
     out += &table.render(style);
-    let reviews = context.reviews(club, proposals.iter().map(|proposal| proposal.id));
+    let reviews = context.reviews(club, proposals.iter().map(|proposal| proposal.id))?;
     let reader = known.reader();
     for review in proposals.iter().filter_map(|proposal| reviews.get(proposal.id)) {
         let votes = review.votes.as_ref().map(|votes| {

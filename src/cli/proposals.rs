@@ -13,6 +13,7 @@ use super::{
     table::{Table, number, text},
 };
 use crate::{
+    api::report::machines::PageMachines,
     api::{
         change::{Line, Subject},
         proposal::{Rival, ids},
@@ -116,13 +117,18 @@ impl Proposals {
             let (batches, operations) = (output::reports(&batches), output::reports(&proposals));
             return output::print_json(&Listing { page, batches, operations, more });
         }
-        context.note_founding(&self.page);
+        context.note_founding(&self.page)?;
         if proposals.is_empty() && batches.is_empty() {
             context.note(format!("{} has no proposals", bare(&page)));
             return Ok(());
         }
-        let known = context.people();
-        let mut text = list(context, &self.page, &batches, &proposals, &known);
+
+        let descriptions = Descriptions {
+            known: context.people(),
+            reviews: context.reviews(&self.page, ids(&batches, &proposals))?,
+            next_seal: cards::next_seal(context, &self.page, &batches, &proposals)?,
+        };
+        let mut text = list(context, &self.page, &batches, &proposals, &descriptions);
         if more > 0 {
             text += &format!("and {more} more: --json lists all\n");
         }
@@ -130,21 +136,30 @@ impl Proposals {
     }
 }
 
+/// The data that describes some proposals and batches to a person.
+pub struct Descriptions {
+    pub known: Acquaintances,
+    pub reviews: Reviews,
+    /// The progress of the next seal, if an accepted change waits for it.
+    pub next_seal: Option<PageMachines>,
+}
+
 /// Cards, and what keeps the accepted changes from becoming final. With `--details`, tables.
 pub fn list(
-    context: &mut Context,
+    context: &Context,
     page: &str,
     batches: &[Batch],
     operations: &[Proposal],
-    known: &Acquaintances,
+    Descriptions { known, reviews, next_seal }: &Descriptions,
 ) -> String {
-    let (reviews, style) = (&context.reviews(page, ids(batches, operations)), context.style);
+    let style = context.style;
     if !context.details
         && let Some(cards) = (Cards { known, reviews, style }).all(page, batches, operations, &[])
     {
-        let delay = cards::delay(context, page, batches, operations, known);
+        let delay = next_seal.as_ref().and_then(|machines| cards::delay(machines, known));
         return cards + &delay.map_or(String::new(), |why| style.paint(Paint::Notice, &why) + "\n");
     }
+
     render_batches(page, batches, known, style, reviews)
         + &render(operations, known, style, reviews)
 }
@@ -467,7 +482,10 @@ pub mod tests {
             track: 1,
             author: alice,
             subject: Subject::Entry { owner: owner("a"), is_deletion: false, set, removed },
-            lines: ["- a 300 A 192.0.2.42", "+ a 300 A 203.0.113.5"].map(Line::of_report).to_vec(),
+            lines: vec![
+                Line { kind: Some(ChangeKind::Removed), text: "a 300 A 192.0.2.42".to_owned() },
+                Line { kind: Some(ChangeKind::Added), text: "a 300 A 203.0.113.5".to_owned() },
+            ],
             state: ProposalState::Open,
             cause: Cause::NeedsVotes(VotesNeeded::Any(1)),
             approving: power(1),

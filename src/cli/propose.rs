@@ -402,23 +402,26 @@ pub fn show(context: &mut Context, page: &str, operation: &Proposal) -> Result<(
     let operations = std::slice::from_ref(operation);
     let known = context.people_of(page, operations);
     if !context.details {
-        let reviews = &context.reviews(page, [operation.id]);
+        let reviews = &context.reviews(page, [operation.id])?;
         let cards = Cards { known: &known, reviews, style: Style::plain() };
         if let Some(card) = cards.operation(operation) {
             context.note(card.trim_end());
-            if let Some(why) = cards::delay(context, page, &[], operations, &known) {
+            let machines = cards::next_seal(context, page, &[], operations)?;
+            if let Some(why) = machines.and_then(|machines| cards::delay(&machines, &known)) {
                 context.note(why);
             }
             return Ok(());
         }
     }
-    for line in site_lines(context, page, operation) {
+    for line in site_lines(context, page, operation)? {
         context.note(output::clean(&line.to_string()));
     }
     context.note(tally(operation, known.people()));
     // If too few nodes can sign, the operation's reason already says what is missing.
     let progress = operation.delay.as_ref().filter(|_| operation.seal_due.is_none());
-    if let Some(progress) = progress.filter(|_| context.can_be_sealed(page)) {
+    if let Some(progress) = progress
+        && context.can_be_sealed(page)?
+    {
         context.note(progress.named(known.people()));
     }
     proposals::warn(context, operation, &known);
@@ -427,14 +430,14 @@ pub fn show(context: &mut Context, page: &str, operation: &Proposal) -> Result<(
 }
 
 /// The size, the changed files and the preview of a proposed site.
-fn site_lines(context: &mut Context, page: &str, operation: &Proposal) -> Vec<Line> {
+fn site_lines(context: &mut Context, page: &str, operation: &Proposal) -> Result<Vec<Line>> {
     // An ended operation has no changed files, and its review would read the log.
     if operation.ended_at().is_some() || !operation.changes_records() {
-        return Vec::new();
+        return Ok(Vec::new());
     }
-    let reviews = context.reviews(page, [operation.id]);
+    let reviews = context.reviews(page, [operation.id])?;
     let site = reviews.get(operation.id).and_then(|review| review.diffs.first()?.site.as_ref());
-    site.filter(|site| !matches!(site, SiteChange::Removed)).map(diff::site).unwrap_or_default()
+    Ok(site.filter(|site| !matches!(site, SiteChange::Removed)).map(diff::site).unwrap_or_default())
 }
 
 /// The change, its state and what is missing, in a sentence.

@@ -56,7 +56,7 @@ impl Resolve {
         let is_address = [RecordType::A, RecordType::AAAA].contains(&rtype);
         let lacks_address =
             is_address && resolution.code == ResponseCode::NoError && resolution.records.is_empty();
-        if lacks_address && let Some(web) = context.web_of(&name) {
+        if lacks_address && let Some(web) = context.web_of(&name)? {
             context.note(web.lines(&name.to_host()));
             context.note(format!("It needs no address, so it has no {rtype} record"));
             return Ok(());

@@ -96,11 +96,8 @@ pub struct WithSetbacks<T> {
 }
 
 impl<T> WithSetbacks<T> {
-    pub fn new(report: T, setbacks: Option<&[OwnProposal]>) -> WithSetbacks<T> {
-        WithSetbacks {
-            report,
-            setbacks: setbacks.into_iter().flatten().map(SetbackJson::of).collect(),
-        }
+    pub fn new(report: T, setbacks: &[OwnProposal]) -> WithSetbacks<T> {
+        WithSetbacks { report, setbacks: setbacks.iter().map(SetbackJson::of).collect() }
     }
 }
 

@@ -20,7 +20,7 @@ use crate::{
         hooks::ClientHooks,
         session::{LOCK_PAUSE, LOCK_TRIES, daemon_status},
     },
-    clock,
+    clock, compat,
     config::{
         dht::{DhtArguments, DhtListen, DhtNode},
         door::HttpListen,
@@ -28,7 +28,6 @@ use crate::{
         peers::{Contact, Listen, PeerListen},
         public_address::{PublicAddress, PublicAddressSetting},
     },
-    console::server::read_only,
     daemon::{self, ServeOptions, Startup, log_output, sockets},
     dns::{Places, Upstream},
     hooks::Features,
@@ -97,15 +96,34 @@ pub struct Serve {
     #[arg(long)]
     background: bool,
     /// Stop the daemon of the data directory instead, and wait until it has ended
-    #[arg(long, conflicts_with_all = [
-        "background", "dns", "dot", "doh", "doq", "upstreams", "http", "content", "web", "listen", "peers",
-        "public_address", "dht", "dht_bootstrap",
-    ])]
+    #[arg(long, conflicts_with_all = START_OPTIONS)]
     stop: bool,
+    /// Restart the daemon of the data directory with this version of djdns, and with its present options. This also
+    /// updates a service's copy of the program, and may ask for your password
+    #[arg(long, conflicts_with_all = START_OPTIONS, conflicts_with = "stop")]
+    restart: bool,
     /// Run as the service of `djdns system enable`, with the log and the list of suffixes in this directory
-    #[arg(long, value_name = "DIR", hide = true, conflicts_with_all = ["background", "stop"])]
+    #[arg(long, value_name = "DIR", hide = true, conflicts_with_all = ["background", "stop", "restart"])]
     service: Option<PathBuf>,
 }
+
+/// The options that only the start of a daemon takes.
+const START_OPTIONS: [&str; 14] = [
+    "background",
+    "dns",
+    "dot",
+    "doh",
+    "doq",
+    "upstreams",
+    "http",
+    "content",
+    "web",
+    "listen",
+    "peers",
+    "public_address",
+    "dht",
+    "dht_bootstrap",
+];
 
 /// The daemon's name in the lock of the data directory.
 const HOLDER: &str = "djdns serve";
@@ -173,6 +191,10 @@ impl Serve {
             context.stop_daemon()?;
             context.note("the daemon has stopped");
             return Ok(());
+        }
+        if self.restart {
+            let program = env::current_exe().map_err(ClientError::refused)?;
+            return context.restart_daemon(&program);
         }
         if let Some(dir) = self.service.clone() {
             let recent = context.recent.clone();
@@ -261,6 +283,13 @@ impl Serve {
         }
         let start = |dir| Features::serve_for_service(&node, &bound.dns_addresses(), dir);
         let _service = self.service.map(start).transpose().map_err(anyhow::Error::from)?;
-        Ok(daemon::serve_with(&node, bound, &options, public_address, read_only::answer, ground)?)
+        Ok(daemon::serve_with(
+            &node,
+            bound,
+            &options,
+            public_address,
+            compat::serve::faces(),
+            ground,
+        )?)
     }
 }

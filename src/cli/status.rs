@@ -18,7 +18,10 @@ use crate::{
         review::Votes,
         status::{NodeStatus, Upstreams},
     },
-    client::{Attendance, NodeContact, Result, UserStatus, signing::Acquaintances, text::short},
+    client::{
+        Attendance, ClientError, NodeContact, Result, UserStatus, signing::Acquaintances,
+        status::older, text::short,
+    },
     clock,
     dns::transfer::secondary::SecondaryState,
     hooks::Features,
@@ -55,12 +58,16 @@ pub struct Status {}
 
 impl Status {
     pub fn run(self, context: &mut Context) -> Result<()> {
-        let (mut status, _) = context.user_status()?;
+        context.offer_restart(None);
+        let (mut status, _) = match context.user_status() {
+            Err(ClientError::OlderDaemon) => return show_older_daemon(context),
+            status => status?,
+        };
+
         let light = context.light_reports(None)?;
         if context.json {
             return json::status(status, light);
         }
-        let setbacks = status.setbacks.take();
         let mut losses = context.name_notices(None).unwrap_or_default();
         losses.retain(Notice::is_loss);
         let (known, mut attendance) = (context.people(), context.attendance()?);
@@ -83,11 +90,41 @@ impl Status {
                 &light,
             )
             + "\n"
-            + &attention(context, &attendance, &status, &known)
-            + &retry::notices(context, &setbacks.unwrap_or_default(), &known)
+            + &attention(context, &attendance, &status, &known)?
+            + &retry::notices(context, &status.setbacks, &known)
             + &inbox::notice_list(context, &losses);
         context.print_paged(&text)
     }
+}
+
+/// The main facts about an older daemon, with its own sentences.
+fn show_older_daemon(context: &mut Context) -> Result<()> {
+    let report = context.status_of_any_version()?;
+    let status = older::read(&report)?;
+    if context.json {
+        let mut report = report;
+        report.notices.insert(0, older::problem(&report).to_string());
+        report.health = summary(&status.problems);
+        return output::print_json(&report);
+    }
+
+    let mut table = Table::new(["", ""]);
+    let mut row = |what: &str, value: String| table.row([label(what), text(value)]);
+    row("peers", report.peers.map_or_else(|| "off".to_owned(), |peers| peers.words));
+    row("version", status.version);
+    if let Some(process) = status.daemon {
+        row("daemon", format!("running, process {process}"));
+    }
+    row("data", status.data_dir);
+    row("DNS", joined(&status.dns, ", "));
+
+    let style = context.style;
+    let mut out = table.render(style) + "\n";
+    out += &(style.paint(Paint::Bold, &summary(&status.problems)) + "\n");
+    for problem in details(&status.problems) {
+        out += &style.paint(Paint::Notice, &list_item(&problem.to_string()));
+    }
+    context.print_paged(&out)
 }
 
 /// Peers that are listed by name (choice: a club fits into two lines).
@@ -173,11 +210,7 @@ fn machine(
             row("peers", peers.line());
             connections.summary(PEERS_SHOWN).into_iter().for_each(|words| row("connected", words));
             row("listens on", joined(&peers.network.listening, ", "));
-            if peers.older.is_none() {
-                row("from outside", peers.network.reachability.to_string());
-            } else if !connections.reachability.words.is_empty() {
-                row("from outside", connections.reachability.words.clone());
-            }
+            row("from outside", peers.network.reachability.to_string());
             peers.router().into_iter().for_each(|words| row("router", words));
             row("DHT", peers.dht().unwrap_or_else(|| "off".to_owned()));
             let facts = peers.seen_by_strangers();
@@ -268,12 +301,12 @@ fn attention(
     attendance: &Attendance,
     UserStatus { node: status, removed, .. }: &UserStatus,
     known: &Acquaintances,
-) -> String {
+) -> Result<String> {
     let (style, problems) = (context.style, &status.problems);
     let mut out = style.paint(Paint::Bold, &output::clean(&summary(problems))) + "\n";
     let rows = status.waiting_rows(known.people());
     for (n, waiting) in rows.iter().enumerate() {
-        out += &waiting_for(context, waiting, known);
+        out += &waiting_for(context, waiting, known)?;
         let is_last = rows.get(n + 1).is_none_or(|next| next.page != waiting.page);
         let more = status.waiting_more.iter().find(|more| is_last && more.page == waiting.page);
         if let Some(report::Counted { page, count }) = more {
@@ -296,9 +329,9 @@ fn attention(
     }
     let mut pages = Vec::new();
     if !context.details && problems.iter().any(|problem| problem.area() == ProblemArea::Sealing) {
-        pages.extend(
-            attendance.pages.iter().filter_map(|page| context.machines_of(&page.id.to_string())),
-        );
+        for page in &attendance.pages {
+            pages.push(context.machines_of(&page.id.to_string())?);
+        }
     }
     for problem in details(problems) {
         let sentence = unsealed(problem, &pages, known);
@@ -308,7 +341,7 @@ fn attention(
         });
         out += &style.paint(Paint::Notice, &list_item(&sentence));
     }
-    out
+    Ok(out)
 }
 
 /// A problem with the next seal of one of these pages, in everyday words.
@@ -365,16 +398,23 @@ fn listed(upstreams: &[String]) -> String {
 }
 
 /// The line about an operation that waits for votes.
-fn waiting_for(context: &mut Context, waiting: &report::Waiting, known: &Acquaintances) -> String {
+fn waiting_for(
+    context: &mut Context,
+    waiting: &report::Waiting,
+    known: &Acquaintances,
+) -> Result<String> {
     if !context.details
         && let Some(id) = Id::from_hex(&waiting.id)
-        && let Some(review) = context.reviews(&waiting.page, [id]).get(id)
+        && let Some(review) = context.reviews(&waiting.page, [id])?.get(id)
     {
         let sentence = sentences::line(&review.sentence(known.reader()), known);
         let outlook = review.votes.iter().flat_map(Votes::outlook);
         let outlook: String =
             outlook.map(|text| format!(" {}", sentences::line(&text, known))).collect();
-        return list_item(&format!("{sentence}\n{} waits for votes.{outlook}", short(&waiting.id)));
+        return Ok(list_item(&format!(
+            "{sentence}\n{} waits for votes.{outlook}",
+            short(&waiting.id)
+        )));
     }
     let line = format!(
         "- {} waits for votes on {} ({}): {}. Not voted yet: {}",
@@ -384,7 +424,7 @@ fn waiting_for(context: &mut Context, waiting: &report::Waiting, known: &Acquain
         waiting.reason,
         proposals::silent(&waiting.awaited, waiting.awaited_more, &waiting.awaited_away, known)
     );
-    output::clean(&line) + "\n"
+    Ok(output::clean(&line) + "\n")
 }
 
 #[cfg(test)]

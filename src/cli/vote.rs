@@ -1,5 +1,7 @@
 //! `djdns vote`: casts a ballot and shows the new tally.
 
+use std::collections::BTreeSet;
+
 use clap::{ArgGroup, Args};
 use serde::Serialize;
 
@@ -7,14 +9,16 @@ use super::{
     args::{self, Author},
     context::Context,
     input, output,
-    proposals::{self, Proposals},
+    proposals::{self, Descriptions, Proposals},
 };
 use crate::{
     api::{
         report::{BatchReport, OperationReport},
         request::PageSelector,
+        sentence::Review,
+        vote::{NameScope, Overview, Reviewed},
     },
-    client::{ClientError, Result, SignOptions, Tally, input::Limit},
+    client::{ClientError, Result, SignOptions, Tally, input::Limit, signing::Acquaintances},
     governance::ballot::Choice,
     limits::VOTE_INPUT_BYTES_MAX,
     text::shortened,
@@ -73,8 +77,14 @@ impl Vote {
 
         let prefixes = prefixes(self.operations)?;
         let options = SignOptions { key: self.author.key, reason: Some(self.reason) };
-        let tally = context.vote(&self.page, &prefixes, choice, &options)?;
-        show(context, &self.page, tally)
+        if context.json {
+            return print_json(&context.vote(&self.page, &prefixes, choice, &options)?);
+        }
+
+        let names = if context.details { NameScope::All } else { NameScope::Mentioned };
+        let (tally, overviews) =
+            context.vote_and_describe(&self.page, &prefixes, choice, &options, Some(names))?;
+        show(context, &self.page, &tally, overviews)
     }
 }
 
@@ -85,26 +95,50 @@ struct Several {
     batches: Vec<BatchReport>,
 }
 
-/// Prints the vote counts. In JSON, a single operation or batch is one object.
-fn show(context: &mut Context, page: &str, tally: Tally) -> Result<()> {
-    let Tally { proposals: operations, batches } = tally;
-    if context.json {
-        let all = Several {
-            operations: output::reports(&operations),
-            batches: output::reports(&batches),
-        };
-        return match (&all.operations[..], &all.batches[..]) {
-            ([one], []) => output::print_json(one),
-            ([], [one]) => output::print_json(one),
-            _ => output::print_json(&all),
-        };
+/// Prints the vote counts. A single operation or batch is one object.
+fn print_json(tally: &Tally) -> Result<()> {
+    let operations = output::reports(&tally.proposals);
+    let batches = output::reports(&tally.batches);
+
+    match (&operations[..], &batches[..]) {
+        ([only], []) => output::print_json(only),
+        ([], [only]) => output::print_json(only),
+        _ => output::print_json(&Several { operations, batches }),
     }
-    let known = context.people_of(page, &operations);
+}
+
+fn show(context: &mut Context, page: &str, tally: &Tally, overviews: Vec<Overview>) -> Result<()> {
+    let descriptions = descriptions(context, overviews);
     if context.details {
-        operations.iter().for_each(|operation| proposals::warn(context, operation, &known));
+        for operation in &tally.proposals {
+            proposals::warn(context, operation, &descriptions.known);
+        }
     }
-    let text = proposals::list(context, page, &batches, &operations, &known);
+
+    let text = proposals::list(context, page, &tally.batches, &tally.proposals, &descriptions);
     context.print_paged(&text)
+}
+
+/// Joins the overviews of the parts of a tally.
+fn descriptions(context: &mut Context, overviews: Vec<Overview>) -> Descriptions {
+    let mut names = BTreeSet::new();
+    let mut reviews = Vec::new();
+    let mut next_seal = None;
+    for overview in overviews {
+        if overview.has_all_names {
+            context.follow_replaced_keys(&overview.names);
+        }
+        names.extend(overview.names);
+        next_seal = next_seal.or(overview.machines);
+        reviews.extend(match overview.reviews {
+            Reviewed::Data(changes) => Review::all(changes),
+            Reviewed::Sentences(sentences) => sentences,
+        });
+    }
+
+    let known = Acquaintances::with(context, names.into_iter().collect());
+    let known = if context.details { known } else { known.shortened() };
+    Descriptions { known, reviews: reviews.into(), next_seal }
 }
 
 /// The ids or prefixes from the arguments or standard input, without repetitions.

@@ -103,9 +103,12 @@ fn of_member(context: &mut Context) -> Result<Option<(String, Vec<Step>)>> {
     Ok(Some((state, steps)))
 }
 
-/// The lines that say what waits for the user. None from a daemon that is too old to report that.
+/// The lines that say what waits for the user. After a failure, they report it.
 fn waiting(context: &mut Context) -> String {
-    let Some((notices, more)) = context.waiting_notices(WAITING_MAX) else { return String::new() };
+    let (notices, more) = match context.waiting_notices(WAITING_MAX) {
+        Ok(waiting) => waiting,
+        Err(error) => return format!("\n  {}\n\n", output::clean(&error.to_string())),
+    };
     if notices.is_empty() {
         return "Nothing waits for you. ".to_owned();
     }

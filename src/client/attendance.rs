@@ -97,11 +97,11 @@ impl Client {
         chosen.truncate(PAGES_MAX);
         let mut pages = Vec::new();
         if !chosen.is_empty() {
-            let observer = Observer::of(self);
+            let observer = Observer::new(self)?;
             for page in chosen {
                 // The page may have been removed meanwhile.
                 if let Ok(report) = self.call(calls::page(&page.page_id)) {
-                    pages.push(observer.page(&report, self.is_founding_ending(&report))?);
+                    pages.push(observer.page(&report, self.is_founding_ending(&report)?)?);
                 }
             }
         }
@@ -111,7 +111,7 @@ impl Client {
     /// [`Client::attendance`] for one page.
     pub(crate) fn page_attendance(&mut self, page: &str) -> Result<PageAttendance> {
         let report = self.page_report(page)?;
-        Observer::of(self).page(&report, self.is_founding_ending(&report))
+        Observer::new(self)?.page(&report, self.is_founding_ending(&report)?)
     }
 }
 
@@ -129,19 +129,16 @@ struct Observer {
 }
 
 impl Observer {
-    fn of(client: &mut Client) -> Observer {
+    fn new(client: &mut Client) -> Result<Observer> {
         let (own, _) = Keyring::open(client).and_then(|ring| ring.all()).unwrap_or_default();
         let known = Acquaintances::of(client);
-        let has_daemon = client.daemon_runs().unwrap_or(false);
-        Observer {
-            connections: has_daemon
-                .then(|| client.connections(known.people()))
-                .flatten()
-                .unwrap_or_default(),
+
+        Ok(Observer {
+            connections: client.connections(known.people())?.unwrap_or_default(),
             node: client.node_key(),
             own_keys: own.iter().map(|key| key.file.public()).collect(),
             known,
-        }
+        })
     }
 
     fn page(&self, report: &report::PageReport, is_ending: bool) -> Result<PageAttendance> {

@@ -162,7 +162,7 @@ impl Client {
     }
 }
 
-fn absolute(path: &Path) -> Result<String> {
+pub(super) fn absolute(path: &Path) -> Result<String> {
     let path = path::absolute(path).map_err(ClientError::refused)?;
     path.into_os_string().into_string().map_err(|_| {
         ClientError::refused("the path of djdns or of one of its files is not valid UTF-8")

@@ -140,7 +140,7 @@ struct Selection {
 impl Selection {
     fn of(client: &mut Client, options: &BackupOptions) -> Result<Selection> {
         let dir = client.dir_with_pages()?;
-        let mut machine = describe_machine(client, &dir);
+        let mut machine = describe_machine(client, &dir)?;
         let survey = Survey::of(&dir).map_err(ClientError::refused)?;
         let files = survey.files().map_err(|(path, error)| unreadable(&path, &error))?;
         let is_kept =
@@ -212,23 +212,20 @@ impl Selection {
 }
 
 /// Describes the set-up of this machine that is not in its files. A daemon first mends its files from memory.
-fn describe_machine(client: &mut Client, dir: &Path) -> OldMachine {
+fn describe_machine(client: &mut Client, dir: &Path) -> Result<OldMachine> {
     let had_daemon = client.daemon_runs().unwrap_or(false);
     let mut had_https = false;
     if had_daemon {
-        had_https = client.has_https();
-        // A daemon of an older version closes the connection.
-        if client.call_daemon(calls::check_files()).is_err() {
-            client.disconnect();
-        }
+        had_https = client.has_https()?;
+        client.call_daemon(calls::check_files())?;
     }
-    OldMachine {
+    Ok(OldMachine {
         node: node::key::existing(dir).map(|key| key.to_string()),
         had_daemon,
         was_nameserver: Path::new(SYSTEM_RECORD).exists(),
         had_https,
         left_out: Vec::new(),
-    }
+    })
 }
 
 /// Why there is no backup.

@@ -23,5 +23,5 @@ pub fn permit(client: &mut Client, page: Option<Id>, is_shared: bool) -> bool {
 
 /// Announces a page in the DHT for an invitation. Returns the notice for the user, if this is the first use of the DHT.
 pub fn announce(client: &mut Client, page: Option<Id>) -> Result<Option<String>> {
-    Ok(client.call_or_explain(calls::enter_dht(page, true), "made no invitation")?.0)
+    Ok(client.call(calls::enter_dht(page, true))?.0)
 }

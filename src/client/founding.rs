@@ -143,7 +143,7 @@ impl Client {
             return Ok(());
         }
 
-        match self.parent_of(&name) {
+        match self.parent_of(&name)? {
             Parent::None => Err(LinkError::NoParent { name }.into()),
             Parent::Unavailable => Err(LinkError::ParentUnavailable { name }.into()),
             Parent::Stored { .. } => Ok(()),
@@ -167,34 +167,43 @@ impl Client {
     }
 
     /// Says who decides alone while a page is being founded, and what has to happen next.
-    pub(crate) fn founding_notice(&mut self, page: &str) -> Option<String> {
+    pub(crate) fn founding_notice(&mut self, page: &str) -> Result<Option<String>> {
         // The two most powerful participants show it, however large the page is.
         let strongest = ExcerptOf { participants: 2, ..ExcerptOf::only(page, Subject::Overview) };
-        admissions::founder(&self.call_optional(calls::excerpt(strongest))?.page?)?;
-        let (report, known) = (self.page_report(page).ok()?, Acquaintances::of(self));
-        crate::text::founding::founding_notice(&report, self.is_founding_ending(&report), |key| {
-            known.short(key)
-        })
+        let excerpt = match self.call(calls::excerpt(strongest)) {
+            // The page has not arrived yet, or is a light copy.
+            Err(error) if error.is_refusal() => return Ok(None),
+            excerpt => excerpt?,
+        };
+        if excerpt.page.as_ref().and_then(admissions::founder).is_none() {
+            return Ok(None);
+        }
+
+        let report = self.page_report(page)?;
+        let is_ending = self.is_founding_ending(&report)?;
+        let known = Acquaintances::of(self);
+        Ok(crate::text::founding::founding_notice(&report, is_ending, |key| known.short(key)))
     }
 
     /// Whether the founder has proposed the end of the founding.
-    pub(super) fn is_founding_ending(&mut self, page: &PageReport) -> bool {
-        admissions::founder(page).is_some()
-            && self
-                .call_optional(calls::admissions(&page.summary.page_id))
-                .is_some_and(|open| open.handover.is_some())
+    pub(super) fn is_founding_ending(&mut self, page: &PageReport) -> Result<bool> {
+        if admissions::founder(page).is_none() {
+            return Ok(false);
+        }
+        Ok(self.admissions(&page.summary.page_id)?.handover.is_some())
     }
 
     /// Shows [`Client::founding_notice`] as a note.
-    pub(crate) fn note_founding(&mut self, page: &str) {
-        if let Some(notice) = self.founding_notice(page) {
+    pub(crate) fn note_founding(&mut self, page: &str) -> Result<()> {
+        if let Some(notice) = self.founding_notice(page)? {
             self.note(notice);
         }
+        Ok(())
     }
 
     /// The open operations that admit participants or end the founding.
     pub(crate) fn admissions(&mut self, page: &str) -> Result<Admissions> {
-        self.call_or_explain(calls::admissions(page), "cannot admit participants")
+        self.call(calls::admissions(page))
     }
 
     /// The page of this name that the user is founding, or has founded alone: its id, the founder's key and the number of friends.

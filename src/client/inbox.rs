@@ -38,7 +38,7 @@ impl Client {
         for key in &keys {
             inboxes.push(self.inbox_of(key.raw())?);
         }
-        for page in self.offered_pages(keys.iter().map(PublicKey::raw).collect()) {
+        for page in self.offered_pages(keys.iter().map(PublicKey::raw).collect())? {
             let inbox =
                 inboxes.iter_mut().find(|inbox: &&mut Inbox| inbox.key.to_string() == page.key);
             inbox.into_iter().for_each(|inbox| inbox.offered.push(page.clone()));
@@ -53,20 +53,19 @@ impl Client {
 
     /// The inbox of one key on the pages of this machine. Queries no peer.
     pub(crate) fn inbox_of(&mut self, key: RawKey) -> Result<Inbox> {
-        self.call_about_proposals(calls::inbox(key))
+        self.call(calls::inbox(key))
     }
 
-    /// The pages that peers have and in which these keys participate. Empty without peers, or if the daemon is too old.
-    pub(crate) fn offered_pages(&mut self, keys: Vec<RawKey>) -> Vec<OfferedPage> {
-        self.call_optional(calls::offered_pages(keys)).unwrap_or_default()
+    /// The pages that peers have and in which these keys participate. Empty without peers.
+    pub(crate) fn offered_pages(&mut self, keys: Vec<RawKey>) -> Result<Vec<OfferedPage>> {
+        self.call(calls::offered_pages(keys))
     }
 
-    /// The number of proposals, batches and petitions that wait for these keys. 0 if the daemon is too old to count them.
-    pub(crate) fn count_waiting(&mut self, keys: Vec<RawKey>) -> usize {
+    /// The number of proposals, batches and petitions that wait for these keys.
+    pub(crate) fn count_waiting(&mut self, keys: Vec<RawKey>) -> Result<usize> {
         if keys.is_empty() {
-            0
-        } else {
-            self.call_optional(calls::count_waiting(keys)).unwrap_or(0)
+            return Ok(0);
         }
+        self.call(calls::count_waiting(keys))
     }
 }

@@ -47,9 +47,9 @@ pub(crate) fn is_invitation(text: &str) -> bool {
 
 impl Client {
     /// The page that can link a name. Fetches it if trusted pages lead to it.
-    pub(crate) fn parent_of(&mut self, name: &Name) -> Parent {
+    pub(crate) fn parent_of(&mut self, name: &Name) -> Result<Parent> {
         self.allow_creating();
-        self.call_optional(links::parent(name.clone())).unwrap_or(Parent::None)
+        self.call(links::parent(name.clone()))
     }
 
     /// The link for `name` in the page `parent`, with beacons. `subpage` is an invitation, a page id or its first digits.
@@ -70,8 +70,8 @@ impl Client {
             Err(damage) => return Err(ClientError::invalid(damage)),
         };
 
-        let beacons = self.call_optional(links::beacons(parent, page, invitation));
-        Ok(NewLink { name, page, beacons: beacons.unwrap_or_default() })
+        let beacons = self.call(links::beacons(parent, page, invitation))?;
+        Ok(NewLink { name, page, beacons })
     }
 
     /// Refuses links that cannot work, and warns of links that cannot be checked.
@@ -81,10 +81,7 @@ impl Client {
         }
         links.iter().try_for_each(|link| check_name(&link.name))?;
 
-        let checked = match self.call_optional(links::check(parent, links.clone())) {
-            Some(checked) => checked,
-            None => self.check_against_stored_pages(links)?,
-        };
+        let checked = self.call(links::check(parent, links))?;
 
         let mut warnings = Vec::new();
         for CheckedLink { name, page, check } in checked {
@@ -103,21 +100,6 @@ impl Client {
         Ok(())
     }
 
-    /// The check that is possible with a daemon of version 0.4.
-    fn check_against_stored_pages(&mut self, links: Vec<NewLink>) -> Result<Vec<CheckedLink>> {
-        let checked = |NewLink { name, page, .. }| {
-            let stored = lookup::meant(self, &page.to_string())?.name;
-            let check = match stored.and_then(|stored| Name::parse(&stored).ok()) {
-                Some(actual) if actual == name => LinkCheck::Passed,
-                Some(actual) => LinkCheck::Failed(LinkDefect::OtherName(actual)),
-                None => LinkCheck::Unchecked,
-            };
-            Ok(CheckedLink { name, page, check })
-        };
-
-        links.into_iter().map(checked).collect()
-    }
-
     /// Asks a parent page to link a stored page. `None` if there is no such parent, or if it has the link already.
     pub(crate) fn link_to_parent(
         &mut self,
@@ -125,7 +107,7 @@ impl Client {
         page: Id,
         key: SecretKey,
     ) -> Result<Option<LinkRequest>> {
-        let parent = match self.parent_of(name) {
+        let parent = match self.parent_of(name)? {
             Parent::Stored { page: parent, linked } if linked != Some(page) => parent.to_string(),
             _ => return Ok(None),
         };
@@ -146,7 +128,7 @@ impl Client {
         edit: &dyn Fn(&mut Sets) -> Result<()>,
     ) -> Result<LinkRequest> {
         let call = crate::control::calls::draft_request(parent, key.public().raw(), Vec::new());
-        let draft = self.call_about_proposals(call)?;
+        let draft = self.call(call)?;
         if draft.takes_part {
             let options = ProposeOptions::default().reason(reason);
             let name = name.to_string();

@@ -101,15 +101,12 @@ impl Client {
                 "{rtype} is not a type that records can have"
             )));
         }
-        self.call_or_explain(
-            calls::resolve(name.clone(), rtype, offline),
-            "did not resolve the name",
-        )
+        self.call(calls::resolve(name.clone(), rtype, offline))
     }
 
-    /// The site or the service that a name leads to. `None` also if the daemon is too old to report that.
-    pub(crate) fn web_of(&mut self, name: &Name) -> Option<Web> {
-        self.call_optional(calls::web_of(name.clone()))?
+    /// The site or the service that a name leads to.
+    pub(crate) fn web_of(&mut self, name: &Name) -> Result<Option<Web>> {
+        self.call(calls::web_of(name.clone()))
     }
 
     /// Explains the answer for a name: its page, whether it is final, and which votes are missing.
@@ -130,7 +127,7 @@ impl Client {
 
     /// [`Client::explain`] as data.
     pub(crate) fn explained(&mut self, name: &Name) -> Result<Explained> {
-        self.call_or_explain(calls::explain(name.clone()), "did not explain the name")
+        self.call(calls::explain(name.clone()))
     }
 }
 

@@ -7,7 +7,6 @@ use super::{
 };
 use crate::{
     api::{error::action::ActionError, machines::FIRST_MACHINE, request::Draft},
-    control::calls,
     governance::{
         machines::{Lane, MACHINES_MAX, Machine, MachineList, is_same_name},
         presence::{Presence, is_name},
@@ -15,6 +14,7 @@ use crate::{
     key::{PublicKey, RawKey},
     limits::PERSON_NAME_CHARS_MAX,
     os::platform::Platform,
+    text::people::People,
     text::{plain_text::clean, shell_word::typed_page, shortened},
 };
 
@@ -117,7 +117,7 @@ impl Client {
         options: &RemoveMachineOptions,
     ) -> Result<RemovedMachine> {
         let key = participant::signer(self, page, options.key.as_deref())?;
-        let connections = self.call_optional(calls::connections()).unwrap_or_default();
+        let connections = self.connections(&People::unnamed())?.unwrap_or_default();
         let mut removed = None;
         update_node(self, page, &key, &mut |draft, presence| {
             let club = typed_page(&draft.name);

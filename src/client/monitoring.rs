@@ -93,9 +93,9 @@ impl Client {
         self.call_daemon(calls::stats()).map(|stats| *stats)
     }
 
-    /// The daemon's counters for each of the last 24 hours. `None` if no daemon runs, or it is too old.
-    pub(crate) fn hourly_stats(&mut self) -> Option<Vec<HourReport>> {
-        self.call_optional(calls::day())
+    /// The daemon's counters for each of the last 24 hours.
+    pub(crate) fn hourly_stats(&mut self) -> Result<Vec<HourReport>> {
+        self.call_daemon(calls::day())
     }
 
     /// Returns the newest log lines, of which the daemon keeps a thousand.

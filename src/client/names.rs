@@ -15,9 +15,6 @@ use crate::{
     page::{name::Name, record::RecordType},
 };
 
-/// Describes a daemon that does not know these calls.
-const UNSUPPORTED: &str = "cannot keep names current";
-
 /// A name whose page has only one participant: a name key that this machine keeps.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
@@ -169,7 +166,7 @@ impl Client {
     /// # Errors
     /// If the node cannot be reached, or cannot read its name keys.
     pub fn claimed_names(&mut self) -> Result<Vec<ClaimedName>> {
-        let claims = self.call_or_explain(calls::claims(), UNSUPPORTED)?;
+        let claims = self.call(calls::claims())?;
         claims.into_iter().map(ClaimedName::of).collect()
     }
 
@@ -285,6 +282,6 @@ impl Client {
     }
 
     fn call_about_name(&mut self, call: Call<ClaimReport>) -> Result<ClaimedName> {
-        ClaimedName::of(self.call_or_explain(call, UNSUPPORTED)?)
+        ClaimedName::of(self.call(call)?)
     }
 }

@@ -21,15 +21,15 @@ use crate::{
 };
 
 impl Client {
-    /// The first `count` things that wait for the user, and the number of further things. `None` from an older daemon.
-    pub(crate) fn waiting_notices(&mut self, count: usize) -> Option<(Vec<Notice>, usize)> {
-        let keys = self.own_keys().ok()?;
-        let clubs = self.call_optional(calls::news(keys.clone()))?;
+    /// The first `count` things that wait for the user, and the number of further things.
+    pub(crate) fn waiting_notices(&mut self, count: usize) -> Result<(Vec<Notice>, usize)> {
+        let keys = self.own_keys()?;
+        let clubs = self.call(calls::news(keys.clone()))?;
         let mut waiting: Vec<_> =
             items(&clubs).filter(|(_, item)| item.kind.is_waiting()).collect();
         let more = waiting.len().saturating_sub(count);
         waiting.truncate(count);
-        Some((self.describe_news(&waiting, &keys).ok()?, more))
+        Ok((self.describe_news(&waiting, &keys)?, more))
     }
 
     /// What other pages have lately decided about the pages and names of one key, or by default of the user's keys.
@@ -42,16 +42,15 @@ impl Client {
             return Ok(Vec::new());
         }
 
-        let clubs = self.name_news(&keys);
+        let clubs = self.name_news(&keys)?;
         if clubs.is_empty() {
             return Ok(Vec::new());
         }
         self.describe_news(&Vec::from_iter(items(&clubs)), &keys)
     }
 
-    /// Empty if the daemon is too old.
-    fn name_news(&mut self, keys: &[PublicKey]) -> Vec<ClubNews> {
-        self.call_optional(calls::links::news(keys.to_vec())).unwrap_or_default()
+    fn name_news(&mut self, keys: &[PublicKey]) -> Result<Vec<ClubNews>> {
+        self.call(calls::links::news(keys.to_vec()))
     }
 
     /// The user's public keys. Fails if the user has keys, and none can be read.

@@ -6,8 +6,11 @@ use super::{
     signing,
 };
 use crate::{
+    clock,
+    control::calls,
     id::Id,
     key::{PublicKey, SecretKey},
+    limits::CONTROL_IDLE,
 };
 
 /// The secret key that `--as` names, or the user's only key that is a participant of the page.
@@ -19,7 +22,14 @@ pub(crate) fn signer(client: &mut Client, page: &str, name: Option<&str>) -> Res
         Some(_) => None,
         None => only_participant(client, page)?,
     };
-    signing::signer(client, name.or(found.as_deref()))
+
+    // The user may take long to type a passphrase, and the daemon closes an idle connection.
+    let asked = clock::tick();
+    let key = signing::signer(client, name.or(found.as_deref()))?;
+    if clock::tick().since(asked) > CONTROL_IDLE / 2 {
+        client.disconnect();
+    }
+    Ok(key)
 }
 
 /// The user's keys that are participants of a page.
@@ -28,10 +38,16 @@ pub(crate) fn signer(client: &mut Client, page: &str, name: Option<&str>) -> Res
 /// When the keys cannot be read, or the page is not here.
 pub(crate) fn members(client: &mut Client, page: &str) -> Result<Vec<StoredKey>> {
     let (keys, _) = Keyring::open(client)?.all()?;
+    if keys.is_empty() {
+        return Ok(keys);
+    }
+
+    let authors = keys.iter().map(|key| (page.to_owned(), key.file.public().raw())).collect();
+    let drafts = client.call(calls::drafts(authors))?;
+
     let mut members = Vec::new();
-    for key in keys {
-        let draft = signing::drafted(client, page, &key.file.public(), Vec::new(), 0)?;
-        if draft.takes_part {
+    for (key, draft) in keys.into_iter().zip(drafts) {
+        if draft?.takes_part {
             members.push(key);
         }
     }
@@ -63,8 +79,8 @@ fn only_participant(client: &mut Client, page: &str) -> Result<Option<String>> {
         return Ok(None);
     }
     let mut members: Vec<String> = members(client, page)?.into_iter().map(|key| key.name).collect();
-    // A passphrase may be asked for next, and no connection should be open meanwhile.
-    client.disconnect();
+    // A passphrase may be asked for next, and other commands should not wait for it.
+    client.release_data_dir();
     match &members[..] {
         [_] => Ok(members.pop()),
         [] => Err(ClientError::refused(format!(

@@ -4,7 +4,7 @@ use std::{net::SocketAddr, time::Duration};
 
 use super::{
     dht_entry,
-    error::{ClientError, ErrorKind, Result},
+    error::{ClientError, Result},
     key_prefix, report_fields as field,
     session::Client,
     signing::{self, Acquaintances},
@@ -81,7 +81,7 @@ impl Client {
     pub fn peers(&mut self) -> Result<Peers> {
         let PeerList { node, network, peers, known: disconnected, liars, .. } = self.peer_list()?;
         let known = Acquaintances::with_keys(self);
-        let connections = self.connections(known.people());
+        let connections = self.connections(known.people())?;
         Ok(Peers {
             node,
             listening: network.listening,
@@ -97,16 +97,7 @@ impl Client {
 
     /// [`Client::peers`] with all that the daemon reports.
     pub(crate) fn peer_list(&mut self) -> Result<PeerList> {
-        self.require_daemon()?;
-        match self.call(calls::peers()) {
-            // A daemon without peers refuses this call as well. An older daemon answers it.
-            Err(error) if error.kind() == ErrorKind::Unreachable => {
-                self.disconnect();
-                self.call_daemon(calls::connections())?;
-                Err(self.explain_old_daemon(error, "listed no peers"))
-            }
-            result => result,
-        }
+        self.call_daemon(calls::peers())
     }
 
     /// Connects the running daemon to another node, and remembers that node.
@@ -143,11 +134,10 @@ impl Client {
         self.call_daemon(calls::connect(to))
     }
 
-    /// The daemon's connections, with the names that this user knows. `None` if the daemon is too old to report them.
-    pub(crate) fn connections(&mut self, known: &People) -> Option<Connections> {
-        self.require_daemon().ok()?;
-        let connections = self.call_optional(calls::connections())?;
-        Some(connections.named(|key| known.known(key).map(str::to_owned)))
+    /// The daemon's connections, with the names that this user knows. `None` without a daemon, or if peers are off.
+    pub(crate) fn connections(&mut self, known: &People) -> Result<Option<Connections>> {
+        let connections = self.call(calls::connections())?;
+        Ok(connections.map(|all| all.named(|key| known.known(key).map(str::to_owned))))
     }
 }
 

@@ -140,8 +140,7 @@ impl Client {
         key: &SecretKey,
         owners: Vec<Owner>,
     ) -> Result<RequestDraft> {
-        let draft =
-            self.call_about_proposals(calls::draft_request(page, key.public().raw(), owners))?;
+        let draft = self.call(calls::draft_request(page, key.public().raw(), owners))?;
         if draft.takes_part {
             return Err(ClientError::AlreadyParticipant {
                 key: key.public().to_string(),
@@ -174,7 +173,7 @@ impl Client {
         let mut report = Err(ClientError::UnexpectedResponse);
         for petition in petitions {
             let signed = Rdata(petition.bytes().into());
-            report = Ok(self.call_about_proposals(calls::send_petition(signed))?);
+            report = Ok(self.call(calls::send_petition(signed))?);
         }
 
         if draft.is_demonstration {
@@ -192,8 +191,7 @@ impl Client {
         let gives_up_at = clock::tick() + patience;
         loop {
             let is_searching = self.daemon_runs()? && dht_entry::permit(self, Some(page), false);
-            let joining =
-                self.call_about_proposals(calls::fetch_for_request(name.clone(), page))?;
+            let joining = self.call(calls::fetch_for_request(name.clone(), page))?;
             let Some(joining) = joining.filter(|it| it.state() != JoinState::Fetched) else {
                 return Ok(());
             };
@@ -238,7 +236,7 @@ impl Client {
             let refusal = Refusal::sign(&report.page_id, &refusing, key).map_err(|refusal| {
                 ClientError::refused(format!("the petition cannot be refused: {refusal}"))
             })?;
-            match self.call_about_proposals(calls::refuse_petition(Rdata(refusal.bytes().into()))) {
+            match self.call(calls::refuse_petition(Rdata(refusal.bytes().into()))) {
                 // Version 0.3 decides each part by itself.
                 Err(error) if !is_waiting => return Err(error),
                 result => results.push(result),
@@ -253,7 +251,7 @@ impl Client {
     /// # Errors
     /// If the page is not on this machine.
     pub fn petitions(&mut self, page: &str, all: bool) -> Result<PetitionList> {
-        self.call_about_proposals(calls::petitions(page, all))
+        self.call(calls::petitions(page, all))
     }
 
     /// Lists the petitions that were made on this machine.
@@ -261,7 +259,7 @@ impl Client {
     /// # Errors
     /// If the node cannot be reached.
     pub fn own_petitions(&mut self) -> Result<Vec<Petition>> {
-        self.call_about_proposals(calls::own_petitions())
+        self.call(calls::own_petitions())
     }
 
     /// Finds a petition by its id, or the first six or more digits.
@@ -297,7 +295,7 @@ impl Client {
     /// Finds a petition, and verifies its author's signature.
     pub(super) fn signed_petition(&mut self, id: &str) -> Result<(Petition, SignedPetition)> {
         let prefix = parse::prefix(id).map_err(ClientError::invalid)?;
-        let (petition, signed) = self.call_about_proposals(calls::petition(&prefix))?;
+        let (petition, signed) = self.call(calls::petition(&prefix))?;
         let signed = SignedPetition::admit(&signed.0).map_err(|refusal| {
             ClientError::refused(format!(
                 "the petition {} is not valid: \

@@ -19,22 +19,19 @@ use crate::{
     },
 };
 
-/// Describes a daemon that does not know these calls.
-const UNSUPPORTED: &str = "did not check its files";
-
 impl Client {
     pub(crate) fn check_files(&mut self) -> Result<FilesReport> {
-        self.call_or_explain(calls::check_files(), UNSUPPORTED)
+        self.call(calls::check_files())
     }
 
     /// Goes on without a lost file.
     pub(crate) fn reset_file(&mut self, name: String) -> Result<FilesReport> {
-        self.call_or_explain(calls::reset_file(name), UNSUPPORTED)
+        self.call(calls::reset_file(name))
     }
 
     /// Forgets the steps after a restore.
     pub(crate) fn dismiss_restore(&mut self) -> Result<FilesReport> {
-        self.call_or_explain(calls::dismiss_restore(), UNSUPPORTED)
+        self.call(calls::dismiss_restore())
     }
 
     /// Takes the lost files from a backup, and returns their names. A running daemon uses them after its next start.

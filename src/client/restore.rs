@@ -500,7 +500,7 @@ fn hosting(
     let known = Acquaintances::of(client);
     let mut found = Vec::new();
     // `djdns name claim` moves a claimed name.
-    let claims = client.call(calls::claims()).unwrap_or_default();
+    let claims = client.call(calls::claims())?;
     let is_claimed =
         |page: &PageSummary| claims.iter().any(|claim| claim.page.to_string() == page.page_id);
     for page in pages.into_iter().filter(|page| page.damaged.is_none() && !is_claimed(page)) {

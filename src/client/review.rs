@@ -2,7 +2,7 @@
 
 use std::collections::HashMap;
 
-use super::{Client, Result};
+use super::{Client, ClientError, Result};
 use crate::{
     api::{
         proposal::Voted,
@@ -48,30 +48,42 @@ impl From<Vec<Review>> for Reviews {
 
 impl Client {
     /// Whether enough nodes of a page can sign, now or when they are next online.
-    pub(crate) fn can_be_sealed(&mut self, page: &str) -> bool {
-        self.machines_of(page).is_some_and(|page| !page.seal.is_blocked())
+    pub(crate) fn can_be_sealed(&mut self, page: &str) -> Result<bool> {
+        Ok(!self.machines_of(page)?.seal.is_blocked())
     }
 
-    /// How far the next seal of a page is. `None` if the daemon is too old for that.
-    pub(crate) fn machines_of(&mut self, page: &str) -> Option<PageMachines> {
-        self.page_machines(MachinesOf::Page(page.to_owned())).pages.pop()
+    /// How far the next seal of a page is.
+    pub(crate) fn machines_of(&mut self, page: &str) -> Result<PageMachines> {
+        let mut machines = self.page_machines(MachinesOf::Page(page.to_owned()))?;
+        machines.pages.pop().ok_or(ClientError::UnexpectedResponse)
     }
 
-    /// The machines of pages, as this node sees them. Empty if the daemon is too old for that.
-    pub(crate) fn page_machines(&mut self, of: MachinesOf) -> Machines {
-        self.call_optional(calls::machines(of)).unwrap_or_default()
+    /// The machines of pages, as this node sees them.
+    pub(crate) fn page_machines(&mut self, of: MachinesOf) -> Result<Machines> {
+        self.call(calls::machines(of))
     }
 
-    /// Describes proposals, batches and petitions of a page. The result is empty if the daemon is too old for that.
-    pub(crate) fn reviews(&mut self, page: &str, ids: impl IntoIterator<Item = Id>) -> Reviews {
+    /// Describes proposals, batches and petitions of a page.
+    pub(crate) fn reviews(
+        &mut self,
+        page: &str,
+        ids: impl IntoIterator<Item = Id>,
+    ) -> Result<Reviews> {
         self.reviews_for(page, &Vec::from_iter(ids), &[])
     }
 
     /// [`Client::reviews`] with the votes of `viewers`.
-    pub(crate) fn reviews_for(&mut self, page: &str, ids: &[Id], viewers: &[RawKey]) -> Reviews {
-        let part =
-            |ids: &[Id]| self.call_optional(calls::reviews(page, ids.to_vec(), viewers.to_vec()));
-        ids.chunks(REVIEWS_MAX).map_while(part).flatten().collect::<Vec<_>>().into()
+    pub(crate) fn reviews_for(
+        &mut self,
+        page: &str,
+        ids: &[Id],
+        viewers: &[RawKey],
+    ) -> Result<Reviews> {
+        let mut reviews = Vec::new();
+        for part in ids.chunks(REVIEWS_MAX) {
+            reviews.extend(self.call(calls::reviews(page, part.to_vec(), viewers.to_vec()))?);
+        }
+        Ok(reviews.into())
     }
 
     /// Describes `count` proposals of a batch, beginning with number `from`. Also returns the size of the batch.
@@ -82,15 +94,12 @@ impl Client {
         from: usize,
         count: usize,
     ) -> Result<(Vec<Review>, usize)> {
-        self.call_or_explain(
-            calls::batch_members(page, batch, from, count),
-            "cannot describe batches",
-        )
+        self.call(calls::batch_members(page, batch, from, count))
     }
 
-    /// The proposals that these keys have voted on lately. Empty if the daemon is too old for that.
-    pub(crate) fn voted(&mut self, keys: Vec<RawKey>) -> Vec<Voted> {
-        self.call_optional(calls::voted(keys)).unwrap_or_default()
+    /// The proposals that these keys have voted on lately.
+    pub(crate) fn voted(&mut self, keys: Vec<RawKey>) -> Result<Vec<Voted>> {
+        self.call(calls::voted(keys))
     }
 
     /// Describes the final changes of a page, newest first, from the seals below a height.
@@ -101,9 +110,6 @@ impl Client {
         count: usize,
         is_recent: bool,
     ) -> Result<Timeline<Review>> {
-        self.call_or_explain(
-            calls::timeline(page, below, count, is_recent),
-            "cannot describe the history",
-        )
+        self.call(calls::timeline(page, below, count, is_recent))
     }
 }

@@ -9,7 +9,7 @@ use std::{
 };
 
 use super::{
-    error::{ClientError, ErrorKind, Result},
+    error::{ClientError, Result},
     options::Options,
     ui::{Progress, Silent, Ui},
 };
@@ -22,12 +22,12 @@ use crate::{
     clock,
     config::{self, Config, paths},
     control::{
-        calls::{self, Call},
+        calls::{self, Call, any_version},
         client::{self, Client as Connection},
         server::Session,
         socket_path,
     },
-    daemon,
+    daemon::handlers::session::NodeSession,
     limits::{BEACON_RECORD_LETTERS, CONTROL_SILENCE, PEERS_PORT},
     node::{
         self, Node,
@@ -35,6 +35,7 @@ use crate::{
     },
     os::{path_error, platform::Platform},
     store::StoreError,
+    text::error::client::OLDER_DAEMON,
     util::mutex::lock,
 };
 
@@ -50,6 +51,8 @@ pub struct Client {
     may_create: bool,
     /// Whether the client runs inside the daemon, where it has one lasting session and none of a user's files.
     is_in_daemon: bool,
+    /// The program with which an older daemon is restarted, if the user agrees. The user is asked only once.
+    restart_offer: Option<PathBuf>,
     /// Shared with the clients that [`Client::sharing_link`] makes.
     link: Arc<Mutex<Option<Link>>>,
 }
@@ -110,6 +113,8 @@ fn nothing_in(dir: &Path) -> ClientError {
 
 /// The node that answers requests.
 enum Link {
+    /// The daemon of the data directory, before its version is checked.
+    Unchecked(Connection),
     /// The daemon of the data directory.
     Daemon(Connection),
     /// This process, which opened the data directory itself or is the daemon.
@@ -117,6 +122,9 @@ enum Link {
 }
 
 /// Sends a call to the daemon of a data directory, and never opens that directory. `None` if no daemon can be reached.
+///
+/// The version is not checked, so that a daemon of any version can be found, stopped and replaced. The call has to be one whose
+/// request and answer are the same in the released versions.
 pub(crate) fn call_daemon_at<T>(data_dir: &Path, call: Call<T>) -> Option<Result<T, Failure>> {
     let mut connection = Connection::connect(data_dir).ok()??;
     Some(call.send(|request| connection.ask(&request, &mut |_, _, _| {})))
@@ -124,7 +132,7 @@ pub(crate) fn call_daemon_at<T>(data_dir: &Path, call: Call<T>) -> Option<Result
 
 /// The status of the daemon of a data directory. `None` if no daemon can be reached.
 pub(crate) fn daemon_status(data_dir: &Path) -> Option<Result<Status, Failure>> {
-    call_daemon_at(data_dir, calls::status())
+    call_daemon_at(data_dir, any_version::status())
 }
 
 /// The source of a setting that the configuration file has.
@@ -134,7 +142,7 @@ impl Client {
     /// Creates a client with the [`Silent`] user interface. Opens nothing yet.
     pub fn new(options: Options) -> Client {
         let (ui, link) = (Arc::new(Silent), Arc::default());
-        Client { options, ui, may_create: false, is_in_daemon: false, link }
+        Client { options, ui, may_create: false, is_in_daemon: false, restart_offer: None, link }
     }
 
     /// A client inside the daemon. It has no keys, and reads no configuration and no other file of a user.
@@ -251,17 +259,74 @@ impl Client {
     }
 
     fn ask(&mut self, request: Request) -> Result<Answer> {
+        self.connect_or_restart()?;
+
         let mut progress = self.progress();
         let on_progress = &mut |label: &str, done, total| progress.update(label, done, total);
+        match &mut *lock(&self.link) {
+            Some(Link::Daemon(connection)) => Ok(connection.ask(&request, on_progress)?),
+            Some(Link::Direct(session)) => Ok(session.handle(request, on_progress)?),
+            Some(Link::Unchecked(_)) | None => Err(ClientError::UnexpectedResponse),
+        }
+    }
+
+    /// Connects to the node. With an older daemon, it offers the restart.
+    fn connect_or_restart(&mut self) -> Result<()> {
+        let result = self.connect_to_current();
+        if !matches!(result, Err(ClientError::OlderDaemon)) || !self.ui.can_confirm() {
+            return result;
+        }
+        let Some(program) = self.restart_offer.take() else { return result };
+
+        if !self.confirm(&format!("{OLDER_DAEMON}\nRestart the daemon now?"))? {
+            return result;
+        }
+        self.restart_daemon(&program)?;
+        self.connect_to_current()
+    }
+
+    /// Connects to the node, and checks the version of a daemon once for each connection.
+    pub(super) fn connect_to_current(&self) -> Result<()> {
         let mut slot = lock(&self.link);
-        let link = match &mut *slot {
+        let link = match slot.take() {
             Some(link) => link,
-            empty => empty.insert(self.open_link(on_progress)?),
+            None => {
+                let mut progress = self.progress();
+                self.open_link(&mut |label, done, total| progress.update(label, done, total))?
+            }
         };
-        Ok(match link {
-            Link::Daemon(client) => client.ask(&request, on_progress)?,
-            Link::Direct(session) => session.handle(request, on_progress)?,
-        })
+
+        *slot = Some(match link {
+            Link::Unchecked(mut connection) => {
+                self.check_version(&mut connection)?;
+                Link::Daemon(connection)
+            }
+            link => link,
+        });
+        Ok(())
+    }
+
+    fn check_version(&self, connection: &mut Connection) -> Result<()> {
+        match connection.greet()? {
+            Some(version) if !is_older(&version, env!("CARGO_PKG_VERSION")) => Ok(()),
+            Some(_) => Err(ClientError::OlderDaemon),
+            // A daemon that is ending closes the connection too, but does not report its status afterwards.
+            None => self.status_of_any_version().and(Err(ClientError::OlderDaemon)),
+        }
+    }
+
+    /// The released report of the daemon, which all versions send.
+    pub(crate) fn status_of_any_version(&self) -> Result<Status> {
+        let Some(mut connection) = self.connect_to_daemon()? else {
+            return Err(ClientError::NoDaemon { data_dir: self.data_dir()? });
+        };
+
+        Ok(any_version::status().send(|request| connection.ask(&request, &mut |_, _, _| {}))?)
+    }
+
+    /// Lets the next call offer to restart an older daemon as `program`. `None` withdraws the offer.
+    pub(crate) fn offer_restart(&mut self, program: Option<PathBuf>) {
+        self.restart_offer = program;
     }
 
     /// Sends a call that only a running daemon can answer.
@@ -273,17 +338,6 @@ impl Client {
         self.call(call)
     }
 
-    /// Sends a call whose reply the action can do without. After a failure the next call connects again, because a daemon of an
-    /// older version closes the connection on a request that it does not know.
-    pub(crate) fn call_optional<T>(&mut self, call: Call<T>) -> Option<T> {
-        self.call(call).inspect_err(|_| self.disconnect()).ok()
-    }
-
-    /// Sends a call that a daemon of an older version does not know. `outcome` is for [`Client::explain_old_daemon`].
-    pub(crate) fn call_or_explain<T>(&mut self, call: Call<T>, outcome: &str) -> Result<T> {
-        self.call(call).map_err(|error| self.explain_old_daemon(error, outcome))
-    }
-
     /// Connects to the daemon, or fails with [`ClientError::NoDaemon`].
     pub(crate) fn require_daemon(&mut self) -> Result<()> {
         match self.daemon_runs()? {
@@ -292,37 +346,28 @@ impl Client {
         }
     }
 
-    /// Explains the failure of a request that a daemon of an older version does not know. Such a daemon closes the
-    /// connection. `outcome` continues a sentence that begins with "the daemon".
-    pub(crate) fn explain_old_daemon(&mut self, error: ClientError, outcome: &str) -> ClientError {
-        if error.kind() != ErrorKind::Unreachable {
-            return error;
-        }
-        self.disconnect();
-        match self.call_daemon(calls::status()) {
-            Ok(_) => ClientError::refused(format!(
-                "the daemon {outcome}\nIt may be an older version of djdns. Restart it, then run this command again"
-            )),
-            Err(_) => error,
-        }
-    }
-
     /// Whether a daemon runs. Connects to it, but neither creates nor opens a data directory.
     ///
     /// # Errors
     /// When a daemon listens, but cannot be reached.
     pub fn daemon_runs(&mut self) -> Result<bool> {
-        if !self.is_in_daemon && !matches!(*lock(&self.link), Some(Link::Daemon(_))) {
-            let (dir, from) = self.data_dir_from()?;
-            let mut client =
-                Connection::connect(&dir).map_err(|error| unreachable(&dir, &error))?;
-            if client.is_none() && node::is_new(&dir) {
-                client = self.service(from).and_then(Result::ok);
-            }
-            let Some(client) = client else { return Ok(false) };
-            *lock(&self.link) = Some(Link::Daemon(client));
+        if !self.is_in_daemon
+            && !matches!(*lock(&self.link), Some(Link::Unchecked(_) | Link::Daemon(_)))
+        {
+            let Some(client) = self.connect_to_daemon()? else { return Ok(false) };
+            *lock(&self.link) = Some(Link::Unchecked(client));
         }
         Ok(true)
+    }
+
+    /// A new connection to the daemon. `None` if no daemon runs.
+    pub(super) fn connect_to_daemon(&self) -> Result<Option<Connection>> {
+        let (dir, from) = self.data_dir_from()?;
+        let connection = Connection::connect(&dir).map_err(|error| unreachable(&dir, &error))?;
+        if connection.is_none() && node::is_new(&dir) {
+            return Ok(self.service(from).and_then(Result::ok));
+        }
+        Ok(connection)
     }
 
     /// The node key as reports write it. `None` if the node has no usable key or cannot be reached.
@@ -347,10 +392,10 @@ impl Client {
         let (dir, from) = self.data_dir_from()?;
         let connected = Connection::connect(&dir).map_err(|error| unreachable(&dir, &error))?;
         match connected {
-            Some(client) => Ok(Link::Daemon(client)),
+            Some(client) => Ok(Link::Unchecked(client)),
             // To read from a directory that does not exist is a typing error, or comes too early.
             None if !self.may_create && node::is_new(&dir) => match self.service(from) {
-                Some(Ok(client)) => Ok(Link::Daemon(client)),
+                Some(Ok(client)) => Ok(Link::Unchecked(client)),
                 Some(Err(_)) => {
                     Err(ActionError::PagesInService { dir, service: SERVICE, is_readable: false }
                         .into())
@@ -384,7 +429,7 @@ impl Client {
             }
             clock::pause(LOCK_PAUSE);
             match Connection::connect(dir) {
-                Ok(Some(client)) => return Ok(Link::Daemon(client)),
+                Ok(Some(client)) => return Ok(Link::Unchecked(client)),
                 Err(error) if client::is_silence(&error) => {
                     return Err(unreachable(dir, &error).into());
                 }
@@ -402,10 +447,17 @@ impl Client {
         }
     }
 
+    /// Lets other commands use a data directory that this process has opened. A connection to the daemon stays.
+    pub(crate) fn release_data_dir(&mut self) {
+        if matches!(*lock(&self.link), Some(Link::Direct(_))) {
+            self.disconnect();
+        }
+    }
+
     /// Takes the connection to the daemon out of this client. The next request connects again.
     pub(crate) fn take_daemon_connection(&mut self) -> Option<Connection> {
         match lock(&self.link).take()? {
-            Link::Daemon(connection) => Some(connection),
+            Link::Unchecked(connection) | Link::Daemon(connection) => Some(connection),
             Link::Direct(_) => None,
         }
     }
@@ -422,7 +474,7 @@ impl Client {
         for notice in node.notices_beside_damage() {
             self.hint(notice);
         }
-        Link::Direct(daemon::session(node))
+        Link::Direct(Box::new(NodeSession::in_process(node)))
     }
 
     /// Asks the user a yes-or-no question. Disconnects first, because the reply may take long.
@@ -440,6 +492,14 @@ impl Client {
     pub(crate) fn suggest(&self, command: &str) {
         self.ui.suggest(command);
     }
+}
+
+/// Compares two versions by their numbers. A daemon of a later version still serves this client.
+fn is_older(version: &str, than: &str) -> bool {
+    let numbers = |version: &str| -> Vec<u64> {
+        version.split(['.', '-', '+']).map_while(|part| part.parse().ok()).collect()
+    };
+    numbers(version) < numbers(than)
 }
 
 /// Reads a variable of the process's environment.
@@ -461,6 +521,12 @@ mod tests {
         ) -> Result<Answer, Failure> {
             Ok(Answer::CacheFlushed { removed: 3 })
         }
+    }
+
+    #[test]
+    fn versions_are_compared_by_their_numbers() {
+        assert!(is_older("0.5.0", "0.5.1") && is_older("0.9.0", "0.10.0"));
+        assert!(!is_older("0.5.0", "0.5.0") && !is_older("1.0.0-rc.1", "0.5.0"));
     }
 
     #[test]

@@ -13,7 +13,7 @@ use crate::{
     api::{
         error::{
             action::{ActionError, FullSlots, MoreSlots, Sealing},
-            owner::OwnerNote,
+            submit::SubmitError,
         },
         excerpt::{ExcerptOf, Subject},
         proposal::ProposalState,
@@ -200,7 +200,7 @@ impl Acquaintances {
         Acquaintances::with(client, names)
     }
 
-    fn shortened(self) -> Acquaintances {
+    pub fn shortened(self) -> Acquaintances {
         Acquaintances(self.0.shortened())
     }
 
@@ -223,14 +223,14 @@ impl Acquaintances {
         known.unwrap_or_else(|| Acquaintances::of(client))
     }
 
-    /// The user's names, and the people of one page. `None` from an older daemon.
+    /// The user's names, and the people of one page.
     fn on_page(client: &mut Client, page: &str) -> Option<Acquaintances> {
         let excerpt = client.call(calls::excerpt(ExcerptOf::only(page, Subject::People))).ok()?;
         Some(Acquaintances::with(client, excerpt.people?).shortened())
     }
 
     /// The names that this user knows, and then the names that people give themselves.
-    fn with(client: &Client, names: Vec<(String, String)>) -> Acquaintances {
+    pub fn with(client: &Client, names: Vec<(String, String)>) -> Acquaintances {
         let demo = demo::people().map(|(name, key)| (key, format!("{DEMO}{name}")));
         let own = Keyring::open(client).and_then(|ring| ring.all()).unwrap_or_default();
         let own = own.0.into_iter().map(|stored| (stored.file.public(), stored.name));
@@ -292,22 +292,36 @@ pub(crate) fn draft(
     slots: usize,
 ) -> Result<Draft> {
     let draft = drafted(client, page, author, owners, slots)?;
-    if !draft.takes_part {
-        let key = author.to_string();
-        if let Some(waiting) = participant::waiting(client, draft.page, Some(*author))? {
-            let petition = waiting.id;
-            return Err(ClientError::AdmissionPending { page: draft.name.to_string(), petition });
-        }
-        return Err(ClientError::NotParticipant {
-            key: Acquaintances::of(client).name(&key).unwrap_or(&key).to_owned(),
-            page: draft.name.to_string(),
-            command_page: typed(page).to_string(),
-        });
-    }
+    require_participant(client, page, author, &draft)?;
+
     if slots > 0 && draft.slots.is_empty() {
         return Err(full(client, page, &draft)?);
     }
     Ok(draft)
+}
+
+/// Fails unless the author of a draft is a participant.
+pub(super) fn require_participant(
+    client: &mut Client,
+    page: &str,
+    author: &PublicKey,
+    draft: &Draft,
+) -> Result<()> {
+    if draft.takes_part {
+        return Ok(());
+    }
+
+    if let Some(waiting) = participant::waiting(client, draft.page, Some(*author))? {
+        let petition = waiting.id;
+        return Err(ClientError::AdmissionPending { page: draft.name.to_string(), petition });
+    }
+
+    let key = author.to_string();
+    Err(ClientError::NotParticipant {
+        key: Acquaintances::of(client).name(&key).unwrap_or(&key).to_owned(),
+        page: draft.name.to_string(),
+        command_page: typed(page).to_string(),
+    })
 }
 
 /// [`draft`] for changes of names, which never take the author's last free slot.
@@ -495,57 +509,27 @@ fn ballots_in_sequence(
     parts.enumerate().map(ballot).collect()
 }
 
-/// Signs and submits one choice on several operations or batches.
-pub(crate) fn cast(
-    client: &mut Client,
-    page: &str,
-    key: &SecretKey,
-    targets: &[Id],
-    choice: Choice,
-    reason: &str,
-) -> Result<()> {
-    let targets = with_companions(client, page, targets, choice);
-    let made = submit_made(client, &mut |client| {
-        let draft = draft(client, page, &key.public(), Vec::new(), 0)?;
-        ballots(&draft, key, targets.clone(), choice, reason)
-    });
-    made.map(drop)
-}
-
-/// The targets of a vote, with the changes of owners' records that belong to them (G15).
-fn with_companions(client: &mut Client, page: &str, targets: &[Id], choice: Choice) -> Vec<Id> {
-    let mut all = targets.to_vec();
-    // A longer list comes from a program, which has listed all operations.
-    if targets.len() <= BALLOT_ROWS_MAX {
-        let found = client.call_optional(calls::owners::companions(page, targets.to_vec()));
-        for companion in found.unwrap_or_default() {
-            if companion.can_pass_alone && choice == Choice::Approve {
-                continue;
-            }
-
-            all.push(companion.id);
-            if companion.before != companion.after {
-                client.note(client.about_owner(&OwnerNote::VoteCovers(companion)));
-            }
-        }
-    }
-    all
-}
-
 fn sign(page: &Id, body: Body, key: &SecretKey) -> Result<Statement> {
     Statement::sign(page, body, key).map_err(ClientError::refused)
 }
 
 /// Submits statements. When this returns, all are on disk, or none was accepted.
 fn submit_for(client: &mut Client, petition: Option<Id>, statements: &[Statement]) -> Result<()> {
-    client.require_reports()?;
-    let statements = statements.iter().map(|statement| Rdata(statement.bytes().into())).collect();
     let call = match petition {
-        Some(petition) => calls::take_up(petition, statements),
-        None => calls::submit(statements),
+        Some(petition) => calls::take_up(petition, encode(statements)),
+        None => calls::submit(encode(statements)),
     };
 
-    client.call(call)?.map_err(|error| error.failure(Acquaintances::of(client).people()).into())
+    client.call(call)?.map_err(|error| explain_refusal(client, &error))
+}
+
+pub(super) fn encode(statements: &[Statement]) -> Vec<Rdata> {
+    statements.iter().map(|statement| Rdata(statement.bytes().into())).collect()
+}
+
+/// The error of a refused submission, with the names of people.
+pub(super) fn explain_refusal(client: &mut Client, error: &SubmitError) -> ClientError {
+    error.failure(Acquaintances::of(client).people()).into()
 }
 
 /// Makes and submits statements, again if another command of the same author was faster.
@@ -568,15 +552,22 @@ pub(crate) fn submit_made_for(
     petition: Option<Id>,
     make: &mut dyn FnMut(&mut Client) -> Result<Vec<Statement>>,
 ) -> Result<Vec<Statement>> {
-    for _ in 1..OVERTAKEN_MAX {
+    retry_overtaken(|| {
         let statements = make(client)?;
-        match submit_for(client, petition, &statements) {
+        submit_for(client, petition, &statements)?;
+        Ok(statements)
+    })
+}
+
+/// Repeats an attempt to submit statements while another command of the same author is faster.
+pub(super) fn retry_overtaken<T>(mut attempt: impl FnMut() -> Result<T>) -> Result<T> {
+    for _ in 1..OVERTAKEN_MAX {
+        match attempt() {
             Err(ClientError::Failed(Failure { kind: FailureKind::Overtaken, .. })) => {}
-            done => return done.map(|()| statements),
+            result => return result,
         }
     }
-    let statements = make(client)?;
-    submit_for(client, petition, &statements).map(|()| statements)
+    attempt()
 }
 
 #[cfg(test)]

@@ -1,6 +1,6 @@
 //! The state of the node, and what needs attention.
 
-pub(super) mod older;
+pub(crate) mod older;
 
 use std::{
     net::SocketAddr,
@@ -8,7 +8,7 @@ use std::{
 };
 
 use super::{
-    error::{ErrorKind, Result},
+    error::{ClientError, Result},
     hooks::ClientHooks,
     keys::ring::Keyring,
     session::{Client, environment},
@@ -21,16 +21,14 @@ use crate::{
         problem::{
             DaemonProblem, PeerProblem, Problem, ProblemArea, ProblemKind, Remedy, SettingProblem,
         },
-        report::{self, Removed, Superseded, connections::Connections},
+        report::{Removed, Superseded, connections::Connections},
         status::NodeStatus,
     },
-    clock,
     config::paths,
     control::calls,
     features::gateway::api::https::HttpsReport,
     hooks::Features,
     id::Id,
-    limits::CONTROL_SILENCE,
     page::name::Name,
     text::{
         people::Describe,
@@ -80,8 +78,7 @@ pub(crate) struct UserStatus {
     pub superseded: Vec<Superseded>,
     /// The pages in which a key of the user no longer takes part.
     pub removed: Vec<Removed>,
-    /// `None` if the daemon is too old to know them.
-    pub setbacks: Option<Vec<OwnProposal>>,
+    pub setbacks: Vec<OwnProposal>,
     pub connections: Option<Connections>,
     pub web: Option<SocketAddr>,
     /// `None` unless the daemon serves https.
@@ -96,29 +93,14 @@ impl Status {
 }
 
 impl Client {
-    /// The released report, which daemons of all versions send.
-    pub(crate) fn node_status(&mut self) -> Result<report::Status> {
-        self.call(calls::status())
-    }
-
     /// The state of the node, without what depends on the user's keys and settings.
-    pub(crate) fn node_problems(&mut self) -> Result<NodeStatus> {
-        let begun = clock::tick();
-        let result = self.call(calls::problems());
-        // An older daemon closes the connection at once. A stuck daemon must not be waited for twice.
-        let was_silent = clock::tick().since(begun) >= CONTROL_SILENCE / 2;
-        match result {
-            Err(error) if error.kind() == ErrorKind::Unreachable && !was_silent => {
-                self.disconnect();
-                older::read(self.node_status()?)
-            }
-            result => result,
-        }
+    pub(crate) fn node_status(&mut self) -> Result<NodeStatus> {
+        self.call(calls::status())
     }
 
     /// The problem if this machine's system refuses to send to other nodes.
     pub(crate) fn refused_sends(&mut self) -> Option<Problem> {
-        self.node_problems().ok()?.problems.into_iter().find(|problem| {
+        self.node_status().ok()?.problems.into_iter().find(|problem| {
             matches!(
                 problem.kind,
                 ProblemKind::Peers(PeerProblem::SendsRefused { .. })
@@ -130,19 +112,27 @@ impl Client {
     /// [`Client::refused_sends`], or else a firewall rule that keeps other nodes out.
     pub(crate) fn network_obstacle(&mut self) -> Option<Problem> {
         self.refused_sends().or_else(|| {
-            self.node_problems().ok()?.problems.into_iter().find(|problem| {
+            self.node_status().ok()?.problems.into_iter().find(|problem| {
                 matches!(problem.kind, ProblemKind::Daemon(DaemonProblem::FirewallBlocks { .. }))
             })
         })
     }
 
-    /// Returns the state of the node. Works without a daemon.
+    /// Returns the state of the node. Works without a daemon. An older daemon is a problem, and its own problems are sentences.
     ///
     /// # Errors
     /// If there is no data directory, or the daemon cannot be reached.
     pub fn status(&mut self) -> Result<Status> {
         use ProblemArea::*;
-        let (UserStatus { node, web, .. }, known) = self.user_status()?;
+        let (node, web, known) = match self.user_status() {
+            Ok((UserStatus { node, web, .. }, known)) => (node, web, known),
+            Err(ClientError::OlderDaemon) => {
+                let node = older::read(&self.status_of_any_version()?)?;
+                (node, None, Acquaintances::with(self, Vec::new()))
+            }
+            Err(error) => return Err(error),
+        };
+
         let areas: [&[_]; 6] =
             [&[Upstreams], &[Peers], &[Daemon], &[Sealing], &[Freshness], &[Storage, General]];
         let notices = areas.into_iter().flat_map(|areas| in_areas(&node.problems, areas));
@@ -172,8 +162,7 @@ impl Client {
 
     /// [`Client::status`] with all that the node reports, and the names that the user knows.
     pub(crate) fn user_status(&mut self) -> Result<(UserStatus, Acquaintances)> {
-        let (mut node, mut superseded, mut removed) =
-            (self.node_problems()?, Vec::new(), Vec::new());
+        let (mut node, mut superseded, mut removed) = (self.node_status()?, Vec::new(), Vec::new());
         let (keys, errors) = Keyring::open(self).and_then(|ring| ring.all()).unwrap_or_default();
         let unusable =
             errors.iter().map(|error| ProblemKind::KeyUnusable { cause: error.to_string() });
@@ -185,42 +174,31 @@ impl Client {
                 removed.extend(own.removed);
             }
         }
-        let setbacks = self.setbacks(None).ok();
+        let setbacks =
+            self.setbacks_of(keys.iter().map(|key| key.file.public().raw()).collect())?;
         let news = removed
             .iter()
             .map(|one: &Removed| ProblemKind::KeyRemoved { selector: one.page.clone() });
-        let news = news.chain(setback_problems(setbacks.as_deref(), &superseded));
+        let news = news.chain(setbacks.iter().map(setback_problem));
         node.problems.extend(news.map(|kind| Problem::new(kind).with(Remedy::ShowInbox)));
         let unused = unused_settings(self, &node);
         node.problems.extend(unused.into_iter().map(Problem::from));
         node.problems.extend(Features::machine_problems(node.data_dir.as_ref()));
         node.problems.sort_by_key(Problem::area);
         let known = Acquaintances::with_keys(self);
-        let connections = node.peers.as_ref().and_then(|_| self.connections(known.people()));
-        let web = node.daemon.and_then(|_| self.gateway_address());
-        let https = node.daemon.and_then(|_| self.https_report());
+        let connections = self.connections(known.people())?;
+        let web = self.gateway_address()?;
+        let https = self.https_report()?;
         Ok((UserStatus { node, superseded, removed, setbacks, connections, web, https }, known))
     }
 }
 
-fn setback_problems(
-    setbacks: Option<&[OwnProposal]>,
-    superseded: &[Superseded],
-) -> Vec<ProblemKind> {
-    let kind = |own: &OwnProposal| {
-        let selector = own.change.page.name.to_string();
-        match own.setback {
-            Setback::Outranked | Setback::Superseded => {
-                ProblemKind::ProposalSuperseded { selector }
-            }
-            _ => ProblemKind::ProposalSetBack { selector },
-        }
-    };
-    let older = |one: &Superseded| ProblemKind::ProposalSuperseded { selector: one.page.clone() };
-    setbacks.map_or_else(
-        || superseded.iter().map(older).collect(),
-        |all| all.iter().map(kind).collect(),
-    )
+fn setback_problem(own: &OwnProposal) -> ProblemKind {
+    let selector = own.change.page.name.to_string();
+    match own.setback {
+        Setback::Outranked | Setback::Superseded => ProblemKind::ProposalSuperseded { selector },
+        _ => ProblemKind::ProposalSetBack { selector },
+    }
 }
 
 /// The notices that no daemon reports: a `~` in the directory of an option or variable, and the configuration while none runs.

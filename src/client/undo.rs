@@ -47,7 +47,7 @@ impl Client {
         authors: Vec<RawKey>,
     ) -> Result<Option<Undo>> {
         let call = calls::undo(page.map(str::to_owned), authors);
-        Ok(self.call_or_explain(call, "cannot undo proposals")?.map(|undo| *undo))
+        Ok(self.call(call)?.map(|undo| *undo))
     }
 
     /// Takes the step of a plan, unless the votes or the user's proposals have changed since. `key` names the author's key.
@@ -96,7 +96,7 @@ impl Client {
         };
         let (people, own) = (Acquaintances::of(self), author.to_string());
         let reader = Reader { people: people.people(), own: Some(&own) };
-        let reviews = self.reviews(page, proposals.clone());
+        let reviews = self.reviews(page, proposals.clone())?;
         let mut lines = Vec::new();
         for review in proposals.iter().filter_map(|id| reviews.get(*id)) {
             lines.push(format!("You proposed {}.", review.description.aim().line(reader)));

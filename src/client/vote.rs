@@ -7,11 +7,15 @@ use super::{
     signing,
 };
 use crate::{
-    api::{error::action::ActionError, proposal::ids, request::FailureKind},
+    api::{
+        error::{action::ActionError, owner::OwnerNote},
+        vote::{BallotDraft, NameScope, NotVotable, Overview, TallyReport, TallyRequest},
+    },
     control::calls,
-    governance::ballot::Choice,
+    governance::{ballot::Choice, owners::direct::Companion},
     id::Id,
     key::SecretKey,
+    limits::BALLOT_ROWS_MAX,
     text::review::standing,
 };
 
@@ -23,6 +27,18 @@ pub struct Tally {
     pub proposals: Vec<Proposal>,
     /// The batches that the vote named.
     pub batches: Vec<Batch>,
+}
+
+/// The most proposals and batches that one response reports on (choice: far below the size of a message).
+const TALLY_TARGETS_MAX: usize = 1000;
+
+/// A voter's choice on a page.
+#[derive(Clone, Copy)]
+struct Vote<'a> {
+    page: &'a str,
+    key: &'a SecretKey,
+    choice: Choice,
+    reason: &'a str,
 }
 
 impl Client {
@@ -39,8 +55,22 @@ impl Client {
         choice: Choice,
         options: &SignOptions,
     ) -> Result<Tally> {
+        Ok(self.vote_and_describe(page, ids, choice, options, None)?.0)
+    }
+
+    /// [`Client::vote`]. With `names`, it also returns the data that is needed to show the tally.
+    pub(crate) fn vote_and_describe(
+        &mut self,
+        page: &str,
+        ids: &[impl AsRef<str>],
+        choice: Choice,
+        options: &SignOptions,
+        names: Option<NameScope>,
+    ) -> Result<(Tally, Vec<Overview>)> {
         let key = participant::signer(self, page, options.key.as_deref())?;
-        self.vote_with(page, ids, choice, options.reason.as_deref().unwrap_or_default(), &key)
+        let reason = options.reason.as_deref().unwrap_or_default();
+
+        self.cast_by_prefixes(&Vote { page, key: &key, choice, reason }, ids, names)
     }
 
     /// [`Client::vote`] with an unlocked key.
@@ -52,57 +82,121 @@ impl Client {
         reason: &str,
         key: &SecretKey,
     ) -> Result<Tally> {
-        let prefixes =
-            ids.iter().map(|id| parse::prefix(id.as_ref()).map_err(ClientError::invalid));
-        let prefixes: Vec<String> = prefixes.collect::<Result<_>>()?;
-        if prefixes.is_empty() {
+        Ok(self.cast_by_prefixes(&Vote { page, key, choice, reason }, ids, None)?.0)
+    }
+
+    /// Approves operations and batches whose ids are known.
+    pub(super) fn approve(
+        &mut self,
+        page: &str,
+        targets: &[Id],
+        reason: &str,
+        key: &SecretKey,
+    ) -> Result<()> {
+        // A longer list comes from a program, which has listed all operations.
+        let mut companions = Vec::new();
+        if targets.len() <= BALLOT_ROWS_MAX {
+            companions = self.call(calls::owners::companions(page, targets.to_vec()))?;
+        }
+        let draft = signing::drafted(self, page, &key.public(), Vec::new(), 0)?;
+
+        let vote = Vote { page, key, choice: Choice::Approve, reason };
+        let ballot = BallotDraft { targets: targets.to_vec(), companions, draft };
+        let report = TallyRequest { page: page.to_owned(), targets: Vec::new(), names: None };
+        self.cast(&vote, ballot, &report).map(drop)
+    }
+
+    fn cast_by_prefixes(
+        &mut self,
+        vote: &Vote<'_>,
+        ids: &[impl AsRef<str>],
+        names: Option<NameScope>,
+    ) -> Result<(Tally, Vec<Overview>)> {
+        let ballot = self.prepare_ballot(vote, ids)?;
+
+        let mut seen = HashSet::new();
+        let mut targets = ballot.targets.clone();
+        targets.retain(|id| seen.insert(*id));
+
+        let mut ballot = Some(ballot);
+        let mut tally = Tally::default();
+        let mut overviews = Vec::new();
+        for part in targets.chunks(TALLY_TARGETS_MAX) {
+            let request =
+                TallyRequest { page: vote.page.to_owned(), targets: part.to_vec(), names };
+            let report = match ballot.take() {
+                Some(ballot) => self.cast(vote, ballot, &request)?,
+                None => self.call(calls::vote::tally(request))?,
+            };
+
+            let list = report.list.described();
+            tally.proposals.extend(list.proposals);
+            tally.batches.extend(list.batches);
+            overviews.extend(report.overview);
+        }
+        Ok((tally, overviews))
+    }
+
+    fn prepare_ballot(&mut self, vote: &Vote<'_>, ids: &[impl AsRef<str>]) -> Result<BallotDraft> {
+        if ids.is_empty() {
             return Err(ClientError::invalid("a vote needs the id of a proposal"));
         }
 
-        let targets: Vec<Id> = prefixes
-            .iter()
-            .map(|prefix| find(self, page, prefix, prefixes.len() == 1))
-            .collect::<Result<_>>()?;
-        signing::cast(self, page, key, &targets, choice, reason)?;
+        let mut prefixes = Vec::new();
+        for id in ids {
+            prefixes.push(parse::prefix(id.as_ref()).map_err(ClientError::invalid)?);
+        }
 
-        let mut tally = Tally::default();
-        let mut seen = HashSet::new();
-        for (prefix, _) in prefixes.iter().zip(targets).filter(|(_, id)| seen.insert(*id)) {
-            let found = self.find_proposal(page, prefix)?;
-            if found.batches.is_empty() {
-                tally.proposals.extend(found.proposals);
+        match self.call(calls::vote::prepare(vote.page, vote.key.public().raw(), prefixes))? {
+            Ok(ballot) => Ok(*ballot),
+            Err(NotVotable::Petition(petition)) => Err(instead_of(&petition).into()),
+            Err(NotVotable::Closed { id, state }) => {
+                let id = id.short();
+                let state = standing::state(state, None);
+                Err(ClientError::refused(format!("the proposal {id} is closed: it {state}")))
             }
-            tally.batches.extend(found.batches);
         }
-        Ok(tally)
-    }
-}
-
-/// The id that the ballot names: that of an operation, or that of a batch for all its operations.
-///
-/// If it `is_only` in the ballot, an operation that has ended is refused here, in plainer words than the node's.
-fn find(client: &mut Client, page: &str, prefix: &str, is_only: bool) -> Result<Id> {
-    let named = match client.find_proposal(page, prefix) {
-        Err(ClientError::Failed(failure)) if failure.kind == FailureKind::NotFound => {
-            return Err(match client.call(calls::petition(prefix)) {
-                Ok((petition, _)) => instead_of(&petition).into(),
-                _ => failure.into(),
-            });
-        }
-        named => named?,
-    };
-
-    if let ([], [ended]) = (&named.batches[..], &named.proposals[..])
-        && is_only
-        && ended.ended_at().is_some()
-    {
-        let id = ended.id.short();
-        let state = standing::state(ended.state, None);
-        return Err(ClientError::refused(format!("the proposal {id} is closed: it {state}")));
     }
 
-    let id = ids(&named.batches, &named.proposals).next();
-    id.ok_or_else(|| ClientError::not_found(format!("no operation has the id `{prefix}`")))
+    /// Signs and submits a ballot. If another command of the voter was faster, it signs again with a new draft.
+    fn cast(
+        &mut self,
+        vote: &Vote<'_>,
+        BallotDraft { mut targets, companions, draft }: BallotDraft,
+        report: &TallyRequest,
+    ) -> Result<Box<TallyReport>> {
+        let Vote { page, key, choice, reason } = *vote;
+        targets.extend(self.covered_companions(companions, choice));
+        signing::require_participant(self, page, &key.public(), &draft)?;
+
+        let mut first_draft = Some(draft);
+        signing::retry_overtaken(|| {
+            let draft = match first_draft.take() {
+                Some(draft) => draft,
+                None => signing::draft(self, page, &key.public(), Vec::new(), 0)?,
+            };
+
+            let ballots = signing::ballots(&draft, key, targets.clone(), choice, reason)?;
+            let result = self.call(calls::vote::cast(signing::encode(&ballots), report.clone()))?;
+            result.map_err(|error| signing::explain_refusal(self, &error))
+        })
+    }
+
+    /// The changes of owners' records that a vote covers too (G15). The user is told about each new owner.
+    fn covered_companions(&self, companions: Vec<Companion>, choice: Choice) -> Vec<Id> {
+        let mut covered = Vec::new();
+        for companion in companions {
+            if companion.can_pass_alone && choice == Choice::Approve {
+                continue;
+            }
+
+            covered.push(companion.id);
+            if companion.before != companion.after {
+                self.note(self.about_owner(&OwnerNote::VoteCovers(companion)));
+            }
+        }
+        covered
+    }
 }
 
 /// The error of a vote on a petition.

@@ -1,21 +1,22 @@
-//! The responses to released requests that did not ask for data.
+//! Turns answers into the answers that released clients can read.
 
 use crate::{
     api::{
         excerpt::Excerpt,
+        light::LightAnswer,
         lookup::Reason,
-        page::PageRow,
-        problem::{Problem, ProblemKind},
+        page::{PageAnswer, PageRow},
+        problem::{Problem, ProblemKind, Remedy},
         report::machines::{NextSeal, SealNeeds},
-        request::{Answer, Failure},
+        request::{Answer, Failure, UnexpectedAnswer},
     },
     features::agents::api::{AgentAnswer, PolicyReport},
     text::{lookup, people::People, quorum},
     util::plural::texts,
 };
 
-/// The released answer in place of an answer with data.
-pub fn released(answer: Answer) -> Result<Answer, Failure> {
+/// The answer of version 0.3 in place of an answer with data.
+pub fn with_sentences(answer: Answer) -> Result<Answer, Failure> {
     Ok(match answer {
         Answer::PageRows(rows) => {
             Answer::Pages(rows.into_iter().map(PageRow::into_summary).collect())
@@ -32,23 +33,49 @@ pub fn released(answer: Answer) -> Result<Answer, Failure> {
         Answer::Agent(AgentAnswer::PolicyWithGaps(policy, gaps)) => {
             Answer::Agent(AgentAnswer::Policy(PolicyReport { policy, warnings: texts(gaps) }))
         }
-        Answer::Problems(mut status) => {
-            status.problems.iter_mut().for_each(downgrade_problem);
-            Answer::Problems(status)
-        }
-        Answer::Reasons(mut explained) => {
-            explained.reasons.iter_mut().for_each(downgrade_reason);
-            Answer::Reasons(explained)
-        }
-        answer => answer.described(),
+        Answer::PageData(data) => page_report(*data).ok_or(UnexpectedAnswer)?,
+        answer => answer,
     })
 }
 
-/// Replaces a kind that version 0.4 cannot decode by its sentence.
+fn page_report(data: PageAnswer) -> Option<Answer> {
+    Some(match data {
+        PageAnswer::Details(_) => Answer::Page(data.into_page()?),
+        PageAnswer::Excerpt(..) => Answer::Excerpt(data.into_excerpt()?),
+        PageAnswer::Committed(_) => Answer::Committed { page: data.into_committed()? },
+        PageAnswer::Carried(..) => Answer::Carried(data.into_carried()?),
+        PageAnswer::Chosen(_) => Answer::Chosen(data.into_chosen()?),
+        PageAnswer::Attestations(..) => Answer::Field(data.into_attestations()?),
+        PageAnswer::Verified { .. } => Answer::Verified(data.into_verified()?),
+        PageAnswer::Joining(_) => Answer::Joining(data.into_joining()?),
+        PageAnswer::Compared(..) => Answer::Compared(data.into_comparison()),
+        PageAnswer::LightCopies(_) => Answer::Light(LightAnswer::Copies(data.into_light_copies()?)),
+        PageAnswer::CopyChosen { .. } => {
+            let (before, words) = data.into_copy_choice()?;
+            Answer::Light(LightAnswer::Chosen { before, words })
+        }
+    })
+}
+
+/// Replaces the data that version 0.4 cannot decode by its sentences.
+pub fn downgrade(mut answer: Answer) -> Answer {
+    match &mut answer {
+        Answer::Problems(status) => status.problems.iter_mut().for_each(downgrade_problem),
+        Answer::PeerList(list) => list.problems.iter_mut().for_each(downgrade_problem),
+        Answer::Reasons(explained) => explained.reasons.iter_mut().for_each(downgrade_reason),
+        _ => {}
+    }
+    answer
+}
+
 fn downgrade_problem(problem: &mut Problem) {
-    use ProblemKind::*;
-    if let LinkedPageMissing { .. } | TreeIncomplete(_) | RootNamesHidden { .. } = problem.kind {
-        problem.kind = Foreign { area: problem.area(), message: problem.to_string() };
+    let has_new_remedy = matches!(problem.remedy, Some(Remedy::Other(_)));
+    if problem.internal().is_some() || has_new_remedy {
+        problem.kind = ProblemKind::Foreign { area: problem.area(), message: problem.to_string() };
+    }
+
+    if has_new_remedy {
+        problem.remedy = None;
     }
 }
 
@@ -74,7 +101,10 @@ fn fill_in(seal: &mut NextSeal) {
 mod tests {
     use super::*;
     use crate::{
-        api::lookup::{AnswerStatus, Explained},
+        api::{
+            lookup::{AnswerStatus, Explained},
+            problem::InternalProblem,
+        },
         id::Id,
         page::name::Name,
     };
@@ -82,8 +112,11 @@ mod tests {
     #[test]
     fn a_released_client_gets_new_reasons_as_sentences() {
         let name = Name::parse("ff.ct").unwrap();
-        let missing =
-            ProblemKind::LinkedPageMissing { page: Id::ZERO, name: name.clone(), progress: None };
+        let missing = InternalProblem::LinkedPageMissing {
+            page: Id::ZERO,
+            name: name.clone(),
+            progress: None,
+        };
         let delegated =
             Reason::Delegated { zone: name.clone(), servers: vec![name.clone()], response: None };
         let explained = Explained {
@@ -92,12 +125,12 @@ mod tests {
             owner: None,
             status: AnswerStatus::NotFound,
             code: None,
-            reasons: vec![Reason::Problem(Problem::new(missing)), delegated],
+            reasons: vec![Reason::Problem(missing.into()), delegated],
             operations: Vec::new(),
         };
         let sentences = explained.sentences(&People::unnamed());
 
-        let Ok(Answer::Reasons(old)) = released(Answer::Reasons(Box::new(explained))) else {
+        let Answer::Reasons(old) = downgrade(Answer::Reasons(Box::new(explained))) else {
             panic!("another answer")
         };
         assert_eq!(old.sentences(&People::unnamed()), sentences);

@@ -126,7 +126,7 @@ pub mod control {
 
 pub mod daemon {
     pub use crate::{
-        compat::serve::serve,
+        compat::{serve::serve, session::session},
         daemon::{handle as running, handlers::beacon, log_buffer as recent, sockets as doors},
         node::{
             self, env as surroundings, follow_policy as wishes, freshness,

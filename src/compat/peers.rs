@@ -2,11 +2,8 @@
 
 use crate::{
     api::{
-        peers::{NetworkState, PeerList, PeerSummary},
-        report::{
-            connections::{Connections, Reachability, Route},
-            peers::{Neighbourhood, Peers},
-        },
+        peers::{PeerList, PeerSummary},
+        report::peers::{Neighbourhood, Peers},
     },
     util::plural::texts,
 };
@@ -38,12 +35,4 @@ pub(super) fn neighbourhood(summary: &PeerSummary, troubles: Vec<String>) -> Nei
         dht: summary.dht(),
         strangers: summary.seen_by_strangers(),
     }
-}
-
-pub fn connections(network: &NetworkState, routes: Vec<Route>) -> Connections {
-    let outside = network.reachability;
-    let address = outside.address.map(|address| address.to_string());
-    let reachability =
-        Reachability { address, reachable: outside.is_reachable, words: outside.to_string() };
-    Connections { reachability, in_dht: network.is_in_dht(), routes }
 }

@@ -1,23 +1,44 @@
-//! The released response to a review request, which has sentences in place of data.
+//! The released requests for reviews, and their responses.
 
-use crate::{
-    api::{
-        request::{Answer, Changes},
-        review::{ReviewAnswer, VotedPage},
-        sentence::Review,
-    },
-    limits::CONTROL_MESSAGE_BYTES_MAX,
+use crate::api::{
+    request::Answer,
+    review::{ReviewAnswer, ReviewRequest, VotedPage, released::ReleasedReviewRequest},
+    sentence::Review,
 };
 
-/// Responds with data if the caller accepts it, and otherwise with sentences as version 0.3 did.
-///
-/// Sentences have a bounded size, so they also replace data that would not fit into a message.
-pub fn answer(answer: Changes, accepts_data: bool) -> Answer {
-    let fits = |bytes: Vec<u8>| bytes.len() < CONTROL_MESSAGE_BYTES_MAX / 2;
-    if accepts_data && rmp_serde::to_vec_named(&answer).is_ok_and(fits) {
-        return Answer::Changes(answer);
+pub fn request(released: ReleasedReviewRequest) -> ReviewRequest {
+    use ReleasedReviewRequest::*;
+    match released {
+        Describe { page, ids, viewers, .. } => ReviewRequest::Describe { page, ids, viewers },
+        Members { page, batch, from, count, .. } => {
+            ReviewRequest::Members { page, batch, from, count }
+        }
+        Waiting { viewers } => ReviewRequest::Waiting { viewers },
+        Voted { viewers, .. } => ReviewRequest::Voted { viewers },
+        Timeline { page, below, count, is_recent, .. } => {
+            ReviewRequest::Timeline { page, below, count, is_recent }
+        }
+        Requested { page, petition } => ReviewRequest::Requested { page, petition },
     }
-    Answer::Review(match answer {
+}
+
+/// Whether the response may have each change as data, in place of its sentences.
+pub fn accepts_data(released: &ReleasedReviewRequest) -> bool {
+    use ReleasedReviewRequest::*;
+    match released {
+        Describe { accepts_data, .. }
+        | Members { accepts_data, .. }
+        | Voted { accepts_data, .. }
+        | Timeline { accepts_data, .. } => *accepts_data,
+        Waiting { .. } | Requested { .. } => false,
+    }
+}
+
+/// The response of version 0.3.
+pub fn with_sentences(answer: Answer) -> Answer {
+    let Answer::Changes(changes) = answer else { return answer };
+
+    Answer::Review(match changes {
         ReviewAnswer::Reviews(changes) => ReviewAnswer::Reviews(Review::all(changes)),
         ReviewAnswer::Members { reviews, total } => {
             ReviewAnswer::Members { reviews: Review::all(reviews), total }

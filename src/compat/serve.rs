@@ -2,12 +2,18 @@
 
 use std::sync::Arc;
 
+use super::session::with_released_requests;
 use crate::{
     config::public_address::{PublicAddress, PublicAddressSetting},
     console::server::read_only,
-    daemon::{ServeOptions, Startup, serve_with, sockets::BoundSockets},
+    daemon::{Faces, ServeOptions, Startup, serve_with, sockets::BoundSockets},
     node::Node,
 };
+
+/// The parts above the daemon that serve its clients.
+pub(crate) fn faces() -> Faces {
+    Faces { console: read_only::answer, control: with_released_requests }
+}
 
 /// Serves the node until SIGINT or SIGTERM, on the sockets that [`crate::daemon::sockets::open`] bound.
 ///
@@ -21,5 +27,5 @@ pub fn serve(
 ) -> anyhow::Result<()> {
     let configured = PublicAddress::load(&options.config)?;
     let public_address = PublicAddressSetting { argument: None, configured };
-    serve_with(node, bound, options, public_address, read_only::answer, startup)
+    serve_with(node, bound, options, public_address, faces(), startup)
 }

@@ -66,10 +66,10 @@ pub(crate) fn report(status: NodeStatus) -> Status {
 }
 
 fn forwarding(
-    Upstreams { from, all, defaults, rules, left_out, older_left_out }: Upstreams,
+    Upstreams { from, all, defaults, rules, left_out }: Upstreams,
     problems: &[Problem],
 ) -> Forwarding {
-    let left_out = [texts(left_out), older_left_out].concat();
+    let left_out = texts(left_out);
     let troubles = || in_areas(problems, &[ProblemArea::Upstreams]);
     let works = troubles().all(|problem| problem.severity < Severity::Error);
     Forwarding {

@@ -15,6 +15,7 @@ use crate::{
         day::HourReport,
         running::{Stats, UpstreamReport},
     },
+    client::{Client, Result},
     time::Timestamp,
     util::plural::size,
 };
@@ -42,11 +43,11 @@ struct Day {
 }
 
 impl Day {
-    fn ask(console: &mut Console<'_>) -> Option<Day> {
-        let reports = console.client.hourly_stats()?;
-        let newest = reports.last().map_or(console.now.0 / HOUR * HOUR, |hour| hour.start);
+    fn load(client: &mut Client, now: Timestamp) -> Result<Day> {
+        let reports = client.hourly_stats()?;
+        let newest = reports.last().map_or(now.0 / HOUR * HOUR, |hour| hour.start);
         let starts = (0..HOURS_SHOWN).rev().map(|ago| newest.saturating_sub(ago * HOUR)).collect();
-        Some(Day { starts, reports })
+        Ok(Day { starts, reports })
     }
 
     fn series(
@@ -144,7 +145,13 @@ pub fn tabs(is_charts: bool) -> Markup {
 
 /// A card with the queries of the last day. Empty without a daemon.
 pub fn summary(console: &mut Console<'_>) -> Markup {
-    let Some(day) = Day::ask(console) else { return html! {} };
+    let now = console.now;
+    let day = console.load(|client| match client.daemon_runs()? {
+        true => Day::load(client, now).map(Some),
+        false => Ok(None),
+    });
+    let Some(day) = day else { return html! {} };
+
     let queries = day.sum(&HourReport::queries);
     let body = html! {
         p { span .figure { (number(queries)) } span .dim { " in the last 24 hours" } }
@@ -153,27 +160,21 @@ pub fn summary(console: &mut Console<'_>) -> Markup {
     ui::card("Queries", html! { a href="charts" { "All charts" } }, body)
 }
 
-pub fn view(console: &mut Console<'_>) -> View {
-    let stats = console.client.stats_report().ok();
-    let content = match (&stats, Day::ask(console)) {
-        (Some(stats), Some(day)) => charts(&day, stats, console.now),
-        (Some(_), None) => ui::empty(
-            Icon::Chart,
-            "The running djdns is too old for charts",
-            "Restart it to use the installed version.",
-            html! {},
-        ),
-        (None, _) => ui::empty(
+pub fn view(console: &mut Console<'_>) -> Result<View> {
+    let content = if console.client.daemon_runs()? {
+        let stats = console.client.stats_report()?;
+        charts(&Day::load(console.client, console.now)?, &stats, console.now)
+    } else {
+        ui::empty(
             Icon::Chart,
             "djdns is not running",
             "It counts queries and traffic while it runs.",
             html! { a .button href="./" { "Go to Home" } },
-        ),
+        )
     };
-    View::new(
-        "Charts",
-        html! { (ui::page_header("Network", html! {}, html! {})) (tabs(true)) (content) },
-    )
+
+    let main = html! { (ui::page_header("Network", html! {}, html! {})) (tabs(true)) (content) };
+    Ok(View::new("Charts", main))
 }
 
 fn charts(day: &Day, stats: &Stats, now: Timestamp) -> Markup {

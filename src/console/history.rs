@@ -78,12 +78,8 @@ pub fn section(
         return events(console, page, query);
     }
     let below = query.get("below").parse().ok();
-    // An older daemon has only the events.
-    let Ok(Timeline { changes, next, founded, has_gap }) =
-        console.client.timeline(&page.page_id, below, SHOWN, false)
-    else {
-        return events(console, page, query);
-    };
+    let Timeline { changes, next, founded, has_gap } =
+        console.client.timeline(&page.page_id, below, SHOWN, false)?;
     let all = html! { a href=(address(page, &[("events", "all")])) { "All events" } };
     let founding =
         html! { (plain(bare(&page.name))) " was founded with " (counted(founded.1, "member")) };
@@ -159,15 +155,11 @@ fn events(console: &mut Console<'_>, page: &PageSummary, query: &Fields) -> Resu
         Some(Position { log, end, sent: usize::try_from(sent).ok()? })
     };
     let of = HistoryOf { from: position(query.get("events")), count: SHOWN, diff: false };
-    let mut part = console.client.history_part(&page.page_id, of)?;
-    // An older daemon sends the whole history.
-    if part.next.is_none() {
-        part.rows.truncate(SHOWN);
-    }
+    let part = console.client.history_part(&page.page_id, of)?;
     let ids = part.rows.iter().flat_map(|event| {
         event.described(APPLIED_SHOWN).chain(is_ballot(event).then_some(event.id))
     });
-    let reviews = console.client.reviews(&page.page_id, ids);
+    let reviews = console.client.reviews(&page.page_id, ids)?;
     let body = html! {
         ul .rows .history { @for event in &part.rows { (event_row(console, event, &reviews)) } }
         @if let Some(Position { log, end, sent }) = part.next {

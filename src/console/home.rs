@@ -27,7 +27,7 @@ const PEOPLE_SHOWN: usize = 8;
 const CHANGES_SHOWN: usize = 5;
 
 pub fn view(console: &mut Console<'_>) -> Result<View> {
-    let report = console.client.node_problems()?;
+    let report = console.client.node_status()?;
     let pages = lookup::all(console.client)?;
     let has_demonstration = pages.iter().any(|page| page.demonstration);
     let is_pending =

@@ -36,7 +36,7 @@ fn all(console: &mut Console<'_>) -> Result<Vec<Inbox>> {
 /// The number of proposals, batches and requests that wait for the user's keys.
 pub fn waiting(console: &mut Console<'_>) -> usize {
     let keys = viewers(own_keys(console));
-    console.client.count_waiting(keys)
+    console.load(|client| client.count_waiting(keys))
 }
 
 /// The items that wait on one page for any of the user's keys.
@@ -72,8 +72,10 @@ pub fn waiting_rows(console: &mut Console<'_>, most: usize) -> Markup {
     let mut rows = Vec::new();
     for Waiting { page, items, .. } in by_page(&inboxes) {
         let ids: Vec<Id> = items.iter().take(most - rows.len()).map(|item| item.id()).collect();
-        let (reviews, voice) =
-            (console.client.reviews_for(&page.page_id.to_string(), &ids, &[]), Voice::of(console));
+        let (reviews, voice) = (
+            console.load(|client| client.reviews_for(&page.page_id.to_string(), &ids, &[])),
+            Voice::of(console),
+        );
         for (id, review) in ids.iter().filter_map(|id| Some((id, reviews.get(*id)?))) {
             let title = html! { a href={ "inbox#p" (id.short()) } { (voice.sentence(review)) } };
             let outlook = review.votes.as_ref().map(|votes| voice.texts(&votes.outlook()));
@@ -185,7 +187,7 @@ fn notices(console: &mut Console<'_>, inbox: &Inbox) -> Markup {
 /// changed, and then rows.
 fn voted(console: &mut Console<'_>, shown: &HashSet<Id>) -> Markup {
     let keys = viewers(own_keys(console));
-    let pages = console.client.voted(keys);
+    let pages = console.load(|client| client.voted(keys));
     let (mut cards, mut rows) = (Vec::new(), Vec::new());
     for Voted { page_id, changes, list } in pages {
         let mut items = Item::first(&list.batches, &list.proposals, &[]);
@@ -234,7 +236,12 @@ fn own_requests(console: &mut Console<'_>, requests: &[Petition]) -> Markup {
 fn own_request(console: &mut Console<'_>, one: &Petition) -> Markup {
     use ProposalState::{Open, Passed, Ratified, Sealed};
     let page = one.page_id.to_string();
-    let (reviews, voice) = (console.client.reviews(&page, [one.id]), Voice::of(console));
+    let reviews = console.load(|client| match client.reviews(&page, [one.id]) {
+        // The page may be a light copy, or be gone.
+        Err(error) if error.is_refusal() => Ok(Reviews::default()),
+        reviews => reviews,
+    });
+    let voice = Voice::of(console);
     let (tone, state) = match (one.state, one.proposal_state) {
         (PetitionState::TakenUp, Some(Open)) => (Tone::Dim, "being voted on"),
         (PetitionState::TakenUp, None | Some(Ratified | Passed | Sealed)) => {

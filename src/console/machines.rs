@@ -28,7 +28,7 @@ use crate::{
 /// it as present for a minute).
 const JUST_LEFT: Duration = Duration::from_secs(60);
 
-/// This machine's view of the machines of pages. Empty where a daemon is missing or too old.
+/// This machine's view of the machines of pages.
 pub struct Network {
     pub machines: Machines,
     /// `None` without peers.
@@ -37,8 +37,9 @@ pub struct Network {
 
 impl Network {
     pub fn ask(console: &mut Console<'_>, of: MachinesOf) -> Network {
-        let connections = console.client.connections(console.people);
-        Network { machines: console.client.page_machines(of), connections }
+        let people = console.people;
+        let connections = console.load(|client| client.connections(people));
+        Network { machines: console.load(|client| client.page_machines(of)), connections }
     }
 
     /// "Direct connection", or "Relayed by ben".

@@ -41,7 +41,7 @@ pub(super) fn replace_box(name: &str) -> Markup {
 fn offered(console: &mut Console<'_>) -> Markup {
     let keys = console.keys.unwrap_or_default().iter().take(KEYS_ASKED);
     let keys = keys.map(|own| own.public.raw()).collect();
-    let offered = console.client.offered_pages(keys);
+    let offered = console.load(|client| client.offered_pages(keys));
     html! {
         // The list is left alone, because each update would query the peers again.
         section .offered .stack data-still {

@@ -95,7 +95,7 @@ pub fn cards(console: &mut Console<'_>, place: Place<'_>, items: &[Item<'_>]) ->
     });
     let ids: Vec<Id> =
         items.iter().map(|item| item.id()).chain(rivals.map(|rival| rival.id)).collect();
-    let reviews = console.client.reviews_for(place.id, &ids, &viewers(place.seats));
+    let reviews = console.load(|client| client.reviews_for(place.id, &ids, &viewers(place.seats)));
     reviewed_cards(console, place, items, &reviews)
 }
 

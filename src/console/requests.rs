@@ -47,7 +47,7 @@ pub fn view(console: &mut Console<'_>, query: &Fields) -> Result<View> {
     let filter = Filter { mark: Mark::parse(query.get("only")), text, ..Filter::default() };
     let matching: Vec<&Petition> = petitions.iter().filter(|one| filter.matches(one)).collect();
     let shown = &matching[..matching.len().min(SHOWN)];
-    let reviews = console.client.reviews(id, shown.iter().map(|request| request.id));
+    let reviews = console.client.reviews(id, shown.iter().map(|request| request.id))?;
     let (seats, form, voice) = (console.seats(id), console.form("requests"), Voice::of(console));
     let lead = html! { @if !petitions.is_empty() { (counted(petitions.len(), "request")) " (" (request::counts(&petitions)) ")" } };
     let is_checked = |request: &Petition| {

@@ -16,7 +16,7 @@ pub fn notices(console: &mut Console<'_>) -> Markup {
     if keys.is_empty() {
         return html! {};
     }
-    let setbacks = console.client.setbacks(None).unwrap_or_default();
+    let setbacks = console.load(|client| client.setbacks(None));
     let voice = Voice::of(console);
     html! {
         @for own in &setbacks {

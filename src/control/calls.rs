@@ -3,10 +3,12 @@
 //! `calls::page("club")` is a [`Call`] whose reply is a [`PageReport`]. `Client::call` sends it.
 //! The calls of a feature are in that feature's module. `daemon::handlers::session` handles the requests.
 
+pub(crate) mod any_version;
 pub(crate) mod links;
 pub(crate) mod owners;
 pub(crate) mod people;
 pub(crate) mod tree;
+pub(crate) mod vote;
 
 use crate::{
     api::{
@@ -14,10 +16,11 @@ use crate::{
         decisions::{ProposalAnswer, ProposalRequest},
         effect::Effect,
         error::submit::SubmitError,
-        excerpt::{Excerpt, ExcerptOf, HistoryOf, HistoryPart, Subject},
+        excerpt::{Excerpt, ExcerptOf, HistoryOf, Subject},
         files::{FilesReport, FilesRequest},
         history::Rows,
         inbox::Inbox,
+        internal::{InternalAnswer, InternalRequest},
         light::{LightAnswer, LightReport, LightRequest},
         lookup::{Explained, Lookup},
         names::{ClaimReport, NameRequest, Scope},
@@ -29,14 +32,14 @@ use crate::{
             connections::Connections,
             day::HourReport,
             effect::OpenAlready,
-            history::{AuditRow, Event},
+            history::AuditRow,
             machines::{Machines, MachinesOf},
             peers::{Connected, Joining, OfferedPage},
             replacement::Comparison,
             running::{LogPart, Stats},
             *,
         },
-        request::{Answer, Draft, Request, UnexpectedAnswer, WishChange},
+        request::{Answer, Draft, Failure, Request, UnexpectedAnswer, WishChange},
         review::{ReviewAnswer, ReviewRequest, Timeline},
         sentence::Review,
         status::NodeStatus,
@@ -69,14 +72,20 @@ impl<T> Call<T> {
         self,
         send: impl FnOnce(Request) -> Result<Answer, E>,
     ) -> Result<T, E> {
-        (self.reply)(send(self.request)?.described()).ok_or_else(|| UnexpectedAnswer.into())
+        (self.reply)(send(self.request)?).ok_or_else(|| UnexpectedAnswer.into())
     }
 }
 
 /// Declares one function for each row `name(arguments) -> Reply = request, answer => reply;`.
 ///
-/// A row may list several answers. After `within Request::X, Answer::Y;` the rows name the nested requests and answers.
+/// A row may list several answers. After `within Request::X, Answer::Y;` the rows name the nested requests and answers. After
+/// `internal;` they name an [`InternalRequest`] and an [`InternalAnswer`].
 macro_rules! declare_calls {
+    (internal; $($rows:tt)*) => {
+        $crate::control::calls::declare_calls! {
+            within $crate::api::request::Request::Internal, $crate::api::request::Answer::Internal; $($rows)*
+        }
+    };
     (within $outer_request:path, $outer_answer:path; $(
         $(#[$doc:meta])* $name:ident $arguments:tt -> $type:ty = $request:expr, $($answer:pat => $reply:expr),+;
     )*) => {
@@ -98,14 +107,9 @@ macro_rules! declare_calls {
 }
 pub(crate) use declare_calls;
 
-/// Asks for data in place of the sentences of the released answer. [`Call::send`] makes that answer from the data.
-pub(crate) fn as_data(request: Request) -> Request {
-    Request::AsData(Box::new(request))
-}
-
-/// [`as_data`] for a request about light copies.
-fn light_data(request: LightRequest) -> Request {
-    as_data(Request::Light(request))
+/// A request for reviews.
+fn review(request: ReviewRequest) -> Request {
+    Request::Internal(InternalRequest::Review(request))
 }
 
 /// Some of a page's entries, in canonical order.
@@ -119,23 +123,22 @@ pub struct ContentsPart {
 
 // The node and its peers.
 declare_calls! {
-    /// The released report, which daemons of all versions send.
-    status() -> Status = Request::Status, Answer::Status(status) => status;
-    /// A daemon of version 0.3 or older does not know this call.
-    problems() -> NodeStatus = as_data(Request::Problems), Answer::Problems(report) => *report;
-    confirm_clock() -> () = Request::ConfirmClock, Answer::Status(_) => ();
+    status() -> NodeStatus = Request::Problems, Answer::Problems(report) => *report;
+    confirm_clock() -> () = Request::ConfirmClock, Answer::Problems(_) => ();
     stats() -> Box<Stats> = Request::Stats, Answer::Stats(stats) => stats;
     day() -> Vec<HourReport> = Request::Day, Answer::Day(hours) => hours;
     log(from: u64, wait: bool) -> LogPart = Request::Log { from, wait }, Answer::Log(part) => part;
     flush_cache() -> u64 = Request::FlushCache, Answer::CacheFlushed { removed } => removed;
     resolve(name: Name, rtype: RecordType, offline: bool) -> Lookup
         = Request::Lookup { name, rtype, offline }, Answer::Lookup(lookup) => *lookup;
-    explain(name: Name) -> Explained = as_data(Request::Reasons { name }), Answer::Reasons(explained) => *explained;
+    explain(name: Name) -> Explained = Request::Reasons { name }, Answer::Reasons(explained) => *explained;
     web_of(name: Name) -> Option<crate::api::trace::Web> = Request::Trace { name }, Answer::Trace(web) => web;
     peers() -> PeerList = Request::PeerList, Answer::PeerList(list) => *list;
     connect(to: String) -> Connected = Request::Connect { to }, Answer::Connected(connected) => connected;
-    connections() -> Connections = Request::Connections, Answer::Connections(connections) => connections;
-    machines(of: MachinesOf) -> Machines = as_data(Request::Machines(of)), Answer::Machines(machines) => machines;
+    /// Replies with `None` without a daemon, or if peers are off.
+    connections() -> Option<Connections>
+        = Request::Internal(InternalRequest::Connections), Answer::Internal(InternalAnswer::Connections(all)) => all;
+    machines(of: MachinesOf) -> Machines = Request::Machines(of), Answer::Machines(machines) => machines;
     beacon(port: u16, letters: usize) -> BeaconReport = Request::Beacon { port, letters }, Answer::Beacon(beacon) => beacon;
     keys(prefix: &str) -> Vec<String> = Request::Keys { prefix: prefix.into() }, Answer::Keys(keys) => keys;
     /// Replies with keys and their names.
@@ -152,27 +155,17 @@ declare_calls! {
 
 // Reading pages. The `bool` in a reply says whether another part follows.
 declare_calls! {
-    pages() -> Vec<PageSummary> = as_data(Request::Pages),
-        Answer::PageRows(rows) => rows.into_iter().map(PageRow::into_summary).collect(),
-        Answer::Pages(pages) => pages;
-    /// The rows of an older daemon have only their summaries.
-    page_rows() -> Vec<PageRow> = as_data(Request::Pages),
-        Answer::PageRows(rows) => rows.into_iter().map(PageRow::described).collect(),
-        Answer::Pages(pages) => pages.into_iter().map(|summary| PageRow { summary, ..PageRow::default() }).collect();
-    page(page: &str) -> PageReport = as_data(Request::Page { page: page.into() }), Answer::Page(report) => report;
-    excerpt(of: ExcerptOf) -> Box<Excerpt> = as_data(Request::Excerpt(of)), Answer::Excerpt(excerpt) => excerpt;
+    pages() -> Vec<PageSummary> = Request::Pages, Answer::PageRows(rows) => rows.into_iter().map(PageRow::into_summary).collect();
+    page_rows() -> Vec<PageRow> = Request::Pages, Answer::PageRows(rows) => rows.into_iter().map(PageRow::described).collect();
+    page(page: &str) -> PageReport = Request::Page { page: page.into() }, Answer::PageData(data) => data.into_page()?;
+    excerpt(of: ExcerptOf) -> Box<Excerpt> = Request::Excerpt(of), Answer::PageData(data) => data.into_excerpt()?;
     offered_pages(keys: Vec<RawKey>) -> Vec<OfferedPage> = Request::OfferedPages { keys }, Answer::OfferedPages(pages) => pages;
-    /// Replies with `None` if the daemon is too old to send parts.
-    history_part(page: &str, of: HistoryOf) -> Option<Rows> = as_data(Request::Excerpt(ExcerptOf::only(page, Subject::History(of)))),
-        Answer::HistoryRows(rows) => Some(rows),
-        Answer::Excerpt(excerpt) => excerpt.history.and_then(HistoryPart::into_rows);
-    history(page: &str) -> Vec<Event> = Request::History { page: page.into() }, Answer::History(events) => events;
-    history_diff(page: &str, after: usize) -> (Vec<Event>, bool)
-        = Request::HistoryDiff { page: page.into(), after }, Answer::HistoryDiff { events, more } => (events, more);
+    history_part(page: &str, of: HistoryOf) -> Rows
+        = Request::Excerpt(ExcerptOf::only(page, Subject::History(of))), Answer::HistoryRows(rows) => rows;
     audit(page: &str, after: u64) -> (Vec<AuditRow>, bool)
         = Request::Audit { page: page.into(), after }, Answer::Audit { rows, more } => (rows, more);
-    verify(page: &str, full: bool) -> Verified = as_data(Request::Verify { page: page.into(), full }), Answer::Verified(report) => report;
-    attestations(page: &str) -> FieldReport = as_data(Request::Field { page: page.into() }), Answer::Field(report) => report;
+    verify(page: &str, full: bool) -> Verified = Request::Verify { page: page.into(), full }, Answer::PageData(data) => data.into_verified()?;
+    attestations(page: &str) -> FieldReport = Request::Field { page: page.into() }, Answer::PageData(data) => data.into_attestations()?;
     /// Without a height, reads the ratified content.
     contents(page: &str, height: Option<u64>, after: Option<Owner>) -> (ContentsPart, bool)
         = match height {
@@ -190,23 +183,22 @@ declare_calls! {
 
 // Adding, following and removing pages.
 declare_calls! {
-    /// Asks for data, so that an older daemon closes the connection before a part is staged.
     stage(genesis: Option<Rdata>, entries: Vec<Rdata>, said: Vec<(u8, Rdata)>) -> ()
-        = as_data(Request::Stage { genesis, entries, said }), Answer::Staged => ();
-    import_staged() -> Carried = as_data(Request::Carry), Answer::Carried(carried) => carried;
-    found_staged() -> PageSummary = as_data(Request::Found), Answer::Committed { page } => page;
+        = Request::Stage { genesis, entries, said }, Answer::Staged => ();
+    import_staged() -> Carried = Request::Carry, Answer::PageData(data) => data.into_carried()?;
+    found_staged() -> PageSummary = Request::Found, Answer::PageData(data) => data.into_committed()?;
     /// Replies with `None` if the page is stored here.
     trust(name: Name, page: Id) -> Option<Joining>
-        = as_data(Request::Join { name, page }), Answer::Joined => None, Answer::Joining(joining) => Some(joining);
+        = Request::Join { name, page }, Answer::Joined => None, Answer::PageData(data) => Some(data.into_joining()?);
     compare(name: Name, page: Id) -> Option<Comparison>
-        = as_data(Request::Compare { name, page }), Answer::Compared(comparison) => comparison;
+        = Request::Compare { name, page }, Answer::Compared(comparison) => comparison, Answer::PageData(data) => Some(data.into_comparison()?);
     replace(name: Name, page: Id, current: Id) -> () = Request::Replace { name, page, current }, Answer::Joined => ();
     follow(page: &str, change: WishChange) -> Following
         = Request::Follow { page: page.into(), change }, Answer::Following(following) => following;
     keep_history(page: &str, is_whole: Option<bool>) -> bool
         = Request::KeepHistory { page: page.into(), is_whole }, Answer::KeepsHistory(is_whole) => is_whole;
     choose_seal(page: &str, seal: &str) -> Chosen
-        = as_data(Request::Choose { page: page.into(), seal: seal.into() }), Answer::Chosen(chosen) => chosen;
+        = Request::Choose { page: page.into(), seal: seal.into() }, Answer::PageData(data) => data.into_chosen()?;
     /// Replies whether the node had been waiting.
     confirm_page(page: &str) -> bool = Request::Confirm { page: page.into() }, Answer::Confirmed(waited) => waited;
     forget(page: &str, untrust: bool) -> Forgotten
@@ -217,12 +209,15 @@ declare_calls! {
 declare_calls! {
     draft(page: &str, author: RawKey, owners: Vec<Owner>, slots: usize) -> Draft
         = Request::Draft { page: page.into(), author, owners, slots }, Answer::Draft(draft) => draft;
-    submit(statements: Vec<Rdata>) -> Result<(), Box<SubmitError>> = as_data(Request::Submit { statements }),
+    /// Replies with a draft without names and slots for each page and author.
+    drafts(authors: Vec<(String, RawKey)>) -> Vec<Result<Draft, Failure>>
+        = Request::Internal(InternalRequest::Drafts(authors)), Answer::Internal(InternalAnswer::Drafts(drafts)) => drafts;
+    submit(statements: Vec<Rdata>) -> Result<(), Box<SubmitError>> = Request::Submit { statements },
         Answer::Submitted { .. } => Ok(()), Answer::NotSubmitted(error) => Err(error);
-    take_up(petition: Id, statements: Vec<Rdata>) -> Result<(), Box<SubmitError>> = as_data(Request::TakeUp { petition, statements }),
+    take_up(petition: Id, statements: Vec<Rdata>) -> Result<(), Box<SubmitError>> = Request::TakeUp { petition, statements },
         Answer::Submitted { .. } => Ok(()), Answer::NotSubmitted(error) => Err(error);
     effect(page: &str, prefix: &str, after: usize) -> Effect
-        = as_data(Request::Effect { page: page.into(), prefix: prefix.into(), after }), Answer::EffectData(effect) => *effect;
+        = Request::Effect { page: page.into(), prefix: prefix.into(), after }, Answer::EffectData(effect) => *effect;
     /// Replies with `None` if these keys have no proposal to undo.
     undo(page: Option<String>, authors: Vec<RawKey>) -> Option<Box<crate::api::undo::Undo>>
         = Request::Undo { page, authors }, Answer::Undo(undo) => undo;
@@ -254,7 +249,7 @@ declare_calls! {
     own_petitions() -> Vec<Petition> = ProposalRequest::OwnPetitions, ProposalAnswer::Petitions(list) => list.described().petitions;
 }
 
-// News for members. Version 0.3 does not know these calls.
+// News for members.
 declare_calls! {
     /// Replies with the node's count of changes, once it differs from `known` or the time is over.
     await_change(known: Option<u64>, milliseconds: u64) -> u64
@@ -262,51 +257,47 @@ declare_calls! {
     news(keys: Vec<crate::key::PublicKey>) -> Vec<crate::api::news::ClubNews> = Request::News { keys }, Answer::News(clubs) => clubs;
 }
 
-// Version 0.3 responds with sentences in place of data.
+// Reviews. The daemon responds with sentences if the data is too large for a message.
 declare_calls! {
     reviews(page: &str, ids: Vec<Id>, viewers: Vec<RawKey>) -> Vec<Review>
-        = Request::Review(ReviewRequest::Describe { page: page.into(), ids, viewers, accepts_data: true }),
+        = review(ReviewRequest::Describe { page: page.into(), ids, viewers }),
         Answer::Changes(ReviewAnswer::Reviews(changes)) => Review::all(changes),
         Answer::Review(ReviewAnswer::Reviews(reviews)) => reviews;
     /// As [`reviews`], without sentences.
     changes(page: &str, ids: Vec<Id>) -> Vec<crate::api::change::Change>
-        = Request::Review(ReviewRequest::Describe { page: page.into(), ids, viewers: Vec::new(), accepts_data: true }),
+        = review(ReviewRequest::Describe { page: page.into(), ids, viewers: Vec::new() }),
         Answer::Changes(ReviewAnswer::Reviews(changes)) => changes,
         Answer::Review(ReviewAnswer::Reviews(_)) => Vec::new();
     /// Replies with the reviews, and the number of operations in the batch.
     batch_members(page: &str, batch: Id, from: usize, count: usize) -> (Vec<Review>, usize)
-        = Request::Review(ReviewRequest::Members { page: page.into(), batch, from, count, accepts_data: true }),
+        = review(ReviewRequest::Members { page: page.into(), batch, from, count }),
         Answer::Changes(ReviewAnswer::Members { reviews, total }) => (Review::all(reviews), total),
         Answer::Review(ReviewAnswer::Members { reviews, total }) => (reviews, total);
-    voted(viewers: Vec<RawKey>) -> Vec<Voted> = Request::Review(ReviewRequest::Voted { viewers, accepts_data: true }),
-        Answer::Changes(ReviewAnswer::Voted(pages)) => pages,
-        Answer::Review(ReviewAnswer::Voted(_)) => Vec::new();
+    voted(viewers: Vec<RawKey>) -> Vec<Voted> = review(ReviewRequest::Voted { viewers }),
+        Answer::Changes(ReviewAnswer::Voted(pages)) => pages;
     timeline(page: &str, below: Option<u64>, count: usize, is_recent: bool) -> Timeline<Review>
-        = Request::Review(ReviewRequest::Timeline { page: page.into(), below, count, is_recent, accepts_data: true }),
+        = review(ReviewRequest::Timeline { page: page.into(), below, count, is_recent }),
         Answer::Changes(ReviewAnswer::Timeline(timeline)) => timeline.described(),
         Answer::Review(ReviewAnswer::Timeline(timeline)) => timeline;
-}
-
-declare_calls! {
-    within Request::Review, Answer::Review;
-    count_waiting(viewers: Vec<RawKey>) -> usize = ReviewRequest::Waiting { viewers }, ReviewAnswer::Waiting(count) => count;
+    count_waiting(viewers: Vec<RawKey>) -> usize
+        = review(ReviewRequest::Waiting { viewers }), Answer::Changes(ReviewAnswer::Waiting(count)) => count;
     requested_edit(page: Id, petition: Id) -> Result<Edit, String>
-        = ReviewRequest::Requested { page, petition }, ReviewAnswer::Requested(edit) => edit;
+        = review(ReviewRequest::Requested { page, petition }), Answer::Changes(ReviewAnswer::Requested(edit)) => edit;
 }
 
+// Light copies.
 declare_calls! {
-    within light_data, Answer::Light;
     light_copies(page: Option<&str>) -> Vec<LightReport>
-        = LightRequest::Report { page: page.map(str::to_owned) }, LightAnswer::Copies(copies) => copies;
-    report_own_keys(keys: Vec<RawKey>) -> () = LightRequest::OwnKeys { keys }, LightAnswer::KeysStored => ();
+        = Request::Light(LightRequest::Report { page: page.map(str::to_owned) }), Answer::PageData(data) => data.into_light_copies()?;
+    report_own_keys(keys: Vec<RawKey>) -> () = Request::Light(LightRequest::OwnKeys { keys }), Answer::Light(LightAnswer::KeysStored) => ();
     /// Replies with the earlier choice, and a note for the user.
     choose_light_copy(name: Name, page: Id) -> (Option<bool>, String)
-        = LightRequest::BeforeJoin { name, page }, LightAnswer::Chosen { before, words } => (before, words);
+        = Request::Light(LightRequest::BeforeJoin { name, page }), Answer::PageData(data) => data.into_copy_choice()?;
     restore_copy_choice(page: Id, is_light: Option<bool>) -> ()
-        = LightRequest::Restore { page, is_light }, LightAnswer::Chosen { .. } => ();
+        = Request::Light(LightRequest::Restore { page, is_light }), Answer::PageData(_) => ();
     /// Replies with a note for the user.
     change_copy(page: &str, is_light: bool) -> String
-        = LightRequest::Follow { page: page.into(), is_light }, LightAnswer::Chosen { words, .. } => words;
+        = Request::Light(LightRequest::Follow { page: page.into(), is_light }), Answer::PageData(data) => data.into_copy_choice()?.1;
 }
 
 declare_calls! {
@@ -328,7 +319,6 @@ declare_calls! {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::api::request::Failure;
 
     #[test]
     fn a_call_takes_only_its_own_answer() {
@@ -336,7 +326,7 @@ mod tests {
         assert_eq!(reply(Answer::CacheFlushed { removed: 3 }), Ok(3));
         assert_eq!(reply(Answer::Staged), Err(UnexpectedAnswer.into()));
         let nested = count_waiting(Vec::new());
-        let other = Answer::Review(ReviewAnswer::Voted(Vec::new()));
+        let other = Answer::Changes(ReviewAnswer::Voted(Vec::new()));
         assert_eq!(nested.send(|_| Ok::<_, Failure>(other)), Err(UnexpectedAnswer.into()));
     }
 }

@@ -2,7 +2,7 @@
 
 use std::{
     io::{self, Read},
-    path::{Path, PathBuf},
+    path::Path,
     time::Duration,
 };
 
@@ -10,7 +10,8 @@ use super::{Reply, read_message, socket_path, write_message};
 use crate::{
     api::{
         error::daemon::DaemonError,
-        request::{Answer, Failure, Request},
+        internal::{InternalAnswer, InternalRequest},
+        request::{Answer, Failure, Request, UnexpectedAnswer},
     },
     limits::{CONTROL_IDLE, CONTROL_SILENCE},
     os::{
@@ -22,9 +23,6 @@ use crate::{
 /// A connection to a running daemon.
 pub struct Client {
     stream: Stream,
-    socket: PathBuf,
-    /// Whether the daemon is too old for [`Request::AsData`].
-    is_older: bool,
 }
 
 impl Client {
@@ -38,9 +36,8 @@ impl Client {
 
     /// [`Client::connect`] with a timeout for each read and write.
     fn connect_within(data_dir: &Path, silence: Duration) -> io::Result<Option<Client>> {
-        let socket = socket_path(data_dir);
-        let stream = control_socket::connect(&socket, silence)?;
-        Ok(stream.map(|stream| Client { stream, socket, is_older: false }))
+        let stream = control_socket::connect(&socket_path(data_dir), silence)?;
+        Ok(stream.map(|stream| Client { stream }))
     }
 
     /// The connection after the daemon has answered the request for a pipe.
@@ -51,6 +48,11 @@ impl Client {
     /// Signals the daemon to which this client has connected for a data directory.
     pub(crate) fn signal(&self, data_dir: &Path, request: signals::Request) -> io::Result<()> {
         control_socket::signal(&socket_path(data_dir), &self.stream, request)
+    }
+
+    /// The id of the daemon's process, where the system reports it and this process can see it.
+    pub(crate) fn process(&self) -> Option<u32> {
+        control_socket::peer_process(&self.stream)
     }
 
     /// Waits until the daemon's process has ended. Returns false if that takes too long.
@@ -71,28 +73,43 @@ impl Client {
         request: &Request,
         progress: &mut dyn FnMut(&str, u64, u64),
     ) -> Result<Answer, Failure> {
-        let request = match request {
-            Request::AsData(released) if self.is_older => &**released,
-            request => request,
-        };
         write_message(&mut self.stream, request).map_err(send_failure)?;
-        loop {
-            match read_message(&mut self.stream).map_err(read_failure)? {
-                Some(Reply::Progress { label, done, total }) => progress(&label, done, total),
-                Some(Reply::Alive) => {}
-                Some(Reply::Done(answer)) => return *answer,
-                None => break,
+
+        match self.read_answer(progress).map_err(read_failure)? {
+            Some(answer) => answer,
+            None => Err(connection_lost(io::ErrorKind::ConnectionReset.into())),
+        }
+    }
+
+    /// Exchanges versions, and returns the daemon's version. The daemon then responds with data instead of sentences.
+    ///
+    /// Returns `None` if the daemon closes the connection, as versions before 0.5 do.
+    pub(crate) fn greet(&mut self) -> Result<Option<String>, Failure> {
+        let version = env!("CARGO_PKG_VERSION").to_owned();
+        let hello = Request::Internal(InternalRequest::Hello { version });
+        write_message(&mut self.stream, &hello).map_err(send_failure)?;
+
+        let answer = self.read_answer(&mut |_, _, _| {}).map_err(read_failure)?;
+        match answer.transpose()? {
+            Some(Answer::Internal(InternalAnswer::Hello { version })) => Ok(Some(version)),
+            Some(_) => Err(UnexpectedAnswer.into()),
+            None => Ok(None),
+        }
+    }
+
+    /// Reads replies until the final reply. Returns `None` if the daemon closes the connection before that.
+    fn read_answer(
+        &mut self,
+        progress: &mut dyn FnMut(&str, u64, u64),
+    ) -> io::Result<Option<Result<Answer, Failure>>> {
+        while let Some(reply) = read_message(&mut self.stream)? {
+            match reply {
+                Reply::Progress { label, done, total } => progress(&label, done, total),
+                Reply::Alive => {}
+                Reply::Done(answer) => return Ok(Some(*answer)),
             }
         }
-        // An older daemon closes the connection on an unknown request. Statements may be stored, so they are never sent again.
-        if let Request::AsData(released) = request
-            && !matches!(**released, Request::Submit { .. } | Request::TakeUp { .. })
-            && let Ok(Some(stream)) = control_socket::connect(&self.socket, CONTROL_SILENCE)
-        {
-            (self.stream, self.is_older) = (stream, true);
-            return self.ask(request, progress);
-        }
-        Err(connection_lost(io::ErrorKind::ConnectionReset.into()))
+        Ok(None)
     }
 }
 
@@ -167,24 +184,16 @@ mod tests {
     }
 
     #[test]
-    fn an_older_daemon_gets_the_released_request() {
+    fn a_released_daemon_has_no_version_to_exchange() {
         let dir = tempfile::tempdir().unwrap();
         let listener = control_socket::bind(&socket_path(dir.path())).unwrap();
         let older = std::thread::spawn(move || {
             let first = read_message(&mut control_socket::accept(&listener).unwrap()).unwrap();
-            assert!(matches!(first, Some(Request::AsData(_))));
-            let mut stream = control_socket::accept(&listener).unwrap();
-            for _ in 0..2 {
-                assert!(matches!(read_message(&mut stream).unwrap(), Some(Request::Pages)));
-                let pages = Ok(Answer::Pages(Vec::new()));
-                write_message(&mut stream, &Reply::Done(Box::new(pages))).unwrap();
-            }
+            assert!(matches!(first, Some(Request::Internal(InternalRequest::Hello { .. }))));
         });
+
         let mut client = Client::connect(dir.path()).unwrap().unwrap();
-        for _ in 0..2 {
-            let answer = client.ask(&Request::AsData(Box::new(Request::Pages)), &mut |_, _, _| {});
-            assert!(matches!(answer, Ok(Answer::Pages(_))), "{answer:?}");
-        }
+        assert_eq!(client.greet(), Ok(None));
         older.join().unwrap();
     }
 

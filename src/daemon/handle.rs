@@ -334,7 +334,6 @@ impl DaemonHandle {
             defaults: texts(&asked.defaults),
             rules: asked.rules.iter().map(rule).collect(),
             left_out: asked.left_out.clone(),
-            older_left_out: Vec::new(),
         }
     }
 

@@ -47,6 +47,7 @@ pub(crate) mod review;
 mod seal_progress;
 pub(crate) mod sealed_nodes;
 pub(crate) mod session;
+mod statements;
 pub(crate) mod stats;
 pub mod status;
 pub(crate) mod superseded;
@@ -56,6 +57,7 @@ pub(crate) mod trust;
 mod unchosen;
 mod undo;
 pub(crate) mod undone;
+mod vote;
 
 /// The sources of reports: a node, and the daemon that serves it.
 #[derive(Clone, Copy)]

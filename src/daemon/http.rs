@@ -37,8 +37,6 @@ use crate::{
 };
 
 /// Answers a request for the console with a session of the daemon, at a time. `None` if the console has no such path.
-///
-/// The console lies above the daemon, so the caller of `serve_with` passes this in.
 pub(crate) type ConsoleHook =
     fn(Box<dyn Session>, &Asked<'_>, Timestamp) -> Option<Response<Full<Bytes>>>;
 

@@ -4,7 +4,7 @@ use std::{collections::BTreeSet, sync::Arc};
 
 use super::Node;
 use crate::{
-    api::problem::{Problem, ProblemKind, Remedy},
+    api::problem::{InternalProblem, Problem, ProblemKind, Remedy},
     config::Config,
     dns::{Overrides, PageMeta, PageView, Special, View, lookup, suffix},
     governance::Governance,
@@ -82,7 +82,7 @@ impl Node {
         let mut names: Vec<Name> = public.filter(|name| view.hides(&name.into())).collect();
         names.retain(|name| hidden.iter().all(|page| page.name() != name));
         if !names.is_empty() {
-            problems.push(Problem::new(ProblemKind::RootNamesHidden { names }));
+            problems.push(InternalProblem::RootNamesHidden { names }.into());
         }
         problems
     }

@@ -71,6 +71,23 @@ pub(crate) fn entries(program: Program, argument: &str) -> Vec<PathBuf> {
     found.unwrap_or_default()
 }
 
+/// On Linux, makes the daemon's [`entries`] start `new` instead of `old`. Returns the changed entries.
+///
+/// # Errors
+/// If an entry cannot be written.
+pub(crate) fn replace_program(argument: &str, old: &str, new: &str) -> io::Result<Vec<PathBuf>> {
+    let of_old = entries(Program::Daemon, old);
+    let mut changed = entries(Program::Daemon, argument);
+    changed.retain(|entry| {
+        Platform::CURRENT == Platform::Linux && old != new && of_old.contains(entry)
+    });
+
+    for entry in &changed {
+        linux::replace_program(entry, old, new)?;
+    }
+    Ok(changed)
+}
+
 /// Removes the [`entries`] of a program, and returns them. A running program continues to run.
 ///
 /// # Errors

@@ -164,16 +164,7 @@ impl Peers {
         let followed = beside.values().filter(|one| one.peers > 0);
         let (pages, connected) = (followed.clone().count(), self.shared.connected_peers().len());
         let pages_in_step = followed.filter(|one| one.in_step).count();
-        (
-            PeerSummary {
-                network: self.network_state(),
-                connected,
-                pages,
-                pages_in_step,
-                older: None,
-            },
-            problems,
-        )
+        (PeerSummary { network: self.network_state(), connected, pages, pages_in_step }, problems)
     }
 
     /// The problems that concern no single page.

@@ -12,6 +12,7 @@ pub mod owner;
 pub mod page;
 pub mod peer;
 pub mod proposal;
+mod restart;
 pub mod seal;
 pub mod sync;
 pub mod transfer;

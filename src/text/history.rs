@@ -71,7 +71,6 @@ impl Contents {
                 parts.map(|(count, noun)| counted(count, noun)).collect::<Vec<_>>().join(", ")
             }
             Unknown => String::new(),
-            Older(sentence) => sentence.clone(),
         }
     }
 }

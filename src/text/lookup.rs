@@ -6,7 +6,7 @@ use super::shell_word::typed;
 use crate::{
     api::{
         lookup::{AnswerStatus, Explained, Lookup, Note, Proof, Reason, ResponseCode, Step},
-        problem::{Problem, ProblemKind},
+        problem::InternalProblem,
         proposal::Proposal,
     },
     text::people::{Describe, People},
@@ -91,7 +91,8 @@ impl Explained {
     pub fn sentences(&self, people: &People) -> Vec<String> {
         let is_hidden = matches!(
             self.reasons.first(),
-            Some(Reason::Problem(Problem { kind: ProblemKind::RootNamesHidden { .. }, .. }))
+            Some(Reason::Problem(problem))
+                if matches!(problem.internal(), Some(InternalProblem::RootNamesHidden { .. }))
         );
         self.reasons
             .iter()

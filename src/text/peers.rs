@@ -8,7 +8,7 @@ use crate::{
         peers::{
             Dht, DhtState, NetworkState, PeerSummary, PortMapping, Reachability, Router, RouterKind,
         },
-        report::connections::{Connections, Route},
+        report::connections::{self, Connections, Route},
     },
     util::plural::counted,
 };
@@ -28,38 +28,46 @@ pub fn no_peers(network: &NetworkState) -> String {
     format!("no peer is connected. {lan}\n{elsewhere}")
 }
 
+impl NetworkState {
+    /// The report of the connections that take these routes.
+    pub(crate) fn connections(&self, routes: Vec<Route>) -> Connections {
+        let outside = self.reachability;
+        let reachability = connections::Reachability {
+            address: outside.address.map(|address| address.to_string()),
+            reachable: outside.is_reachable,
+            words: outside.to_string(),
+        };
+
+        Connections { reachability, in_dht: self.is_in_dht(), routes }
+    }
+}
+
 impl PeerSummary {
     /// The number of connected peers, and how many pages are in sync with them.
     pub fn line(&self) -> String {
         let peers = counted(self.connected, "peer");
-        match (&self.older, self.connected, self.pages) {
-            (Some(older), ..) => older.words.clone(),
-            (_, 0, _) => no_peers(&self.network),
-            (_, _, 0) => format!("connected to {peers}, without a page in common"),
-            (_, _, all) if all == self.pages_in_step => format!("in sync with {peers}"),
-            (_, _, all) => {
+        match (self.connected, self.pages) {
+            (0, _) => no_peers(&self.network),
+            (_, 0) => format!("connected to {peers}, without a page in common"),
+            (_, all) if all == self.pages_in_step => format!("in sync with {peers}"),
+            (_, all) => {
                 format!("connected to {peers}; {} of {all} pages are in sync", self.pages_in_step)
             }
         }
     }
 
     pub fn router(&self) -> Option<String> {
-        self.network
-            .router
-            .as_ref()
-            .map(Router::to_string)
-            .or_else(|| self.older.as_ref()?.router.clone())
+        self.network.router.as_ref().map(Router::to_string)
     }
 
     /// `None` if the DHT is off.
     pub fn dht(&self) -> Option<String> {
-        self.network.dht.as_ref().map(Dht::to_string).or_else(|| self.older.as_ref()?.dht.clone())
+        self.network.dht.as_ref().map(Dht::to_string)
     }
 
     /// The facts that nodes that are no peers can learn about this node, as clauses.
     pub fn seen_by_strangers(&self) -> Vec<String> {
-        let mut facts =
-            self.older.as_ref().map(|older| older.strangers.clone()).unwrap_or_default();
+        let mut facts = Vec::new();
         if self.network.is_on_lan {
             facts.push(
                 "on this network, that djdns runs here, with the key and beacon of this node"

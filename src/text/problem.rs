@@ -13,8 +13,8 @@ use super::shell_word::{typed, typed_page};
 use crate::{
     api::{
         problem::{
-            FetchProgress, Outage, PeerProblem, Problem, ProblemArea, ProblemKind, Remedy,
-            RestoreStep, Severity,
+            FetchProgress, InternalProblem, InternalRemedy, OtherProblem, OtherRemedy, Outage,
+            PeerProblem, Problem, ProblemArea, ProblemKind, Remedy, RestoreStep, Severity,
         },
         user_files::UserFile,
     },
@@ -36,6 +36,9 @@ use crate::{
 pub const QUERY_LOG_IS_ON: &str = "the query log is on: every query is logged with the client's \
                                    address. Turn it off with `query-log = false` in the \
                                    configuration";
+
+/// The command that restarts the daemon.
+pub(crate) const RESTART: &str = "djdns serve --restart";
 
 const READ_ONLY: &str =
     "the data directory is read-only, so changes are refused. Make it writable, then restart djdns";
@@ -68,7 +71,7 @@ pub(crate) fn headline(problem: &Problem) -> Headline<'_> {
     const BELOW: &str = ", see below";
     let (rank, text, pointer) = match &problem.kind {
         NoDaemon => (0, NO_DAEMON, ""),
-        OlderDaemon { summary } => (1, summary.as_str(), ""),
+        OlderDaemon { .. } => (1, "the daemon runs an older version of djdns", BELOW),
         ReadOnly => (2, READ_ONLY, ""),
         DiskFull => (3, DISK_FULL, ""),
         FileLost { .. } | FileNotSaved { .. } => {
@@ -109,12 +112,10 @@ pub(crate) fn headline(problem: &Problem) -> Headline<'_> {
         }
         PageAlmostTooLarge { .. }
         | PageHidden { .. }
-        | RootNamesHidden { .. }
         | BeaconExpiring { .. }
         | NameNotUpdated { .. }
         | AddressLost { .. }
-        | LinkedPageMissing { .. }
-        | TreeIncomplete(_)
+        | Other(_)
         | AddressesOverridden { .. }
         | SpecialNamesReplaced { .. }
         | AfterRestore { .. }
@@ -228,6 +229,17 @@ impl Problem {
     }
 }
 
+fn internal_sentence(problem: &InternalProblem) -> Advice {
+    use InternalProblem::*;
+    match problem {
+        LinkedPageMissing { page, name, progress } => {
+            super::tree::missing_link(name, page, progress.as_ref())
+        }
+        RootNamesHidden { names } => hidden_root_names(names),
+        TreeIncomplete(tree) => super::tree::incomplete(tree),
+    }
+}
+
 /// `command` is empty if the problem has no remedy.
 fn sentence(kind: &ProblemKind, command: &str, people: &People) -> Advice {
     use ProblemKind::*;
@@ -236,12 +248,13 @@ fn sentence(kind: &ProblemKind, command: &str, people: &People) -> Advice {
         ReadOnly => READ_ONLY.to_owned().into(),
         DiskFull => DISK_FULL.to_owned().into(),
         NoRoot => NO_ROOT.to_owned().into(),
-        LinkedPageMissing { page, name, progress } => {
-            super::tree::missing_link(name, page, progress.as_ref())
-        }
-        TreeIncomplete(tree) => super::tree::incomplete(tree),
+        Other(OtherProblem(problem)) => internal_sentence(problem),
         QueryLogOn => QUERY_LOG_IS_ON.to_owned().into(),
-        OlderDaemon { summary: message } | Foreign { message, .. } => Advice::quoting(message),
+        OlderDaemon { summary } => advice!(
+            "the daemon runs an older version of djdns, and reports: {summary}";
+            "Most commands need the same version. To restart the daemon with it: {command}"
+        ),
+        Foreign { message, .. } => Advice::quoting(message),
         KeyUnusable { cause } | UpdateSecretsUnreadable { cause } => Advice::quoting(cause),
         AgentsUnconfined(gap) => gap.advice(),
         UserFileDamaged { name, path } => super::user_files::damaged(UserFile::named(name), path),
@@ -355,7 +368,6 @@ fn sentence(kind: &ProblemKind, command: &str, people: &People) -> Advice {
             "the public DNS has the name {name} too, and answers for it";
             "The page {} is served below {name}{suffix} instead. To serve it under its own name: {command}", page.short()
         ),
-        RootNamesHidden { names } => hidden_root_names(names),
         PagesOnlySealed { page, more: 0 } => {
             advice!("{page} names this node, which only seals it. To host it: {command}")
         }
@@ -641,6 +653,7 @@ impl Display for Remedy {
             ShowProposals { selector } => write!(f, "djdns proposals {}", typed(selector)),
             ShowRequests { selector } => write!(f, "djdns requests {}", typed(selector)),
             ShowInbox => write!(f, "djdns inbox"),
+            Other(OtherRemedy(InternalRemedy::RestartDaemon)) => f.write_str(RESTART),
         }
     }
 }

@@ -9,17 +9,16 @@ use crate::{
     api::{
         excerpt::Excerpt,
         inbox::{self, PageInbox},
-        light::{LightAnswer, LightReport},
+        light::LightReport,
         page::{
             ChosenPage, Condition, CopyState, Freshness, FreshnessReason, JoinProgress, PageAnswer,
             PageDamage, PageDetails, PageRow,
         },
         problem::FetchProgress,
         report::{
-            Chosen, FieldReport, PageReport, PageSummary, Rival, Superseded, Verified, Waiting,
-            peers::Joining, replacement::Comparison,
+            Carried, Chosen, FieldReport, PageReport, PageSummary, Rival, Superseded, Verified,
+            Waiting, peers::Joining, replacement::Comparison,
         },
-        request::Answer,
         status::{NodeStatus, WaitingProposal},
     },
     limits::TOO_LARGE,
@@ -28,44 +27,68 @@ use crate::{
     util::plural::texts,
 };
 
-impl Answer {
-    /// The released answer, if this answer has data in its place.
-    pub(crate) fn described(self) -> Answer {
-        let Answer::PageData(answer) = self else { return self };
-        match *answer {
-            PageAnswer::Details(details) => Answer::Page(details.described()),
-            PageAnswer::Excerpt(excerpt, details) => {
-                let freshness = details.as_ref().map(|details| details.freshness.clone());
-                let page = details.map(|details| details.described());
-                Answer::Excerpt(Box::new(Excerpt { page, freshness, ..*excerpt }))
-            }
-            PageAnswer::Committed(row) => Answer::Committed { page: row.into_summary() },
-            PageAnswer::Carried(mut carried, condition) => {
-                condition.describe(&mut carried.page);
-                Answer::Carried(*carried)
-            }
-            PageAnswer::Chosen(chosen) => Answer::Chosen(chosen.described()),
-            PageAnswer::Attestations(report, freshness) => {
-                Answer::Field(FieldReport { freshness: freshness.to_string(), ..*report })
-            }
-            PageAnswer::Verified { report, cut, fork } => Answer::Verified(Verified {
-                cut: cut.map(|cut| cut.to_string()),
-                forked: fork.map(|fork| fork.to_string()),
-                ..*report
-            }),
-            PageAnswer::Joining(progress) => Answer::Joining(progress.described()),
-            PageAnswer::Compared(comparison, fetch) => {
-                let fetch = fetch.map(JoinProgress::described);
-                Answer::Compared(Some(Comparison { fetch, ..*comparison }))
-            }
-            PageAnswer::LightCopies(copies) => {
-                Answer::Light(LightAnswer::Copies(copies.into_iter().map(light_copy).collect()))
-            }
-            PageAnswer::CopyChosen { before, copy } => {
-                let words = copy.map(|copy| copy.to_string()).unwrap_or_default();
-                Answer::Light(LightAnswer::Chosen { before, words })
-            }
-        }
+/// Each method returns the report of one variant, with its sentences.
+impl PageAnswer {
+    pub(crate) fn into_page(self) -> Option<PageReport> {
+        let PageAnswer::Details(details) = self else { return None };
+        Some(details.described())
+    }
+
+    pub(crate) fn into_excerpt(self) -> Option<Box<Excerpt>> {
+        let PageAnswer::Excerpt(excerpt, details) = self else { return None };
+        let freshness = details.as_ref().map(|details| details.freshness.clone());
+        let page = details.map(|details| details.described());
+        Some(Box::new(Excerpt { page, freshness, ..*excerpt }))
+    }
+
+    pub(crate) fn into_committed(self) -> Option<PageSummary> {
+        let PageAnswer::Committed(row) = self else { return None };
+        Some(row.into_summary())
+    }
+
+    pub(crate) fn into_carried(self) -> Option<Carried> {
+        let PageAnswer::Carried(mut carried, condition) = self else { return None };
+        condition.describe(&mut carried.page);
+        Some(*carried)
+    }
+
+    pub(crate) fn into_chosen(self) -> Option<Chosen> {
+        let PageAnswer::Chosen(chosen) = self else { return None };
+        Some(chosen.described())
+    }
+
+    pub(crate) fn into_attestations(self) -> Option<FieldReport> {
+        let PageAnswer::Attestations(report, freshness) = self else { return None };
+        Some(FieldReport { freshness: freshness.to_string(), ..*report })
+    }
+
+    pub(crate) fn into_verified(self) -> Option<Verified> {
+        let PageAnswer::Verified { report, cut, fork } = self else { return None };
+        let cut = cut.map(|cut| cut.to_string());
+        let forked = fork.map(|fork| fork.to_string());
+        Some(Verified { cut, forked, ..*report })
+    }
+
+    pub(crate) fn into_joining(self) -> Option<Joining> {
+        let PageAnswer::Joining(progress) = self else { return None };
+        Some(progress.described())
+    }
+
+    pub(crate) fn into_comparison(self) -> Option<Comparison> {
+        let PageAnswer::Compared(comparison, fetch) = self else { return None };
+        let fetch = fetch.map(JoinProgress::described);
+        Some(Comparison { fetch, ..*comparison })
+    }
+
+    pub(crate) fn into_light_copies(self) -> Option<Vec<LightReport>> {
+        let PageAnswer::LightCopies(copies) = self else { return None };
+        Some(copies.into_iter().map(light_copy).collect())
+    }
+
+    /// The earlier choice, and a note about the copy that the node has now.
+    pub(crate) fn into_copy_choice(self) -> Option<(Option<bool>, String)> {
+        let PageAnswer::CopyChosen { before, copy } = self else { return None };
+        Some((before, copy.map(|copy| copy.to_string()).unwrap_or_default()))
     }
 }
 
@@ -130,7 +153,7 @@ impl NodeStatus {
             awaited_more: one.awaited_more,
             awaited_away: one.awaited_away.clone(),
         };
-        self.waiting.iter().map(row).chain(self.older_waiting.iter().cloned()).collect()
+        self.waiting.iter().map(row).collect()
     }
 }
 

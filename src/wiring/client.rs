@@ -17,15 +17,19 @@ impl ClientHooks for Features {
         system::client::service::check_not_served(data_dir)
     }
 
+    fn restart_service(client: &mut Client, program: &Path) -> Result<bool> {
+        system::client::service::restart(client, program)
+    }
+
     fn machine_problems(data_dir: &Path) -> Option<Problem> {
         system::client::service::problem(data_dir)
     }
 
-    fn club_links(client: &mut Client) -> ClubLinks {
-        let scope = client.gateway_scope();
-        Box::new(move |club| {
+    fn club_links(client: &mut Client) -> Result<ClubLinks> {
+        let scope = client.gateway_scope()?;
+        Ok(Box::new(move |club| {
             let scope = scope.as_ref().filter(|scope| scope.pages.contains(club))?;
             Some(gateway::public::start_url(&scope.domain))
-        })
+        }))
     }
 }

@@ -44,7 +44,7 @@ impl ViewHooks for Features {
     }
 
     fn explain(console: &mut Console<'_>, name: &Name) -> (Option<Markup>, Markup) {
-        match console.client.web_of(name) {
+        match console.load(|client| client.web_of(name)) {
             Some(web) => (Some(gateway::console::web_card(console, name, &web)), html! {}),
             None => (None, sites::console::kept_versions(console, name)),
         }

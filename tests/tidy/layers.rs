@@ -43,8 +43,8 @@ const APART: [usize; 2] = [2, 3];
 /// The modules that may import the siblings before them: plain data, its sentences, and the socket that carries it.
 const ORDERED: [&str; 3] = ["api", "text", "control"];
 
-/// The only files that may use the released reports: the dispatcher of the control socket, and the JSON output.
-const COMPAT_USERS: [&str; 2] = ["src/daemon/handlers/session.rs", "src/cli/json.rs"];
+/// The modules that stand above `compat`. The command line prints the released reports, and starts the daemon.
+const ABOVE_COMPAT: [&str; 2] = ["cli", "compat"];
 
 /// The layer of a top-level module.
 pub fn layer_of(module: &str) -> Option<usize> {
@@ -89,7 +89,6 @@ pub fn check_imports(sources: &[Source]) -> Vec<String> {
         for named in named(&tokens, &here, &modules) {
             if named.segments[0] == "crate"
                 && let [to, ..] = as_core(&named.segments[1..])[..]
-                && (to != "compat" || !COMPAT_USERS.contains(&&*source.path))
                 && let Some(refusal) = refusal(from, to)
             {
                 refusals.insert(format!("{}:{}: {refusal}", source.path, named.line));
@@ -106,8 +105,8 @@ fn refusal(from: &str, to: &str) -> Option<String> {
 
     match layer_of(to) {
         None => Some(format!("`{from}` imports `{to}`, which has no layer: list it in LAYERS")),
-        Some(_) if to == "compat" && from != to => {
-            Some("only COMPAT_USERS may use `compat`".to_owned())
+        Some(_) if to == "compat" && !ABOVE_COMPAT.contains(&from) => {
+            Some(format!("{from} imports compat, which stands above it"))
         }
         Some(above) if above > layer => Some(format!(
             "{from} (layer {layer}) imports {to} (layer {above}): \

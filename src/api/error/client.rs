@@ -139,6 +139,8 @@ pub enum ClientError {
         /// The key's file.
         path: PathBuf,
     },
+    /// The daemon runs an older version of djdns than this library, and has to be restarted. Nothing was changed.
+    OlderDaemon,
 }
 
 /// The class of a [`ClientError`].
@@ -177,6 +179,11 @@ impl ClientError {
     /// An error of kind [`ErrorKind::Refused`] with this message, for implementations of [`Ui`](crate::client::Ui).
     pub fn refused(message: impl Display) -> ClientError {
         Failure::refused(message).into()
+    }
+
+    /// Whether the node has responded, and refused the request.
+    pub(crate) fn is_refusal(&self) -> bool {
+        matches!(self, ClientError::Failed(failure) if failure.kind != FailureKind::Unreachable)
     }
 
     pub(crate) fn not_found(message: impl Display) -> ClientError {

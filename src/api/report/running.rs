@@ -115,7 +115,7 @@ pub struct EncryptedDoors {
     pub pin: String,
     /// Whether djdns created the certificate. Clients then have to be configured to trust it.
     pub own: bool,
-    /// When the certificate expires, in seconds since 1970 (UTC). 0 if an older daemon answers.
+    /// When the certificate expires, in seconds since 1970 (UTC).
     #[serde(default)]
     pub ends: u64,
 }

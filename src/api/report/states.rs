@@ -14,6 +14,7 @@ macro_rules! states {
     (@words $name:ident { $($variant:ident = $word:literal,)+ }) => {
         impl $name {
             /// The state with this word.
+            #[allow(dead_code, reason = "the words of some enums are only written")]
             pub(crate) fn parse(word: &str) -> Option<$name> {
                 match word {
                     $($word => Some($name::$variant),)+

@@ -57,18 +57,20 @@ impl History {
             return output::print_json(&Vec::from_iter(events.into_iter().map(Event::from)));
         }
         let (style, details, mut widest) = (context.style, context.details, None);
-        let mut render = |context: &mut Context, events: &[Row]| {
+        let mut render = |context: &mut Context, events: &[Row]| -> Result<String> {
             let changes = events.iter().flat_map(|event| event.described(APPLIED_SHOWN));
             let votes = events.iter().filter(|event| !details && event.kind == RowKind::Ballot);
-            let reviews = context.reviews(&self.page, changes.chain(votes.map(|event| event.id)));
+            let reviews =
+                context.reviews(&self.page, changes.chain(votes.map(|event| event.id)))?;
             let known = if details {
                 context.people()
             } else {
                 Acquaintances::for_keys(context, &self.page, &mentioned(events, &reviews))
             };
-            Listing { known: &known, style, details, widest: &mut widest }.render(events, &reviews)
+            let mut listing = Listing { known: &known, style, details, widest: &mut widest };
+            Ok(listing.render(events, &reviews))
         };
-        let first = render(context, &events);
+        let first = render(context, &events)?;
         if !parts.has_more() {
             return context.print_paged(&first);
         }
@@ -76,7 +78,7 @@ impl History {
         context.disconnect();
         let rest = std::iter::from_fn(|| {
             let events = parts.has_more().then(|| parts.next(context))?;
-            let part = events.map(|events| render(context, &events));
+            let part = events.and_then(|events| render(context, &events));
             context.disconnect();
             Some(part)
         });

@@ -202,7 +202,7 @@ impl Show {
         if context.json {
             return output::print_json(&report);
         }
-        context.note_founding(&self.page);
+        context.note_founding(&self.page)?;
         let page = &report.summary;
         let mut table = Table::new(["", ""]);
         let mut row = |what: &str, value: String| table.row([label(what), text(value)]);
@@ -269,7 +269,7 @@ impl Participants {
         if context.json {
             return output::print_json(&report.roster);
         }
-        context.note_founding(&self.page);
+        context.note_founding(&self.page)?;
         let known = context.people();
         let mut table = Table::new(["KEY", "POWER", "SHARE", "NAME", "NODE", "LENDS TO"]);
         for participant in &report.roster {

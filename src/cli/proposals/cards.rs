@@ -1,16 +1,22 @@
 //! The everyday view of proposals, batches and requests: the sentence, the votes by name, and the state.
 //!
-//! With `--details`, and for a daemon that is too old to describe changes, commands print tables instead.
+//! With `--details`, commands print tables instead.
 
 use super::diff_paint;
 use crate::{
-    api::sentence::{Review, Word},
+    api::{
+        proposal::any_awaits_seal,
+        report::machines::PageMachines,
+        sentence::{Review, Word},
+    },
     cli::{
         context::Context,
         output::{Paint, Style, clean},
         sentences,
     },
-    client::{Batch, Petition, Proposal, ProposalState, review::Reviews, signing::Acquaintances},
+    client::{
+        Batch, Petition, Proposal, ProposalState, Result, review::Reviews, signing::Acquaintances,
+    },
     clock,
     limits::REVIEW_PARTS_MAX,
     text::{
@@ -134,19 +140,21 @@ pub fn warning(operation: &Proposal, known: &Acquaintances) -> Option<String> {
     Some(standing::warning(warning, known.reader()).to_string())
 }
 
-/// Why the accepted changes among these are not final yet, if there is a known reason.
-pub fn delay(
+/// The progress of the page's next seal, if one of these changes waits for it.
+pub fn next_seal(
     context: &mut Context,
     page: &str,
     batches: &[Batch],
     operations: &[Proposal],
-    known: &Acquaintances,
-) -> Option<String> {
-    let states = batches.iter().flat_map(|batch| &batch.states).map(|(state, _)| *state);
-    states
-        .chain(operations.iter().map(|operation| operation.state))
-        .find(|state| state.awaits_seal())?;
-    let machines = context.machines_of(page)?;
+) -> Result<Option<PageMachines>> {
+    if !any_awaits_seal(batches, operations) {
+        return Ok(None);
+    }
+    context.machines_of(page).map(Some)
+}
+
+/// Why accepted changes are not final yet, if there is a known reason.
+pub fn delay(machines: &PageMachines, known: &Acquaintances) -> Option<String> {
     let seal = &machines.seal;
     let why = match seal.blocked(known.reader()).or_else(|| seal.held_back(known.people())) {
         Some(advice) => Some(advice.to_string()),

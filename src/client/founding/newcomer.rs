@@ -155,7 +155,7 @@ impl Client {
             ));
         }
         if page.roster.iter().any(|seat| seat.node.is_none()) {
-            self.note_founding(id);
+            self.note_founding(id)?;
         }
         Ok(())
     }

@@ -185,7 +185,7 @@ impl Client {
             let page = page.to_string();
             let presence = signing::drafted(self, &page, new, Vec::new(), 0)?.presence;
             let joined_by = presence.map(|own| own.joined_by).unwrap_or_default();
-            for change in self.call_optional(calls::changes(&page, joined_by)).unwrap_or_default() {
+            for change in self.call(calls::changes(&page, joined_by))? {
                 if matches!(change.content, Content::Operations(all) if all.listed.iter().any(replaces))
                 {
                     return Ok(true);

@@ -101,7 +101,7 @@ impl Approver {
     /// Approves what is due. Without `takes_turns`, it does not wait for another moderator to propose.
     pub fn approve(&mut self, client: &mut Client, takes_turns: bool) -> Result<Duration> {
         let OwnersRequests { petitions, registry, moderators, receives_requests } =
-            client.call_or_explain(owners::undecided(self.page), "knows no owners")?;
+            client.call(owners::undecided(self.page))?;
         if !receives_requests && !std::mem::replace(&mut self.has_warned_of_hosting, true) {
             client.warn(OwnerNote::NoRequestsArrive { page: self.name.clone() });
         }

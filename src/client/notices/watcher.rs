@@ -111,7 +111,6 @@ impl<'c> Watcher<'c> {
                     (known, failures) = (None, failures.saturating_add(1));
                     // A single failure is a restart of the daemon.
                     if failures == 2 {
-                        let error = self.client.explain_old_daemon(error, "sends no news");
                         self.client.warn(format!("{error}\nNotices continue when that is solved"));
                     }
                     self.client.disconnect();
@@ -150,8 +149,8 @@ impl<'c> Watcher<'c> {
         if keys.is_empty() && self.login.is_some() && self.settings == NoticeSettings::default() {
             return Ok((keys, Vec::new()));
         }
-        let mut clubs = self.client.call_or_explain(calls::news(keys.clone()), "sends no news")?;
-        clubs.extend(self.client.name_news(&keys));
+        let mut clubs = self.client.call(calls::news(keys.clone()))?;
+        clubs.extend(self.client.name_news(&keys)?);
         if let Some(club) = club {
             let id = self.client.call(calls::page(club))?.summary.page_id;
             clubs.retain(|news| news.page_id.to_string() == id);
@@ -208,7 +207,7 @@ impl Outlet {
             Step::SendEach => (client.describe_news(&unsent, keys)?, 1),
             Step::SendSummary => (vec![Notice::summary(&unsent)], unsent.len()),
         };
-        let link_for = Features::club_links(client);
+        let link_for = Features::club_links(client)?;
         for (mut notice, items) in notices.into_iter().zip(unsent.chunks(items_each)) {
             notice.link = items.iter().find_map(|(club, _)| link_for(&club.page_id));
             if let Err(error) = channel.send(&notice, show) {

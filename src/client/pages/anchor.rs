@@ -157,8 +157,7 @@ impl NewAnchor<'_> {
         let mut last_progress = None;
         loop {
             let call = calls::compare(self.name.clone(), self.page);
-            let comparison = client
-                .call_or_explain(call, "did not compare the pages, so nothing was trusted")?;
+            let comparison = client.call(call)?;
             let fetch = comparison.as_ref().and_then(|comparison| comparison.fetch.clone());
             let progress = fetch.filter(|fetch| fetch.state() == JoinState::Fetching);
             if progress.is_none() || progress == last_progress {

@@ -2,12 +2,12 @@
 
 use crate::{
     api::{
-        excerpt::{HistoryOf, HistoryPart},
+        excerpt::HistoryOf,
         history::{Row, Rows},
-        report::history::{Event, RowKind},
+        report::history::RowKind,
         request::PageSelector,
     },
-    client::{Client, ClientError, Result},
+    client::{Client, Result},
     control::calls,
     id::Id,
     key::PublicKey,
@@ -148,27 +148,8 @@ impl Parts {
 }
 
 impl Client {
-    /// Some events of a page, newest first. An older daemon does not send parts, so its part has all events.
+    /// Some events of a page, newest first.
     pub(crate) fn history_part(&mut self, page: &str, of: HistoryOf) -> Result<Rows> {
-        if let Some(part) = self.call(calls::history_part(page, of))? {
-            return Ok(part);
-        }
-        let events =
-            if of.diff { with_diff(self, page)? } else { self.call(calls::history(page))? };
-        HistoryPart { events, next: None }.into_rows().ok_or(ClientError::UnexpectedResponse)
-    }
-}
-
-/// All events with their records, newest first.
-fn with_diff(client: &mut Client, page: &str) -> Result<Vec<Event>> {
-    let mut all: Vec<Event> = Vec::new();
-    loop {
-        let (part, more) = client.call(calls::history_diff(page, all.len()))?;
-        let is_last = !more || part.is_empty();
-        all.extend(part);
-        if is_last {
-            all.reverse();
-            return Ok(all);
-        }
+        self.call(calls::history_part(page, of))
     }
 }

@@ -53,7 +53,7 @@ impl Client {
 
     /// The line of an invitation, and whether it has an address of this node. Announces nothing.
     pub(crate) fn invitation_line(&mut self, page: &str) -> Result<(String, bool)> {
-        self.call_or_explain(calls::invite(page), "made no invitation")
+        self.call(calls::invite(page))
     }
 }
 

@@ -101,7 +101,7 @@ impl Client {
         }
         let Invitation { name, page, .. } = &invitation;
         dht_entry::permit(self, Some(*page), false);
-        let is_inviter_reachable = look_for_inviter(self, &invitation, line);
+        let is_inviter_reachable = look_for_inviter(self, &invitation, line)?;
         let anchor = NewAnchor { name, page: *page, replaces: replace };
         Ok(JoinedPage { trusted: anchor.trust(self)?, is_inviter_reachable, request: None })
     }
@@ -177,7 +177,7 @@ impl Client {
         }
         dht_entry::permit(self, Some(*page), false);
         // A comparison fetches the page, which only the inviting node may have.
-        look_for_inviter(&mut self.sharing_link().with_ui(Silent), &invitation, line);
+        look_for_inviter(&mut self.sharing_link().with_ui(Silent), &invitation, line)?;
         let comparison = NewAnchor { name, page: *page, replaces: false }.compare(self)?;
         if comparison.is_some_and(|comparison| comparison.needs_consent) {
             return Ok(None);
@@ -208,11 +208,10 @@ impl Client {
         };
         let petition = Petition::sign(&page, &asking, &key).map_err(ClientError::refused)?;
         let signed = Rdata(petition.bytes().into());
-        let outcome = "cannot keep a request until the page arrives";
         if is_here {
-            self.call_or_explain(calls::send_petition(signed), outcome)?;
+            self.call(calls::send_petition(signed))?;
         } else {
-            self.call_or_explain(calls::send_petition_on_arrival(signed), outcome)?;
+            self.call(calls::send_petition_on_arrival(signed))?;
         }
         self.remind_to_host(page_name, page, key.public(), None);
         copies::change(self, |state| {
@@ -224,15 +223,15 @@ impl Client {
 }
 
 /// Starts the search for the node that invited. False if that node is known to be out of reach.
-fn look_for_inviter(client: &mut Client, invitation: &Invitation, line: &str) -> bool {
+fn look_for_inviter(client: &mut Client, invitation: &Invitation, line: &str) -> Result<bool> {
     if invitation.beacon.is_some() {
         client.note("looking for the machine that invited you");
     }
     let line = format!("{invitation} {}", Hints::find(line));
-    if client.call_optional(calls::accept_invitation(line)) == Some(true) {
-        return true;
+    if client.call(calls::accept_invitation(line))? {
+        return Ok(true);
     }
-    let Some(beacon) = &invitation.beacon else { return false };
+    let Some(beacon) = &invitation.beacon else { return Ok(false) };
     let connected = client.call(calls::connect(Code::Long(beacon.clone()).to_string()));
     // The wait for the page reports a refusal of this machine.
     if let Err(error) = &connected
@@ -242,7 +241,7 @@ fn look_for_inviter(client: &mut Client, invitation: &Invitation, line: &str) ->
             "the machine that invited you cannot be reached ({error}). Other machines may have the page"
         ));
     }
-    connected.is_ok()
+    Ok(connected.is_ok())
 }
 
 /// The key named `key`, or the user's only key, with its name. A user without a key gets a new key, named after `person`.

@@ -3,16 +3,13 @@
 use crate::{
     api::light::LightReport,
     client::{
-        Client, ClientError, ErrorKind, Result, TrustedPage, keys::ring::Keyring,
-        pages::anchor::check_name, participant, report_fields as field,
+        Client, ClientError, Result, TrustedPage, keys::ring::Keyring, pages::anchor::check_name,
+        participant, report_fields as field,
     },
     control::calls,
     id::Id,
     page::name::Name,
 };
-
-/// Describes a daemon that does not know these calls.
-const UNSUPPORTED: &str = "does not know light copies";
 
 /// A light copy of a page: its newest seal, and the buckets of names that queries needed.
 ///
@@ -56,11 +53,9 @@ impl Client {
         self.light_reports(None)?.into_iter().map(copy).collect()
     }
 
-    /// All light copies, or the copy of one page. A daemon of an earlier version has none.
+    /// All light copies, or the copy of one page.
     pub(crate) fn light_reports(&mut self, page: Option<&str>) -> Result<Vec<LightReport>> {
-        let Some(reports) = self.call_optional(calls::light_copies(page)) else {
-            return self.call(calls::status()).map(|_| Vec::new());
-        };
+        let reports = self.call(calls::light_copies(page))?;
         if !reports.is_empty() {
             self.report_own_keys();
         }
@@ -75,10 +70,9 @@ impl Client {
         if keys.is_empty() {
             return;
         }
-        // A daemon of an earlier version closes the connection.
-        let answer = self.call(calls::report_own_keys(keys));
-        if answer.is_err_and(|error| error.kind() == ErrorKind::Unreachable) {
-            self.disconnect();
+
+        if let Err(error) = self.call(calls::report_own_keys(keys)) {
+            tracing::debug!(%error, "the node has not stored the user's keys");
         }
     }
 
@@ -94,15 +88,14 @@ impl Client {
     ) -> Result<TrustedPage> {
         self.allow_creating();
         check_name(name)?;
-        let (before, words) =
-            self.call_or_explain(calls::choose_light_copy(name.clone(), page), UNSUPPORTED)?;
+        let (before, words) = self.call(calls::choose_light_copy(name.clone(), page))?;
         if !words.is_empty() {
             self.note(words);
         }
         let trusted = self.trust_page(name, page, replace);
         if trusted.is_err() {
             // The first error is the one to report.
-            let _ = self.call_or_explain(calls::restore_copy_choice(page, before), UNSUPPORTED);
+            let _ = self.call(calls::restore_copy_choice(page, before));
         }
         trusted
     }
@@ -114,6 +107,6 @@ impl Client {
                 "{page} stays whole: you are a participant, and voting needs the whole page"
             )));
         }
-        self.call_or_explain(calls::change_copy(page, is_light), UNSUPPORTED)
+        self.call(calls::change_copy(page, is_light))
     }
 }

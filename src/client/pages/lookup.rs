@@ -6,7 +6,7 @@ use crate::{
         page::PageRow,
         report::{PageSummary, UNKNOWN_NAME},
     },
-    client::{Client, ClientError, Result, report_fields as field, status::older},
+    client::{Client, ClientError, Result, report_fields as field},
     control::calls,
     id::Id,
 };
@@ -37,7 +37,7 @@ pub fn all(client: &mut Client) -> Result<Vec<PageSummary>> {
 
 /// [`all`] with the condition of each page.
 pub(crate) fn rows(client: &mut Client) -> Result<Vec<PageRow>> {
-    Ok(client.call(calls::page_rows())?.into_iter().map(older::page_row).collect())
+    client.call(calls::page_rows())
 }
 
 fn among(pages: &[PageSummary], digits: &str) -> Result<Meant> {

@@ -53,7 +53,9 @@ impl Client {
             return Ok(false);
         }
         let status = self.call(calls::status())?;
-        let mut anchors = status.anchors.iter().filter_map(|anchor| Name::parse(&anchor.name).ok());
-        Ok(anchors.any(|anchor| !anchor.is_root() && name.is_at_or_below(&anchor)))
+        Ok(status
+            .anchors
+            .iter()
+            .any(|(anchor, _)| !anchor.is_root() && name.is_at_or_below(anchor)))
     }
 }

@@ -148,11 +148,11 @@ impl Client {
     }
 }
 
-/// The kind and id of the newest event. `None` from an older daemon that sends no parts of the history.
+/// The kind and id of the newest event.
 fn newest_event(client: &mut Client, page: &str) -> Result<Option<(RowKind, Id)>> {
     let of = HistoryOf { from: None, count: 1, diff: false };
     let part = client.call(calls::history_part(page, of))?;
-    Ok(part.and_then(|part| part.rows.into_iter().next()).map(|row| (row.kind, row.id)))
+    Ok(part.rows.first().map(|row| (row.kind, row.id)))
 }
 
 /// The newest seal and the proposals of a page at one time.

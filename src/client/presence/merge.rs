@@ -12,6 +12,7 @@ use super::{drop_gone, name_node, update_node};
 use crate::{
     api::{request::Draft, user_files::UserFile},
     client::{Client, Result, keys::ring::Keyring, signing},
+    control::calls,
     governance::{machines::MachineList, presence::Presence},
     id::Id,
     key::{PublicKey, RawKey},
@@ -49,12 +50,19 @@ impl Client {
     /// # Errors
     /// If a key cannot be read, or the node refuses the merged settings.
     pub fn merge_machines(&mut self, may_ask: bool) -> Result<Vec<Name>> {
+        let rows = self.known_presences();
+        if rows.is_empty() {
+            return Ok(Vec::new());
+        }
+        let authors = rows.iter().map(|row| (row.page.to_string(), row.presence.participant));
+        let drafts = self.call(calls::drafts(authors.collect()))?;
+
         let mut locked = Vec::new();
-        for row in self.known_presences() {
+        for (row, draft) in rows.into_iter().zip(drafts) {
             let Ok(member) = PublicKey::admit(row.presence.participant) else { continue };
             let page = row.page.to_string();
             // The page may have been forgotten, or belong to another data directory.
-            let Ok(draft) = signing::drafted(self, &page, &member, Vec::new(), 0) else { continue };
+            let Ok(draft) = draft else { continue };
             let Some(newest) = &draft.presence else { continue };
             if !draft.takes_part || !row.is_about(&draft, newest) {
                 continue;

@@ -206,9 +206,7 @@ fn requested_edit(client: &mut Client, petition: &Petition) -> Result<Edit> {
         return Ok(edit);
     }
     let call = calls::requested_edit(petition.page(), petition.id());
-    client
-        .call_or_explain(call, "cannot tell what the petition changes")?
-        .map_err(ClientError::refused)
+    client.call(call)?.map_err(ClientError::refused)
 }
 
 /// Plans the requests on the present page, and submits the requests that fit. Warns of foreign and outdated requests among them.
@@ -219,8 +217,7 @@ fn submit(
     requests: &[Verified],
 ) -> Result<Proposed> {
     let names: Vec<Owner> = requests.iter().flat_map(Verified::names).cloned().collect();
-    let registry =
-        client.call_or_explain(calls::owners::registry(page, names), "knows no owners")?;
+    let registry = client.call(calls::owners::registry(page, names))?;
     let mut plan = plan::plan(&registry, requests, usize::MAX);
     let (key, wanted, mut signed) = (&proposer.key, plan.changes.len(), Signed::default());
     if wanted > 0 {

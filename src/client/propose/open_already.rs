@@ -6,22 +6,16 @@ use crate::{
         error::note::{ActionNote, Approval},
         report::effect::{OpenAlready, fingerprint},
     },
-    client::{Client, Proposal, ProposeOptions, Result, signing},
+    client::{Client, Proposal, ProposeOptions, Result},
     control::calls,
-    governance::{
-        ballot::Choice,
-        operation::{Change, SetEntry},
-    },
+    governance::operation::{Change, SetEntry},
     id::Id,
     key::SecretKey,
 };
 
 /// The open operations that propose these changes.
-fn find(client: &mut Client, page: &str, changes: &[Change]) -> OpenAlready {
-    let changes: Vec<Id> = changes.iter().map(fingerprint).collect();
-    let none = OpenAlready { operations: vec![None; changes.len()], batch: None };
-    // A daemon of an earlier version never looked for equal proposals.
-    client.call_optional(calls::open_already(page, changes)).unwrap_or(none)
+fn find(client: &mut Client, page: &str, changes: &[Change]) -> Result<OpenAlready> {
+    client.call(calls::open_already(page, changes.iter().map(fingerprint).collect()))
 }
 
 impl Proposer {
@@ -34,7 +28,7 @@ impl Proposer {
         client: &mut Client,
         change: Change,
     ) -> Result<Option<Proposal>> {
-        let open = find(client, &self.page, &[change]).operations;
+        let open = find(client, &self.page, &[change])?.operations;
         let Some(id) = open.into_iter().flatten().next() else { return Ok(None) };
         let operation = client.proposal(&self.page, id)?;
         let has_approved = operation.is_approved_by(self.key.public());
@@ -42,7 +36,7 @@ impl Proposer {
             None => Approval::NotCast,
             Some(reason) if has_approved && reason.is_empty() => Approval::Earlier,
             Some(reason) => {
-                signing::cast(client, &self.page, &self.key, &[id], Choice::Approve, reason)?;
+                client.approve(&self.page, &[id], reason, &self.key)?;
                 Approval::Cast
             }
         };
@@ -79,7 +73,7 @@ pub fn approve_some(
         Change::SetEntry(SetEntry { owner, parent: Id::ZERO, sets })
     };
     let changes: Vec<Change> = entries.iter().map(change).collect();
-    let OpenAlready { operations: found, batch } = find(client, page, &changes);
+    let OpenAlready { operations: found, batch } = find(client, page, &changes)?;
     let operations: Vec<Id> = found.iter().flatten().copied().collect();
     if operations.is_empty() {
         return Ok(Approved::default());
@@ -87,7 +81,7 @@ pub fn approve_some(
     let targets = batch.map_or_else(|| operations.clone(), |batch| vec![batch]);
     if !options.no_vote {
         let reason = options.reason.as_deref().unwrap_or_default();
-        signing::cast(client, page, key, &targets, Choice::Approve, reason)?;
+        client.approve(page, &targets, reason, key)?;
     }
     let (mut open, mut new) = (Vec::new(), Vec::new());
     for (entry, found) in std::mem::take(entries).into_iter().zip(found) {

@@ -181,8 +181,7 @@ impl Proposer {
                     set.change.clone(),
                     self.is_independent,
                 );
-                // An older daemon names a parent only in the draft.
-                set.parent = client.call_optional(call).unwrap_or(set.parent);
+                set.parent = client.call(call)?;
             }
             let ended = ended_record(&draft, &change);
             let mut statements = vec![signing::operation(&draft, &self.key, slot, change)?];

@@ -35,10 +35,18 @@ impl Client {
         } else {
             Keyring::open(self)?.all()?.0.iter().map(|own| own.file.public().raw()).collect()
         };
+        self.setbacks_of(authors)
+    }
+
+    /// [`Client::setbacks`] of these keys.
+    pub(crate) fn setbacks_of(
+        &mut self,
+        authors: Vec<crate::key::RawKey>,
+    ) -> Result<Vec<OwnProposal>> {
         if authors.is_empty() {
             return Ok(Vec::new());
         }
-        self.call_or_explain(people::setbacks(authors), "cannot list failed proposals")
+        self.call(people::setbacks(authors))
     }
 
     /// Makes a failed proposal again, on top of the present members or records, with the approval of its author.

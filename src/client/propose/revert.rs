@@ -120,7 +120,6 @@ fn revert(
 
 /// The whole effect of an operation or a batch.
 fn effect(client: &mut Client, page: &str, prefix: &str) -> Result<Effect> {
-    client.require_reports()?;
     let mut part = |after| client.call(calls::effect(page, prefix, after));
     let mut effect = part(0)?;
     while let Some(after) = effect.next {

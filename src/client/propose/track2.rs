@@ -97,8 +97,8 @@ mod tests {
         let add = || RosterChange::Add(new.clone());
         assert_eq!(parent(&draft(), add()), Id::hash(&[b"open addition"]));
         assert_eq!(parent(&draft(), RosterChange::Remove(new.key)), draft().roster_version);
-        let of_older_daemon = Draft { newcomer_version: None, ..draft() };
-        assert_eq!(parent(&of_older_daemon, add()), draft().roster_version);
+        let without_version = Draft { newcomer_version: None, ..draft() };
+        assert_eq!(parent(&without_version, add()), draft().roster_version);
     }
 
     #[test]

@@ -62,7 +62,7 @@ pub fn requested(client: &mut Client, page: &str, id: Id) -> String {
     message + "\nThe members decide. “Votes” shows what became of your request."
 }
 
-/// The headline, and a line about the votes. `plain` is the headline if the daemon is too old for sentences.
+/// The headline, and a line about the votes. `plain` is the headline if the change has no review.
 fn describe(
     client: &mut Client,
     page: &str,
@@ -70,7 +70,11 @@ fn describe(
     plain: &str,
     headline: &dyn Fn(&Review) -> Text,
 ) -> String {
-    let reviews = client.reviews(page, [id]);
+    // The change is made, so a failure to describe it must not look like a failure of the action.
+    let reviews = match client.reviews(page, [id]) {
+        Ok(reviews) => reviews,
+        Err(error) => return format!("{plain}\n{error}"),
+    };
     let Some(review) = reviews.get(id) else { return plain.to_owned() };
     let known = Acquaintances::of(client);
     let keys = client.keys().unwrap_or_default();

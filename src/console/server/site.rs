@@ -120,6 +120,7 @@ impl ConsoleSite {
             dht_entered_at: dht_entered_at.filter(|_| is_update),
             host: host_of(request).unwrap_or_default(),
             now: clock::timestamp(),
+            failure: None,
         };
         let page = match installation {
             Some(found) => Some(uninstall::page(&mut console, found)),

@@ -1,13 +1,13 @@
-//! The calls about the links between pages. Version 0.4 does not know them.
+//! The calls about the links between pages.
 
 use crate::{
     api::{
+        internal::{InternalAnswer, InternalRequest},
         links::{
             CheckedLink, NewLink, Parent,
             request::{LinksAnswer, LinksRequest},
         },
         news::ClubNews,
-        request::{Answer, Request},
     },
     control::calls::declare_calls,
     id::Id,
@@ -16,11 +16,15 @@ use crate::{
 };
 
 declare_calls! {
-    within Request::Links, Answer::Links;
-    parent(name: Name) -> Parent = LinksRequest::Parent { name }, LinksAnswer::Parent(parent) => parent;
+    internal;
+    parent(name: Name) -> Parent
+        = InternalRequest::Links(LinksRequest::Parent { name }), InternalAnswer::Links(LinksAnswer::Parent(parent)) => parent;
     beacons(parent: &str, page: Id, invitation: Option<String>) -> Vec<String>
-        = LinksRequest::Beacons { parent: parent.into(), page, invitation }, LinksAnswer::Beacons(all) => all;
+        = InternalRequest::Links(LinksRequest::Beacons { parent: parent.into(), page, invitation }),
+        InternalAnswer::Links(LinksAnswer::Beacons(all)) => all;
     check(parent: &str, links: Vec<NewLink>) -> Vec<CheckedLink>
-        = LinksRequest::Check { parent: parent.into(), links }, LinksAnswer::Checked(all) => all;
-    news(keys: Vec<PublicKey>) -> Vec<ClubNews> = LinksRequest::News { keys }, LinksAnswer::News(all) => all;
+        = InternalRequest::Links(LinksRequest::Check { parent: parent.into(), links }),
+        InternalAnswer::Links(LinksAnswer::Checked(all)) => all;
+    news(keys: Vec<PublicKey>) -> Vec<ClubNews>
+        = InternalRequest::Links(LinksRequest::News { keys }), InternalAnswer::Links(LinksAnswer::News(all)) => all;
 }

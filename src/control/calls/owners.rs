@@ -1,4 +1,4 @@
-//! The calls about the owners of names (G15). Version 0.3 does not know them.
+//! The calls about the owners of names (G15).
 
 use crate::{
     api::{

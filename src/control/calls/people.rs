@@ -1,4 +1,4 @@
-//! The calls about changes of people and a participant's own proposals. Version 0.3 does not know them.
+//! The calls about changes of people and a participant's own proposals.
 
 use crate::{
     api::{

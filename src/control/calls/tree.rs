@@ -2,12 +2,13 @@
 
 use crate::{
     api::{
-        request::{Answer, Request},
+        internal::{InternalAnswer, InternalRequest},
         tree::{Hierarchy, TreeRequest},
     },
     control::calls::declare_calls,
 };
 
 declare_calls! {
-    tree(request: TreeRequest) -> Hierarchy = Request::Tree(request), Answer::Tree(hierarchy) => hierarchy;
+    internal;
+    tree(request: TreeRequest) -> Hierarchy = InternalRequest::Tree(request), InternalAnswer::Tree(hierarchy) => hierarchy;
 }

@@ -10,7 +10,7 @@ use super::{
 use crate::{
     api::{
         lookup::{AnswerStatus, Explained, Note, Reason, Step, Verdict},
-        problem::{FetchProgress, Problem, ProblemKind},
+        problem::{FetchProgress, InternalProblem, Problem, ProblemKind},
         proposal::{Proposal as Reported, ProposalState},
     },
     dns::{
@@ -75,7 +75,7 @@ fn explain_hidden(node: &Node, explained: &mut Explained) {
     }
 
     let names = Vec::from_iter(Name::from_wire(name.suffix(name.labels() - 1)));
-    let problem = Problem::new(ProblemKind::RootNamesHidden { names });
+    let problem = Problem::from(InternalProblem::RootNamesHidden { names });
     explained.reasons.insert(0, Reason::Problem(problem));
 }
 
@@ -141,8 +141,8 @@ fn missing_page(api: Api<'_>, Lacking { page, name }: &Lacking) -> Option<Reason
             Some(FetchProgress::Failed { cause, is_retried: false })
         }
     };
-    let kind = ProblemKind::LinkedPageMissing { page: *page, name: name.clone(), progress };
-    Some(Reason::Problem(Problem::new(kind)))
+    let missing = InternalProblem::LinkedPageMissing { page: *page, name: name.clone(), progress };
+    Some(Reason::Problem(missing.into()))
 }
 
 /// Adds the state of an entry, the operations that concern it, and what their seal waits for.

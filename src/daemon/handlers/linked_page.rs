@@ -5,6 +5,7 @@ use crate::{
     api::{
         decisions::ProposalRequest,
         error::page::PageError,
+        internal::InternalRequest,
         light::LightRequest,
         names::NameRequest,
         report::machines::MachinesOf,
@@ -77,11 +78,7 @@ pub(super) fn needed_by(request: &Request) -> Option<&str> {
         | Bundle { page, .. }
         | Snapshot { page, .. }
         | Draft { page, .. }
-        | Proposals { page, .. }
-        | Proposal { page, .. }
-        | Batch { page, .. }
         | Effect { page, .. }
-        | Petitions { page, .. }
         | Follow { page, .. }
         | KeepHistory { page, .. }
         | Field { page }
@@ -91,7 +88,9 @@ pub(super) fn needed_by(request: &Request) -> Option<&str> {
         | Machines(MachinesOf::Page(page))
         | Name(NameRequest::Claim { parent: Some(page), .. })
         | Light(LightRequest::Follow { page, .. })
-        | Review(ReviewRequest::Describe { page, .. } | ReviewRequest::Timeline { page, .. })
+        | Internal(InternalRequest::Review(
+            ReviewRequest::Describe { page, .. } | ReviewRequest::Timeline { page, .. },
+        ))
         | Decisions(
             ProposalRequest::List { page, .. }
             | ProposalRequest::Find { page, .. }

@@ -12,6 +12,8 @@ use std::{
     collections::{BTreeMap, HashSet},
 };
 
+use serde::Serialize;
+
 use super::{
     Api,
     batch::FIRST,
@@ -24,8 +26,9 @@ use crate::{
     api::{
         change::{Change, Content, Diff, EntryChange, Tense},
         links::{CheckedLink, LinkCheck, NewLink},
-        request::{Changes, Failure},
+        request::{Answer, Changes, Failure},
         review::{Needed, ReviewAnswer, ReviewRequest},
+        sentence::Review,
     },
     governance::{
         Governance, Proposal, State,
@@ -38,7 +41,7 @@ use crate::{
     hooks::Features,
     id::Id,
     key::{PublicKey, RawKey},
-    limits::{REVIEW_ENDED_MAX, REVIEW_PARTS_MAX, REVIEWS_MAX},
+    limits::{CONTROL_MESSAGE_BYTES_MAX, REVIEW_ENDED_MAX, REVIEW_PARTS_MAX, REVIEWS_MAX},
     node::{
         Node,
         log::versions::Versions,
@@ -49,19 +52,49 @@ use crate::{
 };
 use power::Powers;
 
-/// Responds to a request.
+/// Responds with data, or with sentences if the data does not fit into a message. Sentences have a bounded size.
+pub(super) fn respond(api: Api<'_>, request: ReviewRequest) -> Result<Answer, Failure> {
+    let changes = handle(api, request)?;
+    if fits_message(&changes) {
+        return Ok(Answer::Changes(changes));
+    }
+
+    Ok(Answer::Review(match changes {
+        ReviewAnswer::Reviews(changes) => ReviewAnswer::Reviews(Review::all(changes)),
+        ReviewAnswer::Members { reviews, total } => {
+            ReviewAnswer::Members { reviews: Review::all(reviews), total }
+        }
+        ReviewAnswer::Timeline(timeline) => ReviewAnswer::Timeline(timeline.described()),
+        changes => return Ok(Answer::Changes(changes)),
+    }))
+}
+
+pub(super) fn fits_message(data: &impl Serialize) -> bool {
+    rmp_serde::to_vec_named(data).is_ok_and(|bytes| bytes.len() < CONTROL_MESSAGE_BYTES_MAX / 2)
+}
+
+/// Describes operations, batches, ballots and petitions. Unknown ids are left out.
+pub(super) fn describe(
+    api: Api<'_>,
+    page: &Governance,
+    mut ids: Vec<Id>,
+    viewers: &[PublicKey],
+) -> Result<Vec<Change>, Failure> {
+    ids.truncate(REVIEWS_MAX);
+    Reviewer::new(api, page).complete(&ids, viewers)
+}
+
+/// The data for a request.
 pub(crate) fn handle(api: Api<'_>, request: ReviewRequest) -> Result<Changes, Failure> {
     let keys = |keys: Vec<RawKey>| -> Result<Vec<PublicKey>, Failure> {
         keys.into_iter().map(|key| PublicKey::admit(key).map_err(Failure::refused)).collect()
     };
     Ok(match request {
-        ReviewRequest::Describe { page, mut ids, viewers, .. } => {
-            ids.truncate(REVIEWS_MAX);
+        ReviewRequest::Describe { page, ids, viewers } => {
             let page = api.node.select(&page)?;
-            let changes = Reviewer::new(api, &page).complete(&ids, &keys(viewers)?)?;
-            ReviewAnswer::Reviews(changes)
+            ReviewAnswer::Reviews(describe(api, &page, ids, &keys(viewers)?)?)
         }
-        ReviewRequest::Members { page, batch, from, count, .. } => {
+        ReviewRequest::Members { page, batch, from, count } => {
             let page = api.node.select(&page)?;
             let mut reviewer = Reviewer::new(api, &page);
             let statement = reviewer.statement(&batch);
@@ -74,10 +107,8 @@ pub(crate) fn handle(api: Api<'_>, request: ReviewRequest) -> Result<Changes, Fa
         ReviewRequest::Waiting { viewers } => {
             ReviewAnswer::Waiting(waiting(api.node, &keys(viewers)?)?)
         }
-        ReviewRequest::Voted { viewers, .. } => {
-            ReviewAnswer::Voted(past::voted(api, &keys(viewers)?)?)
-        }
-        ReviewRequest::Timeline { page, below, count, is_recent, .. } => {
+        ReviewRequest::Voted { viewers } => ReviewAnswer::Voted(past::voted(api, &keys(viewers)?)?),
+        ReviewRequest::Timeline { page, below, count, is_recent } => {
             let page = api.node.select(&page)?;
             ReviewAnswer::Timeline(past::timeline(api, &page, below, count, is_recent)?)
         }

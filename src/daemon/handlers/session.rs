@@ -1,38 +1,34 @@
-//! Handles the requests of one client of the control socket.
+//! Handles the requests of one client of the control socket, and responds with data.
 
-use std::{collections::BTreeMap, sync::Arc, time::Duration};
+use std::{sync::Arc, time::Duration};
 
 use super::{
     Api, attestations, effect, excerpt, explain, forget, history,
     hooks::{FeatureSession, HandlerHooks},
-    invitations, keys, open_already, operations, proposals, quorum,
+    invitations, keys, open_already, proposals,
     reading::Reading,
-    resolve, stats, trust,
+    resolve, statements, stats, trust,
 };
 use crate::{
     api::{
-        decisions::ProposalRequest,
         error::daemon::DaemonError,
+        internal::{InternalAnswer, InternalRequest},
         page::{ChosenPage, Condition, PageAnswer, PageRow},
         report::{
             Carried,
+            connections::Connections,
             peers::{ARE_OFF, OfferedPage},
         },
-        request::{Answer, Draft, Failure, PageSelector, Request},
+        request::{Answer, Failure, PageSelector, Request},
     },
-    compat,
     config::peers::Contact,
     control::server::{Session, Takeover},
-    daemon::handle::DaemonHandle,
-    governance::{
-        Governance, Refusal, operation::Register, presence::Presence, statement::Statement,
-    },
+    daemon::{attached, handle::DaemonHandle},
+    governance::{Governance, statement::Statement},
     hooks::Features,
-    id::{Id, Kind},
+    id::Kind,
     key::{PublicKey, RawKey},
-    limits::{
-        BATCH_ROWS_MAX, CONTROL_PART_BYTES, FOUNDING_ENTRIES_MAX, LOG_WAIT, OPEN_OPERATIONS_MAX,
-    },
+    limits::{CONTROL_PART_BYTES, FOUNDING_ENTRIES_MAX, LOG_WAIT},
     node::{
         Node, Progress,
         export_snapshot::Records,
@@ -41,7 +37,6 @@ use crate::{
         log::{
             replay::{self, PageLog},
             snapshot::bundled,
-            verify_parallel::admit_all,
         },
         memory,
         petitions::inbox,
@@ -79,15 +74,16 @@ impl Session for NodeSession {
     }
 
     fn handle(&mut self, request: Request, progress: Progress) -> Result<Answer, Failure> {
-        if let Request::AsData(request) = request {
-            return self.respond(*request, progress);
+        // The exchange of versions does not wait for the pages.
+        if let Request::Internal(InternalRequest::Hello { .. }) = request {
+            return Ok(hello());
         }
-        compat::answers::released(self.respond(request, progress)?)
+
+        self.respond(request, progress)
     }
 }
 
 impl NodeSession {
-    /// Responds with data wherever the released answer about a page has sentences.
     fn respond(&mut self, request: Request, progress: Progress) -> Result<Answer, Failure> {
         let (node, daemon) = (self.node.clone(), self.daemon.clone());
         let api = Api { node: &node, daemon: daemon.as_deref() };
@@ -96,12 +92,8 @@ impl NodeSession {
         if let Some(page) = super::linked_page::needed_by(&request) {
             api.fetch_linked(page)?;
         }
-        let released = |request| proposals::handle(api, request).map(compat::proposals::answer);
+
         Ok(match request {
-            Request::Status => {
-                node.check_files();
-                Answer::Status(compat::status::report(api.node_status()))
-            }
             Request::Problems => {
                 node.check_files();
                 Answer::Problems(Box::new(api.node_status()))
@@ -115,19 +107,12 @@ impl NodeSession {
             }
             Request::ConfirmClock => {
                 node.confirm_clock()?;
-                Answer::Status(compat::status::report(api.node_status()))
+                Answer::Problems(Box::new(api.node_status()))
             }
             Request::Stats => Answer::Stats(Box::new(stats::stats(&node, running(api)?))),
             Request::Day => Answer::Day(crate::daemon::hours::day(running(api)?, node.now())),
-            Request::Peers => Answer::Peers(Box::new(compat::peers::list(peers(api)?.peers()?))),
             Request::PeerList => Answer::PeerList(Box::new(peers(api)?.peers()?)),
-            Request::Connections => {
-                let peers = peers(api)?;
-                Answer::Connections(compat::peers::connections(
-                    &peers.network_state(),
-                    peers.routes(),
-                ))
-            }
+            Request::Connections => Answer::Connections(connections(peers(api)?)),
             Request::Connect { to } => {
                 let peers = peers(api)?;
                 Answer::Connected(match PublicKey::parse(&to) {
@@ -169,21 +154,14 @@ impl NodeSession {
             }
             Request::Bundle { page, from } => self.bundle(&node.select(&page)?, from)?,
             Request::Snapshot { page, from } => self.snapshot(&page, from)?,
-            Request::Draft { page, author, owners, slots } => {
-                Answer::Draft(draft(&node, &node.select(&page)?, author, &owners, slots)?)
-            }
+            Request::Draft { page, author, owners, slots } => Answer::Draft(statements::draft(
+                &node,
+                &node.select(&page)?,
+                author,
+                &owners,
+                slots,
+            )?),
             Request::Decisions(request) => Answer::Decisions(proposals::handle(api, request)?),
-            Request::Proposals { page, all, after } => {
-                released(ProposalRequest::List { page, all, after })?
-            }
-            Request::Proposal { page, prefix } => released(ProposalRequest::Find { page, prefix })?,
-            Request::Batch { page, prefix } => released(ProposalRequest::Batch { page, prefix })?,
-            Request::Inbox { key } => released(ProposalRequest::Inbox { key })?,
-            Request::Ask { petition } => released(ProposalRequest::Ask { petition })?,
-            Request::Refuse { refusal } => released(ProposalRequest::Refuse { refusal })?,
-            Request::Petition { prefix } => released(ProposalRequest::Petition { prefix })?,
-            Request::Petitions { page, all } => released(ProposalRequest::Petitions { page, all })?,
-            Request::OwnPetitions => released(ProposalRequest::OwnPetitions)?,
             Request::Effect { page, prefix, after } => {
                 let effect = effect::of(&node, &node.select(&page)?, &prefix, after, progress)?;
                 Answer::EffectData(Box::new(effect))
@@ -192,11 +170,11 @@ impl NodeSession {
                 Answer::OpenAlready(open_already::of(&node.select(&page)?, &changes))
             }
             Request::Submit { statements } => {
-                let statements = admitted(&node, &statements)?;
+                let statements = statements::verify(&node, &statements)?;
                 submitted(&statements, node.try_submit(&statements)?)
             }
             Request::TakeUp { petition, statements } => {
-                let statements = admitted(&node, &statements)?;
+                let statements = statements::verify(&node, &statements)?;
                 submitted(
                     &statements,
                     inbox::try_take_up(&node, &petition, &statements, node.now())?,
@@ -213,10 +191,6 @@ impl NodeSession {
                 Answer::Staged
             }
             Request::Name(request) => super::names::handle(api, request)?,
-            Request::Review(request) => {
-                let accepts_data = request.accepts_data();
-                compat::review::answer(super::review::handle(api, request)?, accepts_data)
-            }
             Request::Machines(of) => Answer::Machines(super::machines::report(api, &of)?),
             Request::Light(request) => super::light::handle(api, request, progress)?,
             Request::Trace { name } => Answer::Trace(Features::destination(api, &name)),
@@ -228,7 +202,6 @@ impl NodeSession {
             }
             Request::News { keys } => Answer::News(super::news::of(api, &keys)?),
             Request::Owners(request) => Answer::Owners(super::owners::handle(&node, request)?),
-            Request::Links(request) => Answer::Links(super::links::handle(api, request, progress)?),
             Request::People(request) => Answer::People(super::people::handle(api, request)?),
             Request::OfferedPages { keys } => Answer::OfferedPages(offered_pages(api, keys)?),
             Request::Stage { genesis, entries, said } => self.stage(genesis, entries, said)?,
@@ -243,7 +216,6 @@ impl NodeSession {
             Request::Follow { page, change } => {
                 Answer::Following(follow_policy::follow(&node, &page, &change)?)
             }
-            Request::Tree(request) => Answer::Tree(super::tree::handle(api, request)?),
             Request::Choose { page, seal } => {
                 PageAnswer::Chosen(Box::new(choose(api, &page, &seal)?)).into()
             }
@@ -263,23 +235,42 @@ impl NodeSession {
             Request::EnterDht { page, is_shared } => invitations::enter_dht(api, page, is_shared)?,
             Request::Invite { page } => invitations::invite(api, &page)?,
             Request::Accept { line } => invitations::accept(api, &line)?,
-            Request::Resolve { name, rtype, offline } => Answer::Resolved(
-                compat::lookup::resolution(resolve::resolve(api, &name, rtype, offline)),
-            ),
             Request::Lookup { name, rtype, offline } => {
                 Answer::Lookup(Box::new(resolve::resolve(api, &name, rtype, offline)))
-            }
-            Request::Explain { name } => {
-                Answer::Explained(compat::lookup::explanation(explain::explain(api, &name)))
             }
             Request::Reasons { name } => Answer::Reasons(Box::new(explain::explain(api, &name))),
             Request::Field { page } => {
                 let (report, freshness) = attestations::report(api, &node.select(&page)?);
                 PageAnswer::Attestations(Box::new(report), freshness).into()
             }
+            Request::Internal(request) => respond_internal(api, request, progress)?,
             request => Features::handle(api, &mut self.features, request, progress)?,
         })
     }
+}
+
+fn hello() -> Answer {
+    Answer::Internal(InternalAnswer::Hello { version: env!("CARGO_PKG_VERSION").to_owned() })
+}
+
+fn respond_internal(
+    api: Api<'_>,
+    request: InternalRequest,
+    progress: Progress,
+) -> Result<Answer, Failure> {
+    Ok(Answer::Internal(match request {
+        InternalRequest::Hello { .. } => return Ok(hello()),
+        InternalRequest::Review(request) => return super::review::respond(api, request),
+        InternalRequest::Connections => InternalAnswer::Connections(api.peers().map(connections)),
+        InternalRequest::Drafts(authors) => {
+            InternalAnswer::Drafts(statements::drafts(api, authors))
+        }
+        InternalRequest::Links(request) => {
+            InternalAnswer::Links(super::links::handle(api, request, progress)?)
+        }
+        InternalRequest::Tree(request) => InternalAnswer::Tree(super::tree::handle(api, request)?),
+        InternalRequest::Vote(request) => InternalAnswer::Vote(super::vote::handle(api, request)?),
+    }))
 }
 
 /// Imports a bundle, and reports what changed (N8).
@@ -317,6 +308,11 @@ impl NodeSession {
         }
         self.bundled_log = Some(first);
         part
+    }
+
+    /// A session for a client in the node's own process. While a daemon runs for the node, it also reports on that daemon.
+    pub(crate) fn in_process(node: &Arc<Node>) -> NodeSession {
+        NodeSession::new(node.clone(), attached::daemon(node).cloned())
     }
 
     pub fn new(node: Arc<Node>, daemon: Option<Arc<DaemonHandle>>) -> NodeSession {
@@ -422,6 +418,10 @@ fn offered_pages(api: Api<'_>, keys: Vec<RawKey>) -> Result<Vec<OfferedPage>, Fa
     Ok(peers.map(|peers| peers.offered_pages(&keys)).unwrap_or_default())
 }
 
+fn connections(peers: &Peers) -> Connections {
+    peers.network_state().connections(peers.routes())
+}
+
 /// The peers of the daemon.
 fn peers(api: Api<'_>) -> Result<&Peers, Failure> {
     let peers = running(api)?.peers();
@@ -459,125 +459,9 @@ fn bundle(node: &Node, page: &Governance, from: u64) -> Result<Answer, Failure> 
     Ok(Answer::Bundle { records, next: None })
 }
 
-fn draft(
-    node: &Node,
-    page: &Governance,
-    author: RawKey,
-    owners: &[Owner],
-    slots: usize,
-) -> Result<Draft, Failure> {
-    let author = PublicKey::admit(author).map_err(Failure::refused)?;
-    let entry = |owner: &Owner| {
-        let version = page.version(&Register::Entry(owner.clone()));
-        (version, page.ratified(owner).0.into_vec())
-    };
-
-    let parameters = page.page().parameters().rows();
-    let joined_by = page.joined_by(&author).into_iter().collect();
-    let blank = Presence { joined_by, ..Presence::new(author.raw(), 0) };
-    let presence = page.presence(&author).and_then(Statement::as_presence).cloned();
-    let presence = Some(presence.unwrap_or(blank));
-
-    let takes_part = |key: &RawKey| {
-        PublicKey::admit(*key).is_ok_and(|key| page.page().roster().power(&key).is_some())
-    };
-    let away = presence.iter().flat_map(|presence| &presence.away).map(|(delegate, _)| *delegate);
-    let delegates_gone = away.filter(|delegate| !takes_part(delegate)).collect();
-
-    let base = page.base(&author, node.now());
-    let wanted = [slots.min(OPEN_OPERATIONS_MAX as usize), slots.div_ceil(BATCH_ROWS_MAX)];
-    let [free, batch_slots] = page.free_slots_at(&node.key(), &author, &base, wanted);
-
-    // Sequences are times, so that the later statement counts if one key is used on two machines
-    // (G5, G6). A time far ahead would beat all later statements from the other machine (S6).
-    let time =
-        node.milliseconds().saturating_sub(node.clock_lag(page).as_secs().saturating_mul(1000));
-
-    let sealed_node = page.sealed_presence(&author).and_then(Statement::as_presence);
-    Ok(Draft {
-        page: page.page().id(),
-        name: page.page().name().clone(),
-        seal: base,
-        takes_part: page.page().roster().power(&author).is_some(),
-        occupied: if free.len() < slots { occupied(page, &author) } else { Vec::new() },
-        slots: free,
-        batch_slots,
-        sequence: page.next_sequence(&author).max(time),
-        presence,
-        presence_sequence: page.next_presence(&author).max(time),
-        delegates_gone,
-        sealed_node: sealed_node.and_then(Presence::node).map(|node| node.raw()),
-        unsealed_node: quorum::unsealed_node(node, page, &author).map(|node| node.raw()),
-        node: node.nameable_key().map(|key| key.raw()),
-        seal_time: page.page().head().time,
-        roster_version: page.version(&Register::Roster),
-        newcomer_version: Some(page.version_for_newcomer()),
-        entries: owners.iter().map(entry).collect(),
-        parameters: parameters.map(|(name, value)| (name.to_owned(), value)).to_vec(),
-    })
-}
-
-/// The number of an author's operations in each state. Each occupies a slot.
-fn occupied(page: &Governance, author: &PublicKey) -> Vec<(String, usize)> {
-    let mut states: BTreeMap<&str, usize> = BTreeMap::new();
-    for proposal in page.proposals().filter(|one| one.statement().author() == *author) {
-        *states.entry(page.state(proposal).word()).or_default() += 1;
-    }
-    states.into_iter().map(|(word, count)| (word.to_owned(), count)).collect()
-}
-
-/// Verifies submitted statements.
-fn admitted(node: &Node, statements: &[Rdata]) -> Result<Vec<Statement>, Failure> {
-    let bytes: Vec<&[u8]> = statements.iter().map(|bytes| &*bytes.0).collect();
-    let statements = admit_all(&node.known_keys(), &bytes).map_err(|(_, refusal)| {
-        Failure::refused(format!(
-            "the daemon refused the proposal, vote or other signed statement: {refusal}"
-        ))
-    })?;
-    check_ballots(node, &statements)?;
-    Ok(statements)
-}
-
 fn submitted(statements: &[Statement], result: Submitted) -> Answer {
     match result {
         Ok(()) => Answer::Submitted { ids: statements.iter().map(Statement::id).collect() },
         Err(error) => Answer::NotSubmitted(Box::new(error)),
     }
-}
-
-/// Rejects ballots for unknown operations. From a peer they may arrive early, from a user they are
-/// a mistake.
-fn check_ballots(node: &Node, statements: &[Statement]) -> Result<(), Failure> {
-    let same_page = statements.iter().all(|statement| statement.page() == statements[0].page());
-    if !same_page {
-        return Err(Failure::refused(
-            "proposals and votes that are submitted together must be for the same page",
-        ));
-    }
-
-    let new: Vec<Id> = statements
-        .iter()
-        .filter(|statement| statement.kind() != Kind::Ballot)
-        .map(Statement::id)
-        .collect();
-    for ballot in statements.iter().filter_map(Statement::as_ballot) {
-        let page = node.page(&statements[0].page());
-        let is_known = |id: &Id| {
-            new.contains(id)
-                || page.as_ref().is_some_and(|p| p.proposal(id).is_some() || p.batch(id).is_some())
-        };
-        if let Some((unknown, _)) = ballot.rows.iter().find(|(id, _)| !is_known(id)) {
-            return Err(match page.as_ref().and_then(|page| page.outcome(unknown)) {
-                Some(outcome)
-                    if operations::read_statement(node, unknown)
-                        .is_some_and(|s| s.as_batch().is_some()) =>
-                {
-                    Failure::refused(format!("the batch {unknown} is closed: {outcome}"))
-                }
-                Some(outcome) => Failure::refused(Refusal::Closed(*unknown, outcome)),
-                None => Failure::not_found(format!("there is no operation {unknown} here")),
-            });
-        }
-    }
-    Ok(())
 }

@@ -64,7 +64,6 @@ impl Api<'_> {
             is_demonstration: root_page.is_some_and(|page| page.page().is_demonstration()),
             anchors: anchors.into_iter().collect(),
             waiting: survey.voting().flat_map(|page| waiting(&survey, page)).collect(),
-            older_waiting: Vec::new(),
             waiting_more,
             petitions,
             problems,

@@ -4,7 +4,7 @@ use super::{Api, attestations};
 use crate::{
     api::{
         error::page::PageError,
-        problem::{Problem, ProblemKind},
+        problem::{InternalProblem, Problem},
         request::Failure,
         tree::{Hierarchy, Storage, TreeRequest, TreeRow},
     },
@@ -42,7 +42,7 @@ pub(super) fn handle(api: Api<'_>, request: TreeRequest) -> Result<Hierarchy, Fa
 pub(super) fn problems(node: &Node) -> Vec<Problem> {
     let trees = node.plan_trees().trees.into_iter();
     let incomplete = trees.filter(|tree| tree.missing + tree.excess > 0 || tree.stored == 0);
-    incomplete.map(|tree| Problem::new(ProblemKind::TreeIncomplete(tree))).collect()
+    incomplete.map(|tree| InternalProblem::TreeIncomplete(tree).into()).collect()
 }
 
 /// The name of a selected page, if that name leads to the page.

@@ -59,8 +59,7 @@ pub(super) fn latest(
         return Ok(None);
     };
     let (id, ids) = (page.page().id(), vec![statement.id()]);
-    let request =
-        ReviewRequest::Describe { page: id.to_string(), ids, viewers: vec![], accepts_data: true };
+    let request = ReviewRequest::Describe { page: id.to_string(), ids, viewers: vec![] };
     let ReviewAnswer::Reviews(mut changes) = review::handle(api, request)? else { return Ok(None) };
     let step = step(node, page, &statement, progress)?;
     Ok(changes.pop().map(|proposal| Box::new(Undo { page: id, proposal, step })))

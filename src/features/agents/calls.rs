@@ -3,7 +3,7 @@
 use super::{api::*, policy::Policy};
 use crate::{
     api::request::{Answer, Request},
-    control::calls::{as_data, declare_calls},
+    control::calls::declare_calls,
     id::Id,
     key::RawKey,
     util::plural::texts,
@@ -37,7 +37,6 @@ declare_calls! {
 }
 
 declare_calls! {
-    policy(name: String, new: Option<Policy>) -> PolicyReport = as_data(Request::Agent(AgentRequest::Policy { name, new })),
-        Answer::Agent(AgentAnswer::PolicyWithGaps(policy, gaps)) => PolicyReport { policy, warnings: texts(gaps) },
-        Answer::Agent(AgentAnswer::Policy(report)) => report;
+    policy(name: String, new: Option<Policy>) -> PolicyReport = Request::Agent(AgentRequest::Policy { name, new }),
+        Answer::Agent(AgentAnswer::PolicyWithGaps(policy, gaps)) => PolicyReport { policy, warnings: texts(gaps) };
 }

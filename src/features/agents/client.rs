@@ -145,7 +145,7 @@ impl Client {
             return agent(self.call(super::calls::create(new))?);
         };
         let call = super::calls::create_with_policy(new, self.policy(&program.permissions)?);
-        let created = agent(self.call_or_explain(call, "cannot confine tasks")?)?;
+        let created = agent(self.call(call)?)?;
         let report = self.policy_request(name, None)?;
         self.warn_about(&created.name, &report);
         let home = std::env::home_dir().and_then(|home| file_names::real_path(&home).ok());

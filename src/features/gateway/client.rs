@@ -27,8 +27,7 @@ impl Client {
     pub fn web_url(&mut self, name: &Name) -> Result<String> {
         let is_introduction = name.to_host() == "djdns";
         let report =
-            self.call_daemon(super::calls::gateway((!is_introduction).then(|| name.clone())));
-        let report = report.map_err(|error| self.explain_old_daemon(error, "opens no sites"))?;
+            self.call_daemon(super::calls::gateway((!is_introduction).then(|| name.clone())))?;
         let address = report.address.ok_or_else(|| ClientError::refused(OpenError::NoPort))?;
         if is_introduction {
             return Ok(host::introduction_url(address.port()));
@@ -40,25 +39,26 @@ impl Client {
         })
     }
 
-    /// The sites and services of all pages. Empty if the daemon is too old to report that.
-    pub(crate) fn web_links(&mut self) -> Vec<WebLink> {
-        self.call_optional(super::calls::web_names()).unwrap_or_default()
+    /// The sites and services of all pages.
+    pub(crate) fn web_links(&mut self) -> Result<Vec<WebLink>> {
+        self.call(super::calls::web_names())
     }
 
     /// The daemon's report on https, if it has one.
-    pub(crate) fn https_report(&mut self) -> Option<HttpsReport> {
-        self.require_daemon().ok()?;
-        self.call_optional(super::calls::https()).filter(|https| https.address.is_some())
+    pub(crate) fn https_report(&mut self) -> Result<Option<HttpsReport>> {
+        if !self.daemon_runs()? {
+            return Ok(None);
+        }
+        Ok(Some(self.call(super::calls::https())?).filter(|https| https.address.is_some()))
     }
 
     /// Whether the daemon is set up to serve names by https, even if it lacks the ports.
-    pub(crate) fn has_https(&mut self) -> bool {
-        self.call_daemon(super::calls::https()).is_ok_and(|https| !https.labels.is_empty())
+    pub(crate) fn has_https(&mut self) -> Result<bool> {
+        Ok(!self.call_daemon(super::calls::https())?.labels.is_empty())
     }
 
-    /// The address of the gateway's own port, if the daemon has one.
-    pub(crate) fn gateway_address(&mut self) -> Option<SocketAddr> {
-        self.require_daemon().ok()?;
-        self.call_optional(super::calls::gateway(None))?.address
+    /// The address of the gateway's own port, if a daemon runs and has one.
+    pub(crate) fn gateway_address(&mut self) -> Result<Option<SocketAddr>> {
+        Ok(self.call(super::calls::gateway(None))?.address)
     }
 }

@@ -156,19 +156,6 @@ pub struct SongDetails {
 }
 
 impl AlbumDetails {
-    /// The details of an album about which a daemon of an earlier version reported nothing more.
-    pub(crate) fn assumed(album: &AlbumRow) -> AlbumDetails {
-        let each = |name: &String| Vec::from_iter((!name.is_empty()).then(|| name.clone()));
-        let song = |(track, number): (&TrackRow, u32)| SongDetails {
-            disc: 1,
-            number,
-            artists: each(&track.artist),
-            ..SongDetails::default()
-        };
-        let songs = album.tracks.iter().zip(1..).map(song).collect();
-        AlbumDetails { artists: each(&album.artist), songs, ..AlbumDetails::default() }
-    }
-
     /// The place of each track as people write it: `3`, `2-03` or `B1`.
     pub(crate) fn places(&self) -> impl Iterator<Item = String> {
         let has_discs = self.songs.iter().any(|song| song.disc != 1);

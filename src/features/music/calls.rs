@@ -14,13 +14,6 @@ declare_calls! {
     albums(page: Option<&str>) -> (Albums, Vec<AlbumDetails>)
         = ContentRequest::AlbumDetails { page: page.map(str::to_owned) },
         ContentAnswer::AlbumDetails(albums, details) => (albums, details);
-    /// [`albums`] for a daemon of an earlier version, which has no details.
-    albums_with_assumed_details(page: Option<&str>) -> (Albums, Vec<AlbumDetails>)
-        = ContentRequest::Albums { page: page.map(str::to_owned) },
-        ContentAnswer::Albums(albums) => {
-            let details = albums.albums.iter().map(AlbumDetails::assumed).collect();
-            (albums, details)
-        };
     proposed(page: &str, user: RawKey, after: Option<Owner>) -> ProposedMusic
         = ContentRequest::Proposed { page: page.into(), user, after }, ContentAnswer::Proposed(part) => part;
     player() -> Player = ContentRequest::Player, ContentAnswer::Player(player) => player;

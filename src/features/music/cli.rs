@@ -292,7 +292,7 @@ struct PlayerJson {
 }
 
 fn player(context: &mut Context) -> Result<()> {
-    let scope = context.daemon_runs()?.then(|| context.gateway_scope()).flatten();
+    let scope = if context.daemon_runs()? { context.gateway_scope()? } else { None };
     let gateway = scope.map(|scope| format!("https://{}", scope.domain.to_host()));
     let PlayerLogin { address, user, password } = context.music_player()?;
     let url = |address: SocketAddr| format!("http://{address}");

@@ -95,15 +95,7 @@ pub enum ServiceRequest {
     Try { name: Option<Name> },
 }
 
-impl ServiceRequest {
-    /// The request that prepares a share. A daemon of version 0.3 understands it only if it knows all options of the share.
-    pub(crate) fn prepare(share: Share) -> ServiceRequest {
-        if !share.is_plain() {
-            return ServiceRequest::Prepare(share);
-        }
-        ServiceRequest::Check { name: share.name, port: share.port, is_public: share.is_public }
-    }
-}
+impl ServiceRequest {}
 
 /// A share, and whether visitors can use it.
 #[derive(Clone, Debug, Serialize, Deserialize)]

@@ -12,11 +12,10 @@ use crate::{
 
 declare_calls! {
     within Request::Service, Answer::Services;
-    prepare(share: Share) -> ShareReport = ServiceRequest::prepare(share), mut shares => shares.pop()?;
+    prepare(share: Share) -> ShareReport = ServiceRequest::Prepare(share), mut shares => shares.pop()?;
     share(share: Share) -> ShareReport = ServiceRequest::Share(share), mut shares => shares.pop()?;
     unshare(name: Name) -> ShareReport = ServiceRequest::Unshare { name }, mut shares => shares.pop()?;
     list() -> Vec<ShareReport> = ServiceRequest::List, shares => shares;
-    /// A daemon of version 0.3 or older does not know this call.
     try_shares(name: Option<Name>) -> Vec<ShareReport> = ServiceRequest::Try { name }, shares => shares;
     pipe(name: Name) -> () = ServiceRequest::Pipe { name }, _ => ();
 }

@@ -233,7 +233,7 @@ impl Share {
             None => {}
         }
         for origin in self.allow_origin.iter().map(Name::to_host) {
-            if !context.web_links().iter().any(|link| link.host == origin) {
+            if !context.web_links()?.iter().any(|link| link.host == origin) {
                 context
                     .note(format!("note: the allowed origin {origin} is no site or service yet"));
             }
@@ -272,7 +272,7 @@ impl Share {
     }
 }
 
-/// Tries services. A failure is only a note, since an older daemon still shares and lists them.
+/// Tries services. A failure is only a note, because the services are still shared and listed.
 fn try_services(context: &mut Context, name: Option<&Name>) -> Option<Vec<SharedService>> {
     let tried = context.try_services(name);
     tried.inspect_err(|error| context.note(format!("note: no visit was tried: {error}"))).ok()

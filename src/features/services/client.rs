@@ -16,7 +16,6 @@ use crate::{
         Client, ClientError, Proposal, ProposeOptions, Result, participant,
         propose::entry::{self, Sets},
     },
-    control::calls::Call,
     id::Id,
     key::PublicKey,
     page::{entry::Rdata, name::Name, rdata::ServiceRecord, record::RecordType},
@@ -121,7 +120,7 @@ impl Client {
         share: Share,
         propose: Option<&ProposeOptions>,
     ) -> Result<ShareChange> {
-        let checked = self.call_about_shares(super::calls::prepare(share))?;
+        let checked = self.call(super::calls::prepare(share))?;
         let data = Rdata(ServiceRecord { node: checked.node }.to_rdata().into());
         let edit = |sets: &mut Sets, _: &Name| {
             if sets.iter().any(|set| set.rtype == RecordType::SITE) {
@@ -132,7 +131,7 @@ impl Client {
         let propose = propose.filter(|_| !checked.is_named);
         let proposal =
             propose.map(|options| self.edit_record(&checked, options, &edit)).transpose()?;
-        let shared = self.call_about_shares(super::calls::share(checked.share))?;
+        let shared = self.call(super::calls::share(checked.share))?;
         Ok(ShareChange { service: SharedService::of(shared)?, proposal })
     }
 
@@ -142,7 +141,7 @@ impl Client {
     /// # Errors
     /// If nothing is shared under the name.
     pub fn unshare(&mut self, name: &Name, options: &ShareOptions) -> Result<ShareChange> {
-        let removed = self.call_about_shares(super::calls::unshare(name.clone()))?;
+        let removed = self.call(super::calls::unshare(name.clone()))?;
         let edit = |sets: &mut Sets, _: &Name| entry::delete(sets, Some(RecordType::SERVICE));
         let mut proposal = None;
         if let Some(options) = options.proposing().filter(|_| removed.is_named) {
@@ -161,16 +160,15 @@ impl Client {
     /// # Errors
     /// If the node cannot be reached.
     pub fn shared_services(&mut self) -> Result<Vec<SharedService>> {
-        self.call_about_shares(super::calls::list())?.into_iter().map(SharedService::of).collect()
+        self.call(super::calls::list())?.into_iter().map(SharedService::of).collect()
     }
 
     /// Tries the service of a name, or all services of this machine, as a visitor would. That takes up to 30 seconds.
     ///
     /// # Errors
-    /// If nothing is shared under the name, or the daemon is too old.
+    /// If nothing is shared under the name.
     pub fn try_services(&mut self, name: Option<&Name>) -> Result<Vec<SharedService>> {
-        let tried =
-            self.call_or_explain(super::calls::try_shares(name.cloned()), "cannot try services")?;
+        let tried = self.call(super::calls::try_shares(name.cloned()))?;
         tried.into_iter().map(SharedService::of).collect()
     }
 
@@ -180,7 +178,7 @@ impl Client {
     /// If no daemon runs, the name is no service, or the service cannot be reached or does not admit this node.
     pub fn pipe(&mut self, name: &Name) -> Result<(PipeReader, PipeWriter)> {
         self.require_daemon()?;
-        self.call_about_shares(super::calls::pipe(name.clone()))?;
+        self.call(super::calls::pipe(name.clone()))?;
         let connection = self.take_daemon_connection().ok_or(ClientError::UnexpectedResponse)?;
         let ends =
             PipeEnd::new(connection.into_stream()).and_then(|end| Ok((end.try_clone()?, end)));
@@ -204,20 +202,6 @@ impl Client {
         let page = report.page_name.as_ref().ok_or(ClientError::UnexpectedResponse)?.to_string();
         let key = participant::signer(self, &page, options.key.as_deref())?;
         self.edit_with(&page, &report.share.name.to_string(), options, &key, edit)
-    }
-
-    fn call_about_shares<T>(&mut self, call: Call<T>) -> Result<T> {
-        match self.call(call) {
-            Err(error) if self.is_connection_lost() => {
-                Err(self.explain_old_daemon(error, "does not know this way of sharing a service"))
-            }
-            result => result,
-        }
-    }
-
-    /// Whether the daemon has closed the connection, as it does after a request that it does not know.
-    fn is_connection_lost(&mut self) -> bool {
-        self.daemon_runs().unwrap_or(false) && self.call(super::calls::list()).is_err()
     }
 }
 

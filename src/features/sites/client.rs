@@ -37,9 +37,6 @@ use crate::{
     util::plural::{counted, size},
 };
 
-/// Describes a daemon that does not know these calls.
-const UNSUPPORTED: &str = "does not support sites";
-
 /// Options of [`Client::publish_site`].
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
@@ -230,17 +227,17 @@ impl Client {
 
     /// The sites with the state of their copies, as `site list --json` prints them.
     pub(crate) fn sites_report(&mut self) -> Result<SitesReport> {
-        self.call_or_explain(super::calls::list(), UNSUPPORTED)
+        self.call(super::calls::list())
     }
 
     /// The page that is authoritative for a name, and the name's records.
     pub(crate) fn site_place(&mut self, name: &Name) -> Result<SitePlace> {
-        self.call_or_explain(super::calls::locate(name.clone()), UNSUPPORTED)
+        self.call(super::calls::locate(name.clone()))
     }
 
     fn set_claimed_site(&mut self, name: &Name, record: Option<Rdata>) -> Result<()> {
         let result = if record.is_some() { "is served" } else { "is removed" };
-        self.call_or_explain(super::calls::set_record(name.clone(), record), UNSUPPORTED)?;
+        self.call(super::calls::set_record(name.clone(), record))?;
         self.note_of_kind(
             NoteKind::Result,
             format!("the site of {} {result}. A claimed name needs no vote", bare(name)),
@@ -253,7 +250,7 @@ impl Client {
         let record = Rdata(layout.record.to_rdata().into());
         let manifest = Rdata(layout.manifest.clone().into());
         let begin = super::calls::begin_version(place.page, place.owner.clone(), record, manifest);
-        let missing = self.call_or_explain(begin, UNSUPPORTED)?;
+        let missing = self.call(begin)?;
         let mut missing: HashSet<Id> = missing.into_iter().collect();
         let parts: Vec<_> =
             layout.parts.iter().filter(|(part, _)| missing.remove(&part.root)).collect();
@@ -266,7 +263,7 @@ impl Client {
             if !part.proves(&bytes) {
                 return Err(ClientError::refused(folder::changed()));
             }
-            self.call_or_explain(super::calls::store_part(Rdata(bytes.into())), UNSUPPORTED)?;
+            self.call(super::calls::store_part(Rdata(bytes.into())))?;
             done += u64::from(part.size);
             progress.update("storing", done, total);
         }

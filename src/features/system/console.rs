@@ -31,7 +31,7 @@ struct Setup {
 
 /// `None` without a daemon, or if the machine's resolver is unknown.
 pub fn machine(client: &mut Client) -> Option<Machine> {
-    let status = client.node_status().ok()?;
+    let status = client.status_of_any_version().ok()?;
     let (process, options) = (status.daemon?, SystemOptions::default());
     let system = client.system_status(&options).ok()?;
     let asks_djdns = system.asks(&status.dns)?;
@@ -52,7 +52,7 @@ pub fn machine(client: &mut Client) -> Option<Machine> {
         restart: autostart::restart_command(process),
         labels: labels.iter().map(Name::to_host).collect(),
     };
-    let mut https_labels = client.https_report().map_or(Vec::new(), |report| report.labels);
+    let mut https_labels = client.https_report().ok()?.map_or(Vec::new(), |report| report.labels);
     https_labels.retain(|label| asks_djdns && system.sends_label(label));
     let (root_line, needs_restart) = setup.line();
     Some(Machine { asks_djdns, https_labels, root_line, needs_restart })

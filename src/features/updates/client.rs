@@ -3,9 +3,6 @@
 use super::api::{NewSecret, UpdateSecret};
 use crate::client::{Client, Name, RecordType, Result};
 
-/// Describes a daemon that does not know these calls.
-const UNSUPPORTED: &str = "does not take dynamic updates";
-
 impl Client {
     /// Creates a secret that may change records of these types at `name` and below it, by RFC 2136 or dyndns2.
     /// Without types it may change all types.
@@ -13,7 +10,7 @@ impl Client {
     /// # Errors
     /// If this machine has claimed neither the name nor a name above it, or updates cannot change one of the types.
     pub fn create_secret(&mut self, name: &Name, types: &[RecordType]) -> Result<NewSecret> {
-        self.call_or_explain(super::calls::create_secret(name.clone(), types.to_vec()), UNSUPPORTED)
+        self.call(super::calls::create_secret(name.clone(), types.to_vec()))
     }
 
     /// The secrets of this node, in the order of their ids.
@@ -21,7 +18,7 @@ impl Client {
     /// # Errors
     /// If the node cannot be reached, or cannot read its secrets.
     pub fn secrets(&mut self) -> Result<Vec<UpdateSecret>> {
-        self.call_or_explain(super::calls::secrets(), UNSUPPORTED)
+        self.call(super::calls::secrets())
     }
 
     /// Revokes a secret. The records that were set with it stay.
@@ -29,6 +26,6 @@ impl Client {
     /// # Errors
     /// If no secret has this id.
     pub fn revoke_secret(&mut self, id: &str) -> Result<UpdateSecret> {
-        self.call_or_explain(super::calls::revoke_secret(id), UNSUPPORTED)
+        self.call(super::calls::revoke_secret(id))
     }
 }

@@ -196,7 +196,7 @@ fn read_page(call: &mut Call) -> Result<Value> {
     }))
 }
 
-/// The effect of a proposal or a batch, in the sentences of `djdns inbox`. `None` if the daemon is too old for that.
+/// The effect of a proposal or a batch, in the sentences of `djdns inbox`.
 fn sentences(id: Id, reviews: &Reviews, people: &Acquaintances) -> Option<Vec<String>> {
     let reader = people.reader();
     reviews.get(id).map(|review| review.lines(reader))
@@ -247,7 +247,7 @@ fn list_proposals(call: &mut Call) -> Result<Value> {
     list.proposals.truncate(MCP_ROWS_MAX);
     let people = Acquaintances::with_keys(&mut call.client);
     list.batches.truncate(MCP_ROWS_MAX);
-    let reviews = call.client.reviews(&page, ids(&list.batches, &list.proposals));
+    let reviews = call.client.reviews(&page, ids(&list.batches, &list.proposals))?;
     let batches = list.batches.iter().map(|batch| {
         json!({
             "id": batch.id.to_string(),
@@ -287,7 +287,7 @@ fn propose(call: &mut Call) -> Result<Value> {
         _ => return Err(ClientError::invalid("set and add need a `type` and `data`")),
     };
     let proposed = call.client.propose_without_vote(&page, &change, key)?;
-    let reviews = call.client.reviews(&page, [proposed.id]);
+    let reviews = call.client.reviews(&page, [proposed.id])?;
     let mut result = proposal(&proposed, &reviews, &Acquaintances::with_keys(&mut call.client));
     result["next_step"] = "People vote on it in the console, or with `djdns inbox`.".into();
     Ok(result)

@@ -62,6 +62,20 @@ pub(super) fn entries(config_home: &Path, program: Program, argument: &str) -> V
     found.map(|(file, _)| file).collect()
 }
 
+/// Makes one of the [`entries`] start another copy of the program, with the same arguments.
+pub(super) fn replace_program(file: &Path, old: &str, new: &str) -> io::Result<()> {
+    let is_unit = file.extension().is_some_and(|extension| extension == "service");
+    let quote = if is_unit { unit_command } else { desktop_command };
+    let old = format!("={} ", quote(&[old.to_owned()]));
+    let new = format!("={} ", quote(&[new.to_owned()]));
+
+    fs::write(file, fs::read_to_string(file)?.replacen(&old, &new, 1))?;
+    if is_unit {
+        systemctl(&["daemon-reload"])?;
+    }
+    Ok(())
+}
+
 /// Removes one of the [`entries`].
 pub(super) fn remove(file: &Path) -> io::Result<()> {
     let name = file.file_name().unwrap_or_default().to_string_lossy();

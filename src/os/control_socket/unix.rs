@@ -190,13 +190,24 @@ pub(crate) fn connect(path: &Path, timeout: Duration) -> io::Result<Option<Strea
 
 /// Sends a request to the daemon at the other end of a connection that [`connect`] has made for this path.
 pub(crate) fn signal(_: &Path, daemon: &Stream, request: signals::Request) -> io::Result<()> {
-    // The id that a daemon in a container reports itself would name another process here.
+    let hidden = || io::Error::other("its process is in another container");
+    signals::send(peer_pid(daemon)?.ok_or_else(hidden)?, request)
+}
+
+/// The id of the process at the other end of a connection. `None` if that process is in another container.
+pub(crate) fn peer_process(daemon: &Stream) -> Option<u32> {
+    let process = peer_pid(daemon).ok()??;
+    u32::try_from(process.as_raw_pid()).ok()
+}
+
+/// The id that a daemon in a container reports itself would name another process here.
+fn peer_pid(daemon: &Stream) -> io::Result<Option<Pid>> {
     #[cfg(target_os = "linux")]
     let process = getsockopt(&daemon.0, sockopt::PeerCredentials)?.pid();
     #[cfg(not(target_os = "linux"))]
     let process = getsockopt(&daemon.0, sockopt::LocalPeerPid)?;
-    let hidden = || io::Error::other("its process is in another container");
-    signals::send(Pid::from_raw(process.max(0)).ok_or_else(hidden)?, request)
+
+    Ok(Pid::from_raw(process.max(0)))
 }
 
 /// Whether a user may connect to this process's socket at this path.

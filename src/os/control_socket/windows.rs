@@ -259,6 +259,11 @@ pub(crate) fn connect(path: &Path, timeout: Duration) -> io::Result<Option<Strea
     Ok(Some(Stream(Arc::new(pipe))))
 }
 
+/// Only Linux looks at the daemon's process, to find out how it was started.
+pub(crate) fn peer_process(_: &Stream) -> Option<u32> {
+    None
+}
+
 /// Sends a request to the daemon at the other end of a connection that [`connect`] has made for this path.
 pub(crate) fn signal(path: &Path, _: &Stream, request: Request) -> io::Result<()> {
     let (token, _) = read_token(path)?.ok_or(io::ErrorKind::NotFound)?;

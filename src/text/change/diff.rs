@@ -272,7 +272,8 @@ mod tests {
             strings(lines.clone()),
             ["- www 60 A 192.0.2.1", "+ www 60 A 192.0.2.2", "  www 60 TXT \"hi\" stays"]
         );
-        assert!(lines.iter().all(|line| Line::of_report(&line.to_string()) == *line));
+        let kinds = Vec::from_iter(lines.iter().map(|line| line.kind));
+        assert_eq!(kinds, [Some(ChangeKind::Removed), Some(ChangeKind::Added), None]);
     }
 
     #[test]

@@ -2,8 +2,15 @@
 
 use std::fmt::{self, Display, Formatter};
 
-use crate::api::{error::client::ClientError, request::UnexpectedAnswer};
+use crate::{
+    api::{error::client::ClientError, request::UnexpectedAnswer},
+    text::problem::RESTART,
+};
 
+pub const OLDER_DAEMON: &str = concat!(
+    "the daemon runs an older version of djdns than this command, which is ",
+    env!("CARGO_PKG_VERSION")
+);
 pub const WRONG_PASSPHRASE: &str = "the passphrase is wrong, or the file was changed";
 
 impl Display for ClientError {
@@ -13,6 +20,7 @@ impl Display for ClientError {
             NoDaemon { data_dir } => {
                 format!("no daemon runs for {}. Start it with `djdns serve`", data_dir.display())
             }
+            OlderDaemon => format!("{OLDER_DAEMON}\nTo restart it with this version: `{RESTART}`"),
             UnexpectedResponse => UnexpectedAnswer.to_string(),
             PassphraseRequired { key } => format!("the key `{key}` needs a passphrase"),
             NameInUse { name } => format!(

@@ -83,7 +83,7 @@ impl NextSeal {
         delay.or_else(|| self.delay.as_ref().map(Advice::quoting))
     }
 
-    /// Why no seal is possible. `None` also if the daemon is too old to send that as data.
+    /// Why no seal is possible.
     pub fn blocked(&self, reader: Reader<'_>) -> Option<Advice> {
         Some(obstacle(self.needs.as_ref()?.obstacle.as_ref()?, reader))
     }

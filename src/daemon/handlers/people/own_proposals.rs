@@ -86,7 +86,6 @@ pub(in crate::daemon::handlers) fn of(
             page: id.to_string(),
             ids: ids.into_iter().collect(),
             viewers: Vec::new(),
-            accepts_data: true,
         };
         let ReviewAnswer::Reviews(changes) = review::handle(api, request)? else { continue };
         let change = |id: Id| changes.iter().find(|change| change.id == id).cloned();

@@ -3,12 +3,10 @@
 use zeroize::Zeroizing;
 
 use crate::{
-    api::request::FailureKind,
     client::{
         Client, ClientError, Result,
         input::{Input, Limit},
     },
-    control::calls,
     features::{
         agents::{
             Attachment,
@@ -104,14 +102,7 @@ pub(super) fn attach(
 
 /// Asks the daemon for the largest input that an agent for this task accepts.
 fn input_limit(client: &mut Client, capability: &str, to: Option<&str>) -> Result<u64> {
-    match client.call(crate::features::agents::calls::input_limit(to, capability)) {
-        // An older daemon closes the connection on an unknown request.
-        Err(ClientError::Failed(failure)) if failure.kind == FailureKind::Unreachable => {
-            client.disconnect();
-            client.call_daemon(calls::status()).map(|_| PLAIN_BYTES_MAX)
-        }
-        result => result,
-    }
+    client.call(crate::features::agents::calls::input_limit(to, capability))
 }
 
 /// Passes the decrypted bytes of an attachment to `write`, part by part.

@@ -116,7 +116,7 @@ impl Client {
         let unnamed: Vec<&mut AgentMessage> =
             messages.iter_mut().filter(|message| message.from_name.is_none()).collect();
         let names =
-            self.sender_names(&unnamed.iter().map(|message| message.from).collect::<Vec<_>>());
+            self.sender_names(&unnamed.iter().map(|message| message.from).collect::<Vec<_>>())?;
         unnamed.into_iter().zip(names).for_each(|(message, name)| message.sender_name = name);
         let undelivered =
             report.undelivered.into_iter().map(Delivery::of).collect::<Result<_>>()?;

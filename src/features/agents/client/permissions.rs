@@ -61,7 +61,7 @@ impl Client {
         name: &str,
         new: Option<Policy>,
     ) -> Result<PolicyReport> {
-        self.call_or_explain(calls::policy(name.to_lowercase(), new), "cannot confine tasks")
+        self.call(calls::policy(name.to_lowercase(), new))
     }
 
     /// Warns the owner about what the policy does not prevent.
@@ -122,10 +122,12 @@ impl Client {
     }
 
     /// The names of senders that no page lists: their people, or else their names on this node.
-    pub(super) fn sender_names(&mut self, senders: &[PublicKey]) -> Vec<Option<String>> {
-        let call = calls::senders(senders.iter().map(PublicKey::raw).collect());
-        let reports = if senders.is_empty() { None } else { self.call_optional(call) };
-        let Some(reports) = reports else { return vec![None; senders.len()] };
+    pub(super) fn sender_names(&mut self, senders: &[PublicKey]) -> Result<Vec<Option<String>>> {
+        if senders.is_empty() {
+            return Ok(Vec::new());
+        }
+
+        let reports = self.call(calls::senders(senders.iter().map(PublicKey::raw).collect()))?;
         let has_people = reports.iter().any(|report| !report.people.is_empty());
         let known = has_people.then(|| signing::Acquaintances::with_keys(self));
         let names = reports.into_iter().map(|report| {
@@ -135,7 +137,7 @@ impl Client {
             let people = named.collect::<Vec<_>>().join(" or ");
             report.local_name.or((!people.is_empty()).then_some(people))
         });
-        names.collect()
+        Ok(names.collect())
     }
 }
 

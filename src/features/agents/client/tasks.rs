@@ -196,7 +196,7 @@ impl Client {
         let (senders, unnamed): (Vec<PublicKey>, Vec<&mut Task>) = received
             .filter_map(|task| Some((PublicKey::parse(task.other_agents.first()?).ok()?, task)))
             .unzip();
-        let names = self.sender_names(&senders);
+        let names = self.sender_names(&senders)?;
         unnamed.into_iter().zip(names).for_each(|(task, name)| task.sender_name = name);
         Ok(tasks)
     }

@@ -38,7 +38,7 @@ impl Client {
     /// # Errors
     /// If the configuration has no `[gateway]`.
     pub(crate) fn public_gateway(&mut self) -> Result<Box<PublicReport>> {
-        let report = self.call_or_explain(calls::public_gateway(), "has no public gateway")?;
+        let report = self.call(calls::public_gateway())?;
         report.ok_or_else(|| ClientError::refused(SetupError::NotConfigured))
     }
 

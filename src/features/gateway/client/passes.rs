@@ -46,8 +46,8 @@ impl Client {
     }
 
     /// What the daemon serves as a public gateway, if it is one.
-    pub(crate) fn gateway_scope(&mut self) -> Option<Scope> {
-        self.call_optional(calls::scope()).flatten()
+    pub(crate) fn gateway_scope(&mut self) -> Result<Option<Scope>> {
+        self.call(calls::scope())
     }
 }
 

@@ -22,9 +22,8 @@ pub(super) fn link(console: &Console<'_>) -> Markup {
     html! { @if has_keys { p .small { a href=(VIEW.path) { "Use your phone" } } } }
 }
 
-#[expect(clippy::unnecessary_wraps, reason = "the signature of every view")]
 fn view(console: &mut Console<'_>, _: &Fields) -> Result<View> {
-    let own_domain = console.client.gateway_scope().map(|scope| scope.domain.to_host());
+    let own_domain = console.client.gateway_scope()?.map(|scope| scope.domain.to_host());
     let (form, keys) = (console.form("make-pass"), console.keys.unwrap_or_default());
     let domain = Input::new("domain", "Domain of the gateway")
         .value(own_domain.as_deref().unwrap_or_default())

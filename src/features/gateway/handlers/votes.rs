@@ -40,8 +40,7 @@ pub(crate) fn waiting(api: Api<'_>, bearer: &Bearer) -> Result<Waiting, Failure>
         waiting.more += ids.len().saturating_sub(room);
         ids.truncate(room);
         let page = club.page_id.to_string();
-        let request =
-            ReviewRequest::Describe { page, ids, viewers: Vec::new(), accepts_data: true };
+        let request = ReviewRequest::Describe { page, ids, viewers: Vec::new() };
         if let ReviewAnswer::Reviews(changes) = review::handle(api, request)? {
             let reviews = Review::all(changes).into_iter();
             waiting.votes.extend(reviews.map(|review| (club.page.clone(), review)));

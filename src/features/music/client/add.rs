@@ -177,7 +177,8 @@ fn forecast(
         tracks.filter(|track| !known.contains(&track.content)).map(|track| track.size).sum()
     };
     let needed: u64 = albums.iter().map(new_bytes).sum();
-    if let Some(free) = listing.free_bytes.filter(|free| *free < needed) {
+    let free = listing.free_bytes;
+    if free < needed {
         client.advise(advice!(
             "the new files need {}, and the storage limit leaves {}: enough for {}",
             size(needed), size(free), counted(fitting_count(albums.iter().map(new_bytes), free), "album");

@@ -7,7 +7,7 @@ use super::{
     lookup::{self, Match},
 };
 use crate::{
-    client::{Client, ErrorKind, Result, report_fields as field},
+    client::{Client, Result, report_fields as field},
     features::music::api::{AlbumDetails, AlbumRow, Albums, SongDetails, TrackRow},
     id::Id,
     text::plain_text::clean,
@@ -221,12 +221,5 @@ pub(crate) fn albums(
     client: &mut Client,
     page: Option<&str>,
 ) -> Result<(Albums, Vec<AlbumDetails>)> {
-    match client.call(crate::features::music::calls::albums(page)) {
-        // A daemon of an earlier version closes the connection.
-        Err(error) if error.kind() == ErrorKind::Unreachable => {
-            client.disconnect();
-            client.call(crate::features::music::calls::albums_with_assumed_details(page))
-        }
-        result => result,
-    }
+    client.call(crate::features::music::calls::albums(page))
 }

@@ -110,9 +110,6 @@ impl Import {
                 Ok(stored)
             }
             Ok(_) => Err(ClientError::UnexpectedResponse),
-            Err(error) if file == 0 && is_first => {
-                Err(client.explain_old_daemon(error, "did not store the music"))
-            }
             Err(error) => Err(error),
         }
     }

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::{
     client::{
-        Client, ClientError, ErrorKind, Result,
+        Client, ClientError, Result,
         pages::export,
         propose::{
             apply::DRAFT_OWNERS,
@@ -36,8 +36,8 @@ pub struct Listing {
     pub entries: Entries,
     /// The entries that depend on open proposals, with their ratified records.
     open: BTreeMap<Owner, (ProposedEntry, Vec<RecordSet>)>,
-    /// The bytes that this node can still store; `None` if the daemon is too old to say.
-    pub free_bytes: Option<u64>,
+    /// The bytes that this node can still store.
+    pub free_bytes: u64,
 }
 
 /// The changes to propose.
@@ -59,21 +59,12 @@ impl Listing {
         let contents = export::contents(client, page)?;
         let entries = contents.entries.into_iter().collect();
         let mut listing =
-            Listing { name: contents.name, entries, open: BTreeMap::new(), free_bytes: None };
+            Listing { name: contents.name, entries, open: BTreeMap::new(), free_bytes: 0 };
         loop {
             let after = listing.open.keys().next_back().cloned();
             let part =
-                match client.call(crate::features::music::calls::proposed(page, user.raw(), after))
-                {
-                    Ok(part) => part,
-                    // A daemon of an earlier version closes the connection.
-                    Err(error) if error.kind() == ErrorKind::Unreachable => {
-                        client.disconnect();
-                        return Ok(listing);
-                    }
-                    Err(error) => return Err(error),
-                };
-            listing.free_bytes = Some(part.free_bytes);
+                client.call(crate::features::music::calls::proposed(page, user.raw(), after))?;
+            listing.free_bytes = part.free_bytes;
             for mut entry in part.entries {
                 let sets = std::mem::take(&mut entry.sets);
                 let ratified = listing.entries.insert(entry.owner.clone(), sets);

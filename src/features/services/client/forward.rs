@@ -64,7 +64,7 @@ impl Client {
     /// If no daemon runs, the name is no service, the port is taken, or the system does not tell the user of a connection.
     pub fn forward(&mut self, name: &Name, port: u16) -> Result<Forwarding> {
         self.require_daemon()?;
-        if !self.web_links().iter().any(|link| link.is_service && link.host == name.to_host()) {
+        if !self.web_links()?.iter().any(|link| link.is_service && link.host == name.to_host()) {
             // This fetches a missing page, or says what is wrong with the name.
             self.pipe(name)?;
         }

@@ -6,7 +6,6 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use super::UNSUPPORTED;
 use crate::{
     client::{Client, ClientError, Result, parse},
     clock,
@@ -58,7 +57,7 @@ impl SiteCopy {
 impl Client {
     /// The versions of a site that this machine or other machines keep. The served version comes first.
     pub(crate) fn kept_site_versions(&mut self, name: &Name) -> Result<Vec<SiteVersion>> {
-        self.call_or_explain(calls::versions(name.clone()), UNSUPPORTED)
+        self.call(calls::versions(name.clone()))
     }
 
     /// [`Client::kept_site_versions`], but it is an error if there is none.

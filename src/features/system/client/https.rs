@@ -184,10 +184,13 @@ impl Client {
     }
 
     /// The https URL of a web name, if the system's resolver leads this name to the daemon's gateway.
-    pub(crate) fn https_url(&mut self, name: &Name) -> Option<String> {
-        let (report, host) = (self.https_report()?, name.to_host());
-        let gateway = report.address.filter(|_| report.labels.contains(&top_label(&host)))?;
-        probe::system_addresses(&host).contains(&gateway.into()).then(|| format!("https://{host}/"))
+    pub(crate) fn https_url(&mut self, name: &Name) -> Result<Option<String>> {
+        let Some(report) = self.https_report()? else { return Ok(None) };
+        let host = name.to_host();
+
+        let gateway = report.address.filter(|_| report.labels.contains(&top_label(&host)));
+        let gateway = gateway.filter(|ip| probe::system_addresses(&host).contains(&(*ip).into()));
+        Ok(gateway.map(|_| format!("https://{host}/")))
     }
 
     /// Plans [`Client::system_https`] on Linux.

@@ -23,8 +23,11 @@ pub(super) use status::status;
 
 use super::{NameserverOptions, SystemChange, SystemOptions, SystemPlan, files::Root};
 use crate::{
-    api::problem::{Problem, ProblemKind},
-    client::{Client, ClientError, Result},
+    api::{
+        error::restart::RestartError,
+        problem::{Problem, ProblemKind},
+    },
+    client::{Client, ClientError, Result, restart},
     clock,
     features::system::{
         api::{Advice, RollBack, SystemError},
@@ -285,6 +288,45 @@ fn serving(data_dir: &Path) -> Option<Machine> {
     let machine = Machine::of(Root::new(Path::new("/"))).ok()??;
     let record = machine.record().ok()??;
     setup::is_same_path(record.daemon.data_dir.as_ref(), data_dir).then_some(machine)
+}
+
+/// Gives the service of the client's data directory a copy of `program`, and restarts it. Returns false if there is no service.
+pub(crate) fn restart(client: &mut Client, program: &Path) -> Result<bool> {
+    let Some(machine) = serving(&client.data_dir()?) else { return Ok(false) };
+    let Some(record) = complete_record(&machine)? else { return Ok(false) };
+
+    let options = SystemOptions { program: Some(program.to_owned()), ..SystemOptions::default() };
+    match options.writable_machine() {
+        Err(ClientError::RootRequired) if machine.platform() == Platform::Windows => {
+            return Err(RestartError::NeedsAdministrator.into());
+        }
+        Err(ClientError::RootRequired) => {
+            let program = program.to_string_lossy();
+            let data_dir = &record.daemon.data_dir;
+            restart::run(&[
+                "sudo",
+                &program,
+                "serve",
+                "--restart",
+                "--quiet",
+                "--data-dir",
+                data_dir,
+            ])?;
+        }
+        Err(error) => return Err(error),
+        Ok(_) => reinstall(client, &machine, record, program)?,
+    }
+    Ok(true)
+}
+
+fn reinstall(client: &Client, machine: &Machine, record: Record, program: &Path) -> Result<()> {
+    let steps = plan::install(&machine.layout, &record, program.to_owned());
+
+    apply::run(client, machine, &steps).map_err(|error| {
+        let platform = machine.platform();
+        let roll_back = roll_back(client, machine, Some(record.clone()), &record);
+        SystemError::EnableFailed { platform, cause: error.to_string(), roll_back }.into()
+    })
 }
 
 /// The problem for `djdns status`, if programs do not find a name that the service of this data directory answers.

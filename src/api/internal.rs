@@ -1,0 +1,49 @@
+//! The requests and answers that are not part of the library's interface.
+//!
+//! [`Request`](super::request::Request) and [`Answer`](super::request::Answer) are released types, so each of their variants has
+//! to be kept for good. A new call is a variant here, or of an enum that is listed here.
+
+use serde::{Deserialize, Serialize};
+
+use super::{
+    draft::{Draft, PageSelector},
+    failure::Failure,
+    links::request::{LinksAnswer, LinksRequest},
+    report::connections::Connections,
+    review::ReviewRequest,
+    tree::{Hierarchy, TreeRequest},
+    vote::{VoteAnswer, VoteRequest},
+};
+use crate::key::RawKey;
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub enum InternalRequest {
+    /// The first request of a connection, with the client's version. Without it, the connection has a released client.
+    Hello { version: String },
+    /// Whose node each peer is, whether it is relayed, and whether this node can be reached.
+    Connections,
+    /// A draft without names and slots for each page and author.
+    Drafts(Vec<(PageSelector, RawKey)>),
+    /// A request about the links between pages.
+    Links(LinksRequest),
+    /// Proposals as voters read them.
+    Review(ReviewRequest),
+    /// Lists the hierarchy of pages, or follows a tree (N14).
+    Tree(TreeRequest),
+    /// A step of a vote.
+    Vote(VoteRequest),
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub enum InternalAnswer {
+    /// The daemon's version.
+    Hello {
+        version: String,
+    },
+    /// `None` without a daemon, or if peers are off.
+    Connections(Option<Connections>),
+    Drafts(Vec<Result<Draft, Failure>>),
+    Links(LinksAnswer),
+    Tree(Hierarchy),
+    Vote(VoteAnswer),
+}

@@ -1,0 +1,32 @@
+//! The problems and remedies that are not part of the library's interface.
+//!
+//! Programs see them as [`OtherProblem`] and [`OtherRemedy`], and released clients get their sentences. So a variant here can change.
+
+use serde::{Deserialize, Serialize};
+
+use super::FetchProgress;
+use crate::{api::tree::TreeSummary, id::Id, page::name::Name};
+
+/// A problem whose data is private. The `Display` of its [`Problem`](super::Problem) describes it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct OtherProblem(pub(crate) InternalProblem);
+
+/// A remedy whose data is private. The `Display` of its [`Remedy`](super::Remedy) writes its command.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct OtherRemedy(pub(crate) InternalRemedy);
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum InternalProblem {
+    /// A linked page is not stored here. `progress` is `None` without peers.
+    LinkedPageMissing { page: Id, name: Name, progress: Option<FetchProgress> },
+    /// The root page has records at or below these top-level domains, for which the public DNS answers.
+    RootNamesHidden { names: Vec<Name> },
+    /// Pages of a followed tree are missing or do not fit, or the tree has no page (N14).
+    TreeIncomplete(TreeSummary),
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum InternalRemedy {
+    /// Restart the daemon with the version of the command.
+    RestartDaemon,
+}

@@ -1,0 +1,91 @@
+//! Requests and responses of a vote. One request prepares the ballot, and a second request casts it.
+
+use serde::{Deserialize, Serialize};
+
+use super::{
+    draft::{Draft, PageSelector},
+    error::submit::SubmitError,
+    petition::Petition,
+    proposal::{ProposalList, ProposalState},
+    report::machines::PageMachines,
+    sentence::Review,
+};
+use crate::{governance::owners::direct::Companion, id::Id, key::RawKey, page::entry::Rdata};
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub enum VoteRequest {
+    /// Finds the proposals and batches with these id prefixes, and drafts the voter's ballot.
+    Prepare { page: PageSelector, voter: RawKey, prefixes: Vec<String> },
+    /// Submits signed ballots, and then reports.
+    Cast { ballots: Vec<Rdata>, report: TallyRequest },
+    /// Reports on further targets of a large vote.
+    Tally(TallyRequest),
+}
+
+/// Asks for the votes on some proposals and batches.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct TallyRequest {
+    pub page: PageSelector,
+    pub targets: Vec<Id>,
+    /// `None` if the tally is not shown to a person.
+    pub names: Option<NameScope>,
+}
+
+/// The people whose names a reader needs.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum NameScope {
+    /// The people of the page, unless a proposal may name a person from another page.
+    Mentioned,
+    /// The people of all pages.
+    All,
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub enum VoteAnswer {
+    Prepared(Result<Box<BallotDraft>, NotVotable>),
+    Cast(Result<Box<TallyReport>, Box<SubmitError>>),
+    Tally(Box<TallyReport>),
+}
+
+/// The data that a voter needs to sign a ballot.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct BallotDraft {
+    /// For each prefix the id of an operation, or the id of a batch for all its operations.
+    pub targets: Vec<Id>,
+    /// The changes of owners' records that belong to the targets (G15).
+    pub companions: Vec<Companion>,
+    pub draft: Draft,
+}
+
+/// Why an id takes no vote.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub enum NotVotable {
+    Closed { id: Id, state: ProposalState },
+    Petition(Box<Petition>),
+}
+
+/// The votes on the targets of a [`TallyRequest`].
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct TallyReport {
+    pub list: ProposalList,
+    pub overview: Option<Overview>,
+}
+
+/// The data that is needed to show a tally to a person.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Overview {
+    /// Keys, and the names that their owners give themselves.
+    pub names: Vec<(String, String)>,
+    /// Whether `names` covers all pages.
+    pub has_all_names: bool,
+    pub reviews: Reviewed,
+    /// The progress of the next seal, if an accepted change waits for it.
+    pub machines: Option<PageMachines>,
+}
+
+/// Reviews as data, or in sentences if the data is too large for a message.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub enum Reviewed {
+    Data(Vec<super::change::Change>),
+    Sentences(Vec<Review>),
+}

@@ -1,0 +1,132 @@
+//! Restarts the daemon with another copy of the program, in the way in which it was started.
+
+use std::{
+    io,
+    net::{SocketAddr, UdpSocket},
+    path::Path,
+    process::{Command, Stdio},
+};
+
+use super::{Client, ClientError, Result, autostart::absolute, hooks::ClientHooks};
+use crate::{
+    api::error::restart::RestartError,
+    hooks::Features,
+    os::{
+        autostart::{self, Program},
+        launcher::{self, Invocation, Launcher},
+        platform::Platform,
+    },
+};
+
+impl Client {
+    /// Restarts the daemon as `program`, which has this library's version. A service's copy of the program is updated.
+    pub(crate) fn restart_daemon(&mut self, program: &Path) -> Result<()> {
+        self.disconnect();
+        let Some(connection) = self.connect_to_daemon()? else {
+            return Err(ClientError::NoDaemon { data_dir: self.data_dir()? });
+        };
+        let process = connection.process();
+        drop(connection);
+
+        let running_program = process.and_then(launcher::program);
+        if !Features::restart_service(self, program)? {
+            let launcher = process.map_or(Launcher::Unknown, launcher::find);
+            self.restart_by(launcher, running_program.as_deref(), program)?;
+        }
+
+        match self.connect_to_current() {
+            Err(ClientError::OlderDaemon) => {
+                Err(RestartError::StillOlder { running_program }.into())
+            }
+            result => result.inspect(|()| self.note("the daemon has restarted")),
+        }
+    }
+
+    fn restart_by(&mut self, launcher: Launcher, old: Option<&str>, program: &Path) -> Result<()> {
+        match launcher {
+            Launcher::Container => Err(RestartError::InContainer.into()),
+            Launcher::Unit(unit) => {
+                if unit.is_of_user {
+                    self.check_ports(program)?;
+                    self.update_login_entries(old, program)?;
+                }
+                run(&unit.restart_command())
+            }
+            Launcher::Command(invocation) => {
+                self.check_ports(program)?;
+                self.update_login_entries(old, program)?;
+                self.stop_daemon()?;
+                start_again(program, invocation)
+            }
+            Launcher::Unknown
+                if Platform::CURRENT != Platform::Linux && self.starts_at_login()? =>
+            {
+                self.stop_daemon()?;
+                self.start_daemon(program).map(drop)
+            }
+            Launcher::Unknown => Err(RestartError::UnknownLauncher.into()),
+        }
+    }
+
+    /// Refuses if the new program may not use a DNS port of the daemon. The machine could lose its nameserver.
+    fn check_ports(&self, program: &Path) -> Result<()> {
+        let status = self.status_of_any_version()?;
+
+        for address in status.dns.iter().filter_map(|address| address.parse::<SocketAddr>().ok()) {
+            // The permission is checked first, so a port that the daemon holds is only "in use".
+            if UdpSocket::bind(address)
+                .is_err_and(|error| error.kind() == io::ErrorKind::PermissionDenied)
+            {
+                let program = program.to_owned();
+                return Err(RestartError::PortForbidden { port: address.port(), program }.into());
+            }
+        }
+        Ok(())
+    }
+
+    fn starts_at_login(&self) -> Result<bool> {
+        Ok(!autostart::entries(Program::Daemon, &absolute(&self.data_dir()?)?).is_empty())
+    }
+
+    /// Otherwise the next login would start the old copy again.
+    fn update_login_entries(&self, old: Option<&str>, program: &Path) -> Result<()> {
+        let Some(old) = old else { return Ok(()) };
+        let new = absolute(program)?;
+
+        let changed = autostart::replace_program(&absolute(&self.data_dir()?)?, old, &new);
+        for entry in changed.map_err(|error| RestartError::Failed { cause: error.to_string() })? {
+            self.note(format!("{} now starts {new}", entry.display()));
+        }
+        Ok(())
+    }
+}
+
+/// Runs a command that may ask for a password at the terminal.
+pub(crate) fn run(words: &[&str]) -> Result<()> {
+    let command = words.iter().map(|word| (*word).to_owned()).collect();
+    let Some((program, arguments)) = words.split_first() else { return Ok(()) };
+
+    let cause = match Command::new(program).args(arguments).stdin(Stdio::inherit()).output() {
+        Ok(output) if output.status.success() => return Ok(()),
+        Ok(output) => String::from_utf8_lossy(&output.stderr).trim().to_owned(),
+        Err(error) => error.to_string(),
+    };
+    Err(RestartError::CommandFailed { command, cause }.into())
+}
+
+/// Starts the daemon in the background, and waits until it is ready.
+fn start_again(
+    program: &Path,
+    Invocation { arguments, directory, environment }: Invocation,
+) -> Result<()> {
+    let mut command = Command::new(program);
+    command.args(arguments).arg("--background").current_dir(directory);
+    command.env_clear().envs(environment).stdin(Stdio::null());
+
+    let cause = match command.output() {
+        Ok(output) if output.status.success() => return Ok(()),
+        Ok(output) => String::from_utf8_lossy(&output.stderr).trim().to_owned(),
+        Err(error) => error.to_string(),
+    };
+    Err(RestartError::NotStarted { cause }.into())
+}

@@ -1,0 +1,161 @@
+//! Finds out how a running process was started, so that it can be started again. Only Linux reports that.
+
+use std::{
+    ffi::OsString,
+    fs, io,
+    path::PathBuf,
+    process::{Command, Stdio},
+};
+
+use super::{platform::Platform, privileges, users};
+
+/// What has started a process.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) enum Launcher {
+    /// It is the main process of a systemd unit.
+    Unit(Unit),
+    /// It is the first process of a container.
+    Container,
+    /// A command of this user.
+    Command(Invocation),
+    /// The process belongs to another user, has privileges, or runs on another system.
+    Unknown,
+}
+
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) struct Unit {
+    pub name: String,
+    /// Whether this user's own manager runs the unit, and not the system's manager.
+    pub is_of_user: bool,
+}
+
+/// The arguments, directory and environment with which a process was started.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) struct Invocation {
+    /// Without the program's name.
+    pub arguments: Vec<OsString>,
+    pub directory: PathBuf,
+    pub environment: Vec<(OsString, OsString)>,
+}
+
+pub(crate) fn find(process: u32) -> Launcher {
+    if Platform::CURRENT != Platform::Linux {
+        return Launcher::Unknown;
+    }
+    if process == 1 {
+        return Launcher::Container;
+    }
+
+    let groups = fs::read_to_string(format!("/proc/{process}/cgroup")).unwrap_or_default();
+    match enclosing_unit(&groups) {
+        Some((_, Some(user))) if user != users::real_id().to_string() => return Launcher::Unknown,
+        Some((name, user)) => {
+            // A terminal or an SSH server is a unit too, but has another main process.
+            let unit = Unit { name: name.to_owned(), is_of_user: user.is_some() };
+            if unit.main_process() == Some(process) {
+                return Launcher::Unit(unit);
+            }
+        }
+        None => {}
+    }
+
+    invocation(process).map_or(Launcher::Unknown, Launcher::Command)
+}
+
+/// The path by which a process was started.
+pub(crate) fn program(process: u32) -> Option<String> {
+    let words = read_words(process, "cmdline").ok()?;
+    words.into_iter().next()
+}
+
+/// The service in the contents of `/proc/PID/cgroup`, and the id of the user whose manager runs it.
+fn enclosing_unit(groups: &str) -> Option<(&str, Option<&str>)> {
+    let path = groups.lines().find(|line| line.ends_with(".service"))?;
+    let name = path.rsplit('/').next()?;
+
+    let user =
+        path.split('/').find_map(|part| part.strip_prefix("user@")?.strip_suffix(".service"));
+    Some((name, user))
+}
+
+fn invocation(process: u32) -> io::Result<Invocation> {
+    let arguments =
+        read_words(process, "cmdline")?.into_iter().skip(1).map(OsString::from).collect();
+    let directory = fs::read_link(format!("/proc/{process}/cwd"))?;
+
+    let mut environment = Vec::new();
+    for variable in read_words(process, "environ")? {
+        environment
+            .extend(variable.split_once('=').map(|(name, value)| (name.into(), value.into())));
+    }
+
+    // Root can read every process, but must not run another user's command line.
+    let owner = super::permissions::owner(&fs::metadata(format!("/proc/{process}"))?).0;
+    if owner.to_string() != users::effective_id().to_string() {
+        return Err(io::ErrorKind::PermissionDenied.into());
+    }
+    Ok(Invocation { arguments, directory, environment })
+}
+
+/// The words of a file in which each word ends with a zero byte.
+fn read_words(process: u32, file: &str) -> io::Result<Vec<String>> {
+    let text = fs::read_to_string(format!("/proc/{process}/{file}"))?;
+    Ok(text.split_terminator('\0').map(str::to_owned).collect())
+}
+
+impl Unit {
+    fn systemctl(&self) -> Vec<&'static str> {
+        if self.is_of_user { vec!["systemctl", "--user"] } else { vec!["systemctl"] }
+    }
+
+    fn main_process(&self) -> Option<u32> {
+        let words = self.systemctl();
+        let mut command = Command::new(words[0]);
+        command.args(&words[1..]).args(["show", "--property=MainPID", "--value", "--", &self.name]);
+
+        let output = command.stdin(Stdio::null()).output().ok()?;
+        String::from_utf8_lossy(&output.stdout).trim().parse().ok()
+    }
+
+    /// The command with which this user restarts the unit.
+    pub(crate) fn restart_command(&self) -> Vec<&str> {
+        let mut words = Vec::new();
+        if !self.is_of_user && !privileges::is_root() {
+            words.push("sudo");
+        }
+
+        words.extend(self.systemctl());
+        words.extend(["restart", self.name.trim_end_matches(".service")]);
+        words
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_unit_is_found_with_its_manager() {
+        let of_user = "0::/user.slice/user-1000.slice/user@1000.service/app.slice/djdns.service\n";
+        assert_eq!(enclosing_unit(of_user), Some(("djdns.service", Some("1000"))));
+        assert_eq!(enclosing_unit("0::/system.slice/dns.service\n"), Some(("dns.service", None)));
+        assert_eq!(enclosing_unit("0::/user.slice/user-1000.slice/session-3.scope\n"), None);
+    }
+
+    #[test]
+    #[cfg(target_os = "linux")]
+    fn a_command_is_found_with_its_arguments() {
+        use std::io::Read;
+
+        let mut command = Command::new("sh");
+        command.args(["-c", "echo; read line", "a b", ""]).current_dir("/").env("MARK", "x=y");
+        let mut child = command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
+        child.stdout.take().unwrap().read_exact(&mut [0]).unwrap();
+
+        let found = invocation(child.id()).unwrap();
+        child.wait().unwrap();
+        assert_eq!(found.arguments, ["-c", "echo; read line", "a b", ""]);
+        assert_eq!(found.directory, PathBuf::from("/"));
+        assert!(found.environment.contains(&("MARK".into(), "x=y".into())));
+    }
+}

@@ -1,0 +1,54 @@
+//! The sentences of [`RestartError`].
+
+use std::fmt::{self, Display, Formatter};
+
+use crate::{
+    api::error::restart::RestartError,
+    text::{problem::RESTART, shell_word::typed},
+    util::plural::joined,
+};
+
+impl Display for RestartError {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        use RestartError::*;
+        match self {
+            InContainer => {
+                write!(
+                    f,
+                    "the daemon is the main process of a container\nRestart the container instead"
+                )
+            }
+            UnknownLauncher => write!(
+                f,
+                "the daemon was not restarted, because the options that it was started with cannot be read\n\
+                 As its user, run `djdns serve --stop`, and then start it in the same way as before"
+            ),
+            PortForbidden { port, program } => write!(
+                f,
+                "the daemon was not restarted, because this program may not use its port {port}\n\
+                 Run `sudo setcap cap_net_bind_service=+ep {}`, and then `{RESTART}`",
+                typed(program.display())
+            ),
+            NeedsAdministrator => write!(
+                f,
+                "only an administrator can update and restart the service\n\
+                 Right-click Terminal or PowerShell, choose \"Run as administrator\", and run `djdns system enable` there"
+            ),
+            Failed { cause } => write!(f, "the daemon was not restarted: {cause}"),
+            CommandFailed { command, cause } => {
+                let command = joined(command.iter().map(typed), " ");
+                write!(f, "the daemon was not restarted, because `{command}` has failed\n{cause}")
+            }
+            NotStarted { cause } => write!(
+                f,
+                "the daemon has stopped, and did not start again\n{cause}\nAfter you have fixed that, run `djdns serve`"
+            ),
+            StillOlder { running_program } => write!(
+                f,
+                "the daemon has restarted, but its service still runs an older version of djdns\n\
+                 Update {}, for example by installing the new package",
+                running_program.as_deref().unwrap_or("the service's program")
+            ),
+        }
+    }
+}

@@ -1,0 +1,180 @@
+//! Commands and a daemon of another version, the restart, and the number of requests that a vote takes.
+
+use std::{
+    fs::{self, File},
+    io::{self, Read, Write},
+    os::unix::net::{UnixListener, UnixStream},
+    process::Output,
+    sync::{Arc, Mutex},
+    thread,
+};
+
+use djdns::{
+    client::{Client, ClientError, Options, ProblemKind},
+    control::request::Request,
+};
+use serde_json::Value;
+
+use super::commands::{command, run, terminal, text};
+use crate::support::daemon::Home;
+
+type Requests = Arc<Mutex<Vec<Request>>>;
+
+/// Stands between commands and the daemon, and records the requests. As an `older` daemon, it closes the connection on a request
+/// that version 0.4 does not know.
+fn intercept(home: &Home, older: bool) -> Requests {
+    let socket = home.data_dir().join("control.sock");
+    let real = socket.with_file_name("real.sock");
+    fs::rename(&socket, &real).expect("the daemon has a socket");
+    let listener = UnixListener::bind(socket).expect("the path is free");
+
+    let requests = Requests::default();
+    let recorded = requests.clone();
+    thread::spawn(move || {
+        for client in listener.incoming().flatten() {
+            let daemon = UnixStream::connect(&real).expect("the daemon runs");
+            let recorded = recorded.clone();
+            thread::spawn(move || relay(client, daemon, older, &recorded));
+        }
+    });
+    requests
+}
+
+fn relay(
+    mut client: UnixStream,
+    mut daemon: UnixStream,
+    older: bool,
+    requests: &Requests,
+) -> io::Result<()> {
+    let mut from_daemon = daemon.try_clone()?;
+    let mut to_client = client.try_clone()?;
+    thread::spawn(move || io::copy(&mut from_daemon, &mut to_client));
+
+    let mut length = [0; 4];
+    while client.read_exact(&mut length).is_ok() {
+        let mut message = vec![0; u32::from_be_bytes(length) as usize];
+        client.read_exact(&mut message)?;
+
+        let request = rmp_serde::from_slice(&message).expect("it is a request");
+        if older && matches!(request, Request::Internal(_)) {
+            break;
+        }
+        requests.lock().expect("no thread has panicked").push(request);
+        daemon.write_all(&[&length[..], &message].concat())?;
+    }
+    daemon.shutdown(std::net::Shutdown::Both)
+}
+
+fn succeed(home: &Home, arguments: &[&str]) -> String {
+    let Output { status, stdout, stderr } = run(home, arguments);
+    assert!(status.success(), "{arguments:?}: {}", text(&stderr));
+    text(&stdout)
+}
+
+fn status(home: &Home) -> Value {
+    serde_json::from_str(&succeed(home, &["status", "--json"])).expect("it is JSON")
+}
+
+const PROPOSE: [&str; 8] = ["propose", "ff.ct", "set", "www", "A", "192.0.2.1", "--as", "alice"];
+
+#[test]
+fn an_older_daemon_gets_no_change() {
+    let home = Home::new();
+    let _daemon = home.start();
+    let requests = intercept(&home, true);
+
+    let refused = run(&home, &PROPOSE);
+    let message = text(&refused.stderr);
+    assert_eq!(refused.status.code(), Some(1), "{message}");
+    assert!(
+        message.contains("older version") && message.contains("`djdns serve --restart`"),
+        "{message}"
+    );
+
+    let requests = requests.lock().unwrap();
+    assert!(requests.iter().all(|request| matches!(request, Request::Status)), "{requests:?}");
+}
+
+#[test]
+fn an_older_daemon_still_reports_its_status() {
+    let home = Home::new();
+    let daemon = home.start();
+    intercept(&home, true);
+
+    let shown = succeed(&home, &["status"]);
+    assert!(shown.contains(&format!("running, process {}", daemon.pid())), "{shown}");
+    assert!(shown.contains("older version") && shown.contains("djdns serve --restart"), "{shown}");
+    assert_eq!(status(&home)["dns"][0], daemon.dns().to_string());
+
+    let mut options = Options::default();
+    options.data_dir = Some(home.data_dir());
+    let mut client = Client::new(options);
+    let problems = client.status().unwrap().problems().to_vec();
+    assert!(problems.iter().any(|problem| matches!(problem.kind, ProblemKind::OlderDaemon { .. })));
+    assert!(matches!(client.proposals("ff.ct", false), Err(ClientError::OlderDaemon)));
+}
+
+#[test]
+fn the_restart_is_offered_once_at_a_terminal() {
+    let home = Home::new();
+    let _daemon = home.start();
+    intercept(&home, true);
+
+    let (ours, theirs) = terminal();
+    let mut ours = File::from(ours);
+    ours.write_all(b"n\n").unwrap();
+    let mut propose = command(&home, &PROPOSE);
+    let ended = propose.stdin(theirs.try_clone().unwrap()).stderr(theirs).status().unwrap();
+    drop(propose);
+
+    let mut shown = Vec::new();
+    // The program's end is closed, so reading ends with an error.
+    let _ = ours.read_to_end(&mut shown);
+    let shown = text(&shown);
+    assert_eq!(ended.code(), Some(1), "{shown}");
+    assert_eq!(shown.matches("Restart the daemon now?").count(), 1, "{shown}");
+}
+
+#[test]
+#[cfg(not(feature = "portable"))]
+fn a_restart_keeps_the_options_of_the_daemon() {
+    let home = Home::new();
+    let first = home.start();
+    let before = status(&home);
+
+    succeed(&home, &["serve", "--restart"]);
+    let after = status(&home);
+    succeed(&home, &["serve", "--stop"]);
+
+    assert_eq!(before["daemon"], first.pid());
+    assert!(after["daemon"].is_u64() && after["daemon"] != before["daemon"], "{after}");
+    assert!(after["peers"].is_null(), "{after}");
+    assert_eq!(after["forwarding"]["usual"], before["forwarding"]["usual"]);
+    assert_eq!(run(&home, &["serve", "--restart"]).status.code(), Some(4));
+}
+
+#[test]
+fn a_vote_takes_at_most_five_requests() {
+    let home = Home::new();
+    let _daemon = home.start();
+    for name in ["ann", "spare"] {
+        succeed(&home, &["key", "new", name]);
+    }
+    let page = succeed(&home, &["page", "create", "club.ct", "--participant", "ann"]);
+    let page = page.trim();
+    succeed(&home, &["host", page]);
+
+    let propose =
+        |name| succeed(&home, &["propose", page, "set", name, "A", "192.0.2.1", "--no-vote"]);
+    let ids = ["a", "b", "c"].map(propose);
+    let [first, second, third] = ids.each_ref().map(|id| id.trim());
+    let requests = intercept(&home, false);
+
+    for vote in [&["vote", page, first][..], &["vote", page, second, third, "--details"]] {
+        let shown = succeed(&home, vote);
+        assert!(shown.contains(&vote[2][..8]), "{shown}");
+
+        let sent = std::mem::take(&mut *requests.lock().unwrap());
+        assert!(sent.len() <= 5, "{sent:#?}");
+    }
+}
