@@ -16,6 +16,7 @@ use toml::{
     de::{DeTable, DeValue},
 };
 
+mod contact;
 pub mod content;
 pub mod dht;
 pub(crate) mod directories;
@@ -38,6 +39,7 @@ pub mod resolved_conf;
 pub mod settings;
 pub mod size;
 pub mod system_dns;
+mod system_files;
 pub(crate) mod time_servers;
 pub mod tls;
 pub mod transfer;

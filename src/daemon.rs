@@ -59,6 +59,7 @@ mod follower;
 pub mod handle;
 pub(crate) mod handlers;
 pub(crate) mod hooks;
+mod hourly_counts;
 mod hours;
 pub(crate) mod http;
 pub(crate) mod live_config;

@@ -53,6 +53,7 @@ pub(crate) mod connection_limits;
 pub(crate) mod fault;
 mod handshake;
 pub(crate) mod hooks;
+mod news;
 mod punch;
 mod refused;
 pub(crate) mod relay;

@@ -87,10 +87,12 @@ pub(crate) mod load;
 pub mod log;
 pub(crate) mod memory;
 pub(crate) mod name_keys;
+pub(crate) mod name_path;
 mod name_source;
 pub(crate) mod open;
 mod own_nodes;
 mod page_peers;
+mod partial_state;
 pub mod petitions;
 pub mod publish;
 mod recall;
@@ -117,8 +119,8 @@ mod watchlists;
 #[doc(hidden)]
 pub use crate::compat::paths::node::*;
 pub(super) use add_page::check_no_demonstration;
+pub(super) use name_path::pages_towards;
 pub use open::Reopening;
-pub(super) use select::pages_towards;
 
 /// Reports progress of long work: a label, the amount done, the total.
 pub type Progress<'a> = &'a mut dyn FnMut(&str, u64, u64);

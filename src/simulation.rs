@@ -15,6 +15,7 @@ use std::{
 
 use serde::Serialize;
 
+use self::member::invariant_nothing_acknowledged_is_lost;
 use crate::{
     governance::Governance,
     id::Id,
@@ -39,7 +40,7 @@ pub mod scenario;
 
 use invariants::{
     Seals, invariant_a_restart_changes_nothing, invariant_honest_nodes_converge,
-    invariant_nothing_acknowledged_is_lost, invariant_what_is_served_was_signed, invariants,
+    invariant_what_is_served_was_signed, invariants,
 };
 use member::Member;
 use network::Connectivity;

@@ -8,7 +8,7 @@ use std::{
 
 use serde::{Deserialize, Deserializer, de};
 
-use super::peers::Contact;
+use super::contact::Contact;
 use crate::{limits::DHT_PORT, page::name::Name};
 
 /// The address for the DHT, or `off`. In a file `false` means the same.

@@ -12,7 +12,7 @@ use std::{
 
 use super::{
     resolv_conf::Nameserver,
-    system_dns::{place, read},
+    system_files::{place, read},
 };
 
 /// The end of the name of the file that `djdns system enable` writes.

@@ -12,6 +12,7 @@ use super::{
     Config, file,
     hosts::Hosts,
     system_dns::{self, LeftOut, NothingFound},
+    system_files,
     upstream::Address,
 };
 use crate::{
@@ -23,7 +24,7 @@ use crate::{
 };
 
 /// The hosts file (hosts(5)).
-pub const HOSTS_FILE: &str = system_dns::HOSTS;
+pub const HOSTS_FILE: &str = system_files::HOSTS;
 
 /// The source of a setting.
 #[derive(Clone, Debug, PartialEq, Eq)]

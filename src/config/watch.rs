@@ -13,7 +13,7 @@ use std::{
 
 use tokio::time::{sleep, timeout};
 
-use super::system_dns;
+use super::{system_dns, system_files};
 use crate::{
     clock,
     os::{change_notices::ChangeNotices, file_system::Version, platform::Platform},
@@ -58,7 +58,7 @@ impl Watch {
 
     /// Watches the files of [`system_dns`] and the hosts file.
     pub fn of_system(root: &Path) -> Watch {
-        let places = system_dns::places().chain([system_dns::HOSTS]);
+        let places = system_dns::places().chain([system_files::HOSTS]);
         Watch::new(root, places.map(PathBuf::from))
     }
 

@@ -4,9 +4,9 @@ use maud::{Markup, html};
 
 use super::{
     Console, OwnKey, founding,
-    markup::{Tone, badge, bare, command, counted, link, plain},
+    markup::{Tone, badge, bare, counted, link, plain},
     proposals::{hidden, signature},
-    ui::{self, Icon},
+    ui::{self, Icon, command},
 };
 use crate::{
     api::{

@@ -2,7 +2,12 @@
 
 use maud::{Markup, html};
 
-use super::{Console, form::Input, markup::command, proposals::hidden, ui};
+use super::{
+    Console,
+    form::Input,
+    proposals::hidden,
+    ui::{self, command},
+};
 
 /// The user's settings for notices.
 #[derive(Clone, Debug)]

@@ -7,8 +7,8 @@ use plot::{Chart, Series, Unit};
 
 use super::{
     Console, View,
-    markup::{Tone, command, counted, number, plain},
-    ui::{self, Icon},
+    markup::{Tone, counted, number, plain},
+    ui::{self, Icon, command},
 };
 use crate::{
     api::report::{

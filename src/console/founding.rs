@@ -5,9 +5,10 @@ use maud::{Markup, html};
 use super::{
     Console, OwnKey, People, View,
     form::{Form, Input},
-    markup::{Tone, bare, command, counted, plain},
+    markup::{Tone, bare, counted, plain},
     proposals::{hidden, signature},
-    ui, welcome,
+    ui::{self, command},
+    welcome,
 };
 use crate::{
     api::{

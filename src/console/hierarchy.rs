@@ -3,8 +3,8 @@
 use maud::{Markup, html};
 
 use super::{
-    markup::{command, link, number, plain, sentence, sentence_case},
-    ui,
+    markup::{link, number, plain, sentence, sentence_case},
+    ui::{self, command},
 };
 use crate::{
     api::tree::{Hierarchy, Storage, TreeRow},

@@ -4,9 +4,9 @@ use maud::{Markup, html};
 
 use super::{
     Console, Fields, OwnKey,
-    markup::{Tone, bare, command, counted, link, number, plain, short, time},
+    markup::{Tone, bare, counted, link, number, plain, short, time},
     proposals::{Reviews, Voice, details, hidden},
-    ui::{Icon, avatar, card, icon, notice, row, tile},
+    ui::{Icon, avatar, card, command, icon, notice, row, tile},
 };
 use crate::{
     api::{

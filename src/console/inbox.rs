@@ -6,9 +6,9 @@ use maud::{Markup, html};
 
 use super::{
     Console, Fields, KEYS_ASKED, OwnKey, View,
-    markup::{Tone, badge, bare, command, counted, link, number, plain},
+    markup::{Tone, badge, bare, counted, link, number, plain},
     proposals::{self, Item, Place, Reviews, Voice, advice, details, hidden, signature, viewers},
-    ui::{Icon, avatar, card, copy_box, empty, fold, icon, notice, page_header, row},
+    ui::{Icon, avatar, card, command, copy_box, empty, fold, icon, notice, page_header, row},
 };
 use crate::{
     api::{proposal::Voted, sentence::Review},
@@ -147,7 +147,7 @@ fn of_page(console: &mut Console<'_>, waiting: &Waiting<'_>) -> Markup {
     html! {
         section .stack id={ "waiting-" (page.page_id.short()) } {
             h2 { a .page-name href=(link("page", &[("id", &id)])) { (plain(bare(&page.name.to_string()))) } }
-            (super::requests::offer(&id, &page.petitions))
+            (super::proposals::requests_link(&id, &page.petitions))
             (proposals::cards(console, place, items))
             @if *more > 0 { p .dim { (number(*more)) " more will appear as you decide." } }
         }

@@ -7,8 +7,9 @@ use qrcode::{Color, EcLevel, QrCode};
 
 use super::{
     Console, applicants,
-    markup::{Tone, bare, command, sentence},
-    ui, welcome,
+    markup::{Tone, bare, sentence},
+    ui::{self, command},
+    welcome,
 };
 use crate::{
     api::report::PageSummary,

@@ -4,9 +4,9 @@ use maud::{Markup, html};
 
 use super::{
     Console, Fields, OwnKey, View, founding, invite,
-    markup::{Tone, bare, clean, command, link, plain, sentence},
+    markup::{Tone, bare, clean, link, plain, sentence},
     proposals::{hidden, signature},
-    ui::{self, Icon, icon},
+    ui::{self, Icon, command, icon},
     welcome,
 };
 use crate::{

@@ -37,11 +37,6 @@ pub fn sentence_case(line: &str) -> String {
     line
 }
 
-/// The command that does the same as the adjacent part of the page, behind a toggle.
-pub fn command(words: &[&str]) -> Markup {
-    super::ui::command_toggle(&format!("djdns {}", typed_line(words)))
-}
-
 /// Words as they are typed in a shell.
 pub fn typed_line<S: AsRef<str>>(words: &[S]) -> String {
     words.iter().map(|word| typed(clean(word.as_ref()))).collect::<Vec<_>>().join(" ")

@@ -5,9 +5,9 @@ use maud::{Markup, html};
 use super::{
     Console, OwnKey,
     form::Input,
-    markup::{bare, clean, command, plain},
+    markup::{bare, clean, plain},
     proposals::hidden,
-    ui::{card, field},
+    ui::{card, command, field},
 };
 use crate::api::report::PageReport;
 

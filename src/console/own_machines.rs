@@ -5,9 +5,9 @@ use maud::{Markup, html};
 use super::{
     Console, OwnKey,
     form::Input,
-    markup::{Tone, badge, bare, command, plain},
+    markup::{Tone, badge, bare, plain},
     proposals::hidden,
-    ui::{Icon, card, notice, row, tile},
+    ui::{Icon, card, command, notice, row, tile},
 };
 use crate::{
     api::{

@@ -4,9 +4,9 @@ use maud::{Markup, html};
 
 use super::{
     Console, Fields, KEYS_ASKED, View, founding, hierarchy,
-    markup::{Tone, badge, bare, command, counted, link, number, plain},
+    markup::{Tone, badge, bare, counted, link, number, plain},
     proposals::hidden,
-    ui::{self, Icon, icon},
+    ui::{self, Icon, command, icon},
 };
 use crate::{
     api::{

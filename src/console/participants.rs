@@ -5,9 +5,9 @@ use maud::{Markup, html};
 use super::{
     Console, OwnKey, founding,
     machines::{self, Network},
-    markup::{bare, clean, command, counted, link, number, plain, time},
+    markup::{bare, clean, counted, link, number, plain, time},
     proposals::{hidden, signature},
-    ui::{Icon, card, copy_box, field, fold, icon},
+    ui::{Icon, card, command, copy_box, field, fold, icon},
 };
 use crate::{
     api::{

@@ -5,9 +5,11 @@ use maud::{Markup, html};
 use super::{
     Console, View,
     machines::{self, Network},
-    markup::{Tone, bare, command, counted, link, number, plain, sentence},
+    markup::{Tone, bare, counted, link, number, plain, sentence},
     proposals::{advice, viewers},
-    ui::{Icon, card, copy_box, empty, field, fold, notice, page_header, row, status, tile},
+    ui::{
+        Icon, card, command, copy_box, empty, field, fold, notice, page_header, row, status, tile,
+    },
 };
 use crate::{
     api::{

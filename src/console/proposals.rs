@@ -8,7 +8,7 @@ mod words;
 
 pub use card::state_badge;
 pub use contents::details;
-pub use forms::{hidden, signature};
+pub use forms::{Place, hidden, signature};
 use std::time::Duration;
 
 use maud::{Markup, html};
@@ -18,8 +18,8 @@ pub(super) use crate::client::review::Reviews;
 
 use super::{
     Console, Fields, OwnKey, View,
-    markup::{bare, command, link, number},
-    ui::{Icon, back_link, icon, page_header},
+    markup::{bare, counted, link, number},
+    ui::{Icon, back_link, command, icon, page_header},
 };
 use crate::{
     api::report::PageSummary,
@@ -32,17 +32,6 @@ use crate::{
 pub const SHOWN: usize = 20;
 /// The changes of a batch in one view (choice: some screens).
 const MEMBERS_SHOWN: usize = 100;
-
-/// A page, and the user's keys that vote on it.
-#[derive(Clone, Copy)]
-pub struct Place<'p> {
-    /// The name of the page, and its id.
-    pub page: &'p str,
-    pub id: &'p str,
-    /// Where the browser goes after a vote. Empty: to the page.
-    pub back: &'p str,
-    pub seats: &'p [OwnKey],
-}
 
 /// Something that participants decide on.
 #[derive(Clone, Copy)]
@@ -123,7 +112,7 @@ pub fn section(console: &mut Console<'_>, page: &PageSummary, seats: &[OwnKey]) 
         @if !items.is_empty() {
             section .stack #proposals {
                 h2 { "Proposals" }
-                (super::requests::offer(&page.page_id, &petitions))
+                (requests_link(&page.page_id, &petitions))
                 (cards(console, place, &items))
                 @if unlisted > 0 {
                     p .dim { (number(unlisted)) " more are not shown. " a href="inbox" { "Votes" } " shows the next proposals as you decide." }
@@ -163,4 +152,14 @@ pub fn batch_view(console: &mut Console<'_>, query: &Fields) -> Result<View> {
         }
     };
     Ok(View::new("Changes in this proposal", main))
+}
+
+/// The link to the list of requests, if several for records wait.
+pub fn requests_link(page: &str, requests: &[Petition]) -> Markup {
+    let count = requests.iter().filter(|request| request.standing.is_some()).count();
+    html! {
+        @if count > 1 {
+            p { a .button .secondary href=(link("inbox", &[("requests", page)])) { "Decide " (counted(count, "request")) " together" } }
+        }
+    }
 }

@@ -4,9 +4,10 @@ use maud::{Markup, html};
 
 use super::{
     Console, Fields, OwnKey, View, founding, invite,
-    markup::{Tone, bare, clean, command, link, plain},
+    markup::{Tone, bare, clean, link, plain},
     proposals::hidden,
-    ui, welcome,
+    ui::{self, command},
+    welcome,
 };
 use crate::{
     api::machines::MemberMachines,

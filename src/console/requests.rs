@@ -5,9 +5,9 @@ use maud::{Markup, html};
 use super::{
     Console, Fields, View,
     form::Input,
-    markup::{Tone, badge, bare, command, counted, link, number, plain},
+    markup::{Tone, badge, bare, counted, link, number, plain},
     proposals::{Voice, contents, details, hidden},
-    ui::{Icon, back_link, empty, field, icon, page_header},
+    ui::{Icon, back_link, command, empty, field, icon, page_header},
 };
 use crate::{
     api::{petition::mark::Mark, sentence::Review},
@@ -17,16 +17,6 @@ use crate::{
 
 /// The requests in one view (choice: with their owners, they fit into the default number of slots).
 const SHOWN: usize = 100;
-
-/// The link to the list, if several requests for records wait.
-pub fn offer(page: &str, requests: &[Petition]) -> Markup {
-    let count = requests.iter().filter(|request| request.standing.is_some()).count();
-    html! {
-        @if count > 1 {
-            p { a .button .secondary href=(link("inbox", &[("requests", page)])) { "Decide " (counted(count, "request")) " together" } }
-        }
-    }
-}
 
 /// The mark of a request as a badge.
 pub fn mark_badge(request: &Petition) -> Markup {

@@ -4,8 +4,9 @@ use maud::{Markup, html};
 
 use super::{
     Console,
-    markup::{Tone, command, counted, sentence},
-    notices, ui,
+    markup::{Tone, counted, sentence},
+    notices,
+    ui::{self, command},
 };
 use crate::{
     api::{

@@ -21,7 +21,7 @@
 use maud::{Markup, html};
 
 pub use super::icon::{Icon, icon};
-use super::markup::{Tone, clean, plain};
+use super::markup::{Tone, clean, plain, typed_line};
 
 /// The heading of a view, a sentence below it, and the view's main buttons. Both may be empty.
 pub fn page_header(title: &str, lead: Markup, actions: Markup) -> Markup {
@@ -168,7 +168,7 @@ pub fn copy_box(what: &str, text: &str) -> Markup {
     }
 }
 
-/// A command line behind a small toggle. `markup::command` builds the line from words.
+/// A command line behind a small toggle. [`command`] builds the line from words.
 pub fn command_toggle(line: &str) -> Markup {
     html! {
         details .cli {
@@ -191,4 +191,9 @@ pub fn spinner() -> Markup {
 /// A large number with its label, for a `.stats` row.
 pub fn stat(label: &str, value: &str) -> Markup {
     html! { div .stat { span .figure { (clean(value)) } span .dim { (clean(label)) } } }
+}
+
+/// The command that does the same as the adjacent part of the page, behind a toggle.
+pub fn command(words: &[&str]) -> Markup {
+    command_toggle(&format!("djdns {}", typed_line(words)))
 }

@@ -4,9 +4,9 @@ use maud::html;
 
 use super::{
     Console, Fields, OwnKey, View,
-    markup::{command, link},
+    markup::link,
     proposals::{Voice, details, hidden, viewers},
-    ui::{self, Icon, icon},
+    ui::{self, Icon, command, icon},
 };
 use crate::{api::sentence::Review, client::Result, text::undo::NO_PROPOSAL};
 

@@ -4,8 +4,8 @@ use maud::{Markup, html};
 
 use super::{
     Console, Page, Route, View,
-    markup::{Tone, command, link, plain, sentence},
-    ui::{self, Icon, icon},
+    markup::{Tone, link, plain, sentence},
+    ui::{self, Icon, command, icon},
 };
 use crate::{
     api::uninstall::{Installation, Item, ItemKind},

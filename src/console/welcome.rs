@@ -4,9 +4,9 @@ use maud::{Markup, html};
 
 use super::{
     Console, View,
-    markup::{Tone, command, link},
+    markup::{Tone, link},
     proposals::hidden,
-    ui::{self, Icon, icon},
+    ui::{self, Icon, command, icon},
 };
 use crate::client::{Result, pages::lookup};
 

@@ -5,9 +5,9 @@ use maud::{Markup, html};
 use super::{
     Console, Fields, OwnKey, View, history,
     hooks::ViewHooks,
-    markup::{Tone, badge, command, link, plain, sentence},
+    markup::{Tone, badge, link, plain, sentence},
     proposals::{Item, Place, cards, hidden, signature},
-    ui::{Icon, card, empty, field, fold, notice, page_header, row, tile},
+    ui::{Icon, card, command, empty, field, fold, notice, page_header, row, tile},
 };
 use crate::{
     api::lookup::{AnswerStatus, Explained, Forwarded, Lookup, Origin, ResponseCode, Step},

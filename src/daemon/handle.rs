@@ -13,7 +13,7 @@ use arc_swap::ArcSwap;
 use tokio::runtime::Handle;
 
 use super::{
-    certificate::Certificate, hours::Hours, log_buffer::LogBuffer, log_output,
+    certificate::Certificate, hourly_counts::Hours, log_buffer::LogBuffer, log_output,
     secondaries::Notifier, unused_settings::UnusedSettings,
 };
 use crate::{

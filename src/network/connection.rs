@@ -23,8 +23,8 @@ use super::{
     bounds::ASKS,
     connection_limits::ConnectionPermit,
     fault::{self, AskError, CANCELLED, CloseReason, Code, Misbehaviour, close, why_ended},
+    news::News,
     slow_readers::Reading,
-    table::News,
     wire::{AnswerHead, Fault, Head, Intake, NoticeHead, RequestHead, Status},
 };
 use crate::{

@@ -18,9 +18,8 @@ use super::{
     connection_limits::{ConnectionPermit, HalfOpen, Verdict},
     fault::{CloseReason, Code, ConnectError, Misbehaviour, close, connect_error, is_closed_for},
     hooks::NetworkHooks,
-    sockets,
-    table::News,
-    tls, wire,
+    news::News,
+    sockets, tls, wire,
 };
 use crate::{
     hooks::Features,

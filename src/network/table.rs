@@ -13,21 +13,10 @@ use tokio::sync::{OwnedSemaphorePermit, mpsc, watch};
 use super::{
     ConnectionHandler, Peer,
     connection::Live,
-    connection_limits::ConnectionPermit,
-    fault::{CloseReason, Code, DIRECT, Misbehaviour, REPLACED},
+    fault::{CloseReason, Code, DIRECT, REPLACED},
+    news::News,
 };
 use crate::{key::PublicKey, runtime, time::Tick, util::mutex::lock};
-
-/// An event for the [`ConnectionHandler`].
-///
-/// Their queue needs no limit of its own: each event holds a connection slot, or a share of the bytes that its peer
-/// may have queued.
-pub(super) enum News {
-    Joined(Peer),
-    Left(PublicKey, CloseReason, Option<ConnectionPermit>),
-    Notice(PublicKey, Vec<u8>, OwnedSemaphorePermit),
-    Misbehaved(PublicKey, Misbehaviour),
-}
 
 pub(crate) struct Table {
     me: PublicKey,

@@ -2,39 +2,27 @@
 
 use std::time::Duration;
 
-use super::{Node, State, sentence, state::PageState};
-use crate::{
-    governance::height::{OpenHeight, carried::Revision},
-    id::Id,
-    limits::CARRIED_BYTES_PER_SECOND,
-    store::page_files::PageFile,
-    time::Tick,
+use super::{
+    Node, State, sentence,
+    state::{CarriedFile, PageState},
 };
-
-/// The contents of a page's file `carried`.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) enum Stored {
-    /// It has not been read since the start.
-    #[default]
-    Unread,
-    Nothing,
-    /// Messages of a height that is over, or that cannot be read.
-    Outdated,
-    Current(Revision),
-}
+use crate::{
+    governance::height::OpenHeight, id::Id, limits::CARRIED_BYTES_PER_SECOND,
+    store::page_files::PageFile, time::Tick,
+};
 
 impl Node {
     /// Gives a height that has just been opened its stored messages.
     pub(super) fn load_carried(&self, held: &mut PageState, id: &Id, height: &mut OpenHeight) {
-        if held.carried == Stored::Nothing {
+        if held.carried == CarriedFile::Nothing {
             return;
         }
         held.carried = match self.store.page_file(id, PageFile::Carried) {
-            None => Stored::Nothing,
+            None => CarriedFile::Nothing,
             Some(stored) if height.take_carried(&stored) => {
-                height.revision().map_or(Stored::Outdated, Stored::Current)
+                height.revision().map_or(CarriedFile::Outdated, CarriedFile::Current)
             }
-            Some(_) => Stored::Outdated,
+            Some(_) => CarriedFile::Outdated,
         };
     }
 
@@ -42,15 +30,17 @@ impl Node {
     /// number of bytes written.
     pub(super) fn store_carried(
         &self,
-        stored: &mut Stored,
+        stored: &mut CarriedFile,
         id: &Id,
         height: Option<&OpenHeight>,
     ) -> usize {
-        let wanted = height.and_then(OpenHeight::revision).map_or(Stored::Nothing, Stored::Current);
-        if *stored == wanted || *stored == Stored::Unread {
+        let wanted = height
+            .and_then(OpenHeight::revision)
+            .map_or(CarriedFile::Nothing, CarriedFile::Current);
+        if *stored == wanted || *stored == CarriedFile::Unread {
             return 0;
         }
-        let content = height.filter(|_| wanted != Stored::Nothing).map(OpenHeight::carried);
+        let content = height.filter(|_| wanted != CarriedFile::Nothing).map(OpenHeight::carried);
         if let Err(error) = self.store.set_page_file(id, PageFile::Carried, content.as_deref()) {
             let why = sentence(error).message;
             tracing::warn!(page = %id, "the votes on the next seal could not be stored: {why}");
@@ -67,8 +57,7 @@ impl Node {
             let Some(page) = &held.governance else { continue };
             let height = held.height.as_ref().filter(|height| height.is_above(page));
             // A height is dropped after a failed write, and then opened again from this file.
-            let is_open =
-                matches!(held.carried, Stored::Current(it) if it.previous == page.page().seal());
+            let is_open = matches!(held.carried, CarriedFile::Current(it) if it.previous == page.page().seal());
             if height.is_some() || !is_open {
                 let seconds =
                     self.store_carried(&mut held.carried, id, height) / CARRIED_BYTES_PER_SECOND;

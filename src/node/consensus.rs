@@ -6,10 +6,10 @@
 use super::{
     Node, State,
     append_seal::SealOrigin,
-    carrying::Stored,
     flow,
     log::replay::{Cause, Note},
     sentence,
+    state::Stored,
 };
 use crate::{
     api::{

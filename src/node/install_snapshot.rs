@@ -13,7 +13,9 @@ use super::{
         replay::{Cause, Note},
         snapshot,
     },
-    memory, sentence,
+    memory,
+    partial_state::PartialState,
+    sentence,
 };
 use crate::{
     api::request::Failure,
@@ -81,19 +83,6 @@ const STASH_SHARE: usize = 8;
 
 /// Bytes of fetched leaves in one frame of the log (choice: each frame waits for the disk).
 const STASH_FRAME_BYTES: usize = 8 * 1024 * 1024;
-
-/// The parts of a state that were fetched so far.
-#[derive(Default)]
-pub(crate) struct PartialState {
-    /// Only for a page that is not held.
-    pub genesis: Option<Vec<u8>>,
-    /// Of several with one key the last counts.
-    pub leaves: Trie,
-    /// Leaves that came after these.
-    pub fetched: Fetched,
-    /// Parts after these that are not in the log yet.
-    pub unwritten: FetchedParts,
-}
 
 impl Node {
     /// Installs a snapshot, durably: of a new page, or of a held one that is behind. A snapshot

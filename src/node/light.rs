@@ -13,9 +13,8 @@ use tokio::sync::Notify;
 use super::{
     Node, State,
     damage::is_prefix,
-    pages_towards,
-    select::{first_label, link_in},
-    sentence,
+    name_path::{first_label, link_in},
+    pages_towards, sentence,
 };
 use crate::{
     api::{

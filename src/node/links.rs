@@ -5,8 +5,8 @@ use std::sync::Arc;
 use super::{
     Node, State,
     entry_index::{EntryIndex, Filter},
+    name_path::link_in,
     pages_towards,
-    select::link_in,
 };
 use crate::{
     dns::Lacking,

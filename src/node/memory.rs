@@ -8,11 +8,11 @@ use std::fmt;
 
 use super::{
     Node, PageState, State,
-    install_snapshot::PartialState,
     log::{
         replay::PageLog,
         snapshot::{Download, leaves_of},
     },
+    partial_state::PartialState,
 };
 use crate::{
     api::{

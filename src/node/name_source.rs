@@ -2,8 +2,7 @@
 
 use super::{
     Node,
-    select::{link_in, pages_towards},
-    state::State,
+    name_path::{pages_towards, responsible_page},
 };
 use crate::{
     api::report::replacement::NameSource,
@@ -59,25 +58,4 @@ impl Node {
         nodes.any(|node| node.is_delegation() || node.is_subtree_alias())
             || encloser.is_some_and(|one| page.node(&[b"\x01*", one.wire()].concat()).is_some())
     }
-}
-
-/// The last page on the path to a name. [`NameSource::Records`] here means only that it is stored and above the name.
-pub(super) fn responsible_page(state: &State, name: &Name) -> Option<(Id, NameSource)> {
-    if let Some(page) = state.anchors.get(name) {
-        return Some((*page, NameSource::Anchor));
-    }
-    let last = pages_towards(state, name).pop();
-    let Some((id, last_name)) = last.and_then(|id| Some((id, state.name_of(&id)?))) else {
-        let mut above = std::iter::successors(name.parent(), Name::parent);
-        let page = above.find_map(|name| state.anchors.get(&name))?;
-        return Some((*page, NameSource::Unknown));
-    };
-    Some(match link_in(state, &id, name).map(|link| link.page) {
-        _ if last_name == name => (id, NameSource::Link),
-        Some(linked) if name.parent().as_ref() == Some(last_name) => (linked, NameSource::Link),
-        Some(linked) => (linked, NameSource::Unknown),
-        // A light copy cannot show that nothing is below a name (N12).
-        None if state.page(&id).is_none() => (id, NameSource::Unknown),
-        None => (id, NameSource::Records),
-    })
 }

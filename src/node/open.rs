@@ -4,13 +4,13 @@ use std::{collections::BTreeMap, sync::Arc};
 
 use super::{
     Node, Progress,
-    install_snapshot::PartialState,
     log::{
         checkpoint::Checkpoint,
         repair::Repair,
         replay::{self, Origin, PageLog, Reopened, WholeRefusal},
     },
     memory::{self, Budget, TooLarge},
+    partial_state::PartialState,
     repair::gaps::GapFinder,
 };
 use crate::{

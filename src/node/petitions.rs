@@ -1,6 +1,8 @@
 //! Petitions: received ones for hosted pages, and sent ones for pages hosted elsewhere.
 
+pub(crate) mod addressee;
 pub(crate) mod decided;
+mod delivery;
 pub(crate) mod early;
 pub mod hosts;
 pub mod inbox;

@@ -6,10 +6,7 @@ use std::{collections::BTreeMap, sync::Mutex};
 
 use serde::{Deserialize, Serialize};
 
-use super::{
-    Node,
-    select::{link_in, parent_page},
-};
+use super::{Node, name_path::link_in, select::parent_page};
 use crate::{
     api::links::Parent,
     governance::Governance,

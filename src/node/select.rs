@@ -1,9 +1,12 @@
-//! Finds the page that a command names, and the pages that lead to a name.
+//! Finds the page that a command names.
 
 use std::collections::BTreeSet;
 
 use super::{
-    Node, State, damage::is_prefix, name_source::responsible_page, retention::choice::Choice,
+    Node, State,
+    damage::is_prefix,
+    name_path::{link_in, pages_towards, responsible_page},
+    retention::choice::Choice,
 };
 use crate::{
     api::{
@@ -19,7 +22,6 @@ use crate::{
     page::{
         Page,
         name::{Name, Owner},
-        record::PageLink,
     },
 };
 
@@ -168,40 +170,6 @@ fn matching(state: &State, selector: &PageSelector) -> Vec<Governance> {
     let prefixed = range.into_iter().flat_map(|range| state.pages.range(range)).map(|(id, _)| id);
     let ids: BTreeSet<&Id> = named.chain(prefixed).collect();
     ids.into_iter().filter_map(|id| state.page(id)).cloned().collect()
-}
-
-/// The whole pages and light copies that lead to a name: from the deepest anchor at or above it down through the
-/// links (T2).
-pub(crate) fn pages_towards(state: &State, name: &Name) -> Vec<Id> {
-    let mut pages = Vec::new();
-    let mut above = std::iter::successors(Some(name.clone()), Name::parent);
-    let mut next = above.find_map(|name| state.anchors.get(&name).copied());
-    while let Some((id, here)) = next.and_then(|id| Some((id, state.name_of(&id)?))) {
-        pages.push(id);
-        next = link_in(state, &id, name).map(|link| link.page);
-        // A link to a page of another name leads nowhere (P6). Following it could lead in a circle.
-        next = next.filter(|id| {
-            state.name_of(id).is_some_and(|below| {
-                name.is_at_or_below(below) && below.parent().as_ref() == Some(here)
-            })
-        });
-    }
-    pages
-}
-
-/// The link at the next label between a page and `name`. A light copy has it only if it has its bucket.
-pub(super) fn link_in(state: &State, page: &Id, name: &Name) -> Option<PageLink> {
-    let label = first_label(state.name_of(page)?, name)?;
-    match state.page(page) {
-        Some(whole) => whole.ratified(&label).0.page_link(),
-        None => state.light.copies.get(page)?.sets(&label)?.page_link(),
-    }
-}
-
-/// The label of `name` right below the name of a page, as an owner in that page.
-pub(super) fn first_label(page: &Name, name: &Name) -> Option<Owner> {
-    let owners = std::iter::successors(name.relative_to(page).ok(), Owner::parent);
-    owners.filter(|owner| !owner.is_apex()).last()
 }
 
 /// The page that answers for a name, and the name's owner in it.

@@ -6,9 +6,8 @@ use std::{
 };
 
 use super::{
-    NodeNotice, anchors::Anchors, carrying::Stored, damage::Damage, directory::Directory,
-    install_snapshot::PartialState, light::state::LightState, log::repair::Repair,
-    page_peers::PagePeers, recall::Recall,
+    NodeNotice, anchors::Anchors, damage::Damage, directory::Directory, light::state::LightState,
+    log::repair::Repair, page_peers::PagePeers, partial_state::PartialState, recall::Recall,
 };
 use crate::{
     api::problem::Problem,
@@ -18,7 +17,7 @@ use crate::{
         attestations::{Attestations, Count},
         chain::certificate_chain::CertificateChain,
         forks::Forks,
-        height::{Clocks, OpenHeight, OpenRounds},
+        height::{Clocks, OpenHeight, OpenRounds, carried::Revision},
         rounds::waiting::Online,
         sealing::Unready,
         snapshot::Window,
@@ -81,7 +80,7 @@ pub(crate) struct PageState {
     /// The votes of the nodes of its seats on its next seal (S3).
     pub height: Option<OpenHeight>,
     /// The stored part of `height` (S9).
-    pub carried: Stored,
+    pub carried: CarriedFile,
     /// When `height` may be stored again.
     pub carried_pause: Tick,
     /// The connected peers that hold it.
@@ -242,4 +241,16 @@ impl State {
         }
         download
     }
+}
+
+/// The contents of a page's file `carried`.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) enum CarriedFile {
+    /// It has not been read since the start.
+    #[default]
+    Unread,
+    Nothing,
+    /// Messages of a height that is over, or that cannot be read.
+    Outdated,
+    Current(Revision),
 }

@@ -13,23 +13,27 @@ use std::sync::Arc;
 use crate::id::Id;
 
 mod builder;
+mod edit;
 mod excerpt;
 mod fetch;
 mod hash;
 mod node;
+mod part;
 pub(crate) mod partial;
 mod piece;
 mod proof;
 mod subtree;
 
 pub use builder::Builder;
-pub use excerpt::{Excerpt, Part};
+pub use excerpt::Excerpt;
 pub use fetch::{Fetch, Fetched, WHOLE, Want};
-pub use piece::{Nodes, Path, Piece, Read, Visited};
+pub use part::{Part, Visited};
+pub use piece::{Nodes, Path, Piece, Read};
 pub use proof::{Proof, ProofRefusal};
 
+use edit::{graft, insert, remove};
 use hash::{empty_hash, leaf_hash, node_hash};
-use node::{Node, Row, build, graft, insert, remove};
+use node::{Node, Row, build};
 use subtree::{Rows, Subtree};
 
 /// Nibbles of a key, and so the greatest depth of a leaf.

@@ -4,7 +4,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::member::Member;
 use crate::{
-    api::problem::{ProblemKind, StorageProblem},
     dns::{Transport, View, respond},
     governance::{Governance, seal::SealRecord, statement::Statement},
     id::{Id, Kind},
@@ -16,7 +15,6 @@ use crate::{
         verify::verify,
     },
     page::name::Owner,
-    store::Notice,
     sync::Replica,
 };
 
@@ -130,33 +128,6 @@ pub fn query(name: &[u8]) -> Vec<u8> {
     [&head[..], name, &[0, 1, 0, 1]].concat()
 }
 
-/// Acknowledged statements and served heights survive crashes and restarts.
-///
-/// # Errors
-/// The change that was lost.
-pub fn invariant_nothing_acknowledged_is_lost(member: &Member, node: &Node) -> Result<(), String> {
-    for (page, statements) in &member.acknowledged {
-        for id in statements {
-            if node.stored(page, id).is_none() {
-                return Err(format!(
-                    "node {} lost statement {id}, which it had acknowledged",
-                    member.name
-                ));
-            }
-        }
-    }
-    for (page, highest) in &member.highest {
-        let height = node.page(page).map(|page| page.page().height());
-        if height < Some(*highest) {
-            return Err(format!(
-                "node {} lost seals: it is at height {height:?}, but had reached {highest}",
-                member.name
-            ));
-        }
-    }
-    Ok(())
-}
-
 /// Served state follows from signed statements: each page passes `djdns page verify --full`.
 ///
 /// # Errors
@@ -182,29 +153,6 @@ pub fn invariant_a_restart_changes_nothing(member: &Member) -> Result<(), String
         true => Ok(()),
         false => Err(format!("{} has another state after a restart", member.name)),
     }
-}
-
-/// No crash and no peer damages a log. A repair would hide that from the other invariants.
-///
-/// # Errors
-/// The damage that a node found at its start.
-pub fn invariant_logs_are_whole(name: &str, node: &Node) -> Result<(), String> {
-    let damaged = node.damaged().into_iter().map(|damage| damage.sentence);
-    let has_gaps = |id: &Id| !node.missing_for_repair(id).is_empty();
-    let gaps = Replica::pages(node).into_iter().filter(has_gaps);
-    let gaps =
-        gaps.map(|id| format!("the log of page {id} is missing statements that its seals list"));
-    // A crash may leave a torn end, a leftover or an outdated index. The store mends these, and nothing is lost.
-    let is_damage = |kind: &ProblemKind| match kind {
-        ProblemKind::Storage(StorageProblem::Logs(notice)) => {
-            matches!(notice, Notice::Damaged { .. })
-        }
-        _ => true,
-    };
-    let repaired = node.damage_problems().into_iter().filter(|problem| is_damage(&problem.kind));
-    let repairs = node.repair_problems().into_iter().chain(repaired).map(|it| it.to_string());
-    let mut faults = damaged.chain(repairs).chain(gaps);
-    faults.next().map_or(Ok(()), |fault| Err(format!("{name} starts with damage: {fault}")))
 }
 
 /// An answer follows from signed statements: a DNS view of the replayed log gives the same bytes.

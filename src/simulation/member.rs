@@ -13,15 +13,18 @@ use std::{
 
 use super::{
     byzantine::{Deception, LyingReplica},
-    invariants::{invariant_logs_are_whole, invariant_nothing_acknowledged_is_lost},
     people::BEGIN,
 };
 use crate::{
+    api::problem::{ProblemKind, StorageProblem},
     beacon::Beacon,
     id::Id,
     key::{PublicKey, SecretKey},
     node::{Node, env::Environment},
-    store::fake::{Bytes, FakeDisk, Names, Survival},
+    store::{
+        Notice,
+        fake::{Bytes, FakeDisk, Names, Survival},
+    },
     sync::{Book, Input, Moment, Output, Replica, SyncEngine, answer},
     util::mutex::lock,
 };
@@ -245,4 +248,54 @@ fn first_random(name: &str, seed: u64) -> [u8; 32] {
     // The key does not depend on the seed, so that beacons in pages stay valid.
     let _ = seed;
     *Id::hash(&[b"djdns/world/node/", name.as_bytes()]).as_bytes()
+}
+
+/// No crash and no peer damages a log. A repair would hide that from the other invariants.
+///
+/// # Errors
+/// The damage that a node found at its start.
+pub fn invariant_logs_are_whole(name: &str, node: &Node) -> Result<(), String> {
+    let damaged = node.damaged().into_iter().map(|damage| damage.sentence);
+    let has_gaps = |id: &Id| !node.missing_for_repair(id).is_empty();
+    let gaps = Replica::pages(node).into_iter().filter(has_gaps);
+    let gaps =
+        gaps.map(|id| format!("the log of page {id} is missing statements that its seals list"));
+    // A crash may leave a torn end, a leftover or an outdated index. The store mends these, and nothing is lost.
+    let is_damage = |kind: &ProblemKind| match kind {
+        ProblemKind::Storage(StorageProblem::Logs(notice)) => {
+            matches!(notice, Notice::Damaged { .. })
+        }
+        _ => true,
+    };
+    let repaired = node.damage_problems().into_iter().filter(|problem| is_damage(&problem.kind));
+    let repairs = node.repair_problems().into_iter().chain(repaired).map(|it| it.to_string());
+    let mut faults = damaged.chain(repairs).chain(gaps);
+    faults.next().map_or(Ok(()), |fault| Err(format!("{name} starts with damage: {fault}")))
+}
+
+/// Acknowledged statements and served heights survive crashes and restarts.
+///
+/// # Errors
+/// The change that was lost.
+pub fn invariant_nothing_acknowledged_is_lost(member: &Member, node: &Node) -> Result<(), String> {
+    for (page, statements) in &member.acknowledged {
+        for id in statements {
+            if node.stored(page, id).is_none() {
+                return Err(format!(
+                    "node {} lost statement {id}, which it had acknowledged",
+                    member.name
+                ));
+            }
+        }
+    }
+    for (page, highest) in &member.highest {
+        let height = node.page(page).map(|page| page.page().height());
+        if height < Some(*highest) {
+            return Err(format!(
+                "node {} lost seals: it is at height {height:?}, but had reached {highest}",
+                member.name
+            ));
+        }
+    }
+    Ok(())
 }

@@ -21,7 +21,7 @@ use std::{
 use super::{
     INDEX, LOCK, LOG, PAGES, Progress, Store,
     disk::{RealDisk, sync_dir},
-    files::{self, Declared, Saved},
+    files::{self, Declared, FileHooks, Saved},
     hooks::StoreHooks,
     lock::{Lock, LockError},
     page_of,

@@ -15,10 +15,7 @@ use data_encoding::HEXLOWER;
 use serde::{Deserialize, Serialize};
 
 pub(crate) use self::table::*;
-use super::{
-    atomic_file::{self, Magic},
-    hooks::StoreHooks,
-};
+use super::atomic_file::{self, Magic};
 use crate::{
     hooks::Features,
     id::Id,
@@ -188,4 +185,14 @@ impl LostFile {
     pub(crate) fn title(&self) -> String {
         format!("the file `{}` {}: it held {}", self.file.name, self.loss, self.file.holds)
     }
+}
+
+/// The files that features declare. Implemented by [`Features`].
+pub(crate) trait FileHooks {
+    /// The files of each feature.
+    const TABLES: &[&[Declared]];
+    /// The file of the released `StateFile::Keeps`.
+    const KEEPS: &Declared;
+    /// A file that mere visits to sites create.
+    const SITE_VERSIONS: &Declared;
 }

@@ -2,17 +2,10 @@
 
 use std::path::Path;
 
-use super::{Store, StoreError, files::Declared};
+use super::{Store, StoreError};
 
 /// Implemented by [`crate::hooks::Features`].
 pub(crate) trait StoreHooks {
-    /// The files of each feature.
-    const TABLES: &[&[Declared]];
-    /// The file of the released `StateFile::Keeps`.
-    const KEEPS: &Declared;
-    /// A file that mere visits to sites create.
-    const SITE_VERSIONS: &Declared;
-
     /// The paths in a data directory that a backup saves besides the declared files. A daemon may be running.
     fn backup_paths(data_dir: &Path) -> Vec<String>;
 

@@ -8,8 +8,7 @@ use super::{
     Store,
     atomic_file::{self, NEW_SUFFIX},
     disk::Disk,
-    files::{self, Declared, Loss, ledger::Found},
-    hooks::StoreHooks,
+    files::{self, Declared, FileHooks, Loss, ledger::Found},
     report::{StoreError, failed},
 };
 use crate::hooks::Features;

@@ -1,6 +1,5 @@
 //! What sentences need from features.
 
-use super::error::files::Consequences;
 use crate::{
     api::{
         change::Operations,
@@ -20,3 +19,6 @@ pub(crate) trait TextHooks {
     /// The lines that the command line prints below the notes of a review.
     fn details(review: &Review) -> Vec<Text>;
 }
+
+/// Names of declared files, each with the consequence of their loss.
+pub(crate) type Consequences = &'static [(&'static [&'static str], &'static str)];

@@ -5,7 +5,6 @@ use std::{
     fmt::{self, Formatter},
 };
 
-use super::sentence::Reader;
 use crate::{
     api::report::connections::stub,
     key::{PublicKey, RawKey},
@@ -122,11 +121,6 @@ impl People {
     /// The name of a key, for a sentence that never has a whole key.
     pub(crate) fn brief(&self, key: &PublicKey) -> String {
         self.known(&key.to_string()).map_or_else(|| key.stub(), str::to_owned)
-    }
-
-    /// A reader who knows these names, and whom sentences do not address.
-    pub fn reader(&self) -> Reader<'_> {
-        Reader { people: self, own: None }
     }
 
     /// [`People::name`] of a checked key.

@@ -43,6 +43,13 @@ pub struct Reader<'a> {
     pub own: Option<&'a str>,
 }
 
+impl People {
+    /// A reader who knows these names, and whom sentences do not address.
+    pub fn reader(&self) -> Reader<'_> {
+        Reader { people: self, own: None }
+    }
+}
+
 impl Reader<'_> {
     pub fn is(&self, key: &str) -> bool {
         self.own == Some(key)

@@ -5,10 +5,14 @@ use std::path::Path;
 use crate::{
     features::{agents, gateway, music, services, sites, updates},
     hooks::Features,
-    store::{Store, StoreError, files::Declared, hooks::StoreHooks},
+    store::{
+        Store, StoreError,
+        files::{Declared, FileHooks},
+        hooks::StoreHooks,
+    },
 };
 
-impl StoreHooks for Features {
+impl FileHooks for Features {
     const TABLES: &[&[Declared]] = &[
         updates::store::FILES,
         agents::store::FILES,
@@ -19,7 +23,9 @@ impl StoreHooks for Features {
     ];
     const KEEPS: &Declared = music::store::KEEPS;
     const SITE_VERSIONS: &Declared = sites::store::SITE_VERSIONS;
+}
 
+impl StoreHooks for Features {
     fn backup_paths(data_dir: &Path) -> Vec<String> {
         sites::store::backup_paths(data_dir)
     }

@@ -8,7 +8,7 @@ use crate::{
     features::{agents, gateway, music, services, sites, updates},
     hooks::Features,
     page::name::Name,
-    text::{error::files::Consequences, hooks::TextHooks},
+    text::hooks::{Consequences, TextHooks},
 };
 
 impl TextHooks for Features {

@@ -10,12 +10,12 @@ use super::{
     source::{Module, Named, Source, named, outside_tests, reexported},
 };
 
-/// Files that may import each other in a circle (choice: two or three can be read together).
-const FILES_MAX: usize = 3;
-
 type Imports = BTreeMap<Module, BTreeSet<Module>>;
 
-/// Refuses circles of more than [`FILES_MAX`] files, and those that join two folders of `src`.
+/// The re-exports of each file.
+type Offered = BTreeMap<Module, Vec<Named>>;
+
+/// Refuses every circle.
 pub fn check(sources: &[Source]) -> Vec<String> {
     let imports = imports(sources);
     let reached: Imports =
@@ -25,9 +25,7 @@ pub fn check(sources: &[Source]) -> Vec<String> {
     for (file, targets) in &reached {
         let back = targets.iter().filter(|target| is_reached(target, file));
         let circle: BTreeSet<&Module> = back.chain([file]).collect();
-        let folders: BTreeSet<Option<&str>> =
-            circle.iter().map(|file| as_core(file).first().copied()).collect();
-        if circle.len() > FILES_MAX || folders.len() > 1 {
+        if circle.len() > 1 {
             circles.insert(circle);
         }
     }
@@ -44,12 +42,13 @@ fn imports(sources: &[Source]) -> Imports {
     let offered_by =
         |source: &Source| reexported(&source.tokens_outside_tests(), &source.module(), &modules);
     let offered = BTreeMap::from_iter(sources.iter().map(|it| (it.module(), offered_by(it))));
+    let through_globs = expand_globs(&offered, sources);
     let mut imports = Imports::new();
     for source in outside_tests(sources) {
         let here = source.module();
         let all = named(&source.tokens_outside_tests(), &here, &modules);
         let used = all.iter().filter(|named| !offered[&here].contains(named));
-        let targets = used.filter_map(|named| defining(&named.segments, &modules, &offered));
+        let targets = used.filter_map(|named| defining(&named.segments, &modules, &through_globs));
         let targets =
             targets.filter(|target| !as_core(target).is_empty() && !target.starts_with(&here));
         imports.entry(here.clone()).or_default().extend(targets);
@@ -57,12 +56,30 @@ fn imports(sources: &[Source]) -> Imports {
     imports
 }
 
+/// Adds the items that each `pub use module::*` stands for.
+fn expand_globs(offered: &Offered, sources: &[Source]) -> Offered {
+    const KINDS: [&str; 6] = ["struct", "enum", "trait", "type", "const", "fn"];
+    let mut expanded = offered.clone();
+
+    for (file, paths) in offered {
+        for glob in paths {
+            let [_, module @ .., last] = &glob.segments[..] else { continue };
+            let mut targets = sources.iter().filter(|_| last == "*");
+            let Some(target) = targets.find(|source| source.module() == module) else { continue };
+
+            let tokens = target.tokens_outside_tests();
+            for pair in tokens.windows(2).filter(|pair| KINDS.contains(&pair[0].text)) {
+                let mut item = glob.clone();
+                item.segments[module.len() + 1] = pair[1].text.to_owned();
+                expanded.entry(file.clone()).or_default().push(item);
+            }
+        }
+    }
+    expanded
+}
+
 /// The file that defines what a path names.
-fn defining(
-    path: &[String],
-    modules: &BTreeSet<Module>,
-    offered: &BTreeMap<Module, Vec<Named>>,
-) -> Option<Module> {
+fn defining(path: &[String], modules: &BTreeSet<Module>, offered: &Offered) -> Option<Module> {
     let mut path = path.to_vec();
     // Each step follows one `pub use`; a real chain is much shorter.
     for _ in 0..8 {
@@ -133,9 +150,20 @@ mod tests {
     }
 
     #[test]
-    fn a_circle_of_two_folders_is_refused() {
+    fn a_circle_of_two_files_is_refused() {
         let (x, y) = (("src/x/a.rs", "use crate::y::Y;"), ("src/y.rs", "use crate::x::a::A;"));
         check_files(&[x, y, ("src/x.rs", "")], &["x::a, y"]);
-        check_files(&[("src/x/a.rs", "use super::b;"), ("src/x/b.rs", "use super::a;")], &[]);
+        check_files(
+            &[("src/x/a.rs", "use super::b;"), ("src/x/b.rs", "use super::a;")],
+            &["x::a, x::b"],
+        );
+    }
+
+    #[test]
+    fn an_import_leads_through_a_glob() {
+        let root = ("src/x.rs", "mod a; pub use a::*; use crate::y::Y;");
+        let y = ("src/y.rs", "use crate::x::A;");
+        check_files(&[root, y, ("src/x/a.rs", "pub struct A;")], &[]);
+        check_files(&[root, y, ("src/x/a.rs", "use crate::y::Y; pub struct A;")], &["x::a, y"]);
     }
 }

@@ -4,7 +4,6 @@ use std::path::PathBuf;
 
 use clap::Args;
 
-use super::import;
 use crate::{
     api::report::{Carried, PageSummary, states::CarryOutcome},
     cli::{anchor, context::Context, output, zone},
@@ -87,7 +86,7 @@ pub fn report(context: &mut Context, carried: &Carried) -> Result<()> {
     if outcome == Some(CarryOutcome::Fork) {
         return Err(ClientError::refused(contradiction(carried)));
     }
-    if let Some(hint) = import::hint(&carried.page).filter(|_| outcome == Some(CarryOutcome::New)) {
+    if let Some(hint) = hint(&carried.page).filter(|_| outcome == Some(CarryOutcome::New)) {
         let hint = rivalry(context, &carried.page).unwrap_or(hint);
         context.note(hint);
     }
@@ -119,6 +118,23 @@ fn contradiction(carried: &Carried) -> String {
     )
 }
 
+/// The commands that make an unlinked page resolve.
+fn hint(page: &PageSummary) -> Option<String> {
+    let PageSummary { name, page_id, linked: false, .. } = page else { return None };
+    let typed = |name: &str| typed(if name == "." { "." } else { name.trim_end_matches('.') });
+    let join = format!("djdns page join {} {page_id}", typed(name));
+    let above = Name::parse(name).ok().and_then(|name| {
+        let above = name.parent()?;
+        let label = name.relative_to(&above).ok()?;
+        let (above, label) = (typed(&above.to_string()), typed(&label.to_string()));
+        Some(format!("djdns propose {above} link {label} {page_id}"))
+    });
+    let link = above.map_or(String::new(), |link| {
+        format!("\nTo make it resolve for all users of the parent page: {link}")
+    });
+    Some(format!("its names do not resolve yet\nTo use it on this machine: {join}{link}"))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -143,5 +159,24 @@ mod tests {
         check(carried("nothing", 0, 0, 2), Some(same));
         check(carried("fork", 0, 0, 2), None);
         assert!(contradiction(&carried("fork", 0, 0, 2)).contains("another history of ct."));
+    }
+
+    #[test]
+    fn an_unlinked_page_comes_with_a_hint() {
+        let check = |name: &str, linked: bool, expect: Option<&str>| {
+            let page = PageSummary { linked, ..PageSummary::example(name) };
+            assert_eq!(hint(&page).as_deref(), expect, "{name}");
+        };
+        let begin = "its names do not resolve yet\nTo use it on this machine: ";
+        check("a.ct.", true, None);
+        check(".", false, Some(&format!("{begin}djdns page join . 5f0c")));
+        let both = "djdns page join a.ct 5f0c\n\
+         To make it resolve for all users of the parent page: djdns propose ct link a 5f0c";
+        check("a.ct.", false, Some(&format!("{begin}{both}")));
+        let both = "djdns page join ct 5f0c\n\
+         To make it resolve for all users of the parent page: djdns propose . link ct 5f0c";
+        check("ct.", false, Some(&format!("{begin}{both}")));
+        let both = both.replace(" ct ", r" 'x\032y' ");
+        check(r"x\032y.", false, Some(&format!("{begin}{both}")));
     }
 }

@@ -6,10 +6,10 @@ use crate::{
     api::report::{PageReport, PageSummary},
     console::{
         Console, OwnKey, founding, invite,
-        markup::{Tone, bare, command, link, short},
+        markup::{Tone, bare, link, short},
         pages,
         proposals::{hidden, signature},
-        ui,
+        ui::{self, command},
     },
 };
 

@@ -8,9 +8,9 @@ use crate::{
     console::{
         Console,
         form::Input,
-        markup::{Tone, command, number, plain, time},
+        markup::{Tone, number, plain, time},
         proposals::hidden,
-        ui::{self, Icon, icon},
+        ui::{self, Icon, command, icon},
     },
     time::Timestamp,
 };

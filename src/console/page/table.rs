@@ -11,10 +11,10 @@ use crate::{
     console::{
         Console, Fields,
         hooks::{NameButtons, ViewHooks},
-        markup::{Tone, badge, clean, command, counted, link, number, plain},
+        markup::{Tone, badge, clean, counted, link, number, plain},
         proposals::hidden,
         records::{self, Description},
-        ui::{self, Icon, icon},
+        ui::{self, Icon, command, icon},
     },
     hooks::Features,
     page::{name::Name, rdata, record::RecordType},

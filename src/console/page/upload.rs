@@ -6,8 +6,8 @@ use super::{OpenPage, editor};
 use crate::console::{
     Console, Fields, View,
     form::{Form, Input},
-    markup::{Tone, clean, command, sentence},
-    ui::{self, Icon},
+    markup::{Tone, clean, sentence},
+    ui::{self, Icon, command},
 };
 
 pub(super) fn site_view(console: &Console<'_>, page: &OpenPage, query: &Fields) -> View {

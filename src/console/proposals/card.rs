@@ -9,9 +9,9 @@ use crate::{
     console::{
         Console,
         hooks::ViewHooks,
-        markup::{Tone, badge, bare, command, link, number, plain, sentence, time},
+        markup::{Tone, badge, bare, link, number, plain, sentence, time},
         requests::mark_badge,
-        ui::{avatar, fold, notice},
+        ui::{avatar, command, fold, notice},
     },
     hooks::Features,
     text::{request, review::standing, sentence::words},

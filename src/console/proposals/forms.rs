@@ -2,7 +2,7 @@
 
 use maud::{Markup, html};
 
-use super::{Place, Voice};
+use super::Voice;
 use crate::{
     client::Petition,
     console::{
@@ -104,4 +104,15 @@ pub fn decide(console: &Console<'_>, place: Place<'_>, petition: &Petition) -> M
             }
         }
     }
+}
+
+/// A page, and the user's keys that vote on it.
+#[derive(Clone, Copy)]
+pub struct Place<'p> {
+    /// The name of the page, and its id.
+    pub page: &'p str,
+    pub id: &'p str,
+    /// Where the browser goes after a vote. Empty: to the page.
+    pub back: &'p str,
+    pub seats: &'p [OwnKey],
 }

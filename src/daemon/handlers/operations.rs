@@ -2,20 +2,14 @@
 
 use std::time::Duration;
 
-use super::{
-    Api, batch,
-    quorum::{Attendance, Seats},
-    undone,
-};
+use super::{Api, entry_version::at_version, quorum::Seats, undone};
 use crate::{
     api::{
         change::{Diff, EntryChange, PageContext, Subject},
-        error::proposal::ProposalError,
         problem::{Problem, ProblemKind},
-        proposal::{Cause, Delay, Proposal, ProposalList, ProposalState, Rival, Vote, VotesNeeded},
+        proposal::{Cause, Delay, Proposal, ProposalState, Rival, Vote, VotesNeeded},
         quorum::QuorumWarning,
         report::{Away, Power},
-        request::Failure,
     },
     governance::{
         Cast, Governance, Proposal as Open, State,
@@ -29,113 +23,10 @@ use crate::{
     key::{PublicKey, RawKey},
     limits::{OPERATION_LIFE, POWER_UNITS},
     node::{Node, forks},
-    page::{entry::RecordSets, name::Owner},
+    page::entry::RecordSets,
     text::change::diff::full,
     time::Timestamp,
 };
-
-/// The response to `djdns proposals`: open operations (G10), and with `all` also closed operations.
-/// Operations that can still take effect come first.
-///
-/// Batches appear as one entry each. A response has at most [`REPORTED_MAX`] operations, starting
-/// after the first `after`. Batches come with the first answer.
-pub fn proposals(api: Api<'_>, page: &Governance, all: bool, after: usize) -> ProposalList {
-    let attendance = Attendance::of(api);
-    let seats = Seats::of(page, &attendance);
-    let (batches, batched) = batch::of(api.node, page, &seats, all);
-    let batches = if after == 0 { batches } else { Vec::new() };
-    let concerns = |proposal: &&Open| {
-        let state = page.state(proposal);
-        matches!(state, State::Open | State::Ratified | State::Passed | State::Waiting)
-    };
-    let alone = page.proposals().filter(|p| !batched.contains(&p.statement().id()));
-    let alone = alone.filter(|proposal| all || !proposal.is_taken_back());
-    let (mut open, lost): (Vec<&Open>, Vec<&Open>) = alone.partition(concerns);
-    open.extend(lost);
-    let closed = page.closed().filter(|(id, _)| all && !batched.contains(*id));
-    let ended_ids: Vec<&Id> = closed.map(|(id, _)| id).collect();
-    let mut operations: Vec<Proposal> =
-        open.iter().skip(after).take(REPORTED_MAX).map(|p| operation(page, &seats, p)).collect();
-    let remaining = REPORTED_MAX - operations.len();
-    let ended_ones = ended_ids.iter().skip(after.saturating_sub(open.len())).take(remaining);
-    operations.extend(ended_ones.filter_map(|id| ended(api.node, page, id)));
-    add_seal_delay(api, page, &seats, &mut operations);
-    let more = (open.len() + ended_ids.len()).saturating_sub(after.saturating_add(REPORTED_MAX));
-    let page = page.page().name().to_string();
-    ProposalList { page, batches, proposals: operations, more }
-}
-
-/// Operations in one response (choice: a few megabytes), and in the response for a batch that is not
-/// requested in full.
-const REPORTED_MAX: usize = 5000;
-const REPORTED_OF_BATCH_MAX: usize = 20;
-
-/// The operation, or the batch with its first operations, whose id starts with `prefix`.
-///
-/// # Errors
-/// [`Failure`] when none or several match.
-pub fn proposal(api: Api<'_>, page: &Governance, prefix: &str) -> Result<ProposalList, Failure> {
-    named(api, page, prefix, REPORTED_OF_BATCH_MAX)
-}
-
-/// The batch whose id starts with `prefix`, with all of its operations.
-///
-/// # Errors
-/// [`Failure`] when no batch or several match.
-pub fn whole_batch(api: Api<'_>, page: &Governance, prefix: &str) -> Result<ProposalList, Failure> {
-    match named(api, page, prefix, REPORTED_MAX)? {
-        list if list.batches.is_empty() => Err(ProposalError::NoBatch {
-            page: page.page().name().clone(),
-            prefix: prefix.to_owned(),
-        }
-        .into()),
-        batch => Ok(batch),
-    }
-}
-
-fn named(
-    api: Api<'_>,
-    page: &Governance,
-    prefix: &str,
-    reported_max: usize,
-) -> Result<ProposalList, Failure> {
-    let node = api.node;
-    let found = page.with_prefix(prefix);
-    let id = match found.as_slice() {
-        [id] => *id,
-        [] => {
-            return Err(ProposalError::NoOperation {
-                page: page.page().name().clone(),
-                prefix: prefix.to_owned(),
-            }
-            .into());
-        }
-        several => {
-            let ids: Vec<String> = several.iter().take(5).map(Id::to_string).collect();
-            return Err(Failure::refused(format!(
-                "`{prefix}` matches {} operations, including {}: give more digits",
-                several.len(),
-                ids.join(", ")
-            )));
-        }
-    };
-    let statement = batch::statement(node, page, &id);
-    let attendance = Attendance::of(api);
-    let seats = Seats::of(page, &attendance);
-    let members =
-        statement.as_ref().and_then(|said| Some((said, &said.as_batch()?.operations[..])));
-    let batches =
-        Vec::from_iter(members.map(|(said, ids)| batch::report(node, page, &seats, said, ids)));
-    let ids = members.map_or(std::slice::from_ref(&id), |(_, ids)| ids);
-    let mut proposals: Vec<Proposal> = ids
-        .iter()
-        .take(reported_max)
-        .filter_map(|id| open_or_ended(node, page, &seats, id))
-        .collect();
-    add_seal_delay(api, page, &seats, &mut proposals);
-    let more = members.map_or(0, |_| ids.len() - proposals.len());
-    Ok(ProposalList { page: page.page().name().to_string(), batches, proposals, more })
-}
 
 pub(super) fn open_or_ended(
     node: &Node,
@@ -501,14 +392,6 @@ pub(super) fn grant(page: &Governance, entry: &EntryChange) -> Option<PageContex
 
 pub(super) fn context(page: &Governance) -> PageContext {
     PageContext { name: page.page().name().clone(), track2_bp: page.page().parameters().track2_bp }
-}
-
-/// The record sets in a version of an entry.
-pub fn at_version(page: &Governance, owner: &Owner, version: Id) -> RecordSets {
-    if version == page.page().version(owner) {
-        return page.page().entry(owner).map(|entry| entry.sets).unwrap_or_default();
-    }
-    page.proposal(&version).and_then(Open::sets).cloned().unwrap_or_default()
 }
 
 #[cfg(test)]

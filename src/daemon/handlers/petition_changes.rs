@@ -1,6 +1,6 @@
 //! The records that a petition changes (G13).
 
-use super::operations;
+use super::{entry_version, operations};
 use crate::{
     api::{
         change::{Diff, EntryChange},
@@ -53,7 +53,9 @@ pub(super) fn diff(
     let owner = &petition.asking().owner;
     // An accepted petition may be ratified already. The diff shows the version that it changed.
     let before = match operation.and_then(|operation| page.proposal(&operation)) {
-        Some(proposal) => operations::at_version(page, owner, proposal.operation().change.parent()),
+        Some(proposal) => {
+            entry_version::at_version(page, owner, proposal.operation().change.parent())
+        }
         None => page.ratified(owner).0,
     };
     let entry = shown_change(page.page().name(), petition, edit, before);

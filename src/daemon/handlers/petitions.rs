@@ -7,7 +7,7 @@ pub(super) mod light;
 use std::cmp::Reverse;
 
 use super::{
-    Api, batch, links,
+    Api, batch, link_checks,
     marks::marked,
     operations, petition_changes,
     quorum::{Attendance, Seats},
@@ -44,8 +44,9 @@ use crate::{
     node::{
         Node,
         petitions::{
+            addressee::Addressee,
             decided,
-            hosts::{self, Addressee, is_elsewhere, other_hosts},
+            hosts::{self, is_elsewhere, other_hosts},
             inbox, outbox, requested,
         },
     },
@@ -298,7 +299,7 @@ impl Api<'_> {
                 petitions: marked(node, &page, petitions(node, &page, false, now)?, now)?,
                 superseded: superseded::of(node, &page, &key, now),
             };
-            links::check_requests(self, &page, &mut awaiting.petitions);
+            link_checks::check_requests(self, &page, &mut awaiting.petitions);
             if awaiting.ids().next().is_some() || !awaiting.superseded.is_empty() {
                 pages.push(awaiting);
             }

@@ -1,6 +1,6 @@
 //! Handles the requests about proposals, petitions and the inbox.
 
-use super::{Api, hooks::ReviewHooks, operations, petitions};
+use super::{Api, hooks::ReviewHooks, petitions, proposal_list};
 use crate::{
     api::{
         change::Subject,
@@ -25,14 +25,14 @@ pub(super) fn handle(api: Api<'_>, request: ProposalRequest) -> Result<ProposalA
     Ok(match request {
         ProposalRequest::List { page, all, after } => {
             ProposalAnswer::List(listed(page, &|page| {
-                Ok(operations::proposals(api, page, all, after))
+                Ok(proposal_list::proposals(api, page, all, after))
             })?)
         }
-        ProposalRequest::Find { page, prefix } => {
-            ProposalAnswer::Found(listed(page, &|page| operations::proposal(api, page, &prefix))?)
-        }
+        ProposalRequest::Find { page, prefix } => ProposalAnswer::Found(listed(page, &|page| {
+            proposal_list::proposal(api, page, &prefix)
+        })?),
         ProposalRequest::Batch { page, prefix } => ProposalAnswer::Found(listed(page, &|page| {
-            operations::whole_batch(api, page, &prefix)
+            proposal_list::whole_batch(api, page, &prefix)
         })?),
         ProposalRequest::Inbox { key } => {
             ProposalAnswer::Inbox(with_files(api, api.awaiting(key, now)?))

@@ -17,8 +17,9 @@ use serde::Serialize;
 use super::{
     Api,
     batch::FIRST,
+    entry_version,
     hooks::ReviewHooks,
-    links, operations,
+    link_checks, links, operations,
     petition_changes::{self, Stored},
     petitions,
 };
@@ -230,7 +231,7 @@ impl<'a> Reviewer<'a> {
             self.page.proposal(id).map(Proposal::statement).or_else(|| self.page.batch(id))
         });
         let operations: Vec<Id> = open.flat_map(|statement| self.members(statement)).collect();
-        links::look_up(self.api, &self.new_links(&operations), LookupPurpose::Proposal);
+        link_checks::look_up(self.api, &self.new_links(&operations), LookupPurpose::Proposal);
 
         let mut changes = self.all(ids, viewers)?;
         Features::complete(self.api, self.page, &mut changes);
@@ -239,11 +240,11 @@ impl<'a> Reviewer<'a> {
 
     fn new_links(&self, operations: &[Id]) -> Vec<NewLink> {
         let open = operations.iter().filter_map(|id| self.page.proposal(id));
-        open.filter_map(|proposal| links::proposed_link(self.page, proposal)).collect()
+        open.filter_map(|proposal| link_checks::proposed_link(self.page, proposal)).collect()
     }
 
     fn checked_links(&self, operations: &[Id]) -> Vec<CheckedLink> {
-        let mut checked = links::check(self.api, Some(self.page), self.new_links(operations));
+        let mut checked = link_checks::check(self.api, Some(self.page), self.new_links(operations));
         checked.order_by_key(|link| match link.check {
             LinkCheck::Failed(_) => 0,
             LinkCheck::Unchecked => 1,
@@ -311,7 +312,7 @@ impl<'a> Reviewer<'a> {
             || self.page.proposal(&set.parent).is_some();
         Found::Entry(EntryChange {
             owner: set.owner.clone(),
-            before: is_known.then(|| operations::at_version(self.page, &set.owner, set.parent)),
+            before: is_known.then(|| entry_version::at_version(self.page, &set.owner, set.parent)),
             after: proposal.sets().cloned().unwrap_or_default(),
         })
     }

@@ -1,6 +1,6 @@
 //! Finds changes of names that were undone by a later one before both became final.
 
-use super::operations::at_version;
+use super::entry_version::at_version;
 use crate::{
     governance::{Governance, Proposal, operation::Register},
     id::Id,

@@ -11,7 +11,7 @@ use crate::{
     os::confinement::{Gap, REFUSAL},
     text::{
         advice::{Advice, advice, display_advice},
-        error::files::Consequences,
+        hooks::Consequences,
         shell_word::typed,
     },
 };

@@ -11,8 +11,8 @@ use crate::{
     console::{
         Console, OwnKey,
         hooks::NameButtons,
-        markup::{Tone, badge, clean, command, link, plain},
-        ui::{self, Icon, icon},
+        markup::{Tone, badge, clean, link, plain},
+        ui::{self, Icon, command, icon},
     },
     features::{sites::console::versions_link, web::host},
     page::{name::Name, record::RecordType},

@@ -21,6 +21,7 @@ pub(crate) mod proxy;
 mod public;
 mod router;
 mod send_file;
+mod site_turns;
 mod visitor;
 
 pub(crate) use crate::features::web::http::{Stream, body::Body};

@@ -17,7 +17,7 @@ use crate::{
     os::platform::Platform,
     text::{
         advice::{Advice, advice, display_advice},
-        error::files::Consequences,
+        hooks::Consequences,
     },
     time::date,
 };

@@ -11,8 +11,8 @@ use crate::{
     client::{Result, pages::lookup},
     console::{
         Console, FeatureView, Fields, Navigation, View,
-        markup::{Tone, bare, command, counted, link, plain},
-        ui::{Icon, back_link, empty, fold, icon, notice, page_header},
+        markup::{Tone, bare, counted, link, plain},
+        ui::{Icon, back_link, command, empty, fold, icon, notice, page_header},
     },
 };
 use player::{Song, clock, cover};

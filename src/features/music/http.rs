@@ -2,4 +2,5 @@
 
 pub mod gateway;
 mod playlist;
+mod server;
 pub mod subsonic;

@@ -3,7 +3,7 @@
 use std::fmt::{self, Display, Formatter};
 
 use super::api::{
-    MusicError, MusicNote, MusicProblem,
+    AlbumRow, MusicError, MusicNote, MusicProblem,
     review::{AlbumAction, AlbumChange, MusicChange, ProposedAlbum},
 };
 use crate::{
@@ -17,7 +17,8 @@ use crate::{
     text::{
         advice::{Advice, advice, display_advice},
         change::{name, quoted},
-        error::files::Consequences,
+        hooks::Consequences,
+        plain_text::clean,
         sentence::{count, words},
         shell_word::typed,
     },
@@ -188,4 +189,13 @@ impl Display for MusicNote {
         };
         write!(f, "{fact}: {proposals}\n`djdns proposals {}` shows it", typed(page))
     }
+}
+
+/// Title, artist, date and page of an album.
+pub(crate) fn heading(album: &AlbumRow) -> String {
+    let title = if album.title.is_empty() { "Single tracks" } else { &album.title };
+    let page = crate::text::bare(&album.page);
+    let parts = [title, &album.artist, &album.date, page.as_str()];
+    let parts: Vec<String> = parts.into_iter().filter(|part| !part.is_empty()).map(clean).collect();
+    parts.join(", ")
 }

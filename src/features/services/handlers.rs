@@ -1,15 +1,16 @@
 //! Handles requests about shared services (W4).
 
 pub(crate) mod machine;
+pub(crate) mod shares;
 pub(crate) mod trials;
 
+use self::shares::{last_fault, look_up, report};
 use super::{
     Target,
     api::{ServiceRequest, ShareError, ShareReport, refuse_own_port},
     limits::{SERVICE_GATEWAYS_MAX, SERVICE_ORIGINS_MAX},
     peers::connector::Connector,
     share::Share,
-    visit::{ServiceFault, Visit},
 };
 use crate::{
     api::{
@@ -19,8 +20,7 @@ use crate::{
     control::server::Takeover,
     daemon::handlers::{Api, resolve},
     features::web::{Destination, Lookup, WebName},
-    node::{Node, select},
-    os::tcp_owner,
+    node::select,
     page::{name::Name, record::RecordType},
 };
 
@@ -80,10 +80,6 @@ fn try_shares(api: Api<'_>, name: Option<Name>) -> Result<Vec<ShareReport>, Fail
     Ok(shares.into_iter().map(tried).collect())
 }
 
-fn look_up(node: &Node, name: &Name) -> Lookup {
-    crate::features::web::dns::look_up(&node.view().load(), name)
-}
-
 /// Checks a share, and fills in the page that answers for its name.
 fn check(api: Api<'_>, share: Share) -> Result<Share, ShareError> {
     let (node, name) = (api.node, share.name.clone());
@@ -131,33 +127,6 @@ fn check(api: Api<'_>, share: Share) -> Result<Share, ShareError> {
         refuse_own_port(&share)?;
     }
     Ok(Share { page: page.page().id(), ..share })
-}
-
-pub(crate) fn report(node: &Node, share: Share) -> ShareReport {
-    let key = node.key().raw();
-    let is_named = match look_up(node, &share.name) {
-        Lookup::Found(WebName { name, page, destination: Destination::Service(record) }) => {
-            name == share.name && page == share.page && record.node == key
-        }
-        _ => false,
-    };
-    let is_listening = if share.proxy.is_some() {
-        !last_fault(node, &share).is_some_and(|fault| fault.is_of_connection())
-    } else {
-        tcp_owner::loopback_listeners(share.port).next().is_some()
-    };
-    ShareReport {
-        page_name: node.page(&share.page).map(|page| page.page().name().clone()),
-        node: key,
-        is_named,
-        is_listening,
-        visit: None,
-        share,
-    }
-}
-
-fn last_fault(node: &Node, share: &Share) -> Option<ServiceFault> {
-    node.services().visits.of(share).as_ref().and_then(Visit::fault).cloned()
 }
 
 /// The shared services whose programs do not run, or whose last visit has failed. Old visits are repeated afterwards.

@@ -15,7 +15,7 @@ use crate::{
     api::request::Failure,
     text::{
         advice::{Advice, advice},
-        error::files::Consequences,
+        hooks::Consequences,
         shell_word::{typed, typed_page},
     },
 };

@@ -12,9 +12,9 @@ use crate::{
     client::{ClientError, Result},
     console::{
         Console, FeatureView, Fields, Navigation, Route, View,
-        markup::{Tone, clean, command, link, plain, sentence},
+        markup::{Tone, clean, link, plain, sentence},
         proposals::contents::{CHECK, lines_list},
-        ui::{self, Icon, fold, icon, notice},
+        ui::{self, Icon, command, fold, icon, notice},
     },
     page::name::Name,
     text::change::diff,

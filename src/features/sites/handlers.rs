@@ -32,7 +32,7 @@ use crate::{
     },
     daemon::{
         handle::DaemonHandle,
-        handlers::{Api, operations::at_version},
+        handlers::{Api, entry_version::at_version},
     },
     features::web::host,
     governance::{Governance, State, operation::Change},

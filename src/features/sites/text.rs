@@ -21,7 +21,7 @@ use crate::{
         advice::{Advice, advice, display_advice},
         bare,
         change::diff,
-        error::files::Consequences,
+        hooks::Consequences,
         plain_text::clean,
         shell_word::{typed, typed_page},
         shortened,

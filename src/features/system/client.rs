@@ -185,7 +185,7 @@ impl Client {
         if root.is_real() {
             show::add_silence(&mut status, probe::silence);
         }
-        show::add_https(&mut status, &root)?;
+        https::add_https(&mut status, &root)?;
         Ok(status)
     }
 

@@ -30,7 +30,7 @@ use crate::{
             replay::{Cause, Note},
         },
         name_keys::{NameKey, named_node},
-        select::pages_towards,
+        name_path::pages_towards,
         sentence,
         state::State,
         submit::check_not_forked,

@@ -3,7 +3,7 @@
 use std::fmt::{self, Display, Formatter};
 
 use super::{Rejection, UpdateRefusal, api::SecretError, limits::CREDENTIALS_MAX};
-use crate::text::{error::files::Consequences, shell_word::typed};
+use crate::text::{hooks::Consequences, shell_word::typed};
 
 #[rustfmt::skip]
 pub(crate) const FILE_LOSSES: Consequences = &[

@@ -11,24 +11,21 @@ use std::{
 
 use tokio::sync::Notify;
 
-use super::{hosts::Addressee, inbox, light_outbox, read_rows};
+pub use super::delivery::{Delivery, due, next, told};
+use super::{light_outbox, read_rows};
 use crate::{
     api::{problem::StorageProblem, request::Failure},
-    beacon::Beacon,
-    governance::{
-        Governance,
-        petition::{
-            Petition,
-            inbox::{Fate, Row, Source},
-            request::{self, Request, RequestKey},
-        },
+    governance::petition::{
+        Petition,
+        inbox::{Fate, Row},
+        request::{self, Request, RequestKey},
     },
     id::Id,
     key::PublicKey,
     node::{Node, sentence},
     store::PetitionBox,
     sync::{
-        outbox::{Errand, Outbox, OutboxRefusal, Sent, SentFate},
+        outbox::{Outbox, OutboxRefusal, Sent, SentFate},
         petition_stages::Stage,
     },
     time::Timestamp,
@@ -39,7 +36,7 @@ use crate::{
 #[derive(Default)]
 pub struct Outboxes {
     known: Mutex<BTreeMap<Id, Outbox>>,
-    /// Pages with other hosts whose inboxes were searched by [`share_earlier`].
+    /// Pages with other hosts whose inboxes were searched for earlier petitions.
     searched: Mutex<BTreeSet<Id>>,
     /// Notified when something is due earlier than [`next`] returned.
     news: Notify,
@@ -47,7 +44,7 @@ pub struct Outboxes {
     pub(crate) undecided: Notify,
     /// Guards the file of [`super::early`].
     pub(super) early: Mutex<()>,
-    /// Guards a pass of [`Addressee::with_petitions`]. Lock it before an inbox, an outbox and the node's state.
+    /// Guards a pass of [`super::addressee::Addressee::with_petitions`]. Lock it before an inbox, an outbox and the node's state.
     pub(super) listing: Mutex<()>,
 }
 
@@ -72,13 +69,6 @@ impl Outboxes {
     }
 }
 
-/// A question to a host, with the host's beacon, if one is known.
-#[derive(Clone, Debug)]
-pub struct Delivery {
-    pub errand: Errand,
-    pub beacon: Option<Beacon>,
-}
-
 /// Keeps a petition until it is delivered to a host of its page.
 pub(crate) fn put(node: &Node, petition: &Petition, now: Timestamp) -> Result<Sent, Failure> {
     keep(node, petition, now)?.map_err(refused)?;
@@ -96,25 +86,7 @@ pub(crate) fn share(node: &Node, petition: &Petition, now: Timestamp) -> Result<
     Ok(())
 }
 
-/// Shares petitions that were made here while their page had no other host. Each page is searched once, when it has one.
-/// Petitions without space stay in the inbox until the next search.
-fn share_earlier(node: &Node, page: &Governance, now: Timestamp) -> Result<(), Failure> {
-    let id = page.page().id();
-    if node.outboxes.searched().contains(&id) {
-        return Ok(());
-    }
-    let mut rows = inbox::rows(node, &id, false, now)?;
-    rows.retain(|row| row.source == Source::Local && !inbox::is_answered(node, page, row));
-    for row in rows.iter().filter(|row| row.petition.judge(page.page()).is_ok()) {
-        if let Err(OutboxRefusal::Full) = keep(node, &row.petition, now)? {
-            return Ok(());
-        }
-    }
-    node.outboxes.searched().insert(id);
-    Ok(())
-}
-
-fn keep(
+pub(super) fn keep(
     node: &Node,
     petition: &Petition,
     now: Timestamp,
@@ -213,76 +185,6 @@ pub fn met(node: &Node, host: &PublicKey) {
     }
 }
 
-/// Questions that are due now, and count as asked. Hosts that are `busy` with an earlier one get none.
-pub fn due(node: &Node, busy: &[PublicKey], now: u64) -> Vec<Delivery> {
-    let mut deliveries = Vec::new();
-    for page in Addressee::with_petitions(node) {
-        let hosts = page.other_hosts(node);
-        if hosts.is_empty() {
-            node.outboxes.searched().remove(&page.id());
-            continue;
-        }
-        if let Addressee::Whole(page) = &page {
-            noted(node, share_earlier(node, page, Timestamp(now)));
-        }
-        let errands = with_outbox(node, &page.id(), |outbox| Ok(outbox.due(&hosts, busy, now)));
-        let errands = noted(node, errands);
-        if errands.is_empty() {
-            continue;
-        }
-        let beacons = page.beacons(node);
-        deliveries.extend(errands.into_iter().map(|errand| {
-            let beacon = beacons.iter().find(|beacon| beacon.key() == errand.host).cloned();
-            Delivery { errand, beacon }
-        }));
-    }
-    deliveries
-}
-
-/// When the next question is due, in seconds since 1970. A petition that is kept meanwhile may be due
-/// earlier.
-pub fn next(node: &Node, now: u64) -> Option<u64> {
-    let next = |page: Addressee| {
-        let hosts = page.other_hosts(node);
-        if hosts.is_empty() {
-            return None;
-        }
-        let next = with_outbox(node, &page.id(), |outbox| Ok(outbox.next(&hosts, now)));
-        noted(node, next)
-    };
-    Addressee::with_petitions(node).into_iter().filter_map(next).min()
-}
-
-/// Takes in a host's answer; `None` if it was not reached or gave none. Invalid bytes are an error, since
-/// they are the host's fault.
-///
-/// # Errors
-/// The defect of the answer.
-pub fn told(node: &Node, errand: &Errand, answer: Option<&[u8]>, now: u64) -> Result<(), String> {
-    let answer = answer.map(|bytes| errand.request.read_petition(bytes)).transpose();
-    let answer = answer.map_err(|refusal| refusal.to_string())?;
-    let Some(page) = Addressee::of(node, &errand.page) else { return Ok(()) };
-    if let (Addressee::Whole(page), Some(answer)) = (&page, &answer) {
-        inbox::adopt(node, page, &errand.petition, answer, Timestamp(now));
-    }
-    let kept = with_outbox(node, &errand.page, |outbox| {
-        let Some(before) = outbox.row(&errand.petition).cloned() else { return Ok(()) };
-        let is_known = before
-            .words()
-            .any(|(host, word)| *host == errand.host && Some(&word.answer) == answer.as_ref());
-        if outbox.record_answer(errand, answer, |refusal| page.may_refuse(refusal), now)
-            && !is_known
-        {
-            write(node, outbox, &errand.petition).inspect_err(|_| outbox.restore(before))?;
-            node.change_counter.raise();
-            node.outboxes.undecided.notify_one();
-        }
-        Ok(())
-    });
-    noted(node, kept);
-    Ok(())
-}
-
 /// Takes in the stages that a host claims. Returns the petitions about which it has a new answer.
 pub(crate) fn staged(node: &Node, page: &Id, host: &PublicKey, stages: &[(Id, Stage)]) -> Vec<Id> {
     let now = node.now();
@@ -301,7 +203,7 @@ pub(crate) fn staged(node: &Node, page: &Id, host: &PublicKey, stages: &[(Id, St
 }
 
 /// Turns an error of this node's disk into a notice, so that the other pages go on.
-fn noted<T: Default>(node: &Node, done: Result<T, Failure>) -> T {
+pub(super) fn noted<T: Default>(node: &Node, done: Result<T, Failure>) -> T {
     done.unwrap_or_else(|failure| {
         node.add_problem(StorageProblem::OutboxFailed { cause: failure.message });
         T::default()
@@ -309,7 +211,7 @@ fn noted<T: Default>(node: &Node, done: Result<T, Failure>) -> T {
 }
 
 /// Runs a call on the outbox of a page that is here.
-fn with_outbox<T>(
+pub(super) fn with_outbox<T>(
     node: &Node,
     page: &Id,
     call: impl FnOnce(&mut Outbox) -> Result<T, Failure>,
@@ -357,7 +259,7 @@ fn is_light(node: &Node, page: &Id) -> bool {
 }
 
 /// Writes one row of an outbox to disk.
-fn write(node: &Node, outbox: &Outbox, petition: &Id) -> Result<(), Failure> {
+pub(super) fn write(node: &Node, outbox: &Outbox, petition: &Id) -> Result<(), Failure> {
     let Some(row) = outbox.row(petition) else { return Ok(()) };
     if is_light(node, &row.petition.page()) {
         return light_outbox::put(node, row);

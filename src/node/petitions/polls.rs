@@ -2,10 +2,7 @@
 //!
 //! A requester waits for the decision. A host waits for the decisions that other hosts have recorded.
 
-use super::{
-    hosts::{self, Addressee},
-    inbox, outbox,
-};
+use super::{addressee::Addressee, hosts, inbox, outbox};
 use crate::{
     governance::{history::Outcome, petition::inbox::Fate},
     id::Id,

@@ -21,7 +21,7 @@ use crate::{
         Node,
         entry_index::EntryIndex,
         links::{links_of, missing_link, pages_above},
-        select::link_in,
+        name_path::link_in,
         sentence,
     },
     page::{codec, name::Name},

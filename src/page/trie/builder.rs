@@ -6,8 +6,10 @@
 use std::sync::Arc;
 
 use super::{
-    Trie, build, nibble,
-    node::{Node, Row, join},
+    Trie, build,
+    edit::join,
+    nibble,
+    node::{Node, Row},
 };
 use crate::{id::Id, util::chunks::Chunks};
 

@@ -8,50 +8,14 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use super::{DEPTH_MAX, ProofRefusal, Subtree, Trie, Visited, leaf_hash, nibble, node_hash};
-use crate::{
-    id::Id,
-    page::{codec::tagged, entry::Rdata},
-};
+use super::{DEPTH_MAX, Part, ProofRefusal, Subtree, Trie, leaf_hash, nibble, node_hash};
+use crate::{id::Id, page::entry::Rdata};
 
 /// Some leaves of a trie, checked by [`Excerpt::read`].
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Excerpt {
     /// In preorder: each node before its children.
     parts: Vec<Part>,
-}
-
-tagged! {
-    /// A node of an excerpt.
-    #[derive(Clone, Debug, PartialEq, Eq)]
-    pub enum Part {
-        /// The hash of a subtree that is left out.
-        0 => Hidden(Id),
-        /// A branch: bit n is set when there is a child for nibble n. The children follow.
-        1 => Branch(u16),
-        /// The key and value of a leaf.
-        2 => Leaf((Id, Rdata)),
-    }
-}
-
-impl Part {
-    /// A copy of a node.
-    pub fn of(node: Visited) -> Part {
-        match node {
-            Visited::Hidden(hash) => Part::Hidden(hash),
-            Visited::Branch(mask) => Part::Branch(mask),
-            Visited::Leaf(key, value) => Part::Leaf((*key, Rdata(value.into()))),
-        }
-    }
-
-    /// The node, without a copy of it.
-    pub fn visited(&self) -> Visited<'_> {
-        match self {
-            Part::Hidden(hash) => Visited::Hidden(*hash),
-            Part::Branch(mask) => Visited::Branch(*mask),
-            Part::Leaf((key, Rdata(value))) => Visited::Leaf(key, value),
-        }
-    }
 }
 
 impl Trie {

@@ -9,9 +9,8 @@ use std::{collections::BTreeMap, sync::Arc};
 use serde::{Deserialize, Serialize};
 
 use super::{
-    Node, Nodes, Path, Piece, ProofRefusal, Rows, Subtree, Trie, graft, nibble,
-    node::{Size, join},
-    piece::grow,
+    Node, Nodes, Path, Piece, ProofRefusal, Rows, Subtree, Trie, edit::join, graft, nibble,
+    node::Size, piece::grow,
 };
 use crate::{id::Id, limits::PIECE_BYTES_MAX};
 

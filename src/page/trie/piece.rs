@@ -9,11 +9,10 @@ use std::{fmt, sync::Arc};
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 
 use super::{
-    DEPTH_MAX, ProofRefusal, Trie, empty_hash,
-    excerpt::Part,
-    leaf_hash, nibble,
+    DEPTH_MAX, ProofRefusal, Trie, empty_hash, leaf_hash, nibble,
     node::{Branch, Bucket, Node, Size},
     node_hash,
+    part::{Part, Visited},
     subtree::{Rows, Subtree},
 };
 use crate::{id::Id, page::entry::Rdata};
@@ -28,17 +27,6 @@ pub struct Path(Vec<u8>);
 pub struct Piece {
     /// In preorder: each node before its children; empty for an empty trie.
     parts: Vec<Part>,
-}
-
-/// A node of a piece, as [`Trie::visit_piece`] shows it.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Visited<'t> {
-    /// The hash of a subtree that is left out.
-    Hidden(Id),
-    /// A branch: bit n is set when there is a child for nibble n. The children follow.
-    Branch(u16),
-    /// The key and value of a leaf.
-    Leaf(&'t Id, &'t [u8]),
 }
 
 /// The nodes of a piece in preorder, each to be used before the next one is read.

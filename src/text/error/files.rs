@@ -11,12 +11,9 @@ use crate::{
     },
     text::{
         advice::{Advice, advice, display_advice},
-        hooks::TextHooks,
+        hooks::{Consequences, TextHooks},
     },
 };
-
-/// Names of declared files, each with the consequence of their loss.
-pub(crate) type Consequences = &'static [(&'static [&'static str], &'static str)];
 
 /// The consequence of a lost file. The test below checks that every file has a sentence.
 pub(crate) fn consequence(file: &Declared) -> &'static str {

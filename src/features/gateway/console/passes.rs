@@ -8,8 +8,7 @@ use crate::{
         Console, FeatureView, Fields, Navigation, Route, View,
         form::Input,
         invite::drawn,
-        markup::command,
-        ui::{self, card},
+        ui::{self, card, command},
     },
 };
 

@@ -16,7 +16,7 @@ use std::{
 use bytes::Bytes;
 use data_encoding::BASE64;
 use futures_util::{future::BoxFuture, stream};
-use http_body_util::{BodyExt, StreamBody};
+use http_body_util::BodyExt;
 use hyper::{
     Method, Request, Response, StatusCode, Uri,
     body::{Body as _, Frame, Incoming, SizeHint},
@@ -38,6 +38,7 @@ use super::{
     pages::error_page,
     proxy::Upstreams,
     router::{Naming, Router},
+    site_turns::SiteTurns,
     visitor::Visitor,
 };
 use crate::{
@@ -45,8 +46,8 @@ use crate::{
         gateway::limits::{
             WEB_HEAD_TIME, WEB_STALL_TIME,
             https::{
-                HTTP2_CONNECTION_WINDOW_BYTES, HTTP2_HEAD_BYTES_MAX, HTTP2_SITE_READS_MAX,
-                HTTP2_STREAM_WINDOW_BYTES, HTTP2_STREAMS_MAX,
+                HTTP2_CONNECTION_WINDOW_BYTES, HTTP2_HEAD_BYTES_MAX, HTTP2_STREAM_WINDOW_BYTES,
+                HTTP2_STREAMS_MAX,
             },
         },
         web::{
@@ -243,38 +244,6 @@ impl hyper::body::Body for Watched {
 
     fn size_hint(&self) -> SizeHint {
         self.0.size_hint()
-    }
-}
-
-/// Queues the requests of a connection for the files of a site, as a browser does itself with HTTP/1.1. Otherwise the
-/// hundred pictures of a gallery would share a slow line, and all run out of time. It is an extension of each request.
-#[derive(Clone)]
-pub(super) struct SiteTurns(Arc<Semaphore>);
-
-impl Default for SiteTurns {
-    fn default() -> SiteTurns {
-        SiteTurns(Arc::new(Semaphore::new(HTTP2_SITE_READS_MAX)))
-    }
-}
-
-impl SiteTurns {
-    /// Waits for a turn before the response is made, and before each further part of a long file is read.
-    pub async fn serve(self, serving: impl Future<Output = Response<Body>>) -> Response<Body> {
-        let turn = self.0.acquire().await;
-        let response = serving.await;
-        drop(turn);
-        if response.body().size_hint().exact().is_some() {
-            return response;
-        }
-        response.map(|body| {
-            let parts = stream::unfold((body, self), |(mut body, turns)| async move {
-                let turn = turns.0.acquire().await;
-                let frame = body.frame().await;
-                drop(turn);
-                Some((frame?, (body, turns)))
-            });
-            StreamBody::new(parts).boxed_unsync()
-        })
     }
 }
 

@@ -12,13 +12,12 @@ use tokio::{sync::Semaphore, time::timeout};
 use super::{
     backend::{Backend, SiteFailure},
     cache::{self, Cache},
-    files,
-    http2::SiteTurns,
-    introduction,
+    files, introduction,
     isolation::{self, Reach},
     owners::{self, Owners},
     pages::{error_page, sentence},
     proxy::{self, AllowedOrigins, Route},
+    site_turns::SiteTurns,
     visitor::{Via, Visitor},
 };
 use crate::{

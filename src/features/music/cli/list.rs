@@ -11,7 +11,8 @@ use crate::{
     client::Result,
     features::music::{
         api::{AlbumDetails, AlbumRow, SongDetails, TrackRow, Unlisted},
-        client::catalog::{self, heading, minutes},
+        client::catalog::{self, minutes},
+        text::heading,
     },
     text::plain_text::clean,
 };

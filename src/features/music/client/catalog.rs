@@ -10,7 +10,6 @@ use crate::{
     client::{Client, Result, report_fields as field},
     features::music::api::{AlbumDetails, AlbumRow, Albums, SongDetails, TrackRow},
     id::Id,
-    text::plain_text::clean,
 };
 
 /// The music that the pages on this machine list.
@@ -201,15 +200,6 @@ impl Client {
         });
         Ok(Selection { tracks: Track::all_of(&album, songs)?, is_album, album })
     }
-}
-
-/// Title, artist, date and page of an album.
-pub(crate) fn heading(album: &AlbumRow) -> String {
-    let title = if album.title.is_empty() { "Single tracks" } else { &album.title };
-    let page = crate::text::bare(&album.page);
-    let parts = [title, &album.artist, &album.date, page.as_str()];
-    let parts: Vec<String> = parts.into_iter().filter(|part| !part.is_empty()).map(clean).collect();
-    parts.join(", ")
 }
 
 /// Formats a playing time as `3:07`.

@@ -4,7 +4,6 @@
 
 use unicode_normalization::UnicodeNormalization;
 
-use super::catalog::heading;
 use crate::{
     client::{
         ClientError, Result,
@@ -13,7 +12,7 @@ use crate::{
     features::music::{
         api::{AlbumRow, Albums, MusicError, TrackRow},
         search::Query,
-        text::unknown_title,
+        text::{heading, unknown_title},
     },
     text::plain_text::clean,
     util::folding::fold,

@@ -1,14 +1,7 @@
-//! The content server: tracks, playlists and bytes for players.
-//!
-//! It has its own listener and runs on the shared runtime, so that a song neither waits for DNS nor delays it. Content that is still
-//! being fetched is sent as it comes. Only requests that name this machine are answered, and none that a web site makes:
-//! it could read through a browser here what is listed. Players sign in by [`super::subsonic`], from anywhere that the
-//! access list has.
+//! The library that the content server reads, and the responses in which it sends content.
 
 use std::{
-    convert::Infallible,
     future::Future,
-    net::{IpAddr, SocketAddr},
     pin::Pin,
     sync::Arc,
     task::{Context, Poll, ready},
@@ -16,34 +9,24 @@ use std::{
 
 use http_body_util::BodyExt;
 use hyper::{
-    Method, Request, Response, StatusCode,
-    body::{Body, Bytes, Frame, Incoming, SizeHint},
+    Response, StatusCode,
+    body::{Body, Bytes, Frame, SizeHint},
     header::{self, HeaderMap, HeaderValue},
-    http::request::Parts,
-    server::conn::http1,
-    service::service_fn,
 };
-use hyper_util::rt::{TokioIo, TokioTimer};
 use serde::{Deserialize, Serialize};
 
-use super::{playlist, subsonic};
 use crate::{
     features::music::{
         formats,
-        library::{Listed, Shelf, is_audio},
+        library::{Listed, Shelf},
     },
     http::{
-        Admits, Http, Serving, WRONG_HOST,
-        accept::{Client, Connections, Server, Slot},
-        is_meant, is_prefetch,
-        proxy::{Proxied, ProxyNames},
+        accept::Slot,
         range::{self, EntityTag, Selection},
         uncached,
     },
     id::Id,
-    limits::{CONTENT_CONNECTIONS_MAX, CONTENT_IDLE, HTTP_HEADERS_MAX, HTTP_REQUEST_BYTES_MAX},
     page::rdata::Track,
-    runtime::Spawner,
 };
 
 /// The music that the server shows.
@@ -87,45 +70,6 @@ pub struct PeerRow {
     pub available_tracks: usize,
 }
 
-/// A track, by the names of the music network.
-#[derive(Serialize)]
-struct TrackRow<'t> {
-    title: &'t str,
-    artist: &'t str,
-    album: &'t str,
-    duration: u32,
-    content_hash: String,
-    size: u64,
-    created_at: u64,
-}
-
-impl<'t> TrackRow<'t> {
-    fn of(track: &'t Track) -> TrackRow<'t> {
-        TrackRow {
-            title: &track.title,
-            artist: &track.artist,
-            album: &track.album,
-            duration: track.duration,
-            content_hash: track.content.to_string(),
-            size: track.size,
-            created_at: track.created,
-        }
-    }
-}
-
-#[derive(Deserialize)]
-struct Discover {
-    peer: PeerRow,
-}
-
-#[derive(Serialize)]
-struct Discovered<'t> {
-    peer: PeerRow,
-    tracks: Vec<TrackRow<'t>>,
-}
-
-/// Bytes of the body of a request (choice: a peer with long names).
-const BODY_BYTES_MAX: usize = 16 * 1024;
 /// Bytes of a content that are read in one call (choice: a quarter of a piece).
 const PART_BYTES: usize = 256 * 1024;
 
@@ -147,7 +91,7 @@ pub struct Stream {
     end: u64,
     next: Option<Reading<'static>>,
     /// The connection's slot, which is marked as used with each part.
-    slot: Option<Arc<Slot>>,
+    pub(super) slot: Option<Arc<Slot>>,
 }
 
 impl Body for Content {
@@ -197,185 +141,6 @@ impl Stream {
     }
 }
 
-impl Http {
-    /// Serves content to clients that `admits` accepts, on separate threads.
-    ///
-    /// # Errors
-    /// If no runtime can be created.
-    pub fn serve_content(
-        self,
-        library: Arc<dyn Library>,
-        admits: Admits,
-    ) -> std::io::Result<Serving> {
-        Serving::standalone(|runtime| self.serve_music(runtime, library, None, admits))
-    }
-
-    /// [`Http::serve_content`] on this runtime, where players can also save stars and playlists on a host.
-    pub(crate) fn serve_music(
-        self,
-        runtime: &Spawner,
-        library: Arc<dyn Library>,
-        host: Option<Arc<dyn subsonic::Host>>,
-        admits: Admits,
-    ) -> std::io::Result<Serving> {
-        let (music, names) = (Arc::new(subsonic::Server::new(library, host)), self.routes.names);
-        let server = Server {
-            name: "the music server",
-            admits,
-            connections: Connections::new(CONTENT_CONNECTIONS_MAX),
-            converse: Box::new(move |client| {
-                Box::pin(converse(client, music.clone(), names.clone()))
-            }),
-        };
-        server.start(runtime, self.listener)
-    }
-}
-
-/// Answers the requests of one connection. It counts as idle even during a response, so that a paused player does not keep
-/// new clients waiting: the player opens another connection.
-async fn converse(client: Client, server: Arc<subsonic::Server>, names: ProxyNames) {
-    let Client { stream, peer: from, local: here, slot } = client;
-    let slot = Arc::new(slot);
-    let service = service_fn(|mut request: Request<Incoming>| {
-        slot.mark_used();
-        names.mark(&mut request);
-        let (server, slot) = (server.clone(), slot.clone());
-        async move {
-            let mut answer = match request.uri().path().starts_with("/rest/") {
-                true => server.serve(request).await,
-                false => answer(request, here, &server).await,
-            };
-            if let Content::Stream(stream) = answer.body_mut() {
-                stream.slot = Some(slot);
-            }
-            Ok::<_, Infallible>(answer)
-        }
-    });
-    let connection = http1::Builder::new()
-        .timer(TokioTimer::new())
-        .header_read_timeout(CONTENT_IDLE)
-        .max_headers(HTTP_HEADERS_MAX)
-        .max_buf_size(HTTP_REQUEST_BYTES_MAX)
-        .serve_connection(TokioIo::new(stream), service);
-    if let Err(error) = connection.await {
-        tracing::debug!(%error, %from, "a client of the music server disconnected");
-    }
-}
-
-async fn answer(request: Request<Incoming>, here: SocketAddr, server: &subsonic::Server) -> Answer {
-    let path = request.uri().path().to_owned();
-    if let Some(refused) = refusal(&request, here.ip().to_canonical()) {
-        return refused;
-    }
-    let (parts, body) = request.into_parts();
-    let is_read = [Method::GET, Method::HEAD].contains(&parts.method);
-    let library = server.library.clone();
-    match &*path {
-        "/discover" if parts.method == Method::POST => {
-            let body = read_body(body).await;
-            server.work(move || discover(body.as_deref(), &*library)).await
-        }
-        "/discover" => not_allowed("POST"),
-        _ if !is_read => not_allowed("GET, HEAD"),
-        "/ping" => plain(StatusCode::OK, "pong\n"),
-        "/peers" => {
-            // `peers` reads the library. No worker is held while the peers reply.
-            let rebuild = move || {
-                drop(library.shelf());
-                plain(StatusCode::OK, "")
-            };
-            server.work(rebuild).await;
-            revalidated(json(&server.library.peers().await), &parts.headers)
-        }
-        _ => server.work(move || from_shelf(&parts, here, &*library)).await,
-    }
-}
-
-/// Responds to a GET or HEAD that reads the library, which is rebuilt first if a page has changed.
-fn from_shelf(parts: &Parts, here: SocketAddr, library: &dyn Library) -> Answer {
-    let path = parts.uri.path();
-    match path {
-        "/tracks" => revalidated(json(&track_rows(&library.shelf())), &parts.headers),
-        _ => match path.strip_prefix("/content/") {
-            Some(content) => {
-                let find =
-                    |id| library.shelf().track(&id).cloned().or_else(|| library.proposed(&id));
-                match Id::from_hex(content).map(find) {
-                    Some(Some(listed)) => {
-                        send(&listed, &parts.headers, library, parts.method == Method::HEAD)
-                    }
-                    _ => plain(StatusCode::NOT_FOUND, "No page here lists this content.\n"),
-                }
-            }
-            None => {
-                match path.strip_prefix("/playlist/").and_then(|name| name.strip_suffix(".m3u8")) {
-                    Some(name) => {
-                        revalidated(playlist(name, parts, here, &library.shelf()), &parts.headers)
-                    }
-                    None => plain(
-                        StatusCode::NOT_FOUND,
-                        "Not found. Use /tracks, /peers, /content/HASH or /playlist/PAGE.m3u8.\n",
-                    ),
-                }
-            }
-        },
-    }
-}
-
-/// Refuses requests that a web site makes through a browser on this machine.
-fn refusal<B>(request: &Request<B>, here: IpAddr) -> Option<Answer> {
-    if request.headers().get_all(header::HOST).iter().nth(1).is_some() {
-        let words = "The request has more than one Host header.\n";
-        return Some(plain(StatusCode::BAD_REQUEST, words));
-    }
-    if !is_meant(request, here) {
-        return Some(plain(StatusCode::MISDIRECTED_REQUEST, WRONG_HOST));
-    }
-    let site = request.headers().get("sec-fetch-site").map_or(&b"none"[..], HeaderValue::as_bytes);
-    let is_own = [&b"none"[..], b"same-origin"].contains(&site) && !is_prefetch(request.headers());
-    // The console on another port of this machine plays songs and shows covers, but cannot read them.
-    let dest = request.headers().get("sec-fetch-dest").map_or(&b""[..], HeaderValue::as_bytes);
-    let is_shown = site == b"same-site" && [&b"audio"[..], b"image"].contains(&dest);
-    (!is_own && !is_shown).then(|| {
-        plain(StatusCode::FORBIDDEN, "Other web sites may not read from this music server.\n")
-    })
-}
-
-async fn read_body(body: Incoming) -> Option<Bytes> {
-    let body = http_body_util::Limited::new(body, BODY_BYTES_MAX).collect().await;
-    body.ok().map(http_body_util::Collected::to_bytes)
-}
-
-fn discover(body: Option<&[u8]>, library: &dyn Library) -> Answer {
-    let asked: Option<Discover> = body.and_then(|body| serde_json::from_slice(body).ok());
-    let Some(Discover { peer }) = asked else {
-        return plain(
-            StatusCode::BAD_REQUEST,
-            "Expected {\"peer\": {\"peer_id\": …, \"host\": …, \"port\": …}}.\n",
-        );
-    };
-    // Its claims about itself are not believed: peers connect by their keys.
-    tracing::debug!(peer = peer.peer_id, "a music network node requested the track list");
-    let shelf = library.shelf();
-    json(&Discovered { peer: library.me(), tracks: track_rows(&shelf) })
-}
-
-fn track_rows(shelf: &Shelf) -> Vec<TrackRow<'_>> {
-    let tracks = shelf.all().iter().map(|listed| &listed.track);
-    tracks.filter(|track| is_audio(&track.media_type)).map(TrackRow::of).collect()
-}
-
-fn playlist(name: &str, request: &Parts, here: SocketAddr, shelf: &Shelf) -> Answer {
-    let host = request.headers.get(header::HOST).and_then(|host| host.to_str().ok());
-    let is_https = request.extensions.get::<Proxied>().is_some_and(|proxy| proxy.is_https);
-    let scheme = if is_https { "https" } else { "http" };
-    let base = format!("{scheme}://{}", host.map_or_else(|| here.to_string(), str::to_owned));
-    match playlist::write(name, &base, shelf) {
-        Some(text) => respond(StatusCode::OK, "audio/x-mpegurl; charset=utf-8", text.into()),
-        None => plain(StatusCode::NOT_FOUND, "No page or album here has this name.\n"),
-    }
-}
-
 /// Sends a content, or what the conditions and the range of the request select. Only a response with bytes fetches it.
 pub fn send(listed: &Listed, headers: &HeaderMap, library: &dyn Library, is_head: bool) -> Answer {
     let track = &listed.track;
@@ -413,39 +178,21 @@ pub fn send(listed: &Listed, headers: &HeaderMap, library: &dyn Library, is_head
     cacheable(with(answer, header::ACCEPT_RANGES, "bytes"), &tag, IMMUTABLE)
 }
 
-/// Gives a list an entity tag, and evaluates the conditions of its request. Lists are never sent in parts.
-fn revalidated(answer: Answer, headers: &HeaderMap) -> Answer {
-    let tag = match answer.body() {
-        Content::Whole(bytes) if answer.status() == StatusCode::OK => {
-            EntityTag::of(&Id::hash(&[&bytes[..]]))
-        }
-        _ => return answer,
-    };
-    match range::select(headers, false, &tag, 0) {
-        Selection::Changed => changed(),
-        Selection::NotModified => cacheable(not_modified(), &tag, CHANGING),
-        _ => cacheable(answer, &tag, CHANGING),
-    }
-}
-
 /// `Cache-Control` of a content: the bytes of a hash never change.
 const IMMUTABLE: &str = "private, max-age=31536000, immutable";
-/// `Cache-Control` of a list, which a vote may change at any time.
-const CHANGING: &str = "private, no-cache";
-
-fn cacheable(mut answer: Answer, tag: &EntityTag, control: &str) -> Answer {
+pub(super) fn cacheable(mut answer: Answer, tag: &EntityTag, control: &str) -> Answer {
     answer.headers_mut().extend(tag.header());
     with(answer, header::CACHE_CONTROL, control)
 }
 
 /// A cache copies the headers of a 304 to its stored response (RFC 9111 section 4.3.4), so there is no `Content-Type`.
-fn not_modified() -> Answer {
+pub(super) fn not_modified() -> Answer {
     let mut answer = Response::new(Content::Whole(Bytes::new()));
     *answer.status_mut() = StatusCode::NOT_MODIFIED;
     answer
 }
 
-fn changed() -> Answer {
+pub(super) fn changed() -> Answer {
     plain(StatusCode::PRECONDITION_FAILED, "`If-Match` does not list the current entity tag.\n")
 }
 
@@ -453,19 +200,6 @@ const TEXT: &str = "text/plain; charset=utf-8";
 
 pub(super) fn plain(status: StatusCode, text: &'static str) -> Answer {
     respond(status, TEXT, Bytes::from_static(text.as_bytes()))
-}
-
-fn not_allowed(methods: &'static str) -> Answer {
-    let answer =
-        plain(StatusCode::METHOD_NOT_ALLOWED, "This method is not allowed for this path.\n");
-    with(answer, header::ALLOW, methods)
-}
-
-fn json(value: &impl Serialize) -> Answer {
-    match serde_json::to_vec(value) {
-        Ok(text) => respond(StatusCode::OK, "application/json", text.into()),
-        Err(_) => plain(StatusCode::INTERNAL_SERVER_ERROR, "The response could not be encoded.\n"),
-    }
 }
 
 /// A response that a browser neither interprets nor lets other sites use.

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use super::shares;
 use crate::{
     api::trace::{MachineState, ServiceMachine},
     daemon::handlers::{Api, quorum::Attendance},
@@ -24,7 +25,7 @@ pub(crate) fn of(api: Api<'_>, target: &Target) -> Option<ServiceMachine> {
     if key == node.key() {
         let share = node.services().get(&target.name);
         let is_shared = share.is_some();
-        let is_listening = share.is_some_and(|share| super::report(node, share).is_listening);
+        let is_listening = share.is_some_and(|share| shares::report(node, share).is_listening);
         return Some(ServiceMachine {
             owner,
             state: MachineState::Here { is_shared, is_listening },

@@ -36,7 +36,7 @@ use crate::{
             },
             limits::https::HTTPS_LABELS_MAX,
         },
-        system::api::{Advice, ChangedFile, FileState, HttpsStatus, SystemError},
+        system::api::{Advice, ChangedFile, FileState, HttpsStatus, SystemError, SystemStatus},
     },
     os::privileges,
     page::name::Name,
@@ -173,7 +173,7 @@ impl Client {
         }
         let held = || HttpsRecord::load(&root).ok().flatten();
         let enabled = match &machine {
-            Some(machine) => service::https::labels(machine),
+            Some(machine) => machine.https_labels(),
             None => held().map_or(Vec::new(), |held| held.settings.labels()),
         };
         let mut labels: Vec<String> = domains.iter().map(|one| top_label(one)).collect();
@@ -438,3 +438,12 @@ pub(super) fn status(root: &Root) -> Result<Option<(HttpsStatus, Vec<String>)>> 
 #[cfg(test)]
 #[cfg(target_os = "linux")]
 mod tests;
+
+/// Adds the https setup and its advice.
+pub fn add_https(report: &mut SystemStatus, root: &Root) -> Result<()> {
+    if let Some((https, advice)) = status(root)? {
+        report.https = Some(https);
+        report.advice.extend(advice);
+    }
+    Ok(())
+}

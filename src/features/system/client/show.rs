@@ -6,7 +6,6 @@ use super::{
     apply,
     detect::{Governor, RESOLV_CONF, Sight, detect, nameservers},
     files::{Root, Thing},
-    https,
     record::{Phase, Record},
 };
 use crate::{
@@ -61,15 +60,6 @@ pub fn status(root: &Root, now: u64) -> Result<SystemStatus> {
     let rewritten = held.is_some() && apply::due(root, now)? != apply::Due::Nothing;
     status.advice = advice(&status, rewritten, now);
     Ok(status)
-}
-
-/// Adds the https setup and its advice.
-pub fn add_https(status: &mut SystemStatus, root: &Root) -> Result<()> {
-    if let Some((https, advice)) = https::status(root)? {
-        status.https = Some(https);
-        status.advice.extend(advice);
-    }
-    Ok(())
 }
 
 /// Adds a line of advice if djdns does not answer. `silence` queries an address and returns the reason.

@@ -8,7 +8,7 @@ use super::{
 use crate::{
     api::{report::Chosen, request::Failure},
     daemon::handlers::{
-        Api, attestations, operations,
+        Api, attestations, proposal_list,
         session::{carry, choose},
     },
     limits::SEALS_REPLAYED_MAX,
@@ -249,7 +249,7 @@ fn a_page_waits_for_the_chosen_seal_and_no_other() {
     let words = format!("waits for the seal {} at height 3", theirs.short());
     let freshness = attestations::report(Api::offline(&home.node), &page).1.to_string();
     let shown = Api::offline(&home.node).page_details(&page, 0).described();
-    let list = operations::proposals(Api::offline(&home.node), &page, false, 0);
+    let list = proposal_list::proposals(Api::offline(&home.node), &page, false, 0);
     let unsealed =
         list.proposals.iter().find_map(|one| one.delay.as_ref().map(ToString::to_string));
     for said in [freshness, shown.freshness, remarks::of(&shown.summary), unsealed.unwrap()] {

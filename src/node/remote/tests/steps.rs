@@ -3,7 +3,7 @@
 use super::{network::TestNetwork, *};
 use crate::{
     api::report::Superseded,
-    daemon::handlers::{Api, attestations, operations, session::carry},
+    daemon::handlers::{Api, attestations, proposal_list, session::carry},
     governance::chain::certificate_chain::{Standpoint, climb},
     limits::SUPERSEDED_TOLD,
     sync::Event,
@@ -385,7 +385,7 @@ fn a_shifting_clock_difference_stops_seals_once() {
     assert_eq!((home.page(&id).page().height(), home.node.held().len()), (2, 1));
     let page = home.page(&id);
     let passed = page.proposals().next().unwrap().statement().id().to_string();
-    let found = operations::proposal(Api::offline(&home.node), &page, &passed).unwrap();
+    let found = proposal_list::proposal(Api::offline(&home.node), &page, &passed).unwrap();
     let why = found.proposals[0].delay.as_ref().unwrap().to_string();
     assert!(why.contains("clock is ahead"), "{why}");
     clock.fetch_add(1800, Ordering::Relaxed);

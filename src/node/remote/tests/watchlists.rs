@@ -3,7 +3,7 @@
 use super::*;
 use crate::{
     governance::petition::{Asking, Petition},
-    node::petitions::{hosts::Addressee, inbox, outbox},
+    node::petitions::{addressee::Addressee, inbox, outbox},
     time::Timestamp,
 };
 

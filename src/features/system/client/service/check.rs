@@ -7,7 +7,7 @@ use std::{net::SocketAddr, path::Path};
 
 use data_encoding::HEXLOWER;
 
-use super::{https, machine::Machine};
+use super::machine::Machine;
 use crate::{
     client::{Result, session::call_daemon_at},
     clock,
@@ -41,7 +41,7 @@ pub fn after_change(machine: &Machine) -> Result<Option<Advice>> {
 pub fn once(machine: &Machine) -> Result<Option<Advice>> {
     let (table, record) = (machine.table()?, machine.record()?.filter(|_| machine.root.is_real()));
     let (Some(record), Some(&address)) = (record, table.servers().first()) else { return Ok(None) };
-    let (suffixes, labels) = (table.suffixes(), https::labels(machine));
+    let (suffixes, labels) = (table.suffixes(), machine.https_labels());
     let hosts = hosts(record.daemon.data_dir.as_ref(), &suffixes, &labels);
     let names = samples(&HEXLOWER.encode(&random::bytes::<6>()), &suffixes, &hosts);
     let system_finds = |name: &str| !probe::system_addresses(name).is_empty();

@@ -68,7 +68,7 @@ fn host(machine: &Machine) -> &'static dyn Host {
 
 /// Adds the gateway's address again, if a restart of Windows has lost it. On macOS a job of launchd does that.
 pub fn restore_address(machine: &Machine) -> anyhow::Result<()> {
-    match Settings::load(&dir(machine).join(SETTINGS_NAME))? {
+    match Settings::load(&machine.https_dir().join(SETTINGS_NAME))? {
         Some(settings) if machine.platform() == Platform::Windows => {
             host(machine).open_ports(machine, settings.address)
         }
@@ -87,7 +87,7 @@ pub struct RootCertificate {
 
 impl RootCertificate {
     fn read(machine: &Machine, name: &str) -> anyhow::Result<RootCertificate> {
-        let file = dir(machine).join(format!("{name}.crt"));
+        let file = machine.https_dir().join(format!("{name}.crt"));
         let der = CertificateDer::from_pem_file(&file)
             .with_context(|| format!("cannot read {}", file.display()))?;
         Ok(RootCertificate { name: name.to_owned(), der: der.to_vec(), file })
@@ -99,13 +99,10 @@ impl RootCertificate {
     }
 }
 
-fn dir(machine: &Machine) -> PathBuf {
-    machine.root.at(&machine.layout.file(settings::DIR_NAME))
-}
-
 /// `None` if https has left nothing. With `force`, damaged settings count as empty.
 fn present(machine: &Machine, force: bool) -> Result<Option<Present>> {
-    let (dir, names) = (dir(machine), machine.root.names(&machine.layout.file(settings::DIR_NAME)));
+    let (dir, names) =
+        (machine.https_dir(), machine.root.names(&machine.layout.file(settings::DIR_NAME)));
     if !dir.exists() {
         return Ok(None);
     }
@@ -241,12 +238,6 @@ fn shown(machine: &Machine, steps: &[Step]) -> SystemPlan {
     SystemPlan { steps, ..SystemPlan::default() }
 }
 
-/// The enabled labels. Starts no program.
-pub fn labels(machine: &Machine) -> Vec<String> {
-    let settings = Settings::load(&dir(machine).join(SETTINGS_NAME)).ok().flatten();
-    settings.map_or(Vec::new(), |settings| settings.labels())
-}
-
 /// The https setup, if there is one, and advice.
 pub fn status(machine: &Machine) -> (Option<HttpsStatus>, Vec<String>) {
     let present = match present(machine, false) {
@@ -299,7 +290,7 @@ impl Run<'_> {
     }
 
     fn one(&self, host: &dyn Host, step: &Step) -> anyhow::Result<()> {
-        let (machine, dir) = (self.machine, dir(self.machine));
+        let (machine, dir) = (self.machine, self.machine.https_dir());
         let write = |name: &str, text: &str| {
             apply::create_public_dir(&dir)?;
             apply::write_public(&dir.join(name), text)

@@ -14,11 +14,14 @@ use super::{
 use crate::{
     client::{ClientError, Result},
     config::file,
-    features::system::{
-        api::SystemError,
-        client::files::Root,
-        daemon::{FILE, SuffixList},
-        limits::SUFFIX_LIST_BYTES_MAX,
+    features::{
+        gateway::daemon::https::settings::{self, SETTINGS_NAME, Settings},
+        system::{
+            api::SystemError,
+            client::files::Root,
+            daemon::{FILE, SuffixList},
+            limits::SUFFIX_LIST_BYTES_MAX,
+        },
     },
     limits::TEXT_FILE_BYTES_MAX,
     os::{launchd, platform::Platform, windows_services},
@@ -154,6 +157,17 @@ impl Machine {
                 run("/usr/bin/killall".as_ref(), &["-HUP", "mDNSResponder"]),
             ],
         };
+    }
+
+    /// The directory of the https settings and certificates.
+    pub fn https_dir(&self) -> PathBuf {
+        self.root.at(&self.layout.file(settings::DIR_NAME))
+    }
+
+    /// The labels for which https is enabled. Starts no program.
+    pub fn https_labels(&self) -> Vec<String> {
+        let settings = Settings::load(&self.https_dir().join(SETTINGS_NAME)).ok().flatten();
+        settings.map_or(Vec::new(), |settings| settings.labels())
     }
 }
 

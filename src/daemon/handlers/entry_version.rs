@@ -1,0 +1,15 @@
+//! Finds the records of an entry in one of its versions.
+
+use crate::{
+    governance::{Governance, Proposal},
+    id::Id,
+    page::{entry::RecordSets, name::Owner},
+};
+
+/// The record sets in a version of an entry.
+pub fn at_version(page: &Governance, owner: &Owner, version: Id) -> RecordSets {
+    if version == page.page().version(owner) {
+        return page.page().entry(owner).map(|entry| entry.sets).unwrap_or_default();
+    }
+    page.proposal(&version).and_then(Proposal::sets).cloned().unwrap_or_default()
+}

@@ -1,0 +1,89 @@
+//! Finds the new links to subpages in proposals and requests, and checks them (P6).
+
+use super::{Api, petition_changes};
+use crate::{
+    api::{
+        links::{CheckedLink, LinkCheck, LinkDefect, NewLink},
+        petition::{Petition, PetitionState},
+    },
+    demo,
+    governance::{Governance, Proposal, State, operation::Change},
+    node::select,
+    page::{entry::RecordSet, name::Owner, record::PageLink},
+    peers::genesis_lookup::LookupPurpose,
+};
+
+/// The new link that a proposal makes, while it needs votes.
+pub(super) fn proposed_link(parent: &Governance, proposal: &Proposal) -> Option<NewLink> {
+    let link = match &proposal.operation().change {
+        Change::SetEntry(set) => new_link(parent, &set.owner, &set.sets)?,
+        Change::SetLink(link) => NewLink {
+            name: link.owner.at(parent.page().name()).ok()?,
+            page: *link.page.first()?,
+            beacons: Vec::new(),
+        },
+        Change::SetRoster(_) => return None,
+    };
+
+    (parent.state(proposal) == State::Open).then_some(link)
+}
+
+fn new_link(parent: &Governance, owner: &Owner, sets: &[RecordSet]) -> Option<NewLink> {
+    let link = NewLink::in_records(parent.page().name(), owner, sets)?;
+    let present = parent.ratified(owner).0.page_link();
+
+    present.is_none_or(|present| present.page != link.page).then_some(link)
+}
+
+/// Adds the checks of their links to the requests that wait for this node's participants.
+pub(super) fn check_requests(api: Api<'_>, parent: &Governance, requests: &mut [Petition]) {
+    let links_of = |request: &Petition| -> Vec<NewLink> {
+        if request.link.is_none() || request.state != PetitionState::Waiting {
+            return Vec::new();
+        }
+
+        let links = request.parts.iter().filter_map(|part| {
+            let stored = petition_changes::find(api.node, parent, &part.id).ok()??;
+            new_link(parent, &part.owner, &stored.petition.asking().sets)
+        });
+        links.collect()
+    };
+    let links: Vec<Vec<NewLink>> = requests.iter().map(links_of).collect();
+
+    look_up(api, &links.concat(), LookupPurpose::Request);
+
+    for (request, links) in requests.iter_mut().zip(links) {
+        request.checked_links = check(api, Some(parent), links);
+    }
+}
+
+/// Asks peers about the linked pages that are not stored here.
+pub(super) fn look_up(api: Api<'_>, links: &[NewLink], purpose: LookupPurpose) {
+    let Some(peers) = api.peers() else { return };
+
+    let missing = links.iter().filter(|link| select::stored_name(api.node, &link.page).is_none());
+    peers.look_up_names(missing.cloned().map(PageLink::from).collect(), purpose);
+}
+
+/// Checks links against what this node knows now. `parent` is `None` for a light copy.
+pub(super) fn check(
+    api: Api<'_>,
+    parent: Option<&Governance>,
+    links: Vec<NewLink>,
+) -> Vec<CheckedLink> {
+    let is_parent_real = parent.is_none_or(|parent| !parent.page().is_demonstration());
+    let checked = |NewLink { name, page, .. }| {
+        let stored = select::stored_name(api.node, &page);
+        let check = match stored.or_else(|| api.peers()?.looked_up_name(&page)) {
+            Some(actual) if actual != name => LinkCheck::Failed(LinkDefect::OtherName(actual)),
+            _ if is_parent_real && demo::has_page(&page) => {
+                LinkCheck::Failed(LinkDefect::Demonstration)
+            }
+            Some(_) => LinkCheck::Passed,
+            None => LinkCheck::Unchecked,
+        };
+        CheckedLink { name, page, check }
+    };
+
+    links.into_iter().map(checked).collect()
+}

@@ -1,0 +1,46 @@
+//! Reports whether a share works: whether its name leads here, and its app listens (W4).
+
+use crate::{
+    features::{
+        services::{
+            api::ShareReport,
+            share::Share,
+            visit::{ServiceFault, Visit},
+        },
+        web::{Destination, Lookup, WebName},
+    },
+    node::Node,
+    os::tcp_owner,
+    page::name::Name,
+};
+
+pub(crate) fn report(node: &Node, share: Share) -> ShareReport {
+    let key = node.key().raw();
+    let is_named = match look_up(node, &share.name) {
+        Lookup::Found(WebName { name, page, destination: Destination::Service(record) }) => {
+            name == share.name && page == share.page && record.node == key
+        }
+        _ => false,
+    };
+    let is_listening = if share.proxy.is_some() {
+        !last_fault(node, &share).is_some_and(|fault| fault.is_of_connection())
+    } else {
+        tcp_owner::loopback_listeners(share.port).next().is_some()
+    };
+    ShareReport {
+        page_name: node.page(&share.page).map(|page| page.page().name().clone()),
+        node: key,
+        is_named,
+        is_listening,
+        visit: None,
+        share,
+    }
+}
+
+pub(super) fn look_up(node: &Node, name: &Name) -> Lookup {
+    crate::features::web::dns::look_up(&node.view().load(), name)
+}
+
+pub(super) fn last_fault(node: &Node, share: &Share) -> Option<ServiceFault> {
+    node.services().visits.of(share).as_ref().and_then(Visit::fault).cloned()
+}

@@ -1,0 +1,21 @@
+//! The events that connections queue for their handler.
+
+use tokio::sync::OwnedSemaphorePermit;
+
+use super::{
+    Peer,
+    connection_limits::ConnectionPermit,
+    fault::{CloseReason, Misbehaviour},
+};
+use crate::key::PublicKey;
+
+/// An event for the [`super::ConnectionHandler`].
+///
+/// Their queue needs no limit of its own: each event holds a connection slot, or a share of the bytes that its peer
+/// may have queued.
+pub(super) enum News {
+    Joined(Peer),
+    Left(PublicKey, CloseReason, Option<ConnectionPermit>),
+    Notice(PublicKey, Vec<u8>, OwnedSemaphorePermit),
+    Misbehaved(PublicKey, Misbehaviour),
+}

@@ -1,0 +1,111 @@
+//! Decides when a host is asked about a sent petition, and takes in its answer (G13).
+
+use super::{
+    addressee::Addressee,
+    inbox,
+    outbox::{keep, noted, with_outbox, write},
+};
+use crate::{
+    api::request::Failure,
+    beacon::Beacon,
+    governance::{Governance, petition::inbox::Source},
+    key::PublicKey,
+    node::Node,
+    sync::outbox::{Errand, OutboxRefusal},
+    time::Timestamp,
+};
+
+/// A question to a host, with the host's beacon, if one is known.
+#[derive(Clone, Debug)]
+pub struct Delivery {
+    pub errand: Errand,
+    pub beacon: Option<Beacon>,
+}
+
+/// Questions that are due now, and count as asked. Hosts that are `busy` with an earlier one get none.
+pub fn due(node: &Node, busy: &[PublicKey], now: u64) -> Vec<Delivery> {
+    let mut deliveries = Vec::new();
+    for page in Addressee::with_petitions(node) {
+        let hosts = page.other_hosts(node);
+        if hosts.is_empty() {
+            node.outboxes.searched().remove(&page.id());
+            continue;
+        }
+        if let Addressee::Whole(page) = &page {
+            noted(node, share_earlier(node, page, Timestamp(now)));
+        }
+        let errands = with_outbox(node, &page.id(), |outbox| Ok(outbox.due(&hosts, busy, now)));
+        let errands = noted(node, errands);
+        if errands.is_empty() {
+            continue;
+        }
+        let beacons = page.beacons(node);
+        deliveries.extend(errands.into_iter().map(|errand| {
+            let beacon = beacons.iter().find(|beacon| beacon.key() == errand.host).cloned();
+            Delivery { errand, beacon }
+        }));
+    }
+    deliveries
+}
+
+/// When the next question is due, in seconds since 1970. A petition that is kept meanwhile may be due
+/// earlier.
+pub fn next(node: &Node, now: u64) -> Option<u64> {
+    let next = |page: Addressee| {
+        let hosts = page.other_hosts(node);
+        if hosts.is_empty() {
+            return None;
+        }
+        let next = with_outbox(node, &page.id(), |outbox| Ok(outbox.next(&hosts, now)));
+        noted(node, next)
+    };
+    Addressee::with_petitions(node).into_iter().filter_map(next).min()
+}
+
+/// Takes in a host's answer; `None` if it was not reached or gave none. Invalid bytes are an error, since
+/// they are the host's fault.
+///
+/// # Errors
+/// The defect of the answer.
+pub fn told(node: &Node, errand: &Errand, answer: Option<&[u8]>, now: u64) -> Result<(), String> {
+    let answer = answer.map(|bytes| errand.request.read_petition(bytes)).transpose();
+    let answer = answer.map_err(|refusal| refusal.to_string())?;
+    let Some(page) = Addressee::of(node, &errand.page) else { return Ok(()) };
+    if let (Addressee::Whole(page), Some(answer)) = (&page, &answer) {
+        inbox::adopt(node, page, &errand.petition, answer, Timestamp(now));
+    }
+    let kept = with_outbox(node, &errand.page, |outbox| {
+        let Some(before) = outbox.row(&errand.petition).cloned() else { return Ok(()) };
+        let is_known = before
+            .words()
+            .any(|(host, word)| *host == errand.host && Some(&word.answer) == answer.as_ref());
+        if outbox.record_answer(errand, answer, |refusal| page.may_refuse(refusal), now)
+            && !is_known
+        {
+            write(node, outbox, &errand.petition).inspect_err(|_| outbox.restore(before))?;
+            node.change_counter.raise();
+            node.outboxes.undecided.notify_one();
+        }
+        Ok(())
+    });
+    noted(node, kept);
+    Ok(())
+}
+
+/// Shares petitions that were made here while their page had no other host. Each page is searched once, when it has one.
+/// Petitions without space stay in the inbox until the next search.
+fn share_earlier(node: &Node, page: &Governance, now: Timestamp) -> Result<(), Failure> {
+    let id = page.page().id();
+    if node.outboxes.searched().contains(&id) {
+        return Ok(());
+    }
+    let mut rows = inbox::rows(node, &id, false, now)?;
+    rows.retain(|row| row.source == Source::Local && !inbox::is_answered(node, page, row));
+    for row in rows.iter().filter(|row| row.petition.judge(page.page()).is_ok()) {
+        if let Err(OutboxRefusal::Full) = keep(node, &row.petition, now)? {
+            return Ok(());
+        }
+    }
+    node.outboxes.searched().insert(id);
+    Ok(())
+}

@@ -1,0 +1,50 @@
+//! A node of an excerpt or a piece, owned or borrowed (P9).
+
+use crate::{
+    id::Id,
+    page::{codec::tagged, entry::Rdata},
+};
+
+tagged! {
+    /// A node of an excerpt.
+    #[derive(Clone, Debug, PartialEq, Eq)]
+    pub enum Part {
+        /// The hash of a subtree that is left out.
+        0 => Hidden(Id),
+        /// A branch: bit n is set when there is a child for nibble n. The children follow.
+        1 => Branch(u16),
+        /// The key and value of a leaf.
+        2 => Leaf((Id, Rdata)),
+    }
+}
+
+/// A node of a piece, as [`super::Trie::visit_piece`] shows it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Visited<'t> {
+    /// The hash of a subtree that is left out.
+    Hidden(Id),
+    /// A branch: bit n is set when there is a child for nibble n. The children follow.
+    Branch(u16),
+    /// The key and value of a leaf.
+    Leaf(&'t Id, &'t [u8]),
+}
+
+impl Part {
+    /// A copy of a node.
+    pub fn of(node: Visited) -> Part {
+        match node {
+            Visited::Hidden(hash) => Part::Hidden(hash),
+            Visited::Branch(mask) => Part::Branch(mask),
+            Visited::Leaf(key, value) => Part::Leaf((*key, Rdata(value.into()))),
+        }
+    }
+
+    /// The node, without a copy of it.
+    pub fn visited(&self) -> Visited<'_> {
+        match self {
+            Part::Hidden(hash) => Visited::Hidden(*hash),
+            Part::Branch(mask) => Visited::Branch(*mask),
+            Part::Leaf((key, Rdata(value))) => Visited::Leaf(key, value),
+        }
+    }
+}
