@@ -350,7 +350,7 @@ impl<'s> Console<'s> {
                 && report.refused.as_ref().is_some_and(|form| form.is_shown())
         });
         // Every view allows the content server, because the browser keeps the policy of the first view that it loads.
-        let media = self.media();
+        let media = Features::media_server(self);
         let (report, is_read_only) = (self.report.as_ref(), self.keys.is_none());
         let frame = Frame {
             route: Some(route),

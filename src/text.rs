@@ -2,6 +2,7 @@
 
 pub mod advice;
 pub mod change;
+mod confinement;
 mod dnssec;
 pub mod error;
 pub mod founding;

@@ -12,6 +12,7 @@ mod tidy {
     pub mod commands;
     pub mod features;
     pub mod layers;
+    pub mod methods;
     pub mod os;
     pub mod purity;
     pub mod rules;
@@ -21,7 +22,7 @@ mod tidy {
 }
 
 use tidy::{
-    circles, client, commands, features, layers, os, purity, rules, shape,
+    circles, client, commands, features, layers, methods, os, purity, rules, shape,
     source::{self, Source},
     words,
 };
@@ -50,12 +51,17 @@ fn the_core_names_features_through_one_list() {
 }
 
 #[test]
+fn the_core_calls_no_method_of_a_feature() {
+    expect_none(methods::check(&SRC));
+}
+
+#[test]
 fn pure_modules_have_no_import_cycles() {
     expect_none(layers::check_cycles(&SRC));
 }
 
 #[test]
-fn few_files_import_each_other_in_a_circle() {
+fn no_files_import_each_other_in_a_circle() {
     expect_none(circles::check(&SRC));
 }
 

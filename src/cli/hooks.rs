@@ -11,9 +11,10 @@ use std::{
 use clap::Subcommand;
 
 use crate::{
-    client::{Result, status::UserStatus},
+    client::{Client, Result, status::UserStatus},
     hooks::Features,
     node::Node,
+    page::name::Name,
 };
 
 /// Implemented by [`crate::hooks::Features`].
@@ -41,6 +42,12 @@ pub(crate) trait CliHooks {
 
     /// The rows that features add to `djdns status`, each with its label.
     fn status_rows(status: &UserStatus) -> Vec<(&'static str, String)>;
+
+    /// The URL at which a browser on this machine opens a name.
+    fn web_url(client: &mut Client, name: &Name) -> Result<String>;
+
+    /// The https URL of a name, if the system's resolver leads the name to this machine.
+    fn https_url(client: &mut Client, name: &Name) -> Result<Option<String>>;
 }
 
 pub(crate) type FeatureCommand = <Features as CliHooks>::Command;

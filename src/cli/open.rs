@@ -4,11 +4,12 @@ use std::{net::Ipv4Addr, sync::Arc};
 
 use clap::Args;
 
-use super::{context::Context, output};
+use super::{context::Context, hooks::CliHooks, output};
 use crate::{
     client::{ClientError, Result, parse},
     clock,
     console::server::ConsoleSite,
+    hooks::Features,
     http::{Admits, Http, Serving},
     limits::{CONSOLE_IDLE, CONSOLE_REQUEST_TIME},
     os::{
@@ -49,7 +50,7 @@ impl Open {
 
     pub fn run(self, context: &mut Context) -> Result<()> {
         if let Some(name) = &self.name {
-            let url = context.web_url(name)?;
+            let url = Features::web_url(context, name)?;
             if let Some(web) = context.web_of(name)?.filter(|web| web.trouble().is_some()) {
                 context.warn(web.lines(&name.to_host()));
             }
@@ -89,7 +90,8 @@ impl Open {
     fn show_site(&self, context: &mut Context, name: &Name, url: &str) -> Result<()> {
         let finds =
             if self.print { FindsLocalhost::Yes } else { browser::default_finds_localhost() };
-        let https = if finds == FindsLocalhost::Yes { None } else { context.https_url(name)? };
+        let https =
+            if finds == FindsLocalhost::Yes { None } else { Features::https_url(context, name)? };
         context.disconnect();
         if let Some(https) = https {
             return self.show(context, &https).map(drop);

@@ -34,6 +34,9 @@ pub(crate) trait ViewHooks {
 
     /// The parts of a proposal's card. `media` is the server of songs and pictures.
     fn proposal_parts(review: &Review, media: Option<&str>) -> Markup;
+
+    /// The server of songs and pictures as the browser reaches it, if it does.
+    fn media_server(console: &mut Console<'_>) -> Option<String>;
 }
 
 /// The buttons beside a name. `has` says whether the name has records of a type.

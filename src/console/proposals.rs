@@ -18,12 +18,14 @@ pub(super) use crate::client::review::Reviews;
 
 use super::{
     Console, Fields, OwnKey, View,
+    hooks::ViewHooks,
     markup::{bare, counted, link, number},
     ui::{Icon, back_link, command, icon, page_header},
 };
 use crate::{
     api::report::PageSummary,
     client::{Batch, ClientError, Petition, Proposal, ProposalList, Result},
+    hooks::Features,
     id::Id,
     key::RawKey,
 };
@@ -95,7 +97,7 @@ pub fn reviewed_cards(
     items: &[Item<'_>],
     reviews: &Reviews,
 ) -> Markup {
-    let media = if reviews.has_albums() { console.media() } else { None };
+    let media = if reviews.has_albums() { Features::media_server(console) } else { None };
     let cards = card::Cards { console, place, reviews, media: media.as_deref() };
     html! { @for item in items { (cards.card(*item)) } }
 }

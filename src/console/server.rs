@@ -3,7 +3,7 @@
 //! It runs as the user and calls [`crate::client::Client`], so the daemon never sees a key. The only process that it starts is the daemon.
 //! The daemon serves the same pages at its own address through `read_only`.
 
-mod actions;
+pub(crate) mod actions;
 mod command_line;
 mod dismissed;
 mod form_ui;
@@ -11,7 +11,7 @@ mod gate;
 pub(crate) mod hooks;
 mod joins;
 pub(crate) mod limits;
-mod outcome;
+pub(crate) mod outcome;
 pub(crate) mod read_only;
 mod site;
 pub(crate) mod submission;

@@ -480,10 +480,13 @@ fn fails(server: &Server, times: u32) -> bool {
     server.failures >= times && server.refusal != Some(Rcode::SERVFAIL)
 }
 
-/// What the report on listeners needs from features.
+/// What the reports on listeners need from features.
 pub(crate) trait ListenerHooks {
     /// The problems of the features' listeners. They are listed with the problems of the core's listeners.
     fn listener_problems(daemon: &DaemonHandle) -> Vec<Problem>;
+
+    /// Whether the daemon is set up to serve names by https.
+    fn serves_https(daemon: &DaemonHandle) -> bool;
 }
 
 #[cfg(test)]

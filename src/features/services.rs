@@ -12,6 +12,7 @@ pub(crate) mod calls;
 pub(crate) mod cli;
 #[warn(missing_docs)]
 pub(crate) mod client;
+pub(crate) mod console;
 pub(crate) mod control;
 pub(crate) mod daemon;
 pub(crate) mod forward;

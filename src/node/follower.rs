@@ -18,10 +18,12 @@ use tokio::sync::Notify;
 use super::{
     Node,
     addresses::{self, ADDRESS_TYPES, Evidence, Reading},
+    hooks::NodeHooks,
     name_keys::NameKey,
 };
 use crate::{
     api::{names::Scope, problem::NameProblem},
+    hooks::Features,
     limits::{FOLLOW_ABSENCE, FOLLOW_RETRY, FOLLOW_TTL_SECONDS},
     page::{change::Change, entry::RecordSets, name::Name, record::RecordType},
     time::Tick,
@@ -145,8 +147,8 @@ fn publish(
     if changes.is_empty() {
         return Ok(());
     }
-    node.apply_updates(&key.page(), changes)
-        .map_err(|refusal| NameProblem::Refused { cause: refusal.to_string() })?;
+    Features::apply_own_changes(node, &key.page(), changes)
+        .map_err(|cause| NameProblem::Refused { cause })?;
     let addresses: Vec<IpAddr> = readings.into_iter().filter_map(Reading::known).collect();
     tracing::info!(%name, ?addresses, "a followed name has new addresses");
     Ok(())

@@ -6,6 +6,7 @@ use crate::{
     governance::Governance,
     hooks::{Extensions, Features},
     id::Id,
+    page::change::Change,
     store::Store,
 };
 
@@ -27,6 +28,9 @@ pub(crate) trait NodeHooks {
 
     /// Notifies the features that the clock has jumped, while their timers stood still.
     fn clock_jumped(node: &Node);
+
+    /// Signs and applies the daemon's own changes to the page of a name key (U2). Waits for the disk.
+    fn apply_own_changes(node: &Node, page: &Id, changes: Vec<Change>) -> Result<(), String>;
 }
 
 pub(crate) type Settings = <Features as NodeHooks>::Settings;

@@ -462,7 +462,7 @@ impl Shared {
             }
             Request::Piece(wanted) => self.pieces(peer, wanted).encode(),
             Request::Inventory(InventoryOf { page, roots }) => {
-                let keeps = self.node.keeps().is_ok_and(|keeps| keeps.contains_key(&page));
+                let keeps = Features::keeps_content(&self.node, &page);
                 let (roots, _) = roots.0.as_chunks::<8>();
                 let mut held = Pieces::none(roots.len() as u32);
                 if let Ok(store) = self.node.content() {

@@ -33,4 +33,7 @@ pub(crate) trait PeerHooks {
 
     /// The bytes of such a content.
     fn read_piece(node: &Node, root: Id, size: u32) -> Option<Vec<u8>>;
+
+    /// Whether the node keeps copies of a page's content.
+    fn keeps_content(node: &Node, page: &Id) -> bool;
 }

@@ -13,11 +13,12 @@ use crate::{
         context::{Context, commands},
         hooks::CliHooks,
     },
-    client::{Result, status::UserStatus},
+    client::{Client, Result, status::UserStatus},
     features::{agents, gateway, music, services, sites, system, updates},
     hooks::Features,
     mcp::tools::{Tool, ToolHooks},
     node::Node,
+    page::name::Name,
 };
 
 // The commands of the features, each with its group in `djdns --help`.
@@ -75,8 +76,23 @@ impl CliHooks for Features {
     fn status_rows(status: &UserStatus) -> Vec<(&'static str, String)> {
         gateway::text::status_rows(status.web, status.https.as_ref())
     }
+
+    fn web_url(client: &mut Client, name: &Name) -> Result<String> {
+        client.web_url(name)
+    }
+
+    fn https_url(client: &mut Client, name: &Name) -> Result<Option<String>> {
+        client.https_url(name)
+    }
 }
 
 impl ToolHooks for Features {
     const TOOLS: &[&[Tool]] = &[agents::mcp::TOOLS];
+}
+
+impl music::cli::PlayerHooks for Features {
+    fn public_server(client: &mut Client) -> Result<Option<String>> {
+        let scope = client.gateway_scope()?;
+        Ok(scope.map(|scope| format!("https://{}", scope.domain.to_host())))
+    }
 }

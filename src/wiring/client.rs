@@ -8,8 +8,9 @@ use crate::{
         Client, Result,
         hooks::{ClientHooks, ClubLinks},
     },
-    features::{gateway, system},
+    features::{gateway, services::client::forward::ServiceHooks, system},
     hooks::Features,
+    page::name::Name,
 };
 
 impl ClientHooks for Features {
@@ -31,5 +32,16 @@ impl ClientHooks for Features {
             let scope = scope.as_ref().filter(|scope| scope.pages.contains(club))?;
             Some(gateway::public::start_url(&scope.domain))
         }))
+    }
+}
+
+impl ServiceHooks for Features {
+    fn is_service(client: &mut Client, name: &Name) -> Result<bool> {
+        let host = name.to_host();
+        Ok(client.web_links()?.iter().any(|link| link.is_service && link.host == host))
+    }
+
+    fn is_web_host(client: &mut Client, host: &str) -> Result<bool> {
+        Ok(client.web_links()?.iter().any(|link| link.host == host))
     }
 }

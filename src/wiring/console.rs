@@ -13,7 +13,7 @@ use crate::{
             submission::{Parsed, Submission},
         },
     },
-    features::{gateway, music, sites, system},
+    features::{gateway, music, services, sites, system},
     hooks::Features,
     page::name::Name,
 };
@@ -56,17 +56,28 @@ impl ViewHooks for Features {
             (sites::console::proposed(review))
         }
     }
+
+    fn media_server(console: &mut Console<'_>) -> Option<String> {
+        console.media()
+    }
 }
 
 impl ServerHooks for Features {
     const DOWNLOADS: &[(&str, Download)] =
         &[(sites::console::DOWNLOAD, sites::console::server::download)];
 
-    fn parse_action(form: &mut Submission<'_>) -> Parsed {
-        gateway::console::server::parse(form)
-    }
+    const ACTIONS: &[fn(&mut Submission<'_>) -> Parsed] = &[
+        music::console::server::parse,
+        sites::console::server::parse,
+        services::console::parse,
+        gateway::console::server::parse,
+    ];
 
     fn this_machine(client: &mut Client) -> Option<Machine> {
         system::console::machine(client)
+    }
+
+    fn stop_sharing(client: &mut Client, name: &Name) -> bool {
+        services::console::stop_sharing(client, name)
     }
 }

@@ -120,4 +120,8 @@ impl ListenerHooks for Features {
     fn listener_problems(daemon: &DaemonHandle) -> Vec<Problem> {
         daemon.https().iter().flat_map(|https| https.problems()).map(Problem::from).collect()
     }
+
+    fn serves_https(daemon: &DaemonHandle) -> bool {
+        daemon.https().is_some_and(|https| !https.report().labels.is_empty())
+    }
 }

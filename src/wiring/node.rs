@@ -1,11 +1,12 @@
 //! The events of a node that features follow.
 
 use crate::{
-    features::services,
+    features::{services, sites::node::SiteHooks},
     governance::Governance,
     hooks::{Extensions, Features},
     id::Id,
     node::{Node, hooks::NodeHooks},
+    page::{Page, change::Change},
     store::Store,
 };
 
@@ -34,5 +35,15 @@ impl NodeHooks for Features {
 
     fn clock_jumped(node: &Node) {
         node.agent_state().wake();
+    }
+
+    fn apply_own_changes(node: &Node, page: &Id, changes: Vec<Change>) -> Result<(), String> {
+        node.apply_updates(page, changes).map(drop).map_err(|refusal| refusal.to_string())
+    }
+}
+
+impl SiteHooks for Features {
+    fn serves_publicly(node: &Node, page: &Page) -> bool {
+        node.serves_publicly(page)
     }
 }

@@ -68,4 +68,8 @@ impl PeerHooks for Features {
     fn read_piece(node: &Node, root: Id, size: u32) -> Option<Vec<u8>> {
         node.read_site_part(&sites::Part { root, size })
     }
+
+    fn keeps_content(node: &Node, page: &Id) -> bool {
+        node.keeps().is_ok_and(|keeps| keeps.contains_key(page))
+    }
 }

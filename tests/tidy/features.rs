@@ -58,7 +58,7 @@ pub fn check(sources: &[Source], data_users: &[&str]) -> Vec<String> {
 }
 
 /// The place in [`ORDER`] of the feature that a path leads into.
-fn feature(path: &[String]) -> Option<usize> {
+pub fn feature(path: &[String]) -> Option<usize> {
     let name = path.get(1).filter(|_| path[0] == "features")?;
     let place = ORDER.iter().position(|feature| feature == name);
     Some(place.unwrap_or_else(|| panic!("list the feature `{name}` in ORDER")))

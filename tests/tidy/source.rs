@@ -191,7 +191,7 @@ pub fn is_at(tokens: &[Token<'_>], at: usize, words: &[&str]) -> bool {
 }
 
 /// Where the item that starts at `at` ends: behind its `;` or its last closing brace.
-fn item_end(tokens: &[Token<'_>], at: usize) -> usize {
+pub fn item_end(tokens: &[Token<'_>], at: usize) -> usize {
     let mut depth = 0usize;
     let mut in_use = false;
     for (i, token) in tokens.iter().enumerate().skip(at) {

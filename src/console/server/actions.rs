@@ -5,13 +5,13 @@ mod machines;
 mod membership;
 mod names;
 mod people;
-mod record_fields;
-mod records;
+pub(crate) mod record_fields;
+pub(crate) mod records;
 pub mod recovery;
 mod requests;
 mod start;
 mod undo;
-mod uploads;
+pub(crate) mod uploads;
 mod votes;
 
 use super::{
@@ -26,7 +26,6 @@ const PARTS: &[fn(&mut Submission<'_>) -> Parsed] = &[
     machines::parse,
     names::parse,
     records::parse,
-    uploads::parse,
     people::parse,
     membership::parse,
     start::parse,
@@ -36,7 +35,6 @@ const PARTS: &[fn(&mut Submission<'_>) -> Parsed] = &[
     votes::parse,
     undo::parse,
     dismissed::parse,
-    Features::parse_action,
 ];
 
 /// Checks a form, writes its equivalent command, and returns its action. It changes nothing yet.
@@ -46,7 +44,8 @@ const PARTS: &[fn(&mut Submission<'_>) -> Parsed] = &[
 pub fn parse(form: &mut Submission<'_>, keys: &[OwnKey]) -> Result<Action, Refusal> {
     let unknown =
         Refusal::new(format!("the console has no action `{}`. Reload the page", form.get("act")));
-    let action = PARTS.iter().find_map(|part| part(form).transpose()).ok_or(unknown)??;
+    let mut parts = PARTS.iter().chain(Features::ACTIONS);
+    let action = parts.find_map(|part| part(form).transpose()).ok_or(unknown)??;
     // Checked here, because some actions change something before they sign.
     let encrypted = keys.iter().find(|own| own.locked && own.name == form.get("as"));
     if let (Some(own), None) = (encrypted, form.passphrase()) {

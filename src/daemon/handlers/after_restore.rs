@@ -8,7 +8,7 @@ use crate::{
         files::{OldMachine, SYSTEM_RECORD},
         problem::{Problem, ProblemKind, Remedy, RestoreStep},
     },
-    daemon::handle::DaemonHandle,
+    daemon::handle::ListenerHooks,
     governance::{Governance, presence::Presence, statement::Statement},
     hooks::Features,
     key::PublicKey,
@@ -59,8 +59,7 @@ pub(super) fn steps(api: Api<'_>, old: &OldMachine) -> Vec<Problem> {
     if old.was_nameserver && !Path::new(SYSTEM_RECORD).exists() {
         steps.push(problem(RestoreStep::NoNameserver, Remedy::EnableNameserver));
     }
-    let https = api.daemon.and_then(DaemonHandle::https);
-    if old.had_https && https.is_none_or(|https| https.report().labels.is_empty()) {
+    if old.had_https && !api.daemon.is_some_and(Features::serves_https) {
         steps.push(problem(RestoreStep::NoHttps, Remedy::EnableHttps));
     }
     steps

@@ -10,12 +10,14 @@ use crate::{
     },
     daemon::follower::evidence,
     governance::{Governance, State},
+    hooks::Features,
     id::Id,
     limits::OPEN_OPERATIONS_DEFAULT,
     node::{
         Node,
         addresses::{self, OutdatedName},
         follower,
+        hooks::NodeHooks,
         name_keys::NameKey,
         sentence,
     },
@@ -144,7 +146,7 @@ fn empty(node: &Node, key: &NameKey) -> Result<(), Failure> {
     let names: Vec<Name> = owners.filter_map(|(owner, _)| owner.at(key.name()).ok()).collect();
     for part in names.chunks(OPEN_OPERATIONS_DEFAULT as usize) {
         let changes = part.iter().cloned().map(Change::DeleteName).collect();
-        node.apply_updates(&key.page(), changes).map_err(|refusal| {
+        Features::apply_own_changes(node, &key.page(), changes).map_err(|refusal| {
             Failure::refused(format!(
                 "{} is not released, because its records cannot be deleted\n{refusal}",
                 key.name()

@@ -7,14 +7,7 @@ use super::{
     limits::{AGENT_NAME_CHARS_MAX, AGENTS_MAX, MESSAGE_TEXT_BYTES_MAX},
     rows::{AgentRefusal, SenderRefusal},
 };
-use crate::{
-    os::confinement::{Gap, REFUSAL},
-    text::{
-        advice::{Advice, advice, display_advice},
-        hooks::Consequences,
-        shell_word::typed,
-    },
-};
+use crate::text::{hooks::Consequences, shell_word::typed};
 
 #[rustfmt::skip]
 pub(crate) const FILE_LOSSES: Consequences = &[
@@ -129,62 +122,5 @@ impl Display for SenderRefusal {
                 "the agent takes tasks only from senders that its owner has chosen"
             }
         })
-    }
-}
-
-display_advice!(Gap);
-
-/// The access that tasks have although confinement should prevent it, with cause and remedy.
-impl Gap {
-    pub(crate) fn advice(&self) -> Advice {
-        let signals = |can_signal: bool| if can_signal { "signal the daemon, " } else { "" };
-        match *self {
-            Gap::Landlock { is_forbidden } => advice!(
-                "agents' tasks can read and change all files of the daemon's user, including keys";
-                "{}", if is_forbidden {
-                    "The service or container forbids Landlock. Install the djdns.service of this version, or allow the \
-                     landlock_* system calls"
-                } else {
-                    "This kernel has no Landlock. It needs Linux 5.13 or newer, with landlock in the boot option lsm="
-                }
-            ),
-            Gap::Filter { can_signal } => advice!(
-                "agents' tasks can use the control socket and stop the daemon, and --no-network has no effect";
-                "They can also {}change the modes and times of files, and connect to the daemon's ports\n\
-                 seccomp filters are not available. They need x86-64 or 64-bit ARM, and a service or container \
-                 that allows the seccomp system call", signals(can_signal)
-            ),
-            Gap::Supervision { can_signal } => advice!(
-                "agents' tasks can {}change modes and times of files, and use the daemon's ports", signals(can_signal);
-                "djdns cannot supervise their system calls. That needs Linux 5.6, kernel.yama.ptrace_scope below 2, \
-                 and no other seccomp supervisor"
-            ),
-            Gap::Connections => advice!(
-                "agents' tasks can connect to the daemon's TCP ports, unless they have --no-network";
-                "The service or container forbids the system call pidfd_getfd"
-            ),
-            Gap::System => advice!("the tasks of this node's agents fail"; "{REFUSAL}"),
-        }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn warnings_name_only_what_is_missing() {
-        for (gap, expect) in [
-            (Gap::Landlock { is_forbidden: false }, "Linux 5.13"),
-            (Gap::Landlock { is_forbidden: true }, "djdns.service"),
-            (Gap::Filter { can_signal: true }, "control socket"),
-            (Gap::Supervision { can_signal: true }, "signal the daemon"),
-            (Gap::Connections, "pidfd_getfd"),
-        ] {
-            let warning = gap.to_string();
-            assert!(warning.contains(expect), "{warning}");
-            assert!(warning.lines().next().unwrap().len() <= 100, "{warning}");
-        }
-        assert!(!Gap::Supervision { can_signal: false }.to_string().contains("signal"));
     }
 }

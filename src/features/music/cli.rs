@@ -20,8 +20,9 @@ use crate::{
         output,
         propose::{Casting, batch},
     },
-    client::{ClientError, Result},
+    client::{Client, ClientError, Result},
     daemon::certificate::machine_addresses,
+    hooks::Features,
     util::plural::agree,
 };
 
@@ -291,9 +292,14 @@ struct PlayerJson {
     gateway: Option<String>,
 }
 
+/// What `djdns track player` needs from later features. Implemented by [`Features`].
+pub(crate) trait PlayerHooks {
+    /// The URL at which this node serves players on the internet, if it does.
+    fn public_server(client: &mut Client) -> Result<Option<String>>;
+}
+
 fn player(context: &mut Context) -> Result<()> {
-    let scope = if context.daemon_runs()? { context.gateway_scope()? } else { None };
-    let gateway = scope.map(|scope| format!("https://{}", scope.domain.to_host()));
+    let gateway = if context.daemon_runs()? { Features::public_server(context)? } else { None };
     let PlayerLogin { address, user, password } = context.music_player()?;
     let url = |address: SocketAddr| format!("http://{address}");
     let servers: Vec<String> = address.into_iter().flat_map(for_other_devices).map(url).collect();

@@ -18,6 +18,7 @@ use crate::{
 use player::{Song, clock, cover};
 
 pub(crate) mod player;
+pub(crate) mod server;
 
 /// Albums in one view (choice: some screens of covers).
 const ALBUMS_SHOWN: usize = 60;

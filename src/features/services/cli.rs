@@ -5,7 +5,7 @@ use serde::Serialize;
 
 use super::{
     api::{ShareError, refuse_own_port},
-    client::{ShareChange, ShareOptions, SharedService},
+    client::{ShareChange, ShareOptions, SharedService, forward::ServiceHooks},
     share::{self, AdmittedGateway, Proxy},
     text::visit::{TAKEN_FOR_LOCAL, skips_login},
     url::ServiceUrl,
@@ -21,6 +21,7 @@ use crate::{
         table::{self, Table},
     },
     client::{ClientError, Name, Result},
+    hooks::Features,
     text::{bare, shell_word::typed_page},
 };
 
@@ -233,7 +234,7 @@ impl Share {
             None => {}
         }
         for origin in self.allow_origin.iter().map(Name::to_host) {
-            if !context.web_links()?.iter().any(|link| link.host == origin) {
+            if !Features::is_web_host(context, &origin)? {
                 context
                     .note(format!("note: the allowed origin {origin} is no site or service yet"));
             }

@@ -18,12 +18,19 @@ use crate::{
     api::request::Failure,
     features::music::node::Listing,
     governance::{Governance, State, operation::Register},
+    hooks::Features,
     id::Id,
     node::{Node, sentence},
-    page::{codec, name::Owner, rdata::SiteRecord, record::RecordType},
+    page::{Page, codec, name::Owner, rdata::SiteRecord, record::RecordType},
     time::Timestamp,
     util::mutex::lock,
 };
+
+/// What sites need from later features. Implemented by [`Features`].
+pub(crate) trait SiteHooks {
+    /// Whether the node serves a page to the public. Its sites then have to be here while their publishers are away.
+    fn serves_publicly(node: &Node, page: &Page) -> bool;
+}
 
 /// A node's state of sites.
 #[derive(Default)]
@@ -140,7 +147,7 @@ impl Node {
         let mut all = Vec::new();
         for page in &listing {
             // The user's choice can change while the page stays the same.
-            let is_hosted = self.is_hosted(page) || self.serves_publicly(page.page());
+            let is_hosted = self.is_hosted(page) || Features::serves_publicly(self, page.page());
             let listed = pages.get(&page.page().id()).into_iter().flat_map(|sites| &sites.listed);
             all.extend(listed.map(|one| Listed { is_hosted, ..one.clone() }));
         }

@@ -3,9 +3,8 @@
 use std::net::{IpAddr, SocketAddr};
 
 use crate::{
-    client::{Client, Id, Name, RecordType},
+    client::{Name, RecordType},
     console::{
-        bare,
         records::{self, Kind},
         server::submission::{AtField, Refusal, Submission},
     },
@@ -167,24 +166,6 @@ pub fn check_free_for(rtype: RecordType, sets: &[RecordSet], name: &str) -> Resu
         _ => return Ok(()),
     };
     Err(format!("the name {name} {problem}. Choose another name, or remove this name first"))
-}
-
-/// Checks that a name can become a site or an app, and that this machine finds the name in this page.
-pub fn check_web_name(
-    client: &mut Client,
-    page: &str,
-    name: &Name,
-    rtype: RecordType,
-) -> Result<(), Refusal> {
-    let (place, name) = (client.site_place(name).at("owner")?, name.to_string());
-    if Id::from_hex(page).is_some_and(|page| page != place.page) {
-        let elsewhere = format!(
-            "on this machine, {} belongs to another page. Choose another name, or trust this page first",
-            bare(&name)
-        );
-        return Err(Refusal::at("owner", elsewhere));
-    }
-    check_free_for(rtype, &place.sets, bare(&name)).at("owner")
 }
 
 #[cfg(test)]

@@ -5,7 +5,7 @@ use std::cell::Cell;
 use super::record_fields;
 use crate::{
     client::{
-        Client, ClientError, Name, RecordType, ShareOptions,
+        Client, ClientError, Name, RecordType,
         propose::{
             edit::Submitted,
             entry::{self, Sets},
@@ -14,10 +14,12 @@ use crate::{
     console::{
         records::Kind,
         server::{
+            hooks::ServerHooks,
             outcome,
             submission::{AtField, Parsed, Refusal, Submission, action},
         },
     },
+    hooks::Features,
     page::{
         entry::{EntryRefusal, Rdata, RecordSets},
         name::Owner,
@@ -29,13 +31,22 @@ use crate::{
 
 pub fn parse(form: &mut Submission<'_>) -> Parsed {
     let run = match form.get("act") {
-        "add-record" if form.get("kind") == Kind::Service.word() => share,
+        // A feature shares the app.
+        "add-record" if form.get("kind") == Kind::Service.word() => return Ok(None),
         "add-record" => add,
         "change-record" => change,
         "remove-record" => remove,
         "remove-name" => remove_name,
         _ => return Ok(None),
     };
+    action_on_name(form, run)
+}
+
+/// Accepts a form that is about one name of a page.
+pub(crate) fn action_on_name(
+    form: &mut Submission<'_>,
+    run: fn(&mut Client, &mut Submission<'_>, &Target) -> Result<String, Refusal>,
+) -> Parsed {
     let page = form.page()?;
     action(move |client, form| {
         let origin = client.page_name(&page)?;
@@ -46,13 +57,13 @@ pub fn parse(form: &mut Submission<'_>) -> Parsed {
 }
 
 /// The name that a form is about.
-struct Target {
+pub(crate) struct Target {
     /// The page as the form names it.
-    page: String,
-    origin: Name,
-    owner: Owner,
+    pub page: String,
+    pub origin: Name,
+    pub owner: Owner,
     /// The full name, for messages.
-    name: String,
+    pub name: String,
 }
 
 /// A record from the fields of a form.
@@ -185,33 +196,11 @@ fn remove_name(
 
 /// Stops sharing the app of a name that is to be removed. Returns a line that says so, if this machine shared it.
 fn stop_sharing(client: &mut Client, target: &Target) -> &'static str {
-    let options = ShareOptions { no_propose: true, ..ShareOptions::default() };
-    match target.owner.at(&target.origin).map(|name| client.unshare(&name, &options)) {
-        Ok(Ok(_)) => "\nThis machine no longer shares the app.",
-        _ => "",
+    let name = target.owner.at(&target.origin);
+    match name.is_ok_and(|name| Features::stop_sharing(client, &name)) {
+        true => "\nThis machine no longer shares the app.",
+        false => "",
     }
-}
-
-fn share(
-    client: &mut Client,
-    form: &mut Submission<'_>,
-    target: &Target,
-) -> Result<String, Refusal> {
-    let port = record_fields::number(form, "port", 1)?;
-    let name = target.owner.at(&target.origin).at("owner")?;
-    form.command.arguments(&["share", &port.to_string()]).option("at", &target.name);
-    record_fields::check_web_name(client, &target.page, &name, RecordType::SERVICE)?;
-    let options = ShareOptions { propose: form.propose_options(), ..ShareOptions::default() };
-    let shared =
-        client.share(port, &name, &options).map_err(|error| Refusal::from(error).or_at("port"))?;
-    let result = match &shared.proposal {
-        Some(proposal) => outcome::proposed(client, &target.page, proposal.id),
-        None => format!("{} now leads to port {port} of this machine.", target.name),
-    };
-    if !shared.service.is_listening {
-        client.warn(format!("no app listens on port {port}. Start the app, or add the name again with the right port."));
-    }
-    Ok(result)
 }
 
 /// The record that the form showed.

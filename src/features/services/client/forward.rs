@@ -26,6 +26,7 @@ use crate::{
             SERVICE_PIPES_MAX,
         },
     },
+    hooks::Features,
     http::{
         Http, Serving,
         accept::{self, Connections, Server},
@@ -56,6 +57,15 @@ impl Forwarding {
     }
 }
 
+/// What services need from later features. Implemented by [`Features`].
+pub(crate) trait ServiceHooks {
+    /// Whether a stored page lists a name as a service.
+    fn is_service(client: &mut Client, name: &Name) -> Result<bool>;
+
+    /// Whether a stored page lists a host name as a site or a service.
+    fn is_web_host(client: &mut Client, host: &str) -> Result<bool>;
+}
+
 impl Client {
     /// Offers the service of a name on a loopback port, or on any free port for 0. The port admits only the programs of this
     /// user, and no connection that begins as a browser's does: with HTTP/1, TLS or WebRTC.
@@ -64,7 +74,7 @@ impl Client {
     /// If no daemon runs, the name is no service, the port is taken, or the system does not tell the user of a connection.
     pub fn forward(&mut self, name: &Name, port: u16) -> Result<Forwarding> {
         self.require_daemon()?;
-        if !self.web_links()?.iter().any(|link| link.is_service && link.host == name.to_host()) {
+        if !Features::is_service(self, name)? {
             // This fetches a missing page, or says what is wrong with the name.
             self.pipe(name)?;
         }
