@@ -4,10 +4,7 @@
 
 use std::{collections::VecDeque, sync::Mutex};
 
-use crate::{
-    api::report::day::{HourReport, Latency},
-    util::mutex::lock,
-};
+use crate::{api::report::day::HourReport, util::mutex::lock};
 
 pub(super) const HOUR: u64 = 3600;
 /// Hours that are kept.
@@ -35,6 +32,7 @@ impl Hours {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::api::report::day::Latency;
 
     #[test]
     fn a_day_has_the_queries_of_its_hours() {

@@ -5,8 +5,12 @@
 //!
 //! The node still takes presences, so that participants can name a node.
 
-use std::collections::{BTreeMap, BTreeSet};
+mod uncompared;
 
+use std::collections::BTreeSet;
+
+use self::uncompared::Pages;
+pub(crate) use self::uncompared::Uncompared;
 use super::{Node, State, sentence};
 use crate::{
     api::{
@@ -21,17 +25,6 @@ use crate::{
     sync::Book,
     time::Timestamp,
 };
-
-/// Pages, each with the peers that have fetched it from this node meanwhile. Such a peer knows nothing more.
-type Pages = BTreeMap<Id, BTreeSet<PublicKey>>;
-
-/// The pages that have not been compared with a peer since a restore or a loss.
-#[derive(Debug, Default)]
-pub(crate) struct Uncompared {
-    pages: Pages,
-    /// False only if this node is known never to have had a peer.
-    has_had_peer: bool,
-}
 
 impl Node {
     /// Reads the stored pages of this state. In a copy of a data directory, all pages enter it.

@@ -6,14 +6,16 @@
 //!
 //! A page that is too large for this machine is kept in the same way, but is never fetched again.
 
+mod page;
+
 use std::{collections::BTreeMap, sync::Arc};
 
+pub use self::page::{Damage, is_prefix};
 use super::{Node, NodeNotice, Reopening, log::replay::WholeRefusal, memory::TooLarge};
 use crate::{
     api::{
-        page::{Condition, PageDamage, PageRow},
+        page::PageDamage,
         problem::{LogDamage, Problem, ProblemKind},
-        report::{PageSummary, UNKNOWN_NAME},
         request::PageSelector,
     },
     dns::{Lacking, Trouble},
@@ -21,55 +23,6 @@ use crate::{
     page::{genesis::Genesis, name::Name},
     store::{FaultKind, FileHeadFault, StoreError},
 };
-
-/// A damaged page, and what is wrong with it.
-#[derive(Clone)]
-pub struct Damage {
-    pub page: Id,
-    pub name: Option<Name>,
-    demonstration: bool,
-    is_repairable: bool,
-    what: PageDamage,
-    /// The fault, its place, and what to do.
-    pub sentence: String,
-}
-
-impl Damage {
-    /// The page's row in the list of pages.
-    pub fn row(&self) -> PageRow {
-        let summary = PageSummary {
-            name: self.title(),
-            page_id: self.page.to_string(),
-            demonstration: self.demonstration,
-            ..PageSummary::default()
-        };
-        let condition = Condition { damage: Some(self.what.clone()), awaited_seal: None };
-        PageRow { summary, condition }
-    }
-
-    /// The fault, if the log may be replaced by a copy of the page from a peer or a bundle.
-    pub(super) fn repairable_fault(&self) -> Option<String> {
-        let PageDamage::Unreadable { fault } = &self.what else { return None };
-        self.is_repairable.then(|| fault.clone())
-    }
-
-    /// The page's name, if it is known.
-    pub fn title(&self) -> String {
-        self.name.as_ref().map_or_else(|| UNKNOWN_NAME.to_owned(), ToString::to_string)
-    }
-
-    /// Whether `selector` names this page.
-    pub fn is_meant(&self, selector: &PageSelector) -> bool {
-        let name = Name::parse(selector).ok();
-        is_prefix(selector) && self.page.has_hex_prefix(selector)
-            || name.is_some() && self.name == name
-    }
-}
-
-/// Whether the selector may be the start of a page id: six hexadecimal digits or more.
-pub fn is_prefix(selector: &PageSelector) -> bool {
-    selector.len() >= 6 && selector.bytes().all(|byte| byte.is_ascii_hexdigit())
-}
 
 /// The fault of a log and its place, in a few words that may follow "damaged".
 pub(super) fn fault_of(error: &Reopening) -> String {

@@ -6,10 +6,12 @@
 //! Only a peer's own response counts. Votes that a peer forwards do not show which votes of this node their signers hold.
 //! The responses are stored, so the peers need not be online together.
 
-use std::{collections::BTreeMap, path::Path, time::Duration};
+mod doubts;
 
-use serde::{Deserialize, Serialize};
+use std::{path::Path, time::Duration};
 
+pub(crate) use self::doubts::Recall;
+use self::doubts::decode;
 use super::{Node, State, key};
 use crate::{
     governance::{Governance, height::OpenHeight},
@@ -17,104 +19,13 @@ use crate::{
     key::RawKey,
     limits::{SEAL_AHEAD, SEAL_HEARING},
     os::{file_system, platform::Platform},
-    page::{Head, codec},
-    store::{Store, StoreError, files},
+    page::Head,
+    store::{StoreError, files},
     time::Timestamp,
 };
 
 /// The longest time between writing a journal and renaming it (choice: one sync of a slow disk).
 const WRITE_SECONDS_MAX: i64 = 1;
-
-/// When the file of the node key last changed, in seconds and nanoseconds. Only on Windows can a copy keep that time.
-type KeyStamp = (u64, u64);
-
-/// The pages on which the vote journal may be outdated.
-#[derive(Debug, Default, PartialEq, Eq)]
-pub(crate) struct Recall {
-    stamp: KeyStamp,
-    pages: BTreeMap<Id, Doubt>,
-}
-
-/// Why the journal of a page may be outdated, and what peers have shown since.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-struct Doubt {
-    /// True after `djdns restore`. Otherwise the directory only looks copied: it may have moved to
-    /// another disk, or changed its owner.
-    is_restored: bool,
-    /// When that was noticed.
-    since: Timestamp,
-    /// The open height about which peers last answered, or 0, and these peers.
-    height: u64,
-    answered: Vec<RawKey>,
-}
-
-impl Doubt {
-    /// Whether the height above this seal began after the restore, so that no vote on it is lost.
-    fn is_over(&self, head: &Head) -> bool {
-        let has_passed_height = self.height > 0 && head.height >= self.height;
-        // A seal may be dated ahead (S4).
-        let margin = if has_passed_height { Duration::ZERO } else { SEAL_AHEAD };
-        Timestamp(head.time) > self.since + margin
-    }
-
-    /// Whether the answer of one peer is enough, after the node has run for this long.
-    fn trusts_one_peer(&self, uptime: Duration) -> bool {
-        !self.is_restored && uptime >= SEAL_HEARING
-    }
-}
-
-impl Recall {
-    /// The state at a start. `stored` is none in a directory that never had this file, and empty
-    /// after `djdns restore`.
-    fn at_start(stored: Option<&[u8]>, stamp: KeyStamp, pages: &[Id], now: Timestamp) -> Recall {
-        let Some(stored) = stored else { return Recall { stamp, ..Recall::default() } };
-        let known = decode(stored);
-        let is_unchanged = known.as_ref().is_some_and(|(known, _)| *known == stamp);
-        let mut doubts: BTreeMap<Id, Doubt> = known.into_iter().flat_map(|(_, it)| it).collect();
-        for page in pages.iter().filter(|_| !is_unchanged) {
-            let is_restored =
-                stored.is_empty() || doubts.get(page).is_some_and(|it| it.is_restored);
-            doubts
-                .insert(*page, Doubt { is_restored, since: now, height: 0, answered: Vec::new() });
-        }
-        Recall { stamp, pages: doubts }
-    }
-
-    /// Doubts the journal of a page whose files were put back from a copy.
-    fn note_copied(&mut self, page: Id, now: Timestamp) {
-        let doubt = Doubt { is_restored: false, since: now, height: 0, answered: Vec::new() };
-        self.pages.entry(page).or_insert(doubt);
-    }
-
-    /// Doubts every journal on Windows, where old files can be copied back with all their timestamps. An earlier doubt
-    /// may be part of such a copy, so it starts again.
-    fn note_undetectable_copy(&mut self, platform: Platform, pages: &[Id], now: Timestamp) {
-        if platform == Platform::Windows {
-            self.pages.retain(|_, doubt| doubt.is_restored);
-            for page in pages {
-                self.note_copied(*page, now);
-            }
-        }
-    }
-
-    fn encode(&self) -> Vec<u8> {
-        let pages: Vec<(&Id, &Doubt)> = self.pages.iter().collect();
-        codec::encode(&(self.stamp, pages))
-    }
-
-    fn save(&self, store: &Store) {
-        // The node only waits longer for peers if this is lost.
-        if let Err(error) = store.save(files::RECALL, &self.encode()) {
-            tracing::info!(
-                "cannot save whether this node's record of its own votes is complete: {error}"
-            );
-        }
-    }
-}
-
-fn decode(stored: &[u8]) -> Option<(KeyStamp, Vec<(Id, Doubt)>)> {
-    codec::decode(stored, usize::MAX).ok()
-}
 
 /// Whether a file was written by a program that kept its old modification time, as `cp -a` and `rsync -a` do.
 fn is_copy(path: &Path) -> bool {
@@ -210,7 +121,7 @@ impl State {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
+    use super::{doubts::Doubt, *};
 
     const PAGE: Id = Id::from_bytes([7; 32]);
 

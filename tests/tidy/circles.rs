@@ -1,18 +1,18 @@
 //! Files that import each other in a circle cannot be understood one by one.
 //!
-//! An import leads to the file that defines the item, through every `pub use` on the way. Imports of tests do
+//! An import leads to the file that defines the item, through every `use` on the way. Imports of tests do
 //! not count, nor does a file's use of the modules below it.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{
     layers::as_core,
-    source::{Module, Named, Source, named, outside_tests, reexported},
+    source::{Module, Named, Source, imported, named, outside_tests, reexported},
 };
 
 type Imports = BTreeMap<Module, BTreeSet<Module>>;
 
-/// The re-exports of each file.
+/// The items of other files that each file offers.
 type Offered = BTreeMap<Module, Vec<Named>>;
 
 /// Refuses every circle.
@@ -39,16 +39,19 @@ pub fn check(sources: &[Source]) -> Vec<String> {
 /// The files that each file imports from.
 fn imports(sources: &[Source]) -> Imports {
     let modules: BTreeSet<Module> = sources.iter().map(Source::module).collect();
-    let offered_by =
-        |source: &Source| reexported(&source.tokens_outside_tests(), &source.module(), &modules);
-    let offered = BTreeMap::from_iter(sources.iter().map(|it| (it.module(), offered_by(it))));
-    let through_globs = expand_globs(&offered, sources);
+    let offered_by = |source: &Source| (source.module(), offered(source, sources, &modules));
+    let offered = Offered::from_iter(sources.iter().map(offered_by));
     let mut imports = Imports::new();
+
     for source in outside_tests(sources) {
         let here = source.module();
-        let all = named(&source.tokens_outside_tests(), &here, &modules);
-        let used = all.iter().filter(|named| !offered[&here].contains(named));
-        let targets = used.filter_map(|named| defining(&named.segments, &modules, &through_globs));
+        let tokens = source.tokens_outside_tests();
+
+        let reexports = reexported(&tokens, &here, &modules);
+        let mut used = named(&tokens, &here, &modules);
+        used.retain(|named| !reexports.contains(named));
+
+        let targets = used.iter().filter_map(|it| defining(&it.segments, &modules, &offered));
         let targets =
             targets.filter(|target| !as_core(target).is_empty() && !target.starts_with(&here));
         imports.entry(here.clone()).or_default().extend(targets);
@@ -56,32 +59,38 @@ fn imports(sources: &[Source]) -> Imports {
     imports
 }
 
-/// Adds the items that each `pub use module::*` stands for.
-fn expand_globs(offered: &Offered, sources: &[Source]) -> Offered {
-    const KINDS: [&str; 6] = ["struct", "enum", "trait", "type", "const", "fn"];
-    let mut expanded = offered.clone();
+/// The items of other files that can be named by this file's path.
+fn offered(source: &Source, sources: &[Source], modules: &BTreeSet<Module>) -> Vec<Named> {
+    let mut paths = imported(&source.tokens_outside_tests(), &source.module(), modules);
 
-    for (file, paths) in offered {
-        for glob in paths {
-            let [_, module @ .., last] = &glob.segments[..] else { continue };
-            let mut targets = sources.iter().filter(|_| last == "*");
-            let Some(target) = targets.find(|source| source.module() == module) else { continue };
-
-            let tokens = target.tokens_outside_tests();
-            for pair in tokens.windows(2).filter(|pair| KINDS.contains(&pair[0].text)) {
-                let mut item = glob.clone();
-                item.segments[module.len() + 1] = pair[1].text.to_owned();
-                expanded.entry(file.clone()).or_default().push(item);
-            }
+    for glob in paths.clone() {
+        let [_, module @ .., last] = &glob.segments[..] else { continue };
+        let targets = sources.iter().filter(|it| last == "*" && it.module() == module);
+        for name in targets.flat_map(defined) {
+            let mut item = glob.clone();
+            item.segments[module.len() + 1] = name;
+            paths.push(item);
         }
     }
-    expanded
+
+    // An import with the name of the file's own item is renamed with `as`.
+    let own = defined(source);
+    paths.retain(|path| path.segments.last().is_some_and(|name| !own.contains(name)));
+    paths
+}
+
+/// The names of the items that a file defines.
+fn defined(source: &Source) -> BTreeSet<String> {
+    const KINDS: [&str; 6] = ["struct", "enum", "trait", "type", "const", "fn"];
+    let tokens = source.tokens_outside_tests();
+    let items = tokens.windows(2).filter(|pair| KINDS.contains(&pair[0].text));
+    items.map(|pair| pair[1].text.to_owned()).collect()
 }
 
 /// The file that defines what a path names.
 fn defining(path: &[String], modules: &BTreeSet<Module>, offered: &Offered) -> Option<Module> {
     let mut path = path.to_vec();
-    // Each step follows one `pub use`; a real chain is much shorter.
+    // Each step follows one `use`; a real chain is much shorter.
     for _ in 0..8 {
         let ("crate", inside) = path.split_first().map(|(first, rest)| (first.as_str(), rest))?
         else {
@@ -145,6 +154,9 @@ mod tests {
         // Through the re-export of the file above.
         let d = ("src/x/d.rs", "use super::A;");
         check_files(&[root, a, b, c, d], &["x::a, x::b, x::c, x::d"]);
+        // Through a private import of the file above.
+        let c_by_root = ("src/x/c.rs", "use super::D;");
+        check_files(&[root, a, b, c_by_root, d], &["x::a, x::b, x::c, x::d"]);
         let d = ("src/x/d.rs", "#[cfg(test)] mod tests { use crate::x::a::A; }");
         check_files(&[root, a, b, c, d], &[]);
     }

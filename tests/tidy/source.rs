@@ -261,10 +261,25 @@ pub fn named(tokens: &[Token<'_>], here: &Module, modules: &BTreeSet<Module>) ->
 
 /// Those of [`named`] that a file offers under its own path, by `pub use` or `pub(crate) use`.
 pub fn reexported(tokens: &[Token<'_>], here: &Module, modules: &BTreeSet<Module>) -> Vec<Named> {
+    use_paths(tokens, here, modules, |before| ["pub", ")"].contains(&before))
+}
+
+/// Those of [`named`] that stand in any `use`. The modules below the file can name them by the file's path.
+pub fn imported(tokens: &[Token<'_>], here: &Module, modules: &BTreeSet<Module>) -> Vec<Named> {
+    use_paths(tokens, here, modules, |_| true)
+}
+
+/// The paths of each `use` that follows a word which `may_follow` accepts.
+fn use_paths(
+    tokens: &[Token<'_>],
+    here: &Module,
+    modules: &BTreeSet<Module>,
+    may_follow: fn(&str) -> bool,
+) -> Vec<Named> {
     let mut found = Vec::new();
     walk(tokens, |inside, at| {
         let before = at.checked_sub(1).map_or("", |i| tokens[i].text);
-        if tokens[at].text != "use" || !["pub", ")"].contains(&before) {
+        if tokens[at].text != "use" || is_at(tokens, at + 1, &["<"]) || !may_follow(before) {
             return at + 1;
         }
         let mut leaves = Vec::new();

@@ -1,0 +1,60 @@
+//! What is known about a page whose log gives no state.
+
+use crate::{
+    api::{
+        page::{Condition, PageDamage, PageRow},
+        report::{PageSummary, UNKNOWN_NAME},
+        request::PageSelector,
+    },
+    id::Id,
+    page::name::Name,
+};
+
+/// A damaged page, and what is wrong with it.
+#[derive(Clone)]
+pub struct Damage {
+    pub page: Id,
+    pub name: Option<Name>,
+    pub(super) demonstration: bool,
+    pub(super) is_repairable: bool,
+    pub(super) what: PageDamage,
+    /// The fault, its place, and what to do.
+    pub sentence: String,
+}
+
+impl Damage {
+    /// The page's row in the list of pages.
+    pub fn row(&self) -> PageRow {
+        let summary = PageSummary {
+            name: self.title(),
+            page_id: self.page.to_string(),
+            demonstration: self.demonstration,
+            ..PageSummary::default()
+        };
+        let condition = Condition { damage: Some(self.what.clone()), awaited_seal: None };
+        PageRow { summary, condition }
+    }
+
+    /// The fault, if the log may be replaced by a copy of the page from a peer or a bundle.
+    pub(in crate::node) fn repairable_fault(&self) -> Option<String> {
+        let PageDamage::Unreadable { fault } = &self.what else { return None };
+        self.is_repairable.then(|| fault.clone())
+    }
+
+    /// The page's name, if it is known.
+    pub fn title(&self) -> String {
+        self.name.as_ref().map_or_else(|| UNKNOWN_NAME.to_owned(), ToString::to_string)
+    }
+
+    /// Whether `selector` names this page.
+    pub fn is_meant(&self, selector: &PageSelector) -> bool {
+        let name = Name::parse(selector).ok();
+        is_prefix(selector) && self.page.has_hex_prefix(selector)
+            || name.is_some() && self.name == name
+    }
+}
+
+/// Whether the selector may be the start of a page id: six hexadecimal digits or more.
+pub fn is_prefix(selector: &PageSelector) -> bool {
+    selector.len() >= 6 && selector.bytes().all(|byte| byte.is_ascii_hexdigit())
+}
