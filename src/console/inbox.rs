@@ -147,7 +147,7 @@ fn of_page(console: &mut Console<'_>, waiting: &Waiting<'_>) -> Markup {
     html! {
         section .stack id={ "waiting-" (page.page_id.short()) } {
             h2 { a .page-name href=(link("page", &[("id", &id)])) { (plain(bare(&page.name.to_string()))) } }
-            (super::proposals::requests_link(&id, &page.petitions))
+            (proposals::requests_link(&id, &page.petitions))
             (proposals::cards(console, place, items))
             @if *more > 0 { p .dim { (number(*more)) " more will appear as you decide." } }
         }

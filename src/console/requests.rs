@@ -5,7 +5,7 @@ use maud::{Markup, html};
 use super::{
     Console, Fields, View,
     form::Input,
-    markup::{Tone, badge, bare, counted, link, number, plain},
+    markup::{Tone, badge, bare, counted, number, plain},
     proposals::{Voice, contents, details, hidden},
     ui::{Icon, back_link, command, empty, field, icon, page_header},
 };

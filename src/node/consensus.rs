@@ -9,7 +9,7 @@ use super::{
     flow,
     log::replay::{Cause, Note},
     sentence,
-    state::Stored,
+    state::CarriedFile,
 };
 use crate::{
     api::{
@@ -303,13 +303,13 @@ impl Node {
 
     /// Opens the height of a page if messages about it were stored before the start.
     fn resume_height(&self, state: &mut State, id: &Id) {
-        let unread = state.pages.get(id).filter(|entry| entry.carried == Stored::Unread);
+        let unread = state.pages.get(id).filter(|entry| entry.carried == CarriedFile::Unread);
         let Some(page) = unread.and_then(|entry| entry.governance.clone()) else { return };
         if self.store.page_file(id, PageFile::Carried).is_some() {
             state.of(id).height = self.take_height(state, &page);
         }
-        if state.of(id).carried == Stored::Unread {
-            state.of(id).carried = Stored::Nothing;
+        if state.of(id).carried == CarriedFile::Unread {
+            state.of(id).carried = CarriedFile::Nothing;
         }
     }
 

@@ -8,7 +8,7 @@
 
 mod doubts;
 
-use std::{path::Path, time::Duration};
+use std::path::Path;
 
 pub(crate) use self::doubts::Recall;
 use self::doubts::decode;
@@ -17,11 +17,8 @@ use crate::{
     governance::{Governance, height::OpenHeight},
     id::Id,
     key::RawKey,
-    limits::{SEAL_AHEAD, SEAL_HEARING},
     os::{file_system, platform::Platform},
-    page::Head,
     store::{StoreError, files},
-    time::Timestamp,
 };
 
 /// The longest time between writing a journal and renaming it (choice: one sync of a slow disk).
@@ -121,7 +118,14 @@ impl State {
 
 #[cfg(test)]
 mod tests {
+    use std::time::Duration;
+
     use super::{doubts::Doubt, *};
+    use crate::{
+        limits::{SEAL_AHEAD, SEAL_HEARING},
+        page::Head,
+        time::Timestamp,
+    };
 
     const PAGE: Id = Id::from_bytes([7; 32]);
 

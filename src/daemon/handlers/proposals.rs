@@ -43,7 +43,7 @@ pub(super) fn handle(api: Api<'_>, request: ProposalRequest) -> Result<ProposalA
         ProposalRequest::Petitions { page, all } => {
             let page = node.select(&page)?;
             let mut list = petitions::list(node, &page, all, now)?;
-            super::links::check_requests(api, &page, &mut list.petitions);
+            super::link_checks::check_requests(api, &page, &mut list.petitions);
             ProposalAnswer::Petitions(list)
         }
         ProposalRequest::DraftRequest { page, author, owners } => {

@@ -19,7 +19,7 @@ use super::{
     batch::FIRST,
     entry_version,
     hooks::ReviewHooks,
-    link_checks, links, operations,
+    link_checks, operations,
     petition_changes::{self, Stored},
     petitions,
 };

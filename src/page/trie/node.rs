@@ -43,11 +43,11 @@ pub struct KeyOffset {
 pub struct Branch {
     hash: Id,
     /// The leaves below it, and the bytes of their values.
-    size: Size,
+    pub size: Size,
     /// Bit n is set when there is a child for nibble n.
-    mask: u16,
+    pub mask: u16,
     /// The children that exist, in the order of their nibbles.
-    children: Vec<Arc<Node>>,
+    pub children: Vec<Arc<Node>>,
 }
 
 /// The size of a subtree.
@@ -169,7 +169,7 @@ impl Branch {
         Branch { hash, size, mask, children }
     }
 
-    fn refresh(&mut self) {
+    pub fn refresh(&mut self) {
         self.hash = node_hash(self.mask, self.children.iter().map(|child| child.hash()));
         self.size = self.children.iter().map(|child| child.size()).sum();
     }

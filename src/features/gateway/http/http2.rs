@@ -15,11 +15,10 @@ use std::{
 
 use bytes::Bytes;
 use data_encoding::BASE64;
-use futures_util::{future::BoxFuture, stream};
-use http_body_util::BodyExt;
+use futures_util::future::BoxFuture;
 use hyper::{
     Method, Request, Response, StatusCode, Uri,
-    body::{Body as _, Frame, Incoming, SizeHint},
+    body::{Frame, Incoming, SizeHint},
     ext::Protocol,
     header::{self, HeaderValue},
     http::request,

@@ -7,7 +7,6 @@ use std::{
     task::{Context, Poll, ready},
 };
 
-use http_body_util::BodyExt;
 use hyper::{
     Response, StatusCode,
     body::{Body, Bytes, Frame, SizeHint},

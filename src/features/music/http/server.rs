@@ -11,6 +11,7 @@ use std::{
     sync::Arc,
 };
 
+use http_body_util::BodyExt;
 use hyper::{
     Method, Request, StatusCode,
     body::{Bytes, Incoming},
