@@ -30,10 +30,9 @@ use crate::{
     dns::{
         Answer, Forward, QueryObserver, Rcode, Resolver, Upstream, View,
         encrypted::DOH_PATH,
-        follow,
+        follow::{self, PageSource},
         forward::{dnssec::Chain, pool::Server},
         query_name::QueryName,
-        recursion::PageSource,
         service::Wanted,
         transfer::secondary::SecondaryState,
     },

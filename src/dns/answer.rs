@@ -3,8 +3,9 @@
 //! An answer borrows the record sets of the view. `lookup` makes it, [`super::wire`] writes it as a
 //! message, and [`super::face`] passes it to hickory-server.
 
-use std::{borrow::Cow, fmt};
+use std::borrow::Cow;
 
+pub use super::rcode::Rcode;
 use super::{
     packed_name::{Prebuilt, Record, push_record, records},
     query::Query,
@@ -64,48 +65,6 @@ pub struct Part<'v> {
     pub records: Cow<'v, [u8]>,
     /// Upper limit for the TTLs, in seconds.
     pub ttl_max: u32,
-}
-
-/// A response code, extended ones included (RFC 6895 section 2.3).
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Default, PartialOrd, Ord, Hash)]
-pub struct Rcode(pub u16);
-
-impl Rcode {
-    pub const NOERROR: Rcode = Rcode(0);
-    pub const FORMERR: Rcode = Rcode(1);
-    pub const SERVFAIL: Rcode = Rcode(2);
-    pub const NXDOMAIN: Rcode = Rcode(3);
-    pub const NOTIMP: Rcode = Rcode(4);
-    pub const REFUSED: Rcode = Rcode(5);
-    /// A DNAME makes a name that is too long (RFC 6672 section 2.2).
-    pub const YXDOMAIN: Rcode = Rcode(6);
-    /// This server is not authoritative for the zone, or a signature is wrong (RFC 8945 section 5.2).
-    pub const NOTAUTH: Rcode = Rcode(9);
-    pub const BADVERS: Rcode = Rcode(16);
-    /// The server cookie is invalid (RFC 7873 section 8).
-    pub const BADCOOKIE: Rcode = Rcode(23);
-}
-
-/// The mnemonic of RFC 6895 section 2.3.
-impl fmt::Display for Rcode {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match *self {
-            Rcode::NOERROR => "NOERROR",
-            Rcode::FORMERR => "FORMERR",
-            Rcode::SERVFAIL => "SERVFAIL",
-            Rcode::NXDOMAIN => "NXDOMAIN",
-            Rcode::NOTIMP => "NOTIMP",
-            Rcode::REFUSED => "REFUSED",
-            Rcode::YXDOMAIN => "YXDOMAIN",
-            Rcode(7) => "YXRRSET",
-            Rcode(8) => "NXRRSET",
-            Rcode::NOTAUTH => "NOTAUTH",
-            Rcode(10) => "NOTZONE",
-            Rcode::BADVERS => "BADVERS",
-            Rcode::BADCOOKIE => "BADCOOKIE",
-            Rcode(other) => return write!(f, "RCODE{other}"),
-        })
-    }
 }
 
 /// An extended error: a code and a text (RFC 8914).

@@ -4,17 +4,20 @@
 //! are replaced by the page's records, since an upstream resolver is not authoritative for pages or special
 //! names.
 
+mod recursion;
+
 use std::{iter::successors, pin::Pin};
 
 use tokio::time::{sleep, timeout_at};
 
+pub(crate) use self::recursion::PageSource;
+use self::recursion::Recursion;
 use super::{
     Answer, Rcode, Resolver, View, Wanted,
     answer::{EDE_NO_REACHABLE_AUTHORITY, EDE_OTHER, Part},
     lookup::CIRCLE,
     query_name::QueryName,
-    recursion::{self, PageSource, Recursion},
-    referral::Referral,
+    referral::{Referral, alias},
 };
 use crate::{limits::CNAME_CHAIN_MAX, page::record::RecordType};
 
@@ -68,7 +71,7 @@ pub(crate) fn follow<'a, 'v: 'a>(
 }
 
 /// Does the same as [`follow`] within the limits of a running query.
-pub(super) fn chase<'a, 'v: 'a>(
+fn chase<'a, 'v: 'a>(
     view: &'v View,
     begun: Answer<'v>,
     wanted: Wanted,
@@ -241,14 +244,4 @@ fn cut(
     found.authority.clear();
     found.rcode = Rcode::NOERROR;
     Some(target)
-}
-
-/// The target of the alias at `name`, in an answer to a query for `asked`.
-pub(crate) fn alias(found: &Answer<'_>, name: &QueryName, asked: &QueryName) -> Option<QueryName> {
-    let is_its = |part: &&Part<'_>| {
-        let owner = part.owner.as_deref().unwrap_or(asked.wire());
-        part.rtype == RecordType::CNAME && owner == name.wire()
-    };
-    let alias = found.answer.iter().find(is_its)?;
-    QueryName::read(alias.iter().next()?.rdata)
 }

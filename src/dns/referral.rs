@@ -7,7 +7,6 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 use super::{
     Answer, Rcode, View,
     answer::{Lacking, Part},
-    follow::alias,
     query_name::QueryName,
     suffix,
     view::{AuthoritativePage, Authority},
@@ -218,4 +217,14 @@ pub(super) fn addresses<'a, 'v: 'a>(
 
     let records = parts.into_iter().filter(|part| part.rtype == rtype).flat_map(Part::iter);
     records.filter_map(|record| address(record.rdata)).take(SERVER_ADDRESSES_MAX).collect()
+}
+
+/// The target of the alias at `name`, in an answer to a query for `asked`.
+pub(crate) fn alias(found: &Answer<'_>, name: &QueryName, asked: &QueryName) -> Option<QueryName> {
+    let is_its = |part: &&Part<'_>| {
+        let owner = part.owner.as_deref().unwrap_or(asked.wire());
+        part.rtype == RecordType::CNAME && owner == name.wire()
+    };
+    let alias = found.answer.iter().find(is_its)?;
+    QueryName::read(alias.iter().next()?.rdata)
 }

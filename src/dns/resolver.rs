@@ -6,23 +6,12 @@ use std::{
     pin::Pin,
 };
 
+pub use super::wanted::Wanted;
 use super::{
     answer::{Answer, EDE_NOT_SUPPORTED, Rcode},
     query_name::QueryName,
     zone_resolver::ZoneResolver,
 };
-use crate::page::record::RecordType;
-
-/// A query for a name outside the pages.
-#[derive(Clone, Copy)]
-pub struct Wanted {
-    pub name: QueryName,
-    pub qtype: RecordType,
-    /// DO: the client wants DNSSEC signatures (RFC 3225).
-    pub dnssec_ok: bool,
-    /// CD: the client validates itself (RFC 4035 section 3.2.2).
-    pub checking_disabled: bool,
-}
 
 /// A pending answer.
 pub type Seeking<'a> = Pin<Box<dyn Future<Output = Answer<'static>> + Send + 'a>>;

@@ -300,3 +300,20 @@ fn opt(
     }
     edns
 }
+
+/// Writes the whole response to `query`.
+pub fn write(query: &Query<'_>, answer: &Answer<'_>, transport: Transport) -> Vec<u8> {
+    write_with(query, answer, transport, &[])
+}
+
+/// Writes the whole response to `query`. If the client uses EDNS, `options` come before the extended errors.
+pub fn write_with(
+    query: &Query<'_>,
+    answer: &Answer<'_>,
+    transport: Transport,
+    options: &[EdnsOption],
+) -> Vec<u8> {
+    Response::new(query, answer, transport, options)
+        .with_ad(answer.has_ad(query, true))
+        .write(query)
+}

@@ -1,10 +1,7 @@
 //! Transports and their limits, and what can be read from a written response.
 
-use super::{
-    answer::Answer,
-    query::{Query, skip_name},
-    response::Response,
-};
+use super::query::{Query, skip_name};
+pub use super::response::{write, write_with};
 use crate::{
     limits::{UDP_ANSWER_BYTES_MAX, UDP_ANSWER_BYTES_PLAIN},
     page::record::RecordType,
@@ -69,23 +66,6 @@ impl Transport {
 pub struct EdnsOption {
     pub code: u16,
     pub data: Vec<u8>,
-}
-
-/// Writes the whole response to `query`.
-pub fn write(query: &Query<'_>, answer: &Answer<'_>, transport: Transport) -> Vec<u8> {
-    write_with(query, answer, transport, &[])
-}
-
-/// Writes the whole response to `query`. If the client uses EDNS, `options` come before the extended errors.
-pub fn write_with(
-    query: &Query<'_>,
-    answer: &Answer<'_>,
-    transport: Transport,
-    options: &[EdnsOption],
-) -> Vec<u8> {
-    Response::new(query, answer, transport, options)
-        .with_ad(answer.has_ad(query, true))
-        .write(query)
 }
 
 /// Truncates a response: only the header, with TC set, and the question of `question` octets stay.

@@ -13,19 +13,9 @@ use super::{
     context::PageContext,
     message::{News, Notice},
     peer_manager::PeerManager,
+    peer_state::Waiting,
 };
-use crate::{
-    id::Id, key::PublicKey, limits::*, page::trie::Trie, time::Tick, util::sort::Order as _,
-};
-
-/// A delayed announcement.
-pub struct Waiting {
-    /// When it is sent.
-    at: Tick,
-    /// The seal and the open set of this node at the last announcement.
-    seal: Id,
-    open: Arc<Trie>,
-}
+use crate::{id::Id, key::PublicKey, limits::*, page::trie::Trie, util::sort::Order as _};
 
 /// Announces this node's new standing. Before, it had this seal and open set. `source` has the news already, so it gets
 /// only the standing.

@@ -20,7 +20,6 @@ use super::{
     peer_manager::{Charge, PeerManager},
     serve::Handed,
     timers::Timers,
-    turnover::Replacement,
 };
 use crate::{
     beacon::Beacon,
@@ -687,4 +686,10 @@ impl SyncEngine {
     pub fn progress(&self, id: &Id) -> Option<Progress> {
         self.pages.get(id).map(|page| page.progress(&self.manager))
     }
+}
+
+/// An outbound peer that leaves its place once another one is connected.
+pub struct Replacement {
+    pub(super) new: PublicKey,
+    pub(super) old: PublicKey,
 }

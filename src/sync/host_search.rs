@@ -3,39 +3,16 @@
 //! The parent's hosts may have moved as well. So a search also begins a search for the parent, unless one of its hosts is
 //! connected.
 
-use std::collections::{BTreeMap, BTreeSet};
+mod searches;
 
+use std::collections::BTreeSet;
+
+pub(super) use self::searches::HostSearches;
+use self::searches::Search;
 use super::{How, Pace, Replica, Want, engine::SyncEngine, message::Request, named_nodes::NamedBy};
 use crate::{
     beacon::Beacon, id::Id, key::PublicKey, limits::*, time::Tick, util::sort::Order as _,
 };
-
-/// The running searches.
-#[derive(Default)]
-pub(super) struct HostSearches {
-    pages: BTreeMap<Id, Search>,
-    /// Whether there may be a peer to ask before the next round.
-    pub has_news: bool,
-}
-
-#[derive(Default)]
-struct Search {
-    /// Whether the page is missing. The search then ends with its lookup.
-    is_for_lookup: bool,
-    rounds: u32,
-    next_round: Tick,
-    /// The peers that this round has asked.
-    asked: BTreeSet<PublicKey>,
-    /// The nodes that this round has called.
-    called: BTreeSet<PublicKey>,
-}
-
-impl HostSearches {
-    /// When the next round is due.
-    pub fn wake_at(&self) -> Option<Tick> {
-        self.pages.values().map(|search| search.next_round).min()
-    }
-}
 
 impl SyncEngine {
     /// Sets the page that links to a page. Only such pages have searches.

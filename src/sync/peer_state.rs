@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeSet, sync::Arc};
 
-use super::{LocalPage, announce::Waiting, message::Standing, peer_manager::PeerManager};
+use super::{LocalPage, message::Standing, peer_manager::PeerManager};
 use crate::{governance::forks::Forks, id::Id, limits::*, page::trie::Trie, time::Tick};
 
 /// One peer on one page. Times are in ticks.
@@ -202,4 +202,13 @@ impl PeerState {
         let seal = self.standing.seal;
         self.standing.height < local.standing.height && (self.below == Some(seal) || seal == *page)
     }
+}
+
+/// A delayed announcement.
+pub struct Waiting {
+    /// When it is sent.
+    pub(super) at: Tick,
+    /// The seal and the open set of this node at the last announcement.
+    pub(super) seal: Id,
+    pub(super) open: Arc<Trie>,
 }

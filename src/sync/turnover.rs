@@ -14,7 +14,7 @@ use std::{
 use super::{
     How, Output,
     book::{Group, Known, Link},
-    engine::SyncEngine,
+    engine::{Replacement, SyncEngine},
     named_nodes::NamedBy,
     page::Page,
     peer_manager::{Peer, PeerManager},
@@ -25,12 +25,6 @@ use crate::{
 
 /// Why a peer is disconnected for a new peer.
 const REPLACED: &str = "this node connected to another peer instead";
-
-/// An outbound peer that leaves its place once another one is connected.
-pub struct Replacement {
-    new: PublicKey,
-    old: PublicKey,
-}
 
 impl PeerManager {
     /// The number of peers that this node connected to.

@@ -8,9 +8,8 @@ use crate::{
     dns::{
         Answer, PageMeta, PageView, Rcode, Source, Trouble, View,
         answer::{ExtendedError, NOT_ASKED, Part},
-        follow,
+        follow::{self, PageSource},
         query_name::QueryName,
-        recursion::PageSource,
         service::Wanted,
     },
     governance::{Governance, operation::Register},

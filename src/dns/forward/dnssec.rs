@@ -21,9 +21,10 @@ mod chain;
 mod record_set;
 #[cfg(test)]
 mod tests;
+mod validator;
 mod zone;
 
-pub(super) use chain::Validator;
+pub(super) use validator::Validator;
 
 /// The settings of validation.
 #[derive(Clone)]

@@ -6,7 +6,7 @@ use super::{
 };
 use crate::{
     dns::{
-        Answer, Rcode, Source, View, answer::Part, follow::alias, query_name::QueryName, suffix,
+        Answer, Rcode, Source, View, answer::Part, query_name::QueryName, referral::alias, suffix,
         view::Authority,
     },
     id::Id,

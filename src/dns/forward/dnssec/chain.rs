@@ -3,19 +3,13 @@
 //! Each name has a slot with a lock, so that the answers that need one zone share its queries.
 
 use std::{
-    num::NonZeroUsize,
-    sync::{
-        Arc, Mutex,
-        atomic::{AtomicBool, Ordering},
-    },
+    sync::{Arc, atomic::Ordering},
     time::Duration,
 };
 
-use foldhash::quality::RandomState;
-use lru::LruCache;
-
 use super::{
-    Bogus, Fault, Link, Validation,
+    Bogus, Fault, Link,
+    validator::{Cut, Known, Slot, Validator},
     zone::{Below, Zone},
 };
 use crate::{
@@ -24,70 +18,12 @@ use crate::{
         forward::{exchange::Question, network::Network, reply::Kept},
         query_name::QueryName,
     },
-    limits::{
-        DNSSEC_KEYS_REFETCH, DNSSEC_ZONES_MAX, FORWARD_FAILURE_TTL, FORWARD_PROBE_EVERY,
-        FORWARD_TTL_MAX,
-    },
+    limits::{DNSSEC_KEYS_REFETCH, FORWARD_FAILURE_TTL, FORWARD_PROBE_EVERY, FORWARD_TTL_MAX},
     page::record::RecordType,
-    time::{Clock, Tick},
     util::mutex::lock,
 };
 
-/// The state of validation in one network.
-pub struct Validator {
-    pub(super) settings: Validation,
-    /// Returns milliseconds on a monotonic clock.
-    ticks: Clock,
-    slots: Mutex<LruCache<Box<[u8]>, Slot, RandomState>>,
-    /// Whether each upstream has sent the root's keys without signatures, and no signature since.
-    strips: Vec<AtomicBool>,
-    /// Why the root's keys were rejected last time.
-    root_failure: Mutex<Option<Bogus>>,
-}
-
-type Slot = Arc<tokio::sync::Mutex<Option<Known>>>;
-
-struct Known {
-    cut: Result<Cut, Bogus>,
-    since: Tick,
-    until: Tick,
-}
-
-/// Which zone begins at a name.
-#[derive(Clone)]
-enum Cut {
-    None,
-    Unsigned,
-    Signed(Arc<Zone>),
-}
-
 impl Validator {
-    pub fn new(settings: Validation, upstreams: usize, ticks: Clock) -> Validator {
-        let most = NonZeroUsize::new(DNSSEC_ZONES_MAX).unwrap_or(NonZeroUsize::MIN);
-        Validator {
-            settings,
-            ticks,
-            slots: Mutex::new(LruCache::with_hasher(most, RandomState::default())),
-            strips: (0..upstreams).map(|_| AtomicBool::new(false)).collect(),
-            root_failure: Mutex::default(),
-        }
-    }
-
-    /// Forgets all keys and delegations.
-    pub fn flush(&self) {
-        lock(&self.slots).clear();
-    }
-
-    /// Whether the upstream with this index removes signatures.
-    pub fn strips(&self, upstream: usize) -> bool {
-        self.strips[upstream].load(Ordering::Relaxed)
-    }
-
-    /// Why the root's signed keys are rejected, so that no public name resolves.
-    pub fn root_failure(&self) -> Option<Bogus> {
-        lock(&self.root_failure).clone()
-    }
-
     /// Finds the upstreams that remove signatures, and verifies the root's keys.
     pub async fn probe(&self, network: &Network) {
         for upstream in network.default_upstreams() {

@@ -15,13 +15,15 @@ use arc_swap::ArcSwap;
 use futures_util::{StreamExt, stream::FuturesUnordered};
 use tokio::time::{Instant, sleep, sleep_until, timeout, timeout_at};
 
-use super::{
-    Answer, Fetch, Rcode, Resolver, Source, View, Wanted,
-    follow::chase,
-    referral::{Referral, Target, addresses, is_local},
-    zone_resolver::Budget,
+use super::chase;
+use crate::{
+    dns::{
+        Answer, Fetch, Rcode, Resolver, Source, View, Wanted,
+        referral::{Referral, Target, addresses, is_local},
+        zone_resolver::Budget,
+    },
+    limits::*,
 };
-use crate::limits::*;
 
 mod error;
 

@@ -1,0 +1,15 @@
+//! A query that is resolved outside the pages.
+
+use super::query_name::QueryName;
+use crate::page::record::RecordType;
+
+/// A query for a name outside the pages.
+#[derive(Clone, Copy)]
+pub struct Wanted {
+    pub name: QueryName,
+    pub qtype: RecordType,
+    /// DO: the client wants DNSSEC signatures (RFC 3225).
+    pub dnssec_ok: bool,
+    /// CD: the client validates itself (RFC 4035 section 3.2.2).
+    pub checking_disabled: bool,
+}
