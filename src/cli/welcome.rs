@@ -2,7 +2,9 @@
 
 use super::{context::Context, output};
 use crate::{
-    client::{Result, keys::ring::Keyring, pages::lookup, participant, report_fields},
+    client::{
+        Result, keys::ring::Keyring, pages::lookup, participant, pending_join, report_fields,
+    },
     text::{news::Notice, shell_word::typed_page},
     util::plural::counted,
 };
@@ -60,7 +62,7 @@ fn of_member(context: &mut Context) -> Result<Option<(String, Vec<Step>)>> {
         let members = participant::members(context, &page.page_id)?;
         let name = typed_page(&page.name);
         if members.is_empty() {
-            if participant::waiting(context, report_fields::id(&page.page_id)?, None)?.is_some() {
+            if pending_join::waiting(context, report_fields::id(&page.page_id)?, None)?.is_some() {
                 steps
                     .push(step("djdns request status", format!("see your request to join {name}")));
                 own.push(format!("{name} (requested)"));

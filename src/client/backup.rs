@@ -16,6 +16,7 @@ use self::{
     archive::{About, Unwritten, Writer},
     target::Target,
 };
+use super::hooks::ClientHooks;
 use crate::{
     api::{
         error::action::ActionError,
@@ -29,6 +30,7 @@ use crate::{
     clock,
     config::file,
     control::calls,
+    hooks::Features,
     id::Id,
     node,
     os::platform::Platform,
@@ -216,7 +218,7 @@ fn describe_machine(client: &mut Client, dir: &Path) -> Result<OldMachine> {
     let had_daemon = client.daemon_runs().unwrap_or(false);
     let mut had_https = false;
     if had_daemon {
-        had_https = client.has_https()?;
+        had_https = Features::has_https(client)?;
         client.call_daemon(calls::check_files())?;
     }
     Ok(OldMachine {

@@ -3,7 +3,11 @@
 use std::path::Path;
 
 use super::Client;
-use crate::{api::problem::Problem, client::Result, id::Id};
+use crate::{
+    api::{problem::Problem, uninstall::ItemKind},
+    client::{Result, SystemOptions},
+    id::Id,
+};
 
 /// Implemented by [`crate::hooks::Features`].
 pub(crate) trait ClientHooks {
@@ -18,6 +22,15 @@ pub(crate) trait ClientHooks {
 
     /// A function that returns the address to which notices about a club link.
     fn club_links(client: &mut Client) -> Result<ClubLinks>;
+
+    /// Whether the daemon is set up to serve names by https, even if it lacks the ports.
+    fn has_https(client: &mut Client) -> Result<bool>;
+
+    /// What features have installed outside the user's directories.
+    fn system_items(client: &Client, options: &SystemOptions) -> Result<Vec<ItemKind>>;
+
+    /// Removes all of [`Self::system_items`].
+    fn remove_system_items(client: &Client, options: &SystemOptions) -> Result<()>;
 }
 
 pub(crate) type ClubLinks = Box<dyn Fn(&Id) -> Option<String>>;

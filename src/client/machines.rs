@@ -1,21 +1,21 @@
 //! A member's machines: lists, adds and removes them (G6).
 
 use super::{
-    Client, ClientError, MemberMachines, RemovedMachine, Result, dht_entry, participant,
+    Client, ClientError, MemberMachines, RemovedMachine, Result, dht_entry,
+    machine_list::{default_name, list_machine, list_this_machine, own_node, unlist_machine},
+    participant,
     presence::{name_node, update_node},
     signing,
 };
 use crate::{
-    api::{error::action::ActionError, machines::FIRST_MACHINE, request::Draft},
+    api::{machines::FIRST_MACHINE, request::Draft},
     governance::{
-        machines::{Lane, MACHINES_MAX, Machine, MachineList, is_same_name},
+        machines::{MACHINES_MAX, MachineList, is_same_name},
         presence::{Presence, is_name},
     },
     key::{PublicKey, RawKey},
     limits::PERSON_NAME_CHARS_MAX,
-    os::platform::Platform,
-    text::people::People,
-    text::{plain_text::clean, shell_word::typed_page, shortened},
+    text::{people::People, plain_text::clean, shell_word::typed_page, shortened},
 };
 
 /// Options of [`Client::add_this_machine`].
@@ -165,58 +165,6 @@ impl Client {
     }
 }
 
-/// The key of this node.
-pub(super) fn own_node(draft: &Draft) -> Result<RawKey> {
-    Ok(draft.node.ok_or(ActionError::NoNodeKey)?)
-}
-
-/// Lists this machine, if the list has space. A demonstration key is public, and has no machines of its own.
-pub(super) fn list_this_machine(draft: &Draft, presence: &mut Presence) {
-    let is_demonstration =
-        PublicKey::admit(presence.participant).is_ok_and(|key| signing::is_demonstration(&key));
-    if let Some(node) = draft.node.as_ref().filter(|_| !is_demonstration) {
-        let stamp = presence.sequence;
-        list_machine(draft, presence, node, default_name(), stamp);
-    }
-}
-
-/// Lists a machine that is not listed yet. Returns `false` if the list is full.
-fn list_machine(
-    draft: &Draft,
-    presence: &mut Presence,
-    node: &RawKey,
-    name: &str,
-    stamp: u64,
-) -> bool {
-    let mut list = MachineList::of(presence);
-    if list.get(node).is_some() {
-        return true;
-    }
-    let mut lane = Lane::derived(&draft.page, &presence.participant, node);
-    // The sealing machine has been using its derived lane.
-    if !presence.node.contains(node) {
-        let others = list.machines.iter().map(|machine| &machine.node).chain(&presence.node);
-        let taken: Vec<Lane> = others.map(|other| Lane::of(&draft.page, presence, other)).collect();
-        lane = lane.between(&taken);
-    }
-    let is_inserted = list.insert(Machine {
-        node: *node,
-        lane,
-        added: stamp,
-        named: stamp,
-        name: name.to_owned(),
-    });
-    list.write(presence);
-    is_inserted
-}
-
-/// Removes a machine for good.
-pub(super) fn unlist_machine(presence: &mut Presence, node: &RawKey) {
-    let mut list = MachineList::of(presence);
-    list.remove(node, presence.sequence);
-    list.write(presence);
-}
-
 fn rename(presence: &mut Presence, node: &RawKey, name: &str) -> Result<()> {
     let mut list = MachineList::of(presence);
     for machine in &mut list.machines {
@@ -231,15 +179,6 @@ fn rename(presence: &mut Presence, node: &RawKey, name: &str) -> Result<()> {
     }
     list.write(presence);
     Ok(())
-}
-
-/// The host name is not used, because anyone who has the page can read the names of machines.
-fn default_name() -> &'static str {
-    match Platform::CURRENT {
-        Platform::Linux => "linux-pc",
-        Platform::MacOs => "mac",
-        Platform::Windows => "windows-pc",
-    }
 }
 
 fn machine_name(text: &str) -> Result<&str> {

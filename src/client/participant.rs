@@ -1,17 +1,11 @@
 //! The identity that signs for a page.
 
 use super::{
-    Client, ClientError, Petition, PetitionState, ProposalState, Result,
+    Client, ClientError, Result,
     keys::ring::{Keyring, StoredKey},
     signing,
 };
-use crate::{
-    clock,
-    control::calls,
-    id::Id,
-    key::{PublicKey, SecretKey},
-    limits::CONTROL_IDLE,
-};
+use crate::{clock, control::calls, key::SecretKey, limits::CONTROL_IDLE};
 
 /// The secret key that `--as` names, or the user's only key that is a participant of the page.
 ///
@@ -52,24 +46,6 @@ pub(crate) fn members(client: &mut Client, page: &str) -> Result<Vec<StoredKey>>
         }
     }
     Ok(members)
-}
-
-/// A request to join a page that its participants have not decided yet, by `author` or by any of this machine's keys.
-///
-/// # Errors
-/// When petitions cannot be read.
-pub(crate) fn waiting(
-    client: &mut Client,
-    page: Id,
-    author: Option<PublicKey>,
-) -> Result<Option<Petition>> {
-    let waits = |one: &Petition| {
-        let is_voted_on = one.state == PetitionState::TakenUp
-            && matches!(one.proposal_state, Some(ProposalState::Open | ProposalState::Passed));
-        let is_meant = one.page_id == page && author.is_none_or(|author| author == one.author);
-        is_meant && one.joins_as.is_some() && (one.is_pending() || is_voted_on)
-    };
-    Ok(client.own_petitions()?.into_iter().find(waits))
 }
 
 /// The name of the one participant among several keys. `None`: the user has no choice.

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use super::{
     Client, ClientError, KeyRef, Result, dht_entry,
     keys::ring::Keyring,
-    machines::{list_this_machine, own_node, unlist_machine},
+    machine_list::{list_this_machine, own_node, unlist_machine},
     participant, signing,
 };
 use crate::{

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use super::{
     Client, ClientError, Proposal, Result, key_prefix,
     keys::{file::KeyFileRefusal, people::People, ring::Keyring},
-    participant,
+    pending_join,
 };
 use crate::{
     api::{
@@ -311,7 +311,7 @@ pub(super) fn require_participant(
         return Ok(());
     }
 
-    if let Some(waiting) = participant::waiting(client, draft.page, Some(*author))? {
+    if let Some(waiting) = pending_join::waiting(client, draft.page, Some(*author))? {
         let petition = waiting.id;
         return Err(ClientError::AdmissionPending { page: draft.name.to_string(), petition });
     }

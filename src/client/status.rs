@@ -92,6 +92,15 @@ impl Status {
     }
 }
 
+/// The parts of the status that features report. Implemented by [`Features`].
+pub(crate) trait StatusHooks {
+    /// The address at which the daemon serves browsers, if it does.
+    fn web_address(client: &mut Client) -> Result<Option<SocketAddr>>;
+
+    /// The daemon's report on https, if it has one.
+    fn https_report(client: &mut Client) -> Result<Option<HttpsReport>>;
+}
+
 impl Client {
     /// The state of the node, without what depends on the user's keys and settings.
     pub(crate) fn node_status(&mut self) -> Result<NodeStatus> {
@@ -187,8 +196,8 @@ impl Client {
         node.problems.sort_by_key(Problem::area);
         let known = Acquaintances::with_keys(self);
         let connections = self.connections(known.people())?;
-        let web = self.gateway_address()?;
-        let https = self.https_report()?;
+        let web = Features::web_address(self)?;
+        let https = Features::https_report(self)?;
         Ok((UserStatus { node, superseded, removed, setbacks, connections, web, https }, known))
     }
 }

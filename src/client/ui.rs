@@ -1,13 +1,10 @@
 //! The interface through which a client reaches its user.
 
-use std::{fmt::Display, sync::Arc};
+use std::sync::Arc;
 
 use zeroize::Zeroizing;
 
-use super::{
-    Client,
-    error::{ClientError, Result},
-};
+use super::error::{ClientError, Result};
 use crate::text::advice::Advice;
 
 /// A passphrase, which is erased from memory when it is dropped. Make one with `String::into`.
@@ -42,7 +39,7 @@ impl NoteKind {
     }
 }
 
-/// Prompts and remarks during an action. A [`Client`] never prints and never reads a terminal itself.
+/// Prompts and remarks during an action. A [`Client`](super::Client) never prints and never reads a terminal itself.
 ///
 /// Every method has a default for a program without a user.
 ///
@@ -123,30 +120,6 @@ pub trait Ui: Send + Sync {
 pub struct Silent;
 
 impl Ui for Silent {}
-
-impl Client {
-    /// Shows a note of the kind [`NoteKind::Detail`].
-    pub(crate) fn note(&self, message: impl Display) {
-        self.note_of_kind(NoteKind::Detail, message);
-    }
-
-    pub(crate) fn hint(&self, message: impl Display) {
-        self.note_of_kind(NoteKind::Hint, message);
-    }
-
-    pub(crate) fn warn(&self, message: impl Display) {
-        self.note_of_kind(NoteKind::Warning, message);
-    }
-
-    /// [`Client::warn`] with a remedy.
-    pub(crate) fn advise(&self, advice: Advice) {
-        self.ui().warning(&advice.fact, &advice.remedy);
-    }
-
-    pub(crate) fn note_of_kind(&self, kind: NoteKind, message: impl Display) {
-        self.ui().note_of_kind(kind, &message.to_string());
-    }
-}
 
 /// Reports the progress of a task, and its end when dropped.
 pub(crate) struct Progress {

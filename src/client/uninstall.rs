@@ -8,7 +8,9 @@ use std::{
 };
 
 use super::{
-    Client, ClientError, Result, SystemOptions, SystemState, participant,
+    Client, ClientError, Result, SystemOptions,
+    hooks::ClientHooks,
+    participant,
     session::{daemon_status, environment},
 };
 use crate::{
@@ -18,6 +20,7 @@ use crate::{
     },
     config,
     control::calls,
+    hooks::Features,
     node,
     os::{autostart, file_system, menu, permissions, platform::Platform, privileges},
     text::{bare, uninstall::ROOT_FIRST},
@@ -39,14 +42,10 @@ impl Client {
         };
         let mut items = Vec::new();
 
-        let status = self.system_status(system)?;
         let needs_root = system.root.is_none() && !privileges::is_root();
         let obstacle = needs_root.then_some(ItemObstacle::NeedsRoot);
-        if status.state != SystemState::Off || status.service.is_some() {
-            items.push(Item { obstacle, ..item(ItemKind::Nameserver, None) });
-        }
-        if status.https.is_some() {
-            items.push(Item { obstacle, ..item(ItemKind::HttpsRoot, None) });
+        for kind in Features::system_items(self, system)? {
+            items.push(Item { obstacle, ..item(kind, None) });
         }
         items
             .extend(self.login_entries()?.iter().map(|entry| item(ItemKind::AtLogin, Some(entry))));
@@ -108,7 +107,9 @@ impl Client {
         let failed = |error| ClientError::file("removed", &path, &error);
         let data_dir = path::absolute(self.data_dir()?).map_err(ClientError::refused)?;
         match item.kind {
-            ItemKind::Nameserver | ItemKind::HttpsRoot => drop(self.system_uninstall(system)?),
+            ItemKind::Nameserver | ItemKind::HttpsRoot => {
+                Features::remove_system_items(self, system)?
+            }
             ItemKind::AtLogin => drop(self.remove_login_entries()?),
             ItemKind::Menu => menu::remove(&path).map_err(failed)?,
             // On Windows and macOS the daemon may have been the service, which has ended.

@@ -1,14 +1,19 @@
 //! What features add to the actions of the client.
 
-use std::path::Path;
+use std::{net::SocketAddr, path::Path};
 
 use crate::{
-    api::problem::Problem,
+    api::{problem::Problem, uninstall::ItemKind},
     client::{
-        Client, Result,
+        Client, Result, SystemOptions, SystemState,
         hooks::{ClientHooks, ClubLinks},
+        status::StatusHooks,
     },
-    features::{gateway, services::client::forward::ServiceHooks, system},
+    features::{
+        gateway::{self, api::https::HttpsReport},
+        services::client::forward::ServiceHooks,
+        system,
+    },
     hooks::Features,
     page::name::Name,
 };
@@ -33,6 +38,27 @@ impl ClientHooks for Features {
             Some(gateway::public::start_url(&scope.domain))
         }))
     }
+
+    fn has_https(client: &mut Client) -> Result<bool> {
+        client.has_https()
+    }
+
+    fn system_items(client: &Client, options: &SystemOptions) -> Result<Vec<ItemKind>> {
+        let status = client.system_status(options)?;
+
+        let mut items = Vec::new();
+        if status.state != SystemState::Off || status.service.is_some() {
+            items.push(ItemKind::Nameserver);
+        }
+        if status.https.is_some() {
+            items.push(ItemKind::HttpsRoot);
+        }
+        Ok(items)
+    }
+
+    fn remove_system_items(client: &Client, options: &SystemOptions) -> Result<()> {
+        client.system_uninstall(options).map(drop)
+    }
 }
 
 impl ServiceHooks for Features {
@@ -43,5 +69,15 @@ impl ServiceHooks for Features {
 
     fn is_web_host(client: &mut Client, host: &str) -> Result<bool> {
         Ok(client.web_links()?.iter().any(|link| link.host == host))
+    }
+}
+
+impl StatusHooks for Features {
+    fn web_address(client: &mut Client) -> Result<Option<SocketAddr>> {
+        client.gateway_address()
+    }
+
+    fn https_report(client: &mut Client) -> Result<Option<HttpsReport>> {
+        client.https_report()
     }
 }

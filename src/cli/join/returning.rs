@@ -11,7 +11,7 @@ use crate::{
         ClientError, JoinOptions, JoinRequest, MemberMachine, PublicKey, Result, SecretText,
         TrustedPage,
         keys::{code, file::read_text},
-        participant,
+        pending_join,
         presence::person_name,
         signing,
     },
@@ -113,7 +113,7 @@ impl Returning {
             .as_deref()
             .map(|name| signing::identity(context, Some(name)))
             .transpose()?;
-        if participant::waiting(context, page, named)?.is_some_and(|own| own.replaces_key()) {
+        if pending_join::waiting(context, page, named)?.is_some_and(|own| own.replaces_key()) {
             return context
                 .request_to_join(trusted, &JoinOptions { name: None, ..options.clone() });
         }

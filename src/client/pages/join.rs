@@ -7,7 +7,7 @@ use crate::{
         Client, ClientError, HostOptions, NoteKind, Result, Silent, TrustedPage, dht_entry,
         keys::{copies, file::KeyFile, people::People, ring::Keyring},
         pages::anchor::{NewAnchor, check_name},
-        participant, signing,
+        participant, pending_join, signing,
     },
     clock,
     control::calls,
@@ -149,7 +149,8 @@ impl Client {
                 let names = options.name.as_deref().zip(waiting.joins_as.as_deref());
                 names.is_none_or(|(new, old)| is_namesake(new, old)) || waiting.proposal.is_some()
             };
-            if let Some(waiting) = participant::waiting(self, trusted.page, named)?.filter(has_name)
+            if let Some(waiting) =
+                pending_join::waiting(self, trusted.page, named)?.filter(has_name)
             {
                 self.note("you have already sent a request, and the members have not decided yet");
                 return Ok(Some(JoinRequest { key: waiting.author, petition: waiting.id }));
@@ -200,7 +201,7 @@ impl Client {
         let (author, joining) =
             (key.public(), Joining { acceptance: operation::accept(&page, &key), name });
         // Only the newest request of a key counts (G13).
-        let waiting = participant::waiting(self, page, Some(author))?;
+        let waiting = pending_join::waiting(self, page, Some(author))?;
         let created = clock::now().max(waiting.map_or(0, |waiting| waiting.created.0 + 1));
         let asking = match lost {
             Some(lost) => joining.asking_to_replace(&lost, author.raw(), created),

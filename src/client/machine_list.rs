@@ -1,0 +1,73 @@
+//! Edits the list of machines in a participant's presence (G6).
+
+use super::{Result, signing};
+use crate::{
+    api::{error::action::ActionError, request::Draft},
+    governance::{
+        machines::{Lane, Machine, MachineList},
+        presence::Presence,
+    },
+    key::{PublicKey, RawKey},
+    os::platform::Platform,
+};
+
+/// The key of this node.
+pub(super) fn own_node(draft: &Draft) -> Result<RawKey> {
+    Ok(draft.node.ok_or(ActionError::NoNodeKey)?)
+}
+
+/// Lists this machine, if the list has space. A demonstration key is public, and has no machines of its own.
+pub(super) fn list_this_machine(draft: &Draft, presence: &mut Presence) {
+    let is_demonstration =
+        PublicKey::admit(presence.participant).is_ok_and(|key| signing::is_demonstration(&key));
+    if let Some(node) = draft.node.as_ref().filter(|_| !is_demonstration) {
+        let stamp = presence.sequence;
+        list_machine(draft, presence, node, default_name(), stamp);
+    }
+}
+
+/// Lists a machine that is not listed yet. Returns `false` if the list is full.
+pub(super) fn list_machine(
+    draft: &Draft,
+    presence: &mut Presence,
+    node: &RawKey,
+    name: &str,
+    stamp: u64,
+) -> bool {
+    let mut list = MachineList::of(presence);
+    if list.get(node).is_some() {
+        return true;
+    }
+    let mut lane = Lane::derived(&draft.page, &presence.participant, node);
+    // The sealing machine has been using its derived lane.
+    if !presence.node.contains(node) {
+        let others = list.machines.iter().map(|machine| &machine.node).chain(&presence.node);
+        let taken: Vec<Lane> = others.map(|other| Lane::of(&draft.page, presence, other)).collect();
+        lane = lane.between(&taken);
+    }
+    let is_inserted = list.insert(Machine {
+        node: *node,
+        lane,
+        added: stamp,
+        named: stamp,
+        name: name.to_owned(),
+    });
+    list.write(presence);
+    is_inserted
+}
+
+/// Removes a machine for good.
+pub(super) fn unlist_machine(presence: &mut Presence, node: &RawKey) {
+    let mut list = MachineList::of(presence);
+    list.remove(node, presence.sequence);
+    list.write(presence);
+}
+
+/// The host name is not used, because anyone who has the page can read the names of machines.
+pub(super) fn default_name() -> &'static str {
+    match Platform::CURRENT {
+        Platform::Linux => "linux-pc",
+        Platform::MacOs => "mac",
+        Platform::Windows => "windows-pc",
+    }
+}

@@ -1,0 +1,30 @@
+//! Passes notes, hints and warnings to the user interface.
+
+use std::fmt::Display;
+
+use super::{Client, ui::NoteKind};
+use crate::text::advice::Advice;
+
+impl Client {
+    /// Shows a note of the kind [`NoteKind::Detail`].
+    pub(crate) fn note(&self, message: impl Display) {
+        self.note_of_kind(NoteKind::Detail, message);
+    }
+
+    pub(crate) fn hint(&self, message: impl Display) {
+        self.note_of_kind(NoteKind::Hint, message);
+    }
+
+    pub(crate) fn warn(&self, message: impl Display) {
+        self.note_of_kind(NoteKind::Warning, message);
+    }
+
+    /// [`Client::warn`] with a remedy.
+    pub(crate) fn advise(&self, advice: Advice) {
+        self.ui().warning(&advice.fact, &advice.remedy);
+    }
+
+    pub(crate) fn note_of_kind(&self, kind: NoteKind, message: impl Display) {
+        self.ui().note_of_kind(kind, &message.to_string());
+    }
+}
