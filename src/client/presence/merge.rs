@@ -182,7 +182,7 @@ fn keep_one_voter(draft: &Draft, newest: &Presence, merged: &mut Presence) {
 mod tests {
     use super::*;
     use crate::{
-        client::machines::unlist_machine, governance::speakers::OLD_NODE_LOST, key::SecretKey,
+        client::machine_list::unlist_machine, governance::speakers::OLD_NODE_LOST, key::SecretKey,
     };
 
     /// S2: a merge lets no second node vote, unless the user has called the first node lost.

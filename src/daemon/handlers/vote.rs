@@ -1,6 +1,6 @@
 //! Handles the requests of a vote: prepares a ballot, submits it, and reports the new tally.
 
-use super::{Api, keys, machines, operations, petitions, proposals, review, statements};
+use super::{Api, keys, machines, petitions, proposal_list, proposals, review, statements};
 use crate::{
     api::{
         decisions::ProposalAnswer,
@@ -42,7 +42,7 @@ fn prepare(
 ) -> Result<Result<Box<BallotDraft>, NotVotable>, Failure> {
     let mut targets = Vec::new();
     for prefix in prefixes {
-        let found = match operations::proposal(api, page, prefix) {
+        let found = match proposal_list::proposal(api, page, prefix) {
             Err(unknown) if unknown.kind == FailureKind::NotFound => {
                 return petition(api, prefix).map(Err).ok_or(unknown);
             }
@@ -89,7 +89,7 @@ fn tally(api: Api<'_>, request: TallyRequest) -> Result<Box<TallyReport>, Failur
         more: 0,
     };
     for target in &request.targets {
-        let found = operations::proposal(api, &page, &target.to_string())?;
+        let found = proposal_list::proposal(api, &page, &target.to_string())?;
         if found.batches.is_empty() {
             list.proposals.extend(found.proposals);
         }

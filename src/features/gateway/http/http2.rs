@@ -250,6 +250,8 @@ impl hyper::body::Body for Watched {
 mod tests {
     use std::future::pending;
 
+    use http_body_util::BodyExt;
+
     use super::*;
     use crate::features::web::http::body::full;
 
