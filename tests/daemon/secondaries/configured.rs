@@ -163,12 +163,18 @@ fn failed_notifications_are_logged_and_counted() {
         "its secret for the key mirror differs (BADSIG)",
         "it signed with hmac-sha512, but the key mirror is for hmac-sha256 (BADKEY)",
         "it signed with the unknown key miror (BADKEY). The key of [transfer] is mirror",
-        "its clock is 1000 s behind this machine's clock (BADTIME)",
         "refused to transfer no.page. to 127.0.0.1: no page of that name is stored here",
         "refused to transfer ff.ct. to 127.0.0.1: its request has no TSIG signature. Use the key mirror (hmac-sha256)",
     ] {
         assert_eq!(log.matches(words).count(), 1, "{words}\n{log}");
     }
+    // The daemon read its clock after this test did.
+    let is_behind = |later| {
+        let seconds = 1000 + later;
+        log.matches(&format!("its clock is {seconds} s behind this machine's clock (BADTIME)"))
+            .count()
+    };
+    assert_eq!((0..=system::now() - now).map(is_behind).sum::<usize>(), 1, "{log}");
     let Ok(Answer::Stats(stats)) = daemon.ask(&Request::Stats) else { panic!("it counts") };
     let numbers = stats.mirrors.expect("there is a key");
     assert_eq!((numbers.transfers["axfr"], numbers.refused["other-secret"]), (1, 2));
