@@ -9,7 +9,7 @@
 //! - [`transfer`] serves zone transfers, and `updates` takes dynamic updates. Both need TSIG signatures.
 //! - [`Forward`] asks upstream resolvers for names outside the pages, and [`Fetch`] waits a short while for a
 //!   page that is being downloaded.
-//! - `recursion` follows the NS delegations of pages, and sends its queries through [`Forward`].
+//! - `follow::recursion` follows the NS delegations of pages, and sends its queries through [`Forward`].
 //!
 //! [`respond`] is the whole path from query to response without clock, lock or socket. It never forwards, so
 //! its responses have RA = 0.

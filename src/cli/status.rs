@@ -19,8 +19,8 @@ use crate::{
         status::{NodeStatus, Upstreams},
     },
     client::{
-        Attendance, ClientError, NodeContact, Result, UserStatus, signing::Acquaintances,
-        status::older, text::short,
+        Attendance, ClientError, ErrorKind, NodeContact, Result, UserStatus,
+        signing::Acquaintances, status::older, text::short,
     },
     clock,
     dns::transfer::secondary::SecondaryState,
@@ -68,7 +68,11 @@ impl Status {
         if context.json {
             return json::status(status, light);
         }
-        let mut losses = context.name_notices(None).unwrap_or_default();
+        let mut losses = context.name_notices(None).or_else(|error| match error.kind() {
+            ErrorKind::Unreachable => Err(error),
+            // Keys that cannot be read are among the problems.
+            _ => Ok(Vec::new()),
+        })?;
         losses.retain(Notice::is_loss);
         let (known, mut attendance) = (context.people(), context.attendance()?);
         for one in attendance.pages.iter_mut().flat_map(|page| &mut page.participants) {

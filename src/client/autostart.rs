@@ -47,14 +47,11 @@ impl Client {
         self.disconnect();
         let started =
             self.enable_entry(Program::Daemon, &command, true).map_err(|error| failed(&error))?;
-        for _ in 0..START_POLLS {
-            if self.daemon_runs()? {
-                return Ok(StartedDaemon {
-                    file: started.file,
-                    disable_command: started.disable_command,
-                });
-            }
-            clock::pause(START_POLL_INTERVAL);
+        if self.wait_for_daemon()? {
+            return Ok(StartedDaemon {
+                file: started.file,
+                disable_command: started.disable_command,
+            });
         }
         let log =
             autostart::launch_agent_log().map(|log| format!(". Its log is {}", log.display()));
@@ -63,6 +60,27 @@ impl Client {
             started.file.display(),
             log.unwrap_or_default()
         )))
+    }
+
+    /// Waits until a daemon that is starting listens. Returns false if that takes too long.
+    pub(super) fn wait_for_daemon(&mut self) -> Result<bool> {
+        for _ in 0..START_POLLS {
+            if self.daemon_runs()? {
+                return Ok(true);
+            }
+            clock::pause(START_POLL_INTERVAL);
+        }
+        Ok(false)
+    }
+
+    /// Whether the login starts `program` exactly as [`Client::start_daemon`] would, so that this loses no option.
+    pub(super) fn login_starts(&self, program: &Path) -> bool {
+        let Ok(command) = self.login_command(program, "serve", true) else { return false };
+        let has_entry =
+            command.iter().all(|word| !autostart::entries(Program::Daemon, word).is_empty());
+
+        // An entry with further arguments is refused, and stays as it is.
+        has_entry && autostart::enable(Program::Daemon, &command, false).is_ok()
     }
 
     /// Starts the daemon and `djdns watch`, now and at each login. A daemon of the system needs no entry, and a program that

@@ -142,7 +142,7 @@ struct Selection {
 impl Selection {
     fn of(client: &mut Client, options: &BackupOptions) -> Result<Selection> {
         let dir = client.dir_with_pages()?;
-        let mut machine = describe_machine(client, &dir)?;
+        let mut machine = describe_machine(client, &dir);
         let survey = Survey::of(&dir).map_err(ClientError::refused)?;
         let files = survey.files().map_err(|(path, error)| unreadable(&path, &error))?;
         let is_kept =
@@ -214,20 +214,25 @@ impl Selection {
 }
 
 /// Describes the set-up of this machine that is not in its files. A daemon first mends its files from memory.
-fn describe_machine(client: &mut Client, dir: &Path) -> Result<OldMachine> {
+fn describe_machine(client: &mut Client, dir: &Path) -> OldMachine {
     let had_daemon = client.daemon_runs().unwrap_or(false);
     let mut had_https = false;
     if had_daemon {
-        had_https = Features::has_https(client)?;
-        client.call_daemon(calls::check_files())?;
+        // A backup reads the files itself, and is needed most when the daemon is stuck or about to be replaced.
+        match client.call_daemon(calls::check_files()).and_then(|_| Features::has_https(client)) {
+            Ok(has_https) => had_https = has_https,
+            Err(error) => {
+                client.warn(format!("the backup is made without the daemon's help: {error}"));
+            }
+        }
     }
-    Ok(OldMachine {
+    OldMachine {
         node: node::key::existing(dir).map(|key| key.to_string()),
         had_daemon,
         was_nameserver: Path::new(SYSTEM_RECORD).exists(),
         had_https,
         left_out: Vec::new(),
-    })
+    }
 }
 
 /// Why there is no backup.

@@ -14,8 +14,6 @@ pub fn permit(client: &mut Client, page: Option<Id>, is_shared: bool) -> bool {
         }
         Err(error) => {
             tracing::debug!("could not tell the daemon that it may use the DHT: {error}");
-            // A daemon of an earlier version has closed the connection.
-            client.disconnect();
             false
         }
     }

@@ -10,9 +10,10 @@ use std::{
 use super::{Client, ClientError, Result, autostart::absolute, hooks::ClientHooks};
 use crate::{
     api::error::restart::RestartError,
+    config::Config,
     hooks::Features,
     os::{
-        autostart::{self, Program},
+        autostart,
         launcher::{self, Invocation, Launcher},
         platform::Platform,
     },
@@ -34,6 +35,11 @@ impl Client {
             self.restart_by(launcher, running_program.as_deref(), program)?;
         }
 
+        // A service manager may return before the daemon listens.
+        if !self.wait_for_daemon()? {
+            return Err(RestartError::NotResponding.into());
+        }
+
         match self.connect_to_current() {
             Err(ClientError::OlderDaemon) => {
                 Err(RestartError::StillOlder { running_program }.into())
@@ -52,19 +58,24 @@ impl Client {
                 }
                 run(&unit.restart_command())
             }
-            Launcher::Command(invocation) => {
+            // Without `serve`, another program has embedded the daemon.
+            Launcher::Command(invocation)
+                if invocation.arguments.iter().any(|word| word == "serve") =>
+            {
+                check_config(&invocation)?;
                 self.check_ports(program)?;
                 self.update_login_entries(old, program)?;
                 self.stop_daemon()?;
                 start_again(program, invocation)
             }
             Launcher::Unknown
-                if Platform::CURRENT != Platform::Linux && self.starts_at_login()? =>
+                if Platform::CURRENT != Platform::Linux && self.login_starts(program) =>
             {
                 self.stop_daemon()?;
+                self.note("starting the daemon as the login does");
                 self.start_daemon(program).map(drop)
             }
-            Launcher::Unknown => Err(RestartError::UnknownLauncher.into()),
+            Launcher::Command(_) | Launcher::Unknown => Err(RestartError::UnknownLauncher.into()),
         }
     }
 
@@ -84,10 +95,6 @@ impl Client {
         Ok(())
     }
 
-    fn starts_at_login(&self) -> Result<bool> {
-        Ok(!autostart::entries(Program::Daemon, &absolute(&self.data_dir()?)?).is_empty())
-    }
-
     /// Otherwise the next login would start the old copy again.
     fn update_login_entries(&self, old: Option<&str>, program: &Path) -> Result<()> {
         let Some(old) = old else { return Ok(()) };
@@ -98,6 +105,16 @@ impl Client {
             self.note(format!("{} now starts {new}", entry.display()));
         }
         Ok(())
+    }
+}
+
+/// Refuses if the new daemon could not read the configuration of the running daemon.
+fn check_config(invocation: &Invocation) -> Result<()> {
+    let file = invocation.option("--config").map(|file| invocation.directory.join(file));
+
+    match Config::load(file.as_deref(), &|name| invocation.variable(name)) {
+        Ok(_) => Ok(()),
+        Err(error) => Err(RestartError::Failed { cause: error.to_string() }.into()),
     }
 }
 
@@ -120,7 +137,7 @@ fn start_again(
     Invocation { arguments, directory, environment }: Invocation,
 ) -> Result<()> {
     let mut command = Command::new(program);
-    command.args(arguments).arg("--background").current_dir(directory);
+    command.args(&arguments).arg("--background").current_dir(directory);
     command.env_clear().envs(environment).stdin(Stdio::null());
 
     let cause = match command.output() {
@@ -128,5 +145,5 @@ fn start_again(
         Ok(output) => String::from_utf8_lossy(&output.stderr).trim().to_owned(),
         Err(error) => error.to_string(),
     };
-    Err(RestartError::NotStarted { cause }.into())
+    Err(RestartError::NotStarted { arguments, cause }.into())
 }

@@ -70,7 +70,13 @@ impl Client {
                 program_obstacle(&program, system.root.as_deref().unwrap_or(Path::new("/")));
             items.push(Item { obstacle, ..item(ItemKind::Program, Some(&program)) });
         }
-        let clubs = self.sharing_link().own_clubs().unwrap_or_default();
+
+        let clubs = self.sharing_link().own_clubs();
+        if let Err(error @ ClientError::OlderDaemon) = &clubs {
+            self.warn(format!("it is unknown whether you are a member of a club, because {error}"));
+        }
+        let clubs = clubs.unwrap_or_default();
+
         self.disconnect();
         Ok(Installation { items, clubs, program })
     }
@@ -108,7 +114,7 @@ impl Client {
         let data_dir = path::absolute(self.data_dir()?).map_err(ClientError::refused)?;
         match item.kind {
             ItemKind::Nameserver | ItemKind::HttpsRoot => {
-                Features::remove_system_items(self, system)?
+                Features::remove_system_items(self, system)?;
             }
             ItemKind::AtLogin => drop(self.remove_login_entries()?),
             ItemKind::Menu => menu::remove(&path).map_err(failed)?,

@@ -14,7 +14,7 @@ pub fn list(console: &mut Console<'_>) -> Markup {
         return html! {};
     }
 
-    let notices = console.client.name_notices(None).unwrap_or_default();
+    let notices = console.load(|client| client.name_notices(None));
     html! {
         @for notice in &notices {
             @let tone = if notice.is_loss() { Tone::Notice } else { Tone::Dim };

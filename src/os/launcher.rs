@@ -18,7 +18,7 @@ pub(crate) enum Launcher {
     Container,
     /// A command of this user.
     Command(Invocation),
-    /// The process belongs to another user, has privileges, or runs on another system.
+    /// The process belongs to another user, has privileges or namespaces of its own, or runs on another system.
     Unknown,
 }
 
@@ -33,7 +33,7 @@ pub(crate) struct Unit {
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct Invocation {
     /// Without the program's name.
-    pub arguments: Vec<OsString>,
+    pub arguments: Vec<String>,
     pub directory: PathBuf,
     pub environment: Vec<(OsString, OsString)>,
 }
@@ -79,8 +79,15 @@ fn enclosing_unit(groups: &str) -> Option<(&str, Option<&str>)> {
 }
 
 fn invocation(process: u32) -> io::Result<Invocation> {
-    let arguments =
-        read_words(process, "cmdline")?.into_iter().skip(1).map(OsString::from).collect();
+    // In this process's namespaces, the same options would mean other files and networks.
+    for kind in ["mnt", "net", "pid"] {
+        let namespace = fs::read_link(format!("/proc/{process}/ns/{kind}"))?;
+        if namespace != fs::read_link(format!("/proc/self/ns/{kind}"))? {
+            return Err(io::ErrorKind::Unsupported.into());
+        }
+    }
+
+    let arguments = read_words(process, "cmdline")?.into_iter().skip(1).collect();
     let directory = fs::read_link(format!("/proc/{process}/cwd"))?;
 
     let mut environment = Vec::new();
@@ -101,6 +108,27 @@ fn invocation(process: u32) -> io::Result<Invocation> {
 fn read_words(process: u32, file: &str) -> io::Result<Vec<String>> {
     let text = fs::read_to_string(format!("/proc/{process}/{file}"))?;
     Ok(text.split_terminator('\0').map(str::to_owned).collect())
+}
+
+impl Invocation {
+    /// The value of an option that is given as `NAME VALUE` or `NAME=VALUE`.
+    pub(crate) fn option(&self, name: &str) -> Option<&str> {
+        let mut words = self.arguments.iter();
+        while let Some(word) = words.next() {
+            if word == name {
+                return words.next().map(String::as_str);
+            }
+            if let Some(value) = word.strip_prefix(name).and_then(|rest| rest.strip_prefix('=')) {
+                return Some(value);
+            }
+        }
+        None
+    }
+
+    pub(crate) fn variable(&self, name: &str) -> Option<OsString> {
+        let (_, value) = self.environment.iter().find(|(known, _)| known == name)?;
+        Some(value.clone())
+    }
 }
 
 impl Unit {
@@ -156,6 +184,7 @@ mod tests {
         child.wait().unwrap();
         assert_eq!(found.arguments, ["-c", "echo; read line", "a b", ""]);
         assert_eq!(found.directory, PathBuf::from("/"));
-        assert!(found.environment.contains(&("MARK".into(), "x=y".into())));
+        assert_eq!(found.option("-c"), Some("echo; read line"));
+        assert_eq!(found.variable("MARK"), Some("x=y".into()));
     }
 }

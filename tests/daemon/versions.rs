@@ -154,6 +154,20 @@ fn a_restart_keeps_the_options_of_the_daemon() {
 }
 
 #[test]
+#[cfg(not(feature = "portable"))]
+fn a_broken_configuration_prevents_the_restart() {
+    let home = Home::new();
+    let config = home.write("djdns.toml", "hosts = true\n");
+    let daemon = home.start_as(home.serve().arg("--config").arg(&config));
+    home.write("djdns.toml", "host = false\n");
+
+    let refused = run(&home, &["serve", "--restart"]);
+    assert!(text(&refused.stderr).contains("djdns.toml"), "{}", text(&refused.stderr));
+    assert_eq!(refused.status.code(), Some(1));
+    assert_eq!(status(&home)["daemon"], daemon.pid());
+}
+
+#[test]
 fn a_vote_takes_at_most_five_requests() {
     let home = Home::new();
     let _daemon = home.start();

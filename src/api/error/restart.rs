@@ -19,7 +19,9 @@ pub enum RestartError {
     /// The command that restarts the service has failed.
     CommandFailed { command: Vec<String>, cause: String },
     /// The daemon has stopped, and the new daemon has failed.
-    NotStarted { cause: String },
+    NotStarted { arguments: Vec<String>, cause: String },
+    /// The service was restarted, but its daemon does not listen.
+    NotResponding,
     /// The service has started an old copy of the program again.
     StillOlder { running_program: Option<String> },
 }

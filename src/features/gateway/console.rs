@@ -8,6 +8,7 @@ use crate::{
         report::PageSummary,
         trace::{Web, WebKind},
     },
+    client::Client,
     console::{
         Console, OwnKey,
         hooks::NameButtons,
@@ -56,7 +57,7 @@ fn gateway_port(console: &mut Console<'_>) -> Option<u16> {
     if !["127.0.0.1", "localhost", "[::1]"].contains(&console.host) {
         return None;
     }
-    Some(console.load(|client| client.gateway_address())?.port())
+    Some(console.load(Client::gateway_address)?.port())
 }
 
 /// The link that opens a site or an app in a new tab.
@@ -107,7 +108,7 @@ pub(crate) fn home_section(
     clubs: &[(&PageSummary, Vec<OwnKey>)],
 ) -> (Markup, Option<String>) {
     let Some((club, _)) = clubs.first() else { return (html! {}, None) };
-    let links = console.load(|client| client.web_links());
+    let links = console.load(Client::web_links);
     let first = links.iter().find(|link| link.page == club.page_id && !link.is_service);
     (sites(console, clubs, &links), first.map(|link| link.host.clone()))
 }

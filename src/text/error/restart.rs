@@ -39,9 +39,14 @@ impl Display for RestartError {
                 let command = joined(command.iter().map(typed), " ");
                 write!(f, "the daemon was not restarted, because `{command}` has failed\n{cause}")
             }
-            NotStarted { cause } => write!(
+            NotStarted { arguments, cause } => write!(
                 f,
-                "the daemon has stopped, and did not start again\n{cause}\nAfter you have fixed that, run `djdns serve`"
+                "the daemon has stopped, and did not start again\n{cause}\nAfter you have fixed that, run `{}`",
+                joined(["djdns".to_owned()].iter().chain(arguments).map(typed), " ")
+            ),
+            NotResponding => write!(
+                f,
+                "the daemon's service was restarted, but the daemon does not respond\nThe service's log has the cause"
             ),
             StillOlder { running_program } => write!(
                 f,
