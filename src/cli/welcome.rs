@@ -3,9 +3,10 @@
 use super::{context::Context, output};
 use crate::{
     client::{
-        Result, keys::ring::Keyring, pages::lookup, participant, pending_join, report_fields,
+        ClientError, Result, keys::ring::Keyring, pages::lookup, participant, pending_join,
+        report_fields,
     },
-    text::{news::Notice, shell_word::typed_page},
+    text::{news::Notice, problem::RESTART, shell_word::typed_page},
     util::plural::counted,
 };
 
@@ -17,8 +18,16 @@ const WAITING_MAX: usize = 5;
 
 /// Prints the next steps to standard error.
 pub fn print(context: &mut Context) {
-    // Without readable data, this is a new machine.
-    let (state, steps) = of_member(context).ok().flatten().unwrap_or_else(|| of_new_user(context));
+    let (state, steps) = match of_member(context) {
+        Ok(Some(of_member)) => of_member,
+        Err(ClientError::OlderDaemon) => {
+            let state = "The daemon runs an older version of djdns. Next:".to_owned();
+            (state, vec![step(RESTART, "restart it with this version")])
+        }
+        // Without readable data, this is a new machine.
+        Ok(None) | Err(_) => of_new_user(context),
+    };
+
     let help = step("djdns --help", "list all commands");
     let steps: Vec<Step> = steps.into_iter().chain([help]).collect();
     let width = steps.iter().map(|(command, _)| command.chars().count()).max().unwrap_or(0);

@@ -4,7 +4,7 @@ use std::{
     fs::{self, File},
     io::{self, Read, Write},
     os::unix::net::{UnixListener, UnixStream},
-    process::Output,
+    process::{Output, Stdio},
     sync::{Arc, Mutex},
     thread,
 };
@@ -16,7 +16,7 @@ use djdns::{
 use serde_json::Value;
 
 use super::commands::{command, run, terminal, text};
-use crate::support::daemon::Home;
+use crate::support::daemon::{Home, program};
 
 type Requests = Arc<Mutex<Vec<Request>>>;
 
@@ -105,6 +105,12 @@ fn an_older_daemon_still_reports_its_status() {
     assert!(shown.contains(&format!("running, process {}", daemon.pid())), "{shown}");
     assert!(shown.contains("older version") && shown.contains("djdns serve --restart"), "{shown}");
     assert_eq!(status(&home)["dns"][0], daemon.dns().to_string());
+
+    succeed(&home, &["key", "new", "ann"]);
+    let mut bare = home.program(&program());
+    let welcome =
+        bare.env("DJDNS_DATA_DIR", home.data_dir()).stderr(Stdio::piped()).output().unwrap();
+    assert!(text(&welcome.stderr).contains("djdns serve --restart"), "{}", text(&welcome.stderr));
 
     let mut options = Options::default();
     options.data_dir = Some(home.data_dir());
