@@ -246,8 +246,10 @@ fn a_dns_sd_flood_pauses_dns_sd() {
     }
     // One burst may go unnoticed: a busy receiver drops packets, and the records may fill memory that other tests have freed.
     let (from, mut sent, mut next_burst) = (two.address, 0, Duration::ZERO);
+    // While other tests shrink this process, the cache is measured only once a minute (`LAN_MEASURED_EVERY`).
+    let timeout = Duration::from_secs(60) + PATIENCE;
     while runs() {
-        assert!(begun.elapsed() < PATIENCE, "DNS-SD does not pause");
+        assert!(begun.elapsed() < timeout, "DNS-SD does not pause");
         if begun.elapsed() >= next_burst {
             let flood = two.spawn(move || {
                 let socket = Socket::new(Domain::IPV4, Type::DGRAM, None).unwrap();
