@@ -171,7 +171,10 @@ impl Client {
 
     /// [`Client::status`] with all that the node reports, and the names that the user knows.
     pub(crate) fn user_status(&mut self) -> Result<(UserStatus, Acquaintances)> {
-        let (mut node, mut superseded, mut removed) = (self.node_status()?, Vec::new(), Vec::new());
+        let mut node = self.node_status()?;
+        let mut superseded = Vec::new();
+        let mut removed = Vec::new();
+
         let (keys, errors) = Keyring::open(self).and_then(|ring| ring.all()).unwrap_or_default();
         let unusable =
             errors.iter().map(|error| ProblemKind::KeyUnusable { cause: error.to_string() });

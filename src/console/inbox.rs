@@ -72,10 +72,9 @@ pub fn waiting_rows(console: &mut Console<'_>, most: usize) -> Markup {
     let mut rows = Vec::new();
     for Waiting { page, items, .. } in by_page(&inboxes) {
         let ids: Vec<Id> = items.iter().take(most - rows.len()).map(|item| item.id()).collect();
-        let (reviews, voice) = (
-            console.load(|client| client.reviews_for(&page.page_id.to_string(), &ids, &[])),
-            Voice::of(console),
-        );
+        let reviews =
+            console.load(|client| client.reviews_for(&page.page_id.to_string(), &ids, &[]));
+        let voice = Voice::of(console);
         for (id, review) in ids.iter().filter_map(|id| Some((id, reviews.get(*id)?))) {
             let title = html! { a href={ "inbox#p" (id.short()) } { (voice.sentence(review)) } };
             let outlook = review.votes.as_ref().map(|votes| voice.texts(&votes.outlook()));

@@ -264,7 +264,7 @@ pub fn reexported(tokens: &[Token<'_>], here: &Module, modules: &BTreeSet<Module
     use_paths(tokens, here, modules, |before| ["pub", ")"].contains(&before))
 }
 
-/// Those of [`named`] that stand in any `use`. The modules below the file can name them by the file's path.
+/// The paths of [`named`] that stand in any `use`. The modules below the file can name them by the file's path.
 pub fn imported(tokens: &[Token<'_>], here: &Module, modules: &BTreeSet<Module>) -> Vec<Named> {
     use_paths(tokens, here, modules, |_| true)
 }
