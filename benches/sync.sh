@@ -4,6 +4,7 @@
 #
 #     benches/sync.sh                    five rounds of each, in alternation; medians and ratios
 #     NAMES=10000 ROUNDS=3 benches/sync.sh
+#     WHAT=first benches/sync.sh         only the first sync. The deltas take minutes in each round
 #
 # First sync: the time from starting the second server without data until it answers for the last name. djdns
 # checks every entry and the state root, and stores the page durably. Knot's AXFR checks nothing, and its
@@ -32,6 +33,8 @@ rounds=${ROUNDS:-5}
 giving_core=${GIVING_CORE:-0}
 taking_core=${TAKING_CORE:-1}
 wait_seconds=${WAIT_SECONDS:-300}
+parts=${WHAT:-all}
+[[ $parts = all || $parts = first ]] || fail "WHAT is \`$parts\`, but has to be \`all\` or \`first\`"
 
 need knotd knotc dig git ip perl taskset awk unshare
 need_djdns
@@ -288,22 +291,8 @@ git_change() {
     git -C "$scratch/clone" fetch -q
 }
 
-column() { awk -v what="$1" -v column="$2" '$1 == what { print $column }' "$scratch/results" | median; }
-ratio() { awk -v text="$1" -v a="$2" -v b="$3" 'BEGIN { printf "%-58s %.2f\n", text, a / b }'; }
-line() { awk -v what="$1" -v us="$(column "$1" 2)" -v bytes="$(column "$1" 3)" -v turns="$(column "$1" 4)" \
-    'BEGIN { gsub("_", " ", what); printf "%-22s %9.3f s %12d bytes %6d turns\n", what, us / 1e6, bytes, turns }'; }
-
-printf '[peers]\nlan = false\nport-mapping = false\n' > "$scratch/djdns.toml"
-page_zone "$names" > "$scratch/page.zone"
-whole_zone "$scratch/page.zone" > "$scratch/knot.zone"
-echo "$names names, $rounds rounds, $(knotd --version), $(git --version)"
-knot_giver
-djdns_giver
-git_giver
-
-for ((round = 1; round <= rounds; round++)); do
-    measured knot_first knot_taker
-    measured djdns_first djdns_taker
+measure_deltas() {
+    local first network many how
     first=$((round * 3000)) network=192
     for many in 1 10 1000; do
         measured "knot_$many" knot_change "$first" "$many"
@@ -322,6 +311,25 @@ for ((round = 1; round <= rounds; round++)); do
     edit_zone "$first" 1 "$scratch/page.zone"
     measured djdns_live djdns_live "$first"
     git_change "$first" 1
+}
+
+column() { awk -v what="$1" -v column="$2" '$1 == what { print $column }' "$scratch/results" | median; }
+ratio() { awk -v text="$1" -v a="$2" -v b="$3" 'BEGIN { printf "%-58s %.2f\n", text, a / b }'; }
+line() { awk -v what="$1" -v us="$(column "$1" 2)" -v bytes="$(column "$1" 3)" -v turns="$(column "$1" 4)" \
+    'BEGIN { gsub("_", " ", what); printf "%-22s %9.3f s %12d bytes %6d turns\n", what, us / 1e6, bytes, turns }'; }
+
+printf '[peers]\nlan = false\nport-mapping = false\n' > "$scratch/djdns.toml"
+page_zone "$names" > "$scratch/page.zone"
+whole_zone "$scratch/page.zone" > "$scratch/knot.zone"
+echo "$names names, $rounds rounds, $(knotd --version), $(git --version)"
+knot_giver
+djdns_giver
+[ "$parts" = first ] || git_giver
+
+for ((round = 1; round <= rounds; round++)); do
+    measured knot_first knot_taker
+    measured djdns_first djdns_taker
+    [ "$parts" = first ] || measure_deltas
     stop "$knot_taker"
     stop "$djdns_taker"
     echo "round $round of $rounds is done"
@@ -329,14 +337,16 @@ done
 
 echo "medians of $rounds:"
 for what in knot_first djdns_first; do line "$what"; done
+ratio "first sync, verified / AXFR between two Knots, time" "$(column djdns_first 2)" "$(column knot_first 2)"
+ratio "first sync, verified / AXFR between two Knots, bytes" "$(column djdns_first 3)" "$(column knot_first 3)"
+[ "$parts" = all ] || exit 0
+
 for many in 1 10 1000; do
     for who in knot djdns git; do line "${who}_$many"; done
 done
 for what in knot_again djdns_again knot_open djdns_open; do line "$what"; done
 printf '%-22s %9.3f s\n' 'knot live' "$(column knot_live 2 | awk '{ print $1 / 1e6 }')" \
     'djdns live' "$(column djdns_live 2 | awk '{ print $1 / 1e6 }')"
-ratio "first sync, verified / AXFR between two Knots, time" "$(column djdns_first 2)" "$(column knot_first 2)"
-ratio "first sync, verified / AXFR between two Knots, bytes" "$(column djdns_first 3)" "$(column knot_first 3)"
 for many in 1 10 1000; do
     for peer in knot git; do
         name=IXFR
