@@ -7,7 +7,8 @@
 # The queries are for 10,000 names of one zone at random, one in ten absent, half with EDNS, in random letter
 # case. Peak rates have 512 unanswered queries, latencies 20,000 queries per second, and floods more than any
 # server can answer. First, a thousand answers are compared with NSD's. The result is void if the minimal
-# server is less than 1.15 times as fast as NSD, because then the machine is the limit.
+# server is less than 1.15 times as fast as NSD, because then the machine is the limit. Single rounds vary by 10 %, so a
+# comparison with the minimal server needs WHAT=peak ROUNDS=101 SECONDS_EACH=0.3.
 #
 # The server has one core and the load generator another. Everything uses loopback, high ports and a temporary
 # directory. Needs nsd and knotd (Debian: nsd knot).

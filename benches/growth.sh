@@ -8,6 +8,8 @@
 # export   `page export` to a bundle, without a daemon
 # sync     from joining the page on a second node until that one answers, each entry checked and on disk
 #
+# In a virtual machine the sync grows faster than the page, because the kernel is slow to zero gigabytes of new memory.
+#
 # Memory is the peak of the process (VmHWM), for `sync` that of the second node. One core serves, the other takes.
 # Everything uses loopback, high ports and a temporary directory, which needs 3 GB for ten million names. Needs dig
 # (Debian: bind9-dnsutils).

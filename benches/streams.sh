@@ -6,7 +6,8 @@
 #
 # dnsperf asks for 10,000 names of one zone at random, one in ten absent, with 20 connections and 200
 # unanswered queries. It has its own core and may be the slower side. The measured ratio is then closer to 1
-# than the real one.
+# than the real one. dnsperf sends the body of a POST only after its headers are acknowledged. djdns acknowledges them
+# immediately and Unbound after 40 ms, which explains part of the HTTPS ratio.
 #
 # The server has another core. Everything uses loopback, high ports and a temporary directory. Needs dnsperf,
 # knotd, nsd, openssl, pdns_server and unbound (Debian: dnsperf knot nsd openssl pdns-server pdns-backend-bind

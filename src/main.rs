@@ -6,7 +6,7 @@ use std::{
 };
 
 /// A forwarded question allocates some fifty times, and many are under way at once. glibc's allocator takes a tenth of the
-/// answers per second for that.
+/// answers per second for that. Huge pages stay off: with a large page they save no time, and take a fifth more memory.
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 

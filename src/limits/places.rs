@@ -28,12 +28,13 @@ pub(crate) const SEAT_PEERS_WANTED: usize = 3;
 /// Outbound peers with seats above which a node starts no more visits (choice).
 pub(crate) const VISITED_MAX: usize = 24;
 /// Pauses between the visits of a node with a seat: the first, which doubles, and the longest (choice: 10,000 followers
-/// make 11 visits a second).
+/// make 11 visits a second). A pause of 45 s would defeat attackers that keep calling, but means 20 times as many visits.
 pub(crate) const VISIT_PAUSE_FIRST: Duration = Duration::from_secs(4);
 pub(crate) const VISIT_PAUSE_MAX: Duration = Duration::from_secs(15 * 60);
 /// Time after which a visited node is asked for peers (choice: a refusal has arrived by then).
 pub(crate) const VISIT_ASK_AFTER: Duration = Duration::from_secs(2);
 /// Outbound peers that nodes with seats recommended: for one page, and for all pages (choice: as [`SEAT_PEERS_WANTED`]).
+/// More of them help little against attackers that keep calling, because these attackers are then most of the recommended peers.
 pub(crate) const RECOMMENDED_WANTED: usize = 3;
 pub(crate) const RECOMMENDED_MAX: usize = 12;
 /// Calls and requests for all these purposes: in a burst, and then one in each interval (choice).

@@ -49,7 +49,7 @@ fn a_daemon_at_rest_has_few_threads_and_files() {
 
     /// The main thread answers DNS over TCP. sled has `log flusher` and the seven threads `sled-io-N`.
     const THREADS: [&str; 5] = ["djdns", "log", "log flusher", "mDNS_daemon", "sync"];
-    /// Besides the standard streams and what else the daemon inherits. docs/reference/measured.md lists them.
+    /// Besides the standard streams and what else the daemon inherits. docs/internals/architecture.md lists them.
     const FILES: usize = 32;
     /// Two sockets and a runtime.
     const FILES_PER_DNS_WORKER: usize = 5;

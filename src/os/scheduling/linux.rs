@@ -29,6 +29,7 @@ pub(crate) fn lower_priority() -> io::Result<()> {
     setpriority_process(None, NICE_OF_IMPORTS)?;
     // Whatever its nice value, a thread near the end of its slice is not preempted, and then runs until the next tick of
     // the kernel's clock. Long slices end rarely, and leave the thread's share of the processor as it is.
+    // `SCHED_IDLE` does no better.
     set_time_slice(IMPORT_TURN)
 }
 

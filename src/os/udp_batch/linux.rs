@@ -7,6 +7,8 @@
 //! A single query finds the processor's caches cold, and each call into another part of the program then costs more than
 //! its work. So the loops use indices: builds without link-time optimisation do not inline nested `zip`s.
 //!
+//! The socket is polled. Blocking in `recvmmsg` would save about 4 % at low rates, but needs a thread for each socket.
+//!
 //! No library offers these calls
 //! without copying addresses and building new lists for each batch. Every pointer that the kernel gets leads
 //! into a slot of the batch, and is made right before the call that uses it.
