@@ -15,6 +15,14 @@ WHOLE=0 leaves out the whole copy and the daily costs.
 The light node reaches the peer through a proxy that delays packets for a round trip of RTT [100] ms. The proxy counts
 the bytes on the wire: both directions, with the headers of IPv4 and UDP. Bytes of messages and round trips come from the
 node's log. Round trips are the longest chain of requests of which each was sent after the response to the one before.
+The buckets of the user's keys and of the participants are fetched after the first answer, and are not counted. Longer
+entries and more signers cost more bytes, and more than 23 million names cost another round trip.
+
+The daily costs rest on these bytes, measured with NAMES=30000: 22.3 for a name in a whole download, 39.8 for a change in
+a batch of 1000, 900 for a single change, and 7,215 for the proof and 284 for the standings of each check for a new seal.
+They leave out 0.05 MB once for the root. The changed subtrees follow from a model. For 1000 changes and 20 buckets it
+gives 54,297 bytes, and 61,841 were measured. For the measured messages it gives 76,812 bytes on the wire, and 77,007
+were measured. Nearly every seal of a very large page changes the upper levels of its trie, which each bucket needs.
 
 Everything runs in its own network namespace. This needs root or user namespaces, and Debian's iproute2.
 """
