@@ -148,6 +148,7 @@ impl Display for Finding {
 }
 
 /// The configuration of Caddy. It compresses only what the gateway marks, because `encode` holds back streams and their headers.
+/// `dial_timeout` keeps Caddy from giving up on a burst of requests on a busy machine.
 pub(crate) fn caddyfile(settings: &PublicSettings) -> String {
     let ip = match settings.listen.ip() {
         IpAddr::V4(Ipv4Addr::UNSPECIFIED) => Ipv4Addr::LOCALHOST.into(),
