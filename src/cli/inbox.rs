@@ -1,6 +1,9 @@
 //! `djdns inbox`: open proposals and petitions for one participant, on all pages.
 
-use std::io::{self, IsTerminal};
+use std::{
+    collections::HashSet,
+    io::{self, IsTerminal},
+};
 
 use clap::Args;
 use serde::Serialize;
@@ -19,9 +22,10 @@ use crate::{
         report::{InboxReport, Removed, peers::OfferedPage},
     },
     client::{
-        self, ClientError, PageInbox, Result, inbox::unhosted, review::Reviews,
+        self, Batch, ClientError, PageInbox, Petition, Proposal, Result, inbox::unhosted, review::Reviews,
         signing::Acquaintances, text::short,
     },
+    id::Id,
     text::{
         bare,
         news::Notice,
@@ -31,6 +35,7 @@ use crate::{
         shell_word::{typed, typed_page},
     },
     time::date,
+    util::plural::joined,
 };
 
 mod review;
@@ -47,9 +52,9 @@ mod review;
 ///
 /// If members have renewed one of your pages, a card compares the new page with the old page. Approving it switches this machine.
 ///
-/// On a terminal the command then asks you to approve, reject or skip each item; `q` quits. Approving a petition
-/// proposes it with your vote. Your passphrase is needed only when you decide. With --json, or if the output is a
-/// pipe, the command only lists. You can also decide with `djdns vote PAGE PROPOSAL` and `djdns propose PAGE
+/// On a terminal the command shows one item at a time, and asks you to approve, reject or skip it; `q` quits. Approving
+/// a petition proposes it with your vote. Your passphrase is needed only when you decide. With --json, or if the output
+/// is a pipe, the command only lists. You can also decide with `djdns vote PAGE PROPOSAL` and `djdns propose PAGE
 /// --from-request ID`.
 ///
 /// Lines that begin with `-` name pages in which no machine seals for you, pages that you were removed from, and
@@ -121,8 +126,19 @@ impl Inbox {
                 reviews.extend(context.reviews_for(&page.page_id.to_string(), &ids, &viewers)?);
             }
         }
+
+        let is_at_terminal = terminal::is_interactive() && io::stdout().is_terminal();
+        let asked = if is_at_terminal { review::signable(context, &inboxes)? } else { Vec::new() };
+
         let mut text = successors::render_waiting(context, &renewals)?;
         text += &retry::notices(context, &setbacks, &known);
+        let mut shown = HashSet::new();
+        let view = View {
+            style: context.style,
+            details: context.details,
+            known: &known,
+            reviews: &reviews,
+        };
         for inbox in &inboxes {
             let name = known.person(&inbox.key);
             if inbox.is_empty() {
@@ -131,18 +147,21 @@ impl Inbox {
                 }
                 continue;
             }
-            if inboxes.len() > 1 {
+
+            let is_asked = asked.iter().any(|other| other.key == inbox.key);
+            let listing = view.inbox(inbox, is_asked, &mut shown);
+            if inboxes.len() > 1 && !listing.is_empty() {
                 text += &format!("for {name}:\n");
             }
-            text += &render(context, inbox, &known, &reviews);
+            text += &listing;
         }
         text += &notice_list(context, &notices);
-        if text.is_empty() {
-            return Ok(());
+        if !text.is_empty() {
+            context.print_paged(&text)?;
         }
-        context.print_paged(&text)?;
-        if terminal::is_interactive() && io::stdout().is_terminal() {
-            review::run(context, &inboxes, self.author.key.as_deref(), &known, &reviews)?;
+
+        if is_at_terminal {
+            review::run(context, &asked, self.author.key.as_deref(), &view)?;
             successors::review(context, &renewals, self.author.key.as_deref())?;
         }
         Ok(())
@@ -157,62 +176,116 @@ pub fn notice_list(context: &Context, notices: &[Notice]) -> String {
         .collect()
 }
 
-fn render(
-    context: &Context,
-    inbox: &client::Inbox,
-    known: &Acquaintances,
-    reviews: &Reviews,
-) -> String {
-    let obstacles = inbox.obstacles.iter().map(|one| {
-        if context.details {
-            quorum::obstacle(one, known.people()).to_string()
-        } else {
-            standing::obstacle(one, known.reader()).to_string()
-        }
-    });
-    let notices = (inbox.removed.iter().map(|one| removed(one, known)))
-        .chain(obstacles)
-        .chain(inbox.unhosted.iter().map(|page| unhosted(page).to_string()))
-        .chain(inbox.offered.iter().map(offered));
-    let mut notices: String =
-        notices.map(|text| context.style.paint(Paint::Notice, &list_item(&text))).collect();
-    if !inbox.offered.is_empty() {
-        notices += &(context.style.paint(Paint::Dim, COMPARE) + "\n");
-    }
-    let pages = inbox.pages.iter().map(|page| of_page(context, page, known, reviews));
-    pages.chain(Some(notices).filter(|lines| !lines.is_empty())).collect::<Vec<_>>().join("\n")
+/// Renders inboxes and their items.
+struct View<'a> {
+    style: Style,
+    details: bool,
+    known: &'a Acquaintances,
+    reviews: &'a Reviews,
 }
 
-fn of_page(
-    context: &Context,
-    page: &PageInbox,
-    known: &Acquaintances,
-    reviews: &Reviews,
-) -> String {
-    let (style, called, full_name) = (context.style, &page.page, page.name.to_string());
-    let name = if context.details { full_name.clone() } else { bare(&full_name) };
-    let title = if *called == full_name { name } else { format!("{name} ({called})") };
-    let mut out = style.paint(Paint::Bold, &output::clean(&title)) + "\n";
-    let PageInbox { batches, proposals: operations, petitions, .. } = page;
-    match (Cards { known, reviews, style }).all(called, batches, operations, petitions) {
-        Some(cards) if !context.details => out += &cards,
-        _ => {
-            out += &proposals::render_batches(called, batches, known, style, reviews);
-            out += &proposals::render(operations, known, style, reviews);
-            if !petitions.is_empty() {
-                out += &requests::render_reviewed(petitions, known, style, true, reviews);
-            }
+impl View<'_> {
+    /// The pages and notices of an inbox. If the user `is_asked` about its items, they come later, each with its question.
+    fn inbox(&self, inbox: &client::Inbox, is_asked: bool, shown: &mut HashSet<Id>) -> String {
+        let mut parts = Vec::new();
+        for page in &inbox.pages {
+            parts.push(if is_asked { self.overview(page) } else { self.page(page, shown) });
         }
+        parts.push(self.notices(inbox));
+
+        parts.retain(|part| !part.is_empty());
+        parts.join("\n")
     }
-    if page.more > 0 {
-        out += &format!("and {} more proposals\n", page.more);
+
+    fn notices(&self, inbox: &client::Inbox) -> String {
+        let obstacles = inbox.obstacles.iter().map(|one| {
+            if self.details {
+                quorum::obstacle(one, self.known.people()).to_string()
+            } else {
+                standing::obstacle(one, self.known.reader()).to_string()
+            }
+        });
+        let notices = (inbox.removed.iter().map(|one| removed(one, self.known)))
+            .chain(obstacles)
+            .chain(inbox.unhosted.iter().map(|page| unhosted(page).to_string()))
+            .chain(inbox.offered.iter().map(offered));
+
+        let mut out: String =
+            notices.map(|text| self.style.paint(Paint::Notice, &list_item(&text))).collect();
+        if !inbox.offered.is_empty() {
+            out += &(self.style.paint(Paint::Dim, COMPARE) + "\n");
+        }
+        out
     }
-    out + &next_steps(page, called, style)
+
+    /// The items of a page, and their commands. An item that was `shown` for another key appears only by its id.
+    fn page(&self, page: &PageInbox, shown: &mut HashSet<Id>) -> String {
+        let repeated: Vec<String> =
+            page.ids().filter(|id| shown.contains(id)).map(|id| id.short()).collect();
+        let mut new = page.clone();
+        new.batches.retain(|batch| shown.insert(batch.id));
+        new.proposals.retain(|proposal| shown.insert(proposal.id));
+        new.petitions.retain(|petition| shown.insert(petition.id));
+
+        let mut out = self.title(page) + "\n";
+        out += &self.items(&page.page, &new.batches, &new.proposals, &new.petitions);
+        if !repeated.is_empty() {
+            out += &format!("shown above: {}\n", joined(&repeated, ", "));
+        }
+        out + &unlisted(page) + &self.steps(next_steps(page)) + &self.steps(bulk_steps(page))
+    }
+
+    /// What the questions about the items of a page do not tell. Usually empty.
+    fn overview(&self, page: &PageInbox) -> String {
+        let rest = unlisted(page) + &self.steps(bulk_steps(page));
+        if rest.is_empty() { rest } else { format!("{}\n{rest}", self.title(page)) }
+    }
+
+    fn title(&self, page: &PageInbox) -> String {
+        let full_name = page.name.to_string();
+        let name = if self.details { full_name.clone() } else { bare(&full_name) };
+        let title = if page.page == full_name { name } else { format!("{name} ({})", page.page) };
+        self.style.paint(Paint::Bold, &output::clean(&title))
+    }
+
+    /// Cards, or tables with `--details`.
+    fn items(
+        &self,
+        page: &str,
+        batches: &[Batch],
+        operations: &[Proposal],
+        petitions: &[Petition],
+    ) -> String {
+        let View { style, details, known, reviews } = *self;
+        let cards = Cards { known, reviews, style };
+        if !details && let Some(text) = cards.all(page, batches, operations, petitions) {
+            return text;
+        }
+
+        let mut out = proposals::render_batches(page, batches, known, style, reviews);
+        out += &proposals::render(operations, known, style, reviews);
+        if !petitions.is_empty() {
+            out += &requests::render_reviewed(petitions, known, style, true, reviews);
+        }
+        out
+    }
+
+    fn steps(&self, steps: Vec<String>) -> String {
+        steps.into_iter().map(|step| self.style.paint(Paint::Dim, &step) + "\n").collect()
+    }
+}
+
+/// The line about the proposals of a page that are not listed, if there are any.
+fn unlisted(page: &PageInbox) -> String {
+    match page.more {
+        0 => String::new(),
+        more => format!("and {more} more proposals\n"),
+    }
 }
 
 /// The commands that decide what waits on a page, for the first of each kind.
-fn next_steps(page: &PageInbox, called: &str, style: Style) -> String {
-    let name = typed_page(called);
+fn next_steps(page: &PageInbox) -> Vec<String> {
+    let name = typed_page(&page.page);
     let mut steps = Vec::new();
     if let Some(id) = ids(&page.batches, &page.proposals).next() {
         steps.push(format!("approve: djdns vote {name} {0}; reject: add --reject", id.short()));
@@ -223,13 +296,20 @@ fn next_steps(page: &PageInbox, called: &str, style: Style) -> String {
             "propose the requested change: djdns propose {name} --from-request {id}"
         ));
     }
+    steps
+}
+
+/// The commands that decide many requests of a page at once.
+fn bulk_steps(page: &PageInbox) -> Vec<String> {
+    let name = typed_page(&page.page);
+    let mut steps = Vec::new();
     if page.petitions.iter().filter(|petition| petition.standing.is_some()).count() > 1 {
         steps.push(format!("decide many requests at once: djdns requests {name} --approve"));
     }
     if page.petitions.iter().filter(|petition| petition.joins_as.is_some()).count() > 3 {
         steps.push(format!("admit many people with one vote: djdns admit {name} --all"));
     }
-    steps.into_iter().map(|step| style.paint(Paint::Dim, &step) + "\n").collect()
+    steps
 }
 
 /// A sentence about a page that a key was removed from.

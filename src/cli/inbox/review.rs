@@ -1,23 +1,17 @@
 //! Lets the user at a terminal approve, reject or skip each item of the inbox.
 
-use std::collections::HashSet;
+use std::{collections::HashMap, slice};
 
+use super::View;
 use crate::{
-    cli::{
-        context::Context,
-        output::{self, clean},
-        proposals::cards,
-        propose, sentences, terminal,
-    },
+    cli::{context::Context, output, proposals::cards, propose, terminal},
     client::{
         Choice, ClientError, ErrorKind, Inbox, ProposeOptions, Result,
         keys::ring::Keyring,
-        review::Reviews,
         signing::{self, Acquaintances},
     },
     id::Id,
     key::{PublicKey, SecretKey},
-    text::{change::quoted, request},
     util::plural::counted,
 };
 
@@ -26,11 +20,14 @@ use crate::{
 struct Item {
     /// The participant who decides.
     key: PublicKey,
+    /// Says which key decides, as a line. Empty if only one key has an inbox.
+    role: String,
     page: String,
     id: Id,
     is_petition: bool,
-    /// A description of the item, in a line or two.
-    description: String,
+    /// The page's name, as a heading.
+    title: String,
+    card: String,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -49,38 +46,45 @@ enum Reply {
 /// Shows a question and reads the reply. `None` is the end of the input.
 type Prompt<'a> = &'a mut dyn FnMut(&str) -> Result<Option<String>>;
 
-/// Asks about each waiting item, and signs the decisions. `signer` is the value of `--as`.
+/// The inboxes for whose keys this user can sign. `--as` also shows the inbox of another person.
 ///
 /// # Errors
-/// If a decision failed, or a reply cannot be read.
-pub fn run(
-    context: &mut Context,
-    inboxes: &[Inbox],
-    signer: Option<&str>,
-    known: &Acquaintances,
-    reviews: &Reviews,
-) -> Result<()> {
+/// If the user's keys cannot be read.
+pub(super) fn signable<'i>(context: &Context, inboxes: &'i [Inbox]) -> Result<Vec<&'i Inbox>> {
     let ring = Keyring::open(context)?;
-    // `--as` also shows the inbox of another person, for whom this user cannot sign.
     let can_sign = |inbox: &&Inbox| {
         signing::is_demonstration(&inbox.key) || matches!(ring.of(&inbox.key), Ok(Some(_)))
     };
-    let items = inboxes
-        .iter()
-        .filter(can_sign)
-        .flat_map(|inbox| items(inbox, inboxes.len() > 1, context.details, known, reviews));
-    let items: Vec<Item> = items.collect();
+    Ok(inboxes.iter().filter(can_sign).collect())
+}
+
+/// Shows each waiting item, asks about it, and signs the decisions. `signer` is the value of `--as`.
+///
+/// # Errors
+/// If a decision failed, or a reply cannot be read.
+pub(super) fn run(
+    context: &mut Context,
+    inboxes: &[&Inbox],
+    signer: Option<&str>,
+    view: &View<'_>,
+) -> Result<()> {
+    let items: Vec<Item> =
+        inboxes.iter().flat_map(|inbox| items(inbox, inboxes.len() > 1, view)).collect();
+    if items.is_empty() {
+        return Ok(());
+    }
+
     // A key is unlocked at its first decision, and only once.
     let mut unlocked: Option<SecretKey> = None;
     // Other commands can use the data directory while the user reads.
     context.disconnect();
-    review(&items, &mut terminal::prompt, &mut |item, decision| {
+    review(&items, &mut output::print_paged, &mut terminal::prompt, &mut |item, decision| {
         let key = match unlocked.take().filter(|key| key.public() == item.key) {
             Some(key) => Ok(key),
             None => signing::signer(context, Some(signer.unwrap_or(&item.key.to_string()))),
         };
         let result =
-            key.and_then(|key| submit(context, item, decision, unlocked.insert(key), known));
+            key.and_then(|key| submit(context, item, decision, unlocked.insert(key), view.known));
         context.disconnect();
         result.inspect_err(|error| {
             if error.kind() != ErrorKind::Cancelled {
@@ -91,94 +95,87 @@ pub fn run(
 }
 
 /// The items of an inbox, in the order of its listing. `names_key`: several inboxes are reviewed.
-fn items(
-    inbox: &Inbox,
-    names_key: bool,
-    details: bool,
-    known: &Acquaintances,
-    reviews: &Reviews,
-) -> Vec<Item> {
-    let line = |text: &str| clean(text).replace('\n', " ");
+fn items(inbox: &Inbox, names_key: bool, view: &View<'_>) -> Vec<Item> {
     let role = if names_key {
-        format!(" (you decide as {})", known.person(&inbox.key))
+        format!("You decide as {}\n", view.known.person(&inbox.key))
     } else {
         String::new()
     };
+
     let mut items = Vec::new();
     for page in &inbox.pages {
-        let item = |noun: &str, id: Id, author: &PublicKey, summary: &str| {
-            let mut lines =
-                reviews.get(id).map_or_else(Vec::new, |it| sentences::lines(it, it.tense, known));
-            match lines.first_mut() {
-                Some(sentence) if !details => *sentence += &role,
-                _ => {
-                    let (id, author) = (id.short(), known.person(author));
-                    lines.insert(
-                        0,
-                        line(&format!("{} {noun} {id} by {author}{role}: {summary}", page.page)),
-                    );
-                }
-            }
-            let (page, description) = (page.page.clone(), lines.join("\n"));
-            Item { key: inbox.key, page, id, is_petition: false, description }
+        let name = &page.page;
+        let item = |id: Id, card: String| Item {
+            key: inbox.key,
+            role: role.clone(),
+            page: name.clone(),
+            id,
+            is_petition: false,
+            title: view.title(page),
+            card,
         };
+
         for batch in &page.batches {
-            items.push(item("batch", batch.id, &batch.author, &counted(batch.size(), "change")));
+            items.push(item(batch.id, view.items(name, slice::from_ref(batch), &[], &[])));
         }
         for proposal in &page.proposals {
-            let mut item = item(
-                "proposal",
-                proposal.id,
-                &proposal.author,
-                &proposal.subject.named(known.people()),
-            );
-            let warning = cards::warning(proposal, known);
-            item.description
-                .extend(warning.map(|warning| format!("\nwarning: {}", clean(&warning))));
-            items.push(item);
+            items.push(item(proposal.id, view.items(name, &[], slice::from_ref(proposal), &[])));
         }
         for petition in &page.petitions {
-            let mut item = item("request", petition.id, &petition.author, &petition.summary);
-            let notes = request::notes(petition).into_iter().map(|note| note.line(known.reader()));
-            let words = Some(&petition.message).filter(|words| !words.is_empty()).map(|words| {
-                format!(
-                    "{}: {}",
-                    known.person(&petition.author),
-                    sentences::line(&quoted(words), known)
-                )
-            });
-            item.description.extend(notes.chain(words).map(|line| format!("\n{line}")));
-            items.push(Item { is_petition: true, ..item });
+            let card = view.items(name, &[], &[], slice::from_ref(petition));
+            items.push(Item { is_petition: true, ..item(petition.id, card) });
         }
     }
     items
 }
 
-/// Asks about each item until the user quits, and passes each decision to `submit` immediately.
+/// Groups the items that are the same change for several keys, in the order of their first appearance.
+fn by_change(items: &[Item]) -> Vec<Vec<&Item>> {
+    let mut groups: Vec<Vec<&Item>> = Vec::new();
+    let mut places = HashMap::new();
+
+    for item in items {
+        let place = *places.entry(item.id).or_insert(groups.len());
+        if place == groups.len() {
+            groups.push(Vec::new());
+        }
+        groups[place].push(item);
+    }
+    groups
+}
+
+/// Shows each change once, and asks each key about it until the user quits. Passes each decision to `submit` immediately.
 ///
 /// A failed decision does not end the review: the item may have been decided by another participant meanwhile.
 fn review(
     items: &[Item],
+    show: &mut dyn FnMut(&str) -> Result<()>,
     prompt: Prompt<'_>,
     submit: &mut dyn FnMut(&Item, &Decision) -> Result<()>,
 ) -> Result<()> {
-    // A petition is in the inbox of each of the user's keys, but is decided only once.
-    let (mut decided, mut failed) = (HashSet::new(), 0_usize);
-    for (n, item) in items.iter().enumerate() {
-        if item.is_petition && decided.contains(&item.id) {
-            continue;
-        }
-        let heading = format!("{} of {}: {}", n + 1, items.len(), item.description);
-        match ask(&heading, item.is_petition, prompt)? {
-            Reply::Quit => break,
-            Reply::Skip => {}
-            Reply::Decide(decision) => match submit(item, &decision) {
-                Ok(()) => decided.extend([item.id]),
-                Err(error) if error.kind() == ErrorKind::Cancelled => return Err(error),
-                Err(_) => failed += 1,
-            },
+    let changes = by_change(items);
+    let mut failed = 0_usize;
+
+    'changes: for (n, change) in changes.iter().enumerate() {
+        let Item { title, card, .. } = change[0];
+        let gap = if n == 0 { "" } else { "\n" };
+        show(&format!("{gap}{title}, {} of {}\n{card}", n + 1, changes.len()))?;
+
+        for item in change {
+            match ask(&item.role, item.is_petition, prompt)? {
+                Reply::Quit => break 'changes,
+                Reply::Skip => {}
+                Reply::Decide(decision) => match submit(item, &decision) {
+                    // A petition is in the inbox of each of the user's keys, but is decided only once.
+                    Ok(()) if item.is_petition => break,
+                    Ok(()) => {}
+                    Err(error) if error.kind() == ErrorKind::Cancelled => return Err(error),
+                    Err(_) => failed += 1,
+                },
+            }
         }
     }
+
     match failed {
         0 => Ok(()),
         _ => Err(ClientError::refused(format!("{} failed", counted(failed, "decision")))),
@@ -186,8 +183,8 @@ fn review(
 }
 
 /// Asks about one item until the reply is understood.
-fn ask(heading: &str, needs_reason: bool, prompt: Prompt<'_>) -> Result<Reply> {
-    let mut question = format!("{heading}\nApprove, reject, skip or quit? [a/r/S/q]");
+fn ask(role: &str, needs_reason: bool, prompt: Prompt<'_>) -> Result<Reply> {
+    let mut question = format!("{role}Approve, reject, skip or quit? [a/r/S/q]");
     loop {
         let Some(reply) = prompt(&question)? else { return Ok(Reply::Quit) };
         match reply.to_lowercase().as_str() {
@@ -250,24 +247,31 @@ fn submit(
 mod tests {
     use super::*;
 
-    /// Reviews proposals 0 and 1 and petition 2, which is listed twice. Submitting the item `failing` fails.
-    fn reviewed(replies: &[&str], failing: Option<u8>) -> (Vec<(String, Decision)>, Result<()>) {
-        let item = |n: u8| Item {
+    /// Item 2 is a petition.
+    fn item(n: u8) -> Item {
+        Item {
             key: SecretKey::from_seed(&[1; 32]).public(),
+            role: String::new(),
             page: "club.".to_owned(),
             id: Id::hash(&[&[n]]),
             is_petition: n == 2,
-            description: n.to_string(),
-        };
+            title: "club".to_owned(),
+            card: n.to_string(),
+        }
+    }
+
+    /// Reviews proposals 0 and 1 and petition 2, which is listed twice. Submitting the item `failing` fails.
+    fn reviewed(replies: &[&str], failing: Option<u8>) -> (Vec<(String, Decision)>, Result<()>) {
         let (mut replies, mut submitted) = (replies.iter(), Vec::new());
         let result = review(
             &[0, 1, 2, 2].map(item),
+            &mut |_| Ok(()),
             &mut |_| Ok(replies.next().map(|reply| (*reply).to_owned())),
             &mut |item, decision| {
-                if failing.is_some_and(|n| item.description == n.to_string()) {
+                if failing.is_some_and(|n| item.card == n.to_string()) {
                     return Err(ClientError::refused("it has expired"));
                 }
-                submitted.push((item.description.clone(), decision.clone()));
+                submitted.push((item.card.clone(), decision.clone()));
                 Ok(())
             },
         );
@@ -313,6 +317,32 @@ mod tests {
     fn a_petition_is_decided_once() {
         check(&["s", "s", "a", "a"], &[("2", Decision::Approve)]);
         check(&["s", "s", "s", "a"], &[("2", Decision::Approve)]);
+    }
+
+    #[test]
+    fn a_change_is_shown_once_for_all_keys() {
+        let mut shown = Vec::new();
+        let mut submitted = Vec::new();
+
+        review(
+            &[0, 1, 0, 1].map(item),
+            &mut |text| {
+                shown.push(text.to_owned());
+                Ok(())
+            },
+            &mut |question| {
+                assert_eq!(question, "Approve, reject, skip or quit? [a/r/S/q]");
+                Ok(Some("a".to_owned()))
+            },
+            &mut |item, _| {
+                submitted.push(item.card.clone());
+                Ok(())
+            },
+        )
+        .unwrap();
+
+        assert_eq!(shown, ["club, 1 of 2\n0", "\nclub, 2 of 2\n1"]);
+        assert_eq!(submitted, ["0", "0", "1", "1"]);
     }
 
     #[test]
