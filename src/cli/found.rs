@@ -1,10 +1,6 @@
 //! `djdns found`: founds a page, prints its invitation, and offers to request its link.
 
-use std::{
-    io::{self, IsTerminal},
-    path::PathBuf,
-    time::Duration,
-};
+use std::{path::PathBuf, time::Duration};
 
 use clap::Args;
 use serde::Serialize;
@@ -68,6 +64,9 @@ pub struct FoundCommand {
     /// Your name, as your friends see it [default: the name of your key]
     #[arg(long, value_name = "NAME", value_parser = person_name)]
     name: Option<String>,
+    /// Also draw the invitation as a QR code
+    #[arg(long)]
+    qr: bool,
     #[command(flatten)]
     beginning: Beginning,
     #[command(flatten)]
@@ -126,7 +125,7 @@ impl FoundCommand {
             ));
         }
         if !context.json {
-            print_invitation(context, &founded)?;
+            print_invitation(context, &founded, self.qr)?;
         }
 
         let mut link = None;
@@ -169,7 +168,7 @@ impl FoundCommand {
     }
 }
 
-fn print_invitation(context: &Context, founded: &FoundedPage) -> Result<()> {
+fn print_invitation(context: &Context, founded: &FoundedPage, with_qr: bool) -> Result<()> {
     let name = page_title(&founded.invitation.name);
     let already = if founded.is_new { "" } else { "already " };
     let usage = match founded.friends {
@@ -184,7 +183,7 @@ fn print_invitation(context: &Context, founded: &FoundedPage) -> Result<()> {
     context.note(format!("{name} is {already}founded. {usage}:"));
 
     let line = &founded.invitation.line;
-    if io::stdout().is_terminal() {
+    if with_qr {
         output::print(&qr::draw(line, context.style)?)?;
     }
     output::print(&format!("{line}\n"))

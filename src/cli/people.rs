@@ -39,7 +39,7 @@ pub struct Invite {
     /// The club [default: your only club]
     #[arg(value_name = "CLUB", value_parser = args::page)]
     club: Option<PageSelector>,
-    /// Also draw it as a QR code, as on a terminal
+    /// Also draw it as a QR code
     #[arg(long)]
     qr: bool,
 }

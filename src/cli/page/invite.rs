@@ -1,7 +1,5 @@
 //! `djdns page invite`: one line with which people join a page.
 
-use std::io::{self, IsTerminal};
-
 use clap::Args;
 use serde::Serialize;
 
@@ -23,7 +21,7 @@ pub struct Invite {
     /// The page: its name, or the first digits of its id
     #[arg(value_name = "PAGE", value_parser = args::page)]
     pub page: PageSelector,
-    /// Also draw it as a QR code, as on a terminal
+    /// Also draw it as a QR code
     #[arg(long)]
     pub qr: bool,
 }
@@ -42,7 +40,7 @@ impl Invite {
             let (page, page_id) = (name.to_string(), page.to_string());
             return output::print_json(&Invited { page, page_id, invitation: line });
         }
-        if self.qr || io::stdout().is_terminal() {
+        if self.qr {
             output::print(&qr::draw(&line, context.style)?)?;
         }
         output::print(&format!("{line}\n"))?;
