@@ -46,7 +46,11 @@ use crate::{
 /// is ready it prints a command to try. Stop it with Ctrl-C or `djdns serve --stop`. On SIGHUP or
 /// `djdns config reload` it reads its configuration again without losing a query.
 ///
-/// DNS over TLS, HTTPS and QUIC have to be turned on. `djdns status` shows their certificate. Peers,
+/// If port 53 is taken or not permitted, the daemon uses port 5300. That is enough for djdns's own commands and for sites.
+/// `djdns system enable` makes every program use djdns. To get a taken port 53, stop the program that has it, or
+/// choose another address, such as `--dns 127.0.0.2:53`.
+///
+/// DNS over TLS, HTTPS and QUIC have to be turned on. `djdns status --details` shows their certificate. Peers,
 /// which are other nodes that exchange pages with this one, connect on UDP port 31415.
 ///
 /// If another daemon on this machine has a default port, this daemon takes a free port and keeps it. `djdns config show`

@@ -26,6 +26,7 @@ use crate::{
     http::Http,
     os::{platform::Platform, privileges, service_manager},
     peers::sockets::PeerSockets,
+    text::problem::at_start,
 };
 
 /// All bound sockets, with notices about those that could not be bound.
@@ -103,7 +104,9 @@ impl BoundSockets {
 
     /// Prints the notices.
     pub(super) fn print_notes(&self, options: &ServeOptions) {
-        self.problems.iter().for_each(|problem| log_output::line(&format!("djdns: {problem}")));
+        for problem in &self.problems {
+            log_output::line(&format!("djdns: {}", at_start(problem)));
+        }
         for absent in options.dns.iter().filter(|address| !is_present(address.ip())) {
             log_output::line(&format!(
                 "djdns: this machine does not have the address {} now. DNS is answered there once the address \

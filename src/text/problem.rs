@@ -216,6 +216,18 @@ pub(crate) fn no_upstream(left_out: &[impl Display]) -> Advice {
     )
 }
 
+/// A problem in the output of a daemon that starts. Most first starts lack port 53, so that takes only one line.
+pub(crate) fn at_start(problem: &Problem) -> String {
+    match &problem.kind {
+        ProblemKind::DefaultPortUnavailable { failure, instead }
+            if instead.port() != failure.address.port() =>
+        {
+            daemon::fallback_line(Platform::CURRENT, failure, instead.port())
+        }
+        _ => problem.to_string(),
+    }
+}
+
 /// A problem for a person: without keys and vote power.
 pub(crate) fn everyday(problem: &Problem, people: &People) -> String {
     match (&problem.kind, &problem.remedy) {

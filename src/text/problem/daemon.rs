@@ -225,6 +225,23 @@ impl Display for BindFailure {
     }
 }
 
+/// Says in one line why `port` is used in place of port 53, with the next step.
+pub(super) fn fallback_line(platform: Platform, failure: &BindFailure, port: u16) -> String {
+    let why = match &failure.reason {
+        BindReason::NotAllowed => "port 53 is not permitted".to_owned(),
+        BindReason::Taken(Some(holder)) => format!("port 53 is taken by {}", holder.name),
+        BindReason::Taken(None) => "port 53 is taken".to_owned(),
+        _ => failure.cause.clone(),
+    };
+    let step = match platform {
+        // Windows sends queries only to port 53.
+        Platform::Windows => "try `--dns 127.0.0.2:53`",
+        _ => "run `djdns system enable`",
+    };
+
+    format!("{why}, so DNS is on port {port}. For names in every program, {step}")
+}
+
 /// Says why port 53 is not used, where DNS is answered instead, and what to do.
 pub(super) fn fallback_notice(
     platform: Platform,
@@ -328,6 +345,26 @@ const SERVICES: [(&str, &str); 7] = [
 mod tests {
     use super::*;
     use crate::os::port_owner::Holder;
+
+    #[test]
+    fn a_start_without_port_53_takes_one_line() {
+        let line = |platform, reason| {
+            let address = "127.0.0.1:53".parse().unwrap();
+            let failure = BindFailure { address, is_udp: true, reason, cause: String::new() };
+            fallback_line(platform, &failure, 5300)
+        };
+        let dnsmasq = Holder { name: "dnsmasq".to_owned(), pid: 7 };
+
+        assert_eq!(
+            line(Platform::Linux, BindReason::Taken(Some(dnsmasq))),
+            "port 53 is taken by dnsmasq, so DNS is on port 5300. For names in every program, run `djdns system enable`"
+        );
+        for reason in [BindReason::NotAllowed, BindReason::Taken(None)] {
+            let linux = line(Platform::Linux, reason.clone());
+            assert!(!linux.contains("sudo") && !linux.contains('\n'), "{linux}");
+            assert!(line(Platform::Windows, reason).ends_with("`--dns 127.0.0.2:53`"));
+        }
+    }
 
     #[test]
     fn a_taken_port_53_is_explained_with_remedies() {
