@@ -22,8 +22,8 @@ use crate::{
         report::{InboxReport, Removed, peers::OfferedPage},
     },
     client::{
-        self, Batch, ClientError, PageInbox, Petition, Proposal, Result, inbox::unhosted, review::Reviews,
-        signing::Acquaintances, text::short,
+        self, Batch, ClientError, PageInbox, Petition, Proposal, Result, inbox::unhosted,
+        review::Reviews, signing::Acquaintances, text::short,
     },
     id::Id,
     text::{

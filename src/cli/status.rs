@@ -47,20 +47,19 @@ use crate::{
     util::plural::{agree, counted, joined},
 };
 
-/// Show your pages, who is online, and what needs attention.
+/// Show whether all is well, what to do, and who is online.
 ///
-/// Each page is listed with its members, and whether their machines are online. Then come the peers (other
-/// machines), and this machine with its addresses and upstream resolvers. A summary line follows. Lines that begin
-/// with `-` need attention.
+/// The first line is a summary. Lines that begin with `-` need attention, and say what to do. Then each of your pages is
+/// listed with its members, and whether their machines are online.
 ///
-/// `root` is the page from which all names of pages are found. `trusted` lists other pages that you trust
-/// by their id, with `djdns page join`, and marks the pages that replace public or special names. --details adds
-/// their ids.
+/// --details adds the peers (other machines), and this machine with its version, addresses and upstream resolvers. There,
+/// `root` is the page from which all names of pages are found. `trusted` lists other pages that you trust by their id,
+/// with `djdns page join`.
 ///
 /// The exit code is 0 also if no daemon runs: then the data directory itself is read. It is 3 if there
 /// is no data directory. With --check it is 0 only if the daemon answers DNS.
 #[derive(Args)]
-#[command(after_help = "EXAMPLE\n  djdns status --json")]
+#[command(after_help = "EXAMPLE\n  djdns status --details\n  djdns status --json")]
 pub struct Status {
     /// Only send a DNS query to each of the daemon's addresses, and fail unless all answer. For health checks
     #[arg(long)]
@@ -96,30 +95,39 @@ impl Status {
         for one in attendance.pages.iter_mut().flat_map(|page| &mut page.participants) {
             one.name = known.short(&one.key.to_string());
         }
-        let connections = status.connections.take().unwrap_or_default();
-        let mut connections = connections.named(|key| known.name(key).map(str::to_owned));
-        for route in connections.routes.iter_mut().filter(|_| !context.details) {
-            route.name.get_or_insert_with(|| "another machine".to_owned());
-        }
         // Keys that cannot be read are among the problems.
         let keys = context.reader_keys(None).unwrap_or_default();
-        let text = pages(&attendance, !light.is_empty(), clock::timestamp(), context.style)
-            + &super::people::lending::status_lines(&status.standings, &keys, &known)
-            + "\n"
-            + &machine(
-                context.style,
-                context.details,
-                &status.node,
-                &connections,
-                Features::status_rows(&status),
-                &light,
-            )
-            + "\n"
-            + &attention(context, &attendance, &status, &known)?
-            + &retry::notices(context, &status.setbacks, &known)
-            + &inbox::notice_list(context, &losses);
+        let style = context.style;
+
+        let mut text = attention(context, &attendance, &status, &known)?;
+        text += &retry::notices(context, &status.setbacks, &known);
+        text += &inbox::notice_list(context, &losses);
+
+        text += "\n";
+        text += &pages(&attendance, !light.is_empty(), clock::timestamp(), style);
+        text += &light_copies(&light, style);
+        text += &super::people::lending::status_lines(&status.standings, &keys, &known);
+
+        text += "\n";
+        if context.details {
+            let connections = status.connections.take().unwrap_or_default();
+            let connections = connections.named(|key| known.name(key).map(str::to_owned));
+            text += &machine(style, &status.node, &connections, Features::status_rows(&status));
+        } else {
+            let has_pages =
+                !attendance.pages.is_empty() || attendance.more_pages > 0 || !light.is_empty();
+            for note in notes(&status.node, has_pages) {
+                text += &format!("note: {}\n", output::clean(&note));
+            }
+            text += &details_hint(style);
+        }
+
         context.print_paged(&text)
     }
+}
+
+fn details_hint(style: Style) -> String {
+    style.paint(Paint::Dim, "For technical details, run `djdns status --details`") + "\n"
 }
 
 /// If the configuration has an error: a client for the daemon that runs with the last good settings instead, and reports the error.
@@ -187,6 +195,16 @@ fn show_older_daemon(context: &mut Context) -> Result<()> {
         return output::print_json(&report);
     }
 
+    let style = context.style;
+    let mut out = style.paint(Paint::Bold, &summary(&status.problems)) + "\n";
+    for problem in details(&status.problems) {
+        out += &style.paint(Paint::Notice, &list_item(&problem.to_string()));
+    }
+    out += "\n";
+    if !context.details {
+        return context.print_paged(&(out + &details_hint(style)));
+    }
+
     let mut table = Table::new(["", ""]);
     let mut row = |what: &str, value: String| table.row([label(what), text(value)]);
     row("peers", report.peers.map_or_else(|| "off".to_owned(), |peers| peers.words));
@@ -197,13 +215,7 @@ fn show_older_daemon(context: &mut Context) -> Result<()> {
     row("data", status.data_dir);
     row("DNS", joined(&status.dns, ", "));
 
-    let style = context.style;
-    let mut out = table.render(style) + "\n";
-    out += &(style.paint(Paint::Bold, &summary(&status.problems)) + "\n");
-    for problem in details(&status.problems) {
-        out += &style.paint(Paint::Notice, &list_item(&problem.to_string()));
-    }
-    context.print_paged(&out)
+    context.print_paged(&(out + &table.render(style)))
 }
 
 /// Peers that are listed by name (choice: a club fits into two lines).
@@ -277,14 +289,58 @@ pub(super) fn contact(contact: NodeContact, now: Timestamp) -> Cell {
     }
 }
 
-/// Peers and this machine.
+fn light_copies(light: &[LightReport], style: Style) -> String {
+    let mut table = Table::new(["", ""]);
+    let mut row = |value: String| table.row([label("light copy"), text(value)]);
+
+    for LightReport { summary, light, .. } in light.iter().take(LIGHT_COPIES_SHOWN) {
+        row(format!("{} {}", bare(&summary.name), super::page::light::stored(summary, light)));
+    }
+    if let more @ 1.. = light.len().saturating_sub(LIGHT_COPIES_SHOWN) {
+        row(format!("and {more} more: see `djdns page list`"));
+    }
+    table.render(style)
+}
+
+/// The facts of [`machine`] that every user should see: what does not work without being a problem, and replaced names.
+fn notes(status: &NodeStatus, has_pages: bool) -> Vec<String> {
+    let mut notes = Vec::new();
+
+    match &status.peers {
+        Some(peers) => {
+            notes.extend(peers.dht_failure());
+            // Most routers open no port, and peers connect all the same.
+            if has_pages && peers.connected == 0 {
+                notes.extend(peers.router_failure());
+            }
+        }
+        None if has_pages && status.daemon.is_some() => {
+            notes.push("peer connections are off, so this machine exchanges no pages".to_owned());
+        }
+        None => {}
+    }
+    notes.extend(refused_answers(status));
+
+    for (name, _) in status.anchors.iter().filter(|(name, _)| !name.is_root()) {
+        if let Some(usage) = OutsideUse::of_text(&name.to_string()) {
+            notes.push(format!("you trust the page {} (replaces {})", bare(name), usage.names()));
+        }
+    }
+    notes
+}
+
+/// The sentences about answers that failed validation.
+fn refused_answers(status: &NodeStatus) -> impl Iterator<Item = String> {
+    let facts = status.problems.iter().filter_map(Problem::of_public_names);
+    facts.filter(|problem| problem.is_harmless()).map(|problem| problem.advice().fact)
+}
+
+/// Peers and this machine, for `--details`.
 fn machine(
     style: Style,
-    details: bool,
     status: &NodeStatus,
     connections: &Connections,
     of_features: Vec<(&str, String)>,
-    light: &[LightReport],
 ) -> String {
     let mut table = Table::new(["", ""]);
     let mut row = |what: &str, value: String| table.row([label(what), text(value)]);
@@ -345,44 +401,23 @@ fn machine(
             row(&rule.domain, format!("sent to {}", listed(&rule.upstreams)));
         }
     }
-    let facts = status.problems.iter().filter_map(Problem::of_public_names);
-    for fact in facts.filter(|problem| problem.is_harmless()) {
-        row("validation", fact.advice().fact);
-    }
+    refused_answers(status).for_each(|fact| row("validation", fact));
     status.secondaries.iter().for_each(|mirrors| row("secondaries", secondaries(mirrors)));
     // These numbers include the demonstration.
-    if details {
-        row("pages", format!("{}, with {} entries", status.pages, status.entries));
-        row("proposals", status.open_operations.to_string());
-    }
-    for LightReport { summary, light, .. } in light.iter().take(LIGHT_COPIES_SHOWN) {
-        row(
-            "light copy",
-            format!("{} {}", bare(&summary.name), super::page::light::stored(summary, light)),
-        );
-    }
-    if let more @ 1.. = light.len().saturating_sub(LIGHT_COPIES_SHOWN) {
-        row("light copy", format!("and {more} more: see `djdns page list`"));
-    }
+    row("pages", format!("{}, with {} entries", status.pages, status.entries));
+    row("proposals", status.open_operations.to_string());
     let root = status.root().map_or_else(|| "none".to_owned(), |page| page.to_string());
-    row(
-        "root",
-        match (status.is_demonstration, details) {
-            (true, true) => format!("{root} (the public demonstration)"),
-            (true, false) => "the public demonstration".to_owned(),
-            (false, _) => root,
-        },
-    );
+    let mark = if status.is_demonstration { " (the public demonstration)" } else { "" };
+    row("root", root + mark);
     for (name, id) in status.anchors.iter().filter(|(name, _)| !name.is_root()) {
         let usage = OutsideUse::of_text(&name.to_string());
         let mark = usage.map_or_else(String::new, |usage| format!(" (replaces {})", usage.names()));
-        let page = if details { format!("{name} {id}") } else { bare(name) };
-        row("trusted", page + &mark);
+        row("trusted", format!("{name} {id}{mark}"));
     }
     table.render(style)
 }
 
-/// The summary line, the news for participants, and the other problems.
+/// The summary line, the problems, and the news for participants.
 fn attention(
     context: &mut Context,
     attendance: &Attendance,
@@ -391,6 +426,22 @@ fn attention(
 ) -> Result<String> {
     let (style, problems) = (context.style, &status.problems);
     let mut out = style.paint(Paint::Bold, &output::clean(&summary(problems))) + "\n";
+
+    let mut pages = Vec::new();
+    if !context.details && problems.iter().any(|problem| problem.area() == ProblemArea::Sealing) {
+        for page in &attendance.pages {
+            pages.push(context.machines_of(&page.id.to_string())?);
+        }
+    }
+    for problem in details(problems) {
+        let sentence = unsealed(problem, &pages, known);
+        let sentence = sentence.unwrap_or_else(|| {
+            let people = known.people();
+            if context.details { problem.named(people) } else { everyday(problem, people) }
+        });
+        out += &style.paint(Paint::Notice, &list_item(&sentence));
+    }
+
     let rows = status.waiting_rows(known.people());
     for (n, waiting) in rows.iter().enumerate() {
         out += &waiting_for(context, waiting, known)?;
@@ -413,20 +464,6 @@ fn attention(
             "djdns inbox".to_owned()
         };
         out += &format!("- {}: {count} {requests}: see `{see}`\n", bare(page));
-    }
-    let mut pages = Vec::new();
-    if !context.details && problems.iter().any(|problem| problem.area() == ProblemArea::Sealing) {
-        for page in &attendance.pages {
-            pages.push(context.machines_of(&page.id.to_string())?);
-        }
-    }
-    for problem in details(problems) {
-        let sentence = unsealed(problem, &pages, known);
-        let sentence = sentence.unwrap_or_else(|| {
-            let people = known.people();
-            if context.details { problem.named(people) } else { everyday(problem, people) }
-        });
-        out += &style.paint(Paint::Notice, &list_item(&sentence));
     }
     Ok(out)
 }
@@ -454,9 +491,9 @@ fn secondaries(mirrors: &[SecondaryState]) -> String {
             pages => format!("{} ({})", mirror.address, counted(pages, "page")),
         })
         .collect();
-    let below = match mirrors.len() - sound.len() {
+    let failing = match mirrors.len() - sound.len() {
         0 => String::new(),
-        below => format!("; {below} with errors, see below"),
+        count => format!("; {count} with errors, see above"),
     };
     let (shown, more) = match sound.len().checked_sub(SECONDARIES_SHOWN) {
         None | Some(0) => (sound.join(", "), String::new()),
@@ -464,8 +501,8 @@ fn secondaries(mirrors: &[SecondaryState]) -> String {
     };
     match (mirrors.len(), sound.is_empty()) {
         (0, _) => "no secondary is notified of changes".to_owned(),
-        (count, true) => format!("{count} notified of changes{below}"),
-        (count, false) => format!("{count} notified of changes: {shown}{more}{below}"),
+        (count, true) => format!("{count} notified of changes{failing}"),
+        (count, false) => format!("{count} notified of changes: {shown}{more}{failing}"),
     }
 }
 
@@ -520,6 +557,7 @@ fn waiting_for(
 mod tests {
     use super::*;
     use crate::{
+        api::peers::{Dht, DhtState, PeerSummary, PortMapping, Router},
         client::{Attendee, Id, Name, PageAttendance},
         key::SecretKey,
     };
@@ -583,11 +621,41 @@ ourclub  4 members, 1 name, 1 change not final yet, 1 open proposal
                 dns: vec![dns.parse().unwrap()],
                 ..Default::default()
             };
-            machine(Style::plain(), false, &status, &Connections::default(), Vec::new(), &[])
+            machine(Style::plain(), &status, &Connections::default(), Vec::new())
         };
         let trying = shown("127.0.0.1:5300");
         assert_eq!(trying.lines().filter(|line| line.contains("port 53")).count(), 1, "{trying}");
         assert!(trying.starts_with("peers "), "{trying}");
         assert!(!shown("127.0.0.1:53").contains("port 53"));
+    }
+
+    #[test]
+    fn failures_are_noted_without_details() {
+        let status = |connected, state| {
+            let mut peers = PeerSummary { connected, ..PeerSummary::default() };
+            let ipv4 = PortMapping::Failed { cause: "it refuses".to_owned() };
+            peers.network.router = Some(Router { ipv4, pinhole: None });
+            peers.network.dht = Some(Dht { state, serves_at: None });
+            NodeStatus { daemon: Some(7), peers: Some(peers), ..NodeStatus::default() }
+        };
+
+        assert!(notes(&status(0, DhtState::Idle), false).is_empty());
+        assert!(notes(&status(1, DhtState::Joining), true).is_empty());
+        assert_eq!(
+            notes(&status(0, DhtState::Silent), true),
+            [
+                "the DHT is not joined: no DHT node responds",
+                "no port was opened on the router: it refuses"
+            ]
+        );
+    }
+
+    #[test]
+    fn peers_that_are_off_matter_only_with_pages() {
+        let running = NodeStatus { daemon: Some(7), ..NodeStatus::default() };
+
+        assert!(notes(&running, true)[0].starts_with("peer connections are off"));
+        assert!(notes(&running, false).is_empty());
+        assert!(notes(&NodeStatus::default(), true).is_empty());
     }
 }

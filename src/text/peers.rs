@@ -65,6 +65,27 @@ impl PeerSummary {
         self.network.dht.as_ref().map(Dht::to_string)
     }
 
+    /// Why the router has opened no port. `None` unless it was asked and has failed.
+    pub(crate) fn router_failure(&self) -> Option<String> {
+        match self.network.router.as_ref()? {
+            router @ Router { ipv4: PortMapping::Failed { .. }, pinhole: None } => {
+                Some(router.to_string())
+            }
+            _ => None,
+        }
+    }
+
+    /// Why the DHT is not joined. `None` unless joining has failed.
+    pub(crate) fn dht_failure(&self) -> Option<String> {
+        let dht = self.network.dht.as_ref()?;
+        match dht.state {
+            DhtState::Idle | DhtState::Joining | DhtState::Joined { .. } => None,
+            DhtState::Silent | DhtState::NoBootstrap | DhtState::Unbound { .. } => {
+                Some(format!("the DHT is {dht}"))
+            }
+        }
+    }
+
     /// The facts that nodes that are no peers can learn about this node, as clauses.
     pub fn seen_by_strangers(&self) -> Vec<String> {
         let mut facts = Vec::new();

@@ -119,7 +119,7 @@ impl Display for Notice<'_> {
             PageMissing(page) => write!(
                 f,
                 "The name is in the page `{page}`, and no peer has sent that page yet.\n\
-                 A node that has the page must be online. `djdns status` shows this node's peers."
+                 A node that has the page must be online. `djdns peers` shows this node's peers."
             ),
             NoPreview => f.write_str(
                 "No open proposal on this node has this version of a site.\n\

@@ -226,7 +226,7 @@ impl ServiceError {
             }
             ServiceError::OldNode => "djdns has to be upgraded on that machine",
             ServiceError::PeersOff => {
-                "The daemon is still starting, or runs with `--listen off`. `djdns status` shows which"
+                "The daemon is still starting, or runs with `--listen off`. `djdns status --details` shows which"
             }
             ServiceError::InvalidKey => {
                 "`djdns share` on the machine with the service proposes a correct record"

@@ -83,7 +83,7 @@ impl Display for ActionError {
                 if *are_peers_off {
                     ARE_OFF
                 } else {
-                    "no address has been found. See `djdns status`"
+                    "no address has been found. See `djdns status --details`"
                 }
             ),
             NoNodeKey => {

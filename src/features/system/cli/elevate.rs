@@ -17,7 +17,7 @@ pub fn run_as_root(context: &mut Context) -> Result<()> {
         return Err(ClientError::refused(
             "only an administrator can change this machine's settings\n\
              Right-click Terminal or PowerShell, choose \"Run as administrator\", and repeat the command there\n\
-             If the administrator is another user, add --data-dir with your data directory, which `djdns status` shows",
+             If the administrator is another user, add --data-dir with your data directory, which `djdns status --details` shows",
         ));
     }
 
