@@ -32,6 +32,7 @@ mod connect;
 pub(crate) mod context;
 mod explain;
 mod found;
+mod guesses;
 mod help;
 pub(crate) mod hooks;
 mod inbox;
@@ -275,7 +276,10 @@ fn run(arguments: Vec<OsString>) -> ExitCode {
 /// Returns the arguments, and the command's name for the lock of the data directory, which other commands report.
 fn parse(arguments: Vec<OsString>) -> Result<(Cli, String), clap::Error> {
     let mut command = help::grouped(args::expand_paths(Cli::command()));
-    let mut matches = command.try_get_matches_from_mut(args::mark_data(arguments.into_iter()))?;
+    let arguments = args::mark_data(arguments.into_iter());
+    let mut matches = command
+        .try_get_matches_from_mut(&arguments)
+        .map_err(|error| guesses::add_tips(error, Cli::command(), &arguments))?;
     let name = format!("djdns {}", matches.subcommand_name().unwrap_or_default());
     let cli =
         Cli::from_arg_matches_mut(&mut matches).map_err(|error| error.format(&mut command))?;

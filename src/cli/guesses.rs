@@ -1,0 +1,218 @@
+//! Names the right commands for a word that users guess, and that is no command.
+//!
+//! clap suggests commands with a similar spelling, such as `serve` for `leave`. These tips replace its suggestion.
+
+use std::ffi::OsString;
+
+use clap::{
+    Command,
+    builder::StyledStr,
+    error::{ContextKind, ContextValue, ErrorKind},
+};
+
+/// What the user may want, and the command that does it.
+type Tip = (&'static str, &'static str);
+
+const LEAVE: Tip = ("to leave your club", "djdns people leave");
+const PEOPLE: Tip = ("to list the members of your club", "djdns people");
+const REMOVE_MEMBER: Tip = ("to remove a member", "djdns people remove NAME");
+const INVITE: Tip = ("to invite a new member", "djdns invite");
+const FOUND: Tip = ("to found a club", "djdns found CLUB --friends 4");
+const JOIN: Tip = ("to join a club", "djdns join INVITATION");
+const RECOVER: Tip =
+    ("to use your recovery code on a new machine", "djdns join INVITATION --recover");
+const SET_RECORD: Tip = ("to propose an address for a name", "djdns propose PAGE set NAME A ADDRESS");
+const PUBLISH: Tip = ("to publish a folder as a site", "djdns site publish FOLDER NAME");
+const INBOX: Tip = ("to see what waits for your vote", "djdns inbox");
+const CONSOLE: Tip = ("to open the console in a browser", "djdns open");
+const AUTOSTART: Tip = ("to start djdns now and at each login", "djdns autostart");
+const UPGRADE: Tip =
+    ("to upgrade, install the new program over the old program, and run", "djdns serve --restart");
+
+/// The guessed words, with their tips. The most likely meaning comes first.
+const GUESSES: &[(&[&str], &[Tip])] = &[
+    // People.
+    (&["leave"], &[LEAVE, ("to leave one of several pages", "djdns page leave PAGE")]),
+    (
+        &["members", "member", "users", "participants"],
+        &[PEOPLE, ("to list the participants of any page", "djdns page participants PAGE")],
+    ),
+    (&["kick", "ban"], &[REMOVE_MEMBER]),
+    (
+        &["recover", "recovery"],
+        &[
+            RECOVER,
+            ("to show your recovery code", "djdns key code"),
+            ("to restore a backup", "djdns restore FILE"),
+            ("to get back a damaged or missing file", "djdns repair"),
+        ],
+    ),
+    (
+        &["rename"],
+        &[
+            ("to rename yourself, on the machine that signs for you", "djdns host PAGE --name NAME"),
+            ("to rename this machine", "djdns machines add --name NAME"),
+            ("to name another person, only on this machine", "djdns key name NAME KEY"),
+            ("to replace a club with a club of another name", "djdns page renew PAGE --rename NAME"),
+        ],
+    ),
+    (&["init", "create", "new", "setup"], &[FOUND, JOIN, CONSOLE]),
+    (&["login", "signin"], &[CONSOLE, JOIN, RECOVER]),
+    (&["whoami"], &[("to list your identity keys", "djdns key list")]),
+    // Names and votes.
+    (&["add"], &[("to propose a record", "djdns propose PAGE add NAME A ADDRESS"), INVITE, PUBLISH]),
+    (&["set", "edit"], &[SET_RECORD]),
+    (&["publish", "deploy", "upload"], &[PUBLISH]),
+    (
+        &["remove", "delete", "rm"],
+        &[
+            ("to remove a name", "djdns propose PAGE delete NAME"),
+            ("to remove a site", "djdns site unpublish NAME"),
+            REMOVE_MEMBER,
+            ("to delete a page from this machine", "djdns page forget PAGE"),
+            ("to remove djdns from this machine", "djdns uninstall"),
+        ],
+    ),
+    (
+        &["list", "ls"],
+        &[
+            ("to list the pages", "djdns page list"),
+            ("to list the records of a page", "djdns page export PAGE"),
+            ("to list the sites", "djdns site list"),
+            PEOPLE,
+        ],
+    ),
+    (
+        &["approve", "accept"],
+        &[
+            INBOX,
+            ("to approve a proposal", "djdns vote PAGE PROPOSAL"),
+            ("to confirm people who want to join", "djdns admit PAGE"),
+        ],
+    ),
+    (&["reject"], &[INBOX, ("to reject a proposal", "djdns vote PAGE PROPOSAL --reject")]),
+    (&["lookup", "query", "dig"], &[("to look up a name", "djdns resolve NAME")]),
+    // This machine.
+    (
+        &["start", "run", "daemon"],
+        &[
+            ("to run the daemon in this terminal", "djdns serve"),
+            ("to run it without a terminal", "djdns serve --background"),
+            AUTOSTART,
+        ],
+    ),
+    (
+        &["stop", "quit", "exit", "shutdown"],
+        &[
+            ("to stop the daemon", "djdns serve --stop"),
+            ("to no longer start it at login", "djdns autostart --off"),
+            ("if djdns is this machine's nameserver, to undo that", "djdns system disable"),
+        ],
+    ),
+    (&["restart"], &[("to restart the daemon or its service", "djdns serve --restart")]),
+    (&["reload"], &[("to make the daemon read its configuration again", "djdns config reload")]),
+    (&["upgrade"], &[UPGRADE]),
+    (&["update"], &[UPGRADE, SET_RECORD, PUBLISH]),
+    (
+        &["install", "enable"],
+        &[AUTOSTART, ("to make djdns this machine's nameserver", "djdns system enable")],
+    ),
+    (&["settings"], &[("to show the settings", "djdns config show")]),
+    (&["info", "doctor"], &[("to see what needs attention", "djdns status")]),
+    (&["console", "ui", "gui"], &[CONSOLE]),
+    (&["version"], &[("to print the version", "djdns --version")]),
+];
+
+/// Adds the tips to the error about an unknown command, if the command is a known guess. `command` is the whole program.
+pub(super) fn add_tips(
+    mut error: clap::Error,
+    command: Command,
+    arguments: &[OsString],
+) -> clap::Error {
+    if error.kind() != ErrorKind::InvalidSubcommand {
+        return error;
+    }
+    let Some(word) = unknown_command(command, arguments) else { return error };
+    let word = word.to_ascii_lowercase();
+    let Some((_, tips)) = GUESSES.iter().find(|(words, _)| words.contains(&word.as_str())) else {
+        return error;
+    };
+
+    let line = |(purpose, command): &Tip| StyledStr::from(format!("{purpose}: `{command}`"));
+    error.remove(ContextKind::SuggestedSubcommand);
+    error.insert(ContextKind::Suggested, ContextValue::StyledStrs(tips.iter().map(line).collect()));
+    error
+}
+
+/// The word in the place of the command, or after `help`. The error does not say at which level its unknown word stands.
+fn unknown_command(command: Command, arguments: &[OsString]) -> Option<String> {
+    let lenient = command.allow_external_subcommands(true).disable_help_subcommand(true);
+    let matches = lenient.try_get_matches_from(arguments).ok()?;
+
+    match matches.subcommand()? {
+        ("help", rest) => Some(rest.get_raw("")?.next()?.to_str()?.to_owned()),
+        (word, _) => Some(word.to_owned()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use clap::CommandFactory;
+
+    use super::*;
+    use crate::cli::{Cli, parse};
+
+    fn error_of(line: &str) -> Option<clap::Error> {
+        parse(line.split(' ').map(OsString::from).collect()).err()
+    }
+
+    #[test]
+    fn every_named_command_parses() {
+        let tips = GUESSES.iter().flat_map(|(_, tips)| tips.iter());
+
+        for (_, command) in tips {
+            let line = command.replace("PROPOSAL", "1f2e3d4c").replace("ADDRESS", "192.0.2.1");
+            let error = error_of(&line).filter(|error| error.kind() != ErrorKind::DisplayVersion);
+            assert!(error.is_none(), "{command}: {error:?}");
+        }
+    }
+
+    #[test]
+    fn a_guess_is_no_command_and_has_one_row() {
+        let program = Cli::command();
+        let words: Vec<&str> = GUESSES.iter().flat_map(|(words, _)| words.iter().copied()).collect();
+
+        for word in &words {
+            assert!(program.find_subcommand(*word).is_none(), "{word} is a command");
+            assert_eq!(words.iter().filter(|other| *other == word).count(), 1, "{word}");
+        }
+    }
+
+    #[test]
+    fn a_guess_gets_its_tip_among_other_arguments() {
+        for line in [
+            "djdns leave",
+            "djdns Leave",
+            "djdns leave ourclub --as ann",
+            "djdns leave --help",
+            "djdns --json --data-dir stop -v leave",
+            "djdns help leave",
+        ] {
+            let error = error_of(line).unwrap();
+            let text = error.render().to_string();
+
+            assert_eq!(error.exit_code(), 2, "{line}");
+            assert!(text.contains("tip: to leave your club: `djdns people leave`"), "{text}");
+            assert!(!text.contains("serve"), "{text}");
+        }
+    }
+
+    #[test]
+    fn other_unknown_words_keep_the_usual_error() {
+        for line in ["djdns site leave", "djdns help site leave", "djdns statsu"] {
+            let text = error_of(line).unwrap().render().to_string();
+            assert!(text.contains("unrecognized subcommand") && !text.contains('`'), "{text}");
+        }
+        assert!(error_of("djdns statsu").unwrap().render().to_string().contains("'status'"));
+    }
+}
