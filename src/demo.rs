@@ -27,6 +27,8 @@ pub const NAMES: [&str; 5] = ["alice", "bob", "carol", "dave", "erin"];
 const FOUNDED: u64 = 1_795_132_800;
 /// TTL of the links between the pages, in seconds.
 const LINK_TTL: u32 = 3600;
+/// The id of the root that versions before 0.5 stored. It differs only in that `hello.` has no site.
+const EARLIER_ROOT: &str = "6597787c7d31d0b25da811441571b71e440017e74185115f5054cbe42fe046b8";
 
 /// Name, source and bundle of each page. Subpages come before the page that links to them.
 const PAGES: [(&str, &str, &[u8]); 4] = [
@@ -56,14 +58,21 @@ pub fn bundles() -> impl Iterator<Item = &'static [u8]> {
     PAGES.iter().map(|(_, _, bundle)| *bundle)
 }
 
-/// Whether a page is one of the embedded pages. It need not be stored.
-pub(crate) fn has_page(page: &Id) -> bool {
-    static IDS: LazyLock<Vec<Id>> = LazyLock::new(|| {
-        let id = |bytes| Some(Genesis::decode(bundle::read(bytes).ok()?.first()?.1).ok()?.id());
-        bundles().filter_map(id).collect()
-    });
+/// The ids of the embedded pages, in the order of [`bundles`].
+static IDS: LazyLock<Vec<Id>> = LazyLock::new(|| bundles().filter_map(page_id).collect());
 
-    IDS.contains(page)
+fn page_id(bytes: &[u8]) -> Option<Id> {
+    Some(Genesis::decode(bundle::read(bytes).ok()?.first()?.1).ok()?.id())
+}
+
+/// Whether a page belongs to the demonstration of this or an earlier version. It need not be stored.
+pub(crate) fn has_page(page: &Id) -> bool {
+    IDS.contains(page) || Id::from_hex(EARLIER_ROOT) == Some(*page)
+}
+
+/// Whether a page is the embedded root.
+pub(crate) fn is_root(page: &Id) -> bool {
+    IDS.last() == Some(page)
 }
 
 /// Builds the pages from their sources. Returns names and bundles.
@@ -126,6 +135,17 @@ mod tests {
         assert_eq!(alice.as_deref(), Some(seed));
         assert!(NAMES.iter().all(|name| key(name).is_some()));
         assert!(key("mallory").is_none());
+    }
+
+    /// A page with new contents has a new id, and [`has_page`] has to know the old id too.
+    #[test]
+    fn the_ids_of_stored_demonstrations_are_known() {
+        let ids: Vec<String> = IDS.iter().map(|id| id.to_string()[..8].to_owned()).collect();
+        assert_eq!(ids, ["2f09b07d", "3b1a7e31", "76077fef", "3e1659b0"]);
+
+        let earlier = Id::from_hex(EARLIER_ROOT).unwrap();
+        assert!(has_page(&earlier) && !is_root(&earlier));
+        assert!(!has_page(&Id::ZERO));
     }
 
     /// With `DJDNS_BLESS=1` in the environment it writes the bundles instead.

@@ -21,7 +21,8 @@ const FOUND: Tip = ("to found a club", "djdns found CLUB --friends 4");
 const JOIN: Tip = ("to join a club", "djdns join INVITATION");
 const RECOVER: Tip =
     ("to use your recovery code on a new machine", "djdns join INVITATION --recover");
-const SET_RECORD: Tip = ("to propose an address for a name", "djdns propose PAGE set NAME A ADDRESS");
+const SET_RECORD: Tip =
+    ("to propose an address for a name", "djdns propose PAGE set NAME A ADDRESS");
 const PUBLISH: Tip = ("to publish a folder as a site", "djdns site publish FOLDER NAME");
 const INBOX: Tip = ("to see what waits for your vote", "djdns inbox");
 const CONSOLE: Tip = ("to open the console in a browser", "djdns open");
@@ -50,17 +51,26 @@ const GUESSES: &[(&[&str], &[Tip])] = &[
     (
         &["rename"],
         &[
-            ("to rename yourself, on the machine that signs for you", "djdns host PAGE --name NAME"),
+            (
+                "to rename yourself, on the machine that signs for you",
+                "djdns host PAGE --name NAME",
+            ),
             ("to rename this machine", "djdns machines add --name NAME"),
             ("to name another person, only on this machine", "djdns key name NAME KEY"),
-            ("to replace a club with a club of another name", "djdns page renew PAGE --rename NAME"),
+            (
+                "to replace a club with a club of another name",
+                "djdns page renew PAGE --rename NAME",
+            ),
         ],
     ),
     (&["init", "create", "new", "setup"], &[FOUND, JOIN, CONSOLE]),
     (&["login", "signin"], &[CONSOLE, JOIN, RECOVER]),
     (&["whoami"], &[("to list your identity keys", "djdns key list")]),
     // Names and votes.
-    (&["add"], &[("to propose a record", "djdns propose PAGE add NAME A ADDRESS"), INVITE, PUBLISH]),
+    (
+        &["add"],
+        &[("to propose a record", "djdns propose PAGE add NAME A ADDRESS"), INVITE, PUBLISH],
+    ),
     (&["set", "edit"], &[SET_RECORD]),
     (&["publish", "deploy", "upload"], &[PUBLISH]),
     (
@@ -180,7 +190,8 @@ mod tests {
     #[test]
     fn a_guess_is_no_command_and_has_one_row() {
         let program = Cli::command();
-        let words: Vec<&str> = GUESSES.iter().flat_map(|(words, _)| words.iter().copied()).collect();
+        let words: Vec<&str> =
+            GUESSES.iter().flat_map(|(words, _)| words.iter().copied()).collect();
 
         for word in &words {
             assert!(program.find_subcommand(*word).is_none(), "{word} is a command");

@@ -9,6 +9,7 @@
 //! request, and [`findings`] checks a site for its publisher.
 
 pub(crate) mod api;
+pub(crate) mod built_in;
 pub(crate) mod calls;
 pub(crate) mod changes;
 pub(crate) mod cli;

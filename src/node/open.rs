@@ -88,11 +88,17 @@ impl Node {
                 page_log.take(kind, bytes.to_vec())?;
             }
             let genesis = Genesis::decode(&page_log.raw.genesis)?;
-            if self.page(&genesis.id()).is_none() {
+            let name = &genesis.raw().name;
+
+            // A stored page stays, even if an earlier version has given it other contents.
+            let namesake = self.pages().into_iter().find(|page| page.page().name() == name);
+            let stored = namesake.map(|page| page.page().id());
+            if stored.is_none() {
                 self.admit_demonstration(page_log, &mut |_, _, _| {})?;
             }
-            if genesis.raw().name.is_root() {
-                self.join(&Name::root(), &genesis.id())?;
+
+            if name.is_root() {
+                self.join(&Name::root(), &stored.unwrap_or(genesis.id()))?;
             }
         }
         Ok(())

@@ -29,7 +29,7 @@ use crate::{
             visitor_address::{address_at_gateway, visitor_address},
         },
         sites::{File, Index, Part, api::SiteError, daemon::OpenSite, rules::Rules},
-        web::{Lookup, WebName},
+        web::{Destination, Lookup, WebName},
     },
     http::Serving,
     id::Id,
@@ -145,7 +145,12 @@ impl Backend for NodeBackend {
     }
 
     fn list(&self) -> Vec<WebName> {
-        super::dns::list(&self.node.view().load_full())
+        let mut names = super::dns::list(&self.node.view().load_full());
+        names.retain(|found| match &found.destination {
+            Destination::Site(record) => !self.node.hides_site(&found.page, record),
+            Destination::Service(_) | Destination::Origin(_) => true,
+        });
+        names
     }
 
     fn proposed(&self, label: &str) -> Option<SiteRecord> {

@@ -21,6 +21,7 @@ use lru::LruCache;
 use super::{
     File, Index, Manifest, Part, SiteRefusal,
     api::{MissingPart, SiteError},
+    built_in,
     limits::{SITE_CACHED_BYTES_MAX, SITE_FETCHES_PER_SITE, SITE_OPEN_BYTES_MAX},
 };
 use crate::{
@@ -242,9 +243,20 @@ impl Parts {
         if let Some(bytes) = self.stored(part).await {
             return Ok(bytes);
         }
-        let peers = self.peers.get().ok_or(SiteError::Unavailable(MissingPart::PeersOff))?;
-        let bytes =
-            Bytes::from(peers.fetch_part(site, part).await.map_err(SiteError::Unavailable)?);
+
+        let bytes = match built_in::part(&part) {
+            // Peers need a stored copy only if a club has published the same files.
+            Some(bytes) if !self.node.site_store().is_kept(&part.root) => {
+                return Ok(Bytes::from_static(bytes));
+            }
+            Some(bytes) => Bytes::from_static(bytes),
+            None => {
+                let peers =
+                    self.peers.get().ok_or(SiteError::Unavailable(MissingPart::PeersOff))?;
+                Bytes::from(peers.fetch_part(site, part).await.map_err(SiteError::Unavailable)?)
+            }
+        };
+
         let (node, copy) = (self.node.clone(), bytes.clone());
         if let Ok(Err(error)) = spawn_blocking(move || node.write_site_part(part, &copy)).await {
             tracing::debug!("a part of a site is served without being stored: {error}");

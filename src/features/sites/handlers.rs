@@ -16,7 +16,7 @@ use super::{
         CopyState, MissingPart, SiteAnswer, SiteError, SitePlace, SiteRequest, SiteRow,
         SitesReport, error::SiteActionError,
     },
-    changes,
+    built_in, changes,
     daemon::{OpenSite, Sites},
     limits::{
         SITE_CHANGES_LISTED, SITE_MANIFEST_BYTES_MAX, SITE_REVIEW_PATIENCE,
@@ -114,7 +114,10 @@ fn place(node: &Node, name: &Name) -> Result<SitePlace, Failure> {
 }
 
 fn report(api: Api<'_>) -> SitesReport {
-    let (listed, settings) = (api.node.listed_sites(), api.node.site_settings());
+    let mut listed = api.node.listed_sites();
+    listed.retain(|one| one.proposal.is_some() || !api.node.hides_site(&one.page, &one.record));
+
+    let settings = api.node.site_settings();
     let hosted =
         retention::to_fetch(&listed, settings.host_bytes_max(), settings.subpage_bytes_max());
     let rows = listed.iter().take(SITE_VERSIONS_MAX).filter_map(|one| row(api, one, &hosted));
@@ -135,10 +138,13 @@ fn row(api: Api<'_>, listed: &Listed, hosted: &[SiteRecord]) -> Option<SiteRow> 
     let store = api.node.site_store();
     let manifest = store.manifest(record);
     let stored = manifest.iter().flat_map(|one| &one.data).filter(|part| store.has(part));
+    let stored_bytes: u64 = stored.map(|part| u64::from(part.size)).sum();
+    let is_built_in = built_in::has_version(record);
     let sites = api.daemon.and_then(DaemonHandle::sites);
     let error = Part::manifest(record).err().or_else(|| sites?.refusal(record));
     let copy = match &manifest {
         _ if error.is_some() => CopyState::Invalid,
+        _ if is_built_in => CopyState::Complete,
         Some(manifest) if manifest.parts().all(|part| store.has(part)) => CopyState::Complete,
         _ if hosted.contains(record) => CopyState::Fetching,
         _ if *is_hosted || *is_of_subpage => CopyState::TooLarge,
@@ -157,7 +163,7 @@ fn row(api: Api<'_>, listed: &Listed, hosted: &[SiteRecord]) -> Option<SiteRow> 
         files: record.files,
         bytes: record.bytes,
         proposal: proposal.map(|id| id.to_string()),
-        stored_bytes: stored.map(|part| u64::from(part.size)).sum(),
+        stored_bytes: if is_built_in { record.bytes } else { stored_bytes },
         copy,
         error: error.map(|error| error.to_string()),
         url,

@@ -9,13 +9,14 @@ use std::{
 use tokio::sync::Notify;
 
 use super::{
-    Manifest, Part,
+    Manifest, Part, built_in,
     config::SiteSettings,
     retention::{self, Listed, Priority, Version},
     store::{PartStore, SITE_VERSIONS, SiteStoreError, decode_versions},
 };
 use crate::{
     api::request::Failure,
+    demo,
     features::music::node::Listing,
     governance::{Governance, State, operation::Register},
     hooks::Features,
@@ -158,6 +159,12 @@ impl Node {
         all
     }
 
+    /// Whether lists of sites leave out a version. The demonstration's site is listed only until the node has a real page.
+    pub(crate) fn hides_site(&self, page: &Id, record: &SiteRecord) -> bool {
+        is_demonstration_site(page, record)
+            && self.pages().iter().any(|held| !held.page().is_demonstration())
+    }
+
     fn kept_sites(&self) -> MutexGuard<'_, Option<Kept>> {
         let mut kept = lock(&self.site_state().kept);
         let versions = || decode_versions(&self.store.load(SITE_VERSIONS));
@@ -218,7 +225,11 @@ impl Node {
         // Without these files it is unknown which sites the user wants.
         let keeps_all = self.store.is_lost(SITE_VERSIONS) || !self.are_choices_known();
         let mut kept = self.kept_sites();
-        let (listed, now) = (self.listed_sites(), self.expiry_time());
+        let mut listed = self.listed_sites();
+        // The program has these files, and a restore replaces only a data directory without sites.
+        listed
+            .retain(|one| one.proposal.is_some() || !is_demonstration_site(&one.page, &one.record));
+        let now = self.expiry_time();
         let settings = self.site_settings();
         let hosted =
             retention::to_fetch(&listed, settings.host_bytes_max(), settings.subpage_bytes_max());
@@ -291,6 +302,11 @@ impl Node {
         let part = part.ok_or_else(|| Failure::refused("the data is no part of a known site"))?;
         self.write_site_part(part, bytes).map_err(Failure::refused)
     }
+}
+
+/// Whether this is the site that the demonstration's root has from the start.
+fn is_demonstration_site(page: &Id, record: &SiteRecord) -> bool {
+    demo::is_root(page) && built_in::has_version(record)
 }
 
 /// The served and the proposed versions of a page.

@@ -7,6 +7,7 @@ use super::pages::{own_page, paragraph};
 use crate::{
     features::{
         gateway::notice::Notice,
+        sites::built_in,
         web::{Destination, WebName, host, http::body::Body},
     },
     page::name::Name,
@@ -35,12 +36,20 @@ pub(super) fn page(
         })
     };
     let rows: Vec<Markup> = names.iter().filter_map(row).collect();
+    let demonstration = names.iter().find(|found| is_demonstration(found));
+    let demonstration = demonstration.and_then(|found| host::name_url(&found.name, port));
     let steps = Notice::FirstSteps.to_string();
     let content = html! {
         h1 { "djdns runs on this machine" }
         p {
             "djdns is a DNS server for names that a group decides on by vote. A name can lead to a site, which "
             "your own node verifies and serves, or to a service on a participant's machine."
+        }
+        @if let Some(url) = &demonstration {
+            p {
+                b { a href=(url) { "Open the demonstration's site" } }
+                ". It shows in four commands how a vote changes a site."
+            }
         }
         h2 { "Sites and services" }
         @if rows.is_empty() {
@@ -55,4 +64,9 @@ pub(super) fn page(
         @for line in steps.lines() { (paragraph(line)) }
     };
     own_page(StatusCode::OK, "djdns", &content)
+}
+
+fn is_demonstration(found: &WebName) -> bool {
+    matches!(&found.destination, Destination::Site(record) if built_in::has_version(record))
+        && found.name.to_host() == built_in::HOST
 }

@@ -7,6 +7,7 @@ use crate::{
     features::sites::{
         Part,
         api::{SiteVersion, VersionState},
+        built_in,
         limits::{SITE_HISTORY_STEPS_MAX, SITE_PREVIOUS_KEPT},
     },
     governance::{
@@ -61,6 +62,10 @@ pub(super) fn list(node: &Node, name: &Name) -> Result<Vec<SiteVersion>, Failure
 
 /// Whether this machine has all parts of a version.
 pub(crate) fn is_complete(node: &Node, record: &SiteRecord) -> bool {
+    if built_in::has_version(record) {
+        return true;
+    }
+
     let store = node.site_store();
     store.manifest(record).is_some_and(|manifest| manifest.parts().all(|part| store.has(part)))
 }
@@ -90,7 +95,9 @@ fn published(node: &Node, page: &Governance, owner: &Owner) -> Vec<(SiteRecord, 
 pub(super) fn read(api: Api<'_>, site: Id, part: Part, fetch: bool) -> Option<Rdata> {
     let bytes = match api.daemon.zip(api.daemon.and_then(DaemonHandle::sites)).filter(|_| fetch) {
         Some((daemon, sites)) => daemon.runtime().block_on(sites.part(site, part)).ok()?.to_vec(),
-        None => api.node.read_site_part(&part)?,
+        None => {
+            api.node.read_site_part(&part).or_else(|| built_in::part(&part).map(<[u8]>::to_vec))?
+        }
     };
     Some(Rdata(bytes.into()))
 }
