@@ -49,9 +49,11 @@ fn is_beside_keys(dir: &Path, path: &str) -> bool {
 }
 
 pub(super) fn has_files_beside_keys(dir: &Path) -> bool {
+    let exists = |name: &str| dir.join(name).is_file() && is_beside_keys(dir, name);
+
     dir.join(NOTICES).is_dir()
         || dir.join(LOCK).is_file()
-        || UserFile::FIXED.iter().any(|file| is_beside_keys(dir, &file.name()))
+        || UserFile::FIXED.iter().any(|file| exists(&file.name()))
 }
 
 /// Deletes these key files, and the other files of djdns beside them. Returns what remains.
@@ -149,6 +151,16 @@ mod tests {
         let key = crate::key::SecretKey::from_seed(&[1; 32]).public().short_form();
         assert!(is_beside_keys(Path::new("keys"), &format!("ann.{key}.replaced")));
         assert!(!is_beside_keys(Path::new("keys"), "notes.txt.replaced"));
+    }
+
+    #[test]
+    fn a_missing_key_directory_has_nothing_to_delete() {
+        let home = tempfile::tempdir().unwrap();
+        let dir = home.path().join("keys");
+        assert!(!has_files_beside_keys(&dir));
+
+        fs::create_dir_all(dir.join(NOTICES)).unwrap();
+        assert!(has_files_beside_keys(&dir));
     }
 
     #[test]

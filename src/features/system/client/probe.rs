@@ -114,8 +114,12 @@ fn check_one(address: SocketAddr, desired: &DesiredSetup) -> Result<()> {
         if tried > 0 {
             clock::pause(BETWEEN);
         }
-        rcode = ask(address, name)
-            .map_err(|error| SystemError::Silent { address, cause: why(&error) })?;
+        rcode = match ask(address, name) {
+            Ok(rcode) => rcode,
+            // The server itself responds, so it still waits for its upstream.
+            Err(_) if silence(address).is_none() => SERVFAIL,
+            Err(error) => return Err(SystemError::Silent { address, cause: why(&error) }.into()),
+        };
         if rcode != SERVFAIL {
             break;
         }
