@@ -18,6 +18,9 @@ use crate::{
 
 /// Check and show the configuration.
 ///
+/// To choose upstream resolvers, validate DNSSEC or block a name, edit the configuration file, and run `djdns config reload`.
+/// `djdns config example --help` shows how to create that file.
+///
 /// Each setting also has a variable, which overrides the file: DJDNS_, then the section and the name in capitals, with `_` for
 /// `-`. Text needs no quotes, and a list no brackets, as in DJDNS_PEERS_CONTACT=192.0.2.7,node.example. Options override both.
 #[derive(Args)]
@@ -90,7 +93,9 @@ fn check(context: &Context, file: Option<&Path>) -> Result<()> {
 
     let mut text = match file {
         Some(file) => format!("{file} has no errors\n"),
-        None => "no configuration file exists, and none is needed\n".to_owned(),
+        None => "no configuration file exists, and none is needed\n\
+                 `djdns config example --help` shows how to create one\n"
+            .to_owned(),
     };
     if !names.is_empty() {
         text += &format!("settings from variables have no errors: {}\n", names.join(", "));

@@ -34,6 +34,9 @@ pub(super) const SETTINGS: [&str; 21] = [
     "query-log",
 ];
 
+/// The settings above the first section that are true or false.
+const SWITCHES: [&str; 5] = ["network-resolver", "trust-ad", "dnssec", "hosts", "query-log"];
+
 /// The sections.
 pub(super) const SECTIONS: [&str; 7] =
     ["peers", "content", "gateway", "transfer", "public", "rules", "overrides"];
@@ -197,6 +200,13 @@ pub fn plain(message: &str, text: &str, line: usize) -> String {
     {
         return format!("a path with backslashes needs single quotes: '{value}'");
     }
+    if message.starts_with("string values must be quoted") && SWITCHES.contains(&key) {
+        return format!("expected `{key} = true` or `{key} = false`");
+    }
+    // The parser reads an IPv4 address as a number.
+    if message.starts_with("invalid float") && written.matches('.').count() >= 3 {
+        return "an address needs quotes, as in [\"192.0.2.53\"]".to_owned();
+    }
     let names =
         section.filter(|section| !["peers", "content", "gateway", "transfer"].contains(section));
     // In [public] the part after the dot is read as a setting of a domain's table.
@@ -213,6 +223,10 @@ pub fn plain(message: &str, text: &str, line: usize) -> String {
             Some("public") => {
                 unknown_among(unknown, &super::public::NAMES, "setting of a public domain")
             }
+            _ if unknown.contains("block") => format!(
+                "`{unknown}` is not a setting, and djdns reads no blocklists\n\
+                 To block a name, write \"ads.example\" = [\"0.0.0.0\"] below [overrides]"
+            ),
             _ => {
                 let all: Vec<&str> = SETTINGS.iter().chain(&SECTIONS).copied().collect();
                 unknown_among(unknown, &all, "setting")
@@ -330,6 +344,12 @@ mod tests {
         check("upstreams = \"10.0.0.1\"", 1, list);
         check("upstreams = 5", 1, "expected a list, such as [\"10.0.0.1\"], but `5` is a number");
         check("query-log = \"yes\"", 1, "expected true or false, but \"yes\" is a string");
+        check("dnssec = yes", 1, "expected `dnssec = true` or `dnssec = false`");
+        let quotes = "an address needs quotes, as in [\"192.0.2.53\"]";
+        check("upstreams = 10.0.0.1", 1, quotes);
+        check("upstreams = [10.0.0.1]", 1, quotes);
+        let (_, block) = Config::parse("blocklist = \"ads.txt\"").unwrap_err();
+        assert!(block.ends_with("= [\"0.0.0.0\"] below [overrides]"), "{block}");
         check("upstream = []", 1, "`upstream` is not a setting. Did you mean `upstreams`?");
         check("data_dir = []", 1, "`data_dir` is not a setting. Did you mean `data-dir`?");
         let near = "`lans` is not a setting of [peers]. Did you mean `lan`?";

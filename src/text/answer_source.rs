@@ -6,6 +6,10 @@ use crate::{
     page::name::Name,
 };
 
+/// Why a name outside the pages has no answer while the daemon is stopped.
+pub(crate) const NO_DAEMON: &str = "no page has this name, and only a running daemon queries upstream resolvers\n\
+                                    `djdns status` says how to start it";
+
 /// What the overrides or the hosts file say about a name.
 pub(crate) fn local_entry(name: &Name, entry: &LocalEntry) -> String {
     let file =

@@ -16,6 +16,7 @@ use crate::{
     daemon::handle::DaemonHandle,
     dns::{
         Answer, Lacking, Rcode, Source, Wanted,
+        answer::NOT_ASKED,
         forward::dnssec::{self, Chain},
         query_name::QueryName,
         referral::delegation,
@@ -109,7 +110,10 @@ fn explain_pages(api: Api<'_>, name: &Name) -> Explained {
         view = node.view().load_full();
     }
     let answer = Answer::look_up(&view, &path, RecordType::ANY);
-    let errors = answer.errors.iter().map(|error| Reason::Extended(error.text.to_string()));
+    let errors = answer.errors.iter().map(|error| match &*error.text {
+        NOT_ASKED if api.daemon.is_none() => Reason::Extended(answer_source::NO_DAEMON.to_owned()),
+        text => Reason::Extended(text.to_owned()),
+    });
     let (name, status) = (name.clone(), AnswerStatus::OutsidePages);
     let (page, owner, reasons, operations) = Default::default();
     let outside = Explained { name, page, owner, status, code: None, reasons, operations };
