@@ -34,6 +34,7 @@ ANSWERS = {
     r"Approve, reject, skip or quit\? \[a/r/S/q\]": "a",
     r"(?:Approve|Refuse) \d+ requests?\? \[y/N\]": "y",
     r"Request the link\? \[Y/n\]": "y",
+    r"Remove djdns now\? \[y/N\]": "y",
     r"by https\? .*\[y/N\]": "n",
 }
 # Like the real sudo, this passes on only a few variables, and does not search the user's PATH.
@@ -201,6 +202,10 @@ class Friends:
     @event(f"({PERSON}) installs djdns")
     def install(self, name):
         self.run(name, "sh install.sh")
+
+    @event(f"({PERSON}) starts the daemon")
+    def start_daemon(self, name):
+        self.run(name, "djdns serve --background")
 
     @event(f"({PERSON}) runs the demonstration")
     def start_demonstration(self, name):

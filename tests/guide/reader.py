@@ -33,6 +33,8 @@ REGISTRY = ROOT / "docs/guide/registry.md"
 HIERARCHY = ROOT / "docs/guide/hierarchy.md"
 # tests/absence follows this page.
 LARGE_PAGES = ROOT / "docs/guide/large-pages.md"
+# test_resolver.py follows this page.
+RESOLVER = ROOT / "docs/guide/resolver.md"
 README = ROOT / "README.md"
 
 COMMENT = r"<!-- (?P<kind>test|not run): (?P<comment>[^\n]+) -->\n"
