@@ -319,7 +319,7 @@ fn notes(status: &NodeStatus, has_pages: bool) -> Vec<String> {
         }
         None => {}
     }
-    notes.extend(refused_answers(status));
+    notes.extend(refused_answers(status).map(|fact| format!("validation {fact}")));
 
     for (name, _) in status.anchors.iter().filter(|(name, _)| !name.is_root()) {
         if let Some(usage) = OutsideUse::of_text(&name.to_string()) {
