@@ -114,7 +114,7 @@ class Home(Machine):
         return self.seconds_until("192.0.2.80", begun)
 
     def save_log(self, name):
-        reports = "\n".join(self.run(command) for command in ("peers", "status"))
+        reports = "\n".join(self.run(*words) for words in (["peers"], ["status", "--details"]))
         (pathlib.Path(LOGS) / name).write_text((self.folder / "log").read_text() + reports)
 
 

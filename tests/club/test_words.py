@@ -33,7 +33,7 @@ def read(home, *words):
         while data := os.read(screen, 65536):
             shown += data
     os.close(screen)
-    text = re.sub(r"(?m)^[ █▀▄]+\n|^.*\x1b\[2K", "", shown.decode().replace("\r", ""))
+    text = re.sub(r"(?m)^.*\x1b\[2K", "", shown.decode().replace("\r", ""))
     assert process.wait() == 0, f"{home.name}$ djdns {' '.join(words)}\n{text}"
     return text
 

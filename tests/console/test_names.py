@@ -129,7 +129,7 @@ class Names(lab.Test):
         self.ann.click("Stop trusting diary")
         self.ann.sees("You removed diary")
         # The line about the DHT describes the last announcements, which end in the background.
-        status = [line for line in self.home.run("status").splitlines() if not line.startswith("others can see")]
+        status = [line for line in self.home.run("status", "--details").splitlines() if not line.startswith("others can see")]
         self.assertNotIn("diary", "\n".join([self.home.run("page", "list"), *status]))
 
     def test_a_participant_leaves(self):

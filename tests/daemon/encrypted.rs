@@ -104,7 +104,7 @@ fn a_certificate_is_made_kept_and_shown() {
     assert!(greeting.contains("also DoT on 127.0.0.1:"), "{greeting}");
     assert!(greeting.contains("; DoH on https://127.0.0.1:"), "{greeting}");
     assert!(greeting.contains(&words), "{greeting}");
-    let output = shown(&home, &["status"]);
+    let output = shown(&home, &["status", "--details"]);
     assert!(output.contains("DoQ ") && output.contains("certificate "), "{output}");
     assert!(answers(&home, &file));
     let key = home.data_dir().join("dns-key.pem");

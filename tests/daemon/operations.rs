@@ -148,8 +148,8 @@ fn forwarded_names_are_cached_counted_and_traced() {
     let traced = shown(&home, &["resolve", "new.example", "--trace"]);
     assert!(traced.contains(&format!("answered by {}", upstream.address)), "{traced}");
     assert!(traced.ends_with("new.example. 60 IN A 192.0.2.99\n"), "{traced}");
-    let health = shown(&home, &["status"]);
-    assert!(health.contains("all is well\n"), "{health}");
+    let health = shown(&home, &["status", "--details"]);
+    assert!(health.starts_with("all is well\n"), "{health}");
     let address = upstream.address;
     assert!(health.contains(&format!("sent to {address} (from the command line)")), "{health}");
 

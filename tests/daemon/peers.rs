@@ -280,7 +280,7 @@ fn a_failed_connection_is_explained() {
     let beginning = &met["did:key:".len()..][..12];
     let again = one.types(&["connect", beginning]);
     assert!(again.contains("was already connected"), "{again}");
-    assert!(one.types(&["status"]).contains("connected to 1 peer"));
+    assert!(one.types(&["status", "--details"]).contains("connected to 1 peer"));
     assert!(one.types(&["peers"]).contains(&two.reached_at));
 }
 
@@ -399,7 +399,7 @@ fn trust_in_a_page_that_is_not_here_is_taken_back() {
     assert!(node.types(&["status"]).contains("11111111"));
     assert!(node.try_types(&["page", "forget", "club"]).is_err(), "nothing of it is here");
     node.types(&["page", "forget", "club", "--untrust"]);
-    assert!(!node.types(&["status"]).contains("11111111"));
+    assert!(!node.types(&["status", "--details"]).contains("11111111"));
     assert!(node.try_types(&["page", "forget", "club", "--untrust"]).is_err());
 }
 
@@ -414,7 +414,7 @@ fn a_forgotten_page_that_is_trusted_comes_back() {
     two.types(&["page", "forget", "club", "--yes"]);
     two.says(&["page", "list"], "club ");
     two.types(&["page", "forget", "club", "--yes", "--untrust"]);
-    two.says(&["status"], "connected to 1 peer");
+    two.says(&["status", "--details"], "connected to 1 peer");
     assert!(!two.types(&["page", "list"]).contains("club "));
 }
 

@@ -93,7 +93,7 @@ fn commands_reach_a_daemon_without_a_socket_file() {
     let home = Home::new();
     fs::create_dir_all(home.data_dir().join("control.sock")).expect("the home exists");
     let daemon = home.start();
-    let said = text(&run(&home, &["status"]).stdout);
+    let said = text(&run(&home, &["status", "--details"]).stdout);
     assert!(said.contains(&format!("running, process {}", daemon.pid())), "{said}");
 }
 

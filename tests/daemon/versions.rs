@@ -102,8 +102,13 @@ fn an_older_daemon_still_reports_its_status() {
     intercept(&home, true);
 
     let shown = succeed(&home, &["status"]);
+    assert!(shown.lines().next().unwrap().contains("older version"), "{shown}");
+    assert!(
+        shown.contains("djdns serve --restart") && !shown.contains("running, process"),
+        "{shown}"
+    );
+    let shown = succeed(&home, &["status", "--details"]);
     assert!(shown.contains(&format!("running, process {}", daemon.pid())), "{shown}");
-    assert!(shown.contains("older version") && shown.contains("djdns serve --restart"), "{shown}");
     assert_eq!(status(&home)["dns"][0], daemon.dns().to_string());
 
     succeed(&home, &["key", "new", "ann"]);

@@ -91,7 +91,7 @@ class Story(lab.Test):
 
         self.others()
         self.compare("home")
-        self.assertNotIn("portal", laptop.status())
+        self.assertNotIn("portal", laptop.status("--details"))
 
     def test_in_a_hotel(self):
         laptop.join("10.5.0.")
@@ -119,7 +119,7 @@ class Story(lab.Test):
         router.forward_dns()
         self.others()
         self.compare("hotel")
-        self.assertNotIn("portal", laptop.status())
+        self.assertNotIn("portal", laptop.status("--details"))
 
     def test_with_only_ipv6(self):
         laptop.join("2001:db8:aa::")
@@ -146,7 +146,7 @@ class Story(lab.Test):
         self.assertEqual((response.verdict, response.errors), ("secure", []))
         self.others()
         self.compare("600 ms")
-        self.assertNotIn("portal", laptop.status())
+        self.assertNotIn("portal", laptop.status("--details"))
 
     def test_with_a_vpn(self):
         laptop.join("10.7.0.")

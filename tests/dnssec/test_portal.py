@@ -46,7 +46,7 @@ class PortalMode(lab.Test):
             response = laptop.ask("www.bind.org")
             self.assertEqual((response.verdict, response.records), ("insecure", [f"www.bind.org. {PORTAL}"]))
             self.assertEqual(response.message.answer[0].ttl, 0)
-        self.assertIn(f"sent to {PORTAL} (from the network, in portal mode)", laptop.status())
+        self.assertIn(f"sent to {PORTAL} (from the network, in portal mode)", laptop.status("--details"))
 
         # No upstream responds, so an expired answer would be given if there were one.
         laptop.run("portal", "--off")
@@ -119,7 +119,7 @@ class Status(lab.Test):
         relay = Relay(router, address, change, to=router.public_resolver)
         router.address = address
         laptop.announce()
-        laptop.wait_for_status(f"sent to {address} ")
+        laptop.wait_for_status(f"sent to {address} ", "--details")
         return relay
 
     def test_a_portal_is_no_reason_to_update(self):

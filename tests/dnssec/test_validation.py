@@ -245,7 +245,7 @@ class WithoutValidation(lab.Test):
             ((code, text),) = world.ask("www.forged.org").errors
             self.assertEqual(code, 6)
             self.assertIn("DNSSEC validation failed at 127.0.0.13", text)
-        self.assertNotIn("127.0.0.13", status().replace("127.0.0.13, 127.0.0.26", ""))
+        self.assertNotIn("127.0.0.13", status())
 
     def test_root_servers_are_the_public_ones(self):
         world.configure(UPSTREAM, validates=False)

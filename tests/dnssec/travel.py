@@ -288,9 +288,9 @@ class Laptop(lab.Home):
     def status(self, *options, **more):
         return " ".join(self.run("status", *options, **more).split())
 
-    def wait_for_status(self, words):
-        assert nodes.poll(lambda: words in self.status(), 30, 0.5), f"`{words}` is not in: {self.status()}"
-        return self.status()
+    def wait_for_status(self, words, *options):
+        assert nodes.poll(lambda: words in self.status(*options), 30, 0.5), f"`{words}` is not in: {self.status(*options)}"
+        return self.status(*options)
 
     def browse(self, url, *arguments):
         return self.curl(url, "--location", "--max-time", "20", *arguments)

@@ -83,9 +83,9 @@ class Terminal:
 
     @property
     def text(self):
-        """The output without QR codes and erased progress bars, with the home folder that the guide shows."""
+        """The output without erased progress bars, with the home folder that the guide shows."""
         text = self.bytes.decode(errors="ignore").replace("\r", "").replace(str(self.home.folder), f"/home/{self.home.name}")
-        return re.sub(r"(?m)^[ █▀▄]+\n|^.*\x1b\[2K", "", re.sub(r"\x1b\[[0-9;]*m", "", text))
+        return re.sub(r"(?m)^.*\x1b\[2K", "", re.sub(r"\x1b\[[0-9;]*m", "", text))
 
     def has_ended(self):
         return not self.watcher.is_alive()

@@ -50,7 +50,7 @@ class Gateway(lab.Test):
 
     def test_the_port_is_announced_and_open_on_both_addresses(self):
         self.assertIn(f"open: {INTRODUCTION}", self.ann.log.read_text())
-        self.assertIn(INTRODUCTION, self.ann.run("status"))
+        self.assertIn(INTRODUCTION, self.ann.run("status", "--details"))
         self.assertEqual(self.ann.json("status")["web"], "127.0.0.1:8055")
         for family in ("-4", "-6"):
             self.assertEqual(self.ann.curl(WWW, family).body, FILES["index.html"])

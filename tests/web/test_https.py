@@ -125,7 +125,7 @@ class Trust(lab.Test):
         self.assertTrue(json.loads(self.ann.path(FIREFOX_POLICIES).read_text())["policies"]["DisableTelemetry"])
 
     def test_status_shows_it(self):
-        self.assertRegex(self.ann.run("status"), rf"https +for names below ourclub, at {GATEWAY}")
+        self.assertRegex(self.ann.run("status", "--details"), rf"https +for names below ourclub, at {GATEWAY}")
         self.assertRegex(self.ann.run("system", "status"), rf"https +for ourclub; at {GATEWAY}")
         self.assertIn("already enabled", self.ann.run("system", "https", "ourclub"))
         self.assertNotIn(GATEWAY, self.ann.run("beacon", "--json"))

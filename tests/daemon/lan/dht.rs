@@ -43,7 +43,7 @@ fn a_page_is_found_in_another_home() {
     let [ann, ben] = homes.each_ref().map(|home| Node::start(&home.machines[0], &met));
     let page = ann.founds("club", "www A 192.0.2.80\n");
     ann.types(&["page", "follow", "club", "--announce"]);
-    ann.types_until(&["status"], "that it has club");
+    ann.types_until(&["status", "--details"], "that it has club");
     let begun = system::ticks();
     ben.types(&["page", "join", "club", &page]);
     ben.resolves("www.club", "192.0.2.80");

@@ -114,7 +114,7 @@ fn five_friends_share_a_page_without_any_setting() {
         node.types_until(&["explain", "www.ourclub", "--json"], "\"status\":\"sealed\"");
     }
 
-    cleo.types_until(&["status"], &format!("reachable at {}", homes[2].address()));
+    cleo.types_until(&["status", "--details"], &format!("reachable at {}", homes[2].address()));
     eve.types_until(&["status", "--json"], "\"reachable\":false");
     eve.types(&["key", "name", "cleo", &keys[2]]);
     eve.types_until(&["peers"], "  cleo  ");

@@ -135,6 +135,6 @@ fn a_symmetric_router_is_named() {
     let refused = ann.try_types(&["connect", &key_of(&ben)]).expect_err("there is no way");
     assert!(refused.contains("could introduce it"), "{refused}");
     ann.types_until(&["peers", "--json"], &servers[1].address.to_string());
-    assert!(!ann.types(&["status"]).contains(said));
+    assert!(!ann.types(&["status", "--details"]).contains(said));
     internet.expect_no_strays();
 }

@@ -128,7 +128,8 @@ fn a_providers_nat_is_named_in_plain_words() {
         let home = internet.home(1, Router::Cone);
         let _router = Miniupnpd::start_without_address(&home, offer);
         let node = Node::start(&home.machines[0], MAPPING);
-        let said = node.types_until(&["peers"], "provider's NAT") + &node.types(&["status"]);
+        let said =
+            node.types_until(&["peers"], "provider's NAT") + &node.types(&["status", "--details"]);
         assert!(!said.contains("xml") && !said.contains("Envelope"), "{said}");
         expect_addresses(&node, &["192.168.1.1:31415"]);
     });

@@ -484,7 +484,7 @@ impl<'a> Soak<'a> {
 
     fn report(&self) -> String {
         let of_node = |(n, node): (usize, &Node)| {
-            let shown = [&["status"][..], &["peers"], &["proposals", "club"]];
+            let shown = [&["status", "--details"][..], &["peers"], &["proposals", "club"]];
             let shown = shown.map(|words| node.says(words)).concat();
             format!("--- node {n} at height {}\n{shown}{}", self.heights[n], node.complaints())
         };

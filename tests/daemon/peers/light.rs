@@ -31,7 +31,7 @@ fn a_light_copy_answers_follows_and_becomes_whole() {
     let said = two.try_types(&["page", "follow", "club", "--announce"]).expect_err("it is light");
     assert!(said.contains("Add --whole"), "{said}");
     one.run(&[&two.reached_at]);
-    two.says(&["status"], "in sync with 1 peer");
+    two.says(&["status", "--details"], "in sync with 1 peer");
     let said = two.types(&["page", "follow", "club", "--whole", "--announce", "--live"]);
     assert!(said.contains("keeps the whole page\n") && said.contains("announced"), "{said}");
     assert!(!two.types(&["page", "list"]).contains("light copy"));

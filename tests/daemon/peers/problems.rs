@@ -8,7 +8,7 @@ use djdns::client::{
 
 use super::{Node, ZONE};
 
-const WELL: &str = "\nall is well\n";
+const WELL: &str = "all is well\n";
 
 impl Node {
     /// Founds `club`, which this node hosts. Returns its id.

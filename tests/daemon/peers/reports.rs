@@ -29,7 +29,7 @@ fn console(node: &Node) -> String {
 fn a_peer_has_the_name_of_its_participant() {
     let ann = Node::start(&[]);
     let ben = Node::start(&[&ann.reached_at]);
-    ben.says(&["status"], "another machine: direct");
+    ben.says(&["status", "--details"], ": direct");
     let made = ann.types(&["key", "new", "ann"]);
     let key = made.split_whitespace().find(|word| word.starts_with("did:key:")).expect("a key");
     let page = ann.types(&["page", "create", "club", "--participant", "ann", "-q"]);
@@ -44,7 +44,7 @@ fn a_peer_has_the_name_of_its_participant() {
     assert!(shown.contains(">Direct connection"), "{shown}");
     ben.types(&["key", "name", "sister", key]);
     ben.says(&["peers"], "  sister  direct  to 127.0.0.1");
-    ben.says(&["status"], "sister: direct");
+    ben.says(&["status", "--details"], "sister: direct");
     for command in ["peers", "status"] {
         let route = &json(&ben, command)["routes"][0];
         assert_eq!(route["key"], json(&ann, "peers")["node"]);
