@@ -10,6 +10,16 @@
 //! Changes that [`Store::append`], [`Store::found`], [`Store::put_letter`] and [`Store::set_anchors`] have
 //! acknowledged survive any crash. Others are stored completely or not at all. A damaged log disables only
 //! its own page. The store does not interpret its records.
+//!
+//! Every version opens the data directories of earlier versions in place. The data formats are:
+//!
+//! | data format | written by | contents |
+//! |---|---|---|
+//! | 1 | 0.1 | page logs, anchors, petitions and keys |
+//! | 2 | 0.2 | also music, agents, backups, and short forms of large batches and seals |
+//! | 3 | 0.3 | also sites, services, claimed names, their secrets, checkpoints, light copies, players' data, agents' permissions |
+//! | 4 | 0.4 | also recovery codes, further machines, notices, owners, passes and shortened logs |
+//! | 5 | 0.5 | also followed trees, the hosts of linked pages, reported parents, and switches to successors |
 
 pub(crate) mod atomic_file;
 pub mod backup;

@@ -12,7 +12,7 @@ use crate::{
 };
 
 impl Node {
-    /// Checks every file, and mends damage from memory.
+    /// Checks every file, and repairs damage from memory. A daemon does this for `status` and `backup`, and once an hour.
     pub(crate) fn check_files(&self) {
         for notice in self.store.check_files() {
             tracing::warn!("{notice}");

@@ -8,7 +8,7 @@
 //! ```
 //!
 //! Integers are little-endian. The caller stores the image, and checks its integrity and age. No input
-//! makes this panic.
+//! makes this panic. Names hash differently on 32 and 64 bits, so a move between them invalidates an image.
 
 use bytes::Bytes;
 
