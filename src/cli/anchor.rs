@@ -3,6 +3,7 @@
 use crate::{
     cli::{context::Context, output},
     client::{Result, TrustedPage},
+    demo,
     text::{bare, shell_word::typed},
 };
 
@@ -29,9 +30,11 @@ pub fn report(context: &Context, trusted: &TrustedPage) -> Result<()> {
             true => format!("djdns page forget {} --untrust", typed(name)),
             false => format!("djdns page join {} {before} --replace", typed(name)),
         };
-        context.note(format!(
-            "until now these names came from the page {before}\nTo go back: `{way_back}`"
-        ));
+        let source = match demo::has_page(before) {
+            true => "the demonstration".to_owned(),
+            false => format!("the page {before}"),
+        };
+        context.note(format!("until now these names came from {source}\nTo go back: `{way_back}`"));
     }
     Ok(())
 }

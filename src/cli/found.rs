@@ -37,7 +37,8 @@ use crate::{
 /// alone until all friends have joined. Then everyone has one vote. After --alone, `djdns invite` adds members at any time.
 ///
 /// NAME can be any name, also `.` for the root of a hierarchy. If this machine trusts the page directly above NAME, the command
-/// offers to request a link there. With that link, your names resolve for all readers of that page.
+/// offers to request a link there. With that link, your names resolve for all readers of that page. To request it
+/// later, run `djdns request PAGE link LABEL PAGE-ID`. `djdns page list` shows your page's id.
 #[derive(Args)]
 #[command(
     after_help = "EXAMPLE\n  djdns found ourclub --friends 4 --name ann\n  djdns found mylab --alone --zone mylab.zone\n  djdns found ff.ct --friends 2 --request-link"
@@ -175,6 +176,7 @@ fn print_invitation(context: &Context, founded: &FoundedPage, with_qr: bool) -> 
         0 => "A friend can join later with this line\n\
               To use its names on another machine, run `djdns join LINE --only-follow` there"
             .to_owned(),
+        1 => "Send this line to your friend, who runs `djdns join LINE`".to_owned(),
         friends => format!(
             "Send this line to your {}, who run `djdns join LINE`",
             counted(friends, "friend")
@@ -192,8 +194,19 @@ fn print_invitation(context: &Context, founded: &FoundedPage, with_qr: bool) -> 
 /// Whether the user wants a link from the trusted page above. Without a yes, prints the command for later.
 fn offer_link(context: &mut Context, founded: &FoundedPage) -> Result<bool> {
     let name = &founded.invitation.name;
-    let Parent::Stored { page: parent, linked: None } = context.parent_of(name)? else {
-        return Ok(false);
+    let parent = match context.parent_of(name)? {
+        Parent::Stored { page, linked: None } => page,
+        Parent::None if !is_below_missing_link(context, name)? => return Ok(false),
+        Parent::None | Parent::Unavailable => {
+            context.note(format!(
+                "no link was requested, because this machine does not have {} yet\n\
+                 To request the link later: `{}`",
+                parent_of(name),
+                link_command("request", name, founded.invitation.page)
+            ));
+            return Ok(false);
+        }
+        Parent::Stored { .. } => return Ok(false),
     };
 
     let aim = format!("{} resolves for all readers of {}", bare(name), parent_of(name));
@@ -210,6 +223,13 @@ fn offer_link(context: &mut Context, founded: &FoundedPage) -> Result<bool> {
     let command = link_command(verb, name, founded.invitation.page);
     context.note(format!("with a link, {aim}\nTo {verb} the link: `{command}`"));
     Ok(false)
+}
+
+/// Whether this machine has the page two levels above `name`, and that page does not link the name's parent.
+fn is_below_missing_link(context: &mut Context, name: &Name) -> Result<bool> {
+    let Some(above) = name.parent() else { return Ok(false) };
+
+    Ok(matches!(context.parent_of(&above)?, Parent::Stored { linked: None, .. }))
 }
 
 fn explain_link(context: &Context, name: &Name, link: &LinkRequest) {

@@ -16,7 +16,7 @@ use crate::{
     },
     clock,
     limits::BASIS_POINTS,
-    text::bare,
+    text::{bare, page_title},
     time,
     util::plural::percent,
 };
@@ -71,7 +71,8 @@ pub struct Unhost {
 ///
 /// Each participant whom you name votes with a share of your power, which is the weight of your
 /// vote. The rest abstains. If you vote yourself on an operation, your own vote counts there. A delegate who has also
-/// delegated passes your power on, for at most eight steps.
+/// delegated passes your power on, for at most eight steps. A proposal still needs two participants who vote
+/// themselves, so a page of two cannot decide without you.
 ///
 /// Your machine still has to sign seals, the records that make changes final. To switch it off, lend your seat
 /// too: on a terminal the command offers that, and a script needs --seat. The machine of the delegate with the largest
@@ -196,7 +197,26 @@ impl Delegate {
         }
 
         let update = context.delegate_with(&self.page, &to, &options, &key)?;
+        if !self.back {
+            warn_if_all_must_vote(context, &self.page);
+        }
         Present::of(&update).print(context, Present::lending)
+    }
+}
+
+/// A lent vote adds power but no voter, so it cannot replace a participant whom `min_voters` needs (G1).
+fn warn_if_all_must_vote(context: &mut Context, page: &str) {
+    let Ok(report) = context.page_report(page) else { return };
+    let members = report.summary.participants;
+    let needs_all =
+        |(name, value): &(String, u32)| name == "min_voters" && *value as usize >= members;
+
+    if report.parameters.iter().any(needs_all) {
+        context.warn(format!(
+            "every proposal on {} still needs your own vote\n\
+             A proposal needs {members} members who vote themselves. Add a member before you go away",
+            page_title(&report.summary.name)
+        ));
     }
 }
 

@@ -198,6 +198,9 @@ enum One {
     #[command(after_help = "EXAMPLE\n  djdns propose ct relink friends 5f0c1d --as alice")]
     Relink(SubpageArgs),
     /// Remove the link to a subpage.
+    ///
+    /// This needs 70 % of the votes, and takes effect when it is final. The subpage's names then resolve only on
+    /// machines that trust the subpage itself.
     #[command(after_help = "EXAMPLE\n  djdns propose ct unlink music --as alice")]
     Unlink {
         /// One label, directly below the page

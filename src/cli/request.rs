@@ -30,8 +30,8 @@ use crate::{
 /// Request a name in another group's page, or refuse such a request.
 ///
 /// A request is called a petition. Its author needs a key but no vote; participants of the page propose
-/// instead. They see the petition in `djdns inbox`, and propose what it asks for with `djdns propose PAGE
-/// --from-request ID`, or refuse it. After 14 days it expires.
+/// instead. They see the petition in `djdns inbox`, and approve it with `djdns requests PAGE ID --approve`,
+/// which proposes it, or refuse it. After 14 days it expires.
 ///
 /// One request can hold several changes, of up to 16 names: add them with --and, or write them into a zone
 /// file for `apply`.

@@ -18,6 +18,8 @@ use crate::{
 /// `djdns page renew` asks by itself. Use this command if that has failed, or if the request has expired. A participant of the
 /// parent page proposes the link, and any other member sends a request. The parent's voters see who endorses the new page.
 ///
+/// For the first link of a page, use `djdns request PAGE link LABEL PAGE-ID` instead.
+///
 /// Prints the id of the proposal or request.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns page ask-parent ff.ct")]

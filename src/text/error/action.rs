@@ -174,7 +174,7 @@ impl Display for ActionError {
             ),
             FoundingTakesNoFriends { page } => format!(
                 "the founding of {} is ending, so no more friends can be admitted now\n\
-                 Try again when all friends host the page. `djdns status` shows who is missing",
+                 Try again once it has ended, which often takes a minute. `djdns status` shows what it waits for",
                 typed_page(page)
             ),
             TooFewPlaces { page, applicants, places } => format!(
