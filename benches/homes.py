@@ -14,6 +14,13 @@ With CONNECT=1 both homes first run `djdns connect` with the third node.
 WORLDS [24] internets run at a time, each with the DHT of tests/support/public_dht.py.
 LOGS names a directory for the debug logs of failed tries. DJDNS is the measured program.
 
+The DHT is 18 nodes of libtorrent (2.0.8 for the published figures), which ban a client after 50 packets in 10 s. It also lists
+twelve strangers that never respond. The third djdns is a stranger's, with public IPv4 and IPv6 addresses, and the homes are not told
+about it. The port-preserving routers are Linux masquerading with an input filter, without one, and behind a provider's
+port-preserving NAT. The IPv6 homes have a firewall and no NAT64. A try fails after 60 s, and the route is read 15 s after the page
+has arrived. The times include the load of the other internets. Unlike sleep, SIGSTOP leaves the monotonic clock running.
+Idle traffic includes IP headers. A node uses more in its first minutes, and a whole day was not measured.
+
 Needs root or user namespaces, and Debian's iproute2, nftables and python3-libtorrent.
 """
 

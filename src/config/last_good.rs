@@ -1,4 +1,6 @@
 //! The copy of the last configuration that worked, with which a service starts if its file has become unreadable or wrong.
+//!
+//! Relative paths in the copy still lead beside the original, and variables still apply.
 
 use std::path::Path;
 

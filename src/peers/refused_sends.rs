@@ -1,4 +1,7 @@
 //! The problems of a node whose system refuses to send.
+//!
+//! Each report first repeats the send, so the problem ends as soon as sends work. A blocked remote address is no refusal while other
+//! sends reach the internet.
 
 use std::net::SocketAddr;
 

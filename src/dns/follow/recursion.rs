@@ -3,6 +3,8 @@
 //!
 //! Servers whose addresses are known are queried first. The others are looked up one by one, while no answer has come.
 //! The forwarder sends each query and caches its response.
+//!
+//! Queries do not ask for recursion, so a delegation to djdns itself fails without a loop.
 
 use std::{
     net::{IpAddr, SocketAddr},

@@ -2,6 +2,7 @@
 //!
 //! The script has to work when little else does. It needs no djdns program, and no free space: each previous file waits beside its
 //! replacement, and is only renamed. It removes the record of the changed files and itself, so the machine is then as before.
+//! Only openresolv needs free space, to write `resolv.conf`.
 
 use std::{
     fs,

@@ -3,6 +3,9 @@
 //!
 //! It reads nothing of the user but the daemon's list of suffixes. It can be killed at any point, because systemd then runs the
 //! script of [`fallback`].
+//!
+//! A second `nameserver` line would not do this job. musl asks all servers at once, so page names would fail at random. glibc asks
+//! the next server after SERVFAIL, which defeats validation.
 
 use std::{fs, net::SocketAddr, time::SystemTime};
 
