@@ -2,7 +2,7 @@
 
 use std::{path::PathBuf, time::Duration};
 
-use clap::Args;
+use clap::{ArgGroup, Args};
 use serde::Serialize;
 
 use super::{
@@ -28,19 +28,23 @@ use crate::{
     util::plural::counted,
 };
 
-/// Found a page for you and your friends.
+/// Found a page for you and your friends, or for your own machines.
 ///
 /// A page holds your group's names, such as www.ourclub. This command creates your key if you have none, founds the page,
 /// and prints an invitation. Send that line to your friends, who run `djdns join LINE`.
 ///
 /// You confirm each friend: at the prompt, while this command waits on a terminal, or later with `djdns admit`. You decide
-/// alone until all friends have joined. Then everyone has one vote. After --alone, `djdns invite` adds members at any time.
+/// alone until all friends have joined. Then everyone has one vote.
+///
+/// After --alone, your other machines run `djdns join LINE --recover` with the code from `djdns key code`. `djdns invite` adds
+/// members at any time.
 ///
 /// NAME can be any name, also `.` for the root of a hierarchy. If this machine trusts the page directly above NAME, the command
 /// offers to request a link there. With that link, your names resolve for all readers of that page. To request it
 /// later, run `djdns request PAGE link LABEL PAGE-ID`. `djdns page list` shows your page's id.
 #[derive(Args)]
 #[command(
+    group(ArgGroup::new("founders").required(true).args(["friends", "alone"])),
     after_help = "EXAMPLE\n  djdns found ourclub --friends 4 --name ann\n  djdns found mylab --alone --zone mylab.zone\n  djdns found ff.ct --friends 2 --request-link"
 )]
 pub struct FoundCommand {
@@ -48,10 +52,10 @@ pub struct FoundCommand {
     #[arg(value_name = "NAME", value_parser = args::name)]
     page: Name,
     /// The number of friends, without you
-    #[arg(long, value_name = "N", required_unless_present = "alone")]
+    #[arg(long, value_name = "N")]
     friends: Option<u32>,
     /// Found the page with yourself as its only member
-    #[arg(long, conflicts_with_all = ["friends", "wait"])]
+    #[arg(long, conflicts_with = "wait")]
     alone: bool,
     /// The first records: a zone file (RFC 1035); `-` is standard input
     #[arg(long, value_name = "FILE")]
@@ -118,7 +122,7 @@ impl FoundCommand {
         let page = typed_page(&self.page);
         let page_id = founded.invitation.page.to_string();
         if !has_daemon && self.alone {
-            context.warn("the daemon is not running, so no program can resolve these names\nStart it with `djdns serve`");
+            context.warn("the daemon is not running, so no program can resolve these names\nStart it with `djdns autostart`");
         } else if !has_daemon {
             context.note(format!(
                 "warning: the daemon is not running, so your friends cannot reach this machine\n\
@@ -173,8 +177,10 @@ fn print_invitation(context: &Context, founded: &FoundedPage, with_qr: bool) -> 
     let name = page_title(&founded.invitation.name);
     let already = if founded.is_new { "" } else { "already " };
     let usage = match founded.friends {
-        0 => "A friend can join later with this line\n\
-              To use its names on another machine, run `djdns join LINE --only-follow` there"
+        0 => "Write down your recovery code: `djdns key code`\n\
+              On your other machines, run `djdns join LINE --recover` with that code\n\
+              A machine that only uses the names runs `djdns join LINE --only-follow`\n\
+              Friends can join later with the same line"
             .to_owned(),
         1 => "Send this line to your friend, who runs `djdns join LINE`".to_owned(),
         friends => format!(

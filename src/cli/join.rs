@@ -33,7 +33,7 @@ mod returning;
 /// Otherwise `djdns watch`, the console or your next command finishes it. A key with a passphrase gets a notice instead.
 /// `djdns request status` shows the state of your request.
 ///
-/// A member on a new machine adds --recover, and enters the code from `djdns key code`. That needs no vote. The command then
+/// A member on a new or second machine adds --recover, and enters the code from `djdns key code`. That needs no vote. The command then
 /// asks whether the old machine is gone for good. Without the code, join under your old name, and answer yes to "Is this you?".
 /// The other members then vote on a new key for you.
 ///

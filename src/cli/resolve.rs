@@ -58,8 +58,13 @@ impl Resolve {
         let lacks_address =
             is_address && resolution.code == ResponseCode::NoError && resolution.records.is_empty();
         if lacks_address && let Some(web) = context.web_of(&name)? {
-            context.note(web.lines(&name.to_host()));
-            context.note(format!("It needs no address, so it has no {rtype} record"));
+            let host = name.to_host();
+            let label = host.rsplit('.').next().unwrap_or_default();
+            context.note(web.lines(&host));
+            context.note(format!(
+                "It needs no address, so it has no {rtype} record\n\
+                 Other programs find it only with `djdns system enable` and `djdns system https {label}`"
+            ));
             return Ok(());
         }
         judge(context, &resolution)

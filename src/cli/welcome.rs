@@ -46,6 +46,7 @@ fn step(command: impl Into<String>, purpose: impl Into<String>) -> Step {
 fn of_new_user(context: &mut Context) -> (String, Vec<Step>) {
     let steps = vec![
         step("djdns found ourclub --friends 4", "found a page for you and four friends"),
+        step("djdns found mylab --alone", "found a page for your own machines"),
         step("djdns join LINE", "join with the line that a friend sent you"),
         match context.daemon_runs().unwrap_or(false) {
             true => step("djdns status", "see what the daemon is doing"),

@@ -211,7 +211,7 @@ impl Returning {
         } else if can_ask(context) {
             for machine in &others {
                 let question = format!(
-                    "Is your old machine ({}) gone for good? Answer yes only if it will never run djdns again",
+                    "Is your other machine ({}) gone for good? Answer yes only if it will never run djdns again",
                     clean(&machine.name)
                 );
                 if context.confirm(&question)? {

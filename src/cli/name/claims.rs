@@ -173,7 +173,8 @@ impl Claim {
             ),
         };
         context.note(format!(
-            "{state}\nTo give it this machine's address: `djdns name follow {name}`\n\
+            "{state}\nTo give it this machine's public address: `djdns name follow {name}`\n\
+             Or its address in the local network: `djdns name follow {name} --lan`\n\
              For a router or an ACME client: `djdns name secret {name}`"
         ));
         Ok(())

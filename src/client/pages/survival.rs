@@ -93,7 +93,7 @@ pub fn warning(powers: &[u32], parameters: &Parameters) -> Option<Advice> {
         some => format!("if one of the {some} most powerful keys is lost,"),
     };
     let remedies = match powers.len() {
-        1 => "Add participants: a page of four with equal power still works if one key is lost".to_owned(),
+        1 => "Keep a copy of the key, or add participants: four with equal power can lose one key".to_owned(),
         2 if equal => "Add two participants with equal power, or add one and use `--param track1_bp=3335 --param \
              track2_bp=6666`.\n\
              With these parameters 2 of 3 decide, but one dishonest participant can fork the page"
@@ -221,7 +221,7 @@ mod tests {
             let said = warning(powers, &Parameters::default()).unwrap().to_string();
             assert!(expect.iter().all(|words| said.contains(words)), "{said}");
         };
-        check(&[1], &["70 %", "Add participants"]);
+        check(&[1], &["70 %", "add participants"]);
         check(&[1; 2], &["Add two participants", "can fork the page"]);
         check(&[1; 3], &["track1_bp=3335", "track2_bp=6666", "Add one participant"]);
         check(&[3, 1, 1], &["the key with power 3 is lost", "more than 30 % of the total"]);

@@ -188,7 +188,8 @@ impl Share {
         let mut change = context.share_service(share, propose.as_ref()).inspect_err(|error| {
             if matches!(error, ClientError::NotParticipant { .. } | ClientError::NoKey { .. }) {
                 context.note(
-                    "note: with --no-propose, a member can propose the name on another machine",
+                    "note: with --no-propose, a member can propose the name on another machine\n\
+                     If you are a member on another machine, run `djdns join INVITATION --recover` here",
                 );
             }
         })?;

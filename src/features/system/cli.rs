@@ -400,14 +400,14 @@ fn offer_https(context: &mut Context, options: &SystemOptions) -> Result<()> {
     for name in context.system_https_candidates(options).into_iter().take(OFFERS_MAX) {
         let label = name.to_string().trim_end_matches('.').to_owned();
         let question = format!(
-            "Open sites below `{label}` by https? This installs a root certificate for that label only"
+            "Open sites and services below `{label}` by https? This installs a root certificate for that label only"
         );
         if context.ui().can_confirm() && context.confirm(&question)? {
             let https = HttpsOptions { labels: vec![name], address: None };
             report(context.system_https(&https, options))?;
         } else {
             let command = https_command(&label);
-            context.note(format!("note: to open sites below `{label}` by https, run {command}"));
+            context.note(format!("note: for programs to find sites and services below `{label}`, run {command}"));
         }
     }
     Ok(())

@@ -38,7 +38,7 @@ impl Display for ActionError {
                 };
                 let dir = dir.display();
                 format!(
-                    "the data directory {dir} {state}\n`djdns serve` or `djdns page create` {does}"
+                    "the data directory {dir} {state}\n`djdns found`, `djdns join` or `djdns serve` {does}"
                 )
             }
             DataDirUnusable { cause, advice } => {

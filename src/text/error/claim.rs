@@ -48,7 +48,8 @@ impl Display for ClaimError {
             Taken { name, parent, owner, subpage } => write!(
                 f,
                 "{name} is taken: it belongs to the subpage {}\n\
-                 Choose another name. Participants can free this name with `djdns propose {} unlink {}`",
+                 Choose another name. Participants can free this name with `djdns propose {} unlink {}`\n\
+                 The name is free once that change is final",
                 subpage.short(),
                 typed_page(parent),
                 typed(owner)

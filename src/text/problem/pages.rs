@@ -137,7 +137,8 @@ impl NameProblem {
             ),
             AddressUnknown => advice!(
                 "this machine's public IPv4 address is not known yet";
-                "It comes from the DHT, the router, two peers, or the setting `public-address`"
+                "It comes from the DHT, the router, two peers, or the setting `public-address`\n\
+                 For the address in the local network, follow the name with --lan"
             ),
             NoInternet => advice!("this machine has no connection to the internet"),
             NoNetwork => advice!("this machine is in no network"),
