@@ -22,7 +22,7 @@ import lab
 import nodes
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-PERSON = "(?:ann|ben|cleo|dan|eve|fay|zoe|max)"
+PERSON = "(?:ann|ben|cleo|dan|eve|fay|zoe|max|laptop|server)"
 PEOPLE = f"{PERSON}(?: {PERSON})*"
 # The account that each friend has on their own computer.
 USER = pwd.getpwuid(65534)
@@ -126,9 +126,9 @@ class Friends:
         return release
 
     def home(self, name):
-        """A person's computer, which is new at its first use. Only ann's router forwards a port."""
+        """A person's computer, which is new at its first use. Among the friends, only ann's router forwards a port."""
         if name not in self.homes:
-            home = self.homes[name] = lab.Home(name, "open" if name == "ann" else "filter", serve=None, user=USER.pw_name)
+            home = self.homes[name] = lab.Home(name, "open" if name in ("ann", "laptop", "server") else "filter", serve=None, user=USER.pw_name)
             path = f"{home.folder}/.local/bin:{self.shared}:{home.environment['PATH']}"
             home.environment.update(PATH=path, USER=name, TERM="xterm", PAGER="cat", NO_COLOR="1", DISPLAY=":0",
                                     DJDNS_TEST_CLOCK=str(self.clock))

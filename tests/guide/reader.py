@@ -35,6 +35,8 @@ HIERARCHY = ROOT / "docs/guide/hierarchy.md"
 LARGE_PAGES = ROOT / "docs/guide/large-pages.md"
 # test_resolver.py follows this page.
 RESOLVER = ROOT / "docs/guide/resolver.md"
+# test_own_machines.py follows this page.
+OWN_MACHINES = ROOT / "docs/guide/own-machines.md"
 README = ROOT / "README.md"
 
 COMMENT = r"<!-- (?P<kind>test|not run): (?P<comment>[^\n]+) -->\n"

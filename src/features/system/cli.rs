@@ -407,7 +407,9 @@ fn offer_https(context: &mut Context, options: &SystemOptions) -> Result<()> {
             report(context.system_https(&https, options))?;
         } else {
             let command = https_command(&label);
-            context.note(format!("note: for programs to find sites and services below `{label}`, run {command}"));
+            context.note(format!(
+                "note: for programs to find sites and services below `{label}`, run {command}"
+            ));
         }
     }
     Ok(())
