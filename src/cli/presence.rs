@@ -12,7 +12,7 @@ use crate::{
     api::request::PageSelector,
     client::{
         ClientError, DelegateOptions, HostOptions, KeyRef, PresenceUpdate, Result, participant,
-        presence::person_name, signing,
+        presence::person_name,
     },
     clock,
     limits::BASIS_POINTS,
@@ -176,11 +176,7 @@ impl Delegate {
         // With --back the list is empty.
         let mut to: Vec<(KeyRef, u16)> = Vec::new();
         for (name, share) in self.to {
-            // The user's own names for keys come before the names that members give themselves.
-            let is_known = signing::key_named(context, &name).is_ok();
-            let member =
-                if is_known { None } else { context.member_called(&self.page, &name).ok() };
-            to.push((member.map_or_else(|| name.into(), KeyRef::from), share));
+            to.push((context.delegate_called(&self.page, &name)?, share));
         }
         let to = context.resolve_delegates(&to)?;
         let key = participant::signer(context, &self.page, options.key.as_deref())?;

@@ -1,7 +1,7 @@
 //! The user's club, and changes of its members by name.
 
 use super::{
-    Change, Client, ClientError, Proposal, ProposeOptions, Result,
+    Change, Client, ClientError, ErrorKind, KeyRef, Proposal, ProposeOptions, Result,
     attendance::is_users_page,
     key_prefix,
     keys::{people::People, ring::Keyring},
@@ -11,6 +11,7 @@ use super::{
 };
 use crate::{
     api::report::PageSummary,
+    governance::presence::is_name,
     key::PublicKey,
     text::{bare_ascii, shell_word::typed_page},
     util::sort::Order as _,
@@ -77,6 +78,26 @@ impl Client {
     pub(crate) fn member_called(&mut self, page: &str, name: &str) -> Result<PublicKey> {
         let (members, club) = self.named_members(page)?;
         select(&members, name, &club)
+    }
+
+    /// The delegate whom the user means by a name or key.
+    ///
+    /// The user's own names for keys come first, then the names of members. The demonstration's names come last, because
+    /// a real member can be called Bob too.
+    pub(crate) fn delegate_called(&mut self, page: &str, name: &str) -> Result<KeyRef> {
+        let known = signing::key_named(self, name).ok();
+        if known.is_some_and(|key| !signing::is_demonstration(&key)) {
+            return Ok(KeyRef::from(name.to_owned()));
+        }
+
+        match self.member_called(page, name) {
+            Ok(member) if known.is_none() || !signing::is_demonstration(&member) => {
+                Ok(KeyRef::from(member))
+            }
+            Err(error) if is_name(name) && error.kind() != ErrorKind::NotFound => Err(error),
+            Err(error) if is_name(name) && known.is_none() => Err(ClientError::invalid(error)),
+            _ => Ok(KeyRef::from(name.to_owned())),
+        }
     }
 
     /// [`Client::member_called`] for each name. A member who is named twice comes once.

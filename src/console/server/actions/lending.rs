@@ -121,10 +121,8 @@ fn delegates(
     let mut delegates: Vec<(PublicKey, u16)> = Vec::new();
 
     for Row { field, member, share } in rows {
-        // The user's own names for keys come before the names that members give themselves.
-        let key =
-            signing::key_named(client, member).or_else(|_| client.member_called(page, member));
-        let key = key.at(field)?;
+        let delegate = client.delegate_called(page, member).at(field)?;
+        let key = delegate.resolve(client).at(field)?;
         if delegates.iter().any(|(other, _)| *other == key) {
             return Err(Refusal::at(field, "this member has a share already"));
         }
