@@ -15,8 +15,8 @@ use super::{
 use crate::{
     api::request::PageSelector,
     client::{
-        AdmitOptions, Applicant, ClientError, FoundingState, Id, ProposalState, PublicKey, Result,
-        key_prefix, propose::members::BATCH_PEOPLE_MAX, text::short,
+        AdmitOptions, Applicant, ClientError, ErrorKind, FoundingState, Id, ProposalState,
+        PublicKey, Result, key_prefix, propose::members::BATCH_PEOPLE_MAX, text::short,
     },
     text::{change::second_member, shell_word::typed_page},
     util::plural::counted,
@@ -80,7 +80,11 @@ impl Admit {
     pub fn run(self, context: &mut Context) -> Result<()> {
         let names = members::with_file(self.names, self.file.as_deref())?;
         let options = AdmitOptions { key: self.author.key, done: self.done };
-        let applicants = context.applicants_and_returning(&self.page)?;
+        let applicants = context.applicants_and_returning(&self.page);
+        if applicants.as_ref().is_err_and(|error| error.kind() == ErrorKind::NotFound) {
+            context.hint("the page's name comes first: `djdns admit PAGE NAME`");
+        }
+        let applicants = applicants?;
         let asks = !self.all
             && !self.done
             && names.is_empty()

@@ -172,7 +172,8 @@ fn complete_invitation(lines: &mut Vec<String>) -> Result<()> {
 
     if lines.is_empty() {
         return Err(ClientError::invalid(
-            "the invitation is missing\nRun `djdns join LINE` with the line that a friend sent you",
+            "the invitation is missing\n\
+             Run `djdns join LINE` with the line that a friend sent you. Any member prints one with `djdns invite`",
         ));
     }
     Ok(())

@@ -272,12 +272,16 @@ fn list(context: &mut Context, club: &str) -> Result<()> {
             review.description.sentence(&review.author, Tense::Wants, reader).line(reader);
         out += &list_item(format!("{sentence}\n{}", votes.unwrap_or_default()).trim_end());
     }
+    let step = if page.participants.iter().any(|one| one.is_own) {
+        format!("To decide: `djdns admit {}`", typed_page(club))
+    } else {
+        "The members decide.".to_owned()
+    };
     for request in &requests {
         let name = known.person(&request.author);
         let action =
             if request.replaces_key() { "asks to replace a lost key" } else { "asks to join" };
-        out +=
-            &list_item(&format!("{name} {action}\nTo decide: `djdns admit {}`", typed_page(club)));
+        out += &list_item(&format!("{name} {action}\n{step}"));
     }
     context.print_paged(&out)
 }

@@ -18,7 +18,9 @@ use crate::{
         sentence::Review,
         vote::{NameScope, Overview, Reviewed},
     },
-    client::{ClientError, Result, SignOptions, Tally, input::Limit, signing::Acquaintances},
+    client::{
+        ClientError, ErrorKind, Result, SignOptions, Tally, input::Limit, signing::Acquaintances,
+    },
     governance::ballot::Choice,
     limits::VOTE_INPUT_BYTES_MAX,
     text::shortened,
@@ -30,6 +32,9 @@ use crate::{
 /// Your vote approves unless you give --reject or --withdraw. A later vote replaces your earlier vote.
 /// `djdns proposals PAGE` shows the ids of open operations, which are proposed changes. The id of a batch
 /// votes on all operations in it.
+///
+/// Rejecting is no veto: a proposal passes if it has enough approving votes, and more of them than rejecting
+/// votes. A rejected proposal stays open until it expires, so that members can change their minds.
 ///
 /// Prints the proposal with its votes. With --details, YES and NO count power, the weight of each participant's
 /// vote. For a batch they are the range over its operations.
@@ -71,7 +76,11 @@ impl Vote {
             _ => Choice::Approve,
         };
         if self.operations.is_empty() {
-            Proposals::open(self.page).run(context)?;
+            let listed = Proposals::open(self.page).run(context);
+            if listed.as_ref().is_err_and(|error| error.kind() == ErrorKind::NotFound) {
+                context.hint("the page's name comes first: `djdns vote PAGE PROPOSAL`");
+            }
+            listed?;
             return Err(ClientError::invalid("name the proposal to vote on, by its id"));
         }
 

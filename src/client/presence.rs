@@ -622,9 +622,12 @@ pub fn person_name(text: &str) -> Result<String, String> {
     if is_name(text) {
         return Ok(text.to_owned());
     }
-    let shown = shortened(clean(text), PERSON_NAME_CHARS_MAX);
+    let shown = match text {
+        "" => "an empty text".to_owned(),
+        _ => format!("`{}`", shortened(clean(text), PERSON_NAME_CHARS_MAX)),
+    };
     Err(format!(
-        "`{shown}` cannot be a person's name\nUse up to {PERSON_NAME_CHARS_MAX} letters, digits, spaces and . _ - '"
+        "{shown} cannot be a person's name\nUse up to {PERSON_NAME_CHARS_MAX} letters, digits, spaces and . _ - '"
     ))
 }
 

@@ -1,4 +1,4 @@
-"""Changes of people in the console."""
+"""Changes of people in the console, and their names in commands."""
 
 import lab
 from people import Person
@@ -50,6 +50,30 @@ class People(lab.Test):
         for home in (self.ann, self.cleo):
             self.vote(home, removal["id"])
         lab.wait_for(lambda: self.members(self.ann) == ["ann"], "both changes")
+
+
+class Names(lab.Test):
+    """Bob has the name of a person in the demonstration."""
+
+    @classmethod
+    def setUpClass(cls):
+        cls.ann, cls.bob = lab.Home("ann"), lab.Home("robert")
+        lab.Club("chess", cls.ann, cls.bob)
+        cls.bob.run("host", "chess", "--name", "Bob")
+        lab.wait_for(lambda: "Bob" in cls.ann.run("people"), "Bob's name")
+
+    def test_a_vote_is_lent_to_the_real_bob(self):
+        [bob] = [member["key"] for member in self.ann.json("people")["members"] if member["name"] == "Bob"]
+        self.assertEqual(self.ann.json("delegate", "chess", "--to", "bob")["away"], [[bob, 10000]])
+
+    def test_an_unknown_delegate_gets_the_members(self):
+        done = self.ann.execute("djdns", "delegate", "chess", "--to", "zoe", check=False)
+        self.assertEqual(done.returncode, 2)
+        self.assertIn("Its members are Bob, ann", done.stderr)
+
+    def test_a_missing_page_gets_the_command(self):
+        for command, word in (("vote", "1f2e3d4c"), ("admit", "dan")):
+            self.assertIn(f"djdns {command} PAGE", self.ann.execute("djdns", command, word, check=False).stderr)
 
 
 lab.main()

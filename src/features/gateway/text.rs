@@ -75,7 +75,8 @@ impl Display for OpenError {
         match self {
             OpenError::NoSuchName(name) => write!(
                 f,
-                "no page has the name {}\n`djdns site list` and `djdns share list` show names that can be opened",
+                "no page has the name {}\n\
+                 If it is new, its proposal may still need votes. `djdns site list` and `djdns share list` show the state of each name",
                 name.to_host()
             ),
             OpenError::NotAWebName(name) => write!(

@@ -376,6 +376,7 @@ fn suggest_request(client: &Client, name: &Name, place: &SitePlace, record: Site
     let called = if page == "." { "the root page".to_owned() } else { format!("the page {page}") };
     client.note(format!(
         "nothing was proposed: {name} is in {called}, where you are not a participant\n\
+         For a site of your club, end the name with the club's name, as in www.ourclub\n\
          If the name is right, ask the participants to publish the stored files:"
     ));
     client.suggest(&SiteNote::Request { place, record }.to_string());

@@ -30,7 +30,7 @@ impl Display for ClientError {
             PassphraseRequired { key } => format!("the key `{key}` needs a passphrase"),
             NameInUse { name } => format!(
                 "this machine already uses a page named {name}\n\
-                 Choose another name. To invite people to the existing page: `djdns page invite {name}`"
+                 Choose another name. To invite people to the existing page: `djdns invite {name}`"
             ),
             File { action, path, cause, .. } => {
                 format!("{} cannot be {action}: {cause}", path.display())
@@ -83,7 +83,10 @@ fn no_key(name: Option<&str>, is_elsewhere: bool) -> String {
         }
     };
     let demo = match name {
-        None if !is_elsewhere => "\nTo try the demonstration, add `--as demo:alice`",
+        None if !is_elsewhere => {
+            "\nFor a club, `djdns found` or `djdns join` creates the key for you\n\
+             To try the demonstration, add `--as demo:alice`"
+        }
         _ => "",
     };
     format!("{problem}\n{remedy}{demo}")

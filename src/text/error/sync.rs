@@ -14,7 +14,7 @@ impl Display for InvitationRefusal {
         match self {
             Foreign => write!(
                 f,
-                "not an invitation: an invitation begins with `{INVITATION_HEAD}`. `djdns page invite` prints one"
+                "not an invitation: an invitation begins with `{INVITATION_HEAD}`. Any member prints one with `djdns invite`"
             ),
             Damaged => write!(f, "the invitation is cut off or damaged: copy the whole line again"),
             Name(cause) => write!(f, "the invitation has an invalid page name: {cause}"),
