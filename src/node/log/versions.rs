@@ -39,7 +39,7 @@ pub struct Versions {
     /// Entries of the founding and of snapshots, by the owner's wire form. Only owners that an operation
     /// changes.
     entries: HashMap<Box<[u8]>, Vec<Entry>>,
-    /// Versions of such entries that an earlier reading has found.
+    /// Versions of such entries that are still in memory, or that an earlier reading has found.
     cached: BTreeMap<(Owner, Id), RecordSets>,
 }
 
@@ -54,7 +54,7 @@ impl Node {
         page: &Page,
         ids: &[Id],
     ) -> Result<Vec<Option<EntryChange>>, Failure> {
-        let below = self.state().pages.get(&page.id()).and_then(|held| held.below.clone());
+        let below = self.page_before_last_seals(page);
         let recent = |id: &Id| {
             let statement = self.stored_statement(&page.id(), id)?;
             let set = match &statement.as_operation()?.change {
@@ -72,6 +72,10 @@ impl Node {
         }
         let versions = Versions::of(self, page, ids)?;
         Ok(ids.iter().map(|id| versions.changed(id)).collect())
+    }
+
+    fn page_before_last_seals(&self, page: &Page) -> Option<Page> {
+        self.state().pages.get(&page.id())?.below.clone()
     }
 
     /// A position in a page's log before which there is no statement and no seal, only the founding or snapshots.
@@ -136,10 +140,14 @@ impl Versions {
         }
         let mut versions = Versions::new(page);
         let log = (page.id(), node.store.log_id(&page.id()).map_err(sentence)?);
+        let below = node.page_before_last_seals(page);
         let mut stored: Vec<(Owner, Id)> = Vec::new();
         for id in ids {
             let Some((owner, version)) = versions.load_with_parent(node, id) else { continue };
-            let cached = lock(&node.log_lookups).version(log, &owner, version);
+            let cached = match below.as_ref().filter(|below| below.version(&owner) == version) {
+                Some(below) => Some(below.entry(&owner).map(|it| it.sets).unwrap_or_default()),
+                None => lock(&node.log_lookups).version(log, &owner, version),
+            };
             if let Some(sets) = cached {
                 versions.cached.insert((owner, version), sets);
             } else {
