@@ -49,7 +49,7 @@ use crate::{
 )]
 pub struct FoundCommand {
     /// The page's name, which ends all of your group's names
-    #[arg(value_name = "NAME", value_parser = args::name)]
+    #[arg(value_name = "NAME", value_parser = page_name)]
     page: Name,
     /// The number of friends, without you
     #[arg(long, value_name = "N")]
@@ -171,6 +171,18 @@ impl FoundCommand {
             &AdmitOptions { key: Some(founded.founder.to_string()), done: false },
         )
     }
+}
+
+/// Reads the page's name. For a name with spaces, the error suggests a valid name.
+fn page_name(text: &str) -> std::result::Result<Name, String> {
+    args::name(text).map_err(|refusal| {
+        let suggestion = text.split_whitespace().collect::<Vec<_>>().join("-").to_lowercase();
+
+        match args::name(&suggestion) {
+            Ok(name) if !suggestion.is_empty() => format!("{refusal}. Try {}", typed_page(&name)),
+            _ => refusal.to_string(),
+        }
+    })
 }
 
 fn print_invitation(context: &Context, founded: &FoundedPage, with_qr: bool) -> Result<()> {

@@ -54,8 +54,8 @@ mod review;
 ///
 /// On a terminal the command shows one item at a time, and asks you to approve, reject or skip it; `q` quits. Approving
 /// a petition proposes it with your vote. Your passphrase is needed only when you decide. With --json, or if the output
-/// is a pipe, the command only lists. You can also decide with `djdns vote PAGE PROPOSAL` and `djdns propose PAGE
-/// --from-request ID`.
+/// is a pipe, the command only lists. You can also decide with `djdns vote PAGE PROPOSAL`, `djdns admit PAGE NAME`
+/// and `djdns propose PAGE --from-request ID`.
 ///
 /// Lines that begin with `-` name pages in which no machine seals for you, pages that you were removed from, and
 /// pages that list you as a participant but that only peers have. Before you fetch such a page, compare its id
@@ -205,7 +205,8 @@ impl View<'_> {
                 standing::obstacle(one, self.known.reader()).to_string()
             }
         });
-        let notices = (inbox.removed.iter().map(|one| removed(one, self.known)))
+        let reader = inbox.key.to_string();
+        let notices = (inbox.removed.iter().map(|one| removed(one, one.by == reader, self.known)))
             .chain(obstacles)
             .chain(inbox.unhosted.iter().map(|page| unhosted(page).to_string()))
             .chain(inbox.offered.iter().map(offered));
@@ -290,7 +291,14 @@ fn next_steps(page: &PageInbox) -> Vec<String> {
     if let Some(id) = ids(&page.batches, &page.proposals).next() {
         steps.push(format!("approve: djdns vote {name} {0}; reject: add --reject", id.short()));
     }
-    if let Some(petition) = page.petitions.first() {
+
+    let is_join = |petition: &&Petition| petition.joins_as.is_some() && !petition.replaces_key();
+    if let Some(petition) = page.petitions.iter().find(is_join) {
+        // By key, because several applicants can choose one name.
+        let key = petition.author.stub();
+        steps.push(format!("admit: djdns admit {name} {}", key.trim_end_matches('…')));
+    }
+    if let Some(petition) = page.petitions.iter().find(|petition| !is_join(petition)) {
         let id = petition.id.short();
         steps.push(format!(
             "propose the requested change: djdns propose {name} --from-request {id}"
@@ -312,11 +320,12 @@ fn bulk_steps(page: &PageInbox) -> Vec<String> {
     steps
 }
 
-/// A sentence about a page that a key was removed from.
-pub fn removed(one: &Removed, known: &Acquaintances) -> String {
+/// A sentence about a page that a key was removed from. `has_left`: that key proposed its own removal.
+pub fn removed(one: &Removed, has_left: bool, known: &Acquaintances) -> String {
     let reason = if one.reason.is_empty() { "" } else { ": " };
     let (page, time, by) = (bare(&one.page), date(one.time), known.short(&one.by));
     let how = match &one.replaced_by {
+        None if has_left => format!("you left {page} at {time}"),
         None => format!("you were removed from {page} at {time}, as {by} proposed"),
         Some(key) => format!(
             "your key in {page} was replaced by {} at {time}, as {by} proposed",

@@ -90,7 +90,7 @@ struct Joined {
 impl Join {
     pub fn run(mut self, context: &mut Context) -> Result<()> {
         returning::refuse_code_in(&self.line)?;
-        complete_invitation(&mut self.line)?;
+        complete_invitation(&mut self.line, self.returning.recover)?;
         join::parse(&self.line)?;
         let loan = self.lend_to.as_deref().map(|to| LoanChoice::new(to, self.allow_concentration));
         let loan = loan.transpose()?;
@@ -158,7 +158,7 @@ impl Join {
 }
 
 /// Asks a user at a terminal for an invitation that is missing, or for the rest of one that the shell has cut off.
-fn complete_invitation(lines: &mut Vec<String>) -> Result<()> {
+fn complete_invitation(lines: &mut Vec<String>, recovers: bool) -> Result<()> {
     let is_cut_off = lines.join(" ").parse::<Invitation>() == Err(InvitationRefusal::Damaged);
 
     if (lines.is_empty() || is_cut_off) && terminal::is_interactive() {
@@ -170,6 +170,12 @@ fn complete_invitation(lines: &mut Vec<String>) -> Result<()> {
         lines.extend(terminal::prompt_lines(&format!("{what}, and end with an empty line:"))?);
     }
 
+    if lines.is_empty() && recovers {
+        return Err(ClientError::invalid(
+            "the invitation is missing, and a recovery code does not say where your club is\n\
+             Ask any member for the line from `djdns invite`, and run `djdns join LINE --recover`",
+        ));
+    }
     if lines.is_empty() {
         return Err(ClientError::invalid(
             "the invitation is missing\n\

@@ -11,7 +11,7 @@ use serde::Serialize;
 use super::backup::Contents;
 use crate::{
     cli::{context::Context, output},
-    client::{ClientError, RestoreOptions, Result},
+    client::{ClientError, RestoreOptions, Result, keys::code},
 };
 
 /// Restore a backup on this machine.
@@ -61,6 +61,14 @@ struct Hosting {
 
 impl Restore {
     pub fn run(self, context: &mut Context) -> Result<()> {
+        if !self.file.exists() && code::read(&self.file.to_string_lossy()).is_ok() {
+            return Err(ClientError::refused(
+                "this is a recovery code, but `djdns restore` needs a backup file\n\
+                 Remove this command from your shell's history\n\
+                 Run `djdns join INVITATION --recover`, which asks for the code. Any member prints an invitation with `djdns invite`",
+            ));
+        }
+
         let options = RestoreOptions { same_node: self.same_node };
         let restored = if self.file.as_os_str() == "-" {
             if io::stdin().is_terminal() {

@@ -421,7 +421,7 @@ fn machine(
 fn attention(
     context: &mut Context,
     attendance: &Attendance,
-    UserStatus { node: status, removed, .. }: &UserStatus,
+    UserStatus { node: status, removed, left, .. }: &UserStatus,
     known: &Acquaintances,
 ) -> Result<String> {
     let (style, problems) = (context.style, &status.problems);
@@ -454,7 +454,8 @@ fn attention(
         }
     }
     for one in removed {
-        out += &style.paint(Paint::Notice, &list_item(&inbox::removed(one, known)));
+        let sentence = inbox::removed(one, left.contains(&one.id), known);
+        out += &style.paint(Paint::Notice, &list_item(&sentence));
     }
     for report::Counted { page, count } in &status.petitions {
         let requests = agree(*count, "request waits", "requests wait");

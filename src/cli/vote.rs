@@ -171,6 +171,12 @@ fn prefixes(typed: Vec<String>) -> Result<Vec<String>> {
                 })?
                 .split_whitespace()
                 .try_for_each(&mut add)?,
+            word if ["yes", "no"].contains(&word.to_ascii_lowercase().as_str()) => {
+                return Err(ClientError::invalid(format!(
+                    "`{word}` is not an id\n\
+                     To approve: `djdns vote PAGE PROPOSAL`. To reject: `djdns vote PAGE PROPOSAL --reject`"
+                )));
+            }
             word => add(word)?,
         }
     }

@@ -185,7 +185,7 @@ impl Client {
         if is_lost {
             self.remember_lost_machine(node);
         }
-        self.warn_of_borrowed_seats(page, node);
+        self.warn_of_borrowed_seats(page, node, is_lost);
         Ok(RemovedMachine { machine, remaining: self.member_machines(page, key.public())? })
     }
 }

@@ -4,7 +4,7 @@ use super::{
     Change, Client, ClientError, ErrorKind, KeyRef, Proposal, ProposeOptions, Result,
     attendance::is_users_page,
     key_prefix,
-    keys::{people::People, ring::Keyring},
+    keys::{people::People, ring::Keyring, spelling::spelling},
     participant,
     propose::apply::first_names,
     report_fields as field, signing,
@@ -121,13 +121,20 @@ impl Client {
     /// The members of a page, and the page's name for messages.
     fn named_members(&mut self, page: &str) -> Result<(Vec<Member>, String)> {
         let report = self.page_report(page)?;
-        let own =
-            Keyring::open(self)?.all()?.0.into_iter().map(|own| (own.file.public(), own.name));
-        let chosen = signing::names(self)
-            .into_iter()
-            .filter_map(|(key, name)| Some((field::key(&key).ok()?, name)));
+        let chosen = signing::names(self);
+
+        // Messages show a member's first name in this list, so "Ann Lee" comes before her key's name "ann-lee".
+        let mut own = Vec::new();
+        for stored in Keyring::open(self)?.all()?.0 {
+            let key = stored.file.public();
+            own.extend(spelling(&key, &stored.name, &chosen).map(|name| (key, name)));
+            own.push((key, stored.name));
+        }
+
+        let chosen =
+            chosen.into_iter().filter_map(|(key, name)| Some((field::key(&key).ok()?, name)));
         let known: Vec<(PublicKey, String)> =
-            own.chain(People::open(self)?.rows).chain(chosen).collect();
+            own.into_iter().chain(People::open(self)?.rows).chain(chosen).collect();
         let mut members = Vec::new();
         for seat in &report.roster {
             let key = field::key(&seat.key)?;

@@ -186,7 +186,7 @@ impl Client {
             self.finish_first_loan(loan, key.public());
         }
         if let Some(previous) = previous_node.filter(|node| Some(*node) != updated.node) {
-            self.warn_of_borrowed_seats(page, previous);
+            self.warn_of_borrowed_seats(page, previous, options.old_node_lost);
         }
         let report = self.call(calls::page(page))?;
         dht_entry::permit(self, Id::from_hex(&report.summary.page_id), false);

@@ -79,6 +79,8 @@ pub(crate) struct UserStatus {
     pub superseded: Vec<Superseded>,
     /// The pages in which a key of the user no longer takes part.
     pub removed: Vec<Removed>,
+    /// The ids of the removals that the removed key has proposed itself.
+    pub left: Vec<String>,
     pub setbacks: Vec<OwnProposal>,
     /// The pages on which the user lends or carries votes.
     pub standings: Vec<crate::api::vote_flow::Standing>,
@@ -178,6 +180,7 @@ impl Client {
         self.drop_reader_problems_of_members(&mut node.problems)?;
         let mut superseded = Vec::new();
         let mut removed = Vec::new();
+        let mut left = Vec::new();
 
         let (keys, errors) = Keyring::open(self).and_then(|ring| ring.all()).unwrap_or_default();
         let missing = self.missing_keys().into_iter().map(InternalProblem::KeyMissing);
@@ -189,6 +192,9 @@ impl Client {
             if let Ok(own) = self.inbox_of(key.file.public().raw()) {
                 superseded.extend(own.pages.iter().flat_map(PageInbox::superseded_rows));
                 node.problems.extend(own.unhosted.iter().map(|page| super::inbox::unhosted(page)));
+                let author = key.file.public().to_string();
+                let own_removals = own.removed.iter().filter(|one| one.by == author);
+                left.extend(own_removals.map(|one| one.id.clone()));
                 removed.extend(own.removed);
             }
         }
@@ -220,7 +226,17 @@ impl Client {
         let web = Features::web_address(self)?;
         let https = Features::https_report(self)?;
         Ok((
-            UserStatus { node, superseded, removed, setbacks, standings, connections, web, https },
+            UserStatus {
+                node,
+                superseded,
+                removed,
+                left,
+                setbacks,
+                standings,
+                connections,
+                web,
+                https,
+            },
             known,
         ))
     }

@@ -6,7 +6,7 @@ use super::{
     advice::{Advice, advice},
     bare, capitalized,
     people::People,
-    shell_word::typed_page,
+    shell_word::{typed, typed_page},
 };
 use crate::{api::admissions::HeldAdmissions, page::name::Name};
 
@@ -32,5 +32,14 @@ pub(crate) fn held_back(held: &HeldAdmissions, people: &People) -> Advice {
          To remove a newcomer who is gone: `djdns people {} remove NAME`",
         names.join(", "),
         typed_page(&held.selector)
+    )
+}
+
+/// For a member who joins again under another name.
+pub(crate) fn name_unchanged(page: &Name, name: &str) -> Advice {
+    advice!(
+        "joining again does not change your name in {}", bare(page);
+        "To change it, run `djdns host {} --name {}` on the machine that makes changes final for you",
+        typed_page(page), typed(name)
     )
 }

@@ -338,7 +338,14 @@ pub(crate) fn removals_proposed(members: &[PublicKey], people: &People) -> Strin
 }
 
 /// For a delegate who has given up a machine that has borrowed seats.
-pub(crate) fn left_behind(seats: usize, page: &Name) -> Advice {
+pub(crate) fn left_behind(seats: usize, page: &Name, is_lost: bool) -> Advice {
+    if is_lost {
+        return advice!(
+            "your lost machine signed for {} in {}", counted(seats, "lent seat"), bare(page);
+            "Only a lender can move her seat. Ask the lenders to run `djdns status`, which shows how"
+        );
+    }
+
     advice!(
         "your previous machine still has to sign for {} in {}", counted(seats, "lent seat"), bare(page);
         "Only a lender can move her seat. If you can, keep that machine on until the lenders have run \

@@ -75,5 +75,35 @@ class Names(lab.Test):
         for command, word in (("vote", "1f2e3d4c"), ("admit", "dan")):
             self.assertIn(f"djdns {command} PAGE", self.ann.execute("djdns", command, word, check=False).stderr)
 
+    def test_a_mistake_gets_the_right_form(self):
+        for words, status, advice in (
+            (("vote", "chess", "1f2e3d4c", "no"), 2, "djdns vote PAGE PROPOSAL --reject"),
+            (("join", "--recover"), 2, "djdns join LINE --recover"),
+            (("found", "Chess Club", "--alone"), 2, "Try chess-club"),
+            (("site", "publish", "www.chess", "."), 1, "the folder comes first"),
+        ):
+            done = self.ann.execute("djdns", *words, check=False)
+            self.assertIn(advice, done.stderr)
+            self.assertEqual(done.returncode, status, words)
+
+    def test_restore_does_not_repeat_a_recovery_code(self):
+        code = self.ann.run("key", "code")
+        done = self.ann.execute("djdns", "restore", code, check=False)
+        self.assertEqual(done.returncode, 1)
+        self.assertIn("djdns join INVITATION --recover", done.stderr)
+        self.assertNotIn(code[-11:], done.stdout + done.stderr)
+
+    def test_a_member_who_joins_again_learns_how_to_rename(self):
+        line = self.ann.run("page", "invite", "chess")
+        self.assertIn("djdns host chess --name Rob", self.bob.execute("djdns", "join", line, "--name", "Rob").stderr)
+        self.assertNotIn("--name", self.bob.execute("djdns", "join", line, "--name", "Bob").stderr)
+
+    def test_the_inbox_advises_admit_for_a_request_to_join(self):
+        dan = lab.Home("dan")
+        dan.run("join", self.ann.run("page", "invite", "chess"), "--name", "Dan Lee")
+        lab.wait_for(lambda: "admit: djdns " in self.ann.run("inbox"), "Dan's request")
+        words = self.ann.run("inbox").split("admit: djdns ")[1].splitlines()[0].split()
+        self.assertIn("Dan Lee", self.ann.run(*words))
+
 
 lab.main()

@@ -19,7 +19,7 @@ FORBIDDEN = {
     "a word of the protocol": r"(?i)\b(participant|operation|ballot|petition|ratified|seal|entr(y|ies))(s|ed)?\b",
 }
 # An invitation and an address are opened as they are, and a newcomer's key has to be compared.
-ALLOWED = r"DJDNS:.*|http://\S+|key begins with z6Mk\w+…|\(z6Mk\w+…\) requested to join"
+ALLOWED = r"DJDNS:.*|http://\S+|key begins with z6Mk\w+…|\(z6Mk\w+…\) requested to join|djdns admit ourclub z6Mk\w+"
 
 
 def read(home, *words):

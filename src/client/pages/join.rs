@@ -25,7 +25,10 @@ use crate::{
     key::{PublicKey, SecretKey},
     page::{entry::Rdata, name::Name},
     random,
-    text::{bare, newcomers::member_without_node},
+    text::{
+        bare,
+        newcomers::{member_without_node, name_unchanged},
+    },
 };
 
 /// Options for [`Client::join`].
@@ -173,8 +176,10 @@ impl Client {
         let presence =
             signing::drafted(self, &page, &member.file.public(), Vec::new(), 0)?.presence;
         let is_new = presence.as_ref().is_none_or(|own| own.sequence == 0);
-        let has_node = presence.is_some_and(|own| !own.node.is_empty());
-        if has_node {
+        if let Some(own) = presence.filter(|own| !own.node.is_empty()) {
+            if let Some(name) = options.name.as_deref().filter(|name| own.name() != Some(*name)) {
+                self.advise(name_unchanged(&trusted.name, name));
+            }
             return Ok(());
         }
         if self.pages_to_host()?.contains(&trusted.name) {

@@ -151,12 +151,12 @@ impl Client {
     }
 
     /// Warns a delegate if seats are lent to a node that she has just given up.
-    pub(crate) fn warn_of_borrowed_seats(&mut self, page: &str, node: PublicKey) {
+    pub(crate) fn warn_of_borrowed_seats(&mut self, page: &str, node: PublicKey, is_lost: bool) {
         let Ok(overview) = self.call(calls::seats::overview(page, Vec::new())) else { return };
 
         let seats = overview.lenders.iter().filter(|(_, signer)| *signer == node.raw()).count();
         if seats > 0 {
-            self.advise(text::left_behind(seats, &overview.page));
+            self.advise(text::left_behind(seats, &overview.page, is_lost));
         }
     }
 

@@ -2,7 +2,7 @@
 
 mod get;
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use clap::{Args, Subcommand};
 use serde::Serialize;
@@ -110,6 +110,10 @@ impl SiteCommand {
     pub fn run(self, context: &mut Context) -> Result<()> {
         match self.action {
             Action::Publish { folder, name, dry_run, casting } => {
+                if !folder.exists() && Path::new(&bare(&name)).is_dir() {
+                    context.hint("the folder comes first: `djdns site publish FOLDER NAME`");
+                }
+
                 let options = PublishOptions { propose: casting.options(), dry_run };
                 let published = context.publish_site(&folder, &name, &options)?;
                 match context.json {
