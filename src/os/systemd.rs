@@ -2,7 +2,7 @@
 
 use std::{fs, path::Path};
 
-use super::platform::Platform;
+use super::{autostart::unit_command, platform::Platform};
 
 /// The directory of the administrator's units.
 pub(crate) const UNIT_DIR: &str = "/etc/systemd/system";
@@ -38,6 +38,14 @@ pub(crate) fn is_installed(root: &Path, unit: &str) -> bool {
     file.is_some_and(|file| file.is_file() && file.len() > 0)
 }
 
+/// Whether [`USER_SERVICE`] is installed for this data directory.
+pub(crate) fn has_user_service(root: &Path, data_dir: &Path) -> bool {
+    let unit = fs::read_to_string(root.join(UNIT_DIRS[0]).join(USER_SERVICE));
+    let option = unit_command(&["--data-dir".to_owned(), data_dir.display().to_string()]);
+
+    unit.is_ok_and(|text| text.contains(&option))
+}
+
 /// Whether a process in this network namespace has a Unix socket at this path.
 pub(crate) fn has_listener(socket: &Path) -> bool {
     let table = fs::read("/proc/net/unix").unwrap_or_default();
@@ -66,6 +74,21 @@ mod tests {
 
         symlink("/dev/null", local.join("djdns.service")).unwrap();
         assert!(!is_installed(root.path(), SYSTEM_SERVICE));
+    }
+
+    #[test]
+    fn the_user_service_has_one_data_directory() {
+        let root = tempfile::tempdir().unwrap();
+        let serves = |dir: &str| has_user_service(root.path(), Path::new(dir));
+        assert!(!serves("/srv/data"));
+
+        let units = root.path().join(UNIT_DIRS[0]);
+        let command = unit_command(&["djdns", "--data-dir", "/srv/data"].map(str::to_owned));
+        fs::create_dir_all(&units).unwrap();
+        fs::write(units.join(USER_SERVICE), format!("ExecStart={command}\n")).unwrap();
+
+        assert!(serves("/srv/data"));
+        assert!(!serves("/srv"));
     }
 
     #[test]

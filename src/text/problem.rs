@@ -125,6 +125,9 @@ pub(crate) fn headline(problem: &Problem) -> Headline<'_> {
         Other(OtherProblem(InternalProblem::Nameserver(problem))) if problem.is_outage() => {
             (1, "this machine's programs cannot use djdns", BELOW)
         }
+        Other(OtherProblem(InternalProblem::Nameserver(problem))) if problem.is_pause() => {
+            (14, "djdns is paused as this machine's nameserver", BELOW)
+        }
         PageAlmostTooLarge { .. }
         | PageHidden { .. }
         | BeaconExpiring { .. }
@@ -178,13 +181,20 @@ pub(crate) fn summary(problems: &[Problem]) -> String {
         return if has_daemon { "all is well" } else { NO_DAEMON }.to_owned();
     };
     let Headline { text, pointer, .. } = headline(worst);
-    if !has_daemon {
+    if !has_daemon && problems.iter().any(is_service_down) {
+        // That problem says how to start the service.
+        format!("no daemon is running, so DNS is not served; {text}{pointer}")
+    } else if !has_daemon {
         format!("{NO_DAEMON}; {text}{pointer}")
     } else if worst.severity == Severity::Error || pointer.is_empty() {
         format!("{text}{pointer}")
     } else {
         format!("names resolve; {text}{pointer}")
     }
+}
+
+fn is_service_down(problem: &Problem) -> bool {
+    matches!(problem.internal(), Some(InternalProblem::Nameserver(it)) if it.is_service_down())
 }
 
 /// The problems to list below the summary. News for participants has its own place in each face.

@@ -134,6 +134,10 @@ pub(crate) enum NameserverProblem {
         path: String,
     },
     Interrupted,
+    /// `until` is in seconds since 1970 (UTC).
+    Paused {
+        until: u64,
+    },
 
     // Without the service.
     /// The machine depends on this daemon, and could have the service.
@@ -152,6 +156,14 @@ impl NameserverProblem {
     pub fn is_outage(&self) -> bool {
         use NameserverProblem::*;
         matches!(self, ServiceDown { .. } | GuardStopped | NotApplied { .. } | Silent { .. })
+    }
+
+    pub fn is_service_down(&self) -> bool {
+        matches!(self, NameserverProblem::ServiceDown { .. })
+    }
+
+    pub fn is_pause(&self) -> bool {
+        matches!(self, NameserverProblem::Paused { .. })
     }
 }
 

@@ -243,6 +243,10 @@ impl NameserverProblem {
                 "a change of the service was interrupted";
                 "Finish it with {ENABLE}, or undo it with {DISABLE}"
             ),
+            Paused { until } => advice!(
+                "this machine uses its previous nameservers until {}", date(*until);
+                "To end the pause now, run `djdns system resume`"
+            ),
 
             Fragile => advice!(
                 "this machine can lose all its names whenever the daemon stops";

@@ -1,9 +1,13 @@
 //! The sentences of [`ClientError`].
 
-use std::fmt::{self, Display, Formatter};
+use std::{
+    fmt::{self, Display, Formatter},
+    path::Path,
+};
 
 use crate::{
     api::{error::client::ClientError, files::SERVICE_DATA_DIR, request::UnexpectedAnswer},
+    os::systemd,
     text::problem::RESTART,
 };
 
@@ -22,6 +26,10 @@ impl Display for ClientError {
                  Start it with `sudo systemctl start djdns`. `sudo journalctl -u djdns` shows why it has ended"
                     .to_owned()
             }
+            NoDaemon { data_dir } if systemd::has_user_service(Path::new("/"), data_dir) => format!(
+                "no daemon runs for {}. Start its service with `djdns system enable`",
+                data_dir.display()
+            ),
             NoDaemon { data_dir } => {
                 format!("no daemon runs for {}. Start it with `djdns serve`", data_dir.display())
             }

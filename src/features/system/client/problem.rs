@@ -25,14 +25,24 @@ pub(crate) fn find(data_dir: &Path) -> Option<Problem> {
 
     let root = Root::new(Path::new("/"));
     let problem = match ServiceRecord::load(&root) {
-        Ok(Some(record)) if record.serves(data_dir) => {
-            systemd::problem(&root, &record, clock::now())?
-        }
+        Ok(Some(record)) if record.serves(data_dir) => of_service(&root, &record, clock::now())?,
         Ok(Some(_)) => return None,
         Ok(None) => without_service(&root, data_dir)?,
         Err(error) => NameserverProblem::NotApplied { cause: error.to_string() },
     };
     Some(InternalProblem::Nameserver(problem).into())
+}
+
+/// A pause matters less than a failure, and more than a past restart.
+fn of_service(root: &Root, record: &ServiceRecord, now: u64) -> Option<NameserverProblem> {
+    let problem = systemd::problem(root, record, now);
+
+    match (problem, record.paused_until) {
+        (None | Some(NameserverProblem::Restarted { .. }), Some(until)) if until > now => {
+            Some(NameserverProblem::Paused { until })
+        }
+        (problem, _) => problem,
+    }
 }
 
 /// Adds the advice for a machine that was pointed to a daemon for good.
