@@ -59,6 +59,8 @@ pub enum InternalRequest {
     Withdraw(Vec<Rdata>),
     /// The handovers in a page that their owners' keys have withdrawn (G15).
     WithdrawnHandovers(crate::id::Id),
+    /// Whether a daemon runs and validates answers by DNSSEC.
+    Validates,
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -83,4 +85,5 @@ pub enum InternalAnswer {
     Tree(Hierarchy),
     Vote(VoteAnswer),
     VoteFlow(super::vote_flow::FlowAnswer),
+    Validates(bool),
 }

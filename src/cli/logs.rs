@@ -5,6 +5,8 @@ use clap::Args;
 use super::{
     context::Context,
     output::{self, Paint, Style, clean},
+    status::client_despite_config_error,
+    terminal::Terminal,
 };
 use crate::{
     api::report::running::LogLine,
@@ -30,6 +32,13 @@ pub struct Logs {
 
 impl Logs {
     pub fn run(self, context: &mut Context) -> Result<()> {
+        if let Err(error) = context.data_dir()
+            && let Some(client) = client_despite_config_error(context)
+        {
+            context.warn(error);
+            **context = client.with_ui(Terminal::new(context.quiet));
+        }
+
         let mut part = context.log_part(None)?;
         let skipped = self.lines.map_or(0, |lines| part.lines.len().saturating_sub(lines));
         part.lines.drain(..skipped);

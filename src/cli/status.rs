@@ -112,7 +112,11 @@ impl Status {
         if context.details {
             let connections = status.connections.take().unwrap_or_default();
             let connections = connections.named(|key| known.name(key).map(str::to_owned));
-            text += &machine(style, &status.node, &connections, Features::status_rows(&status));
+            let mut rows = Features::status_rows(&status);
+            if context.validates()? {
+                rows.push(("DNSSEC", "validation is on".to_owned()));
+            }
+            text += &machine(style, &status.node, &connections, rows);
         } else {
             let has_pages =
                 !attendance.pages.is_empty() || attendance.more_pages > 0 || !light.is_empty();
@@ -132,6 +136,16 @@ fn details_hint(style: Style) -> String {
 
 /// If the configuration has an error: a client for the daemon that runs with the last good settings instead, and reports the error.
 fn client_of_last_good_settings(context: &Context) -> Option<Client> {
+    let is_last_good = |problem: &Problem| {
+        matches!(problem.internal(), Some(InternalProblem::LastGoodSettings { .. }))
+    };
+
+    let mut client = client_despite_config_error(context)?;
+    client.node_status().ok()?.problems.iter().any(is_last_good).then_some(client)
+}
+
+/// If the configuration has an error: a client for the daemon that runs all the same.
+pub(super) fn client_despite_config_error(context: &Context) -> Option<Client> {
     context.data_dir().err()?;
 
     let options = context.options();
@@ -144,12 +158,9 @@ fn client_of_last_good_settings(context: &Context) -> Option<Client> {
     let own = || config::default_data_dir(&environment).ok().filter(|dir| !node::is_new(dir));
     let dir = chosen.or_else(own).or_else(|| service_dir().map(Path::to_owned))?;
 
-    let is_last_good = |problem: &Problem| {
-        matches!(problem.internal(), Some(InternalProblem::LastGoodSettings { .. }))
-    };
     let mut client = Client::new(Options { config_file: None, ..options.clone() }.data_dir(dir));
     client.require_daemon().ok()?;
-    client.node_status().ok()?.problems.iter().any(is_last_good).then_some(client)
+    Some(client)
 }
 
 /// Fails unless the daemon answers DNS. It works with every version, and never locks the data directory of a daemon that starts.

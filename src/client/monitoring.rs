@@ -93,6 +93,11 @@ impl Client {
         self.call_daemon(calls::stats()).map(|stats| *stats)
     }
 
+    /// Whether a daemon runs and validates answers by DNSSEC.
+    pub(crate) fn validates(&mut self) -> Result<bool> {
+        self.call(calls::validates())
+    }
+
     /// The daemon's counters for each of the last 24 hours.
     pub(crate) fn hourly_stats(&mut self) -> Result<Vec<HourReport>> {
         self.call_daemon(calls::day())

@@ -146,6 +146,8 @@ declare_calls! {
     /// Replies with `None` without a daemon, or if peers are off.
     connections() -> Option<Connections>
         = Request::Internal(InternalRequest::Connections), Answer::Internal(InternalAnswer::Connections(all)) => all;
+    validates() -> bool
+        = Request::Internal(InternalRequest::Validates), Answer::Internal(InternalAnswer::Validates(is_on)) => is_on;
     machines(of: MachinesOf) -> Machines = Request::Machines(of), Answer::Machines(machines) => machines;
     beacon(port: u16, letters: usize) -> BeaconReport = Request::Beacon { port, letters }, Answer::Beacon(beacon) => beacon;
     keys(prefix: &str) -> Vec<String> = Request::Keys { prefix: prefix.into() }, Answer::Keys(keys) => keys;

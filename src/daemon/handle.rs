@@ -106,6 +106,8 @@ pub struct UpstreamSettings {
     files_left_out: Vec<SettingProblem>,
     /// Whether an upstream is asked with encryption, or answers are validated.
     is_protected: bool,
+    /// Whether answers are validated by DNSSEC.
+    validates: bool,
 }
 
 #[doc(hidden)]
@@ -387,6 +389,7 @@ impl UpstreamSettings {
             left_out: settings.left_out.clone(),
             files_left_out: settings.files_left_out(Path::new("/")),
             is_protected: settings.upstreams.is_protected(),
+            validates: settings.upstreams.validation.is_some(),
         }
     }
 

@@ -548,6 +548,8 @@ fn sentence(kind: &ProblemKind, command: &str, people: &People) -> Advice {
         UpstreamsDown { outage, is_refused } => {
             let hint = if *is_refused {
                 "The resolvers may not serve this machine. Name other resolvers, as in `upstreams = [\"192.0.2.53\"]`."
+            } else if outage.upstreams.iter().all(|upstream| is_encrypted(upstream)) {
+                "Check the network, and that each resolver's name in `upstreams` matches its certificate."
             } else {
                 "Is the network up?"
             };
@@ -661,6 +663,11 @@ fn restore_step(step: &RestoreStep, command: &str) -> Advice {
     }
 }
 
+/// Whether a resolver, as the configuration writes it, uses TLS.
+fn is_encrypted(upstream: &str) -> bool {
+    upstream.starts_with("tls://") || upstream.starts_with("https://")
+}
+
 impl Display for Outage {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
         match &self.upstreams[..] {
@@ -772,6 +779,16 @@ mod tests {
         assert_eq!(summary(&problems), expect);
         let details: Vec<_> = details(&problems).map(|problem| problem.kind.clone()).collect();
         assert_eq!(details, listed);
+    }
+
+    #[test]
+    fn a_tls_outage_points_to_the_certificate() {
+        let now = crate::time::Timestamp(0);
+        let upstreams = vec!["tls://192.0.2.1#dns.example".to_owned()];
+        let outage = Outage { upstreams, since: now, now, errors: Vec::new() };
+
+        let problem = Problem::new(ProblemKind::UpstreamsDown { outage, is_refused: false });
+        assert!(problem.to_string().contains("matches its certificate"), "{problem}");
     }
 
     #[test]

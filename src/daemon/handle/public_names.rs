@@ -33,6 +33,11 @@ impl DaemonHandle {
         problems
     }
 
+    /// Whether answers are validated by DNSSEC now.
+    pub(crate) fn validates(&self) -> bool {
+        self.upstreams_in_use().validates
+    }
+
     /// How many answers validation has refused in this network, if any.
     pub(super) fn refused_answers(&self) -> Option<Problem> {
         let (count, ago) = self.forward.validation_faults().refused?;
@@ -49,6 +54,7 @@ impl DaemonHandle {
             from: "the network, in portal mode".to_owned(),
             no_upstream: None,
             is_protected: false,
+            validates: false,
             ..UpstreamSettings::clone(&configured)
         })
     }

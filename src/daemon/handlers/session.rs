@@ -301,6 +301,9 @@ fn respond_internal(
             InternalAnswer::Successors(super::successors::handle(api, request)?)
         }
         InternalRequest::Tree(request) => InternalAnswer::Tree(super::tree::handle(api, request)?),
+        InternalRequest::Validates => {
+            InternalAnswer::Validates(api.daemon.is_some_and(|daemon| daemon.validates()))
+        }
         InternalRequest::Vote(request) => InternalAnswer::Vote(super::vote::handle(api, request)?),
         InternalRequest::VoteFlow(request) => {
             InternalAnswer::VoteFlow(super::vote_flow::handle(api, request)?)

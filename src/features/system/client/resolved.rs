@@ -149,9 +149,14 @@ fn servers(desired: &DesiredSetup) -> String {
     desired.addresses.iter().map(server).collect::<Vec<_>>().join(" ")
 }
 
+/// The domains of pages, and then [`SUFFIX`], which may be among them.
+fn domains(desired: &DesiredSetup) -> Vec<&str> {
+    let domains = desired.domains.iter().map(String::as_str);
+    domains.filter(|domain| *domain != SUFFIX).chain([SUFFIX]).collect()
+}
+
 fn routes(desired: &DesiredSetup) -> String {
-    let domains = desired.domains.iter().map(String::as_str).chain([SUFFIX]);
-    domains.map(|domain| format!("~{domain}")).collect::<Vec<_>>().join(" ")
+    domains(desired).iter().map(|domain| format!("~{domain}")).collect::<Vec<_>>().join(" ")
 }
 
 /// Writes an address as `127.0.0.1` for port 53, or as `127.0.0.1:5300`.
@@ -161,9 +166,8 @@ fn server(address: &SocketAddr) -> String {
 
 fn negative(found: &ResolverSetup, desired: &DesiredSetup) -> String {
     let mut text = format!(
-        "; Written by `djdns system enable`: names of pages are signed, but not by DNSSEC.\n{}\n\
-         {SUFFIX}\n",
-        desired.domains.join("\n")
+        "; Written by `djdns system enable`: names of pages are signed, but not by DNSSEC.\n{}\n",
+        domains(desired).join("\n")
     );
     if !found.other_negative_anchors {
         text += "; What is taken for unsigned as long as there is no such file:\n";

@@ -117,6 +117,16 @@ fn planned(dir: &tempfile::TempDir, desired: &DesiredSetup) -> String {
 }
 
 #[test]
+fn the_common_suffix_is_written_once() {
+    let mut desired = desired(false);
+    desired.domains = vec!["djdns.alt".to_owned()];
+
+    let shown = planned(&resolved(), &desired);
+    assert!(shown.contains("Domains=~. ~djdns.alt\n"), "{shown}");
+    assert_eq!(shown.matches("    djdns.alt\n").count(), 1, "{shown}");
+}
+
+#[test]
 fn each_manager_gets_its_own_files() {
     let check = |dir: tempfile::TempDir, manager: &str, wanted: &[&str]| {
         let shown = planned(&dir, &desired(false));
