@@ -27,6 +27,10 @@ const PUBLISH: Tip = ("to publish a folder as a site", "djdns site publish FOLDE
 const INBOX: Tip = ("to see what waits for your vote", "djdns inbox");
 const CONSOLE: Tip = ("to open the console in a browser", "djdns open");
 const AUTOSTART: Tip = ("to start djdns now and at each login", "djdns autostart");
+const SETTINGS: Tip = ("to see how to write that in the configuration file", "djdns config example");
+const RELOAD: Tip = ("to make the daemon read its configuration again", "djdns config reload");
+const MACHINES: Tip = ("to list your machines", "djdns machines");
+const RECORDS: Tip = ("to list the records of a page", "djdns page export PAGE");
 const UPGRADE: Tip =
     ("to upgrade, install the new program over the old program, and run", "djdns serve --restart");
 
@@ -66,7 +70,22 @@ const GUESSES: &[(&[&str], &[Tip])] = &[
     (&["init", "create", "new", "setup"], &[FOUND, JOIN, CONSOLE]),
     (&["login", "signin"], &[CONSOLE, JOIN, RECOVER]),
     (&["whoami"], &[("to list your identity keys", "djdns key list")]),
+    (
+        &["holiday", "away", "lend"],
+        &[("to lend your vote while you are away", "djdns delegate PAGE --to NAME")],
+    ),
     // Names and votes.
+    (&["names"], &[RECORDS, ("to list the names that this machine has claimed", "djdns name list")]),
+    (&["history"], &[("to show the history of a page", "djdns page history PAGE")]),
+    (&["trust"], &[("to trust a page for a name", "djdns page join NAME PAGE-ID")]),
+    (
+        &["link"],
+        &[
+            ("to link a subpage to your page", "djdns propose PAGE link LABEL PAGE-ID"),
+            ("to request a link from another group's page", "djdns request PAGE link LABEL PAGE-ID"),
+            INVITE,
+        ],
+    ),
     (
         &["add"],
         &[("to propose a record", "djdns propose PAGE add NAME A ADDRESS"), INVITE, PUBLISH],
@@ -87,7 +106,7 @@ const GUESSES: &[(&[&str], &[Tip])] = &[
         &["list", "ls"],
         &[
             ("to list the pages", "djdns page list"),
-            ("to list the records of a page", "djdns page export PAGE"),
+            RECORDS,
             ("to list the sites", "djdns site list"),
             PEOPLE,
         ],
@@ -104,7 +123,7 @@ const GUESSES: &[(&[&str], &[Tip])] = &[
     (&["lookup", "query", "dig"], &[("to look up a name", "djdns resolve NAME")]),
     // This machine.
     (
-        &["start", "run", "daemon"],
+        &["start", "run", "daemon", "up"],
         &[
             ("to run the daemon in this terminal", "djdns serve"),
             ("to run it without a terminal", "djdns serve --background"),
@@ -120,7 +139,10 @@ const GUESSES: &[(&[&str], &[Tip])] = &[
         ],
     ),
     (&["restart"], &[("to restart the daemon or its service", "djdns serve --restart")]),
-    (&["reload"], &[("to make the daemon read its configuration again", "djdns config reload")]),
+    (&["reload"], &[RELOAD]),
+    (&["block", "upstream", "dnssec"], &[SETTINGS, RELOAD]),
+    (&["devices"], &[MACHINES]),
+    (&["ip"], &[("to look up the address of a name", "djdns resolve NAME"), MACHINES]),
     (&["upgrade"], &[UPGRADE]),
     (&["update"], &[UPGRADE, SET_RECORD, PUBLISH]),
     (
@@ -182,6 +204,7 @@ mod tests {
 
         for (_, command) in tips {
             let line = command.replace("PROPOSAL", "1f2e3d4c").replace("ADDRESS", "192.0.2.1");
+            let line = line.replace("PAGE-ID", &"5f".repeat(32)).replace("LABEL", "friends");
             let error = error_of(&line).filter(|error| error.kind() != ErrorKind::DisplayVersion);
             assert!(error.is_none(), "{command}: {error:?}");
         }
