@@ -27,7 +27,8 @@ const PUBLISH: Tip = ("to publish a folder as a site", "djdns site publish FOLDE
 const INBOX: Tip = ("to see what waits for your vote", "djdns inbox");
 const CONSOLE: Tip = ("to open the console in a browser", "djdns open");
 const AUTOSTART: Tip = ("to start djdns now and at each login", "djdns autostart");
-const SETTINGS: Tip = ("to see how to write that in the configuration file", "djdns config example");
+const SETTINGS: Tip =
+    ("to see how to write that in the configuration file", "djdns config example");
 const RELOAD: Tip = ("to make the daemon read its configuration again", "djdns config reload");
 const MACHINES: Tip = ("to list your machines", "djdns machines");
 const RECORDS: Tip = ("to list the records of a page", "djdns page export PAGE");
@@ -75,14 +76,20 @@ const GUESSES: &[(&[&str], &[Tip])] = &[
         &[("to lend your vote while you are away", "djdns delegate PAGE --to NAME")],
     ),
     // Names and votes.
-    (&["names"], &[RECORDS, ("to list the names that this machine has claimed", "djdns name list")]),
+    (
+        &["names"],
+        &[RECORDS, ("to list the names that this machine has claimed", "djdns name list")],
+    ),
     (&["history"], &[("to show the history of a page", "djdns page history PAGE")]),
     (&["trust"], &[("to trust a page for a name", "djdns page join NAME PAGE-ID")]),
     (
         &["link"],
         &[
             ("to link a subpage to your page", "djdns propose PAGE link LABEL PAGE-ID"),
-            ("to request a link from another group's page", "djdns request PAGE link LABEL PAGE-ID"),
+            (
+                "to request a link from another group's page",
+                "djdns request PAGE link LABEL PAGE-ID",
+            ),
             INVITE,
         ],
     ),

@@ -782,16 +782,6 @@ mod tests {
     }
 
     #[test]
-    fn a_tls_outage_points_to_the_certificate() {
-        let now = crate::time::Timestamp(0);
-        let upstreams = vec!["tls://192.0.2.1#dns.example".to_owned()];
-        let outage = Outage { upstreams, since: now, now, errors: Vec::new() };
-
-        let problem = Problem::new(ProblemKind::UpstreamsDown { outage, is_refused: false });
-        assert!(problem.to_string().contains("matches its certificate"), "{problem}");
-    }
-
-    #[test]
     fn the_summary_names_the_worst_problem() {
         use ProblemKind::*;
         let attention = "something needs attention, see below";

@@ -183,6 +183,16 @@ mod tests {
     }
 
     #[test]
+    fn a_tls_outage_points_to_the_certificate() {
+        let now = crate::time::Timestamp(0);
+        let upstreams = vec!["tls://192.0.2.1#dns.example".to_owned()];
+        let outage = crate::api::problem::Outage { upstreams, since: now, now, errors: Vec::new() };
+
+        let problem = Problem::new(ProblemKind::UpstreamsDown { outage, is_refused: false });
+        assert!(problem.to_string().contains("matches its certificate"), "{problem}");
+    }
+
+    #[test]
     fn upstreams_that_never_answered_are_an_outage() {
         let check = |upstream: &str, has_answered: bool| {
             let mut pool = Pool::new(upstreams(&[upstream]));
