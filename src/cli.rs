@@ -279,7 +279,8 @@ fn parse(arguments: Vec<OsString>) -> Result<(Cli, String), clap::Error> {
     let arguments = args::mark_data(arguments.into_iter());
     let mut matches = command
         .try_get_matches_from_mut(&arguments)
-        .map_err(|error| guesses::add_tips(error, Cli::command(), &arguments))?;
+        .map_err(|error| guesses::add_tips(error, Cli::command(), &arguments))
+        .map_err(|error| request::tips::add_tip(error, &arguments))?;
     let name = format!("djdns {}", matches.subcommand_name().unwrap_or_default());
     let cli =
         Cli::from_arg_matches_mut(&mut matches).map_err(|error| error.format(&mut command))?;

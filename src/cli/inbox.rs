@@ -43,7 +43,7 @@ mod review;
 /// Show what waits for your vote, on all pages.
 ///
 /// Lists the open proposals that you have not voted on, each as a sentence with its changes and expiry. A batch is one item.
-/// Also lists petitions, which are requests by people who are not participants. For some days it lists your
+/// Also lists requests by people who are not participants. For some days it lists your
 /// proposals that have failed or need more votes, with the reason. It also says when the link to your page was granted, removed
 /// or given to another page, and when a name was taken from you.
 ///
@@ -53,7 +53,7 @@ mod review;
 /// If members have renewed one of your pages, a card compares the new page with the old page. Approving it switches this machine.
 ///
 /// On a terminal the command shows one item at a time, and asks you to approve, reject or skip it; `q` quits. Approving
-/// a petition proposes it with your vote. Your passphrase is needed only when you decide. With --json, or if the output
+/// a request proposes it with your vote. Your passphrase is needed only when you decide. With --json, or if the output
 /// is a pipe, the command only lists. You can also decide with `djdns vote PAGE PROPOSAL`, `djdns admit PAGE NAME`
 /// and `djdns propose PAGE --from-request ID`.
 ///

@@ -16,7 +16,7 @@ use crate::{
     },
     clock,
     limits::BASIS_POINTS,
-    text::{bare, page_title},
+    text::{absence, bare},
     time,
     util::plural::percent,
 };
@@ -200,19 +200,11 @@ impl Delegate {
     }
 }
 
-/// A lent vote adds power but no voter, so it cannot replace a participant whom `min_voters` needs (G1).
 fn warn_if_all_must_vote(context: &mut Context, page: &str) {
     let Ok(report) = context.page_report(page) else { return };
-    let members = report.summary.participants;
-    let needs_all =
-        |(name, value): &(String, u32)| name == "min_voters" && *value as usize >= members;
 
-    if report.parameters.iter().any(needs_all) {
-        context.warn(format!(
-            "every proposal on {} still needs your own vote\n\
-             A proposal needs {members} members who vote themselves. Add a member before you go away",
-            page_title(&report.summary.name)
-        ));
+    if let Some(warning) = absence::all_must_vote(&report) {
+        context.warn(warning);
     }
 }
 

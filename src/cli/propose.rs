@@ -64,7 +64,7 @@ pub struct Propose {
     page: PageSelector,
     #[command(subcommand)]
     what: Option<Action>,
-    /// Propose exactly what this petition asks for: its id, or its first six or more digits
+    /// Propose exactly what this request asks for: its id, or its first six or more digits
     #[arg(long, value_name = "ID", value_parser = args::prefix)]
     from_request: Option<String>,
     #[command(flatten)]
@@ -315,7 +315,7 @@ impl Propose {
                 }
             }
             (Some(_), Some(_)) => Err(ClientError::invalid(
-                "--from-request proposes exactly what the petition asks for. Do not name another change",
+                "--from-request proposes exactly what the request asks for. Do not name another change",
             )),
             (None, None) => Err(ClientError::invalid(
                 "the change to propose is missing\n\

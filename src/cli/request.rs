@@ -23,21 +23,24 @@ use crate::{
         signing::{self, Acquaintances},
     },
     id::Id,
+    page::change::ChangeKind,
     page::{name::Name, record::RecordType},
-    text::bare,
+    text::{bare, page_title},
 };
+
+pub(super) mod tips;
 
 /// Request a name in another group's page, or refuse such a request.
 ///
-/// A request is called a petition. Its author needs a key but no vote; participants of the page propose
-/// instead. They see the petition in `djdns inbox`, and approve it with `djdns requests PAGE ID --approve`,
+/// The author of a request needs a key but no vote; participants of the page propose
+/// instead. They see the request in `djdns inbox`, and approve it with `djdns requests PAGE ID --approve`,
 /// which proposes it, or refuse it. After 14 days it expires.
 ///
 /// One request can hold several changes, of up to 16 names: add them with --and, or write them into a zone
 /// file for `apply`.
 ///
 /// The page has to be on this machine, whole or as a light copy. --page-id fetches it, without trusting it for
-/// your own lookups. If other nodes host the page, the daemon sends them the petition. `djdns request status`
+/// your own lookups. If other nodes host the page, the daemon sends them the request. `djdns request status`
 /// and `djdns watch` report the decision.
 #[derive(Args)]
 #[command(
@@ -72,7 +75,7 @@ pub struct Request {
 enum Action {
     /// Request records of one type at a name.
     ///
-    /// They replace the current records of that type. Prints the petition's id.
+    /// They replace the current records of that type. Prints the request's id.
     #[command(
         override_usage = "djdns request <PAGE> set [OPTIONS] <OWNER> <TYPE> <RDATA>...",
         after_help = "EXAMPLE\n  djdns request ff.ct set friend A 192.0.2.7 --as zoe"
@@ -184,15 +187,15 @@ enum Action {
         #[command(flatten)]
         message: Message,
     },
-    /// Show the state of your petitions.
+    /// Show the state of your requests.
     ///
-    /// A petition is waiting, taken up (proposed by a participant), refused (with a reason), withdrawn or expired.
+    /// A request is waiting, taken up (proposed by a participant), refused (with a reason), withdrawn or expired.
     #[command(
         override_usage = "djdns request status [OPTIONS] [ID]",
         after_help = "EXAMPLE\n  djdns request status 4c5d6e --json"
     )]
     Status {
-        /// The petition: its id, or its first six or more digits [default: all petitions made on this machine]
+        /// The request: its id, or its first six or more digits [default: all requests made on this machine]
         #[arg(value_name = "ID", value_parser = args::prefix)]
         id: Option<String>,
     },
@@ -205,20 +208,20 @@ enum Action {
         after_help = "EXAMPLE\n  djdns request withdraw 4c5d6e"
     )]
     Withdraw {
-        /// The petition: its id, or its first six or more digits
+        /// The request: its id, or its first six or more digits
         #[arg(value_name = "ID", value_parser = args::prefix)]
         id: String,
     },
-    /// Refuse a petition, as a participant of its page.
+    /// Refuse a request, as a participant of its page.
     #[command(
         override_usage = "djdns request refuse [OPTIONS] --reason <TEXT> <ID>",
         after_help = "EXAMPLE\n  djdns request refuse 4c5d6e --reason 'that is our name' --as alice"
     )]
     Refuse {
-        /// The petition: its id, or its first six or more digits
+        /// The request: its id, or its first six or more digits
         #[arg(value_name = "ID", value_parser = args::prefix)]
         id: String,
-        /// The reason, which the petition's author reads
+        /// The reason, which the request's author reads
         #[arg(long, value_name = "TEXT")]
         reason: String,
     },
@@ -330,7 +333,7 @@ impl Request {
                 Err(ClientError::invalid("the page is missing. Write `djdns request PAGE set …`"))
             }
             (Some(page), _) => Err(ClientError::invalid(format!(
-                "this command needs only the petition's id. Remove the page `{page}`"
+                "this command needs only the request's id. Remove the page `{page}`"
             ))),
         }
     }
@@ -356,7 +359,14 @@ fn send(
         return output::print_json(&PetitionReport::from(&report));
     }
     output::print(&format!("{}\n", report.id))?;
-    let (change, page, id) = (&report.summary, &report.page, report.id.short());
+
+    let mut change = report.summary.clone();
+    for line in report.lines.iter().filter(|line| line.kind == Some(ChangeKind::Added)) {
+        change += &format!("\n{line}");
+    }
+
+    let page = page_title(&report.page);
+    let id = report.id.short();
     let awaits = match report.origin {
         Origin::Sent => format!("The daemon sends it to the nodes that host {page}"),
         _ => format!("It waits for the participants of {page}"),
@@ -375,7 +385,7 @@ fn own(context: &mut Context) -> Result<()> {
     }
     if own.is_empty() {
         context.note(
-            "no petition was made on this machine. Request a name with `djdns request PAGE set …`",
+            "no request was made on this machine. Request a name with `djdns request PAGE set …`",
         );
         return Ok(());
     }

@@ -38,8 +38,9 @@ mod decide;
 
 /// Show the requests to a page by people who are not participants, and decide many at once.
 ///
-/// A request is also called a petition. Each has its author, the requested change, a message, and the time until it
+/// Each request has its author, the requested change, a message, and the time until it
 /// expires. Requests for one name are listed together. Your own requests are listed by `djdns request status`.
+/// JSON and the protocol call a request a petition.
 ///
 /// --approve proposes the listed requests as one batch with your vote, and prints its id. It takes only new names and
 /// requests from the owner, unless you give ids or --only. --refuse refuses the listed requests. Without ids, both
@@ -72,10 +73,10 @@ pub struct Requests {
     /// Only the first N requests
     #[arg(short = 'n', long, value_name = "N", conflicts_with = "follow")]
     limit: Option<usize>,
-    /// Also show petitions that were decided or have expired
+    /// Also show requests that were decided or have expired
     #[arg(long)]
     all: bool,
-    /// Wait for new petitions and show them, until Ctrl-C; in JSON, one petition per line
+    /// Wait for new requests and show them, until Ctrl-C; in JSON, one request per line
     #[arg(long)]
     follow: bool,
     /// Propose the requests as one batch, with your vote
@@ -148,7 +149,7 @@ impl Requests {
         }
         if petitions.is_empty() {
             let which = if total == 0 { "" } else { " that match" };
-            context.note(format!("{page} has no petitions{which}"));
+            context.note(format!("{page} has no requests{which}"));
             return Ok(());
         }
         let known = Acquaintances::with_keys(context);

@@ -23,8 +23,8 @@ use crate::{
     },
     client::{
         Attendance, Client, ClientError, ErrorKind, NodeContact, Options, Result, UserStatus,
-        location::service_dir, session::environment, signing::Acquaintances, status::older,
-        text::short,
+        location::service_dir, participant, session::environment, signing::Acquaintances,
+        status::older, text::short,
     },
     clock,
     config::{self, paths},
@@ -54,7 +54,7 @@ use crate::{
 ///
 /// --details adds the peers (other machines), and this machine with its version, addresses and upstream resolvers. There,
 /// `root` is the page from which all names of pages are found. `trusted` lists other pages that you trust by their id,
-/// with `djdns page join`.
+/// with `djdns page join`. It also adds the open proposals of pages on which you have no vote.
 ///
 /// The exit code is 0 also if no daemon runs: then the data directory itself is read. It is 3 if there
 /// is no data directory. With --check it is 0 only if the daemon answers DNS.
@@ -453,7 +453,13 @@ fn attention(
         out += &style.paint(Paint::Notice, &list_item(&sentence));
     }
 
-    let rows = status.waiting_rows(known.people());
+    let mut rows = status.waiting_rows(known.people());
+    if !context.details {
+        let mut followed: Vec<String> = rows.iter().map(|row| row.page.clone()).collect();
+        followed.dedup();
+        followed.retain(|page| is_only_followed(context, attendance, page));
+        rows.retain(|row| !followed.contains(&row.page));
+    }
     for (n, waiting) in rows.iter().enumerate() {
         out += &waiting_for(context, waiting, known)?;
         let is_last = rows.get(n + 1).is_none_or(|next| next.page != waiting.page);
@@ -516,6 +522,18 @@ fn secondaries(mirrors: &[SecondaryState]) -> String {
         (count, true) => format!("{count} notified of changes{failing}"),
         (count, false) => format!("{count} notified of changes: {shown}{more}{failing}"),
     }
+}
+
+/// Whether the user has no vote on a page, and this machine signs for no member.
+fn is_only_followed(context: &mut Context, attendance: &Attendance, selector: &str) -> bool {
+    let signs_here = attendance
+        .pages
+        .iter()
+        .filter(|page| page.name.to_string() == selector || page.id.short() == selector)
+        .flat_map(|page| &page.participants)
+        .any(|one| one.contact == NodeContact::ThisNode);
+
+    !signs_here && participant::members(context, selector).is_ok_and(|keys| keys.is_empty())
 }
 
 /// Secondaries that are listed by address (choice: a line).

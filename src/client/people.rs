@@ -10,7 +10,7 @@ use super::{
     report_fields as field, signing,
 };
 use crate::{
-    api::report::PageSummary,
+    api::{error::action::ActionError, report::PageSummary},
     governance::presence::is_name,
     key::PublicKey,
     text::{bare_ascii, shell_word::typed_page},
@@ -50,11 +50,8 @@ impl Client {
                 "you are not in a club yet\nFound a club, or join one with an invitation",
             )),
             _ => {
-                let names: Vec<String> = clubs.iter().map(|club| typed_page(&club.name)).collect();
-                Err(ClientError::invalid(format!(
-                    "you are in several clubs: {}\nWrite the club's name after the first word of the command",
-                    names.join(", ")
-                )))
+                let pages = clubs.iter().map(|club| typed_page(&club.name)).collect();
+                Err(ActionError::SeveralClubs { pages }.into())
             }
         }
     }

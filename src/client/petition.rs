@@ -169,7 +169,7 @@ impl Client {
         let created = if next < now + PETITION_AHEAD_MAX { now.max(next) } else { now };
         let petitions =
             request::sign(&draft.page, key, created.0, message, wanted).map_err(|refusal| {
-                ClientError::refused(format!("the petition is not valid: {refusal}"))
+                ClientError::refused(format!("the request is not valid: {refusal}"))
             })?;
         let mut report = Err(ClientError::UnexpectedResponse);
         for petition in petitions {
@@ -235,7 +235,7 @@ impl Client {
             let (participant, words) = (key.public().raw(), reason.to_owned());
             let refusing = Refusing { participant, petition: part.id, words };
             let refusal = Refusal::sign(&report.page_id, &refusing, key).map_err(|refusal| {
-                ClientError::refused(format!("the petition cannot be refused: {refusal}"))
+                ClientError::refused(format!("the request cannot be refused: {refusal}"))
             })?;
             match self.call(calls::refuse_petition(Rdata(refusal.bytes().into()))) {
                 // Version 0.3 decides each part by itself.
@@ -299,7 +299,7 @@ impl Client {
         let (petition, signed) = self.call(calls::petition(&prefix))?;
         let signed = SignedPetition::admit(&signed.0).map_err(|refusal| {
             ClientError::refused(format!(
-                "the petition {} is not valid: \
+                "the request {} is not valid: \
                  {refusal}",
                 petition.id
             ))
@@ -311,7 +311,7 @@ impl Client {
 pub(super) fn check_reason(reason: &str) -> Result<()> {
     match reason.trim().is_empty() {
         true => Err(ClientError::invalid(
-            "the reason is empty. Give a reason for the petition's author to read",
+            "the reason is empty. Give a reason for the request's author to read",
         )),
         false => Ok(()),
     }

@@ -217,7 +217,7 @@ mod tests {
         let check = |state, proposal_state, expect: &str| {
             let said =
                 instead_of(&Petition { proposal_state, ..Petition::example(1, state) }).to_string();
-            assert!(said.starts_with("`01010101` is a petition, "), "{said}");
+            assert!(said.starts_with("`01010101` is a request, "), "{said}");
             assert!(said.ends_with(expect), "{said}");
         };
         let proposed = "proposed as operation abababab";

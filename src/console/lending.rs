@@ -18,7 +18,7 @@ use crate::{
     key::PublicKey,
     limits::{BASIS_POINTS, LENDING_ROWS_MAX},
     text::{
-        absence::member_word,
+        absence::{all_must_vote, member_word},
         seats::{CONCENTRATION_EXPLANATION, SEAT_EXPLANATION},
     },
     time::Timestamp,
@@ -197,6 +197,7 @@ impl LoanForm<'_, '_> {
             details .fold #lend open[form.is_refused()] {
                 summary { "Lend your vote" }
                 div {
+                    (self.warning())
                     form method="post" action="do" {
                         (hidden("page", &self.page.summary.page_id)) (form.marker())
                         (self.row(0))
@@ -212,6 +213,14 @@ impl LoanForm<'_, '_> {
                 }
             }
         }
+    }
+
+    fn warning(&self) -> Markup {
+        let Some(warning) = all_must_vote(self.page) else { return html! {} };
+        let lines =
+            html! { @for line in warning.lines() { p { (sentence(&sentence_case(line))) "." } } };
+
+        ui::notice(Tone::Notice, "", lines)
     }
 
     fn suggestions(&self) -> Markup {

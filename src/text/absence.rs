@@ -4,13 +4,16 @@ use std::time::Duration;
 
 use super::{
     advice::Advice,
-    bare,
+    bare, page_title,
     people::People,
     sentence::number,
     shell_word::{typed, typed_page},
 };
 use crate::{
-    api::absence::{LockRisk, LockStep, LockWarning},
+    api::{
+        absence::{LockRisk, LockStep, LockWarning},
+        report::PageReport,
+    },
     key::PublicKey,
     limits::LOAN_NAMES_MAX,
     page::name::Name,
@@ -126,6 +129,22 @@ impl LockWarning {
 
 pub(crate) const UNLENT_SEATS: &str =
     "A member who has lent only the vote, and not the seat, is still needed to make changes final";
+
+/// Warns a lender if `min_voters` needs every participant. A lent vote adds power but no voter (G1).
+pub(crate) fn all_must_vote(page: &PageReport) -> Option<String> {
+    let members = page.summary.participants;
+    let needs_all =
+        |(name, value): &(String, u32)| name == "min_voters" && *value as usize >= members;
+    if !page.parameters.iter().any(needs_all) {
+        return None;
+    }
+
+    Some(format!(
+        "every proposal on {} still needs your own vote\n\
+         A proposal needs {members} members who vote themselves. Add a member before you go away",
+        page_title(&page.summary.name)
+    ))
+}
 
 #[cfg(test)]
 mod tests {

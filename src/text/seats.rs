@@ -143,7 +143,13 @@ pub(crate) fn cannot_return_yet() -> Advice {
 /// Offers to lend the seat with the vote. `loan` has a target.
 pub(crate) fn offer(loan: &SeatPreview, people: &People) -> String {
     let delegate = people.brief(&loan.delegate);
-    format!("{SEAT_EXPLANATION}\n{}\nLend your seat to {delegate} too?", preview(loan, people))
+    let question = format!("Lend your seat to {delegate} too?");
+
+    // `consent_question` follows, and has the preview.
+    if loan.needs_consent {
+        return format!("{SEAT_EXPLANATION}\n{question}");
+    }
+    format!("{SEAT_EXPLANATION}\n{}\n{question}", preview(loan, people))
 }
 
 /// What a powerful node can do.

@@ -92,7 +92,9 @@ class Seats(lab.Test):
         refusal = self.dan.says("delegate", CLUB, "--to", "cleo", "--seat")
         self.assertIn("ben's machine would sign for 3 seats (33.33 %)", refusal)
         self.assertIn("--allow-concentration", refusal)
-        self.assertIn("Lend your seat all the same?", self.dan.types(["y", "y", "n"], "delegate", CLUB, "--to", "cleo"))
+        questions = self.dan.types(["y", "y", "n"], "delegate", CLUB, "--to", "cleo")
+        self.assertIn("Lend your seat all the same?", questions)
+        self.assertEqual(questions.split("all the same?")[0].count("would sign for 3 seats"), 1)
         self.assertEqual(self.dan.roster()[self.dan.key]["away"], [])
 
         self.dan.run("delegate", CLUB, "--to", "cleo", "--seat", "--allow-concentration")

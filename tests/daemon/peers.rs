@@ -310,7 +310,7 @@ fn a_petition_reaches_the_hosts_and_is_answered() {
     // Forgetting a page removes its petitions.
     two.types(&["page", "forget", "club", "--yes"]);
     let said = two.try_types(&["request", "status", &taken]).expect_err("it is forgotten");
-    assert!(said.contains("no petition here starts with"), "{said}");
+    assert!(said.contains("no request here starts with"), "{said}");
 }
 
 /// N10 accepts: a page that a peer has founded with a key of this machine. It is offered until it is fetched.

@@ -34,6 +34,10 @@ class Hierarchy(lab.Test):
     def test_a_friend_joins_the_root(self):
         self.admit(self.ann, self.ben, ".", self.root)
 
+        self.assertIn("The root page is written `.`", says(self.ann, "requests", "root"))
+        self.assertIn("djdns requests PAGE ID --approve", says(self.ann, "request", "approve", "4c5d6e"))
+        self.assertIn("djdns request PAGE set NAME", says(self.ann, "request", ".", "shop", "A", "192.0.2.1"))
+
     def test_found_requests_the_link(self):
         self.cleo.run("join", self.root, "--only-follow")
         line = self.cleo.run("found", "ct", "--friends", "2", "--name", "cleo", "--request-link", "--zone", "-", input="www A 192.0.2.1\n")
@@ -114,6 +118,11 @@ class Hierarchy(lab.Test):
         proposal = self.ann.run("requests", "ourtown", "--approve", "--yes")
         wait_until_says(self.ben, "(from the owner, signature checked)", "inbox")
         self.assertEqual([row["id"] for row in self.ben.json("proposals", "ourtown")["operations"] if row["state"] == "open"], [proposal])
+
+        # Eve has no vote on ourtown.
+        wait_until_says(self.eve, "waits for votes", "status", "--details")
+        self.assertNotIn("waits for votes", says(self.eve, "status"))
+        self.assertIn("waits for votes", says(self.ben, "status"))
 
         self.ben.run("vote", "ourtown", proposal)
         wait_until_says(self.eve, "The link to inn.ourtown was removed", "inbox")

@@ -140,12 +140,12 @@ fn a_refused_petition_stays_refused() {
     let mut home = home.reopened();
     assert_eq!(status(&mut home, &asked).state, "refused");
     let again = refuse(&mut home, &asked, &key(1)).unwrap_err();
-    assert_eq!(again.message, "the petition is already refused");
+    assert_eq!(again.message, "the request is already refused");
     let known = ask(&mut home, &asked).unwrap_err();
     assert!(known.message.contains("already known, and refused"), "{known}");
     let change = home.change(PAGE, &key(1), "friend", &["600 A 192.0.2.20"]);
     let late = take_up(&mut home, &asked, &[&change]).unwrap_err();
-    assert_eq!(late.message, "the petition is already refused");
+    assert_eq!(late.message, "the request is already refused");
     assert!(
         home.ask(Request::Proposal { page: PAGE.to_owned(), prefix: change.id().to_string() })
             .is_err()
@@ -166,9 +166,9 @@ fn only_a_matching_operation_adopts_a_petition() {
         assert_eq!(home.page(PAGE).open_operations, 0);
     };
     let longer = home.change(PAGE, &key(1), "friend", &["601 A 192.0.2.20"]);
-    check(&mut home, &[&longer], "exactly what the petition asks for");
+    check(&mut home, &[&longer], "exactly what the request asks for");
     let elsewhere = home.change(PAGE, &key(1), "other", &["600 A 192.0.2.20"]);
-    check(&mut home, &[&elsewhere], "exactly what the petition asks for");
+    check(&mut home, &[&elsewhere], "exactly what the request asks for");
     check(&mut home, &[&same, &longer], "needs exactly one proposed change, but 2");
     check(&mut home, &[], "needs exactly one proposed change, but 0");
     let unknown = petition(&page, &key(9), "unknown", &["600 A 192.0.2.20"]);
@@ -327,7 +327,7 @@ fn invalid_petitions_are_refused() {
     };
     let refused = FailureKind::Refused;
     let fifth = petition(&page, &key(9), "friend4", &["600 A 192.0.2.20"]);
-    check(&fifth, refused, "petitions from this key are already pending");
+    check(&fifth, refused, "requests from this key are already pending");
     let participant = petition(&page, &key(1), "friend", &["600 A 192.0.2.20"]);
     check(&participant, refused, "participants propose");
     let nowhere = petition(&Id::ZERO, &key(9), "friend", &["600 A 192.0.2.20"]);

@@ -132,6 +132,10 @@ pub(crate) enum ActionError {
     },
 
     // Pages and claimed names.
+    /// The command names no club. `pages` are already quoted for a shell.
+    SeveralClubs {
+        pages: Vec<String>,
+    },
     UnknownPagePrefix {
         digits: String,
     },
@@ -212,6 +216,7 @@ impl From<ActionError> for ClientError {
         match error {
             NotAKey { .. }
             | PersonAsNode { .. }
+            | SeveralClubs { .. }
             | FriendsOutOfRange { .. }
             | PageIdAsInvitation { .. }
             | BeaconAsInvitation { .. }

@@ -8,6 +8,8 @@ pub(crate) enum LinkError {
     Defective { name: Name, page: Id, defect: LinkDefect },
     /// A request has other changes besides the change of an existing link.
     ChangeNotAlone,
+    /// A deletion of records would remove a link.
+    RemovedByDeletion,
     /// No trusted page is directly above this name.
     NoParent { name: Name },
     /// A page above this name has not arrived.

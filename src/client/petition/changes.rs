@@ -110,7 +110,7 @@ fn parse(
         Requested::Change(Change::Unlink { label }) => (label, Step::Relink(None)),
         Requested::Change(_) => {
             return Err(ClientError::invalid(
-                "a petition can only set, add or delete records, or link a subpage",
+                "a request can only set, add or delete records, or link a subpage",
             ));
         }
         Requested::Owner { name, heir } => {

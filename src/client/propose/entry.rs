@@ -2,7 +2,10 @@
 
 pub(crate) use crate::governance::owners::plan::linked;
 use crate::{
-    api::{error::action::ActionError, request::Draft},
+    api::{
+        error::{action::ActionError, link::LinkError},
+        request::Draft,
+    },
     beacon::{Code, joined_strings, texts_of_record},
     client::{Client, ClientError, Result},
     governance::operation::{Change, SetEntry},
@@ -172,9 +175,7 @@ pub fn delete(sets: &mut Sets, rtype: Option<RecordType>) -> Result<()> {
         return Err(ClientError::not_found(format!("this name has no {what} to delete")));
     }
     if sets.iter().any(|set| set.rtype == RecordType::PAGE && gone(set)) {
-        return Err(ClientError::refused(
-            "a subpage is linked here. Remove the link with `unlink`, which needs more votes",
-        ));
+        return Err(LinkError::RemovedByDeletion.into());
     }
     sets.retain(|set| !gone(set));
     Ok(())

@@ -163,7 +163,7 @@ pub(crate) fn find(node: &Node, prefix: &str, now: Timestamp) -> Result<Proposal
         (count, Some(last)) => {
             let ids: Vec<String> = found.iter().chain([&last]).take(5).filter_map(id_of).collect();
             Err(Failure::refused(format!(
-                "`{prefix}` matches {count} petitions, including {}: give more digits",
+                "`{prefix}` matches {count} requests, including {}: give more digits",
                 ids.join(", ")
             )))
         }

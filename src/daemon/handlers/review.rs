@@ -118,7 +118,7 @@ pub(crate) fn handle(api: Api<'_>, request: ReviewRequest) -> Result<Changes, Fa
         ReviewRequest::Requested { page, petition } => {
             let page = api.node.select(&page.to_string())?;
             let row = inbox::with_prefix(api.node, &page.page().id(), &petition.to_string())?.pop();
-            let row = row.ok_or_else(|| Failure::not_found("this node has no such petition"))?;
+            let row = row.ok_or_else(|| Failure::not_found("this node has no such request"))?;
             let edit = requested::edit(api.node, &page, &row);
             ReviewAnswer::Requested(edit.ok_or_else(|| requested::unclear(&row).message))
         }

@@ -292,7 +292,7 @@ fn check_hosted(node: &Node, page: &Governance) -> Result<(), Failure> {
     match is_host && !page.page().is_demonstration() {
         true => Ok(()),
         false => Err(Failure::refused(
-            "this node does not host the page. Send the petition to a node that hosts it",
+            "this node does not host the page. Send the request to a node that hosts it",
         )),
     }
 }
@@ -355,7 +355,7 @@ fn is_owners(page: &Governance, petition: &Petition) -> bool {
 }
 
 fn refused(reason: impl std::fmt::Display) -> Failure {
-    Failure::refused(format!("the petition is refused: {reason}"))
+    Failure::refused(format!("the request is refused: {reason}"))
 }
 
 /// The outcome of a petition in an inbox.
@@ -504,7 +504,7 @@ pub(crate) fn try_take_up(
     let [operation] = operations[..] else {
         let count = operations.len();
         return Err(Failure::refused(format!(
-            "accepting a petition needs exactly one proposed change, but {count} were sent"
+            "accepting a request needs exactly one proposed change, but {count} were sent"
         )));
     };
     let page = held(node, &operation.page())?;
@@ -529,7 +529,7 @@ pub(crate) fn try_take_up(
         // the same. In the other order it would count as taken up without an operation.
         keep(node, &after, petition).map_err(|failure| {
             Failure::refused(format!(
-                "{} was proposed, but its petition still waits: {failure}",
+                "{} was proposed, but its request still waits: {failure}",
                 operation.id()
             ))
         })?;
@@ -545,7 +545,7 @@ pub(crate) fn decline(
     now: Timestamp,
 ) -> Result<(Governance, Row), Failure> {
     let refused = |reason: &dyn std::fmt::Display| {
-        Failure::refused(format!("the petition cannot be declined: {reason}"))
+        Failure::refused(format!("the request cannot be declined: {reason}"))
     };
     let refusal = Refusal::admit(bytes).map_err(|reason| refused(&reason))?;
     let page = held(node, &refusal.page())?;

@@ -74,7 +74,7 @@ pub(crate) fn put(node: &Node, petition: &Petition, now: Timestamp) -> Result<Se
     keep(node, petition, now)?.map_err(refused)?;
     node.outboxes.news.notify_one();
     let row = row(node, &petition.page(), &petition.id())?;
-    row.ok_or_else(|| Failure::not_found("the petition is gone"))
+    row.ok_or_else(|| Failure::not_found("the request is gone"))
 }
 
 /// Sends a petition in an inbox here to the other hosts of its page, unless that has begun.
@@ -127,7 +127,7 @@ pub(crate) fn withdraw(node: &Node, withdrawal: &Refusal, now: Timestamp) -> Res
 }
 
 fn refused(refusal: OutboxRefusal) -> Failure {
-    Failure::refused(format!("the petition is refused: {refusal}"))
+    Failure::refused(format!("the request is refused: {refusal}"))
 }
 
 /// Petitions sent to a page whose id starts with these digits. Their hosts are asked again soon, since a

@@ -271,13 +271,19 @@ impl Display for ActionError {
                 "{OVERWRITES}\nTo undo the later changes first, run `djdns propose {} revert {newest}`",
                 typed(page)
             ),
+            SeveralClubs { pages } => format!(
+                "you are in several clubs: {0}\n\
+                 Write the club's name after the first word of the command, as in `djdns people {1} lending` or `djdns invite {1}`",
+                pages.join(", "),
+                pages.first().map_or("CLUB", String::as_str)
+            ),
             IncompleteRequest { request } => format!(
                 "the request {0} is incomplete: some of its names have not arrived, or do not belong to it\n\
                  Wait for them, or refuse it with `djdns request refuse {0} --reason TEXT`",
                 request.short()
             ),
             PetitionOfOtherPage { petition, its_page, name, id } => format!(
-                "the petition {0} is for the page {3} ({1}), not for {name} ({2})\n\
+                "the request {0} is for the page {3} ({1}), not for {name} ({2})\n\
                  To propose it there: `djdns propose {1} --from-request {0}`",
                 petition.short(),
                 its_page.1.short(),
@@ -288,7 +294,7 @@ impl Display for ActionError {
                 let vote = open_proposal.map(|id| {
                     format!(". To vote on it: `djdns vote {} {}`", typed(page), id.short())
                 });
-                format!("the petition is already {}{}", state.word(), vote.unwrap_or_default())
+                format!("the request is already {}{}", state.word(), vote.unwrap_or_default())
             }
             VoteOnPetition { page, petition, state, proposal, proposal_state } => {
                 let (page, petition) = (typed(page), petition.short());
@@ -311,7 +317,7 @@ impl Display for ActionError {
                         "proposed as operation {id}\nVote on the operation: `djdns vote {page} {id}`"
                     ),
                 };
-                format!("`{petition}` is a petition, {rest}")
+                format!("`{petition}` is a request, {rest}")
             }
         })
     }

@@ -148,33 +148,33 @@ impl Display for InboxRefusal {
         use InboxRefusal::*;
         match self {
             Known(state) => {
-                write!(f, "this petition is already known, and {state}: see `djdns request status`")
+                write!(f, "this request is already known, and {state}: see `djdns request status`")
             }
             KeyQuota => write!(
                 f,
-                "too many petitions from this key are already pending on this page: wait until one is decided"
+                "too many requests from this key are already pending on this page: wait until one is decided"
             ),
             AddressQuota => write!(
                 f,
-                "too many petitions from this address are already pending on this page: wait until one \
+                "too many requests from this address are already pending on this page: wait until one \
                  is decided"
             ),
             Full => write!(
                 f,
-                "too many petitions are already pending on this page: its participants must decide some first"
+                "too many requests are already pending on this page: its participants must decide some first"
             ),
             TooOld(seconds) => write!(
                 f,
-                "the petition was created {seconds} s ago, and petitions are valid for 14 days: send a new petition"
+                "the request was created {seconds} s ago, and requests are valid for 14 days: send a new request"
             ),
             FromTheFuture(seconds) => write!(
                 f,
-                "the petition is dated {seconds} s in the future: the sender's or this node's clock is wrong"
+                "the request is dated {seconds} s in the future: the sender's or this node's clock is wrong"
             ),
-            Unknown(petition) => write!(f, "there is no petition {petition} here"),
-            Decided(state) => write!(f, "the petition is already {state}"),
+            Unknown(petition) => write!(f, "there is no request {petition} here"),
+            Decided(state) => write!(f, "the request is already {state}"),
             OtherThanAsked => {
-                write!(f, "the operation does not propose exactly what the petition asks for")
+                write!(f, "the operation does not propose exactly what the request asks for")
             }
         }
     }
@@ -186,11 +186,11 @@ impl Display for OutboxRefusal {
         match self {
             Known(state) => write!(
                 f,
-                "this petition was sent before, and is {state}. See `djdns request status`"
+                "this request was sent before, and is {state}. See `djdns request status`"
             ),
             Full => write!(
                 f,
-                "{PETITIONS_SENT_MAX} petitions to this page are waiting for a decision. Wait until some are decided"
+                "{PETITIONS_SENT_MAX} requests to this page are waiting for a decision. Wait until some are decided"
             ),
         }
     }

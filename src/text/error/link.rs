@@ -24,6 +24,8 @@ impl fmt::Display for LinkError {
             ),
             ChangeNotAlone => "the change of a link needs a request of its own, because it needs more votes\n\
                                Nothing was requested. Request the other changes separately".to_owned(),
+            RemovedByDeletion => "a subpage is linked here, and removing a link needs more votes\n\
+                                  Use `djdns propose PAGE unlink LABEL`. Without a vote, use `djdns request PAGE unlink LABEL`".to_owned(),
             NoParent { name } if name.is_root() => {
                 "no link can be requested for the root, because no page is above it".to_owned()
             }

@@ -22,7 +22,7 @@ pub(crate) fn describe(note: &ActionNote, person: &dyn Fn(&PublicKey) -> String)
     };
     match note {
         HostedElsewhere { page } => advice!(
-            "that node keeps the page's sites, petitions and messages only if its operator chose the page";
+            "that node keeps the page's sites, requests and messages only if its operator chose the page";
             "If the page is not joined there, run on that machine: `djdns page follow {} --announce`", typed(page)
         ),
         NodeNotMet { page, node } => advice!(

@@ -11,10 +11,15 @@ use crate::{
     text::shell_word::typed,
 };
 
+const ROOT_IS_A_DOT: &str = "there is no page `root` here\n\
+                             The root page is written `.`, as in `djdns page show .`";
+
 impl Display for PageError {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
         use PageError::*;
         match self {
+            Unknown { selector } if selector == "root" => f.write_str(ROOT_IS_A_DOT),
+            NotLinked { name } if crate::text::bare(name) == "root" => f.write_str(ROOT_IS_A_DOT),
             Unknown { selector } => write!(
                 f,
                 "there is no page `{selector}` here\n\

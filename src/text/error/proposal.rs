@@ -41,13 +41,13 @@ impl Display for ProposalError {
             ),
             NoPetition { prefix } => write!(
                 f,
-                "no petition here starts with `{prefix}`. `djdns requests PAGE --all` lists a page's petitions"
+                "no request here starts with `{prefix}`. `djdns requests PAGE --all` lists a page's requests"
             ),
             PetitionOutdated { owner, petition } => write!(
                 f,
-                "`{owner}` may have changed since the petition was made, so nothing was proposed\n\
-                 The petition does not say which records it changes, and could remove newer records\n\
-                 Propose the change yourself, or ask for a new petition. Then run `djdns request refuse {}`",
+                "`{owner}` may have changed since the request was made, so nothing was proposed\n\
+                 The request does not say which records it changes, and could remove newer records\n\
+                 Propose the change yourself, or ask for a new request. Then run `djdns request refuse {}`",
                 petition.short()
             ),
             OtherName { page, name, its_name } => write!(
@@ -73,12 +73,12 @@ impl Display for ProposalError {
             ),
             ManyLightPetitions { max } => write!(
                 f,
-                "{max} petitions from light copies are waiting for a decision\n\
+                "{max} requests from light copies are waiting for a decision\n\
                  Wait until some are decided, or fetch the whole page with `djdns page follow PAGE --whole`"
             ),
             NotHosted { page } => write!(
                 f,
-                "this node only seals the page, and keeps no petitions for it\n\
+                "this node only seals the page, and keeps no requests for it\n\
                  Its operator can change that: `djdns page follow {} --announce`",
                 page.short()
             ),

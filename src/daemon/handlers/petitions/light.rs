@@ -91,7 +91,7 @@ pub(super) fn send(
 ) -> Result<(), Failure> {
     let asking = petition.asking();
     RecordSets::admit(asking.sets.clone(), &asking.owner, &copy.name).map_err(|refusal| {
-        Failure::refused(format!("the petition is refused: {}", PetitionRefusal::from(refusal)))
+        Failure::refused(format!("the request is refused: {}", PetitionRefusal::from(refusal)))
     })?;
     if node.light_choice(&copy.id()).is_none() {
         node.choose_light(&copy.id(), Some(true))?;
