@@ -97,6 +97,9 @@ impl Status {
         }
         // Keys that cannot be read are among the problems.
         let keys = context.reader_keys(None).unwrap_or_default();
+        let claims =
+            if context.details { Vec::new() } else { context.claimed_names().unwrap_or_default() };
+        let claimed: Vec<Id> = claims.iter().map(|claim| claim.page).collect();
         let style = context.style;
 
         let mut text = attention(context, &attendance, &status, &known)?;
@@ -104,7 +107,7 @@ impl Status {
         text += &inbox::notice_list(context, &losses);
 
         text += "\n";
-        text += &pages(&attendance, !light.is_empty(), clock::timestamp(), style);
+        text += &pages(&attendance, &claimed, !light.is_empty(), clock::timestamp(), style);
         text += &light_copies(&light, style);
         text += &super::people::lending::status_lines(&status.standings, &keys, &known);
 
@@ -237,11 +240,25 @@ const LIGHT_COPIES_SHOWN: usize = 6;
 /// Participants that are listed for one page (choice: a club fits).
 const PARTICIPANTS_SHOWN: usize = 12;
 
-/// The user's pages, each with its participants.
-fn pages(attendance: &Attendance, has_light_copies: bool, now: Timestamp, style: Style) -> String {
+/// The user's pages, each with its participants. A page in `claimed` gets one line, since its only member is a name key.
+fn pages(
+    attendance: &Attendance,
+    claimed: &[Id],
+    has_light_copies: bool,
+    now: Timestamp,
+    style: Style,
+) -> String {
     let mut out = String::new();
     for page in &attendance.pages {
-        let mut facts = vec![counted(page.participants.len(), "member")];
+        let members = page.participants.len();
+        let is_claimed = members == 1 && claimed.contains(&page.id);
+
+        let kind = if is_claimed {
+            "claimed by this machine".to_owned()
+        } else {
+            counted(members, "member")
+        };
+        let mut facts = vec![kind];
         facts.extend(match (page.entries, page.not_final) {
             (0, 0) => Some("no names yet".to_owned()),
             (0, _) => None,
@@ -259,6 +276,10 @@ fn pages(attendance: &Attendance, has_light_copies: bool, now: Timestamp, style:
                 .then(|| format!("its name does not resolve to this page ({})", page.id.short())),
         );
         out += &format!("{}  {}\n", style.paint(Paint::Bold, &bare(&page.name)), facts.join(", "));
+        if is_claimed {
+            continue;
+        }
+
         let mut table = Table::new(["", "", ""]);
         for one in page.participants.iter().take(PARTICIPANTS_SHOWN) {
             let you = if one.is_own { " (you)" } else { "" };
@@ -626,19 +647,19 @@ ourclub  4 members, 1 name, 1 change not final yet, 1 open proposal
   cleo       last seen 3 days ago
   dan        has not chosen a machine
 ";
-        assert_eq!(pages(&club, false, Timestamp(3 * 86_400), Style::plain()), expect);
+        assert_eq!(pages(&club, &[], false, Timestamp(3 * 86_400), Style::plain()), expect);
     }
 
     #[test]
     fn light_copies_are_named_without_own_pages() {
-        let shown = pages(&Attendance::default(), true, Timestamp(0), Style::plain());
+        let shown = pages(&Attendance::default(), &[], true, Timestamp(0), Style::plain());
         assert_eq!(shown, "no pages of your own yet, only light copies\n");
     }
 
     #[test]
     fn long_lists_of_people_and_pages_are_cut() {
         let many = Attendance { more_pages: 2, ..club(&[("ben", NodeContact::Online); 15]) };
-        let shown = pages(&many, false, Timestamp(0), Style::plain());
+        let shown = pages(&many, &[], false, Timestamp(0), Style::plain());
         assert_eq!(shown.matches("online").count(), PARTICIPANTS_SHOWN);
         assert!(shown.contains("and 3 more") && shown.contains("2 more pages"), "{shown}");
     }

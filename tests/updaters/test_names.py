@@ -36,6 +36,8 @@ class OneMachine(lab.Test):
         self.assertEqual([seat["key"] for seat in roster], [claimed["key"]])
         self.assertEqual(self.home.run("name", "claim", "--page", "homelab"), claimed["page_id"])
         self.assertTrue(self.home.run("page", "invite", "homelab").startswith("DJDNS:HOMELAB/"))
+        self.assertRegex(self.home.run("status"), r"(?m)^homelab  claimed by this machine.*\n(?! )")
+        self.assertIn("homelab  1 member", self.home.run("status", "--details"))
 
     def test_local_addresses_are_followed(self):
         self.assertIn("192.168.1.1", self.home.run("name", "follow", "nas.homelab", "--lan"))
@@ -71,6 +73,7 @@ class OneMachine(lab.Test):
         self.assertIn("directly below a page", self.refusal("name", "claim", "home.nowhere"))
         self.assertIn("--page", self.refusal("name", "claim", "toplevel"))
         self.assertIn("--yes", self.refusal("name", "release", "homelab"))
+        self.assertIn("`djdns propose mylab unlink desktop`", self.refusal("name", "release", "desktop.mylab"))
         self.assertIn("name release", self.refusal("page", "forget", "homelab", "--yes"))
         self.assertEqual([claimed["name"] for claimed in self.home.json("name", "list")], ["homelab."])
 

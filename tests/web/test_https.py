@@ -115,7 +115,8 @@ class Trust(lab.Test):
         self.assertEqual(self.trust(), self.trust_before)
         self.assertNotIn("PRIVATE KEY", shown)
         # The umask of root must not hide the files from browsers.
-        self.ann.execute("sh", "-c", "umask 077 && djdns system https ourclub")
+        said = self.ann.execute("sh", "-c", "umask 077 && djdns system https ourclub")
+        self.assertNotIn("rehash", said.stderr)
         https = self.ann.json("system", "status")["https"]
         for change in https["changes"]:
             self.assertEqual(change["state"], "as-written")

@@ -55,13 +55,28 @@ pub(crate) fn replace(
 
     report(context, &proposals)?;
     context.note(OTHER_PAGES);
+    let next = if is_only_member(context, &proposals) {
+        "the old key can vote until the change is final".to_owned()
+    } else {
+        format!(
+            "tell the other members in person or by phone that your new key begins with {}\n\
+             They vote in `djdns inbox`. The old key can vote until the change is final",
+            new.key.stub()
+        )
+    };
     context.note(format!(
-        "tell the other members in person or by phone that your new key begins with {}\n\
-         They vote in `djdns inbox`. The old key can vote until the change is final\n\
-         The new key has a new recovery code. Write it down: `djdns key code`",
-        new.key.stub()
+        "{next}\nThe new key has a new recovery code. Write it down: `djdns key code`"
     ));
     Ok(())
+}
+
+/// Whether there are proposals, and the user is the only member of all their pages.
+fn is_only_member(context: &mut Context, proposals: &[KeyProposal]) -> bool {
+    let has_one_member = |proposal: &KeyProposal| {
+        context.page_report(&proposal.page.to_string()).is_ok_and(|page| page.roster.len() == 1)
+    };
+
+    !proposals.is_empty() && proposals.iter().all(has_one_member)
 }
 
 /// Repeats what is left of earlier replacements.

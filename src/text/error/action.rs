@@ -237,7 +237,8 @@ impl Display for ActionError {
                 typed(page)
             ),
             NotClaimed { name } => format!(
-                "this machine has not claimed {name}\n`djdns name list` shows the claimed names"
+                "this machine has not claimed {name}\n`djdns name list` shows the claimed names\n{}",
+                release_elsewhere(name)
             ),
             ClaimBelowDemonstration { name } => format!(
                 "{name} is not below a page that could grant it\nClaim a name such as `home.ourclub`. {}",
@@ -321,6 +322,21 @@ impl Display for ActionError {
             }
         })
     }
+}
+
+/// How to free a name that another machine has claimed.
+fn release_elsewhere(name: &Name) -> String {
+    let there = "If another machine has claimed it, release it there";
+    if let Some(parent) = name.parent().filter(|parent| !parent.is_root())
+        && let Ok(label) = name.relative_to(&parent)
+    {
+        return format!(
+            "{there}. If that machine is lost, participants can free the name with `djdns propose {} unlink {}`",
+            typed_page(&parent),
+            typed(&label)
+        );
+    }
+    there.to_owned()
 }
 
 fn claim_page(name: &Name) -> String {

@@ -232,10 +232,15 @@ fn query(address: SocketAddr, name: &str, timeout: Duration) -> std::io::Result<
 pub fn run(commands: &[Vec<String>]) -> Vec<String> {
     let failed = commands.iter().filter_map(|command| {
         let line = command.join(" ");
-        let ran = Command::new(command.first()?)
+        let program = command.first()?;
+        // Debian's command warns about the system's own bundle even when it succeeds.
+        let is_noisy = program == "update-ca-certificates";
+
+        let ran = Command::new(program)
             .args(&command[1..])
             .stdin(Stdio::null())
             .stdout(Stdio::null())
+            .stderr(if is_noisy { Stdio::null() } else { Stdio::inherit() })
             .status();
         match ran {
             Ok(status) if status.success() => None,
