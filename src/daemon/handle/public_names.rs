@@ -184,7 +184,7 @@ mod tests {
 
     #[test]
     fn a_tls_outage_points_to_the_certificate() {
-        let now = crate::time::Timestamp(0);
+        let now = Timestamp(0);
         let upstreams = vec!["tls://192.0.2.1#dns.example".to_owned()];
         let outage = crate::api::problem::Outage { upstreams, since: now, now, errors: Vec::new() };
 

@@ -302,7 +302,7 @@ fn respond_internal(
         }
         InternalRequest::Tree(request) => InternalAnswer::Tree(super::tree::handle(api, request)?),
         InternalRequest::Validates => {
-            InternalAnswer::Validates(api.daemon.is_some_and(|daemon| daemon.validates()))
+            InternalAnswer::Validates(api.daemon.is_some_and(DaemonHandle::validates))
         }
         InternalRequest::Vote(request) => InternalAnswer::Vote(super::vote::handle(api, request)?),
         InternalRequest::VoteFlow(request) => {
