@@ -246,6 +246,8 @@ fn a_dns_sd_flood_pauses_dns_sd() {
     }
     // One burst may go unnoticed: a busy receiver drops packets, and the records may fill memory that other tests have freed.
     let (from, mut sent, mut next_burst) = (two.address, 0, Duration::ZERO);
+    // The responder reads its commands only when its socket is empty. On a busy machine that takes longer than a short pause.
+    let mut pause = Duration::from_secs(3);
     // While other tests shrink this process, the cache is measured only once a minute (`LAN_MEASURED_EVERY`).
     let timeout = Duration::from_secs(60) + PATIENCE;
     while runs() {
@@ -263,7 +265,10 @@ fn a_dns_sd_flood_pauses_dns_sd() {
                 }
             });
             flood.join().unwrap();
-            (sent, next_burst) = (sent + 600, begun.elapsed() + Duration::from_secs(3));
+
+            sent += 600;
+            next_burst = begun.elapsed() + pause;
+            pause *= 2;
         }
         system::pause(Duration::from_millis(50));
     }
