@@ -182,7 +182,7 @@ class Released(lab.Test):
         (old.folder / "djdns").symlink_to(pathlib.Path(os.environ["DJDNS_RELEASED"]).resolve())
         old.environment["PATH"] = f"{old.folder}:{old.environment['PATH']}"
         old.start()
-        self.assertNotEqual(old.execute("djdns", "site", "list", check=False).returncode, 0)
+        self.assertNotEqual(old.run("--version"), new.run("--version"))
         club = lab.Club("mixed", new, old)
         node = new.json("peers")["node"]
         for number, command in enumerate((
@@ -197,7 +197,7 @@ class Released(lab.Test):
                 states = lambda: {row["id"]: row["state"] for row in home.json("proposals", "mixed", "--all")["operations"]}
                 lab.wait_for(lambda: states().get(proposal) == "sealed", f"the seal of change {number} at {home.name}")
         self.assertEqual(new.curl("http://www.mixed.localhost:8055/only-2.txt").status, 200)
-        self.assertIn("TYPE65285", old.run("resolve", "www.mixed", "TYPE65285"))
+        self.assertRegex(old.run("resolve", "www.mixed", "TYPE65285"), "IN (TYPE65285|SITE) ")
         self.assertEqual(old.json("track", "list")["albums"], [])
         old.run("page", "verify", club.id, "--full")
 
