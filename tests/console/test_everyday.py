@@ -129,8 +129,8 @@ class Lived(Views):
     def test_a_damaged_list_shows_the_notices_again(self):
         ann = self.ann
         (ann.home.folder / ".config/djdns/keys/dismissed").write_bytes(b"\xff" * 100_000)
-        page = ann.go()
-        self.assertIn("A made-up club", page.text, page)
+        ann.go()
+        ann.sees("A made-up club")
 
 
 lab.main()
