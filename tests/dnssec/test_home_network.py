@@ -1,5 +1,7 @@
 """The network's own resolver beside the chosen upstreams: the home's names from dnsmasq, and the DNS64 prefix from Unbound."""
 
+import itertools
+
 import dns.flags
 import dns.message
 import dns.query
@@ -142,9 +144,14 @@ class HomeNames(lab.Test):
 
     def test_status_names_a_silent_router(self):
         router.resolver.stop()
-        for n in range(4):
-            self.assertIn("192.168.1.1", laptop.ask(f"n{n}.lan").errors[0][1])
-        self.assertIn("this network's resolver does not respond", laptop.status())
+        numbers = itertools.count()
+
+        def is_reported():
+            self.assertIn("192.168.1.1", laptop.ask(f"n{next(numbers)}.lan").errors[0][1])
+            return "this network's resolver does not respond" in laptop.status()
+
+        # The failures are counted anew when the daemon notices the settings file that setUp has written.
+        lab.wait_for(is_reported, "the notice")
         self.assertEqual(laptop.ask("www.bind.org").verdict, "secure")
 
         router.forward_dns(*HOSTS)

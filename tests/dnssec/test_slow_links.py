@@ -65,6 +65,10 @@ class SlowRelay:
         self.rounds, self.answered, self.delay = {}, 0, delay
         return self
 
+    def wait_for_keys(self):
+        """Until these responses arrive, the slow upstream counts as silent, and a new query fails early."""
+        lab.wait_for(lambda: self.answered >= 2, "the second round trip")
+
 
 class RoundTrips(lab.Test):
     def test_two_aliases_take_two_round_trips(self):
@@ -87,14 +91,17 @@ class RoundTrips(lab.Test):
     def test_timeout_of_the_client_is_not_cached(self):
         relay = SlowRelay("127.0.0.22", 2.2).use()
         self.assertEqual(internet.ask(NAME).rcode, "SERVFAIL")
+        relay.wait_for_keys()
 
         response = internet.ask(NAME)
         self.assertEqual((response.verdict, response.errors), ("secure", []))
         self.assertEqual(max(relay.rounds.values()), 2)
 
     def test_forgery_is_refused_in_the_background_too(self):
-        SlowRelay("127.0.0.23", 2.2, forge).use()
+        relay = SlowRelay("127.0.0.23", 2.2, forge).use()
         self.assertEqual(internet.ask(NAME).rcode, "SERVFAIL")
+        relay.wait_for_keys()
+
         self.assertEqual([code for code, _ in internet.ask(NAME).errors], [6])
 
     def test_first_query_over_tls_with_600_ms(self):
