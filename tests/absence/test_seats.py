@@ -125,6 +125,8 @@ class Seats(lab.Test):
         self.dan.home.stop()
 
         self.calendar.pass_offline(5 * WEEK)
+        # Until the clock is confirmed, a proposal is dated five weeks ago, and the next seal would expire it.
+        self.ann.run("clock", "confirm")
         self.settle()
         lab.wait_for(lambda: not self.ann.roster()[self.dan.key]["away"], "the end of the vote's loan")
         self.assertEqual(signer(self.ann, self.dan), node(self.ann))
