@@ -2,7 +2,7 @@
 //!
 //! Messages of the TOML parser are rewritten in terms of the file.
 
-use std::net::{IpAddr, SocketAddr};
+use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 
 use serde::{Deserialize, Deserializer};
 
@@ -187,6 +187,14 @@ pub(super) fn setting_as_name(key: &str) -> Option<String> {
     ))
 }
 
+/// The first word of a line's value, also inside a list. Empty if the value is in quotes.
+fn unquoted_word(line: &str) -> &str {
+    let value = line.split_once('=').map_or(line, |(_, value)| value);
+    let value = value.trim_start_matches([' ', '\t', '[']);
+
+    value.split(|c: char| !c.is_alphanumeric() && c != '.').next().unwrap_or_default()
+}
+
 /// Rewrites a message of the TOML parser about a line, counted from 1, so that it says what to write.
 pub fn plain(message: &str, text: &str, line: usize) -> String {
     let written = text.lines().nth(line - 1).unwrap_or_default();
@@ -200,11 +208,15 @@ pub fn plain(message: &str, text: &str, line: usize) -> String {
     {
         return format!("a path with backslashes needs single quotes: '{value}'");
     }
-    if message.starts_with("string values must be quoted") && SWITCHES.contains(&key) {
+    let word = unquoted_word(written);
+    if SWITCHES.contains(&key)
+        && word.starts_with(char::is_alphabetic)
+        && word.parse::<bool>().is_err()
+    {
         return format!("expected `{key} = true` or `{key} = false`");
     }
     // The parser reads an IPv4 address as a number.
-    if message.starts_with("invalid float") && written.matches('.').count() >= 3 {
+    if word.parse::<Ipv4Addr>().is_ok() {
         return "an address needs quotes, as in [\"192.0.2.53\"]".to_owned();
     }
     let names =
@@ -348,6 +360,8 @@ mod tests {
         let quotes = "an address needs quotes, as in [\"192.0.2.53\"]";
         check("upstreams = 10.0.0.1", 1, quotes);
         check("upstreams = [10.0.0.1]", 1, quotes);
+        check("upstreams = [\n  10.0.0.1,\n]", 2, quotes);
+        check("dnssec = no", 1, "expected `dnssec = true` or `dnssec = false`");
         let (_, block) = Config::parse("blocklist = \"ads.txt\"").unwrap_err();
         assert!(block.ends_with("= [\"0.0.0.0\"] below [overrides]"), "{block}");
         check("upstream = []", 1, "`upstream` is not a setting. Did you mean `upstreams`?");

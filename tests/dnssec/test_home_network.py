@@ -150,7 +150,7 @@ class HomeNames(lab.Test):
             self.assertIn("192.168.1.1", laptop.ask(f"n{next(numbers)}.lan").errors[0][1])
             return "this network's resolver does not respond" in laptop.status()
 
-        # The failures are counted anew when the daemon notices the settings file that setUp has written.
+        # The count of failures starts again when the daemon notices the settings file that setUp has written.
         lab.wait_for(is_reported, "the notice")
         self.assertEqual(laptop.ask("www.bind.org").verdict, "secure")
 
