@@ -126,7 +126,7 @@ class Seats(lab.Test):
 
         self.calendar.pass_offline(5 * WEEK)
         # Until the clock is confirmed, a proposal is dated five weeks ago, and the next seal would expire it.
-        self.ann.run("clock", "confirm")
+        lab.wait_for(lambda: "unconfirmed jump" not in self.ann.says("status"), "a peer's confirmation of the clock")
         self.settle()
         lab.wait_for(lambda: not self.ann.roster()[self.dan.key]["away"], "the end of the vote's loan")
         self.assertEqual(signer(self.ann, self.dan), node(self.ann))
@@ -231,6 +231,9 @@ class Released(lab.Test):
         (old.folder / "djdns").symlink_to(pathlib.Path(os.environ["DJDNS_RELEASED"]).resolve())
         old.environment["PATH"] = f"{old.folder}:{old.environment['PATH']}"
         old.start()
+        # These homes do not have the calendar's clock. As peers of the other stories, they would outvote its time.
+        self.addCleanup(new.stop)
+        self.addCleanup(old.stop)
         lab.Club("mixed", new, old)
 
         lend = "djdns", "delegate", "mixed", "--to", "old", "--seat", "--allow-concentration"
