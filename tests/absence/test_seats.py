@@ -125,10 +125,9 @@ class Seats(lab.Test):
         self.dan.home.stop()
 
         self.calendar.pass_offline(5 * WEEK)
-        # Until the clock is confirmed, a proposal is dated five weeks ago, and the next seal would expire it.
-        lab.wait_for(lambda: "unconfirmed jump" not in self.ann.says("status"), "a peer's confirmation of the clock")
-        self.settle()
+        # The seal that ends the loan would expire a proposal that is made while this seal is decided.
         lab.wait_for(lambda: not self.ann.roster()[self.dan.key]["away"], "the end of the vote's loan")
+        self.settle()
         self.assertEqual(signer(self.ann, self.dan), node(self.ann))
 
         self.dan.home.start()
