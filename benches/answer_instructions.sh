@@ -9,8 +9,9 @@
 . "$(dirname "$0")/common.sh"
 
 names=${NAMES:-10000}
-need valgrind awk
-need_answers
+need valgrind awk cargo
+answers=$(built answers)
+[ -x "$answers" ] || fail "benches/answers.rs does not build: see cargo bench --no-run --bench answers"
 make_scratch
 
 count() {

@@ -21,9 +21,8 @@ read -ra pages <<< "${PAGES:-10 1000}"
 
 need ip awk unshare taskset
 need_djdns
-[ -n "${CHANGE_COST:-}" ] || need cargo
-export CHANGE_COST=${CHANGE_COST:-$(built change_cost)}
-[ -x "$CHANGE_COST" ] || fail "benches/change_cost.rs does not build: see cargo bench --no-run --bench change_cost"
+need_answers
+need_histories
 in_own_namespace "$@"
 make_scratch
 
@@ -56,10 +55,10 @@ wait_for() {
 }
 
 # Runs a command at the host of the case $1, and prints its processor time and its duration.
-timed() { at_home "$scratch/host$1" "$CHANGE_COST" run "$djdns" --data-dir "$scratch/host$1/data" "${@:2}"; }
+timed() { at_home "$scratch/host$1" "$answers" run "$djdns" --data-dir "$scratch/host$1/data" "${@:2}"; }
 change() { timed "$1" propose bench set "n$(($2 % 100))" A "$(address $((1000000 + $2)))" --as demo:alice; }
 # shellcheck disable=SC2086 # two numbers
-used() { "$CHANGE_COST" used ${daemons[$1]}; }
+used() { "$answers" used ${daemons[$1]}; }
 
 # The first change shows that the peer is connected, and is not counted.
 for n in "${cases[@]}"; do

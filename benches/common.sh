@@ -42,11 +42,21 @@ built() {
 
 need_djdns() { [ -x "$djdns" ] || fail "$djdns is missing: cargo build --release"; }
 
-# Builds the load generator, benches/answers.rs, and sets `answers` to its path.
+# Builds the load generator, benches/load, and sets `answers` to its path. It does not depend on the library.
 need_answers() {
-    [ -n "${ANSWERS:-}" ] || need cargo
-    answers=${ANSWERS:-$(built answers)}
-    [ -x "$answers" ] || fail "the load generator does not build: see cargo bench --no-run --bench answers"
+    if [ -z "${ANSWERS:-}" ]; then
+        need cargo
+        cargo build --quiet --release --locked --manifest-path benches/load/Cargo.toml --target-dir target/load
+        export ANSWERS=$PWD/target/load/release/load
+    fi
+    answers=$ANSWERS
+}
+
+# Sets CHANGE_COST to the program that makes data directories with many seals. It shares the library of `cargo test`.
+need_histories() {
+    [ -n "${CHANGE_COST:-}" ] || need cargo
+    export CHANGE_COST=${CHANGE_COST:-$(built change_cost --profile dev)}
+    [ -x "$CHANGE_COST" ] || fail "benches/change_cost.rs does not build: see cargo build --bench change_cost"
 }
 
 # Runs the script again in a network namespace of its own, for which it needs root or user namespaces.

@@ -19,9 +19,7 @@ read -ra seals <<< "${SEALS:-200 20000}"
 
 need ip awk unshare taskset
 need_djdns
-[ -n "${CHANGE_COST:-}" ] || need cargo
-export CHANGE_COST=${CHANGE_COST:-$(built change_cost)}
-[ -x "$CHANGE_COST" ] || fail "benches/change_cost.rs does not build: see cargo bench --no-run --bench change_cost"
+need_histories
 in_own_namespace "$@"
 make_scratch
 cores=0-$(($(nproc) - 1))

@@ -51,7 +51,7 @@ fn is_root(path: &str) -> bool {
     match path.split('/').collect::<Vec<_>>()[..] {
         ["src", file] => ["lib.rs", "main.rs"].contains(&file),
         ["tests" | "benches", _] => true,
-        ["tests" | "benches", _, file] => file == "main.rs",
+        ["tests" | "benches", _, file] | ["benches", _, "src", file] => file == "main.rs",
         _ => false,
     }
 }
