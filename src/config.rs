@@ -64,7 +64,7 @@ use crate::{
     hooks::Features,
     os::platform::Platform,
     page::{apex::Nameservers, name::Name},
-    util::text_file,
+    util::{collect::CollectTree as _, text_file},
 };
 use door::HttpListen;
 use peers::Peers;
@@ -203,7 +203,7 @@ impl Config {
         // If the file cannot be read again, its limit is unknown, and the key may copy nothing.
         let pages = || PublicSettings::load(self).map_or(Some(Default::default()), |it| it.pages());
         let rules = self.transfer.rules()?;
-        Ok(rules.map(|rules| rules.with_public(public().collect()).with_pages(pages())))
+        Ok(rules.map(|rules| rules.with_public(public().collect_tree()).with_pages(pages())))
     }
 
     /// The nameservers of a zone that is made of this page.

@@ -48,7 +48,7 @@ use crate::{
     page::name::Owner,
     store::{Notice, Record, Store, StoreError, files},
     time::{Tick, Timestamp, millis},
-    util::{mutex::lock, opaque::Opaque},
+    util::{collect::CollectTree as _, mutex::lock, opaque::Opaque},
 };
 
 pub(crate) mod add_page;
@@ -308,7 +308,7 @@ impl Node {
             Notice::TornTail { page, .. } => Some((*page, notice.clone())),
             _ => None,
         });
-        let cut = cut.collect();
+        let cut = cut.collect_tree();
         // `Node::keep_damage` reports a damaged page with its name.
         let is_other = |notice: &&Notice| !matches!(notice, Notice::Damaged { .. });
         let mut notices: Vec<NodeNotice> =

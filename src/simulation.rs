@@ -23,6 +23,7 @@ use crate::{
     node::log::replay::PageLog,
     sync::{AskFailed, AskId, How, Input, Replica},
     text::simulation::repeat_scenario,
+    util::collect::CollectTree as _,
 };
 
 mod actions;
@@ -101,7 +102,7 @@ pub fn run(name: &str, scenario: &Scenario, seed: u64, crowd: &mut Crowd) -> Out
         questions: world.questions,
         answered: world.answered,
         taken_over: world.taken_over(),
-        lied: world.lied.iter().map(|(_, liar)| liar).collect::<BTreeSet<_>>().len() as u64,
+        lied: world.lied.iter().map(|(_, liar)| liar).collect_tree::<BTreeSet<_>>().len() as u64,
         again: repeat_scenario(name, seed),
     }
 }
@@ -181,7 +182,7 @@ impl<'s> World<'s> {
     fn new(scenario: &'s Scenario, seed: u64, crowd: Crowd) -> World<'s> {
         let ticks = Arc::new(AtomicU64::new(0));
         let members = members(scenario, &ticks, seed);
-        let keys = members.iter().enumerate().map(|(n, member)| (member.key, n)).collect();
+        let keys = members.iter().enumerate().map(|(n, member)| (member.key, n)).collect_tree();
         World {
             scenario,
             chance: Chance::new(seed),
@@ -467,7 +468,7 @@ impl<'s> World<'s> {
             invariant_a_restart_changes_nothing(member)?;
         }
         self.changes = self.count_changes();
-        let groups: BTreeSet<usize> = self.connectivity.group.iter().copied().collect();
+        let groups: BTreeSet<usize> = self.connectivity.group.iter().copied().collect_tree();
         for group in groups {
             let here = self.members.iter().enumerate();
             let here =

@@ -1,6 +1,7 @@
 //! Small helpers that know nothing about pages or nodes.
 
 pub(crate) mod chunks;
+pub(crate) mod collect;
 pub(crate) mod folding;
 pub(crate) mod mutex;
 pub(crate) mod octets;

@@ -26,6 +26,7 @@ use crate::{
         name::{Name, Owner},
         record::RecordType,
     },
+    util::collect::CollectTree as _,
 };
 
 /// A statement or a petition, with everything that a voter has to know about it.
@@ -255,7 +256,7 @@ impl EntryChange {
     pub fn changed_types(&self) -> BTreeSet<RecordType> {
         let (before, after) = (self.known_before(), &self.after);
         let types = before.iter().chain(after.iter()).map(|set| set.rtype);
-        types.filter(|rtype| before.get(*rtype) != after.get(*rtype)).collect()
+        types.filter(|rtype| before.get(*rtype) != after.get(*rtype)).collect_tree()
     }
 }
 

@@ -23,9 +23,9 @@ use crate::{
         signing::{self, Acquaintances},
     },
     id::Id,
-    page::change::ChangeKind,
-    page::{name::Name, record::RecordType},
+    page::{change::ChangeKind, name::Name, record::RecordType},
     text::{bare, page_title},
+    util::collect::CollectTree as _,
 };
 
 pub(super) mod tips;
@@ -390,7 +390,7 @@ fn own(context: &mut Context) -> Result<()> {
         return Ok(());
     }
     let known = Acquaintances::of(context);
-    let pages: BTreeSet<String> = own.iter().map(|one| one.page.to_string()).collect();
+    let pages: BTreeSet<String> = own.iter().map(|one| one.page.to_string()).collect_tree();
     let of = |page: String| -> String {
         let asked: Vec<Petition> =
             own.iter().filter(|one| one.page.to_string() == page).cloned().collect();

@@ -14,6 +14,7 @@ use super::{Config, ConfigError, system_dns};
 use crate::{
     dns::{Upstream, forward::home::is_home_domain, special, upstream::home_network::HomeNetwork},
     page::name::Name,
+    util::collect::CollectTree as _,
 };
 
 pub(crate) const NAME: &str = "network-resolver";
@@ -44,7 +45,7 @@ impl Subnets {
             IpAddr::V6(address) if !address.is_loopback() => Some(subnet(address)),
             _ => None,
         });
-        Subnets(subnets.collect())
+        Subnets(subnets.collect_tree())
     }
 
     /// Whether an address is private, or is a global address in one of the subnets, as a router has.
@@ -87,7 +88,8 @@ pub(super) fn read(
     };
 
     let search = announced.search.into_iter().chain(system_dns::search_domains(root, own));
-    let domains: BTreeSet<Name> = search.filter_map(|domain| Name::parse(&domain).ok()).collect();
+    let domains: BTreeSet<Name> =
+        search.filter_map(|domain| Name::parse(&domain).ok()).collect_tree();
     let (domains, public_domains) = domains.into_iter().partition(is_home_domain);
 
     HomeNetwork { resolvers: announced.resolvers, nearby, domains, public_domains, consent: None }

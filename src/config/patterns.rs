@@ -12,7 +12,10 @@ use serde::Deserialize;
 use toml::Spanned;
 
 use super::upstream::{Addresses, Domain, OneName, Servers};
-use crate::{page::name::Name, util::sort::Order as _};
+use crate::{
+    page::name::Name,
+    util::{collect::CollectTree as _, sort::Order as _},
+};
 
 /// A position in the text of the configuration, and a message about it.
 pub(super) type Finding = (usize, String);
@@ -58,8 +61,8 @@ impl Sections {
         let rules = by_name(Section::Rules, &self.rules, &mut unused)?;
         let overrides = by_name(Section::Overrides, &self.overrides, &mut unused)?;
         Ok(Resolved {
-            rules: rules.into_iter().map(|(name, to)| (Domain(name), to)).collect(),
-            overrides: overrides.into_iter().map(|(name, to)| (OneName(name), to)).collect(),
+            rules: rules.into_iter().map(|(name, to)| (Domain(name), to)).collect_tree(),
+            overrides: overrides.into_iter().map(|(name, to)| (OneName(name), to)).collect_tree(),
             unused,
         })
     }

@@ -21,7 +21,7 @@ use super::{
 };
 use crate::{
     page::{apex::SoaFields, name::Name},
-    util::plural::texts,
+    util::{collect::CollectTree as _, plural::texts},
 };
 
 /// The settings of a domain's table. The timers are in the order of the SOA.
@@ -122,7 +122,7 @@ impl TryFrom<Vec<Domain>> for Pages {
                 "`pages` is empty. List the pages that the key may copy, or remove the line for all pages",
             );
         }
-        Ok(Pages(names.into_iter().map(|name| name.0).collect()))
+        Ok(Pages(names.into_iter().map(|name| name.0).collect_tree()))
     }
 }
 

@@ -16,6 +16,7 @@ use crate::{
     client::{Result, signing::drafted},
     governance::petition::is_namesake,
     text::capitalized,
+    util::collect::CollectTree as _,
 };
 
 /// The address to which the form that saves a recovery code is sent, and the name of the file.
@@ -142,7 +143,7 @@ fn replace_form(console: &Console<'_>, keys: &[OwnKey], lists: &[MemberMachines]
     let form = console.form("replace-key");
     let machines = lists.iter().flat_map(|list| &list.machines).filter(|one| !one.is_this);
     let others: BTreeMap<String, &str> =
-        machines.map(|machine| (machine.node.short_form(), machine.name.as_str())).collect();
+        machines.map(|machine| (machine.node.short_form(), machine.name.as_str())).collect_tree();
 
     html! {
         form .stack method="post" action="do" {

@@ -14,6 +14,7 @@ use crate::{
     key::PublicKey,
     limits::{CONTENT_ASKED_PER_PEER, CONTENT_FAST, CONTENT_LATE, CONTENT_REST, CONTENT_RUN_MAX},
     time::{Tick, millis},
+    util::collect::CollectTree as _,
 };
 
 /// Missing pieces that are looked through for one that a peer has (choice: a peer that lacks so many in a row is asked
@@ -75,7 +76,7 @@ pub enum Outcome {
 impl Fetch {
     /// A content of which these pieces are here.
     pub fn new(have: Pieces) -> Fetch {
-        let open = (0..have.count()).filter(|piece| !have.has(*piece)).collect();
+        let open = (0..have.count()).filter(|piece| !have.has(*piece)).collect_tree();
         let (asked, peers) = Default::default();
         Fetch { have, open, reader: 0, asked, peers }
     }

@@ -7,6 +7,7 @@ use crate::{
     api::report::day::{HourReport, Latency},
     node::Node,
     peers::Peers,
+    util::collect::CollectTree as _,
 };
 
 /// The counts of each hour of the last day, oldest first. The newest hour has not ended.
@@ -17,7 +18,7 @@ pub fn day(daemon: &DaemonHandle, now: u64) -> Vec<HourReport> {
         microseconds: times.sum.as_micros() as u64,
     });
     let sources =
-        counted.sources.iter().map(|(word, count)| ((*word).to_owned(), *count)).collect();
+        counted.sources.iter().map(|(word, count)| ((*word).to_owned(), *count)).collect_tree();
     let (received_bytes, sent_bytes) = daemon.peers().map(Peers::traffic).unwrap_or_default();
     daemon.hours.note(now, &HourReport { start: 0, sources, latencies, received_bytes, sent_bytes })
 }

@@ -23,7 +23,7 @@ use crate::{
     node::{Node, transferred::Meant},
     page::name::Name,
     runtime::{Spawner, spawn_blocking},
-    util::mutex::lock,
+    util::{collect::CollectTree as _, mutex::lock},
 };
 
 mod domains;
@@ -131,7 +131,7 @@ impl TransferService {
             successors(name.parent(), Name::parent).any(|above| touched.contains(&above))
         };
         let names: BTreeSet<&Name> =
-            zones.names.values().filter(is_below).chain(&touched).collect();
+            zones.names.values().filter(is_below).chain(&touched).collect_tree();
         for name in names.into_iter().filter(|name| !rules.is_domain(name)) {
             let page = match rules.covers(name).then(|| self.node.meant_page(name)) {
                 Some(Meant::Page(id)) => self.node.page(&id),

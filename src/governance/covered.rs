@@ -10,7 +10,7 @@ use std::collections::BTreeSet;
 
 pub(crate) use super::envelope::is_covered;
 use super::{envelope::NO_SIGNATURE, operation::Change, seal::Contents, statement::Statement};
-use crate::{id::Id, key::PublicKey};
+use crate::{id::Id, key::PublicKey, util::collect::CollectTree as _};
 
 /// An operation without its signature. Its id stays the same.
 pub(crate) fn without_signature(operation: &Statement) -> Vec<u8> {
@@ -27,7 +27,7 @@ impl Cover {
         contents: &Contents,
         listed: impl IntoIterator<Item = &'s Statement>,
     ) -> Cover {
-        let applied: BTreeSet<&Id> = contents.operations.iter().collect();
+        let applied: BTreeSet<&Id> = contents.operations.iter().collect_tree();
         let mut rows = BTreeSet::new();
         for statement in listed {
             let Some(batch) = statement.as_batch() else { continue };

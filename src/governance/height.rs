@@ -33,6 +33,7 @@ use crate::{
         codec::{self, CodecRefusal},
         entry::Rdata,
     },
+    util::collect::CollectTree as _,
 };
 
 /// The time of a step, by both clocks.
@@ -334,7 +335,7 @@ impl OpenHeight {
     pub(crate) fn newest_voters(&self) -> BTreeSet<RawKey> {
         let newest = self.votes.keys().next_back().map(|(round, step, ..)| (*round, *step));
         let votes = self.votes.keys().filter(|(round, step, ..)| Some((*round, *step)) == newest);
-        votes.map(|(_, _, node, _)| *node).collect()
+        votes.map(|(_, _, node, _)| *node).collect_tree()
     }
 
     /// Notes that the answer of one peer is enough, since the journal is not expected to be outdated (S5).
@@ -597,7 +598,7 @@ impl OpenHeight {
                 .candidates
                 .values()
                 .flat_map(|candidate| candidate.value.contents.ids())
-                .collect();
+                .collect_tree();
             self.listed.retain(|id, _| ids.contains(id));
         }
 

@@ -24,7 +24,7 @@ use std::{collections::BTreeMap, sync::Arc};
 use imbl::OrdMap;
 
 use super::{ballot::Choice, tally::Tally};
-use crate::limits::*;
+use crate::{limits::*, util::collect::CollectTree as _};
 
 /// The power that reaches a participant, in units, by hop; index 0 is hop 1.
 type Arrivals = [u64; LENDING_HOPS_MAX];
@@ -315,7 +315,7 @@ impl Flow {
         let unchanged =
             |y| Changed { who: y, before: arrivals_before(y), after: arrivals_before(y) };
         let mut changes: BTreeMap<u32, Changed> =
-            change.arrivals_before.iter().map(|(who, _)| (*who, unchanged(*who))).collect();
+            change.arrivals_before.iter().map(|(who, _)| (*who, unchanged(*who))).collect_tree();
         if !self.casters.contains_key(&who) {
             let turn =
                 Turn { who, before: change.rows_before.as_ref(), after: lending.rows.get(&who) };

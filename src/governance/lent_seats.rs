@@ -19,6 +19,7 @@ use super::{
 use crate::{
     id::Id,
     key::{PublicKey, RawKey},
+    util::collect::CollectTree as _,
 };
 
 const MARK: &str = "lent-seat:";
@@ -174,7 +175,7 @@ impl Governance {
         voters: impl Iterator<Item = PublicKey>,
     ) -> u128 {
         let positions: BTreeSet<u32> =
-            members.iter().filter_map(|key| self.position(key)).collect();
+            members.iter().filter_map(|key| self.position(key)).collect_tree();
         let rows = lends_to.iter().map(|(to, bp)| Row { to: self.position(to), bp: *bp });
         let rows = Rows::new(rows);
         let changed = positions.iter().filter_map(|position| Some((*position, rows.clone()?)));

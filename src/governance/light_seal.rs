@@ -29,6 +29,7 @@ use crate::{
         trie::Excerpt,
     },
     time::Timestamp,
+    util::collect::CollectTree as _,
 };
 
 /// A verified seal, or the genesis.
@@ -298,14 +299,15 @@ impl LightSeal {
         let roll = Roll::read(deciding_excerpt(proof), &below.state_root);
         let roll = roll.map_err(|why| ChainRefusal::Roll { height: below.head.height, why })?;
         let commits = proof.certificate.commits.iter();
-        let nodes: BTreeMap<&RawKey, RawKey> =
-            commits.flat_map(|commit| commit.seats.iter().map(|key| (key, commit.node))).collect();
+        let nodes: BTreeMap<&RawKey, RawKey> = commits
+            .flat_map(|commit| commit.seats.iter().map(|key| (key, commit.node)))
+            .collect_tree();
         let mut signers = KnownRoster::of(&roll);
         signers.seats.retain(|seat| nodes.contains_key(&seat.key));
         let earlier = self.signers.seats.iter().map(|seat| &seat.key).chain(&self.others);
         let others = earlier.filter(|key| !nodes.contains_key(key)).take(LIGHT_SEATS_MAX);
         let history: BTreeSet<(u64, Id)> =
-            self.history.iter().copied().chain(history_in(proof)).collect();
+            self.history.iter().copied().chain(history_in(proof)).collect_tree();
         let forgotten = history.len().saturating_sub(SEALS_REPLAYED_MAX);
         Ok(LightSeal {
             newest: Checkpoint::of(&Known::seal(&proof.seal)),

@@ -10,6 +10,7 @@ use crate::{
     id::Id,
     key::{PublicKey, RawKey},
     limits::PRESENCE_BEACONS_MAX,
+    util::collect::CollectTree as _,
 };
 
 /// The machines of one participant: a presence also needs entries for the name, the stamps and `old-node-lost`.
@@ -121,7 +122,7 @@ impl Stamps {
             name,
             lending,
             forgotten,
-            removals: words.filter_map(removal).collect(),
+            removals: words.filter_map(removal).collect_tree(),
         })
     }
 

@@ -7,10 +7,13 @@ use super::{
     tally::Tally,
     *,
 };
-use crate::page::{
-    Encoded,
-    genesis::{Parameters, Roster},
-    record::RecordType,
+use crate::{
+    page::{
+        Encoded,
+        genesis::{Parameters, Roster},
+        record::RecordType,
+    },
+    util::collect::CollectTree as _,
 };
 
 /// The record sets of an entry as ratified.
@@ -75,7 +78,7 @@ impl Governance {
 
     /// All record sets of the page as ratified, sorted by owner.
     pub fn contents(&self) -> Vec<(Owner, RecordSets)> {
-        let soft: BTreeSet<&Owner> = self.soft_owners().collect();
+        let soft: BTreeSet<&Owner> = self.soft_owners().collect_tree();
         let sealed = self.page.entries().map(|entry| (entry.owner, entry.sets));
         let sealed = sealed.filter(|(owner, _)| !soft.contains(owner));
         let changed = soft.iter().map(|owner| ((*owner).clone(), self.ratified(owner).0));
@@ -87,7 +90,7 @@ impl Governance {
 
     /// All entries as ratified, in no meaningful order: owner, record types, and the record sets.
     pub fn outline(&self) -> impl Iterator<Item = (Owner, Vec<RecordType>, Ratified)> {
-        let soft: BTreeSet<&Owner> = self.soft_owners().collect();
+        let soft: BTreeSet<&Owner> = self.soft_owners().collect_tree();
         let changed: Vec<(Owner, Vec<RecordType>, Ratified)> = soft
             .iter()
             .map(|owner| ((*owner).clone(), self.ratified(owner).0))

@@ -23,6 +23,7 @@ use crate::{
         codec::{self, CodecRefusal},
         entry::Rdata,
     },
+    util::collect::CollectTree as _,
 };
 
 /// A seal; its id is the hash of these fields.
@@ -295,7 +296,7 @@ impl Certificate {
         }
         let enclosed = self.presences.iter().filter_map(|bytes| Statement::reopen(&bytes.0).ok());
         let enclosed: BTreeMap<PublicKey, Statement> =
-            enclosed.map(|presence| (presence.author(), presence)).collect();
+            enclosed.map(|presence| (presence.author(), presence)).collect_tree();
         let mut whole = self.clone();
         self.visit_unlisted(
             page,
@@ -369,7 +370,7 @@ impl Certificate {
         let has_signed =
             self.signed_seats(seal, page, sealed, &mut |key| node_in(&sealed(key)?))?;
         let seats = page.roster().iter().zip(has_signed);
-        Ok(seats.filter_map(|((key, _), has_signed)| has_signed.then_some(*key)).collect())
+        Ok(seats.filter_map(|((key, _), has_signed)| has_signed.then_some(*key)).collect_tree())
     }
 
     /// [`Certificate::check`], which returns for each row of the roster whether it has signed.

@@ -15,7 +15,7 @@ use super::{
     seal::{Certificate, CertificateRefusal, Contents, Seal, SealRecord, node_in},
     *,
 };
-use crate::{page::Changes, time::date};
+use crate::{page::Changes, time::date, util::collect::CollectTree as _};
 
 /// A seal that could be made, and the page under it.
 #[derive(Clone)]
@@ -578,7 +578,7 @@ impl Contents {
 
     fn is_tidy(&self) -> bool {
         let sorted = [&self.presences, &self.batches, &self.ballots];
-        let distinct: BTreeSet<&Id> = self.operations.iter().collect();
+        let distinct: BTreeSet<&Id> = self.operations.iter().collect_tree();
         sorted.iter().all(|ids| ids.is_sorted_by(|a, b| a < b))
             && distinct.len() == self.operations.len()
     }

@@ -25,12 +25,15 @@ use super::{
     seal::{Contents, Seal},
     *,
 };
-use crate::page::{
-    Head, StateRefusal,
-    codec::{self, CodecRefusal},
-    entry::Rdata,
-    genesis::{Genesis, GenesisRefusal},
-    trie::Trie,
+use crate::{
+    page::{
+        Head, StateRefusal,
+        codec::{self, CodecRefusal},
+        entry::Rdata,
+        genesis::{Genesis, GenesisRefusal},
+        trie::Trie,
+    },
+    util::collect::CollectTree as _,
 };
 
 /// The newest seals of a page, and the changes of participants and parameters in them.
@@ -485,7 +488,7 @@ impl Governance {
             .keys()
             .filter(|register| self.sealed_version(register) != next.sealed_version(register))
             .map(|register| (register.clone(), next.sealed_version(register)))
-            .collect();
+            .collect_tree();
         // An operation on the version sealed here, which is past, cannot return.
         let superseded = |register: &Register| {
             left.get(register).map(|by| Outcome::Superseded { height, by: *by })

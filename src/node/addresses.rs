@@ -27,7 +27,7 @@ use crate::{
     store::files,
     sync::Group,
     time::Timestamp,
-    util::{mutex::lock, octets},
+    util::{collect::CollectTree as _, mutex::lock, octets},
 };
 
 /// The types of address records, in the order of [`Addresses::of`].
@@ -170,7 +170,10 @@ impl History {
             let mut current = self.0.iter().rev().filter(|row| row.lost_at.is_none());
             current.find(|row| row.scope == old.scope && row.ip.is_ipv4() == old.ip.is_ipv4())
         };
-        self.0.iter().filter_map(|old| Some((old.ip, (old.lost_at?, successor(old)?.ip)))).collect()
+        self.0
+            .iter()
+            .filter_map(|old| Some((old.ip, (old.lost_at?, successor(old)?.ip))))
+            .collect_tree()
     }
 
     fn write(&self) -> String {

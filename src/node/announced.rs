@@ -6,7 +6,13 @@
 use std::{collections::BTreeMap, sync::Mutex};
 
 use super::{Node, sentence};
-use crate::{api::request::Failure, id::Id, limits::WISHES_MAX, store::files, util::mutex::lock};
+use crate::{
+    api::request::Failure,
+    id::Id,
+    limits::WISHES_MAX,
+    store::files,
+    util::{collect::CollectTree as _, mutex::lock},
+};
 
 /// The user's setting for announcing each page; `None` before the file is read.
 #[derive(Default)]
@@ -99,7 +105,7 @@ fn parse(text: &[u8]) -> BTreeMap<Id, bool> {
         (page, "no") => Some((Id::from_hex(page)?, false)),
         _ => None,
     };
-    String::from_utf8_lossy(text).lines().filter_map(line).collect()
+    String::from_utf8_lossy(text).lines().filter_map(line).collect_tree()
 }
 
 #[cfg(test)]

@@ -24,6 +24,7 @@ use crate::{
     store::{StoreError, Vote, backup::BEHIND_ON_ALL, files},
     sync::Book,
     time::Timestamp,
+    util::collect::CollectTree as _,
 };
 
 impl Node {
@@ -35,9 +36,10 @@ impl Node {
         let line = |line: &str| {
             let mut words = line.split(' ');
             let page = Id::from_hex(words.next()?)?;
-            Some((page, words.filter_map(|key| PublicKey::parse(key).ok()).collect()))
+            Some((page, words.filter_map(|key| PublicKey::parse(key).ok()).collect_tree()))
         };
-        let mut pages: Pages = String::from_utf8_lossy(&stored).lines().filter_map(line).collect();
+        let mut pages: Pages =
+            String::from_utf8_lossy(&stored).lines().filter_map(line).collect_tree();
         if is_all {
             for page in store.pages()? {
                 pages.entry(page).or_default();

@@ -22,6 +22,7 @@ use crate::{
     id::Id,
     page::{genesis::Genesis, name::Name},
     store::{FaultKind, FileHeadFault, StoreError},
+    util::collect::CollectTree as _,
 };
 
 /// The fault of a log and its place, in a few words that may follow "damaged".
@@ -100,7 +101,7 @@ impl Node {
     pub(crate) fn too_large_pages(&self) -> BTreeMap<Id, String> {
         let too_large =
             self.damaged().into_iter().filter(|damage| damage.what == PageDamage::TooLarge);
-        too_large.map(|damage| (damage.page, damage.sentence)).collect()
+        too_large.map(|damage| (damage.page, damage.sentence)).collect_tree()
     }
 
     /// The node's notices as problems. Each damaged page has a notice.

@@ -11,6 +11,7 @@ use crate::{
     limits::{LATE_OPERATIONS_BYTES_MAX, MISSING_PARENTS_MAX},
     page::{codec, entry::Rdata},
     store::page_files::PageFile,
+    util::collect::CollectTree as _,
 };
 
 impl Node {
@@ -34,7 +35,7 @@ impl Node {
                 continue;
             }
             // Other keys cost nothing to make, and an old operation may have been sealed.
-            let awaited = awaited.get_or_insert_with(|| page.missing_parents().collect());
+            let awaited = awaited.get_or_insert_with(|| page.missing_parents().collect_tree());
             let is_awaited = awaited.contains(&statement.id());
             if !is_awaited && page.page().roster().power(&statement.author()).is_none() {
                 continue;
@@ -95,7 +96,7 @@ impl Node {
             return missing.clone();
         }
         let missing: BTreeSet<Id> =
-            held.governance.iter().flat_map(Governance::missing_parents).collect();
+            held.governance.iter().flat_map(Governance::missing_parents).collect_tree();
         let missing: Vec<Id> = missing.into_iter().take(MISSING_PARENTS_MAX).collect();
         state.of(id).missing_parents = Some(missing.clone());
         missing

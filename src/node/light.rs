@@ -38,7 +38,7 @@ use crate::{
     store::{StoreError, files},
     sync::light_copy::{CopyPolicy, LightCopy, LightStore, WILDCARD},
     time::Timestamp,
-    util::mutex::lock,
+    util::{collect::CollectTree as _, mutex::lock},
 };
 
 pub(crate) mod state;
@@ -76,7 +76,7 @@ impl Node {
         {
             self.add_problem(StorageProblem::CopiesDamaged { cause: sentence(error).message });
         }
-        let mut strays: BTreeSet<String> = store.light_files().into_iter().collect();
+        let mut strays: BTreeSet<String> = store.light_files().into_iter().collect_tree();
         let (mut saved, mut copies) = (lock(&self.light.saved), BTreeMap::new());
         for id in strays.iter().filter_map(|name| Id::from_hex(name)).collect::<Vec<Id>>() {
             let read = |prefix| store.light_file(&bucket_file(&id, prefix));
@@ -135,7 +135,7 @@ impl Node {
     }
 
     pub(crate) fn light_copy_ids(&self) -> BTreeSet<Id> {
-        self.state().light.copies.keys().copied().collect()
+        self.state().light.copies.keys().copied().collect_tree()
     }
 
     /// The copy with this name, or whose id starts with these digits. Of several copies it is the linked copy.
@@ -478,7 +478,7 @@ fn surplus(copies: &BTreeMap<Id, LightCopy>) -> Option<(LightCopy, Prefix)> {
 }
 
 fn digests(copy: &LightCopy) -> BTreeMap<Prefix, Id> {
-    copy.buckets.iter().map(|(prefix, bucket)| (*prefix, bucket.digest)).collect()
+    copy.buckets.iter().map(|(prefix, bucket)| (*prefix, bucket.digest)).collect_tree()
 }
 
 fn bucket_file(page: &Id, prefix: Prefix) -> String {

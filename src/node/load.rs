@@ -23,7 +23,7 @@ use crate::{
     id::Id,
     limits::IMAGE_NAMES_MIN,
     store::StoreError,
-    util::mutex::lock,
+    util::{collect::CollectTree as _, mutex::lock},
 };
 
 /// Pages whose logs are not read yet. Callers can wait for them.
@@ -36,7 +36,7 @@ pub struct Loading {
 impl Loading {
     /// Starts with the pages whose logs are to be read.
     pub fn of(pages: impl Iterator<Item = Id>) -> Loading {
-        Loading { unread: Mutex::new(pages.collect()), read: Condvar::new() }
+        Loading { unread: Mutex::new(pages.collect_tree()), read: Condvar::new() }
     }
 
     /// Whether the log of this page is not read yet.

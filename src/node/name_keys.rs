@@ -35,7 +35,7 @@ use crate::{
         roster_rows,
     },
     store::files,
-    util::mutex::lock,
+    util::{collect::CollectTree as _, mutex::lock},
 };
 
 /// The only participant of one page. The secret never leaves this type, so it cannot sign for another page (P4).
@@ -300,7 +300,10 @@ impl Node {
             let scope = |is_lan| if is_lan == 0 { Scope::Public } else { Scope::Lan };
             let followed = followed.into_iter().map(|(name, is_lan)| (name, scope(is_lan)));
             let secret = SecretKey::from_seed(&seed);
-            Some((page, Arc::new(NameKey { page, name, secret, followed: followed.collect() })))
+            Some((
+                page,
+                Arc::new(NameKey { page, name, secret, followed: followed.collect_tree() }),
+            ))
         };
         rows.into_iter().map(key).collect::<Option<Keys>>().ok_or_else(damaged)
     }

@@ -20,7 +20,7 @@ use crate::{
     limits::{CHECKPOINT_BYTES_MAX, CHECKPOINT_GROWTH_BYTES, CHECKPOINT_RENEWED_LEAVES_MAX},
     page::{Founding, bundle, genesis::Genesis, name::Name},
     store::{Cursor, Mark, Record, StoreError},
-    util::{mutex::lock, sort::Order as _},
+    util::{collect::CollectTree as _, mutex::lock, sort::Order as _},
 };
 
 /// Why a page cannot be read from its log.
@@ -297,7 +297,7 @@ impl Node {
     /// The bytes of the log of each page that is held.
     pub(crate) fn log_sizes(&self) -> BTreeMap<Id, u64> {
         let ids: Vec<Id> = self.state().held().map(|(id, _)| *id).collect();
-        ids.into_iter().filter_map(|id| Some((id, self.store.bytes(&id)?))).collect()
+        ids.into_iter().filter_map(|id| Some((id, self.store.bytes(&id)?))).collect_tree()
     }
 
     /// Renews the checkpoints of the logs that have grown enough since they had these sizes, and notes their new sizes. The

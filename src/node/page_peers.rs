@@ -10,6 +10,7 @@ use crate::{
     key::PublicKey,
     limits::*,
     time::{Tick, Timestamp},
+    util::collect::CollectTree as _,
 };
 
 /// The connected peers that hold a page.
@@ -47,7 +48,7 @@ impl PagePeers {
         if is_first {
             self.connected_since = Timestamp(now.unix);
         }
-        self.nodes = nodes.iter().copied().collect();
+        self.nodes = nodes.iter().copied().collect_tree();
     }
 
     /// Whether any peer of the page was connected since the start.
@@ -68,7 +69,7 @@ impl PagePeers {
         let since = self.connected_since.max(Timestamp(now.unix) - ONLINE_SIGNAL_LIFE);
         let nodes = self.nodes.iter().chain(attestations.online_since(since.0));
         let is_settled = self.settles_at().is_some_and(|at| at <= Tick(now.ticks));
-        Online { nodes: nodes.map(PublicKey::raw).collect(), is_settled }
+        Online { nodes: nodes.map(PublicKey::raw).collect_tree(), is_settled }
     }
 
     /// Returns whether a node that stalls is to show now that it is online. The pauses grow.

@@ -14,6 +14,7 @@ use crate::{
         icann,
         name::{Name, Owner},
     },
+    util::collect::CollectTree as _,
 };
 
 impl Node {
@@ -115,8 +116,8 @@ fn meta(page: &Governance) -> PageMeta {
 
 /// Whether a view equals the ratified state of a page, at every name.
 pub fn shows(shown: &PageView, page: &Governance) -> bool {
-    let soft: BTreeSet<&Owner> = page.soft_owners().collect();
-    let soft_wires: BTreeSet<&[u8]> = soft.iter().map(|owner| owner.wire()).collect();
+    let soft: BTreeSet<&Owner> = page.soft_owners().collect_tree();
+    let soft_wires: BTreeSet<&[u8]> = soft.iter().map(|owner| owner.wire()).collect_tree();
     let sealed = page.page().encoded().filter(|entry| !soft_wires.contains(entry.owner));
     let ratified = soft.iter().map(|owner| {
         let (sets, cap) = served(page, owner);

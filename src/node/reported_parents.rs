@@ -15,7 +15,7 @@ use crate::{
     page::{Page, codec},
     store::files,
     sync::parent_report::ParentReport,
-    util::mutex::lock,
+    util::{collect::CollectTree as _, mutex::lock},
 };
 
 /// The report for each page, once the file is read. The node's state may be locked before.
@@ -87,7 +87,7 @@ impl Node {
         let load = || {
             let bytes = self.store.load(files::PARENTS);
             let rows: Vec<(Id, Reported)> = codec::decode(&bytes, bytes.len()).unwrap_or_default();
-            rows.into_iter().collect()
+            rows.into_iter().collect_tree()
         };
         action(lock(&self.reported_parents.0).get_or_insert_with(load))
     }

@@ -38,7 +38,7 @@ use crate::{
     id::{Id, Kind},
     page::bundle,
     store::{Cursor, Record},
-    util::plural::joined,
+    util::{collect::CollectTree as _, plural::joined},
 };
 
 /// Result of resolving a fork.
@@ -113,7 +113,7 @@ fn read(node: &Node, id: &Id) -> Result<Vec<Record>, Failure> {
 fn held_seals(log: &[Record], window: &Window) -> BTreeMap<u64, Id> {
     let logged = log.iter().filter_map(seal_of).map(|record| record.seal);
     let shown = window.seals.iter().map(|(seal, _)| seal.clone());
-    logged.chain(shown).map(|seal| (seal.height, seal.id())).collect()
+    logged.chain(shown).map(|seal| (seal.height, seal.id())).collect_tree()
 }
 
 /// Finds the seal that `digits` name among the known ones of forked heights, and whether it is
@@ -131,8 +131,8 @@ fn find_seal(
         .flat_map(|earlier| [earlier.seal, earlier.against].map(|seal| (earlier.height, seal)));
     let others = evidence.chain(left.filter(|(_, seal)| *seal != Id::ZERO));
     let others: BTreeSet<(u64, Id)> =
-        others.filter(|(height, seal)| held.get(height) != Some(seal)).collect();
-    let heights: BTreeSet<u64> = others.iter().map(|(height, _)| *height).collect();
+        others.filter(|(height, seal)| held.get(height) != Some(seal)).collect_tree();
+    let heights: BTreeSet<u64> = others.iter().map(|(height, _)| *height).collect_tree();
     let stood = forks.decisions().map(|earlier| earlier.stood).max().unwrap_or(0);
     let decision = |height: u64, seal: Id, against: Id| {
         let stands = if against == Id::ZERO { 0 } else { page.page().height() };

@@ -24,7 +24,7 @@ use crate::{
     limits::*,
     page::{genesis::Genesis, name::Name},
     store::{PetitionBox, StoreError},
-    util::{mutex::lock, sort::Order as _},
+    util::{collect::CollectTree as _, mutex::lock, sort::Order as _},
 };
 
 pub(crate) mod choice;
@@ -73,7 +73,7 @@ impl Node {
             let other = if parents.contains(id) { Kept::Way } else { Kept::Asked };
             (*id, self.light_reason(&state, id).unwrap_or(other))
         });
-        state.held().map(reason).chain(light).collect()
+        state.held().map(reason).chain(light).collect_tree()
     }
 
     /// Why a light copy or an unfinished download is kept, apart from the pages below it.
@@ -191,7 +191,7 @@ impl Node {
         }
         let now = self.milliseconds();
         let mut rows = self.retention_rows(&self.state(), sought);
-        let here = rows.iter().filter(|row| !row.stays).map(|row| row.page).collect();
+        let here = rows.iter().filter(|row| !row.stays).map(|row| row.page).collect_tree();
         {
             let mut known = self.last_queried();
             known.note(queried, &here, now);

@@ -16,6 +16,7 @@ use crate::{
     id::Id,
     limits::{CLOCK_STEP, SEAL_CLOCK_GAP_MAX, SEAL_CLOCK_SAVED_EVERY},
     page::codec::{self, CodecRefusal},
+    util::collect::CollectTree as _,
 };
 
 const GAP_MAX: i64 = SEAL_CLOCK_GAP_MAX.as_secs() as i64;
@@ -71,7 +72,7 @@ impl SealClock {
             wall: stored.wall,
             ticks,
             lag: stored.confirmed.first().copied().map(lag),
-            page_lags: stored.pages.iter().map(|(page, time)| (*page, lag(*time))).collect(),
+            page_lags: stored.pages.iter().map(|(page, time)| (*page, lag(*time))).collect_tree(),
             saved: stored.wall,
             ..SealClock::default()
         };

@@ -23,6 +23,7 @@ use crate::{
         Page,
         name::{Name, Owner, to_ascii},
     },
+    util::collect::CollectTree as _,
 };
 
 impl Node {
@@ -176,7 +177,7 @@ fn matching(state: &State, selector: &PageSelector) -> Vec<Governance> {
     let named = name.iter().flat_map(|name| state.directory.named(name));
     let range = Id::with_hex_prefix(selector).filter(|_| is_prefix(selector));
     let prefixed = range.into_iter().flat_map(|range| state.pages.range(range)).map(|(id, _)| id);
-    let ids: BTreeSet<&Id> = named.chain(prefixed).collect();
+    let ids: BTreeSet<&Id> = named.chain(prefixed).collect_tree();
     ids.into_iter().filter_map(|id| state.page(id)).cloned().collect()
 }
 

@@ -17,7 +17,7 @@ use crate::{
     id::Id,
     key::PublicKey,
     page::Page,
-    util::{mutex::lock, sort::Order as _},
+    util::{collect::CollectTree as _, mutex::lock, sort::Order as _},
 };
 
 mod decisions;
@@ -123,7 +123,7 @@ impl Node {
     /// The pages that are stored only to be compared with the pages that they would replace.
     pub(crate) fn unchosen_successors(&self) -> BTreeSet<Id> {
         let endorsed = self.endorsed_successors().into_values().flatten();
-        endorsed.filter(|id| self.is_unused(id)).collect()
+        endorsed.filter(|id| self.is_unused(id)).collect_tree()
     }
 
     /// Any participant can make this node fetch a page by endorsing it, so such a page must not say who a person is.

@@ -3,7 +3,10 @@
 use std::{collections::BTreeSet, sync::Mutex};
 
 use super::State;
-use crate::{id::Id, util::mutex::lock};
+use crate::{
+    id::Id,
+    util::{collect::CollectTree as _, mutex::lock},
+};
 
 /// The pages for the next pass of one task. Lock nothing else while this is locked.
 ///
@@ -22,7 +25,7 @@ impl Watchlist {
     /// The task adds each page again that it has to see even without a change.
     pub fn take(&self, state: &State) -> BTreeSet<Id> {
         let added = lock(&self.0).replace(BTreeSet::new());
-        added.unwrap_or_else(|| state.held().map(|(id, _)| *id).collect())
+        added.unwrap_or_else(|| state.held().map(|(id, _)| *id).collect_tree())
     }
 }
 

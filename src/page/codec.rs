@@ -43,8 +43,12 @@ pub enum CodecRefusal {
 /// # Panics
 /// Never for the types of this crate: all of them encode into memory.
 pub fn encode<T: Serialize + ?Sized>(value: &T) -> Vec<u8> {
+    // rmp_serde compiles this serializer for the elements of every list anyway. `to_vec` would add a second serializer.
+    let mut serializer = rmp_serde::Serializer::new(Vec::new());
+
     // Only a failing writer or a type without a known length can fail, and neither occurs.
-    rmp_serde::to_vec(value).expect("plain data encodes into memory")
+    value.serialize(&mut serializer).expect("plain data encodes into memory");
+    serializer.into_inner()
 }
 
 /// Decodes exactly one value from exactly these bytes.

@@ -15,6 +15,7 @@ use crate::{
     node::Progress,
     sync::Input,
     time::Tick,
+    util::collect::CollectTree as _,
 };
 
 /// The candidates, each with the tick at which it expires.
@@ -31,7 +32,7 @@ impl Candidates {
     }
 
     pub(super) fn pages(&self) -> BTreeSet<Id> {
-        self.0.keys().copied().collect()
+        self.0.keys().copied().collect_tree()
     }
 }
 

@@ -22,6 +22,7 @@ use crate::{
     node::petitions::hosts::hosts,
     runtime::spawn_blocking,
     sync::{Replica, message::Request},
+    util::collect::CollectTree as _,
 };
 
 /// Nodes that may have a content, with their beacons.
@@ -86,7 +87,7 @@ impl Shared {
         for held in pages.iter().take(HOLDERS_SOURCES) {
             let id = held.page().id();
             let beacons = Replica::beacons(&*self.node, &id).into_iter();
-            let mut beacons: BTreeMap<_, _> = beacons.map(|one| (one.key(), one)).collect();
+            let mut beacons: BTreeMap<_, _> = beacons.map(|one| (one.key(), one)).collect_tree();
             holders.extend(hosts(held).into_iter().map(|key| (key, beacons.remove(&key))));
             let following = reports.iter().flatten().filter(|report| report.pages.contains(&id));
             sources.extend(following.take(HOLDERS_SOURCES).map(|report| (report.key, id)));

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use tokio::sync::watch;
 
-use crate::{id::Id, limits::*, page::name::Name, time::Tick};
+use crate::{id::Id, limits::*, page::name::Name, time::Tick, util::collect::CollectTree as _};
 
 /// All searches, running and failed.
 #[derive(Debug, Default)]
@@ -158,7 +158,11 @@ impl MissingPages {
 
     /// The pages with a running search.
     pub fn searching(&self) -> BTreeSet<Id> {
-        self.pages.iter().filter(|(_, search)| search.is_running).map(|(page, _)| *page).collect()
+        self.pages
+            .iter()
+            .filter(|(_, search)| search.is_running)
+            .map(|(page, _)| *page)
+            .collect_tree()
     }
 
     /// Ends searches that took too long, and returns their pages.

@@ -24,6 +24,7 @@ use crate::{
     runtime::spawn_blocking,
     sync::{Input, SyncEngine},
     time::Tick,
+    util::collect::CollectTree as _,
 };
 
 impl Peers {
@@ -105,7 +106,7 @@ impl Shared {
         let Some(network) = self.network() else { return };
         let peers = network.peers().into_iter();
         let relayed: BTreeMap<PublicKey, PublicKey> =
-            peers.filter_map(|look| Some((look.key, network.relay_of(&look.key)?))).collect();
+            peers.filter_map(|look| Some((look.key, network.relay_of(&look.key)?))).collect_tree();
         upgrades.retries.retain(|key, _| relayed.contains_key(key));
         if relayed.is_empty() {
             return;
@@ -128,7 +129,7 @@ impl Shared {
                 self.queue.run(move |engine| engine.note_relay(&relay));
             }
             let beacon = report(key).and_then(|report| report.beacon.clone());
-            let mut addresses: BTreeSet<SocketAddr> = own.iter().copied().collect();
+            let mut addresses: BTreeSet<SocketAddr> = own.iter().copied().collect_tree();
             addresses.extend(report(relay).and_then(|report| report.seen_as));
             addresses.extend(addresses_in(beacon.as_ref()));
             addresses.extend(lock(&self.sightings).of(key).unwrap_or_default());

@@ -25,6 +25,7 @@ use crate::{
     page::name::Name,
     sync::{Beside, Known, PeerReport, Postponed, Progress},
     time::Timestamp,
+    util::collect::CollectTree as _,
 };
 
 impl Peers {
@@ -64,7 +65,7 @@ impl Peers {
             let met = engine.book().nodes().filter(|(_, known)| known.met > 0);
             met.map(|(key, known)| (*key, Timestamp(known.met))).collect::<Vec<_>>()
         });
-        let mut met: BTreeMap<PublicKey, Timestamp> = begun.into_iter().flatten().collect();
+        let mut met: BTreeMap<PublicKey, Timestamp> = begun.into_iter().flatten().collect_tree();
         for (key, ended) in lock(&self.shared.partings).all() {
             let last = met.entry(key).or_default();
             *last = ended.max(*last);
@@ -189,7 +190,7 @@ impl Peers {
         });
         let looked = looked.into_iter().flatten();
         let unheard = self.unheard();
-        looked.map(|(page, progress)| (page, alongside(&progress, &unheard))).collect()
+        looked.map(|(page, progress)| (page, alongside(&progress, &unheard))).collect_tree()
     }
 
     /// Whether a connected node keeps a page in sync with this node.
@@ -211,7 +212,7 @@ impl Peers {
     fn unheard(&self) -> BTreeSet<PublicKey> {
         let silent =
             self.shared.connected_peers().into_iter().filter(|look| look.silent >= NETWORK_SILENT);
-        silent.map(|look| look.key).collect()
+        silent.map(|look| look.key).collect_tree()
     }
 
     fn peer(&self, look: &PeerLook, report: Option<&PeerReport>) -> Peer {

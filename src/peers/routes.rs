@@ -3,7 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::Peers;
-use crate::{api::report::connections::Route, key::PublicKey, network::Network};
+use crate::{
+    api::report::connections::Route, key::PublicKey, network::Network,
+    util::collect::CollectTree as _,
+};
 
 /// Participants that are reported for one node (choice: a node may host a page for thousands).
 const PARTICIPANTS_MAX: usize = 16;
@@ -34,7 +37,7 @@ impl Peers {
     /// For each node, the participants of stored pages who named it (S2) or list it (G6).
     fn participants_of(&self, nodes: &[PublicKey]) -> BTreeMap<PublicKey, BTreeSet<PublicKey>> {
         let mut found: BTreeMap<PublicKey, BTreeSet<PublicKey>> =
-            nodes.iter().map(|node| (*node, BTreeSet::new())).collect();
+            nodes.iter().map(|node| (*node, BTreeSet::new())).collect_tree();
         for page in self.shared.node.pages_without_unchosen_successors() {
             // Everybody has the keys of a demonstration.
             if page.page().is_demonstration()

@@ -17,6 +17,7 @@ use crate::{
     runtime::spawn_blocking,
     sync::{Input, Want},
     time::Tick,
+    util::collect::CollectTree as _,
 };
 
 /// The state of the task that fetches subpages.
@@ -65,7 +66,7 @@ impl Shared {
         let refused: BTreeSet<Id> = {
             let mut refused = lock(&self.subpages.refused);
             refused.retain(|_, retry_at| *retry_at > clock::tick());
-            refused.keys().copied().collect()
+            refused.keys().copied().collect_tree()
         };
         let links = self.node.links_of_hosted_pages();
         self.handed.load().link_hosts().set_links(links.iter().map(|link| link.page), moment());
@@ -75,7 +76,7 @@ impl Shared {
             return self.subpages.due.notify_one();
         };
         let wanted: BTreeMap<Id, Want> =
-            sources.into_iter().filter_map(|(page, why, _)| Some((page, why?))).collect();
+            sources.into_iter().filter_map(|(page, why, _)| Some((page, why?))).collect_tree();
         let queried = self.missing().searching();
         for (&page, why) in &wanted {
             let is_needed = queried.contains(&page) || missing.iter().any(|link| link.page == page);

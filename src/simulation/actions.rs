@@ -23,6 +23,7 @@ use crate::{
     node::Node,
     page::{entry::RecordSet, name::Owner},
     sync::{Input, Want},
+    util::collect::CollectTree as _,
 };
 
 /// How long a participant waits before trying again, in ms.
@@ -131,7 +132,7 @@ impl World<'_> {
             }
             Deed::Withhold { node, from } => {
                 let these = from.iter().flat_map(|plan| self.planned(plan));
-                let these: BTreeSet<_> = these.map(|n| self.members[n].key).collect();
+                let these: BTreeSet<_> = these.map(|n| self.members[n].key).collect_tree();
                 let kept = if from.is_empty() { KeptFrom::All } else { KeptFrom::These(these) };
                 self.keeps(node, Some(&kept));
                 Ok(())

@@ -16,6 +16,7 @@ use crate::{
     },
     page::name::Owner,
     sync::Replica,
+    util::collect::CollectTree as _,
 };
 
 /// The seals of honest nodes by page and height.
@@ -110,7 +111,7 @@ fn invariant_answers_are_the_state(node: &Node, page: &Governance) -> Result<(),
     let is_fresh = served.page(&id).is_none_or(|page| page.meta().fresh);
     // Names below a link belong to other pages.
     let fresh = with_page(&served, built(page), page).with_fresh(&id, is_fresh);
-    let owners: BTreeSet<&Owner> = page.soft_owners().take(8).collect();
+    let owners: BTreeSet<&Owner> = page.soft_owners().take(8).collect_tree();
     for owner in owners {
         let query = query(&[owner.wire(), name.wire()].concat());
         let (is, should) =
@@ -217,7 +218,7 @@ pub fn invariant_honest_nodes_converge(members: &[&Member]) -> Result<(), String
             }
             let open = |page: &Governance| -> BTreeSet<Id> {
                 let open = page.open_set().into_iter().filter(|it| it.as_operation().is_some());
-                open.map(Statement::id).filter(|id| page.proposal(id).is_some()).collect()
+                open.map(Statement::id).filter(|id| page.proposal(id).is_some()).collect_tree()
             };
             if let Some(operation) = open(held).symmetric_difference(&open(&page)).next() {
                 return Err(format!(

@@ -16,6 +16,7 @@ use crate::{
     },
     id::Id,
     key::RawKey,
+    util::collect::CollectTree as _,
 };
 
 mod machine;
@@ -140,13 +141,13 @@ impl World {
         let electorate = Electorate {
             page: Id::hash(&[&seed.to_be_bytes()]),
             height: 1,
-            power: (0..count).map(|n| (key(n), 1)).collect(),
+            power: (0..count).map(|n| (key(n), 1)).collect_tree(),
             total,
             quorum: quorum(7000, total),
             turns: (1..).zip((0..count).map(|n| Some(key(n)))).collect(),
         };
         let machines = (0..=count).map(|n| Machine::new(key(n), setting.rule, n < 2)).collect();
-        let on = setting.mailbox.then_some(count).into_iter().collect();
+        let on = setting.mailbox.then_some(count).into_iter().collect_tree();
         World { setting, seed, electorate, machines, on, seals: BTreeSet::new(), sealed_at: None }
     }
 
@@ -202,7 +203,7 @@ impl World {
             return;
         }
         let mut online =
-            Online { nodes: self.on.iter().copied().map(key).collect(), is_settled: false };
+            Online { nodes: self.on.iter().copied().map(key).collect_tree(), is_settled: false };
         self.talk(&honest, &liars, &online, now);
         online.is_settled = true;
         while now < end && !honest.iter().any(|n| self.machines[*n].has_seal) {
@@ -217,7 +218,7 @@ impl World {
         let mut has_news = true;
         while std::mem::take(&mut has_news) {
             let all: BTreeSet<Message> =
-                honest.iter().flat_map(|n| self.machines[*n].messages()).collect();
+                honest.iter().flat_map(|n| self.machines[*n].messages()).collect_tree();
             for &n in honest {
                 let lies = self.lies(liars, n);
                 let machine = &mut self.machines[n];

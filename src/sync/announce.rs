@@ -15,7 +15,13 @@ use super::{
     peer_manager::PeerManager,
     peer_state::Waiting,
 };
-use crate::{id::Id, key::PublicKey, limits::*, page::trie::Trie, util::sort::Order as _};
+use crate::{
+    id::Id,
+    key::PublicKey,
+    limits::*,
+    page::trie::Trie,
+    util::{collect::CollectTree as _, sort::Order as _},
+};
 
 /// Announces this node's new standing. Before, it had this seal and open set. `source` has the news already, so it gets
 /// only the standing.
@@ -107,7 +113,7 @@ fn new_ids(seal: Id, before: &Trie, local: &LocalPage) -> Vec<Id> {
 
     // A peer that requests a batch gets its operations as well.
     let batches = new.iter().filter_map(|id| local.governance.batch(id)?.as_batch());
-    let listed: BTreeSet<Id> = batches.flat_map(|batch| batch.operations.clone()).collect();
+    let listed: BTreeSet<Id> = batches.flat_map(|batch| batch.operations.clone()).collect_tree();
     new.retain(|id| !listed.contains(id));
 
     if new.len() > NEWS_IDS_MAX {

@@ -26,7 +26,7 @@ use crate::{
     key::PublicKey,
     limits::*,
     time::{Tick, millis},
-    util::sort::Order as _,
+    util::{collect::CollectTree as _, sort::Order as _},
 };
 
 pub use file::BookRefusal;
@@ -422,7 +422,7 @@ impl Book {
         now: Moment,
         is_wanted: impl Fn(Option<&PublicKey>, &SocketAddr) -> bool,
     ) -> Vec<Row> {
-        let linked: BTreeSet<PublicKey> = links.iter().filter_map(|link| link.key).collect();
+        let linked: BTreeSet<PublicKey> = links.iter().filter_map(|link| link.key).collect_tree();
         let mut rows = Vec::new();
         for (key, known) in self.nodes() {
             if !linked.contains(key)

@@ -29,6 +29,7 @@ use crate::{
     limits::*,
     page::entry::Rdata,
     time::Tick,
+    util::collect::CollectTree as _,
 };
 
 /// The catch-up of one page.
@@ -157,7 +158,7 @@ impl Batch {
         self.lacking = listed(&record.contents)
             .filter(|id| replica.stored(page, id).is_none())
             .map(|id| (*id, None))
-            .collect();
+            .collect_tree();
         self.received.clear();
         self.peers_without.clear();
 
@@ -282,7 +283,7 @@ impl CatchUp {
                 batch.is_asked = false;
                 batch.records = records;
                 let with_id = |item: Rdata| Some((statement_id(&item.0)?, item.0.into_vec()));
-                batch.attached = attached.into_iter().filter_map(with_id).collect();
+                batch.attached = attached.into_iter().filter_map(with_id).collect_tree();
             }
             Err(what) => {
                 self.batch = None;

@@ -34,7 +34,7 @@ use crate::{
         trie::Excerpt,
     },
     time::Timestamp,
-    util::sort::Order as _,
+    util::{collect::CollectTree as _, sort::Order as _},
 };
 
 /// The most seats in a response (choice: as many as the nodes whose last attestation is stored).
@@ -185,7 +185,7 @@ impl Report {
             let sealed = statement.as_ref().and_then(Statement::as_presence).cloned();
             (key, Member { power: seat.power, joined_by: seat.joined_by, sealed, newer: None })
         });
-        let mut members: BTreeMap<PublicKey, Member> = members.collect();
+        let mut members: BTreeMap<PublicKey, Member> = members.collect_tree();
 
         for bytes in response.presences.iter().take(SEATS_MAX) {
             let statement =
@@ -204,7 +204,7 @@ impl Report {
         let successors = response.successors.iter().filter(|it| it.0.len() <= GENESIS_BYTES_MAX);
         let successors = successors.filter_map(|bytes| Genesis::decode(&bytes.0).ok());
         let successors = successors.filter(|genesis| !genesis.raw().demonstration);
-        let successors = successors.map(|genesis| (genesis.id(), genesis)).collect();
+        let successors = successors.map(|genesis| (genesis.id(), genesis)).collect_tree();
 
         Some(Report {
             roll,
@@ -239,7 +239,7 @@ impl Report {
         }
 
         let presences = self.members.values().flat_map(Member::presences);
-        let nodes: BTreeSet<PublicKey> = presences.filter_map(Presence::node).collect();
+        let nodes: BTreeSet<PublicKey> = presences.filter_map(Presence::node).collect_tree();
         self.attested.retain(|node, _| nodes.contains(node));
 
         let mut endorsed = self.endorsed(page);
@@ -273,7 +273,7 @@ impl Report {
     /// The last signatures on the page, whose newest seal is `seal`.
     pub fn signatures(&self, seal: &LightSeal) -> Signatures {
         let sealed = Timestamp(seal.newest.time);
-        let signers: BTreeSet<PublicKey> = seal.signing_nodes().collect();
+        let signers: BTreeSet<PublicKey> = seal.signing_nodes().collect_tree();
         let last_signed = |node: &PublicKey| {
             let commit = Some(sealed).filter(|_| signers.contains(node));
             self.attested.get(node).copied().max(commit).unwrap_or_default()
@@ -307,7 +307,7 @@ impl Report {
         let shown: u64 = self.members.values().map(|member| u64::from(member.power)).sum();
         let members = self.members.iter().map(|(key, member)| (*key, member.power));
 
-        (shown == self.roll.total).then(|| members.collect())
+        (shown == self.roll.total).then(|| members.collect_tree())
     }
 
     /// The genesis of an endorsed page, if a peer has sent it.

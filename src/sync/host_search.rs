@@ -11,7 +11,12 @@ pub(super) use self::searches::HostSearches;
 use self::searches::Search;
 use super::{How, Pace, Replica, Want, engine::SyncEngine, message::Request, named_nodes::NamedBy};
 use crate::{
-    beacon::Beacon, id::Id, key::PublicKey, limits::*, time::Tick, util::sort::Order as _,
+    beacon::Beacon,
+    id::Id,
+    key::PublicKey,
+    limits::*,
+    time::Tick,
+    util::{collect::CollectTree as _, sort::Order as _},
 };
 
 impl SyncEngine {
@@ -201,7 +206,8 @@ impl SyncEngine {
         }
         hosts.order_by_key(|(_, since)| *since);
 
-        let parents: BTreeSet<Id> = self.pages.values().filter_map(|page| page.parent).collect();
+        let parents: BTreeSet<Id> =
+            self.pages.values().filter_map(|page| page.parent).collect_tree();
         let is_needed = |key: &PublicKey| {
             self.pages_of(key).any(|id| {
                 let is_named = self.manager.named.page_names(&id, key);

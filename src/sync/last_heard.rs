@@ -17,7 +17,7 @@ use crate::{
         entry::Rdata,
     },
     time::Timestamp,
-    util::sort::Order as _,
+    util::{collect::CollectTree as _, sort::Order as _},
 };
 
 /// The longest response: an attestation in its envelope for each node.
@@ -68,7 +68,7 @@ impl LastHeard {
     pub fn decode(bytes: &[u8]) -> Option<LastHeard> {
         let (since, stored): (Timestamp, Vec<Rdata>) = codec::decode(bytes, bytes.len()).ok()?;
         let nodes = stored.iter().filter_map(|one| Attestation::admit(&one.0).ok());
-        Some(LastHeard { since, nodes: nodes.map(|one| (one.node().raw(), one)).collect() })
+        Some(LastHeard { since, nodes: nodes.map(|one| (one.node().raw(), one)).collect_tree() })
     }
 
     /// Since when this node has listened for the nodes of the page.

@@ -20,6 +20,7 @@ use crate::{
     page::{codec, entry::Rdata},
     time::{Tick, Timestamp},
     util::{
+        collect::CollectTree as _,
         rate_limiter::{Rate, RateLimiter},
         sort::Order as _,
     },
@@ -195,7 +196,7 @@ impl LinkHosts {
         let links = rows
             .into_iter()
             .map(|(page, known)| (page, LinkedPage { known, ..LinkedPage::default() }));
-        LinkHosts { links: links.collect(), ..LinkHosts::default() }
+        LinkHosts { links: links.collect_tree(), ..LinkHosts::default() }
     }
 
     /// The bytes to store, if the remembered nodes have changed since the last call.
@@ -211,7 +212,7 @@ impl LinkHosts {
 
     /// Replaces the pages that hosted pages link to. The most important pages come first.
     pub fn set_links(&mut self, pages: impl Iterator<Item = Id>, now: Moment) {
-        let pages: BTreeSet<Id> = pages.take(LINKS_REMEMBERED_MAX).collect();
+        let pages: BTreeSet<Id> = pages.take(LINKS_REMEMBERED_MAX).collect_tree();
         for (_, link) in self.links.extract_if(.., |page, _| !pages.contains(page)) {
             self.is_changed |= !link.known.hosts.is_empty();
         }
@@ -332,7 +333,7 @@ impl LinkHosts {
         let Some(LinkedPage { known, .. }) = self.links.get(page) else { return Vec::new() };
 
         let connected = self.claimants(page).map(|beacon| (beacon.key().raw(), beacon.bytes()));
-        let connected: BTreeMap<RawKey, &[u8]> = connected.collect();
+        let connected: BTreeMap<RawKey, &[u8]> = connected.collect_tree();
         let absent = known.hosts.iter().filter(|host| !connected.contains_key(&host.key));
         let absent = absent.map(|host| (host.key, &host.beacon.0[..]));
 

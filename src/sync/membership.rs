@@ -17,7 +17,7 @@ use crate::{
         entry::Rdata,
         name::Name,
     },
-    util::{rate_limiter::Rate, sort::Order as _},
+    util::{collect::CollectTree as _, rate_limiter::Rate, sort::Order as _},
 };
 
 /// A question about at most [`MEMBERSHIP_KEYS_MAX`] keys.
@@ -92,7 +92,7 @@ impl Question {
         let of_page = |page: &'p Page| {
             let marks = page.roster().iter().map(|(key, _)| mark(&self.salt, key));
             let places = marks.filter_map(|mark| self.marks.iter().position(|one| *one == mark));
-            let places: BTreeSet<usize> = places.collect();
+            let places: BTreeSet<usize> = places.collect_tree();
             places.into_iter().zip(iter::repeat(page))
         };
         let found = compared.flat_map(of_page).take(MEMBERSHIPS_MAX);

@@ -10,7 +10,7 @@ use std::{
 
 use crate::{
     beacon::Beacon, governance::node_power::Seating, id::Id, key::PublicKey,
-    limits::NAMED_REMEMBERED_MAX,
+    limits::NAMED_REMEMBERED_MAX, util::collect::CollectTree as _,
 };
 
 /// Who names a node.
@@ -116,8 +116,8 @@ impl NamedNodes {
     pub fn set_beacons(&self, page: Id, beacons: &[Beacon]) {
         let mut names = self.write();
         let page = names.pages.entry(page).or_default();
-        page.keys = beacons.iter().map(Beacon::key).collect();
-        page.ips = beacons.iter().flat_map(Beacon::addresses).map(SocketAddr::ip).collect();
+        page.keys = beacons.iter().map(Beacon::key).collect_tree();
+        page.ips = beacons.iter().flat_map(Beacon::addresses).map(SocketAddr::ip).collect_tree();
     }
 
     /// Forgets the nodes of a page.

@@ -21,7 +21,10 @@ use crate::{
     key::PublicKey,
     limits::*,
     time::{Tick, millis},
-    util::rate_limiter::{Rate, RateLimiter},
+    util::{
+        collect::CollectTree as _,
+        rate_limiter::{Rate, RateLimiter},
+    },
 };
 
 /// The bytes of notices that one peer may send.
@@ -354,7 +357,7 @@ impl PeerManager {
             .into_iter()
             .filter(|(_, since)| self.now.tick().since(*since) >= NETWORK_SILENT);
         let failed = self.peers.iter().filter(|(_, one)| one.silent_of_late(self.now.tick()) > 0);
-        owing.map(|(key, _)| key).chain(failed.map(|(key, _)| *key)).collect()
+        owing.map(|(key, _)| key).chain(failed.map(|(key, _)| *key)).collect_tree()
     }
 
     /// Requests whose timeout the driver has not reported.

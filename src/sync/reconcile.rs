@@ -27,6 +27,7 @@ use crate::{
         trie_codec,
     },
     time::Tick,
+    util::collect::CollectTree as _,
 };
 
 /// The comparisons of one page's open set that are under way, by peer.
@@ -287,7 +288,7 @@ pub fn open_set(
     let statements = page.open_set().into_iter().map(Statement::id);
     let attested = field.statements().keys().copied();
     let forks = forks.open().map(|record| record.seal.id());
-    let ids: BTreeSet<Id> = statements.chain(attested).chain(forks).chain(held).collect();
+    let ids: BTreeSet<Id> = statements.chain(attested).chain(forks).chain(held).collect_tree();
     Trie::from_pairs(ids.into_iter().map(|id| (id, Box::default())))
 }
 

@@ -24,7 +24,7 @@ use crate::{
     key::PublicKey,
     limits::*,
     page::{Page, entry::Rdata},
-    util::sort::Order as _,
+    util::{collect::CollectTree as _, sort::Order as _},
 };
 
 /// The request for the seals above the newest one of a page. It names the largest open batches.
@@ -34,7 +34,7 @@ pub fn request(open: &Governance) -> SealsRequest {
         let operations = batch.as_batch()?.operations.len();
         (operations > 1).then(|| (operations, batch.id()))
     });
-    let sizes: BTreeSet<(usize, Id)> = sizes.collect();
+    let sizes: BTreeSet<(usize, Id)> = sizes.collect_tree();
     let mut batches = vec![page.seal()];
     batches.extend((page.roster().len() > SEATS_LISTED_MAX).then_some(Id::ZERO));
     batches.extend(sizes.iter().rev().map(|(_, id)| id));

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::{id::Id, time::Tick};
+use crate::{id::Id, time::Tick, util::collect::CollectTree as _};
 
 /// At most one time for each page.
 #[derive(Default)]
@@ -31,7 +31,7 @@ impl Timers {
 
     /// The pages whose time has come, in the order of their ids.
     pub fn due(&self, now: Tick) -> BTreeSet<Id> {
-        self.by_time.iter().take_while(|(at, _)| *at <= now).map(|(_, page)| *page).collect()
+        self.by_time.iter().take_while(|(at, _)| *at <= now).map(|(_, page)| *page).collect_tree()
     }
 }
 

@@ -20,7 +20,12 @@ use super::{
     peer_manager::{Peer, PeerManager},
 };
 use crate::{
-    beacon::scope::is_global, id::Id, key::PublicKey, limits::*, time::Tick, util::sort::Order as _,
+    beacon::scope::is_global,
+    id::Id,
+    key::PublicKey,
+    limits::*,
+    time::Tick,
+    util::{collect::CollectTree as _, sort::Order as _},
 };
 
 /// Why a peer is disconnected for a new peer.
@@ -197,7 +202,8 @@ impl SyncEngine {
     /// Whether helpers are missing, and a node at this address could be one.
     fn needs_helper_at(&self, address: &SocketAddr) -> bool {
         let called = self.connecting.keys().filter(|at| is_global(at.ip())).map(Group::of);
-        let networks: BTreeSet<Group> = self.manager.helpers().into_keys().chain(called).collect();
+        let networks: BTreeSet<Group> =
+            self.manager.helpers().into_keys().chain(called).collect_tree();
         is_global(address.ip())
             && networks.len() < HELPERS_KEPT
             && !networks.contains(&Group::of(address))
@@ -290,7 +296,7 @@ impl SyncEngine {
     /// The strangers that stay without news: the few sources of a page, recommended peers and helpers.
     fn needed(&self) -> BTreeSet<PublicKey> {
         let needed = self.few_sources().chain(self.recommended()).copied();
-        needed.chain(self.manager.helpers().into_values()).collect()
+        needed.chain(self.manager.helpers().into_values()).collect_tree()
     }
 
     /// The peers of the pages that have few.

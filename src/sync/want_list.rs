@@ -13,7 +13,10 @@ use super::{
     peer_manager::{Charge, PeerManager},
     seals::operations_of,
 };
-use crate::{id::Id, key::PublicKey, limits::*, page::entry::Rdata, time::Tick};
+use crate::{
+    id::Id, key::PublicKey, limits::*, page::entry::Rdata, time::Tick,
+    util::collect::CollectTree as _,
+};
 
 /// The statements that one page lacks, and the peers that have them.
 #[derive(Default)]
@@ -72,7 +75,7 @@ impl WantList {
     /// Peers whose share of the list is used up.
     pub fn full(&self) -> BTreeSet<PublicKey> {
         let shares = self.shares.iter().filter(|(_, count)| **count >= DUE_PER_PEER_MAX);
-        shares.map(|(peer, _)| *peer).collect()
+        shares.map(|(peer, _)| *peer).collect_tree()
     }
 
     /// Frees a slot for one more statement of a peer, if its share allows one. In a full list the peer with the
@@ -298,7 +301,7 @@ impl WantList {
     ) -> Vec<(Id, Vec<u8>)> {
         let is_answer = items.is_some();
         let received = read_statements(peer, asked, items.unwrap_or_default(), manager);
-        let ids: BTreeSet<Id> = received.iter().map(|(id, _)| *id).collect();
+        let ids: BTreeSet<Id> = received.iter().map(|(id, _)| *id).collect_tree();
 
         // The rest of a truncated response is requested again. An empty response denies all statements.
         let is_denied = is_answer && ids.is_empty();
@@ -376,7 +379,7 @@ fn read_statements(
         .filter(|(id, _)| was_named(id))
         .filter_map(|(_, bytes)| operations_of(bytes))
         .flatten()
-        .collect();
+        .collect_tree();
 
     let was_requested = |id: &Id| was_named(id) || in_batches.contains(id);
     if let Some((id, _)) = received.iter().find(|(id, _)| !was_requested(id)) {

@@ -25,7 +25,10 @@ use crate::{
     limits::NODE_LOST_AFTER,
     page::{name::Name, outside_use::OutsideUse},
     time::Timestamp,
-    util::plural::{agree, counted},
+    util::{
+        collect::CollectTree as _,
+        plural::{agree, counted},
+    },
 };
 
 /// The records of one name, and the characters of one record, in a short card (choice: a large entry must not hide the next).
@@ -290,7 +293,7 @@ impl CardWriter<'_> {
 /// The records that only the old page has, with `-`, and then the records that only the successor has, with `+`.
 pub(crate) fn changed_records(difference: &RecordDifference) -> Vec<String> {
     let [old, new] = [&difference.old, &difference.new].map(|sets| -> BTreeSet<String> {
-        record_texts(&difference.owner, sets).into_iter().map(|(_, text)| text).collect()
+        record_texts(&difference.owner, sets).into_iter().map(|(_, text)| text).collect_tree()
     });
 
     let removed = old.difference(&new).map(|text| format!("- {text}"));

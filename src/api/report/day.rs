@@ -4,6 +4,8 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
+use crate::util::collect::CollectTree as _;
+
 /// The counts of one hour. Hours in which the daemon did not run have no report.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct HourReport {
@@ -48,7 +50,7 @@ impl HourReport {
         };
         HourReport {
             start: self.start,
-            sources: later.sources.iter().map(since).collect(),
+            sources: later.sources.iter().map(since).collect_tree(),
             latencies: std::array::from_fn(latency),
             received_bytes: later.received_bytes.saturating_sub(self.received_bytes),
             sent_bytes: later.sent_bytes.saturating_sub(self.sent_bytes),

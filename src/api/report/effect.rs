@@ -16,7 +16,7 @@ use crate::{
         name::Owner,
         record::RecordType,
     },
-    util::sort::Order as _,
+    util::{collect::CollectTree as _, sort::Order as _},
 };
 
 /// The changes that an operation or a batch has made to a page.
@@ -77,7 +77,7 @@ pub(crate) fn types(changed: &ChangedEntry) -> Vec<RecordType> {
     let ChangedEntry { before, after, .. } = changed;
     let gone = before.iter().filter(|set| !after.contains(set));
     let new = after.iter().filter(|set| !before.contains(set));
-    let types: BTreeSet<RecordType> = gone.chain(new).map(|set| set.rtype).collect();
+    let types: BTreeSet<RecordType> = gone.chain(new).map(|set| set.rtype).collect_tree();
     types.into_iter().collect()
 }
 
@@ -106,7 +106,7 @@ fn undo_set(
         return None;
     }
     let stays = |rdata: &&Rdata| before.contains(rdata) || !after.rdata.contains(rdata);
-    let mut rdata: BTreeSet<Rdata> = now.rdata.iter().filter(stays).cloned().collect();
+    let mut rdata: BTreeSet<Rdata> = now.rdata.iter().filter(stays).cloned().collect_tree();
     rdata.extend(before.iter().filter(removed).cloned());
     now.rdata = rdata.into_iter().collect();
     // The change left other records of this type, which were removed later.

@@ -25,7 +25,10 @@ use crate::{
     id::Id,
     key::PublicKey,
     text::plain_text::one_line,
-    util::plural::{agree, counted, joined},
+    util::{
+        collect::CollectTree as _,
+        plural::{agree, counted, joined},
+    },
 };
 
 /// Show the history of a page, newest first.
@@ -88,7 +91,8 @@ impl History {
 
 /// The keys that the sentences about these events name.
 fn mentioned(events: &[Row], reviews: &Reviews) -> BTreeSet<String> {
-    let mut keys: BTreeSet<&PublicKey> = events.iter().flat_map(|event| &event.author).collect();
+    let mut keys: BTreeSet<&PublicKey> =
+        events.iter().flat_map(|event| &event.author).collect_tree();
     for seal in events.iter().flat_map(|event| &event.seal) {
         keys.extend(&seal.voted_twice);
         if let Some((_, held)) = &seal.contradicts {
@@ -96,7 +100,7 @@ fn mentioned(events: &[Row], reviews: &Reviews) -> BTreeSet<String> {
         }
     }
     let keys = keys.into_iter().map(PublicKey::to_string);
-    keys.chain(reviews.people().map(str::to_owned)).collect()
+    keys.chain(reviews.people().map(str::to_owned)).collect_tree()
 }
 
 /// Renders a part of a history as sentences, or with `--details` as rows of one table.

@@ -9,11 +9,17 @@ use std::{
 use crate::{
     id::{Id, Kind},
     key::PublicKey,
-    node::log::{repair::Repair, replay::REPAIR, rewrite::height_of},
-    node::{anchors, name_keys},
+    node::{
+        anchors,
+        log::{repair::Repair, replay::REPAIR, rewrite::height_of},
+        name_keys,
+    },
     page::bundle,
-    store::files::{ANCHORS, NAME_KEYS},
-    store::{Cursor, Store},
+    store::{
+        Cursor, Store,
+        files::{ANCHORS, NAME_KEYS},
+    },
+    util::collect::CollectTree as _,
 };
 
 /// Returns how many of the first bytes of the open log to save, and what is wrong with the page. `node` is this node's key.
@@ -57,7 +63,7 @@ pub(super) fn missing(store: &Store, node: Option<PublicKey>) -> Vec<String> {
         |page: &Id| node.is_some_and(|node| matches!(store.vote(page, &node.raw()), Ok(Some(_))));
     let trusted = anchors::read(&store.load(ANCHORS)).unwrap_or_default().into_values();
     let claimed = name_keys::pages_in(&store.load_secret(NAME_KEYS).unwrap_or_default());
-    let own: BTreeSet<Id> = trusted.filter(has_sealed).chain(claimed).collect();
+    let own: BTreeSet<Id> = trusted.filter(has_sealed).chain(claimed).collect_tree();
     let gone = own
         .iter()
         .filter(|page| store.log_path(page).parent().is_some_and(|folder| !folder.exists()));

@@ -22,6 +22,7 @@ use crate::{
     key::{PublicKey, SecretKey},
     page::name::Name,
     text::bare,
+    util::collect::CollectTree as _,
 };
 
 /// Checks for the end of the founding after the last friend is admitted. The founder proposes it a moment later (choice: 5 s).
@@ -77,7 +78,7 @@ impl Client {
         }
 
         let mut synced: BTreeSet<Id> =
-            found.iter().filter(|it| it.is_from_here).map(|it| it.page).collect();
+            found.iter().filter(|it| it.is_from_here).map(|it| it.page).collect_tree();
         synced.retain(|page| self.wait_for_sync(*page));
 
         // The sync may have brought the presence of another machine.

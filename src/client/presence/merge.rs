@@ -16,7 +16,8 @@ use crate::{
     governance::{machines::MachineList, presence::Presence},
     id::Id,
     key::{PublicKey, RawKey},
-    page::name::Name,
+    page::{codec, name::Name},
+    util::collect::CollectTree as _,
 };
 
 /// The most presences that are remembered (choice: people are in a few clubs).
@@ -93,7 +94,7 @@ impl Client {
     /// The pages in which the user had lent a seat when this machine last looked.
     pub(super) fn pages_with_lent_seat(&self) -> BTreeSet<Id> {
         let rows = self.known_presences().into_iter();
-        rows.filter(|row| row.presence.is_seat_lent()).map(|row| row.page).collect()
+        rows.filter(|row| row.presence.is_seat_lent()).map(|row| row.page).collect_tree()
     }
 
     /// The newest presence with all changes of this machine that can be signed now.
@@ -142,13 +143,13 @@ impl Client {
         }
         rows.insert(0, Row { page: draft.page, node: draft.node, presence });
         rows.truncate(ROWS_MAX);
-        rmp_serde::to_vec(&rows).ok()
+        Some(codec::encode(&rows))
     }
 
     /// The rows of the file, newest first. A damaged file has none.
     fn known_presences(&self) -> Vec<Row> {
         let bytes = self.read_user_file(UserFile::Presences);
-        let mut rows: Vec<Row> = rmp_serde::from_slice(&bytes).unwrap_or_default();
+        let mut rows: Vec<Row> = codec::reader::from_slice(&bytes).unwrap_or_default();
         rows.retain(|row| row.presence.check().is_ok());
         rows
     }
@@ -156,7 +157,7 @@ impl Client {
 
 /// Whether the bytes are a whole file.
 pub(crate) fn is_intact(bytes: &[u8]) -> bool {
-    rmp_serde::from_slice::<Vec<Row>>(bytes).is_ok()
+    codec::reader::from_slice::<Vec<Row>>(bytes).is_ok()
 }
 
 /// Merges the known presence into the newest. A participant that has joined again starts afresh.

@@ -19,6 +19,7 @@ use crate::{
     hooks::Features,
     page::{name::Name, rdata, record::RecordType},
     text::change::full_name,
+    util::collect::CollectTree as _,
 };
 
 /// Records of one name that the table lists (choice: a name's own view has all of them).
@@ -124,7 +125,7 @@ fn proposed_names(console: &mut Console<'_>, page: &OpenPage) -> BTreeSet<String
         .proposals
         .into_iter()
         .filter(|one| one.changes_records() && one.state == ProposalState::Open);
-    open.filter_map(|one| one.name).collect()
+    open.filter_map(|one| one.name).collect_tree()
 }
 
 /// A full name, with the page's part dimmed. A name in another script also has its readable form.

@@ -26,7 +26,7 @@ use crate::{
     key::{PublicKey, RawKey},
     limits::{ABSENCE_LONG_AFTER, ABSENT_REMOVED_MAX, BASIS_POINTS, NODE_LOST_AFTER},
     time::Timestamp,
-    util::sort::Order as _,
+    util::{collect::CollectTree as _, sort::Order as _},
 };
 
 /// A member who is away, or whose seat does not sign.
@@ -109,7 +109,7 @@ impl Absences {
         };
 
         let members = page.page().roster().iter();
-        Absences(members.filter_map(|(key, _)| Some((*key, absence(key)?))).collect())
+        Absences(members.filter_map(|(key, _)| Some((*key, absence(key)?))).collect_tree())
     }
 
     pub fn is_empty(&self) -> bool {
@@ -159,7 +159,7 @@ impl Absences {
         let seatless = self.0.iter().filter(|(_, absence)| {
             absence.is_seat_out && (absence.is_away || !absence.is_seat_lent)
         });
-        let mut missed: BTreeSet<PublicKey> = seatless.map(|(key, _)| *key).collect();
+        let mut missed: BTreeSet<PublicKey> = seatless.map(|(key, _)| *key).collect_tree();
 
         // While the page has its votes, half of a lender's vote may abstain.
         let least_cast = if has_votes { BASIS_POINTS / 2 } else { BASIS_POINTS };
@@ -169,7 +169,7 @@ impl Absences {
 
     /// How many lenders who are away have to return, so that a successor without `left_out` can seal. Loans do not carry over.
     fn lenders_to_return(&self, page: &Governance, left_out: &[PublicKey]) -> usize {
-        let left_out: BTreeSet<&PublicKey> = left_out.iter().collect();
+        let left_out: BTreeSet<&PublicKey> = left_out.iter().collect_tree();
         let mut total = 0;
         let mut lenders: Vec<u64> = Vec::new();
         for (key, power) in page.page().roster().iter().filter(|(key, _)| !left_out.contains(key)) {
@@ -215,12 +215,13 @@ impl Absences {
         }
 
         // A lender whose vote is cast is needed only if the proposal lacks ballots.
-        let needed: BTreeSet<PublicKey> =
-            if (best.approvers as usize) < voters_needed(parameters, members) {
-                self.0.keys().copied().filter(|key| choice(key).is_none()).collect()
-            } else {
-                self.uncast(page, &|key| choice(key).is_some(), BASIS_POINTS).into_iter().collect()
-            };
+        let needed: BTreeSet<PublicKey> = if (best.approvers as usize)
+            < voters_needed(parameters, members)
+        {
+            self.0.keys().copied().filter(|key| choice(key).is_none()).collect_tree()
+        } else {
+            self.uncast(page, &|key| choice(key).is_some(), BASIS_POINTS).into_iter().collect_tree()
+        };
 
         let (with_absent, _) = page.count_choices(&|key| {
             choice(key).or_else(|| needed.contains(key).then_some(Choice::Approve))
@@ -375,7 +376,7 @@ fn removal(page: &Governance, mut members: Vec<PublicKey>) -> LockStep {
             && !page.has_failed_parent(proposal);
         is_alive.then_some(*key)
     };
-    let proposed: BTreeSet<RawKey> = page.proposals().filter_map(removed).collect();
+    let proposed: BTreeSet<RawKey> = page.proposals().filter_map(removed).collect_tree();
 
     members.retain(|key| !proposed.contains(&key.raw()));
     members.truncate(ABSENT_REMOVED_MAX);

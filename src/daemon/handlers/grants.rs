@@ -21,7 +21,7 @@ use crate::{
     limits::{FOLLOW_TTL_SECONDS, NAME_SEAL_INTERVAL_SECONDS},
     node::{Node, predecessors::CHAIN_MAX},
     page::{Page, entry::RecordSets, name::Owner, origin_version, record::RecordType},
-    util::sort::Order as _,
+    util::{collect::CollectTree as _, sort::Order as _},
 };
 
 /// Implemented by [`Features`].
@@ -309,7 +309,7 @@ pub(crate) fn entries_with(
     page: &Governance,
     rtype: RecordType,
 ) -> impl Iterator<Item = (Owner, RecordSets)> {
-    let soft: BTreeSet<Owner> = page.soft_owners().cloned().collect();
+    let soft: BTreeSet<Owner> = page.soft_owners().cloned().collect_tree();
     let has_type = move |sets: &RecordSets| sets.as_slice().iter().any(|set| set.rtype == rtype);
     let ratified: Vec<(Owner, RecordSets)> = (soft.iter())
         .map(|owner| (owner.clone(), page.ratified(owner).0))

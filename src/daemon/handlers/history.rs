@@ -18,7 +18,7 @@ use crate::{
     node::{Node, log::versions::Versions, sentence},
     store::Cursor,
     text::{change::diff, people::People},
-    util::plural::texts,
+    util::{collect::CollectTree as _, plural::texts},
 };
 
 /// The history of a page, newest first.
@@ -69,7 +69,7 @@ pub fn part(node: &Node, page: &Governance, of: &HistoryOf) -> Result<Rows, Fail
     }
     let rows = rows_from(node, &id, from, of.count.clamp(1, CONTROL_PART_BYTES / EVENT_BYTES))?;
     let versions = of.diff.then(|| {
-        let ids: BTreeSet<Id> = rows.iter().flat_map(|(row, _)| operations_in(row)).collect();
+        let ids: BTreeSet<Id> = rows.iter().flat_map(|(row, _)| operations_in(row)).collect_tree();
         Versions::of(node, page.page(), &Vec::from_iter(ids))
     });
     let versions = versions.transpose()?;

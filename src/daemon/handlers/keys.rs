@@ -10,6 +10,7 @@ use crate::{
     key::{PublicKey, RawKey},
     limits::PEOPLE_TOLD_MAX,
     node::{Node, directory::chosen_names, petitions::inbox},
+    util::collect::CollectTree as _,
 };
 
 /// The largest number of matches (choice: two already show that the prefix is too short).
@@ -54,7 +55,8 @@ pub fn names(node: &Node) -> Vec<(String, String)> {
 pub fn names_on(node: &Node, page: &Governance) -> Vec<(String, String)> {
     let named = node.named_participants(page).into_iter();
     let named = named.map(|(key, name)| (key.to_string(), name));
-    let names: BTreeSet<(String, String)> = named.chain(newcomers::names(node, page)).collect();
+    let names: BTreeSet<(String, String)> =
+        named.chain(newcomers::names(node, page)).collect_tree();
     with_former(names, former_names(node, page))
 }
 

@@ -17,6 +17,7 @@ use crate::{
     key::{PublicKey, RawKey},
     limits::REVIEW_PEOPLE_MAX,
     time::Timestamp,
+    util::collect::CollectTree as _,
 };
 
 /// The pages, and the participants of each, that are listed (choice: a few screens).
@@ -60,8 +61,8 @@ fn next_seal(api: Api<'_>, page: &Governance, seats: &Seats<'_>) -> NextSeal {
     let progress = api.node.seal_progress(&page.page().id());
     let (sealed, is_possible) = (Timestamp(page.page().head().time), seats.are_enough());
     let mut nodes: BTreeSet<RawKey> = match progress.as_ref().map(|progress| &progress.awaited) {
-        Some(Awaited::Votes(nodes)) => nodes.iter().copied().collect(),
-        Some(Awaited::Proposal { node, .. }) => node.iter().copied().collect(),
+        Some(Awaited::Votes(nodes)) => nodes.iter().copied().collect_tree(),
+        Some(Awaited::Proposal { node, .. }) => node.iter().copied().collect_tree(),
         None => BTreeSet::new(),
     };
     nodes.remove(&api.node.key().raw());

@@ -14,7 +14,7 @@ use crate::{
     node::{Node, petitions::inbox},
     page::name::Owner,
     time::Timestamp,
-    util::sort::Order as _,
+    util::{collect::CollectTree as _, sort::Order as _},
 };
 
 /// The related requests that are named with a request (choice: a line).
@@ -62,7 +62,7 @@ fn together(mut requests: Vec<Petition>) -> Vec<Petition> {
             let other = all.iter().find(|at| requests[**at].author != requests[all[0]].author);
             (name, all.iter().take(RELATED_MAX + 1).chain(other).copied().collect())
         })
-        .collect();
+        .collect_tree();
     for (name, all) in &by_name {
         let above = std::iter::successors(name.parent(), Owner::parent).filter(|it| !it.is_apex());
         for top in above.chain([name.clone()]).filter(|top| by_name.contains_key(top)) {

@@ -14,6 +14,7 @@ use crate::{
     limits::PEOPLE_TOLD_MAX,
     node::{Node, log::rewrite::seal_of, petitions::inbox},
     store::Cursor,
+    util::collect::CollectTree as _,
 };
 
 /// The newest changes of the roster in which names are looked for, and the ballots of each (choice: a newcomer has a
@@ -26,7 +27,7 @@ pub(super) fn names(
     node: &Node,
     page: &Governance,
 ) -> impl Iterator<Item = (String, String)> + use<> {
-    let mut names: BTreeMap<RawKey, String> = of_admitted(node, page).into_iter().collect();
+    let mut names: BTreeMap<RawKey, String> = of_admitted(node, page).into_iter().collect_tree();
     for proposal in page.proposals_on(&Register::Roster) {
         if let Some(RosterChange::Add(new)) = proposal.roster_change() {
             let (author, id) = (proposal.statement().author(), proposal.statement().id());

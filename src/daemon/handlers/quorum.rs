@@ -27,6 +27,7 @@ use crate::{
     store::Cursor,
     sync::last_heard::LastHeard,
     time::Timestamp,
+    util::collect::CollectTree as _,
 };
 
 /// How long after its last connection a node still counts as there (choice: a restart, or a laptop that is carried to
@@ -143,12 +144,12 @@ impl Attendance<'_> {
             }
         }
 
-        let nodes: BTreeSet<PublicKey> = page.speakers().map(|speaker| speaker.node).collect();
+        let nodes: BTreeSet<PublicKey> = page.speakers().map(|speaker| speaker.node).collect_tree();
         let lost = nodes.into_iter().filter_map(|node| {
             let named_at = || named.get(&node.raw()).copied().unwrap_or_default();
             Some((node, self.silence(page, &node, &named_at)?))
         });
-        lost.collect()
+        lost.collect_tree()
     }
 
     /// Since when this node has kept track of the nodes of a page. `None` until it has listened for them.

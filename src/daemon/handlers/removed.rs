@@ -16,6 +16,7 @@ use crate::{
     limits::{REMOVALS_SOUGHT_MAX, SUPERSEDED_TOLD},
     node::Node,
     store::Cursor,
+    util::collect::CollectTree as _,
 };
 
 /// The newest operation that removed this key from a page in the last days. `now` is in seconds since 1970.
@@ -25,7 +26,7 @@ pub fn of(node: &Node, page: &Governance, key: &PublicKey, now: u64) -> Option<R
     }
     let begin = now.saturating_sub(SUPERSEDED_TOLD.as_secs());
     let seals = page.known_seals().filter(|head| head.time >= begin);
-    let times: BTreeMap<u64, u64> = seals.map(|head| (head.height, head.time)).collect();
+    let times: BTreeMap<u64, u64> = seals.map(|head| (head.height, head.time)).collect_tree();
     let sealed = page.closed().filter_map(|(id, ended)| match ended.outcome {
         Outcome::Sealed(height) => Some((*times.get(&height)?, *id)),
         _ => None,

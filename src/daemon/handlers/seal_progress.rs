@@ -13,6 +13,7 @@ use crate::{
     },
     key::RawKey,
     time::Timestamp,
+    util::collect::CollectTree as _,
 };
 
 /// Participants that are listed by name (choice: one line).
@@ -75,7 +76,7 @@ impl SealStatus<'_> {
 
 /// One participant for each of these nodes. None if no seat votes through any of them.
 fn owners(page: &Governance, nodes: &[RawKey]) -> Option<Alternatives> {
-    let mut nodes: BTreeSet<RawKey> = nodes.iter().copied().collect();
+    let mut nodes: BTreeSet<RawKey> = nodes.iter().copied().collect_tree();
     let speakers = page.speakers_owners_first().filter(|speaker| nodes.remove(&speaker.node.raw()));
     let mut first: Vec<_> = speakers.map(|speaker| speaker.participant).collect();
     let more = if first.len() > NAMED_MAX + 1 { first.split_off(NAMED_MAX).len() } else { 0 };

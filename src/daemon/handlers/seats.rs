@@ -27,7 +27,7 @@ use crate::{
     },
     key::PublicKey,
     limits::BASIS_POINTS,
-    util::sort::Order as _,
+    util::{collect::CollectTree as _, sort::Order as _},
 };
 
 /// Up to this number of members, every seal needs every member by default, so a powerful node is no news.
@@ -45,7 +45,7 @@ pub(super) fn handle(api: Api<'_>, request: SeatRequest) -> Result<SeatAnswer, F
         }
         SeatRequest::Departure { page, members, lends_to } => {
             let page = api.select(&page)?;
-            let members = members.into_iter().collect();
+            let members = members.into_iter().collect_tree();
             SeatAnswer::Departure(departure::remaining(api, &page, members, lends_to.as_deref()))
         }
         SeatRequest::Vanished { page } => {

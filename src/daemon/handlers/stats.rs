@@ -14,6 +14,7 @@ use crate::{
     node::Node,
     os::process,
     peers::{Peers, content::Counts},
+    util::collect::CollectTree as _,
 };
 
 /// Collects all counters.
@@ -24,7 +25,7 @@ pub fn stats(node: &Node, running: &DaemonHandle) -> Stats {
         day.iter().map(|hour| HourStats { start: hour.start, queries: hour.queries() }).collect();
     let of_day = |word: &str| day.iter().map(|hour| hour.responses(&[word])).sum::<u64>();
     let day_sources =
-        counted.sources.iter().map(|(word, _)| ((*word).to_owned(), of_day(word))).collect();
+        counted.sources.iter().map(|(word, _)| ((*word).to_owned(), of_day(word))).collect_tree();
     let (now, started) = (node.now(), node.started().0);
     Stats {
         version: env!("CARGO_PKG_VERSION").to_owned(),
@@ -63,11 +64,11 @@ fn content(node: &Node, peers: Option<&Peers>) -> ContentStats {
 
 fn queries(counted: &Counted) -> Queries {
     let named = |list: &[(&'static str, u64)]| {
-        list.iter().map(|(word, count)| ((*word).to_owned(), *count)).collect()
+        list.iter().map(|(word, count)| ((*word).to_owned(), *count)).collect_tree()
     };
     Queries {
         transports: named(&counted.transports),
-        rcodes: counted.rcodes.iter().cloned().collect(),
+        rcodes: counted.rcodes.iter().cloned().collect_tree(),
         sources: named(&counted.sources),
         truncated: counted.truncated,
         silent: counted.silent,

@@ -22,7 +22,7 @@ use crate::{
     page::Page,
     sync::last_heard::LastHeard,
     time::Timestamp,
-    util::sort::Order as _,
+    util::{collect::CollectTree as _, sort::Order as _},
 };
 
 /// The items of each list on a card, and in a full comparison (choice: a screen, and a file that a person can search).
@@ -179,15 +179,15 @@ fn members_among(page: &Governance, keys: &[PublicKey]) -> Vec<PublicKey> {
 /// The participants who endorse a page, or whose seats name a node that was not silent for a week.
 fn heard_members(api: Api<'_>, old: &Governance) -> BTreeSet<PublicKey> {
     let attendance = Attendance::of(api);
-    let speakers: BTreeSet<PublicKey> = old.speakers().map(|speaker| speaker.node).collect();
+    let speakers: BTreeSet<PublicKey> = old.speakers().map(|speaker| speaker.node).collect_tree();
     let heard_nodes: BTreeSet<&PublicKey> =
-        speakers.iter().filter(|node| attendance.lost_for(old, node).is_none()).collect();
+        speakers.iter().filter(|node| attendance.lost_for(old, node).is_none()).collect_tree();
 
     let is_heard = |key: &&PublicKey| {
         old.endorsed_by(key).is_some()
             || old.speaker(key).is_some_and(|it| heard_nodes.contains(&it.node))
     };
-    old.page().roster().iter().map(|(key, _)| key).filter(is_heard).copied().collect()
+    old.page().roster().iter().map(|(key, _)| key).filter(is_heard).copied().collect_tree()
 }
 
 /// False for a lender whose seat is on another person's node, because a loan is signed for one page.

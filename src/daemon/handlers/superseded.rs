@@ -20,6 +20,7 @@ use crate::{
     node::Node,
     store::Cursor,
     time::Timestamp,
+    util::collect::CollectTree as _,
 };
 
 /// The operations of an author that were superseded in the last days, or are about to be. `now` is
@@ -54,9 +55,9 @@ fn ended<'a>(
         .known_seals()
         .filter(|head| Timestamp(head.time) >= begin)
         .map(|head| (head.height, head.time))
-        .collect();
+        .collect_tree();
     let superseded: Vec<_> = recent(page.closed(), author, times).collect();
-    let rivals = superseded.iter().map(|(_, by, _)| *by).collect();
+    let rivals = superseded.iter().map(|(_, by, _)| *by).collect_tree();
     let choices = last_choices(node, &page.page().id(), author, &rivals);
     superseded.into_iter().filter_map(move |(id, by, sealed)| {
         let statement = operations::read_statement(node, &id)?;
@@ -156,7 +157,7 @@ pub(super) fn last_choices(
     let listed = oldest_first.iter().flat_map(|(on, (_, choice))| {
         batches.get(on).into_iter().flatten().chain([on]).map(|id| (*id, *choice))
     });
-    listed.filter(|(id, _)| operations.contains(id)).collect()
+    listed.filter(|(id, _)| operations.contains(id)).collect_tree()
 }
 
 /// Whether the bytes of a statement contain this key.

@@ -22,7 +22,7 @@ use crate::{
         POWER_UNITS,
     },
     time::Timestamp,
-    util::sort::Order as _,
+    util::{collect::CollectTree as _, sort::Order as _},
 };
 
 /// The pages that are searched (choice: a person is in a few clubs).
@@ -133,7 +133,7 @@ impl<'p> PageFlows<'p> {
         // A presence is admitted only if its delegates are members, or are no keys at all.
         let loans = lenders.iter().filter_map(|lender| self.page.loan_of(lender));
         let delegates: BTreeSet<RawKey> =
-            loans.flat_map(|loan| &loan.away).map(|(delegate, _)| *delegate).collect();
+            loans.flat_map(|loan| &loan.away).map(|(delegate, _)| *delegate).collect_tree();
         let roster = self.page.page().roster();
         let departed = delegates
             .into_iter()

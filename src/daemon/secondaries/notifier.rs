@@ -27,7 +27,7 @@ use crate::{
     },
     page::name::Name,
     random,
-    util::mutex::lock,
+    util::{collect::CollectTree as _, mutex::lock},
 };
 
 /// Sends NOTIFY, and tracks the state of each secondary.
@@ -146,7 +146,7 @@ impl Notifier {
         let mirrors = self.states()?.into_iter().map(Mirror::from).collect();
         let counted = self.transfers.seen().counted();
         let named = |list: Vec<(&'static str, u64)>| {
-            list.into_iter().map(|(word, count)| (word.to_owned(), count)).collect()
+            list.into_iter().map(|(word, count)| (word.to_owned(), count)).collect_tree()
         };
         Some(MirrorStats {
             mirrors,

@@ -6,7 +6,10 @@
 use std::{collections::BTreeMap, time::Duration};
 
 use super::topic::Topic;
-use crate::{beacon::Short, id::Id, key::PublicKey, limits::*, sync::Moment, time::Tick};
+use crate::{
+    beacon::Short, id::Id, key::PublicKey, limits::*, sync::Moment, time::Tick,
+    util::collect::CollectTree as _,
+};
 
 /// The facts on which an [`Agenda`] decides.
 #[derive(Clone, Debug, Default)]
@@ -180,7 +183,7 @@ impl Agenda {
     fn finds(&mut self, now: Moment, facts: &Facts, capacity: usize) -> Vec<Task> {
         let lacking = facts.pages.iter().filter(|page| page.lacks_peers);
         let mut wanted: BTreeMap<Sought, &[PublicKey]> =
-            lacking.map(|page| (Sought::Page(page.page), &page.nodes[..])).collect();
+            lacking.map(|page| (Sought::Page(page.page), &page.nodes[..])).collect_tree();
         if facts.lacks_peers {
             wanted.insert(Sought::Peers, &[]);
         }

@@ -10,6 +10,7 @@ use crate::{
     dns::{Special, answer::ExtendedError, icann, query_name::QueryName},
     page::{name::Name, record::RecordType},
     time::Timestamp,
+    util::collect::CollectTree as _,
 };
 
 mod absence;
@@ -59,7 +60,7 @@ impl Validation {
         let domains: BTreeMap<Box<[u8]>, Trust> = all
             .into_iter()
             .map(|(zone, digests)| (zone.wire().into(), Trust::Anchor(digests)))
-            .collect();
+            .collect_tree();
         Ok(Validation { domains: Arc::new(domains), clock })
     }
 

@@ -24,6 +24,7 @@ use crate::{
     limits::{MIRROR_REFUSED_TOLD, NOTIFY_CALM, NOTIFY_SILENCE, NOTIFY_UNSIGNED_TAKEN},
     page::name::Name,
     time::{Tick, Timestamp},
+    util::collect::CollectTree as _,
 };
 
 /// A point in time on both clocks.
@@ -155,7 +156,7 @@ impl Secondaries {
     pub fn new(secondaries: impl IntoIterator<Item = SocketAddr>) -> Secondaries {
         let secondaries =
             secondaries.into_iter().map(|secondary| (secondary, Secondary::default()));
-        Secondaries { notifier: Notifier::default(), secondaries: secondaries.collect() }
+        Secondaries { notifier: Notifier::default(), secondaries: secondaries.collect_tree() }
     }
 
     /// Notifies the secondaries of a page's new seal.

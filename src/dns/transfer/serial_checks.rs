@@ -29,6 +29,7 @@ use crate::{
     },
     page::{name::Name, record::RecordType},
     time::Tick,
+    util::collect::CollectTree as _,
 };
 
 #[cfg(test)]
@@ -73,7 +74,7 @@ pub(crate) enum Finding {
 impl SerialChecks {
     /// Sets the secondaries. Each may raise a serial again.
     pub(crate) fn set_secondaries(&mut self, secondaries: &[SocketAddr]) {
-        self.secondaries = secondaries.iter().copied().collect();
+        self.secondaries = secondaries.iter().copied().collect_tree();
         self.checks.retain(|(_, address), _| secondaries.contains(address));
         self.checks.values_mut().for_each(|check| check.has_raised = false);
     }

@@ -30,7 +30,7 @@ use crate::{
     limits::*,
     page::{codec, entry::Rdata},
     time::Timestamp,
-    util::{quota::Source, retries::Pauses},
+    util::{collect::CollectTree as _, quota::Source, retries::Pauses},
 };
 
 mod handover;
@@ -197,7 +197,7 @@ impl Agents {
         }
         self.hand_on(&mut round);
         self.visit_relays(&mut round);
-        let asked: BTreeSet<PublicKey> = round.errands.iter().map(|it| it.host.key).collect();
+        let asked: BTreeSet<PublicKey> = round.errands.iter().map(|it| it.host.key).collect_tree();
         asked.iter().for_each(|host| self.retries.asked(host, PAUSES, now));
         round.errands
     }

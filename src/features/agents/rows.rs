@@ -14,7 +14,7 @@ use super::{
 use crate::{
     id::Id,
     key::{PublicKey, RawKey},
-    page::entry::Rdata,
+    page::{codec, entry::Rdata},
     time::Timestamp,
     util::quota::Source,
 };
@@ -108,11 +108,11 @@ pub(super) fn id_of(agent: &PublicKey) -> Id {
 /// Encodes a row for this node's disk.
 pub(super) fn encode<T: Serialize>(row: &T) -> Vec<u8> {
     // Plain data encodes into memory.
-    rmp_serde::to_vec(row).unwrap_or_default()
+    codec::encode(row)
 }
 
 pub(super) fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, String> {
-    rmp_serde::from_slice(bytes).map_err(|error| error.to_string())
+    codec::reader::from_slice(bytes).map_err(|error| error.to_string())
 }
 
 /// The card of an agent of another node.

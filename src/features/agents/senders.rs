@@ -13,6 +13,7 @@ use crate::{
     id::Id,
     key::{PublicKey, RawKey, SecretKey},
     time::Timestamp,
+    util::collect::CollectTree as _,
 };
 
 impl Agents {
@@ -57,7 +58,7 @@ impl Agents {
         }
         let of_jobs = self.jobs.values().map(|job| job.from);
         let senders: BTreeSet<RawKey> =
-            self.inbox.values().map(|row| row.from).chain(of_jobs).collect();
+            self.inbox.values().map(|row| row.from).chain(of_jobs).collect_tree();
         let unused = self.homes.keys().filter(|id| !senders.contains(&RawKey(*id.as_bytes())));
         for id in unused.copied().collect::<Vec<Id>>() {
             self.homes.remove(&id);

@@ -20,6 +20,7 @@ use crate::{
     key::{PublicKey, RawKey, SecretKey, Signature},
     page::name::Name,
     time::Timestamp,
+    util::collect::CollectTree as _,
 };
 
 #[cfg(any(test, feature = "fuzzing"))]
@@ -157,7 +158,7 @@ pub(crate) type PagesOf<'a> = &'a dyn Fn(&PublicKey) -> Vec<Id>;
 
 impl Register {
     pub fn decode(bytes: &[u8]) -> Register {
-        Register(bytes.chunks(ROW_BYTES).filter_map(read_row).collect())
+        Register(bytes.chunks(ROW_BYTES).filter_map(read_row).collect_tree())
     }
 
     pub fn encode(&self) -> Vec<u8> {

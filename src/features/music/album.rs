@@ -14,7 +14,7 @@ use crate::{
         rdata::{Album, TagsRecord, Track},
         record::RecordType,
     },
-    util::sort::Order as _,
+    util::{collect::CollectTree as _, sort::Order as _},
 };
 
 /// The key that names the first entry of an album that has several entries.
@@ -62,7 +62,7 @@ pub(super) fn read<'e, 's>(
     let mut long: BTreeMap<[String; 3], Vec<(u32, ListedAlbum)>> = BTreeMap::new();
     for (owner, sets, tracks) in entries {
         let tracks: BTreeMap<Id, &Track> =
-            tracks.iter().map(|track| (track.content, track)).collect();
+            tracks.iter().map(|track| (track.content, track)).collect_tree();
         let find = |content: &Id| tracks.get(content).copied().or_else(|| elsewhere(content));
         let mut reader = Reader::new(sets);
         let first = reader.first_entry();

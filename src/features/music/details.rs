@@ -5,7 +5,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use data_encoding::HEXLOWER;
 
 use super::limits::MUSIC_TAG_VALUES_MAX;
-use crate::{id::Id, page::rdata::TagsRecord, util::folding::fold};
+use crate::{
+    id::Id,
+    page::rdata::TagsRecord,
+    util::{collect::CollectTree as _, folding::fold},
+};
 
 /// The artist of an album by several artists, in the spelling of MusicBrainz.
 pub(crate) const VARIOUS_ARTISTS: &str = "Various Artists";
@@ -124,7 +128,7 @@ impl Details {
             }
             (!values.is_empty()).then(|| (key.to_owned(), values))
         };
-        tags.into_iter().filter_map(cut).collect()
+        tags.into_iter().filter_map(cut).collect_tree()
     }
 
     /// The details as they are read from their record.

@@ -17,6 +17,7 @@ use crate::{
         rdata::{Album, Track},
         record::RecordType,
     },
+    util::collect::CollectTree as _,
 };
 
 /// The records at each name of a page.
@@ -41,8 +42,8 @@ pub(crate) fn albums(entries: &Entries) -> Vec<ListedAlbum> {
         let [record] = records[..] else { continue };
         let Some(album) = Album::from_rdata(record) else { continue };
         let mut tracks = album::tracks(sets);
-        let recorded: BTreeSet<Id> = tracks.iter().map(|track| track.content).collect();
-        let listed: BTreeSet<Id> = album.tracks.into_iter().collect();
+        let recorded: BTreeSet<Id> = tracks.iter().map(|track| track.content).collect_tree();
+        let listed: BTreeSet<Id> = album.tracks.into_iter().collect_tree();
         if listed.is_subset(&recorded) {
             tracks.retain(|track| is_audio(&track.media_type) && !listed.contains(&track.content));
             unlisted.insert(owner, tracks);
@@ -89,7 +90,7 @@ pub(crate) fn write(
 
 /// The files of an entry that are not audio, and that neither its ALBUM record nor the `new` album's cover names.
 fn extra_pictures(sets: &[RecordSet], new: &ListedAlbum) -> Vec<Track> {
-    let mut named: BTreeSet<Id> = new.cover.iter().map(|cover| cover.content).collect();
+    let mut named: BTreeSet<Id> = new.cover.iter().map(|cover| cover.content).collect_tree();
     for old in data(sets, RecordType::ALBUM).filter_map(Album::from_rdata) {
         named.extend(old.cover);
         named.extend(old.tracks);

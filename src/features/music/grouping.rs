@@ -10,7 +10,10 @@ use super::{
     details::{self, Details, Place, VARIOUS_ARTISTS},
     discs,
 };
-use crate::{page::rdata::Track, util::folding::fold};
+use crate::{
+    page::rdata::Track,
+    util::{collect::CollectTree as _, folding::fold},
+};
 
 /// A file in the folder of an album.
 #[derive(Clone, Debug)]
@@ -86,7 +89,7 @@ fn split(files: Vec<File>, key: &dyn Fn(&File) -> String) -> Vec<Vec<File>> {
 /// or else the only album.
 fn by_album_artist(files: Vec<File>) -> Vec<Vec<File>> {
     let named = files.iter().map(|file| fold(&file.details.album_artist));
-    let named: BTreeSet<String> = named.filter(|name| !name.is_empty()).collect();
+    let named: BTreeSet<String> = named.filter(|name| !name.is_empty()).collect_tree();
     if named.len() < 2 {
         return vec![files];
     }
@@ -166,12 +169,12 @@ fn commonest<'t>(texts: impl Iterator<Item = &'t str>) -> &'t str {
 /// The artist of an album without an album artist: the artist who leads every track, alone or with guests.
 fn shared_artist<'t>(tracks: &[(&'t Track, &'t Details)]) -> &'t str {
     let named = || tracks.iter().filter(|(track, _)| !track.artist.is_empty());
-    let whole: BTreeSet<String> = named().map(|(track, _)| fold(&track.artist)).collect();
+    let whole: BTreeSet<String> = named().map(|(track, _)| fold(&track.artist)).collect_tree();
     if whole.len() < 2 {
         return commonest(named().map(|(track, _)| track.artist.as_str()));
     }
-    let leads: BTreeSet<&str> = named().map(|(track, tags)| lead(track, tags)).collect();
-    let is_one = leads.iter().map(|name| fold(name)).collect::<BTreeSet<_>>().len() == 1;
+    let leads: BTreeSet<&str> = named().map(|(track, tags)| lead(track, tags)).collect_tree();
+    let is_one = leads.iter().map(|name| fold(name)).collect_tree::<BTreeSet<_>>().len() == 1;
     match leads.into_iter().max_by_key(|name| Reverse(*name)) {
         Some(lead) if is_one && !tracks.iter().any(|(_, tags)| tags.is_compilation) => lead,
         _ => VARIOUS_ARTISTS,

@@ -25,6 +25,7 @@ use crate::{
     page::{entry::Rdata, rdata::Track},
     peers::{Peers, content::Progress as Fetching},
     store::content::Pin,
+    util::collect::CollectTree as _,
 };
 use import::Importing;
 
@@ -290,7 +291,7 @@ pub(crate) fn problems(api: Api<'_>) -> Vec<Problem> {
 fn lost_files(node: &Node, mut lost: BTreeSet<Id>) -> Option<MusicProblem> {
     lost.first()?;
     let listed: BTreeSet<Id> =
-        node.shelf().all().iter().map(|listed| listed.track.content).collect();
+        node.shelf().all().iter().map(|listed| listed.track.content).collect_tree();
     lost.retain(|content| listed.contains(content));
     Some(MusicProblem::FilesLost { count: lost.len(), first: *lost.first()? })
 }

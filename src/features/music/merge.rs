@@ -15,7 +15,7 @@ use super::{
     discs,
     grouping::{self, File, Summary, title_key},
 };
-use crate::id::Id;
+use crate::{id::Id, util::collect::CollectTree as _};
 
 /// An album that files were added to.
 #[derive(Debug, Default)]
@@ -126,7 +126,9 @@ impl Page {
         let others = self.strays.iter().filter(|other| **other != at);
         let others = others.map(|other| &self.albums[*other].album);
         match album.title.is_empty() && !album.items.is_empty() {
-            true => others.flat_map(|other| &other.items).map(|item| item.track.content).collect(),
+            true => {
+                others.flat_map(|other| &other.items).map(|item| item.track.content).collect_tree()
+            }
             false => BTreeSet::new(),
         }
     }
@@ -134,7 +136,7 @@ impl Page {
     /// Dissolves the other albums that consist of these files, and gives their entries to the album `into`. Returns the
     /// contents of their tracks.
     fn absorb(&mut self, into: usize, others: &[usize], files: &[File]) -> BTreeSet<Id> {
-        let contents: BTreeSet<Id> = files.iter().map(|file| file.track.content).collect();
+        let contents: BTreeSet<Id> = files.iter().map(|file| file.track.content).collect_tree();
         let mut absorbed = BTreeSet::new();
         for other in others.iter().filter(|other| **other != into) {
             let Merged { album, groups, .. } = &mut self.albums[*other];
@@ -180,7 +182,7 @@ impl Merged {
         }
         // Version 0.2 listed some files twice.
         let placed = items.iter().filter(|item| item.details.is_some());
-        let placed: BTreeSet<Id> = placed.map(|item| item.track.content).collect();
+        let placed: BTreeSet<Id> = placed.map(|item| item.track.content).collect_tree();
         items.retain(|item| item.details.is_some() || !placed.contains(&item.track.content));
         *items = in_order(std::mem::take(items));
         self.summarize();

@@ -31,7 +31,7 @@ use crate::{
         trie::Trie,
     },
     store::{StoreError, files::Declared},
-    util::mutex::lock,
+    util::{collect::CollectTree as _, mutex::lock},
 };
 
 /// The types of records that are found in all pages at once.
@@ -106,7 +106,7 @@ impl Listing {
                 || sets.iter().any(|set| self.types.contains(&set.rtype))
         };
         let soft = page.soft_owners().map(|owner| (owner.clone(), page.ratified(owner).0));
-        let soft: BTreeMap<Owner, RecordSets> = soft.filter(matters).collect();
+        let soft: BTreeMap<Owner, RecordSets> = soft.filter(matters).collect_tree();
         let earlier = std::mem::replace(&mut self.soft, soft);
         // The seal of a ratified entry changes nothing either.
         let differs = |owner: &Owner| {
@@ -145,7 +145,7 @@ impl Node {
     pub(crate) fn pages_with_music(&self, content: &Id) -> BTreeSet<Name> {
         let (shelf, proposed) = (self.shelf(), self.proposed_music(content));
         let listed = shelf.all().iter().filter(|listed| listed.track.content == *content);
-        listed.chain(&proposed).map(|listed| listed.page.clone()).collect()
+        listed.chain(&proposed).map(|listed| listed.page.clone()).collect_tree()
     }
 
     /// A file that an open proposal would list.
@@ -296,7 +296,7 @@ fn read_keeps(text: &[u8]) -> BTreeMap<Id, Keep> {
         let (copies, bytes_max) = (words.next()?.parse().ok()?, words.next()?.parse().ok()?);
         Some((page, Keep { copies, bytes_max }))
     };
-    String::from_utf8_lossy(text).lines().filter_map(line).collect()
+    String::from_utf8_lossy(text).lines().filter_map(line).collect_tree()
 }
 
 impl Node {

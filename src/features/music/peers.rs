@@ -27,7 +27,7 @@ use crate::{
     runtime::spawn_blocking,
     store::content::Pin,
     time::Tick,
-    util::sort::Order as _,
+    util::{collect::CollectTree as _, sort::Order as _},
 };
 
 /// The content of a page that the peers had when they were asked last.
@@ -106,7 +106,7 @@ impl Shared {
         let now = clock::tick();
         known.peers.retain(|_, had| now < had.at + CONTENT_GONE);
         let keepers =
-            known.peers.iter().filter(|(_, had)| had.keeps).map(|(key, _)| *key).collect();
+            known.peers.iter().filter(|(_, had)| had.keeps).map(|(key, _)| *key).collect_tree();
         let Ok(store) = self.node.content() else { return };
         let items = tracks.iter().map(|track| Item {
             root: track.root,
@@ -116,12 +116,12 @@ impl Shared {
                 .iter()
                 .filter(|(_, had)| had.roots.contains(&track.root))
                 .map(|(key, _)| *key)
-                .collect(),
+                .collect_tree(),
             is_here: store.get(&track.content).is_some(),
         });
         let items: Vec<Item> = items.collect();
         let missing = replicas::missing(&self.node.key(), keep, &items, &keepers);
-        let missing: BTreeSet<Id> = missing.iter().map(|item| item.root).collect();
+        let missing: BTreeSet<Id> = missing.iter().map(|item| item.root).collect_tree();
         for track in tracks.iter().filter(|track| missing.contains(&track.root)) {
             self.fetch_content(track, Pin::Copy);
         }

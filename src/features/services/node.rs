@@ -34,7 +34,7 @@ use crate::{
     page::name::Name,
     store::Store,
     time::Tick,
-    util::mutex::lock,
+    util::{collect::CollectTree as _, mutex::lock},
 };
 
 /// The shared services of a node.
@@ -168,7 +168,7 @@ fn gateway_owners(node: &Node, share: &Share) -> GatewayOwners {
     let owner = |gateway: PublicKey| {
         Some(((share.name.clone(), gateway), only_member(&page, &gateway.raw())?.author()))
     };
-    others.filter(|gateway| names(&page, gateway)).filter_map(owner).collect()
+    others.filter(|gateway| names(&page, gateway)).filter_map(owner).collect_tree()
 }
 
 impl SharedServices {
@@ -322,7 +322,7 @@ impl SharedServices {
     fn publish(&self, node: &Node, shares: BTreeMap<Name, Share>, owners: GatewayOwners) {
         let state = node.state();
         let page = |share: &Share| Some((share.page, state.page(&share.page)?.clone()));
-        let pages = shares.values().filter_map(page).collect();
+        let pages = shares.values().filter_map(page).collect_tree();
         self.table.send_replace(Table { shares, owners, pages });
     }
 }

@@ -14,6 +14,7 @@ use crate::{
     id::Id,
     key::PublicKey,
     page::{codec::reader::from_named_slice, name::Name},
+    util::collect::CollectTree as _,
 };
 
 /// A service that this machine shares under one name of one page.
@@ -198,7 +199,7 @@ pub(crate) fn parse(text: &[u8]) -> BTreeMap<Name, Share> {
         Some(Share { page, is_public, ..Share::of_port(name, port) })
     };
     let text = String::from_utf8_lossy(text);
-    text.lines().filter_map(line).map(|share| (share.name.clone(), share)).collect()
+    text.lines().filter_map(line).map(|share| (share.name.clone(), share)).collect_tree()
 }
 
 /// For the name of a share and the node of a gateway, the member whose machine it was when it was admitted.
@@ -220,7 +221,7 @@ pub(crate) fn parse_owners(text: &[u8]) -> GatewayOwners {
         let member = PublicKey::parse(words.next()?).ok()?;
         Some(((Name::parse(words.next()?).ok()?, node), member))
     };
-    String::from_utf8_lossy(text).lines().filter_map(line).collect()
+    String::from_utf8_lossy(text).lines().filter_map(line).collect_tree()
 }
 
 #[cfg(test)]

@@ -12,6 +12,7 @@ use crate::{
     id::Id,
     page::{name::Owner, rdata::SiteRecord},
     time::Timestamp,
+    util::collect::CollectTree as _,
 };
 
 /// A version that a page serves or that an open proposal names.
@@ -86,7 +87,7 @@ impl Version {
 /// They expire after [`SITE_UNUSED_KEPT`], except the version before the served one.
 pub(crate) fn update(known: &[Version], listed: &[Listed], now: Timestamp) -> Vec<Version> {
     let mut rest: BTreeMap<_, _> =
-        known.iter().map(|one| ((one.page, &one.owner, one.record), one)).collect();
+        known.iter().map(|one| ((one.page, &one.owner, one.record), one)).collect_tree();
     let mut listed: Vec<&Listed> = listed.iter().collect();
     let is_own = |one: &Listed| rest.get(&(one.page, &one.owner, one.record)).map(|v| v.is_own);
     // If there are too many, the versions that other nodes rely on stay.

@@ -19,7 +19,7 @@ use crate::{
     client::{Name, RecordType, Result},
     os::interfaces::default_routes,
     time::date,
-    util::plural::joined,
+    util::{collect::CollectTree as _, plural::joined},
 };
 use recipes::Places;
 
@@ -112,7 +112,7 @@ impl Secret {
                 algorithm: recipes::ALGORITHM,
                 dns: recipes::reachable(places.dns),
                 http: places.http.map(recipes::reachable),
-                clients: recipes.iter().map(|one| (one.client, one.lines.as_str())).collect(),
+                clients: recipes.iter().map(|one| (one.client, one.lines.as_str())).collect_tree(),
             });
         }
         let sections = recipes.iter().map(|one| format!("\n# {}\n{}", one.heading, one.lines));

@@ -10,7 +10,10 @@ use super::{
     picture::{Freshness, freshness, supports},
     *,
 };
-use crate::governance::node_power::{Bench, Seating};
+use crate::{
+    governance::node_power::{Bench, Seating},
+    util::collect::CollectTree as _,
+};
 
 /// The power behind each seal, for the attestations of one page at one time.
 #[derive(Clone, Debug, Default)]
@@ -53,7 +56,7 @@ impl Count {
             *self = Count { work: self.work, ..Count::default() };
         }
         let over = self.turns.iter().take_while(|(at, _)| *at <= now);
-        let mut nodes: BTreeSet<PublicKey> = over.map(|(_, node)| *node).collect();
+        let mut nodes: BTreeSet<PublicKey> = over.map(|(_, node)| *node).collect_tree();
         self.field.changed(field, &mut nodes);
         (self.field, self.now) = (field.clone(), now);
         for ((one, other), before, after) in self.seating.changes(page.seating()) {

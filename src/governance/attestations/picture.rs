@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 
 use super::*;
-use crate::governance::node_power::Bench;
+use crate::{governance::node_power::Bench, util::collect::CollectTree as _};
 
 /// The combined attestations of a page.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -154,7 +154,7 @@ impl Sums {
 
     fn named(&self) -> BTreeMap<(u64, Id), u64> {
         let power = |voices: &Vec<Voice>| voices.iter().map(|voice| voice.power).sum();
-        self.voices.iter().map(|(seal, voices)| (*seal, power(voices))).collect()
+        self.voices.iter().map(|(seal, voices)| (*seal, power(voices))).collect_tree()
     }
 
     fn candidate(&mut self, of: Support) -> Candidate {

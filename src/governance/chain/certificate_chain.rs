@@ -29,6 +29,7 @@ use crate::{
         parameters_key, participant_key,
         trie::Excerpt,
     },
+    util::collect::CollectTree as _,
 };
 
 /// The rungs of one page. Cheap to clone.
@@ -280,7 +281,7 @@ fn push(rungs: &mut Vector<Arc<Rung>>, rung: Rung) {
 impl Rung {
     /// A rung of which only the proof is known, above one at the height `below`.
     fn shown(proof: ChainProof, below: u64, between: Option<Vec<Steady>>) -> Rung {
-        let shown = proof.certificate.seats().into_iter().collect();
+        let shown = proof.certificate.seats().into_iter().collect_tree();
         let excerpt = Arc::new(proof.known.clone());
         let foot = Foot { height: below, excerpt, shown: Some(Arc::new(shown)) };
         let (seal, certificate) = (proof.seal.clone(), proof.certificate.clone());
@@ -484,7 +485,7 @@ impl Standpoint<'_> {
     /// Whether the seats that a certificate lists would be enough here, if they all signed.
     fn reaches(&self, certificate: &Certificate) -> bool {
         let (roster, parameters) = self.roster();
-        let signed: BTreeSet<PublicKey> = certificate.seats().into_iter().collect();
+        let signed: BTreeSet<PublicKey> = certificate.seats().into_iter().collect_tree();
         let signed = signed.iter().filter_map(|key| roster.power(key)).map(u64::from);
         signed.sum::<u64>() >= quorum(parameters.track2_bp, roster.total())
     }
@@ -494,7 +495,7 @@ impl Standpoint<'_> {
         let (roster, parameters) = self.roster();
         let seats = certificate.seats().into_iter();
         let seats: BTreeMap<PublicKey, Seat> =
-            seats.filter_map(|key| Some((key, self.seat(&key)?))).collect();
+            seats.filter_map(|key| Some((key, self.seat(&key)?))).collect_tree();
         let page = self.known().page;
         let presences = seats.iter().filter_map(|(key, seat)| presence(&page, *key, seat));
         let presences = presences.collect::<Result<_, ChainRefusal>>()?;

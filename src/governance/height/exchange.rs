@@ -11,6 +11,7 @@ use crate::{
     id::Id,
     key::PublicKey,
     page::codec,
+    util::collect::CollectTree as _,
 };
 
 /// Peers whose marks are remembered (choice: more than can be connected).
@@ -113,7 +114,8 @@ impl OpenHeight {
     fn missing_seals(&self) -> Vec<Id> {
         // A node that no longer needs a proposed seal still passes it on.
         let proposed = self.proposals.values().map(|proposal| proposal.seal);
-        let named: BTreeSet<Id> = proposed.chain(self.rounds.wanted(&self.electorate)).collect();
+        let named: BTreeSet<Id> =
+            proposed.chain(self.rounds.wanted(&self.electorate)).collect_tree();
         named.into_iter().filter(|id| !self.candidates.contains_key(id)).collect()
     }
 
@@ -147,7 +149,7 @@ impl OpenHeight {
 
     /// Notes that a peer has all messages that this node has.
     pub fn told(&mut self, peer: &PublicKey) {
-        let marks = self.marks().collect();
+        let marks = self.marks().collect_tree();
         self.known_by.insert(*peer, marks);
     }
 

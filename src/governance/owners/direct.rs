@@ -12,6 +12,7 @@ use crate::{
     id::Id,
     key::PublicKey,
     page::{entry::RecordSet, name::Owner},
+    util::collect::CollectTree as _,
 };
 
 /// The change of an owner's record that belongs to a change of the owned name.
@@ -60,7 +61,7 @@ pub(crate) fn companions(page: &Governance, operations: &[Id]) -> Vec<Companion>
     if voted.is_empty() {
         return Vec::new();
     }
-    let named: BTreeSet<&Id> = operations.iter().collect();
+    let named: BTreeSet<&Id> = operations.iter().collect_tree();
     let companion = |record: &Proposal| {
         let (id, at) = (record.statement().id(), name_of(record)?);
         let (name, sets) = (recorded_name(&at)?, record.sets()?);

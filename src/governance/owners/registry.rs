@@ -20,6 +20,7 @@ use crate::{
         name::{Name, Owner},
         origin_version,
     },
+    util::collect::CollectTree as _,
 };
 
 /// The ratified entries above and below some names, the records of their owners, and the undecided changes of these entries.
@@ -133,7 +134,7 @@ impl Registry {
             let sets = page.ratified(&owner).0.into_vec();
             (path(&owner), SetEntry { owner, parent, sets })
         };
-        let entries = wanted.into_iter().map(entry).collect();
+        let entries = wanted.into_iter().map(entry).collect_tree();
         Registry { page: id, name: page_name.clone(), entries, open }
     }
 

@@ -11,6 +11,7 @@ use super::Asking;
 use crate::{
     limits::REASON_BYTES_MAX,
     page::{entry::RecordSet, record::RecordType, zonefile::TTL_DEFAULT},
+    util::collect::CollectTree as _,
 };
 
 /// Begins the last word of a petition that states its edit.
@@ -44,7 +45,8 @@ fn set_of(sets: &[RecordSet], rtype: RecordType) -> Option<&RecordSet> {
 impl Edit {
     /// The edit that makes `after` from `before`. With `adds`, a new set is added to a set that appears meanwhile.
     pub(crate) fn between(before: &[RecordSet], after: &[RecordSet], adds: bool) -> Edit {
-        let types: BTreeSet<RecordType> = before.iter().chain(after).map(|set| set.rtype).collect();
+        let types: BTreeSet<RecordType> =
+            before.iter().chain(after).map(|set| set.rtype).collect_tree();
         let step = |rtype| {
             let (old, new) = (set_of(before, rtype), set_of(after, rtype));
             let old_data = old.map_or(&[][..], |old| &old.rdata);
@@ -73,7 +75,7 @@ impl Edit {
                 Some(added) => {
                     let added = added.iter().filter_map(|n| new.rdata.get(*n));
                     let all = old.into_iter().flat_map(|old| &old.rdata).chain(added);
-                    Vec::from_iter(all.cloned().collect::<BTreeSet<_>>())
+                    Vec::from_iter(all.cloned().collect_tree::<BTreeSet<_>>())
                 }
             };
             let ttl = old.filter(|_| !sets_ttl).map_or(new.ttl, |old| old.ttl);

@@ -10,6 +10,7 @@ use crate::{
     id::Id,
     key::SecretKey,
     page::{codec, entry::RecordSet, name::Owner},
+    util::collect::CollectTree as _,
 };
 
 /// The most names in one request (choice: a site with mail and a few services, and their record of the owner).
@@ -159,7 +160,7 @@ pub(crate) fn group<T>(
 
 /// Whether these are exactly the parts that `first` announces, each for another name.
 fn fit_together(parts: &[&Petition], first: Part) -> bool {
-    let owners: BTreeSet<&Owner> = parts.iter().map(|part| &part.asking().owner).collect();
+    let owners: BTreeSet<&Owner> = parts.iter().map(|part| &part.asking().owner).collect_tree();
     let words: Vec<Words<'_>> = parts.iter().map(|part| Words::read(part.asking())).collect();
     let contents = parts.iter().zip(&words).filter_map(|(part, words)| {
         Some((&part.asking().owner, &part.asking().sets[..], words.message, words.edit.as_ref()?))

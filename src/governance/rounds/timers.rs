@@ -18,6 +18,7 @@ use crate::{
     key::RawKey,
     limits::*,
     time::{Tick, Timestamp},
+    util::collect::CollectTree as _,
 };
 
 impl Rounds {
@@ -67,7 +68,7 @@ impl Rounds {
             self.newest.iter().filter(|(_, round)| **round > self.round).map(|(node, _)| node);
 
         let nodes: BTreeSet<&RawKey> =
-            voted_nil.chain(ahead).chain(&online.nodes).chain([&self.me]).collect();
+            voted_nil.chain(ahead).chain(&online.nodes).chain([&self.me]).collect_tree();
         electorate.power(nodes) >= electorate.quorum
     }
 
@@ -139,7 +140,8 @@ impl Rounds {
     pub(super) fn is_hopeless(&self, step: Step, electorate: &Electorate) -> bool {
         let Some(slot) = self.votes.get(&(self.round, step)) else { return false };
 
-        let seals: BTreeSet<_> = slot.values().flatten().filter(|seal| seal.is_some()).collect();
+        let seals: BTreeSet<_> =
+            slot.values().flatten().filter(|seal| seal.is_some()).collect_tree();
         let best = seals.into_iter().map(|seal| support(slot, seal, electorate)).max().unwrap_or(0);
         let voted = electorate.power(slot.keys());
 

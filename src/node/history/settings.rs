@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::{
     id::Id,
     store::{Store, files},
+    util::collect::CollectTree as _,
 };
 
 /// The user's settings for the history of pages, and which logs have grown.
@@ -25,8 +26,10 @@ impl Settings {
             let (page, word) = line.split_once(' ')?;
             Some((Id::from_hex(page)?, word != "recent"))
         };
-        let is_whole =
-            String::from_utf8_lossy(&store.load(files::HISTORY)).lines().filter_map(line).collect();
+        let is_whole = String::from_utf8_lossy(&store.load(files::HISTORY))
+            .lines()
+            .filter_map(line)
+            .collect_tree();
         Settings { is_whole, ..Settings::default() }
     }
 

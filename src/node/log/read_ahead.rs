@@ -12,6 +12,7 @@ use crate::{
     id::Id,
     limits::CHECKPOINT_BYTES_MAX,
     store::{Mark, Store, disk::Disk},
+    util::collect::CollectTree as _,
 };
 
 /// Checkpoints by page. None is compared with its log yet.
@@ -37,7 +38,8 @@ impl ReadAhead {
                 (store.checkpoint(&page, CHECKPOINT_BYTES_MAX)?, u64::MAX);
             Some((page, (mark, Checkpoint::decode(&bytes, &mut free)?)))
         };
-        let thread = thread::Builder::new().spawn(|| pages.into_iter().filter_map(read).collect());
+        let thread =
+            thread::Builder::new().spawn(|| pages.into_iter().filter_map(read).collect_tree());
         thread.ok().map(ReadAhead)
     }
 

@@ -3,8 +3,14 @@
 use std::{cmp::Reverse, collections::BTreeMap, collections::BTreeSet};
 
 use crate::{
-    governance::Governance, id::Id, key::PublicKey, limits::PETITION_HOSTS_MAX, node::Node,
-    page::participant_key, sync::light_copy::LightCopy, util::sort::Order as _,
+    governance::Governance,
+    id::Id,
+    key::PublicKey,
+    limits::PETITION_HOSTS_MAX,
+    node::Node,
+    page::participant_key,
+    sync::light_copy::LightCopy,
+    util::{collect::CollectTree as _, sort::Order as _},
 };
 
 /// The seats that a light copy fetches to find hosts (choice: not every participant names a node).
@@ -34,8 +40,11 @@ pub fn hosts(page: &Governance) -> Vec<PublicKey> {
         *power.entry(node).or_default() += u64::from(of_seat);
     }
     // Lent seats do not make a former member's machine a host.
-    let borrowers: BTreeSet<PublicKey> =
-        page.hosted().filter(|(key, _)| page.is_seat_lent(key)).map(|(_, node)| node).collect();
+    let borrowers: BTreeSet<PublicKey> = page
+        .hosted()
+        .filter(|(key, _)| page.is_seat_lent(key))
+        .map(|(_, node)| node)
+        .collect_tree();
     power.retain(|node, _| !borrowers.contains(node) || page.is_members_machine(node));
 
     for machine in page.seating().further_machines().take(FURTHER_HOSTS_MAX) {

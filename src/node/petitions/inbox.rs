@@ -40,7 +40,7 @@ use crate::{
     },
     text::people::People,
     time::Timestamp,
-    util::mutex::lock,
+    util::{collect::CollectTree as _, mutex::lock},
 };
 
 /// Inboxes in memory, by page.
@@ -189,7 +189,7 @@ fn settle_authors(
     now: Timestamp,
 ) {
     let rows = petitions.iter().filter_map(|id| inbox.row(id));
-    let authors: BTreeSet<PublicKey> = rows.map(|row| row.petition.author()).collect();
+    let authors: BTreeSet<PublicKey> = rows.map(|row| row.petition.author()).collect_tree();
     settle(node, page, inbox, Some(&authors), now);
 }
 

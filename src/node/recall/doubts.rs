@@ -12,6 +12,7 @@ use crate::{
     page::{Head, codec},
     store::{Store, files},
     time::Timestamp,
+    util::collect::CollectTree as _,
 };
 
 /// When the file of the node key last changed, in seconds and nanoseconds. Only on Windows can a copy keep that time.
@@ -64,7 +65,8 @@ impl Recall {
         let Some(stored) = stored else { return Recall { stamp, ..Recall::default() } };
         let known = decode(stored);
         let is_unchanged = known.as_ref().is_some_and(|(known, _)| *known == stamp);
-        let mut doubts: BTreeMap<Id, Doubt> = known.into_iter().flat_map(|(_, it)| it).collect();
+        let mut doubts: BTreeMap<Id, Doubt> =
+            known.into_iter().flat_map(|(_, it)| it).collect_tree();
         for page in pages.iter().filter(|_| !is_unchanged) {
             let is_restored =
                 stored.is_empty() || doubts.get(page).is_some_and(|it| it.is_restored);

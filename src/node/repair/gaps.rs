@@ -19,6 +19,7 @@ use crate::{
         record,
     },
     store::{Cursor, Record},
+    util::collect::CollectTree as _,
 };
 
 /// Finds the gaps of a log while it is read.
@@ -91,9 +92,9 @@ impl Node {
         id: &Id,
         statements: Vec<Statement>,
     ) -> anyhow::Result<()> {
-        let filled: BTreeSet<Id> = statements.iter().map(Statement::id).collect();
+        let filled: BTreeSet<Id> = statements.iter().map(Statement::id).collect_tree();
         let mut waiting: BTreeMap<Id, Statement> =
-            statements.into_iter().map(|statement| (statement.id(), statement)).collect();
+            statements.into_iter().map(|statement| (statement.id(), statement)).collect_tree();
         let mut records = Vec::new();
         self.store.read(id, Cursor::START, &mut |next| {
             let listed = seal_of(&next).map(|seal| seal.contents).unwrap_or_default();

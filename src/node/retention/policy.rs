@@ -10,7 +10,7 @@ use std::{
     collections::{BTreeMap, BTreeSet},
 };
 
-use crate::id::Id;
+use crate::{id::Id, util::collect::CollectTree as _};
 
 /// How many pages and bytes may be kept only for queries.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -42,7 +42,7 @@ pub struct Row {
 /// The parents of the pages for which `stays` holds.
 pub fn parents_of(rows: &[Row], stays: impl Fn(&Row) -> bool) -> BTreeSet<Id> {
     let stays = rows.iter().filter(|row| stays(row));
-    stays.flat_map(|row| &row.parents).copied().collect()
+    stays.flat_map(|row| &row.parents).copied().collect_tree()
 }
 
 /// The pages to remove, in this order.
@@ -51,7 +51,7 @@ pub fn to_remove(rows: &[Row], bounds: Bounds) -> Vec<Id> {
     let may_go = |row: &&Row| !row.stays && !kept_parents.contains(&row.page);
     let pinned = rows.iter().filter(|row| row.is_fetched);
     let pinned: BTreeSet<Id> =
-        pinned.flat_map(|row| row.parents.iter().chain([&row.page])).copied().collect();
+        pinned.flat_map(|row| row.parents.iter().chain([&row.page])).copied().collect_tree();
     let ranks = ranks(rows, bounds);
     let (mut pages, mut bytes) = (0, 0u64);
     for row in rows.iter().filter(may_go) {
@@ -88,7 +88,7 @@ fn ranks(rows: &[Row], bounds: Bounds) -> BTreeMap<Id, Rank> {
         let rank_time = if is_overgrown { 0 } else { row.queried_at };
         Rank { is_hosted: row.is_hosted, rank_time, queried_at: row.queried_at }
     };
-    let mut ranks: BTreeMap<Id, Rank> = rows.iter().map(|row| (row.page, own(row))).collect();
+    let mut ranks: BTreeMap<Id, Rank> = rows.iter().map(|row| (row.page, own(row))).collect_tree();
     for row in rows {
         let below = own(row);
         for parent in &row.parents {

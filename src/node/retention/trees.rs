@@ -26,7 +26,7 @@ use crate::{
     },
     page::{codec, name::Name},
     store::files,
-    util::mutex::lock,
+    util::{collect::CollectTree as _, mutex::lock},
 };
 
 pub(crate) mod selection;
@@ -71,7 +71,7 @@ impl Node {
     fn read_tree_limits(&self) -> BTreeMap<Name, u64> {
         let bytes = self.store.load(files::TREES);
         let rows: Vec<(Name, u64)> = codec::decode(&bytes, bytes.len()).unwrap_or_default();
-        rows.into_iter().collect()
+        rows.into_iter().collect_tree()
     }
 
     /// Follows the tree at a name. `None` stops following it, and its pages then count as fetched for queries.
@@ -123,7 +123,7 @@ impl Node {
         cache.sizes.retain(|id, _| plan.kept.contains(id) || plan.excess.contains_key(id));
         let dropped =
             plan.excess.iter().filter(|(id, _)| before.contains(id) && self.store.has(id));
-        let dropped: BTreeMap<Id, Size> = dropped.map(|(id, size)| (*id, *size)).collect();
+        let dropped: BTreeMap<Id, Size> = dropped.map(|(id, size)| (*id, *size)).collect_tree();
         cache.sizes.extend(&dropped);
         drop(cache);
 
@@ -217,7 +217,7 @@ impl Node {
         cache.links.retain(|id, _| self.store.has(id));
 
         let mut anchors: BTreeMap<Name, Id> =
-            self.anchors().into_iter().filter(|(at, _)| at.is_at_or_below(name)).collect();
+            self.anchors().into_iter().filter(|(at, _)| at.is_at_or_below(name)).collect_tree();
         let linked = self.link_towards(name).filter(|_| !anchors.contains_key(name));
         let mut trusted: Vec<Lacking> = anchors
             .iter()

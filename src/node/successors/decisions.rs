@@ -12,7 +12,7 @@ use crate::{
     id::Id,
     node::{Node, sentence},
     store::files,
-    util::mutex::lock,
+    util::{collect::CollectTree as _, mutex::lock},
 };
 
 /// The most declined or oversized successors that are remembered for one page (choice: several times the successors that are shown).
@@ -73,7 +73,7 @@ impl Node {
             all.iter()
                 .filter(|(_, decision)| decision.switched_to.is_some())
                 .map(|(id, _)| *id)
-                .collect()
+                .collect_tree()
         })
     }
 
@@ -110,7 +110,7 @@ impl Node {
         let load = || {
             let bytes = self.store.load(files::SUCCESSORS);
             let rows: Vec<(Id, Decision)> = rmp_serde::from_slice(&bytes).unwrap_or_default();
-            rows.into_iter().collect()
+            rows.into_iter().collect_tree()
         };
         action(lock(&self.successors.decisions.0).get_or_insert_with(load))
     }

@@ -28,6 +28,7 @@ use crate::{
     peers::{Shared, doorbell::Callee, lock, reachability::is_global},
     random,
     sync::{How, Input, Replica, Want},
+    util::collect::CollectTree as _,
 };
 
 impl Shared {
@@ -35,7 +36,7 @@ impl Shared {
     pub(super) fn dht_facts(&self) -> Option<(Facts, BTreeMap<Id, usize>)> {
         let (peers, sources) =
             self.query_engine(PEERS_LOOK_PATIENCE, |engine| (engine.peers(), engine.sources()))?;
-        let connected: BTreeSet<PublicKey> = peers.iter().map(|peer| peer.key).collect();
+        let connected: BTreeSet<PublicKey> = peers.iter().map(|peer| peer.key).collect_tree();
         let (kept, inviters) = (self.node.all_kept(), self.dht.state().inviters);
         let (mut pages, mut counts) = (Vec::new(), BTreeMap::new());
         let (mut announced, mut sought) = (Vec::new(), Vec::new());
@@ -76,7 +77,7 @@ impl Shared {
                 peers.iter().filter(|peer| peer.pages.iter().any(|page| counts.contains_key(page)));
             let first = members
                 .filter_map(|peer| Some((*peer.beacon.as_ref()?.addresses().first()?, peer.key)));
-            state.peer_addresses = first.filter(|(address, _)| is_global(address)).collect();
+            state.peer_addresses = first.filter(|(address, _)| is_global(address)).collect_tree();
             state.is_isolated = counts.values().any(|count| *count == 0);
         }
         let facts = Facts {

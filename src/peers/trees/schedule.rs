@@ -2,7 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::{id::Id, limits::*, page::name::Name, sync::arrival::LookupState, time::Tick};
+use crate::{
+    id::Id, limits::*, page::name::Name, sync::arrival::LookupState, time::Tick,
+    util::collect::CollectTree as _,
+};
 
 /// A page, and the name of a link to it. A link under a wrong name delays no other link to that page.
 pub(super) type Link = (Id, Name);
@@ -66,7 +69,7 @@ impl Schedule {
 
     /// `missing` has the most important pages first.
     pub fn step(&mut self, missing: &[Link], now: Tick) -> Step {
-        let wanted: BTreeSet<&Link> = missing.iter().collect();
+        let wanted: BTreeSet<&Link> = missing.iter().collect_tree();
         let mut step = Step::default();
 
         for (page, _) in self
@@ -92,7 +95,7 @@ impl Schedule {
             .filter(|page| !self.running.contains_key(page))
             .take(free)
             .cloned()
-            .collect();
+            .collect_tree();
 
         for page in &step.request {
             self.running.insert(

@@ -16,6 +16,7 @@ use crate::{
         page_lookup::PageLookup,
         peer_manager::PeerManager,
     },
+    util::collect::CollectTree as _,
 };
 
 impl LightSync {
@@ -48,7 +49,7 @@ impl LightSync {
             return Err(wants);
         }
         let leaves = seats.iter().filter_map(|(key, value)| Some((*key, value.as_deref()?)));
-        let seal = copy.seal.with_seats(leaves.collect());
+        let seal = copy.seal.with_seats(leaves.collect_tree());
         self.seats = None;
         let Some(seal) = seal else { return Ok(false) };
         copy.seal = Arc::new(seal);

@@ -18,7 +18,10 @@ use crate::{
     },
     text::sentence::{count, number, words},
     time::lasted,
-    util::plural::{agree, percent, size},
+    util::{
+        collect::CollectTree as _,
+        plural::{agree, percent, size},
+    },
 };
 
 /// A new record that is cached for longer than this many seconds gets a note (choice: a day is the longest common TTL).
@@ -35,7 +38,7 @@ pub(super) fn describe(page: &PageContext, effect: &EntryEffect) -> Description 
     let family =
         |rtype: &RecordType| if *rtype == RecordType::AAAA { RecordType::A } else { *rtype };
     let families: BTreeSet<RecordType> =
-        types.iter().filter(|rtype| !rtype.is_music()).map(family).collect();
+        types.iter().filter(|rtype| !rtype.is_music()).map(family).collect_tree();
     let is_plain = families.iter().all(|rtype| !rtype.is_private());
     if after.is_empty() && is_plain && (!families.is_empty() || types.is_empty()) {
         let held = families.iter().map(|rtype| entry.things(*rtype, &records(before, *rtype)));
@@ -78,7 +81,7 @@ fn records(sets: &RecordSets, rtype: RecordType) -> Vec<Record<'_>> {
 
 /// The records in `all` that `other` does not have.
 fn without<'a>(all: &[Record<'a>], other: &[Record<'a>]) -> Vec<Record<'a>> {
-    let other: BTreeSet<&Record<'a>> = other.iter().collect();
+    let other: BTreeSet<&Record<'a>> = other.iter().collect_tree();
     all.iter().filter(|record| !other.contains(record)).copied().collect()
 }
 

@@ -22,6 +22,7 @@ use crate::{
     node::Node,
     page::{entry::RecordSets, name::Owner, origin_version},
     sync::light_copy::LightCopy,
+    util::collect::CollectTree as _,
 };
 
 /// The names that these keys have lost on a page. `requests` are their own.
@@ -91,7 +92,7 @@ pub(super) fn losses_in_light_copy(copy: &LightCopy, requests: &[Petition]) -> V
         Some(Decision { name, event: NameEvent::Removed, version: entry.version, time: None })
     };
 
-    let names: BTreeSet<&Owner> = requests.iter().map(|request| &request.owner).collect();
+    let names: BTreeSet<&Owner> = requests.iter().map(|request| &request.owner).collect_tree();
     names.into_iter().filter_map(decision).collect()
 }
 
@@ -114,7 +115,7 @@ fn candidates(node: &Node, page: &Governance, requests: &[Petition]) -> BTreeSet
         .chain(sealed)
         .chain(ratified)
         .map(|name| recorded_name(&name).unwrap_or(name))
-        .collect()
+        .collect_tree()
 }
 
 /// The newest request for a name or its owner's record that has taken effect.

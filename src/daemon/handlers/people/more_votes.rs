@@ -15,6 +15,7 @@ use crate::{
     limits::POWER_UNITS,
     node::{Node, log::roster_changes::SealedChange},
     page::genesis::Parameters,
+    util::collect::CollectTree as _,
 };
 
 /// The newest change of the roster, if the changes since the proposal have left it further from being accepted.
@@ -38,13 +39,15 @@ pub(super) fn cause(
     };
     let (mut then, mut participants) = (proposal.tally(), sealed.roster().len());
     let changed: BTreeSet<RawKey> =
-        since.iter().flat_map(|one| keys(&one.change)).flatten().collect();
+        since.iter().flat_map(|one| keys(&one.change)).flatten().collect_tree();
     for raw in changed {
         let key = PublicKey::admit(raw).ok()?;
         let (old, new) = (power_then(raw), sealed.roster().power(&key));
         // The page has forgotten the ballots of a key that has left.
         let choices = match new {
-            Some(_) => proposal.cast_of(&key).map(|cast| (id, cast.choice)).into_iter().collect(),
+            Some(_) => {
+                proposal.cast_of(&key).map(|cast| (id, cast.choice)).into_iter().collect_tree()
+            }
             None if old.is_some() => last_choices(node, &sealed.id(), &key, &BTreeSet::from([id])),
             None => BTreeMap::new(),
         };

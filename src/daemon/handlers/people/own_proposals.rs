@@ -26,7 +26,7 @@ use crate::{
     key::PublicKey,
     limits::{INBOX_OPERATIONS_MAX, SOFT_CHAIN_MAX, SUPERSEDED_TOLD_MAX},
     node::{Node, log::roster_changes::SealedChange},
-    util::sort::Order as _,
+    util::{collect::CollectTree as _, sort::Order as _},
 };
 
 /// An operation or a batch, before it is described.
@@ -81,7 +81,7 @@ pub(in crate::daemon::handlers) fn of(
             continue;
         }
         let ids: BTreeSet<Id> =
-            rows.iter().flat_map(|row| row.cause.into_iter().chain([row.id])).collect();
+            rows.iter().flat_map(|row| row.cause.into_iter().chain([row.id])).collect_tree();
         let request = ReviewRequest::Describe {
             page: id.to_string(),
             ids: ids.into_iter().collect(),
@@ -257,7 +257,7 @@ impl History<'_> {
             .filter(|row| row.has_failed())
             .map(|row| row.id)
             .filter(is_unapproved)
-            .collect();
+            .collect_tree();
         let choices = last_choices(self.node, &self.page.page().id(), author, &unapproved);
         let mut seen = BTreeSet::new();
         for row in rows.iter_mut().filter(|row| row.has_failed()) {
@@ -311,7 +311,7 @@ fn group_equal(rows: &mut Vec<Row>, statement: &Statement) {
     let Some(batch) = statement.as_batch() else { return };
     let is_member = |row: &Row| batch.operations.binary_search(&row.id).is_ok();
     let members: BTreeMap<usize, Row> =
-        rows.iter().copied().enumerate().filter(|(_, row)| is_member(row)).collect();
+        rows.iter().copied().enumerate().filter(|(_, row)| is_member(row)).collect_tree();
     let Some((&at, &first)) = members.first_key_value() else { return };
     if members.len() == batch.operations.len()
         && members.values().all(|row| row.setback == first.setback)

@@ -36,6 +36,7 @@ use crate::{
     node::{Node, sentence},
     store::Cursor,
     time::Timestamp,
+    util::collect::CollectTree as _,
 };
 
 /// A seal that applied something.
@@ -139,7 +140,7 @@ impl Tail {
         let first = batch.and_then(|batch| self.ballots.get(batch.as_batch()?.operations.first()?));
         let citing = first.into_iter().flatten().filter(|(_, (.., ballot))| is_citing(ballot));
         let all: BTreeMap<_, _> =
-            citing.chain(self.ballots.get(id).into_iter().flatten()).collect();
+            citing.chain(self.ballots.get(id).into_iter().flatten()).collect_tree();
         let cast = || all.iter().map(|(key, cast)| (*key, *cast));
         let group = |meant: Choice| {
             let mut voters: Vec<_> =

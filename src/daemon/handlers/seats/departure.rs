@@ -11,6 +11,7 @@ use crate::{
     governance::{Governance, operation::RosterChange, presence::Presence},
     key::{PublicKey, RawKey},
     limits::{ABSENT_REMOVED_MAX, BASIS_POINTS, POWER_UNITS},
+    util::collect::CollectTree as _,
 };
 
 /// The first members who have vanished.
@@ -32,7 +33,7 @@ pub(crate) fn by_changes(
         RosterChange::Remove(member) => PublicKey::admit(*member).ok(),
         _ => None,
     });
-    remaining(api, page, removed.collect(), None)
+    remaining(api, page, removed.collect_tree(), None)
 }
 
 /// What would remain if members left, or lent to these delegates. `None` if no other member lends to them.
@@ -49,7 +50,7 @@ pub(super) fn remaining(
     }
     let staying = || roster.iter().filter(|(key, _)| !leavers.contains(*key));
 
-    let raw_leavers: BTreeSet<RawKey> = leavers.iter().map(PublicKey::raw).collect();
+    let raw_leavers: BTreeSet<RawKey> = leavers.iter().map(PublicKey::raw).collect_tree();
     let lends_to_leaver =
         |loan: &Presence| loan.away.iter().any(|(delegate, _)| raw_leavers.contains(delegate));
     let lenders = staying().filter(|(key, _)| page.loan_of(key).is_some_and(lends_to_leaver));

@@ -21,13 +21,14 @@ use crate::{
     key::{PublicKey, RawKey},
     page::{codec, entry::Rdata},
     time::Timestamp,
+    util::collect::CollectTree as _,
 };
 
 impl Agents {
     /// The agents of other nodes for which this node has a card or a message.
     pub(crate) fn followed(&self) -> BTreeSet<PublicKey> {
         let recipients = self.outgoing.values().map(|it| PublicKey::admitted_before(it.to.agent));
-        self.cards.keys().copied().chain(recipients).collect()
+        self.cards.keys().copied().chain(recipients).collect_tree()
     }
 
     /// Sets the hosts of the pages that list agents. `node` is the key of this node.

@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use crate::{
     features::gateway::limits::{WEB_BROWSERS_REMEMBERED_MAX, WEB_HOSTS_REMEMBERED_MAX},
     id::Id,
+    page::codec,
 };
 
 /// The page of each visited host.
@@ -44,12 +45,12 @@ pub(super) fn browser(scheme: &str, user_agent: &[u8]) -> String {
 
 impl Owners {
     pub fn encode(&self) -> Vec<u8> {
-        rmp_serde::to_vec(self).unwrap_or_default()
+        codec::encode(self)
     }
 
     /// Malformed bytes count as empty.
     pub fn decode(bytes: &[u8]) -> Owners {
-        rmp_serde::from_slice(bytes).unwrap_or_default()
+        codec::reader::from_slice(bytes).unwrap_or_default()
     }
 
     /// Gives a host to the successor of its page without clearing anything. Returns whether the state has to be saved.

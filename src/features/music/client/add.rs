@@ -31,7 +31,10 @@ use crate::{
         zonefile::TTL_DEFAULT,
     },
     text::advice::advice,
-    util::plural::{agree, counted, size},
+    util::{
+        collect::CollectTree as _,
+        plural::{agree, counted, size},
+    },
 };
 
 /// Replaced tracks that are named, except in a dry run (choice: a screenful).
@@ -79,7 +82,7 @@ impl Client {
 
         let listing = Listing::read(self, page, &user)?;
         let listed = entries::albums(&listing.entries);
-        let titles = listed.iter().map(|album| title_key(&album.title)).collect();
+        let titles = listed.iter().map(|album| title_key(&album.title)).collect_tree();
         let mut found = folders::group(self, paths, files, &titles, now);
         storing::recognize(self, &mut found, &listed);
         forecast(self, page, &user, &listing, listed, &found)?;
@@ -144,7 +147,7 @@ fn forecast(
     found: &Found,
 ) -> Result<()> {
     let known: BTreeSet<Id> =
-        listed.iter().flat_map(|album| &album.items).map(|item| item.track.content).collect();
+        listed.iter().flat_map(|album| &album.items).map(|item| item.track.content).collect_tree();
     let albums = merge(listed, &found.groups);
     let changed = listing.changes(&albums, &found.groups, &BTreeSet::new()).albums;
     let slots = apply::free_slots(client, page, Some(*user), changed.iter().map(Vec::len).sum())?;

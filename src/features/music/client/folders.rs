@@ -19,7 +19,7 @@ use crate::{
     },
     id::Id,
     page::rdata::Track,
-    util::sort::Order as _,
+    util::{collect::CollectTree as _, sort::Order as _},
 };
 
 /// The files that are being added, and the other files of their albums.
@@ -103,7 +103,7 @@ pub fn group(
     listed: &BTreeSet<String>,
     now: u64,
 ) -> Found {
-    let named: BTreeSet<&PathBuf> = paths.iter().collect();
+    let named: BTreeSet<&PathBuf> = paths.iter().collect_tree();
     let mut folders: BTreeMap<PathBuf, Folder> = BTreeMap::new();
     for file in files {
         let parent = folder_of(&file.path);

@@ -18,7 +18,7 @@ use crate::{
     },
     id::Id,
     page::rdata::Track,
-    util::plural::counted,
+    util::{collect::CollectTree as _, plural::counted},
 };
 
 /// Albums whose tracks are named while they are stored (choice: more would scroll past unread).
@@ -50,7 +50,7 @@ pub fn recognize(client: &mut Client, found: &mut Found, listed: &[ListedAlbum])
     }
     let added = found.groups.iter().filter(|files| files.iter().any(|file| file.is_added));
     let titles: BTreeSet<String> =
-        added.filter_map(|files| Some(title_key(&files.first()?.track.album))).collect();
+        added.filter_map(|files| Some(title_key(&files.first()?.track.album))).collect_tree();
     let (mut hasher, mut progress) = (Import::new(true), client.progress());
     for file in found.groups.iter_mut().flatten() {
         let key = (title_key(&file.track.album), file.track.size);
@@ -156,7 +156,7 @@ fn picture(client: &Client, sources: &[&Source]) -> Option<Vec<u8>> {
         let first = sources.first()?;
         let folders =
             [first.path.parent()?.canonicalize().ok(), Some(first.location.album.clone())];
-        let folders: BTreeSet<_> = folders.into_iter().flatten().collect();
+        let folders: BTreeSet<_> = folders.into_iter().flatten().collect_tree();
         folders.iter().rev().find_map(|folder| tags::picture_in(folder, &|why| client.hint(why)))
     })
 }

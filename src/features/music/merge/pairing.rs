@@ -10,7 +10,7 @@ use crate::{
     },
     id::Id,
     page::rdata::Track,
-    util::folding::fold,
+    util::{collect::CollectTree as _, folding::fold},
 };
 
 /// Seconds by which two files of one recording may differ (choice: rips differ in the gap after a track).
@@ -80,9 +80,11 @@ impl<'a> Pairing<'a> {
         for (at, item) in items.iter().enumerate() {
             by_content.entry(item.track.content).or_default().push(at);
         }
-        let contents: BTreeSet<Id> = self.files.iter().map(|file| file.track.content).collect();
+        let contents: BTreeSet<Id> =
+            self.files.iter().map(|file| file.track.content).collect_tree();
         self.shared = contents.iter().filter(|content| by_content.contains_key(content)).count();
-        let taken: BTreeSet<Slot> = self.files.iter().map(|file| slot(&file.details)).collect();
+        let taken: BTreeSet<Slot> =
+            self.files.iter().map(|file| slot(&file.details)).collect_tree();
         // Equal bytes at another place are a second track, such as silence, unless the folder shows that the file was renamed.
         for may_move in [false, true] {
             for (at, file) in self.unpaired_files() {
@@ -104,7 +106,8 @@ impl<'a> Pairing<'a> {
 
     /// Pairs by title if that accounts for the whole album: its files were given numbers, or other numbers.
     fn pair_retagged(&mut self, on_disk: &HashSet<Id>) {
-        let taken: BTreeSet<Slot> = self.files.iter().map(|file| slot(&file.details)).collect();
+        let taken: BTreeSet<Slot> =
+            self.files.iter().map(|file| slot(&file.details)).collect_tree();
         let has_first_disc = taken.iter().any(|(place, _)| place.disc == 1);
         let mut by_title: BTreeMap<String, Vec<(usize, &File)>> = BTreeMap::new();
         for (at, file) in self.unpaired_files().into_iter().filter(|(_, file)| file.is_added) {
@@ -297,7 +300,7 @@ impl<'a> Pairing<'a> {
 }
 
 fn known(texts: impl Iterator<Item = String>) -> BTreeSet<String> {
-    texts.filter(|text| !text.is_empty()).collect()
+    texts.filter(|text| !text.is_empty()).collect_tree()
 }
 
 /// The number of tracks on each disc and side that is numbered from 1 without gaps.
@@ -308,7 +311,7 @@ fn disc_lengths(places: impl Iterator<Item = Place>) -> BTreeMap<(u32, u32), usi
         numbers.sort_unstable();
         numbers.iter().copied().eq(1..=numbers.len() as u32).then_some((disc, numbers.len()))
     };
-    discs.into_iter().filter_map(length).collect()
+    discs.into_iter().filter_map(length).collect_tree()
 }
 
 fn is_as_long(listed: &Track, new: &Track) -> bool {

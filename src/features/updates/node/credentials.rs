@@ -23,7 +23,7 @@ use crate::{
     limits::NOTE_BYTES_MAX,
     node::{Node, name_keys::NameKey, sentence},
     page::{codec, credential::Credential, entry::Rdata, name::Name, record::RecordType},
-    util::{mutex::lock, sort::Order as _},
+    util::{collect::CollectTree as _, mutex::lock, sort::Order as _},
 };
 
 /// A credential as the file has it.
@@ -150,7 +150,7 @@ impl Node {
             let credential = Credential { id, secret, page, zone, name, types, created };
             (credential.id.clone(), Arc::new(credential))
         };
-        Ok(rows.into_iter().map(entry).collect())
+        Ok(rows.into_iter().map(entry).collect_tree())
     }
 
     fn replace_credentials(&self, all: ById) -> Result<(), Failure> {

@@ -17,6 +17,7 @@ use crate::{
     },
     id::Id,
     time::Timestamp,
+    util::collect::CollectTree as _,
 };
 
 pub(super) fn all(call: &Call<'_>, out: &mut Writer) -> Handled {
@@ -69,7 +70,7 @@ pub(super) fn create(call: &Call<'_>, out: &mut Writer) -> Handled {
 pub(super) fn update(call: &Call<'_>) -> Handled {
     let query = call.query;
     let (id, added) = (query.id("playlistId")?, song_keys(call, "songIdToAdd")?);
-    let removed: BTreeSet<u64> = query.numbers("songIndexToRemove")?.into_iter().collect();
+    let removed: BTreeSet<u64> = query.numbers("songIndexToRemove")?.into_iter().collect_tree();
     let is_public = query.flag("public")?;
     call.update(&call.state.playlists, |lists| {
         let list = edit(call, lists, &id)?;

@@ -17,6 +17,7 @@ use crate::{
         listening::{History, PlayerFile, Playlists, Resume, Saved, Stars, TooLarge},
     },
     id::Id,
+    page::codec,
     time::Timestamp,
     util::mutex::lock,
 };
@@ -155,7 +156,7 @@ impl State {
         let Some(host) = self.disk() else { return Ok(T::default()) };
         let saved = match host.read(T::FILE).map_err(Refusal::other)? {
             Some(bytes) if bytes.is_empty() => Some(T::default()),
-            bytes => bytes.and_then(|bytes| rmp_serde::from_slice(&bytes).ok()),
+            bytes => bytes.and_then(|bytes| codec::reader::from_slice(&bytes).ok()),
         };
         saved.ok_or_else(|| {
             Refusal::other(format!(
