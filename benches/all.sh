@@ -58,26 +58,12 @@ done
 
 # Prints the path of a program. If $1 is a commit, its program is built first.
 program_of() {
-    local versions=$PWD/target/versions
-    [ ! -f "$1" ] || { realpath "$1"; return; }
-    git cat-file -e "$1^{commit}" || fail "$1 is neither a program nor a commit"
-    local program
-    program=$versions/djdns-$(git rev-parse --short "$1")
-    if [ ! -x "$program" ]; then
-        rm -rf "$versions/source"
-        mkdir -p "$versions/source"
-        # With the present time on each file, so that cargo does not take it for built.
-        git archive "$1" | tar -x -m -C "$versions/source"
-        (cd "$versions/source" && cargo build --release --locked --bin djdns --target-dir "$versions") || fail "$1 does not build"
-        cp "$versions/release/djdns" "$program"
-    fi
-    echo "$program"
+    if [ -f "$1" ]; then realpath "$1"; else tests/support/released "$1" release; fi
 }
 
 need ip awk git unshare
 need_djdns
 need_answers
-export ANSWERS=$answers
 programs=("$(realpath "$djdns")")
 for version; do programs+=("$(program_of "$version")"); done
 in_own_namespace "$@"

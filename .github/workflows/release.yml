@@ -14,6 +14,9 @@ defaults:
     shell: bash
 
 jobs:
+  suites:
+    uses: ./.github/workflows/suites.yml
+
   build:
     runs-on: ubuntu-24.04
     timeout-minutes: 180
@@ -100,8 +103,8 @@ jobs:
           path: passed-${{ matrix.runner }}
 
   publish:
-    if: ${{ !cancelled() && github.event_name == 'push' }}
-    needs: install
+    if: ${{ !cancelled() && github.event_name == 'push' && needs.suites.result == 'success' }}
+    needs: [install, suites]
     runs-on: ubuntu-24.04
     timeout-minutes: 20
     permissions:

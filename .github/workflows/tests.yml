@@ -1,4 +1,4 @@
-# Checks the format, the lints and the advisories, and runs the Rust tests on Linux. .ci/run also runs the other suites.
+# Checks the format, the lints and the advisories, and runs `cargo test` on Linux. suites.yml runs the other tests.
 name: tests
 
 on:
@@ -28,10 +28,9 @@ jobs:
 
   test:
     runs-on: ubuntu-24.04
-    # The tests compare djdns with Debian's versions of other name servers, and make network namespaces.
     container:
       image: debian:12
-      options: --privileged --init
+      options: --init
     timeout-minutes: 90
     defaults:
       run:
@@ -57,6 +56,4 @@ jobs:
         env:
           RUSTDOCFLAGS: -D warnings
       - name: Tests
-        run: tests/run
-      - name: Slow tests
-        run: tests/run slow
+        run: tests/run rust
