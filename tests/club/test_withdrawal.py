@@ -1,6 +1,6 @@
 """A requester withdraws her request in the console.
 
-With DJDNS_RELEASED=PROGRAM, a released node hosts the page in one more test.
+With DJDNS_0_2=PROGRAM, a released node that knows no withdrawals hosts the page in one more test.
 """
 
 import os
@@ -32,10 +32,10 @@ class Withdrawal(lab.Test):
         zoe.sees("You withdrew your request", "Withdrawn")
         lab.wait_for(lambda: not self.waiting(), "the withdrawal")
 
-    @unittest.skipUnless(os.environ.get("DJDNS_RELEASED"), "DJDNS_RELEASED names no program")
+    @unittest.skipUnless(os.environ.get("DJDNS_0_2"), "DJDNS_0_2 names no program")
     def test_a_released_host_keeps_the_request(self):
         old = lab.Home("old", serve=None)
-        (old.folder / "djdns").symlink_to(pathlib.Path(os.environ["DJDNS_RELEASED"]).resolve())
+        (old.folder / "djdns").symlink_to(pathlib.Path(os.environ["DJDNS_0_2"]).resolve())
         old.environment["PATH"] = f"{old.folder}:{old.environment['PATH']}"
         old.start()
         lab.Club("oldclub", old).follow(self.zoe)
