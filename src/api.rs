@@ -32,6 +32,7 @@ pub mod page;
 pub mod peers;
 pub mod people;
 pub mod petition;
+pub(crate) mod plan;
 pub mod problem;
 pub mod proposal;
 pub(crate) mod public_names;

@@ -164,7 +164,8 @@ pub use petition::RequestOptions;
 pub(crate) use presence::seats;
 pub use presence::{DelegateOptions, HostOptions, PresenceUpdate};
 pub use propose::{
-    apply::{ApplyOptions, NameChange, ProposedBatch},
+    apply::ApplyOptions,
+    batch::{NameChange, ProposedBatch},
     change::{Change, NewRecord},
     revert::Reverted,
 };

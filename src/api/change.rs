@@ -18,7 +18,7 @@ use crate::{
         presence::Presence,
     },
     id::Id,
-    key::RawKey,
+    key::{PublicKey, RawKey},
     page::{
         change::ChangeKind,
         entry::{EntryRefusal, RecordSet, RecordSets},
@@ -50,6 +50,19 @@ pub struct Change {
     /// The first new links of open operations. Links that cannot work come first.
     #[serde(default)]
     pub links: Vec<CheckedLink>,
+    #[serde(default)]
+    pub remarks: Vec<Remark>,
+}
+
+/// What a voter should know about an open change besides its records.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Remark {
+    /// This name or target was probably meant as a whole name.
+    MissingDot(Owner),
+    /// This nameserver of that delegation loses its last address.
+    LostGlue(Owner, Owner),
+    /// A vote on the proposal that this proposal replaces.
+    EarlierVote(PublicKey, Choice),
 }
 
 /// The requests that an operation, a batch or a ballot carries out (G13).

@@ -9,6 +9,7 @@ pub mod note;
 pub mod owner;
 pub mod page;
 pub mod peer;
+pub(crate) mod plan;
 pub mod proposal;
 pub mod restart;
 pub mod seal;

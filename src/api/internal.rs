@@ -41,6 +41,8 @@ pub enum InternalRequest {
     Links(LinksRequest),
     /// The recent admissions and removals of these keys.
     MembershipNews(Vec<crate::key::PublicKey>),
+    /// A step of a change of names.
+    Plan(super::plan::PlanRequest),
     /// Turns portal mode on or off.
     Portal(super::public_names::PortalRequest),
     /// Proposals as voters read them.
@@ -78,6 +80,7 @@ pub enum InternalAnswer {
     Grants(Grants),
     MemberGrants(MemberAnswer),
     Links(LinksAnswer),
+    Plan(super::plan::PlanAnswer),
     /// `None` if portal mode is off.
     Portal(Option<super::public_names::PortalMode>),
     Seats(super::seats::SeatAnswer),

@@ -2,7 +2,7 @@
 
 use std::{
     io::{self, IsTerminal},
-    path::{Path, PathBuf},
+    path::PathBuf,
 };
 
 use clap::{Args, Subcommand};
@@ -28,8 +28,8 @@ use crate::{
         request::PageSelector,
     },
     client::{
-        ApplyOptions, Change, ClientError, KeyRef, NewRecord, Proposal, ProposeOptions, Result,
-        Reverted, seats::Leaver,
+        ApplyOptions, Change, ClientError, KeyRef, NewRecord, Proposal, ProposalState,
+        ProposeOptions, Result, Reverted, propose::apply::Import, seats::Leaver,
     },
     governance::operation::write_acceptance,
     key::Signature,
@@ -48,6 +48,9 @@ mod removal;
 ///
 /// Prints the proposal with its id. Scripts get only the whole id on standard output. Your own vote for it is cast at
 /// the same time, unless you give --no-vote. The other participants find it with `djdns inbox`.
+///
+/// A change of a name includes your open changes of that name, and takes their place. A name that this machine has
+/// claimed changes at once.
 ///
 /// A change of names (set, add, delete, link, apply, revert) needs a little over 30 % of the votes. A change of
 /// participants, parameters or a subpage's owner needs 70 %. A page can set other thresholds. Each vote is weighted
@@ -103,23 +106,28 @@ enum Action {
     One(One),
     /// Propose all differences between a zone file and the page, as one batch.
     ///
-    /// Links to subpages stay, even if they are missing from the zone file.
+    /// The batch replaces your open changes. Links to subpages stay, even if they are missing from the zone file. So do
+    /// sites, services, music, agents, beacons and names that were granted to their owners, unless the file is an export.
+    /// A hosts file or a Pi-hole's list of names only adds records.
     ///
     /// Every changed name takes one of your slots until the change is final. A participant has 256
     /// slots unless the page says otherwise, and one always stays free. --dry-run shows the
     /// differences, how many of them fit, and how to get more slots.
     ///
-    /// On a terminal the command asks before it deletes more than half of the page's names.
+    /// On a terminal the command asks before it deletes names.
     #[command(after_help = "EXAMPLE\n  djdns propose ff.ct apply ff.ct.zone --dry-run --as alice")]
     Apply {
-        /// The zone file (RFC 1035); `-` is standard input
+        /// The zone file (RFC 1035) or hosts file; `-` is standard input
         file: PathBuf,
         /// Show the differences and propose nothing
         #[arg(long)]
         dry_run: bool,
-        /// Do not ask before deleting more than half of the page's names
+        /// Do not ask before deleting names
         #[arg(long)]
         yes: bool,
+        /// Also delete the sites, services, music, agents, beacons and granted names that the zone file lacks
+        #[arg(long)]
+        prune: bool,
     },
     /// Undo a change that took effect, by proposing its opposite.
     ///
@@ -141,7 +149,7 @@ enum Action {
 enum One {
     /// Replace the records of one type at a name.
     ///
-    /// Records of other types stay. Write the data as in a zone file.
+    /// Records of other types stay. Write the data as in a zone file. On a terminal, a target with a dot is a whole name.
     #[command(
         after_help = "EXAMPLE\n  djdns propose ff.ct set brickwindows MX 10 mail.ct. --as alice"
     )]
@@ -286,9 +294,14 @@ impl Propose {
         let Propose { page, what, from_request, casting } = self;
         let options = ProposeOptions { list_changes: !context.json, ..casting.options() };
         match (what, from_request) {
-            (Some(Action::Apply { file, dry_run, yes }), None) => {
+            (Some(Action::Apply { file, dry_run, yes, prune }), None) => {
                 let options = ApplyOptions { propose: options, dry_run, yes };
-                apply(context, &page, &file, &zone::read(&file)?, &options)
+                apply(
+                    context,
+                    &page,
+                    &Import { file: &file, text: &zone::read(&file)?, prune },
+                    &options,
+                )
             }
             (Some(Action::Revert { operation }), None) => {
                 match context.revert(&page, &operation, &options)? {
@@ -433,11 +446,10 @@ fn ttl(text: &str) -> Result<u32, String> {
 pub fn apply(
     context: &mut Context,
     page: &str,
-    file: &Path,
-    zone: &[u8],
+    import: &Import<'_>,
     options: &ApplyOptions,
 ) -> Result<()> {
-    let proposed = context.apply_zone(page, file, zone, options)?;
+    let proposed = import.apply(context, page, options)?;
     if options.dry_run && !context.json {
         batch::show_differences(context, &proposed)?;
     }
@@ -448,6 +460,10 @@ pub fn apply(
 pub fn show(context: &mut Context, page: &str, operation: &Proposal) -> Result<()> {
     if context.json {
         return output::print_json(&OperationReport::from(operation));
+    }
+    // The command has only taken an earlier change back, so there is nothing to vote on.
+    if operation.state == ProposalState::Withdrawn && operation.changes_records() {
+        return Ok(());
     }
     // A person at a terminal finds the short id in the card.
     if context.details || context.quiet || !io::stdout().is_terminal() {

@@ -19,7 +19,7 @@ use crate::{
     api::{petition::Origin, report::PetitionReport, request::PageSelector},
     client::{
         Change, ClientError, NewRecord, Petition, RequestOptions, Result,
-        petition::{Requested, page_id},
+        petition::{Requested, page_id, zone::request_zone},
         signing::{self, Acquaintances},
     },
     id::Id,
@@ -97,9 +97,11 @@ enum Action {
         #[command(flatten)]
         message: Message,
     },
-    /// Request the records in a few lines of a zone file.
+    /// Request the records of a zone file.
     ///
-    /// Each name in the file gets exactly the records of the file. Other names stay as they are.
+    /// Each name in the file gets exactly the records of the file. Other names stay as they are. Up to 16 names may change.
+    ///
+    /// With --whole, a job keeps a page in line with a zone file in git, and needs no member's key.
     #[command(
         override_usage = "djdns request <PAGE> apply [OPTIONS] <FILE>",
         after_help = "EXAMPLE\n  djdns request ff.ct apply shop.zone --as zoe"
@@ -107,6 +109,9 @@ enum Action {
     Apply {
         /// The zone file (RFC 1035), with names relative to the page; `-` is standard input
         file: PathBuf,
+        /// The file is the whole zone: also delete the names that it lacks, replace your earlier request, and own no name
+        #[arg(long, conflicts_with_all = ["and", "page-id"])]
+        whole: bool,
         #[command(flatten)]
         message: Message,
     },
@@ -301,7 +306,18 @@ impl Request {
                 let change = Requested::Change(Change::Add(record.record()?));
                 send(context, &page, change, author, message)
             }
-            (Some(page), Action::Apply { file, message }) => {
+            (Some(page), Action::Apply { file, whole: true, message }) => {
+                let options = RequestOptions { key: author.key, message: message.words };
+                match request_zone(context, &page, &file, &zone::read(&file)?, &options)? {
+                    Some(report) => show_sent(context, &report),
+                    None if context.json => output::print_json(&()),
+                    None => {
+                        context.note(format!("{page} already equals the file. Nothing to request"));
+                        Ok(())
+                    }
+                }
+            }
+            (Some(page), Action::Apply { file, whole: false, message }) => {
                 let change = Requested::Zone { text: zone::read(&file)?, file };
                 send(context, &page, change, author, message)
             }
@@ -355,8 +371,12 @@ fn send(
     let page = message.page_id.map_or_else(|| page.to_owned(), |id| id.to_string());
     let changes: Vec<Requested> = [change].into_iter().chain(message.and).collect();
     let report = context.request_changes(&page, &changes, &options)?;
+    show_sent(context, &report)
+}
+
+fn show_sent(context: &mut Context, report: &Petition) -> Result<()> {
     if context.json {
-        return output::print_json(&PetitionReport::from(&report));
+        return output::print_json(&PetitionReport::from(report));
     }
     output::print(&format!("{}\n", report.id))?;
 

@@ -5,7 +5,6 @@ use std::net::SocketAddr;
 use super::{
     Proposal, ProposeOptions,
     error::{ClientError, Result},
-    participant,
     propose::entry,
     report_fields as field,
     session::{Client, environment},
@@ -13,6 +12,7 @@ use super::{
 use crate::{
     api::{error::action::ActionError, report::BeaconReport},
     beacon::{Code, Short},
+    client::propose::plan::Plan,
     clock,
     control::calls,
     daemon::ports::{self, Configured, Ports},
@@ -104,9 +104,10 @@ impl Client {
         options: &ProposeOptions,
     ) -> Result<Proposal> {
         let (node, code) = self.beacon_to_publish()?;
-        let key = participant::signer(self, page, options.key.as_deref())?;
-        self.edit_with(page, name, options, &key, &|sets, page_name| {
-            let data = entry::data(RecordType::BEACON, &[format!("\"{code}\"")], page_name)?;
+        let plan = Plan::on_page(self, page, options)?;
+        let owner = entry::owner(self, &plan.page.name, name)?;
+        plan.change(self, &owner, &|sets| {
+            let data = entry::data(RecordType::BEACON, &[format!("\"{code}\"")], &plan.page.name)?;
             forget(sets, &node);
             entry::add(sets, RecordType::BEACON, None, data)
         })

@@ -243,13 +243,19 @@ impl Client {
 
     /// Creates and trusts the page, and returns its id. A page that cannot be trusted is removed again.
     fn create_and_trust(&mut self, founding: Founding, key: &SecretKey) -> Result<String> {
-        let Founding { name, friends, zone, replace, .. } = founding;
+        let Founding { name, friends, mut zone, replace, .. } = founding;
+        if let Some(file) = &mut zone
+            && let Some(text) = super::propose::hosts::to_zone(self, &file.path, &file.text, &name)?
+        {
+            file.text = text.into_bytes();
+        }
+
         let power = friends.map_or(1, founding::founder_power);
         let mut new = NewPage { zone, ..NewPage::new(name).participant(key.public(), power) };
         if friends.is_some() {
             new.parameters = founding::parameters();
         }
-        let page = self.create_page(&new)?.page.id;
+        let page = self.create_page_with_slots(&new, &founding::slots_for_zone)?.page.id;
 
         if let Err(refusal) = self.trust_page(&new.name, page, replace) {
             if let Err(error) = self.forget_page_unchecked(&page.to_string(), true) {

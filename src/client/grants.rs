@@ -12,11 +12,12 @@ use crate::{
         grants::{Grant, Grants, GrantsOf, Holder, Holdings, LeftGrants, Right},
         user_files::UserFile,
     },
+    client::propose::plan::Plan,
     control::calls,
     hooks::Features,
     id::Id,
     key::PublicKey,
-    page::{name::Name, rdata::ServiceRecord, record::RecordType},
+    page::{rdata::ServiceRecord, record::RecordType},
 };
 
 /// The most removals that wait to become final (choice: more than a page has open).
@@ -97,13 +98,13 @@ impl Client {
             (Right::ClaimedName { name, .. }, _) => Change::Unlink { label: name.to_string() },
             (Right::Service { name } | Right::Agent { name }, _) => {
                 // The name may lead to other people's machines too.
-                let remove = |sets: &mut Sets, _: &Name| {
+                let remove = |sets: &mut Sets| {
                     remove_records(sets, grant);
                     Ok(())
                 };
-                let key = participant::signer(self, &selector, options.key.as_deref())?;
+                let owner = name.relative_to(&page.name).map_err(ClientError::refused)?;
                 let proposal =
-                    self.edit_with(&selector, &name.to_string(), options, &key, &remove)?;
+                    Plan::on_page(self, &selector, options)?.change(self, &owner, &remove)?;
                 return Ok(Some(proposal.id));
             }
             (Right::OwnedName { name }, _) => {

@@ -12,6 +12,7 @@ use crate::{
         links::{CheckedLink, LinkCheck, LinkDefect, NewLink, Parent},
     },
     beacon::{Invitation, InvitationRefusal},
+    client::propose::plan::{Plan, Submitted},
     control::calls::links,
     id::Id,
     key::SecretKey,
@@ -128,23 +129,20 @@ impl Client {
         reason: &str,
         edit: &dyn Fn(&mut Sets) -> Result<()>,
     ) -> Result<LinkRequest> {
-        let call = crate::control::calls::draft_request(parent, key.public().raw(), Vec::new());
-        let draft = self.call(call)?;
-        if draft.takes_part {
-            let options = ProposeOptions::default().reason(reason);
-            let name = name.to_string();
-            let proposal = self.edit_with(parent, &name, &options, &key, &|sets, _| edit(sets))?;
-            return Ok(LinkRequest::Proposed(Box::new(proposal)));
-        }
+        let plan = Plan::with_key(self, parent, &key, &ProposeOptions::default().reason(reason))?;
 
         let is_undecided =
             |petition: &Petition| petition.link == Some(page) && petition.is_undecided();
-        if let Some(earlier) = self.own_petitions()?.into_iter().find(is_undecided) {
+        if plan.needs_request()
+            && let Some(earlier) = self.own_petitions()?.into_iter().find(is_undecided)
+        {
             return Ok(LinkRequest::Requested(Box::new(earlier)));
         }
 
-        let label: Owner = name.relative_to(&draft.name).map_err(ClientError::invalid)?;
-        let petition = self.request_edit(parent, label, key, reason, edit)?;
-        Ok(LinkRequest::Requested(Box::new(petition)))
+        let label: Owner = name.relative_to(&plan.page.name).map_err(ClientError::invalid)?;
+        Ok(match plan.submit(self, &label, edit)? {
+            Submitted::Proposal(proposal) => LinkRequest::Proposed(proposal),
+            Submitted::Petition(petition) => LinkRequest::Requested(petition),
+        })
     }
 }

@@ -6,7 +6,7 @@ use super::{
     key_prefix,
     keys::{people::People, ring::Keyring, spelling::spelling},
     participant,
-    propose::apply::first_names,
+    propose::batch::first_names,
     report_fields as field, signing,
 };
 use crate::{

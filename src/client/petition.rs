@@ -2,19 +2,20 @@
 
 mod changes;
 mod withdrawal;
+pub(crate) mod zone;
 
 pub(crate) use changes::Requested;
 use changes::Step;
 
 use super::{
-    Change, Client, ClientError, Petition, PetitionList, PetitionState, Result, dht_entry, parse,
-    propose::entry, signing,
+    Change, Client, ClientError, Petition, PetitionList, PetitionState, ProposeOptions, Result,
+    dht_entry, parse, propose::plan::Plan, signing,
 };
 use crate::{
     api::{
-        error::{action::ActionError, proposal::ProposalError},
+        error::{action::ActionError, plan::PlanError, proposal::ProposalError},
         links::NewLink,
-        petition::RequestDraft,
+        petition::{Origin, RequestDraft},
         report::peers::JoinState,
         request::Failure,
     },
@@ -24,7 +25,6 @@ use crate::{
         owners::record_name,
         petition::{
             Petition as SignedPetition, Refusal, Refusing,
-            edit::Edit,
             request::{self, Wanted},
         },
     },
@@ -78,11 +78,14 @@ impl Client {
         }
 
         let owners: Vec<Owner> = steps.iter().map(|(owner, _)| owner.clone()).collect();
-        let draft = self.draft_request(page, &key, owners.clone())?;
+        let plan = Plan::with_key(self, page, &key, &ProposeOptions::default())?;
+        changes::check_records(self, &plan, &steps)?;
+
         let mut wanted = Vec::new();
-        for ((owner, steps), seen) in steps.into_iter().zip(&draft.entries) {
-            wanted.extend(changes::wanted(&draft.name, &key.public(), owner, seen, &steps)?);
+        for ((owner, steps), seen) in steps.into_iter().zip(plan.records(self, &owners)?) {
+            wanted.extend(changes::wanted(&draft.name, &key.public(), owner, &seen, &steps)?);
         }
+        changes::check_count(wanted.len())?;
         if wanted.is_empty() {
             let name = owners.first().map(Owner::to_string).unwrap_or_default();
             return Err(ClientError::Unchanged { name });
@@ -108,27 +111,6 @@ impl Client {
 
         let wanted = changes::changed_link(&key.public(), name, seen, &record, step)?;
         Ok(wanted.map(|wanted| (draft, wanted)))
-    }
-
-    /// Sends a petition for any edit of the records at `owner`.
-    pub(crate) fn request_edit(
-        &mut self,
-        page: &str,
-        owner: Owner,
-        key: SecretKey,
-        message: &str,
-        edit: &dyn Fn(&mut entry::Sets) -> Result<()>,
-    ) -> Result<Petition> {
-        let draft = self.draft_request(page, &key, vec![owner.clone()])?;
-        let seen = draft.entries.first().ok_or(ClientError::UnexpectedResponse)?;
-        let mut sets = seen.clone();
-        edit(&mut sets)?;
-        if sets == *seen {
-            return Err(ClientError::Unchanged { name: owner.to_string() });
-        }
-        let sets = entry::checked(&draft.name, &owner, seen, sets)?;
-        let wanted = Wanted { owner, edit: Edit::between(seen, &sets, false), sets };
-        self.send_wanted(&draft, &key, message, &[wanted])
     }
 
     /// The present records of the names that a request is to change.
@@ -182,6 +164,10 @@ impl Client {
             self.hint(format!(
                 "`{page}` is a page of the demonstration, so this request stays on this machine"
             ));
+        } else if report.as_ref().is_ok_and(|it| it.origin == Origin::Sent)
+            && !self.daemon_runs()?
+        {
+            self.warn(PlanError::NotSent);
         }
         report
     }

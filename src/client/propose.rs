@@ -1,35 +1,47 @@
 //! Proposes changes of a page, with the proposer's own approval.
 
 pub(crate) mod apply;
+mod base;
+pub(crate) mod batch;
 pub(super) mod change;
 pub(crate) mod diff;
-pub(crate) mod edit;
 pub(crate) mod entry;
 pub(crate) mod from_petition;
+pub(crate) mod hosts;
 pub(crate) mod members;
 mod open_already;
-mod owners;
+pub(crate) mod plan;
 pub(super) mod proposer;
 mod removal;
 pub(crate) mod retry;
 pub(super) mod revert;
 mod track2;
+pub(crate) mod typed;
 
 use self::{
     change::{Change, NewRecord},
+    plan::Plan,
     proposer::Proposer,
 };
-use super::{Client, Proposal, ProposeOptions, Result, SignOptions, participant};
+use super::{Client, ClientError, Proposal, ProposeOptions, Result, SignOptions, participant};
 use crate::{
-    api::error::action::ActionError,
+    api::{error::action::ActionError, links::NewLink},
+    control::calls,
     governance::operation::{NewParticipant, Power, Replacement, RosterChange},
     id::Id,
     key::SecretKey,
-    page::name::{Name, Owner},
+    page::{
+        entry::RecordSet,
+        name::{Name, Owner},
+        record::PageLink,
+    },
 };
 
 impl Client {
     /// Proposes a change of a page. If an equal proposal is open, approves and returns that proposal instead.
+    ///
+    /// A change of a name includes the author's open changes of that name, and withdraws them. If nothing is left to change, the
+    /// result is the withdrawn proposal. A name that this machine has claimed changes at once.
     ///
     /// # Errors
     /// [`ClientError::NotParticipant`], [`ClientError::NoFreeSlot`], [`ClientError::Unchanged`], or if the change is
@@ -44,8 +56,8 @@ impl Client {
         change: &Change,
         options: &ProposeOptions,
     ) -> Result<Proposal> {
-        let proposer = Proposer::open(self, page, options)?;
-        submit(self, &proposer, change)
+        let plan = Plan::on_page(self, page, options)?;
+        submit(self, &plan, change)
     }
 
     /// [`Client::propose`] with an unlocked key. It signs no vote, also if an equal proposal is open.
@@ -55,8 +67,9 @@ impl Client {
         change: &Change,
         key: &SecretKey,
     ) -> Result<Proposal> {
-        let proposer = Proposer::of(self, page, key.clone(), None)?;
-        submit(self, &proposer, change)
+        let options = ProposeOptions { no_vote: true, ..ProposeOptions::default() };
+        let plan = Plan::with_key(self, page, key, &options)?;
+        submit(self, &plan, change)
     }
 
     /// Proposes exactly what a petition requests. `id` is the petition's id, or its first six or more digits.
@@ -94,7 +107,7 @@ impl Client {
         id: &str,
         options: &ProposeOptions,
         key: &SecretKey,
-    ) -> Result<(Proposal, Option<apply::ProposedBatch>)> {
+    ) -> Result<(Proposal, Option<batch::ProposedBatch>)> {
         let proposer = Proposer::of(self, page, key.clone(), options.approval())?;
         let (proposal, batch) = from_petition::propose(self, proposer, id)?;
         if proposal.track == 2 {
@@ -128,78 +141,93 @@ impl Client {
         subpage: Id,
         key: &SecretKey,
     ) -> Result<Proposal> {
-        let proposer = Proposer::of(self, page, key.clone(), Some(String::new()))?;
-        let link = proposer.subpage(self, &owner, &subpage.to_string())?;
-        proposer.change_entry(self, owner, |sets| entry::link_to(sets, &link))
+        let plan = Plan::with_key(self, page, key, &ProposeOptions::default())?;
+        let link = checked_link(self, &plan, &owner, &subpage.to_string())?;
+        plan.change(self, &owner, &|sets| entry::link_to(sets, &link))
     }
 
-    /// Proposes any edit of the records at `name`. `edit` also gets the page's name.
-    pub(crate) fn edit_with(
-        &mut self,
-        page: &str,
-        name: &str,
-        options: &ProposeOptions,
-        key: &SecretKey,
-        edit: &dyn Fn(&mut entry::Sets, &Name) -> Result<()>,
-    ) -> Result<Proposal> {
-        let proposer = Proposer::of(self, page, key.clone(), options.approval())?;
-        let owner = proposer.owner(self, name)?;
-        proposer.change_entry(self, owner, |sets| edit(sets, &proposer.name))
+    /// The name of a page, in a time that does not grow with the page.
+    pub(crate) fn page_name(&mut self, page: &str) -> Result<Name> {
+        Ok(self.call(calls::plan::page(page, None))?.name)
     }
 }
 
+/// Makes and checks the link at `owner`. `subpage` is an invitation, a page id or its first digits.
+fn checked_link(
+    client: &mut Client,
+    plan: &Plan,
+    owner: &Owner,
+    subpage: &str,
+) -> Result<PageLink> {
+    let name = owner.at(&plan.page.name).map_err(ClientError::invalid)?;
+    let link = client.new_link(&plan.page.selector, name, subpage)?;
+
+    client.check_links(&plan.page.selector, vec![link.clone()])?;
+    Ok(link.into())
+}
+
 /// Turns a change into an operation, and submits it.
-fn submit(client: &mut Client, proposer: &Proposer, change: &Change) -> Result<Proposal> {
+fn submit(client: &mut Client, plan: &Plan, change: &Change) -> Result<Proposal> {
+    plan.require_vote(client)?;
+    let page = &plan.page.name;
+
     match change {
         Change::Set(record) | Change::Add(record) => {
             let NewRecord { name, rtype, data, ttl } = record;
-            let owner = proposer.owner(client, name)?;
-            let data = entry::typed(client, *rtype, data, &proposer.name)?;
-            proposer.check_link(client, &owner, *rtype, &data)?;
+            let owner = entry::owner(client, page, name)?;
+            let data = typed::record(client, plan, &owner, *rtype, data)?;
+
+            let set = RecordSet { rtype: *rtype, ttl: 0, rdata: vec![data.clone()] };
+            if let Some(link) = NewLink::in_records(page, &owner, &[set]) {
+                client.check_links(&plan.page.selector, vec![link])?;
+            }
             entry::check_beacons(client, *rtype, &data);
+
             let edit = if matches!(change, Change::Set(_)) { entry::set } else { entry::add };
-            proposer.change_entry(client, owner, |sets| edit(sets, *rtype, *ttl, data.clone()))
+            plan.change(client, &owner, &|sets| edit(sets, *rtype, *ttl, data.clone()))
         }
         Change::Delete { name, rtype } => {
-            let owner = proposer.owner(client, name)?;
-            proposer.change_entry(client, owner, |sets| entry::delete(sets, *rtype))
+            let owner = entry::owner(client, page, name)?;
+            plan.change(client, &owner, &|sets| entry::delete(sets, *rtype))
         }
         Change::Link { label, subpage } => {
-            let owner = proposer.owner(client, label)?;
-            let link = proposer.subpage(client, &owner, subpage)?;
-            proposer.change_entry(client, owner, |sets| entry::link_to(sets, &link))
+            let owner = entry::owner(client, page, label)?;
+            let link = checked_link(client, plan, &owner, subpage)?;
+            plan.change(client, &owner, &|sets| entry::link_to(sets, &link))
         }
         Change::Relink { label, subpage } => {
-            let owner = proposer.owner(client, label)?;
-            let link = proposer.subpage(client, &owner, subpage)?;
-            proposer.relink(client, owner, vec![link.page])
+            let owner = entry::owner(client, page, label)?;
+            let link = checked_link(client, plan, &owner, subpage)?;
+            Proposer::of_plan(plan)?.relink(client, owner, vec![link.page])
         }
         Change::Unlink { label } => {
-            let owner = proposer.owner(client, label)?;
-            proposer.relink(client, owner, Vec::new())
+            let owner = entry::owner(client, page, label)?;
+            Proposer::of_plan(plan)?.relink(client, owner, Vec::new())
         }
         Change::Parameters(values) => {
-            proposer.propose_track2(client, &[], |draft| track2::parameters(draft, values))
+            Proposer::of_plan(plan)?
+                .propose_track2(client, &[], &|draft| track2::parameters(draft, values))
         }
         Change::AddParticipant { key, power, acceptance } => {
             let (key, acceptance) = (key.resolve(client)?.raw(), track2::acceptance(acceptance)?);
-            proposer.change_roster(
+            Proposer::of_plan(plan)?.change_roster(
                 client,
                 &RosterChange::Add(NewParticipant { key, power: *power, acceptance }),
             )
         }
         Change::RemoveParticipant { key } => {
             let key = key.resolve(client)?.raw();
-            proposer.change_roster(client, &RosterChange::Remove(key))
+            Proposer::of_plan(plan)?.change_roster(client, &RosterChange::Remove(key))
         }
         Change::SetPower { key, power } => {
             let key = key.resolve(client)?.raw();
-            proposer.change_roster(client, &RosterChange::SetPower(Power { key, power: *power }))
+            Proposer::of_plan(plan)?
+                .change_roster(client, &RosterChange::SetPower(Power { key, power: *power }))
         }
         Change::ReplaceParticipant { old, new, acceptance } => {
             let (old, new) = (old.resolve(client)?.raw(), new.resolve(client)?.raw());
             let acceptance = track2::acceptance(acceptance)?;
-            proposer
+            Proposer::of_plan(plan)?
                 .change_roster(client, &RosterChange::Replace(Replacement { old, new, acceptance }))
         }
     }

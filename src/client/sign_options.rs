@@ -37,7 +37,7 @@ pub struct ProposeOptions {
     pub reason: Option<String>,
     /// Proposes without voting.
     pub no_vote: bool,
-    /// Reports the first changed records of a batch through [`Ui::note`](super::Ui::note) before it is signed.
+    /// Reports the first changed records of a batch through [`Ui::note`](super::Ui::note).
     pub list_changes: bool,
 }
 

@@ -392,7 +392,7 @@ pub(crate) fn more_slots(page: &str, draft: &Draft, slots: u32) -> MoreSlots {
 }
 
 /// The refusal when no slot is free.
-fn full(client: &mut Client, page: &str, draft: &Draft) -> Result<ClientError> {
+pub(super) fn full(client: &mut Client, page: &str, draft: &Draft) -> Result<ClientError> {
     let full = full_slots(page, draft, &client.call(calls::page(page))?);
     Ok(ClientError::NoFreeSlot { slots: full.slots, message: full.to_string() })
 }
@@ -527,6 +527,11 @@ fn sign(page: &Id, body: Body, key: &SecretKey) -> Result<Statement> {
 }
 
 /// Submits statements. When this returns, all are on disk, or none was accepted.
+pub(super) fn submit(client: &mut Client, statements: &[Statement]) -> Result<()> {
+    submit_for(client, None, statements)
+}
+
+/// [`submit`] for statements that take up a petition, if there is one.
 fn submit_for(client: &mut Client, petition: Option<Id>, statements: &[Statement]) -> Result<()> {
     let call = match petition {
         Some(petition) => calls::take_up(petition, encode(statements)),

@@ -102,7 +102,8 @@ impl Client {
         let draft = signing::drafted(self, page, &key.public(), Vec::new(), 0)?;
 
         let vote = Vote { page, key, choice: Choice::Approve, reason };
-        let ballot = BallotDraft { targets: targets.to_vec(), companions, draft };
+        let ballot =
+            BallotDraft { targets: targets.to_vec(), companions, remainders: Vec::new(), draft };
         let report = TallyRequest { page: page.to_owned(), targets: Vec::new(), names: None };
         self.cast(&vote, ballot, &report).map(drop)
     }
@@ -163,10 +164,16 @@ impl Client {
     fn cast(
         &mut self,
         vote: &Vote<'_>,
-        BallotDraft { mut targets, companions, draft }: BallotDraft,
+        BallotDraft { mut targets, companions, remainders, draft }: BallotDraft,
         report: &TallyRequest,
     ) -> Result<Box<TallyReport>> {
         let Vote { page, key, choice, reason } = *vote;
+
+        // A vote on the whole batch would also count for the changes that its author has replaced.
+        for (batch, remainder) in remainders {
+            targets.retain(|target| *target != batch);
+            targets.extend(remainder);
+        }
         targets.extend(self.covered_companions(companions, choice));
         signing::require_participant(self, page, &key.public(), &draft)?;
 

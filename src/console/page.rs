@@ -22,10 +22,9 @@ use crate::{
         excerpt::{Excerpt, ExcerptOf, Subject},
         report::PageReport,
     },
-    client::{ClientError, Result},
+    client::{ClientError, Result, propose::plan::is_claimed},
     page::name::{Name, Owner},
-    text::people::Describe,
-    text::spelling::spelt,
+    text::{people::Describe, spelling::spelt},
 };
 
 /// The most names that are shown (choice: a few screens).
@@ -45,6 +44,8 @@ struct OpenPage {
     seats: Vec<OwnKey>,
     /// The keys that sign changes: the seats, or else the user's keys, which can only request.
     signers: Vec<OwnKey>,
+    /// Whether the name key of this machine signs changes instead.
+    is_claimed: bool,
 }
 
 impl OpenPage {
@@ -65,9 +66,14 @@ impl OpenPage {
         link("page", &[("id", self.id()), ("show", show)])
     }
 
+    /// Whether the user changes names without a request.
+    fn can_propose(&self) -> bool {
+        self.is_claimed || !self.seats.is_empty()
+    }
+
     /// The verb on the user's buttons.
     fn verb(&self) -> &'static str {
-        if self.seats.is_empty() { "Request" } else { "Propose" }
+        if self.can_propose() { "Propose" } else { "Request" }
     }
 
     /// The fields that every form about this page has.
@@ -111,7 +117,10 @@ pub fn view(console: &mut Console<'_>, query: &Fields) -> Result<View> {
     let seats = console.seats_on(&report.summary);
     let signers =
         if seats.is_empty() { console.keys.unwrap_or_default().to_vec() } else { seats.clone() };
-    let page = OpenPage { report, name, seats, signers };
+    let is_claimed = seats.is_empty()
+        && console.keys.is_some()
+        && is_claimed(console.client, &report.summary.page_id);
+    let page = OpenPage { report, name, seats, signers, is_claimed };
     let (report, summary, seats) = (&page.report, &page.report.summary, &page.seats);
     let content = match show {
         "add" => return Ok(editor::add_view(console, &page, query)),
@@ -162,7 +171,7 @@ fn head(console: &Console<'_>, page: &OpenPage, show: &str) -> Markup {
         @if console.keys.is_some() {
             a .button .adds href=(page.link("add")) { (icon(Icon::Plus)) "Add a name" }
         }
-        @if !page.seats.is_empty() {
+        @if page.can_propose() {
             a .button .secondary .adds href=(page.link("site")) { (icon(Icon::Globe)) "Add a site" }
             a .button .secondary .adds href=(page.link("music")) { (icon(Icon::Music)) "Add music" }
         }

@@ -11,6 +11,7 @@ pub(crate) mod links;
 pub(crate) mod newcomers;
 pub(crate) mod owners;
 pub(crate) mod people;
+pub(crate) mod plan;
 pub(crate) mod portal;
 pub(crate) mod seats;
 pub(crate) mod successors;

@@ -46,6 +46,7 @@ mod owners;
 mod people;
 mod petition_changes;
 pub mod petitions;
+pub(crate) mod plan;
 mod problems;
 pub(crate) mod proposal_list;
 mod proposals;

@@ -25,6 +25,12 @@ pub(crate) fn parameters() -> Parameters {
     Parameters { min_voters: 1, seal_interval: 1, ..Parameters::default() }
 }
 
+/// Enough slots to replace each of so many names with another name, and the slot that stays free.
+pub(crate) fn slots_for_zone(names: usize) -> u32 {
+    let slots = u32::try_from(names).unwrap_or(u32::MAX).saturating_mul(2).saturating_add(1);
+    slots.clamp(Parameters::default().open_operations_max, crate::limits::OPEN_OPERATIONS_MAX)
+}
+
 /// The founder and the number of expected friends, if these participants and powers belong to a page that is being founded.
 pub(crate) fn founder<K>(roster: impl IntoIterator<Item = (K, u32)>) -> Option<(K, u32)> {
     let mut powerful = roster.into_iter().filter(|(_, power)| *power != 1);

@@ -157,7 +157,7 @@ impl Governance {
         {
             let id = earlier.statement.id();
             match self.state(earlier) {
-                _ if rival(earlier).is_some() || earlier.is_taken_back() => {
+                _ if rival(earlier).is_some() || self.is_abandoned(earlier) => {
                     return Some(Hindrance::FailedParent(id));
                 }
                 State::Open => open = Some(Hindrance::OpenParent(id)),

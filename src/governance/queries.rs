@@ -164,10 +164,12 @@ impl Governance {
 
     /// Whether an operation or a batch occupies this slot of `author`. An ended one still does when
     /// it is based on a seal older than the newest: nodes without a newer seal still have it open
-    /// (T7).
+    /// (T7). A withdrawn operation leaves its slot to an operation with a newer base.
     pub fn is_taken(&self, author: &PublicKey, kind: Kind, slot: u32, base: &Id) -> bool {
         let is_older = *base != self.page.seal();
-        self.slots.contains_key(&(*author, kind, slot))
+        let is_reusable =
+            |contenders| self.past.time(base).is_some_and(|time| self.can_reuse(contenders, time));
+        self.slots.get(&(*author, kind, slot)).is_some_and(|contenders| !is_reusable(contenders))
             || is_older && self.past.is_used(*base, *author, kind, slot)
     }
 
@@ -212,7 +214,12 @@ impl Governance {
             _ => self.page.parameters().open_operations_max,
         };
         let round = (0..max).map(move |n| (place % max + n) % max);
-        round.filter(move |slot| !self.is_taken(author, kind, *slot, base))
+        let is_empty = move |slot: &u32| !self.slots.contains_key(&(*author, kind, *slot));
+
+        // Empty slots come first, so that a withdrawn operation can be approved again for as long as possible.
+        let ordered =
+            round.clone().filter(is_empty).chain(round.filter(move |slot| !is_empty(slot)));
+        ordered.filter(move |slot| !self.is_taken(author, kind, *slot, base))
     }
 
     /// The lowest free slots of `author` for operations, at most `count`.
@@ -429,9 +436,8 @@ impl Proposal {
 
     /// Whether its author withdrew their own vote, and no other participant approves.
     pub(crate) fn is_taken_back(&self) -> bool {
-        let author = self.statement.author();
-        let mut own = self.cast().filter(|(voter, _)| **voter == author);
-        self.tally().approve == 0 && own.any(|(_, cast)| cast.choice == Choice::Withdraw)
+        self.tally().approve == 0
+            && self.own_cast().is_some_and(|cast| cast.choice == Choice::Withdraw)
     }
 
     /// A participant's approval or rejection.

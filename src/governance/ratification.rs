@@ -212,7 +212,7 @@ impl Governance {
         self.winner_of_slot(proposal) == Some(proposal.statement.id())
     }
 
-    fn has_enough_votes(&self, proposal: &Proposal) -> bool {
+    pub(super) fn has_enough_votes(&self, proposal: &Proposal) -> bool {
         let track = proposal.operation().change.track();
         let participants = self.page.roster().len();
         proposal.flow.tally().is_eligible(track, self.page.parameters(), participants)

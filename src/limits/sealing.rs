@@ -31,8 +31,16 @@ pub(crate) const ONLINE_SIGNAL_INTERVAL_MAX: Duration = Duration::from_secs(300)
 /// How long such an attestation counts (choice: the longest pause, and a minute for clocks that differ).
 pub(crate) const ONLINE_SIGNAL_LIFE: Duration = Duration::from_secs(360);
 
-/// The newest seals whose recent operations are kept from expiring (choice: time to collect votes on a busy page).
-pub(crate) const RECENT_SEALS: usize = 8;
+/// The age of the newest seal from which an author causes a new seal before she proposes (choice: one day of her thirty).
+pub(crate) const BASE_AGE_MAX: Duration = Duration::from_secs(24 * 3600);
+/// How long she waits for that seal (choice: a few rounds between homes).
+pub(crate) const BASE_SEAL_TIMEOUT: Duration = Duration::from_secs(5);
+/// The pause between her checks for that seal (choice).
+pub(crate) const BASE_POLL_INTERVAL: Duration = Duration::from_millis(50);
+
+/// The newest seals whose recent operations are kept from expiring (choice: a batch of 64 newcomers takes a seal for each addition
+/// and each presence, and as many seals remain for other changes).
+pub(crate) const RECENT_SEALS: usize = 256;
 
 /// Proposed seals and their statements that a node stores of an open height (choice: eight of the largest that fit
 /// into a response).

@@ -262,6 +262,18 @@ pub fn target(rtype: RecordType, rdata: &[u8]) -> Option<&[u8]> {
     pointing.contains(&rtype).then(|| names(rtype, rdata).first().copied()).flatten()
 }
 
+/// The fields in a text of record data. `None` if its quotes do not match, or it begins the generic form.
+pub(crate) fn fields_of(text: &str) -> Option<Vec<Token<'_>>> {
+    let tokens = token::one_line(text).ok()?;
+    tokens.first().is_none_or(|first| first.raw != b"\\#").then_some(tokens)
+}
+
+/// Whether the field at this position of a record's data is a domain name.
+pub(crate) fn is_name_field(rtype: RecordType, position: usize) -> bool {
+    let field = schema::fields(rtype).unwrap_or_default().get(position);
+    field.is_some_and(|field| matches!(field.kind, Kind::Name))
+}
+
 /// Appends the wire form of a name in presentation form to `out`: `@` is the origin, without a
 /// final dot the name is relative to it, case is kept.
 ///

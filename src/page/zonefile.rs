@@ -25,6 +25,7 @@ mod write;
 
 pub use foreign::{Neighbours, refused_alone, server, servers_of};
 pub(crate) use order::compare as canonical;
+pub(crate) use write::is_export;
 pub use write::{Writer, write};
 
 /// Warnings that are kept in full; the rest are counted (choice: a screenful).

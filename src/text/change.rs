@@ -20,7 +20,7 @@ use super::{
 };
 use crate::{
     api::{
-        change::{Change, Content, Effect, EffectKind, Operations},
+        change::{Change, Content, Effect, EffectKind, Operations, Remark},
         sentence::{Clause, Description, Text, Word},
     },
     governance::{ballot::Choice, presence::Presence},
@@ -49,12 +49,43 @@ pub fn describe(change: &Change) -> Description {
         }
     };
     description.notes.extend(change.links.iter().flat_map(super::links::notes));
+    for remark in &change.remarks {
+        add_remark(&change.page.name, remark, &mut description);
+    }
     requests::describe(&change.page.name, &change.requests, &mut description);
     if change.more_in_seal > 0 {
         let more = count(change.more_in_seal, "more change");
         description.note(format!("{more} became final at the same time."));
     }
     description
+}
+
+fn add_remark(page: &Name, remark: &Remark, description: &mut Description) {
+    let whole = |owner| Word::Name(full_name(page, owner));
+    match remark {
+        Remark::MissingDot(owner) => description.warn(words![
+            "A final dot may be missing: ",
+            whole(owner),
+            " was probably meant as ",
+            Word::Name(owner.to_string()),
+            "."
+        ]),
+        Remark::LostGlue(server, delegation) => description.warn(words![
+            "The nameserver ",
+            whole(server),
+            " loses its last address (glue), but ",
+            whole(delegation),
+            " is still delegated to it."
+        ]),
+        Remark::EarlierVote(voter, choice) => {
+            let verb = if *choice == Choice::Reject { "rejected" } else { "approved" };
+            description.note(words![
+                "It replaces a proposal that ",
+                Word::Person(voter.to_string()),
+                format!(" {verb}.")
+            ]);
+        }
+    }
 }
 
 fn make_changes(changes: usize) -> Clause {

@@ -11,6 +11,7 @@ pub mod note;
 pub mod owner;
 pub mod page;
 pub mod peer;
+mod plan;
 pub mod proposal;
 mod restart;
 pub mod seal;

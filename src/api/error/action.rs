@@ -12,6 +12,7 @@ use crate::{
     page::{
         entry::EntryRefusal,
         name::{Name, Owner},
+        record::RecordType,
     },
 };
 
@@ -174,6 +175,11 @@ pub(crate) enum ActionError {
     },
     ZoneFileRelinks {
         owner: Owner,
+    },
+    /// The file has an alias at a name whose record of this type stays.
+    ZoneFileDisplaces {
+        owner: Owner,
+        rtype: RecordType,
     },
     ZoneFileFillsLink {
         owner: Owner,

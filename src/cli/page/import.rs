@@ -13,14 +13,15 @@ use crate::{
         propose::{self, Casting},
         zone,
     },
-    client::{ApplyOptions, ProposeOptions, Result},
+    client::{ApplyOptions, ProposeOptions, Result, propose::apply},
     page::bundle,
 };
 
-/// Import a zone file as proposals, or a bundle as a page.
+/// Import a zone file or a hosts file as proposals, or a bundle as a page.
 ///
 /// A zone file (RFC 1035) is compared with the page. All differences are proposed as one batch, with
-/// your vote, as by `djdns propose PAGE apply FILE`. Links to subpages stay. A bundle from `djdns page
+/// your vote, as by `djdns propose PAGE apply FILE`. Links, sites, services and granted names stay. A hosts file
+/// or a Pi-hole's list of names only adds records. A bundle from `djdns page
 /// export` is checked and added, as by `djdns page carry`.
 #[derive(Args)]
 #[command(
@@ -32,9 +33,12 @@ pub struct Import {
     page: PageSelector,
     /// The file; `-` is standard input
     file: PathBuf,
-    /// Do not ask before deleting more than half of the page's names
+    /// Do not ask before deleting names
     #[arg(long)]
     yes: bool,
+    /// Also delete the sites, services, music, agents, beacons and granted names that the zone file lacks
+    #[arg(long)]
+    prune: bool,
     #[command(flatten)]
     casting: Casting,
 }
@@ -48,6 +52,7 @@ impl Import {
         }
         let propose = ProposeOptions { list_changes: !context.json, ..self.casting.options() };
         let options = ApplyOptions { propose, dry_run: false, yes: self.yes };
-        propose::apply(context, &self.page, &self.file, &bytes, &options)
+        let import = apply::Import { file: &self.file, text: &bytes, prune: self.prune };
+        propose::apply(context, &self.page, &import, &options)
     }
 }

@@ -8,7 +8,7 @@ use crate::{
         output::{self, Paint},
         proposals::diff_line,
     },
-    client::{ProposedBatch, Result, propose::apply::first_names},
+    client::{ProposedBatch, Result, propose::batch::first_names},
     id::Id,
     limits::OPEN_OPERATIONS_MAX,
     text::shell_word::typed_page,

@@ -5,7 +5,7 @@ use crate::{
     cli::context::Context,
     client::{
         Change, ProposeOptions, Result,
-        propose::{apply::first_names, entry},
+        propose::{batch::first_names, entry},
     },
     page::name::Owner,
     text::shell_word::typed,

@@ -360,9 +360,14 @@ impl Client {
         signing::submit_made(self, &mut |client| {
             let draft = signing::draft(client, page, &key.public(), Vec::new(), 2)?;
             let handover = RosterChange::SetPower(Power { key: key.public().raw(), power: 1 });
+            let open_operations_max = signing::parameter(&draft, "open_operations_max");
             // After an expired or superseded handover, the parameters are already in place.
-            let parameters = (signing::parameter(&draft, "min_voters") == 1)
-                .then(|| RosterChange::SetParameters(Parameters::default()));
+            let parameters = (signing::parameter(&draft, "min_voters") == 1).then(|| {
+                RosterChange::SetParameters(Parameters {
+                    open_operations_max,
+                    ..Parameters::default()
+                })
+            });
             let mut parent = draft.newcomer_version.unwrap_or(draft.roster_version);
             let (mut statements, mut slots) = (Vec::new(), draft.slots.iter());
             for change in parameters.into_iter().chain([handover]) {

@@ -73,6 +73,15 @@ impl Client {
     /// # Errors
     /// If the participants, the parameters or the zone file are invalid.
     pub fn create_page(&mut self, new: &NewPage) -> Result<CreatedPage> {
+        self.create_page_with_slots(new, &|_| new.parameters.open_operations_max)
+    }
+
+    /// [`Client::create_page`], where `slots` gives the slots of each participant for the number of names.
+    pub(crate) fn create_page_with_slots(
+        &mut self,
+        new: &NewPage,
+        slots: &dyn Fn(usize) -> u32,
+    ) -> Result<CreatedPage> {
         self.allow_creating();
         let NewPage { name, participants, parameters, zone } = new;
         parameters.check().map_err(ClientError::invalid)?;
@@ -82,6 +91,8 @@ impl Client {
         }
         let entries = zone.as_ref().map(|file| zone::initial_entries(self, file, name));
         let entries = entries.transpose()?.unwrap_or_default();
+        let parameters =
+            &Parameters { open_operations_max: slots(entries.len()), ..parameters.clone() };
         let genesis = genesis(name.clone(), participants.clone(), parameters.clone())?;
         let powers: Vec<u32> = participants.iter().map(|(_, power)| *power).collect();
         // A founder is alone only until the friends are admitted.

@@ -13,9 +13,10 @@ use crate::{
     client::{
         Client, ProposeOptions, Result, participant,
         propose::{
-            apply::{self, ProposedBatch},
-            diff::{Difference, Differing},
+            batch::ProposedBatch,
+            diff::Differing,
             entry,
+            plan::{NameEdit, Plan},
         },
     },
     control::calls,
@@ -82,22 +83,22 @@ impl Client {
         let nothing = || SuccessorError::NoMissedChanges { name: succession.name.clone() };
         let successor =
             succession.chosen().filter(|_| succession.missed_changes > 0).ok_or_else(nothing)?;
-        let name = &successor.stored.as_ref().ok_or_else(nothing)?.name;
+        successor.stored.as_ref().ok_or_else(nothing)?;
         let page = successor.page.to_string();
         let key = participant::signer(self, &page, key)?;
 
-        let mut difference = Difference::default();
+        let mut edits = Vec::new();
         for RecordDifference { owner, old, new, .. } in self.missed_changes(succession.page)?.first
         {
             if entry::linked(&new).is_some_and(|link| Some(link) != entry::linked(&old)) {
                 self.warn(SuccessorError::LinkChanged { successor: successor.page, owner });
             } else {
-                difference.entries.push(Differing { owner, before: new, after: old });
+                edits.push(NameEdit::of(Differing { owner, before: new, after: old }));
             }
         }
 
         let options = ProposeOptions { list_changes: true, ..ProposeOptions::default() };
-        apply::offer(self, &page, name, difference, Some(&key), &options)
+        Plan::with_key(self, &page, &key, &options)?.change_all(self, &edits)
     }
 
     /// Stops offering the present changes of a replaced page.

@@ -1,6 +1,9 @@
 //! Turns the changes that a person requests into one edit for each name (G13).
 
-use std::{collections::BTreeSet, path::PathBuf};
+use std::{
+    collections::{BTreeSet, HashMap},
+    path::PathBuf,
+};
 
 use crate::{
     api::{
@@ -10,7 +13,11 @@ use crate::{
     client::{
         Change, Client, ClientError, NewRecord, Result,
         pages::zone,
-        propose::entry::{self, Sets},
+        propose::{
+            entry::{self, Sets},
+            plan::Plan,
+            typed::{self, Typist},
+        },
     },
     governance::{
         owners::{OwnerRecord, record_name, recorded_name},
@@ -25,6 +32,7 @@ use crate::{
         name::{Name, Owner},
         record::{PageLink, RecordType},
     },
+    util::sort::Order as _,
 };
 
 /// One of the changes in a request.
@@ -61,22 +69,51 @@ pub(super) fn steps(
     changes: &[Requested],
 ) -> Result<Vec<(Owner, Vec<Step>)>> {
     let mut names: Vec<(Owner, Vec<Step>)> = Vec::new();
+    let mut places: HashMap<Owner, usize> = HashMap::new();
     for change in changes {
         for (owner, step) in parse(client, draft, change)? {
-            match names.iter_mut().find(|(known, _)| *known == owner) {
+            let place = *places.entry(owner.clone()).or_insert(names.len());
+            match names.get_mut(place) {
                 Some((_, steps)) => steps.push(step),
                 None => names.push((owner, vec![step])),
             }
-            if names.len() > PARTS_MAX {
-                return Err(ClientError::refused(format!(
-                    "one request can hold at most {PARTS_MAX} names\n\
-                     Nothing was requested. Divide the names among several requests"
-                )));
-            }
         }
     }
-    names.sort_by_key(|(owner, _)| std::iter::successors(owner.parent(), Owner::parent).count());
+    names.order_by_key(|(owner, _)| owner.label_count());
     Ok(names)
+}
+
+/// Refuses a request that changes too many names.
+pub(super) fn check_count(changed: usize) -> Result<()> {
+    if changed <= PARTS_MAX {
+        return Ok(());
+    }
+    Err(ClientError::refused(format!(
+        "one request can hold at most {PARTS_MAX} names, but {changed} would change\n\
+         Nothing was requested. Divide the names among several requests, or let a member apply them"
+    )))
+}
+
+/// Refuses typed records that could never answer. A request that also deletes may remove the obstacle, and is not checked.
+pub(super) fn check_records(
+    client: &mut Client,
+    plan: &Plan,
+    names: &[(Owner, Vec<Step>)],
+) -> Result<()> {
+    let mut records = Vec::new();
+    for (owner, steps) in names {
+        for step in steps {
+            let (Step::Set(rtype, _, data) | Step::Add(rtype, _, data)) = step else {
+                return Ok(());
+            };
+            records.push((owner, *rtype, data));
+        }
+    }
+
+    for (owner, rtype, data) in records {
+        typed::check(client, plan, owner, rtype, data, Typist::of(client))?;
+    }
+    Ok(())
 }
 
 fn parse(
@@ -85,7 +122,7 @@ fn parse(
     change: &Requested,
 ) -> Result<Vec<(Owner, Step)>> {
     let page = &draft.name;
-    let data = |record: &NewRecord| entry::typed(client, record.rtype, &record.data, page);
+    let data = |record: &NewRecord| typed::noted_data(client, record.rtype, &record.data, page);
     let (name, step) = match change {
         Requested::Change(Change::Set(record)) => {
             (&record.name, Step::Set(record.rtype, record.ttl, data(record)?))

@@ -5,6 +5,7 @@ use crate::{
     client::{Client, ClientError, Petition, PetitionState, Result, keys::ring::Keyring, signing},
     control::calls,
     governance::petition::{Refusal, Refusing},
+    key::SecretKey,
     page::entry::Rdata,
 };
 
@@ -35,13 +36,20 @@ impl Client {
         if key.public() != request.author {
             return Err(not_author());
         }
+        self.withdraw_request_with(&request, &key)
+    }
 
+    pub(super) fn withdraw_request_with(
+        &mut self,
+        request: &Petition,
+        key: &SecretKey,
+    ) -> Result<Petition> {
         let mut withdrawals = Vec::new();
         for part in &request.parts {
             let participant = request.author.raw();
             let body = Refusing { participant, petition: part.id, words: WORDS.to_owned() };
             let signed =
-                Refusal::sign(&request.page_id, &body, &key).map_err(ClientError::refused)?;
+                Refusal::sign(&request.page_id, &body, key).map_err(ClientError::refused)?;
             withdrawals.push(Rdata(signed.bytes().into()));
         }
         let request = self.call(calls::withdraw_request(withdrawals))?;

@@ -5,10 +5,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::entry;
 use crate::{
     api::{change::Line, error::action::ActionError},
-    governance::owners::recorded_name,
-    id::Id,
+    governance::owners::{OwnerRecord, recorded_name},
+    key::PublicKey,
     page::{
         change::ChangeKind,
+        delta::set_of,
         entry::{RecordSet, RecordSets},
         name::{Name, Owner},
         record::RecordType,
@@ -28,74 +29,115 @@ pub struct Differing {
 /// The differences between a page and a zone file.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct Difference {
-    /// Sorted by owner.
+    /// Sorted by owner. An entry with an open change of the author is listed even if it equals the file.
     pub entries: Vec<Differing>,
     /// Links to subpages that are missing from the zone file. They stay.
     pub kept: Vec<Owner>,
-    /// For the entries that are not simply proposed on their newest version.
-    pub constraints: BTreeMap<Owner, Constraint>,
+    /// The other names with records that are missing from the file, and stay.
+    pub spared: Vec<Owner>,
+    /// The number of names in the page.
+    pub names: usize,
+    /// Whether the file says nothing about the records that it lacks.
+    pub only_adds: bool,
 }
 
-/// How the change of an entry has to be proposed.
-#[derive(Debug, PartialEq, Eq)]
-pub struct Constraint {
-    /// Adjacent entries of one group are proposed together or not at all.
-    pub group: usize,
-    /// The version that the change was made from. It may be an open operation (G10).
-    pub parent: Id,
-    /// The author's open operations that lead to `parent`. They join the batch, so that one vote covers all of them.
-    pub earlier: Vec<Id>,
+/// A page with the open changes of an author.
+pub struct Present {
+    pub entries: BTreeMap<Owner, Vec<RecordSet>>,
+    /// The names of these changes, sorted.
+    pub open: Vec<Owner>,
 }
 
-impl Difference {
-    /// Whether the entry at this position belongs to the group of the entry before it.
-    fn continues_group(&self, at: usize) -> bool {
-        let group = |at: usize| Some(self.constraints.get(&self.entries.get(at)?.owner)?.group);
-        at > 0 && group(at).is_some() && group(at) == group(at - 1)
-    }
-
-    /// How many entries are proposed with so many free slots.
-    pub fn fitting(&self, slots: usize) -> usize {
-        (0..=slots.min(self.entries.len())).rfind(|at| !self.continues_group(*at)).unwrap_or(0)
-    }
-
-    /// The number of groups that begin at this position or later.
-    pub fn groups_from(&self, start: usize) -> usize {
-        (start..self.entries.len()).filter(|at| !self.continues_group(*at)).count()
-    }
+/// The records that a zone file deletes by lacking them. Links always stay.
+#[derive(Clone, Copy)]
+pub enum Scope {
+    Everything,
+    /// Neither djdns's own types, nor the names that another key than `requester` owns (G15).
+    Ordinary {
+        requester: Option<PublicKey>,
+    },
 }
 
 /// Compares a page's contents with a zone file's. A file without any record of an owner leaves the owners as they are.
 ///
 /// # Errors
-/// If the file needs a change of a link.
+/// If the file needs a change of a link, or of records outside its scope.
 pub fn compare(
     page: &Name,
-    present: Vec<(Owner, Vec<RecordSet>)>,
+    present: Present,
     zone: Vec<(Owner, RecordSets)>,
+    scope: Scope,
 ) -> Result<Difference, ActionError> {
-    let mut present: BTreeMap<Owner, Vec<RecordSet>> = present.into_iter().collect();
-    if !zone.iter().any(|(owner, _)| recorded_name(owner).is_some()) {
-        present.retain(|owner, _| recorded_name(owner).is_none());
-    }
-    let mut difference = Difference::default();
+    let Present { mut entries, open } = present;
+    let granted = granted_names(&entries, scope);
+    let is_everything = matches!(scope, Scope::Everything);
+    let deletes_owners =
+        is_everything && zone.iter().any(|(owner, _)| recorded_name(owner).is_some());
+    let is_spared = |set: &RecordSet| !is_everything && set.rtype.is_private();
+
+    let names = entries.values().filter(|sets| !sets.is_empty()).count();
+    let mut difference = Difference { names, ..Difference::default() };
     for (owner, after) in zone {
-        let before = present.remove(&owner).unwrap_or_default();
-        let after = keep_link(page, &owner, &before, after.into_vec(), &mut difference.kept)?;
-        if before != after {
+        let before = entries.remove(&owner).unwrap_or_default();
+        let mut after = keep_link(page, &owner, &before, after.into_vec(), &mut difference.kept)?;
+
+        for set in before.iter().filter(|set| is_spared(set)) {
+            let Err(place) = after.binary_search_by_key(&set.rtype, |other| other.rtype) else {
+                continue;
+            };
+            if set_of(&after, RecordType::CNAME).is_some() {
+                return Err(ActionError::ZoneFileDisplaces { owner, rtype: set.rtype });
+            }
+            after.insert(place, set.clone());
+            difference.spared.push(owner.clone());
+        }
+
+        if before != after || open.binary_search(&owner).is_ok() {
             difference.entries.push(Differing { owner, before, after });
         }
     }
-    for (owner, before) in present {
+
+    for (owner, before) in entries {
+        if recorded_name(&owner).is_some() && !deletes_owners {
+            continue;
+        }
         if entry::linked(&before).is_some() {
             difference.kept.push(owner);
             continue;
         }
-        difference.entries.push(Differing { owner, before, after: Vec::new() });
+
+        let is_granted = std::iter::successors(Some(owner.clone()), Owner::parent)
+            .any(|above| granted.contains(&above));
+        let mut after = before.clone();
+        after.retain(|set| is_granted || is_spared(set));
+        if !after.is_empty() {
+            difference.spared.push(owner.clone());
+        }
+        if before != after || before.is_empty() {
+            difference.entries.push(Differing { owner, before, after });
+        }
     }
+
     difference.entries.sort_unstable_by(|a, b| a.owner.cmp(&b.owner));
     difference.kept.sort_unstable();
+    difference.spared.sort_unstable();
+    difference.spared.dedup();
     Ok(difference)
+}
+
+/// The names that stay with the names below them, because they have an owner.
+fn granted_names(entries: &BTreeMap<Owner, Vec<RecordSet>>, scope: Scope) -> BTreeSet<Owner> {
+    let mut granted = BTreeSet::new();
+    let Scope::Ordinary { requester } = scope else { return granted };
+
+    for (owner, sets) in entries {
+        if let Some(name) = recorded_name(owner)
+            && OwnerRecord::read(sets).is_some_and(|record| Some(record.key) != requester)
+        {
+            granted.insert(name);
+        }
+    }
+    granted
 }
 
 /// The record sets of a zone file for one owner, with the page's link to a subpage kept.
@@ -138,7 +180,16 @@ fn record_lines(owner: &Owner, sets: &[RecordSet]) -> BTreeSet<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::page::zonefile;
+    use crate::{id::Id, page::zonefile};
+
+    fn compare(
+        page: &Name,
+        entries: Vec<(Owner, Vec<RecordSet>)>,
+        zone: Vec<(Owner, RecordSets)>,
+    ) -> Result<Difference, ActionError> {
+        let present = Present { entries: entries.into_iter().collect(), open: Vec::new() };
+        super::compare(page, present, zone, Scope::Ordinary { requester: None })
+    }
 
     fn ct() -> Name {
         Name::parse("ct").unwrap()
@@ -165,19 +216,6 @@ mod tests {
             crate::util::plural::texts(difference.entries.iter().flat_map(Differing::lines));
         assert_eq!(lines, expect);
         assert_eq!(difference.kept, [Owner::parse("ff", &ct()).unwrap()]);
-    }
-
-    #[test]
-    fn a_group_is_proposed_whole_or_not_at_all() {
-        let mut difference = Difference::default();
-        for (name, group) in [("a", 0), ("b", 1), ("c", 1), ("d", 1)] {
-            let owner = Owner::parse(name, &ct()).unwrap();
-            let constraint = Constraint { group, parent: Id::ZERO, earlier: Vec::new() };
-            difference.constraints.insert(owner.clone(), constraint);
-            difference.entries.push(Differing { owner, before: Vec::new(), after: Vec::new() });
-        }
-        assert_eq!([0, 1, 3, 4, 9].map(|slots| difference.fitting(slots)), [0, 1, 1, 4, 4]);
-        assert_eq!([0, 1, 4].map(|start| difference.groups_from(start)), [2, 1, 0]);
     }
 
     #[test]
@@ -209,6 +247,9 @@ mod tests {
             owner,
         });
         let same = format!("ff 3600 TYPE65280 \\# 32 {}\n", Id::hash(&[b"ff"]));
-        assert_eq!(compare(&ct(), page(""), zone(&same)), Ok(Difference::default()));
+        assert_eq!(
+            compare(&ct(), page(""), zone(&same)),
+            Ok(Difference { names: 1, ..Difference::default() })
+        );
     }
 }

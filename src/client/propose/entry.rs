@@ -2,13 +2,9 @@
 
 pub(crate) use crate::governance::owners::plan::linked;
 use crate::{
-    api::{
-        error::{action::ActionError, link::LinkError},
-        request::Draft,
-    },
+    api::error::{action::ActionError, link::LinkError},
     beacon::{Code, joined_strings, texts_of_record},
     client::{Client, ClientError, Result},
-    governance::operation::{Change, SetEntry},
     id::Id,
     page::{
         entry::{Rdata, RecordSet, RecordSets},
@@ -17,41 +13,24 @@ use crate::{
         record::{PageLink, RecordType},
         zonefile::TTL_DEFAULT,
     },
-    util::text_file::look_alike,
 };
 
 /// The record sets at one owner.
 pub type Sets = Vec<RecordSet>;
 
-/// Makes the operation for an edit of the entry at `owner`. The draft has only that entry.
+/// The whole entry after an edit.
 ///
 /// # Errors
-/// The refusal of the edit; when nothing changes; or when the result is not valid (P8).
-pub fn change(
-    draft: &Draft,
-    owner: Owner,
-    edit: impl Fn(&mut Sets) -> Result<()>,
-) -> Result<Change> {
-    edited(draft, owner, edit).map(Change::SetEntry)
-}
-
-/// The whole entry after an edit, with the version before it.
-///
-/// # Errors
-/// As [`change`].
+/// The refusal of the edit, or as [`checked`].
 pub fn edited(
-    draft: &Draft,
-    owner: Owner,
-    edit: impl Fn(&mut Sets) -> Result<()>,
-) -> Result<SetEntry> {
-    let (parent, before) = draft.entries.first().ok_or(ClientError::UnexpectedResponse)?;
-    let mut sets = before.clone();
+    page: &Name,
+    owner: &Owner,
+    before: &[RecordSet],
+    edit: &dyn Fn(&mut Sets) -> Result<()>,
+) -> Result<Sets> {
+    let mut sets = before.to_vec();
     edit(&mut sets)?;
-    if sets == *before {
-        return Err(ClientError::Unchanged { name: owner.to_string() });
-    }
-    let sets = checked(&draft.name, &owner, before, sets)?;
-    Ok(SetEntry { owner, parent: *parent, sets })
+    checked(page, owner, before, sets)
 }
 
 /// Checks the records that are to replace `before`.
@@ -117,20 +96,6 @@ pub fn data(rtype: RecordType, words: &[String], page: &Name) -> Result<Rdata> {
         .map_err(|refusal| ClientError::invalid(format!("invalid {rtype} data: {refusal}")))
 }
 
-/// Parses data that a user typed, and notes likely mistakes.
-///
-/// # Errors
-/// A usage error.
-pub fn typed(client: &Client, rtype: RecordType, words: &[String], page: &Name) -> Result<Rdata> {
-    if let Some(found) = words.iter().find_map(|word| look_alike(word.as_bytes())) {
-        return Err(ClientError::invalid(format!("invalid {rtype} data: {found}")));
-    }
-    let data = data(rtype, words, page)?;
-    let doubt = rdata::tokens_of(words).ok().and_then(|words| rdata::doubt(rtype, &words, page));
-    doubt.iter().for_each(|doubt| client.hint(doubt));
-    Ok(data)
-}
-
 /// Warns of texts in BEACON and PAGE records that are not beacons.
 ///
 /// Any text is allowed there (P7), but only a beacon leads to a node.
@@ -186,7 +151,7 @@ pub fn link(sets: &mut Sets, subpage: Id) -> Result<()> {
     link_to(sets, &PageLink { page: subpage, beacons: Vec::new() })
 }
 
-/// Links a subpage. BEACON records at the name stay.
+/// Links a subpage. BEACON records at the name stay. The link takes the place of a delegation, so the name never stops answering.
 pub fn link_to(sets: &mut Sets, link: &PageLink) -> Result<()> {
     if let Some(present) = linked(sets) {
         return Err(ClientError::refused(match present == link.page {
@@ -194,6 +159,10 @@ pub fn link_to(sets: &mut Sets, link: &PageLink) -> Result<()> {
             false => return Err(taken(&present)),
         }));
     }
+    if sets.iter().any(|set| set.rtype == RecordType::NS) {
+        sets.retain(|set| set.rtype == RecordType::BEACON);
+    }
+
     let in_the_way = sets.iter().filter(|set| set.rtype != RecordType::BEACON);
     let in_the_way: Vec<String> = in_the_way.map(|set| set.rtype.to_string()).collect();
     if !in_the_way.is_empty() {
@@ -244,25 +213,9 @@ mod tests {
         ]
     }
 
-    fn draft(sets: Sets) -> Draft {
-        Draft {
-            page: Id::ZERO,
-            name: Name::parse("ct").unwrap(),
-            seal: Id::ZERO,
-            slots: vec![0],
-            batch_slots: vec![0],
-            entries: vec![(Id::ZERO, sets)],
-            parameters: Vec::new(),
-            ..crate::client::signing::tests::draft(1)
-        }
-    }
-
     fn edited(edit: impl Fn(&mut Sets) -> Result<()>) -> Result<Sets> {
-        let owner = Owner::parse("www", &Name::parse("ct").unwrap()).unwrap();
-        match change(&draft(sets()), owner, edit)? {
-            Change::SetEntry(set) => Ok(set.sets),
-            _ => Err(ClientError::UnexpectedResponse),
-        }
+        let page = Name::parse("ct").unwrap();
+        super::edited(&page, &Owner::parse("www", &page).unwrap(), &sets(), &edit)
     }
 
     #[test]
@@ -294,7 +247,7 @@ mod tests {
         let lasts = |sets: Sets| sets[0].rdata.iter().map(|r| r.0[3]).collect::<Vec<_>>();
         assert_eq!(lasts(add_a(2).unwrap()), [1, 2, 3]);
         assert_eq!(lasts(add_a(4).unwrap()), [1, 3, 4]);
-        assert_eq!(add_a(3).unwrap_err().kind(), ErrorKind::Refused);
+        assert_eq!(add_a(3).unwrap(), sets());
     }
 
     #[test]
@@ -326,7 +279,7 @@ mod tests {
         link(&mut present, one).unwrap();
         let check = |edit: &dyn Fn(&mut Sets), expect: bool| {
             let owner = Owner::parse("sub", &Name::parse("ct").unwrap()).unwrap();
-            let done = super::edited(&draft(present.clone()), owner, |sets| {
+            let done = super::edited(&Name::parse("ct").unwrap(), &owner, &present, &|sets| {
                 edit(sets);
                 Ok(())
             });

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{
-    apply::{NameChange, ProposedBatch},
+    batch::{NameChange, ProposedBatch},
     diff::Differing,
     proposer::Proposer,
 };
@@ -21,13 +21,13 @@ use crate::{
     },
     control::calls,
     governance::{
-        operation::{Change, NewParticipant, Replacement, RosterChange, SetEntry},
+        operation::{Change, NewParticipant, Replacement, RosterChange, SetEntry, Track},
         owners::{
             Registry, Standing,
             plan::{self, LinkChange, Obstacle, Plan, Verified},
             recorded_name,
         },
-        petition::{Joining, Petition, citation::Citation, edit::Edit},
+        petition::{Joining, Petition, citation::Citation, edit::Edit, request::is_zone_file},
         statement::Statement,
     },
     id::Id,
@@ -221,6 +221,7 @@ fn submit(
     let mut plan = plan::plan(&registry, requests, usize::MAX);
     let (key, wanted, mut signed) = (&proposer.key, plan.changes.len(), Signed::default());
     if wanted > 0 {
+        proposer.prepare(client, wanted + 1, Track::One)?;
         signing::submit_made(client, &mut |client| {
             let draft =
                 signing::draft_names(client, &proposer.page, &key.public(), Vec::new(), wanted)?;
@@ -282,8 +283,16 @@ pub(crate) fn sign<'a>(
     approval: Option<&str>,
 ) -> Result<Signed> {
     let (mut signed, mut slots) = (Signed::default(), draft.slots.iter());
+
+    // An equal operation may belong to the request for an earlier file, which is no longer offered to voters.
+    let from_files = requests
+        .iter()
+        .filter(|cited| !cited.citation.by_rule && is_zone_file(&cited.citation.words));
+    let from_files: Vec<&Owner> = from_files.flat_map(|cited| &cited.names).collect();
+
     for change in changes {
-        let id = if let Some(open) = registry.equal_open(change) {
+        let equal = registry.equal_open(change).filter(|_| !from_files.contains(&&change.owner));
+        let id = if let Some(open) = equal {
             open.id
         } else {
             let slot = *slots.next().ok_or(ClientError::UnexpectedResponse)?;
@@ -355,17 +364,12 @@ impl Proposed {
         };
         let batches = Vec::from_iter(self.signed.batch);
         ProposedBatch {
-            page: proposer.name.clone(),
             changes: self.plan.changes.values().map(change).collect(),
-            left_out: 0,
             vote_on: if batches.is_empty() { proposals.clone() } else { batches.clone() },
             batches,
             groups: proposals.len(),
             proposals,
-            kept_links: Vec::new(),
-            raise: None,
-            has_voted: proposer.approval.is_some(),
-            groups_left_out: 0,
+            ..ProposedBatch::empty(proposer.name.clone(), proposer.approval.is_some())
         }
     }
 }

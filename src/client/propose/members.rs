@@ -11,7 +11,7 @@ use crate::{
     control::calls,
     governance::{
         ballot::Choice,
-        operation::{Change, NewParticipant, RosterChange, SetRoster},
+        operation::{Change, NewParticipant, RosterChange, SetRoster, Track},
         petition::Joining,
         statement::Statement,
     },
@@ -175,6 +175,7 @@ impl Proposer {
         let new: Vec<&MemberChange> = new.map(|(member, _)| member).collect();
         let mut made = Vec::new();
         if !new.is_empty() {
+            self.prepare(client, new.len(), Track::Two)?;
             made = signing::submit_made(client, &mut |client| self.sign_chain(client, &new))?;
         }
 

@@ -1,29 +1,22 @@
-//! Signs and submits one proposal, with the proposer's approval.
+//! Signs and submits one change of participants, parameters or links (Track 2), with the proposer's approval.
 
-use super::{entry, owners::ended_record, track2};
+use super::{base, entry, open_already, plan::Plan, track2};
 use crate::{
     api::{
-        error::owner::{OwnerError, OwnerNote},
-        links::NewLink,
+        report::effect::fingerprint,
         request::{Draft, PageSelector},
     },
-    client::{
-        Client, ClientError, Proposal, ProposalState, ProposeOptions, Result, participant, signing,
-    },
-    control::calls::people,
+    client::{Client, ClientError, Proposal, ProposalState, ProposeOptions, Result, signing},
+    control::calls::{self, people},
     governance::{
         ballot::Choice,
-        operation::{Change, RosterChange},
+        operation::{Change, RosterChange, Track},
         owners::record_name,
         statement::Statement,
     },
     id::Id,
-    key::{PublicKey, SecretKey},
-    page::{
-        entry::Rdata,
-        name::{Name, Owner},
-        record::{PageLink, RecordType},
-    },
+    key::SecretKey,
+    page::name::{Name, Owner},
 };
 
 /// A page and the identity that proposes there.
@@ -41,10 +34,21 @@ pub struct Proposer {
 }
 
 impl Proposer {
-    pub fn open(client: &mut Client, page: &str, options: &ProposeOptions) -> Result<Proposer> {
-        let key = participant::signer(client, page, options.key.as_deref())?;
-        client.finish_with_unlocked(&key);
-        Proposer::of(client, page, key, options.approval())
+    /// The author of a plan.
+    pub fn of_plan(plan: &Plan) -> Result<Proposer> {
+        let key = plan.key().ok_or_else(|| {
+            ClientError::refused(
+                "a claimed name has only records, and no members or rules to change",
+            )
+        })?;
+        Ok(Proposer {
+            page: plan.page.selector.clone(),
+            name: plan.page.name.clone(),
+            key: key.clone(),
+            approval: plan.options.approval(),
+            petition: None,
+            is_independent: false,
+        })
     }
 
     pub fn of(
@@ -64,51 +68,10 @@ impl Proposer {
         })
     }
 
-    /// Parses an owner name.
-    pub fn owner(&self, client: &Client, text: &str) -> Result<Owner> {
-        entry::owner(client, &self.name, text)
-    }
-
-    /// Makes and checks the link at `owner`. `subpage` is an invitation, a page id or its first digits.
-    pub fn subpage(&self, client: &mut Client, owner: &Owner, subpage: &str) -> Result<PageLink> {
-        let name = owner.at(&self.name).map_err(ClientError::invalid)?;
-        let link = client.new_link(&self.page, name, subpage)?;
-
-        client.check_links(&self.page, vec![link.clone()])?;
-        Ok(link.into())
-    }
-
-    /// Checks a link that was given as a PAGE record, like [`Proposer::subpage`].
-    pub fn check_link(
-        &self,
-        client: &mut Client,
-        owner: &Owner,
-        rtype: RecordType,
-        data: &Rdata,
-    ) -> Result<()> {
-        let link = PageLink::from_rdata(&data.0).filter(|_| rtype == RecordType::PAGE);
-        let Some(PageLink { page, beacons }) = link else { return Ok(()) };
-
-        let name = owner.at(&self.name).map_err(ClientError::invalid)?;
-        client.check_links(&self.page, vec![NewLink { name, page, beacons }])
-    }
-
-    /// Proposes an edit of one entry.
-    pub fn change_entry(
-        &self,
-        client: &mut Client,
-        owner: Owner,
-        edit: impl Fn(&mut entry::Sets) -> Result<()>,
-    ) -> Result<Proposal> {
-        let owners = vec![owner.clone()];
-        let draft = signing::draft_names;
-        self.propose(client, draft, &owners, |draft| entry::change(draft, owner.clone(), &edit))
-    }
-
     /// Proposes another subpage, or none, for a linked name.
     pub fn relink(&self, client: &mut Client, owner: Owner, subpage: Vec<Id>) -> Result<Proposal> {
         let owners = vec![owner.clone()];
-        let proposal = self.propose_track2(client, &owners, |draft| {
+        let proposal = self.propose_track2(client, &owners, &|draft| {
             track2::relink(draft, owner.clone(), subpage.clone())
         })?;
 
@@ -131,7 +94,7 @@ impl Proposer {
             sets.clear();
             Ok(())
         };
-        match self.change_entry(client, record, clear) {
+        match self.plan(client)?.change(client, &record, &clear) {
             Ok(_) | Err(ClientError::Unchanged { .. }) => Ok(()),
             Err(error) => Err(error),
         }
@@ -139,68 +102,65 @@ impl Proposer {
 
     /// Proposes a change of participants, on top of the changes that are expected to become final before it.
     pub fn change_roster(&self, client: &mut Client, change: &RosterChange) -> Result<Proposal> {
-        self.propose_track2(client, &[], |draft| Ok(track2::roster(draft, change.clone())))
+        self.propose_track2(client, &[], &|draft| Ok(track2::roster(draft, change.clone())))
     }
 
-    /// Proposes a Track 2 change.
+    /// The plan for changes of names with the same key and vote.
+    pub fn plan(&self, client: &mut Client) -> Result<Plan> {
+        let options = ProposeOptions {
+            reason: self.approval.clone(),
+            no_vote: self.approval.is_none(),
+            ..ProposeOptions::default()
+        };
+        Plan::with_key(client, &self.page, &self.key, &options)
+    }
+
+    /// Causes a seal first if the newest seal is old, or if withdrawn operations have the wanted slots.
+    pub(super) fn prepare(&self, client: &mut Client, slots: usize, track: Track) -> Result<()> {
+        let draft = signing::drafted(client, &self.page, &self.key.public(), Vec::new(), slots)?;
+        if !base::renew(client, &self.key, &draft, track)? && draft.slots.len() < slots {
+            base::free_slots(client, &self.key, &draft)?;
+        }
+        Ok(())
+    }
+
+    /// Signs and submits one operation with the proposer's approval, or approves an equal operation that is open.
     pub fn propose_track2(
         &self,
         client: &mut Client,
         owners: &[Owner],
-        build: impl Fn(&Draft) -> Result<Change>,
+        build: &dyn Fn(&Draft) -> Result<Change>,
     ) -> Result<Proposal> {
-        self.propose(client, signing::draft, owners, build)
-    }
+        let author = self.key.public();
 
-    /// Signs and submits one operation with the proposer's approval, or approves an equal one that is open. A removed name
-    /// loses its owner with it (G15).
-    fn propose(
-        &self,
-        client: &mut Client,
-        drafting: Drafting,
-        owners: &[Owner],
-        build: impl Fn(&Draft) -> Result<Change>,
-    ) -> Result<Proposal> {
         // A petition needs an operation of its own, so that its author can follow the result.
         if self.petition.is_none() && !self.is_independent {
-            let draft = signing::draft(client, &self.page, &self.key.public(), owners.to_vec(), 0)?;
-            if let Some(open) = self.approve_open(client, build(&draft)?)? {
-                return Ok(open);
+            let change = build(&signing::draft(client, &self.page, &author, owners.to_vec(), 0)?)?;
+            let equal = client.call(calls::open_already(&self.page, vec![fingerprint(&change)]))?;
+            if let [Some(id)] = equal.operations[..] {
+                open_already::approve(client, &self.page, &self.key, self.approval.as_deref(), id)?;
+                return client.proposal(&self.page, id);
             }
         }
-        let record = owners.first().and_then(|name| record_name(name, &self.name));
-        let names: Vec<Owner> = owners.iter().cloned().chain(record).collect();
+
+        self.prepare(client, 1, Track::Two)?;
         let made = signing::submit_made_for(client, self.petition, &mut |client| {
-            let key = self.key.public();
-            let draft = drafting(client, &self.page, &key, names.clone(), 2)?;
-            let slot = draft.slots.first().copied().unwrap_or_default();
+            let draft = signing::draft(client, &self.page, &author, owners.to_vec(), 1)?;
             let mut change = build(&draft)?;
             if let Change::SetRoster(set) = &mut change {
                 let call = people::roster_parent(
                     draft.page,
-                    key.raw(),
+                    author.raw(),
                     set.change.clone(),
                     self.is_independent,
                 );
                 set.parent = client.call(call)?;
             }
-            let ended = ended_record(&draft, &change);
+
+            let slot = draft.slots.first().copied().unwrap_or_default();
             let mut statements = vec![signing::operation(&draft, &self.key, slot, change)?];
-            if let Some(ended) = ended {
-                let no_slot = || OwnerError::NoSlotForOwner { name: names[0].clone() };
-                let slot = *draft.slots.get(1).ok_or_else(no_slot)?;
-                statements.push(signing::operation(
-                    &draft,
-                    &self.key,
-                    slot,
-                    Change::SetEntry(ended),
-                )?);
-            }
-            let ids: Vec<Id> = statements.iter().map(Statement::id).collect();
-            if ids.len() > 1 {
-                statements.extend(signing::batches(&draft, &self.key, ids.clone())?);
-            }
             if let Some(reason) = &self.approval {
+                let ids = vec![statements[0].id()];
                 statements.extend(signing::ballots(
                     &draft,
                     &self.key,
@@ -211,12 +171,6 @@ impl Proposer {
             }
             Ok(statements)
         })?;
-        if made.get(1).is_some_and(|second| second.as_operation().is_some()) {
-            client.note(OwnerNote::OwnerRemoved { name: names[0].clone() });
-        }
         client.proposal(&self.page, made.first().map(Statement::id).unwrap_or_default())
     }
 }
-
-/// The function that finds a free slot: [`signing::draft`] or [`signing::draft_names`].
-type Drafting = fn(&mut Client, &str, &PublicKey, Vec<Owner>, usize) -> Result<Draft>;

@@ -1,13 +1,13 @@
 //! Removes a name together with the names below it.
 
 use super::{
-    apply::{self, DRAFT_OWNERS, ProposedBatch},
-    diff::{Difference, Differing},
+    batch::ProposedBatch,
     entry,
+    plan::{NameEdit, Plan},
 };
 use crate::{
     api::excerpt::{ExcerptOf, Subject},
-    client::{Client, ClientError, ProposeOptions, Result, participant, signing},
+    client::{Client, ClientError, ProposeOptions, Result},
     control::calls,
     page::name::Owner,
 };
@@ -19,9 +19,6 @@ impl Client {
     /// The names below a name, in canonical order. The page itself has none.
     pub(crate) fn names_below(&mut self, page: &str, name: &Owner) -> Result<Vec<Owner>> {
         let mut below: Vec<Owner> = Vec::new();
-        let is_below = |other: &Owner| {
-            std::iter::successors(other.parent(), Owner::parent).any(|above| above == *name)
-        };
         let mut has_more = !name.is_apex();
         while has_more {
             // In canonical order, a name is followed by the names below it.
@@ -29,7 +26,9 @@ impl Client {
             let of =
                 ExcerptOf { after, names: NAMES_ASKED, ..ExcerptOf::only(page, Subject::Overview) };
             let rows = self.call(calls::excerpt(of))?.names;
-            below.extend(rows.into_iter().map(|row| row.owner).take_while(is_below));
+            below.extend(
+                rows.into_iter().map(|row| row.owner).take_while(|other| is_below(other, name)),
+            );
             has_more = below.len() == known + NAMES_ASKED;
         }
         Ok(below)
@@ -47,23 +46,26 @@ impl Client {
                 "this would delete every name of the page. Give one of its names instead",
             ));
         }
-        let key = participant::signer(self, page, options.key.as_deref())?;
+
+        let plan = Plan::on_page(self, page, options)?;
         let mut names = self.names_below(page, name)?;
+        names.extend(plan.open_names(self)?.into_iter().filter(|open| is_below(open, name)));
         names.push(name.clone());
         names.sort_unstable();
-        let mut entries = Vec::new();
-        for part in names.chunks(DRAFT_OWNERS) {
-            let draft = signing::draft(self, page, &key.public(), part.to_vec(), 0)?;
-            for (owner, (_, before)) in part.iter().zip(draft.entries) {
-                if !before.is_empty() || names.len() == 1 {
-                    let mut after = before.clone();
-                    entry::delete(&mut after, None)?;
-                    entries.push(Differing { owner: owner.clone(), before, after });
-                }
-            }
-        }
-        let (origin, difference) =
-            (self.page_name(page)?, Difference { entries, ..Difference::default() });
-        apply::offer(self, page, &origin, difference, Some(&key), options)
+        names.dedup();
+
+        // A name without records is an error only if no name is below it.
+        let is_alone = names.len() == 1;
+        let delete = |sets: &mut entry::Sets| match sets.is_empty() && !is_alone {
+            true => Ok(()),
+            false => entry::delete(sets, None),
+        };
+        let edits: Vec<NameEdit<'_>> =
+            names.into_iter().map(|owner| NameEdit::new(owner, delete)).collect();
+        plan.change_all(self, &edits)
     }
+}
+
+fn is_below(name: &Owner, top: &Owner) -> bool {
+    std::iter::successors(name.parent(), Owner::parent).any(|above| above == *top)
 }

@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 
 use super::{
-    apply::{self, DRAFT_OWNERS, ProposedBatch},
-    diff::{Difference, Differing},
+    batch::ProposedBatch,
     entry::Sets,
     members::{MemberChange, ProposedMembers},
+    plan::NameEdit,
     proposer::Proposer,
 };
 use crate::{
@@ -14,10 +14,10 @@ use crate::{
         change::EntryChange,
         people::{OwnProposal, ProposedChange, Setback},
     },
-    client::{Client, ClientError, Proposal, ProposeOptions, Result, keys::ring::Keyring, signing},
+    client::{Client, ClientError, Proposal, Result, keys::ring::Keyring, signing},
     control::calls::people,
     governance::{operation::RosterChange, petition::Joining},
-    page::{entry::RecordSets, name::Owner},
+    page::{delta::Delta, name::Owner},
     text::change::key_text,
 };
 
@@ -58,7 +58,7 @@ impl Client {
     /// Makes a failed proposal again, on top of the present members or records, with the approval of its author.
     /// `key` is the argument of [`Client::setbacks`].
     pub(crate) fn retry(&mut self, failed: &OwnProposal, key: Option<&str>) -> Result<Retried> {
-        let (page, options) = (failed.page.to_string(), ProposeOptions::default());
+        let page = failed.page.to_string();
         let changes = self.call(people::proposed_changes(failed.page, failed.change.id))?;
         let name = match &changes[..] {
             [ProposedChange::Roster(RosterChange::Add(_) | RosterChange::Replace(_))] => {
@@ -78,7 +78,7 @@ impl Client {
                 proposer.relink(self, link.owner.clone(), link.page.clone())?
             }
             [ProposedChange::Entry(entry)] => {
-                proposer.change_entry(self, entry.owner.clone(), |sets| {
+                proposer.plan(self)?.change(self, &entry.owner, &|sets| {
                     redo(entry, sets);
                     Ok(())
                 })?
@@ -88,15 +88,10 @@ impl Client {
                 return Ok(Retried::Members(proposer.change_members(self, &changes)?));
             }
             _ => {
-                let difference = difference(self, &proposer, &changes)?;
-                let batch = apply::offer(
-                    self,
-                    &page,
-                    &proposer.name,
-                    difference,
-                    Some(&proposer.key),
-                    &options,
-                )?;
+                let batch = proposer.plan(self)?.change_all(self, &edits(&changes)?)?;
+                if batch.changes.is_empty() && batch.withdrawn.is_empty() {
+                    return Err(ClientError::refused(ALL_IN_EFFECT));
+                }
                 return Ok(Retried::Batch(Box::new(batch)));
             }
         };
@@ -136,12 +131,8 @@ fn remaining_members(
     Ok(remaining)
 }
 
-/// The entries that the changes of a batch change today.
-fn difference(
-    client: &mut Client,
-    proposer: &Proposer,
-    changes: &[ProposedChange],
-) -> Result<Difference> {
+/// The edits that make the changes of a batch again.
+fn edits(changes: &[ProposedChange]) -> Result<Vec<NameEdit<'_>>> {
     let mut by_owner: BTreeMap<&Owner, Vec<&EntryChange>> = BTreeMap::new();
     for change in changes {
         let ProposedChange::Entry(entry) = change else {
@@ -149,29 +140,15 @@ fn difference(
         };
         by_owner.entry(&entry.owner).or_default().push(entry);
     }
-    let (by_owner, mut entries) = (Vec::from_iter(by_owner), Vec::new());
-    for part in by_owner.chunks(DRAFT_OWNERS) {
-        let owners = part.iter().map(|(owner, _)| (*owner).clone()).collect();
-        let draft = signing::draft(client, &proposer.page, &proposer.key.public(), owners, 0)?;
-        for ((owner, changes), (_, before)) in part.iter().zip(draft.entries) {
-            let mut after = before.clone();
-            changes.iter().for_each(|change| redo(change, &mut after));
-            let after = RecordSets::admit(after, owner, &proposer.name)
-                .map_err(|refusal| {
-                    ClientError::refused(format!(
-                        "`{owner}` cannot be changed like this any more: {refusal}"
-                    ))
-                })?
-                .into_vec();
-            if after != before {
-                entries.push(Differing { owner: (*owner).clone(), before, after });
-            }
-        }
+
+    let mut edits = Vec::new();
+    for (owner, changes) in by_owner {
+        edits.push(NameEdit::new(owner.clone(), move |sets| {
+            changes.iter().for_each(|change| redo(change, sets));
+            Ok(())
+        }));
     }
-    if entries.is_empty() {
-        return Err(ClientError::refused(ALL_IN_EFFECT));
-    }
-    Ok(Difference { entries, ..Difference::default() })
+    Ok(edits)
 }
 
 /// Applies a change to the present records of its name. Other types stay, and added records join the present records.
@@ -179,26 +156,13 @@ fn redo(change: &EntryChange, present: &mut Sets) {
     if change.after.is_empty() && change.before.is_none() {
         present.clear();
     }
-    for rtype in change.changed_types() {
-        let now = present.iter().position(|set| set.rtype == rtype).map(|at| present.remove(at));
-        let Some(mut after) = change.after.get(rtype).cloned() else { continue };
-        if let (Some(before), Some(now)) = (change.known_before().get(rtype), now)
-            && before.rdata.iter().all(|record| after.rdata.contains(record))
-        {
-            after.rdata.retain(|record| !before.rdata.contains(record));
-            after.rdata.extend(now.rdata);
-            after.rdata.sort();
-            after.rdata.dedup();
-        }
-        present.push(after);
-    }
-    present.sort_by_key(|set| set.rtype);
+    Delta::new(change.known_before().as_slice(), change.after.as_slice()).apply(present);
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::page::{name::Name, record::RecordType};
+    use crate::page::{entry::RecordSets, name::Name, record::RecordType};
 
     #[test]
     fn a_change_is_redone_on_the_present_records() {

@@ -3,10 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{
-    apply::{self, ProposedBatch},
-    diff::{Difference, Differing},
+    batch::ProposedBatch,
+    diff::Differing,
     entry::{self, Sets},
-    proposer::Proposer,
+    plan::{NameEdit, Plan},
 };
 use crate::{
     api::{
@@ -15,8 +15,7 @@ use crate::{
         report::effect::{ChangedEntry, Undone, types, undo},
     },
     client::{
-        Client, ClientError, Proposal, ProposeOptions, Result, parse,
-        signing::{self, Acquaintances},
+        Client, ClientError, Proposal, ProposeOptions, Result, parse, signing::Acquaintances,
     },
     control::calls,
     page::{
@@ -45,8 +44,8 @@ impl Client {
     /// If nothing can be undone, or the change was not a change of names. Otherwise as [`Client::propose`].
     pub fn revert(&mut self, page: &str, id: &str, options: &ProposeOptions) -> Result<Reverted> {
         let prefix = parse::prefix(id).map_err(ClientError::invalid)?;
-        let proposer = Proposer::open(self, page, options)?;
-        revert(self, proposer, &prefix, options)
+        let plan = Plan::on_page(self, page, options)?;
+        revert(self, plan, &prefix)
     }
 }
 
@@ -57,17 +56,13 @@ pub(crate) fn without_notes(
     id: &str,
     options: &ProposeOptions,
 ) -> Result<Reverted> {
-    let proposer = Proposer::open(client, page, options)?;
-    revert(&mut client.sharing_link(), proposer, id, options)
+    let plan = Plan::on_page(client, page, options)?;
+    revert(&mut client.sharing_link(), plan, id)
 }
 
-fn revert(
-    client: &mut Client,
-    proposer: Proposer,
-    prefix: &str,
-    options: &ProposeOptions,
-) -> Result<Reverted> {
-    let effect = effect(client, &proposer.page, prefix)?;
+fn revert(client: &mut Client, mut plan: Plan, prefix: &str) -> Result<Reverted> {
+    plan.require_vote(client)?;
+    let effect = effect(client, &plan.page.selector, prefix)?;
     let known = Acquaintances::of(client);
     let others = effect.obstacles(known.people());
     if let ([only], []) = (&others[..], &effect.entries[..]) {
@@ -77,44 +72,28 @@ fn revert(
     let owners: BTreeSet<&Owner> = effect.entries.iter().map(|(entry, _)| &entry.owner).collect();
     let mut present = BTreeMap::new();
     let owners: Vec<Owner> = owners.into_iter().cloned().collect();
-    for part in owners.chunks(apply::DRAFT_OWNERS) {
-        let draft =
-            signing::draft(client, &proposer.page, &proposer.key.public(), part.to_vec(), 0)?;
-        let entries = draft.entries.into_iter().map(|(_, sets)| sets);
-        present.extend(part.iter().cloned().zip(entries));
+    for (owner, draft) in owners.iter().zip(plan.drafts(client, &owners)?) {
+        present.insert(owner.clone(), draft.ratified);
     }
-    let plan = Plan::of(&effect.entries, present, &proposer.name);
-    plan.kept.iter().for_each(|kept| client.note(kept.describe(&known)));
+    let reversal = Reversal::of(&effect.entries, present, &plan.page.name);
+    reversal.kept.iter().for_each(|kept| client.note(kept.describe(&known)));
     let id = effect.id.short();
-    if plan.entries.is_empty() {
-        return Err(nothing(proposer.page, &id, &effect, &plan));
+    if reversal.entries.is_empty() {
+        return Err(nothing(plan.page.selector, &id, &effect, &reversal));
     }
-    let reason = format!("reverts {id} ({})", effect.summary());
-    let options = &ProposeOptions {
-        reason: options.reason.clone().or((!options.no_vote).then_some(reason)),
-        ..options.clone()
-    };
-    let difference = Difference { entries: plan.entries, ..Difference::default() };
-    if effect.batch.is_some() {
-        let key = Some(&proposer.key);
-        return apply::offer(client, &proposer.page, &proposer.name, difference, key, options)
-            .map(|batch| Reverted::Batch(Box::new(batch)));
-    }
-    let proposer = Proposer { approval: proposer.approval.and(options.reason.clone()), ..proposer };
-    let Some(Differing { owner, .. }) = difference.entries.first() else {
-        return Err(ClientError::UnexpectedResponse);
-    };
-    difference
-        .entries
-        .iter()
-        .flat_map(Differing::lines)
-        .for_each(|line| client.note(clean(&line.to_string())));
-    let operation = proposer.change_entry(client, owner.clone(), |sets| {
-        for (entry, _) in &effect.entries {
-            *sets = undo(entry, sets).sets;
+    plan.options.reason.get_or_insert_with(|| format!("reverts {id} ({})", effect.summary()));
+
+    if effect.batch.is_none() {
+        for line in reversal.entries.iter().flat_map(Differing::lines) {
+            client.note(clean(&line.to_string()));
         }
-        Ok(())
-    })?;
+    }
+    let edits: Vec<NameEdit<'_>> = reversal.entries.into_iter().map(NameEdit::of).collect();
+    if effect.batch.is_some() {
+        return Ok(Reverted::Batch(Box::new(plan.change_all(client, &edits)?)));
+    }
+
+    let operation = plan.change(client, &edits[0].owner, &edits[0].edit)?;
     Ok(Reverted::Proposal(Box::new(operation)))
 }
 
@@ -132,9 +111,9 @@ fn effect(client: &mut Client, page: &str, prefix: &str) -> Result<Effect> {
 }
 
 /// Why nothing is proposed, and what to do instead.
-fn nothing(page: String, id: &str, effect: &Effect, plan: &Plan) -> ClientError {
-    if !plan.kept.is_empty() {
-        let newest = plan.kept.iter().find_map(|kept| kept.later.first());
+fn nothing(page: String, id: &str, effect: &Effect, reversal: &Reversal) -> ClientError {
+    if !reversal.kept.is_empty() {
+        let newest = reversal.kept.iter().find_map(|kept| kept.later.first());
         return ActionError::RevertOverwrites { page, newest: newest.map(|one| one.id.short()) }
             .into();
     }
@@ -150,7 +129,7 @@ fn nothing(page: String, id: &str, effect: &Effect, plan: &Plan) -> ClientError 
 
 /// The entries to propose, and what stays as later changes left it.
 #[derive(Default)]
-struct Plan {
+struct Reversal {
     entries: Vec<Differing>,
     kept: Vec<Kept>,
 }
@@ -164,13 +143,13 @@ struct Kept {
     lost: Differing,
 }
 
-impl Plan {
+impl Reversal {
     fn of(
         changed: &[(ChangedEntry, Vec<LaterChange>)],
         present: BTreeMap<Owner, Sets>,
         page: &Name,
-    ) -> Plan {
-        let mut plan = Plan::default();
+    ) -> Reversal {
+        let mut reversal = Reversal::default();
         let mut undone = present.clone();
         for (entry, later) in changed {
             let Some(now) = undone.get_mut(&entry.owner) else { continue };
@@ -187,7 +166,7 @@ impl Plan {
                 let (owner, before, after) = (entry.owner.clone(), of(&entry.after), of(now));
                 let lost = Differing { owner, before, after };
                 let (owner, later) = (entry.owner.clone(), later.clone());
-                plan.kept.push(Kept { owner, later, lost });
+                reversal.kept.push(Kept { owner, later, lost });
             }
             if is_valid {
                 *now = sets;
@@ -195,10 +174,10 @@ impl Plan {
         }
         for ((owner, before), after) in present.into_iter().zip(undone.into_values()) {
             if before != after {
-                plan.entries.push(Differing { owner, before, after });
+                reversal.entries.push(Differing { owner, before, after });
             }
         }
-        plan
+        reversal
     }
 }
 
@@ -283,10 +262,11 @@ mod tests {
     fn an_alias_is_not_restored_next_to_other_records() {
         let check = |now: &str, expect: &str, kept: usize| {
             let present = BTreeMap::from([(www(), sets(now))]);
-            let plan = Plan::of(&[(changed("CNAME a", "A 10.0.0.1"), Vec::new())], present, &ct());
-            let after: Vec<Sets> = plan.entries.into_iter().map(|entry| entry.after).collect();
+            let reversal =
+                Reversal::of(&[(changed("CNAME a", "A 10.0.0.1"), Vec::new())], present, &ct());
+            let after: Vec<Sets> = reversal.entries.into_iter().map(|entry| entry.after).collect();
             let expect = if expect.is_empty() { Vec::new() } else { vec![sets(expect)] };
-            assert_eq!((after, plan.kept.len()), (expect, kept), "{now}");
+            assert_eq!((after, reversal.kept.len()), (expect, kept), "{now}");
         };
         check("A 10.0.0.1", "CNAME a", 0);
         check("A 10.0.0.1;TXT x", "", 1);
@@ -302,7 +282,8 @@ mod tests {
             after: link.clone(),
             later: Vec::new(),
         };
-        let plan = Plan::of(&[(linking, Vec::new())], BTreeMap::from([(www(), link)]), &ct());
-        assert_eq!((plan.entries.len(), plan.kept.len()), (0, 1));
+        let reversal =
+            Reversal::of(&[(linking, Vec::new())], BTreeMap::from([(www(), link)]), &ct());
+        assert_eq!((reversal.entries.len(), reversal.kept.len()), (0, 1));
     }
 }

@@ -4,7 +4,7 @@ use maud::{Markup, html};
 
 use super::OpenPage;
 use crate::{
-    client::{ClientError, Result, propose::apply::first_names, signing::drafted},
+    client::{ClientError, Result, propose::batch::first_names, signing::drafted},
     console::{
         Console, Fields, View,
         form::{Form, Input},
@@ -42,8 +42,7 @@ fn choice(kind: Kind) -> (Icon, &'static str, &'static str) {
 
 /// The view that adds a name, or with `to` a record to an existing name.
 pub(super) fn add_view(console: &Console<'_>, page: &OpenPage, query: &Fields) -> View {
-    let kinds =
-        Kind::ALL.into_iter().filter(|kind| *kind != Kind::Service || !page.seats.is_empty());
+    let kinds = Kind::ALL.into_iter().filter(|kind| *kind != Kind::Service || page.can_propose());
     let kind = kinds.clone().find(|kind| kind.word() == query.get("kind")).unwrap_or(Kind::Address);
     let to = Owner::parse(query.get("to"), &page.name).ok().filter(|_| !query.get("to").is_empty());
     let title = match &to {
@@ -51,6 +50,7 @@ pub(super) fn add_view(console: &Console<'_>, page: &OpenPage, query: &Fields) -
         None => "Add a name".to_owned(),
     };
     let lead = match page.seats.is_empty() {
+        _ if page.is_claimed => "The name works at once. A claimed name needs no vote.",
         true => "You have no vote here. The members decide on your request.",
         false => "The name works as soon as enough members agree. Your own vote counts.",
     };
@@ -71,7 +71,7 @@ pub(super) fn add_view(console: &Console<'_>, page: &OpenPage, query: &Fields) -
                         (icon(symbol)) strong { (title) } " " span { (text) }
                     }
                 }
-                @if !page.seats.is_empty() {
+                @if page.can_propose() {
                     a href=(link("page", &[("id", page.id()), ("show", "site"), ("to", query.get("to"))])) {
                         (icon(Icon::Globe)) strong { "Site" } " " span { "A folder of web pages" }
                     }
@@ -255,7 +255,7 @@ pub(super) fn name_view(
                 }
                 // An album's songs go with the name.
                 @let is_removable = described.len() > 1 && set.rtype != RecordType::ALBUM;
-                @let is_site = set.rtype == RecordType::SITE && !page.seats.is_empty();
+                @let is_site = set.rtype == RecordType::SITE && page.can_propose();
                 @if can_edit && (is_editable || is_removable || is_site) {
                     @if is_editable || is_removable { (page.form_fields(&form)) }
                     div .buttons {

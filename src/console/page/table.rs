@@ -44,7 +44,7 @@ pub(super) fn section(
     let buttons = Features::name_buttons(console);
     let can_edit = console.keys.is_some();
     let proposals = format!("{}#proposals", page.link(""));
-    let takes_folders = !page.seats.is_empty();
+    let takes_folders = page.can_propose();
     html! {
         section #names .card .names aria-label="Names"
             data-drop-site=[takes_folders.then(|| page.link("site"))]
@@ -107,7 +107,7 @@ fn no_names(console: &Console<'_>, page: &OpenPage) -> Markup {
     let text =
         format!("A name such as www{} can lead to a site, a machine or a service.", page.suffix());
     let next = html! {
-        @if !page.seats.is_empty() { a .button href=(page.link("site")) { "Add a site" } }
+        @if page.can_propose() { a .button href=(page.link("site")) { "Add a site" } }
         @if console.keys.is_some() { a .button .secondary href=(page.link("add")) { "Add a name" } }
     };
     ui::empty(Icon::Name, "No names yet", &text, next)

@@ -49,7 +49,7 @@ fn view(
     let main = html! {
         (page.subheading(title, lead))
         @if console.keys.is_none() { (editor::cannot_sign(console)) }
-        @else if page.seats.is_empty() {
+        @else if !page.can_propose() {
             (ui::empty(Icon::People, "Only members can add sites and music", "", html! {
                 a .button href=(page.link("")) { "Back to the names" }
             }))

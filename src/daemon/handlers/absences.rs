@@ -372,7 +372,7 @@ fn removal(page: &Governance, mut members: Vec<PublicKey>) -> LockStep {
         let RosterChange::Remove(key) = &set.change else { return None };
 
         let is_alive = matches!(page.state(proposal), State::Open | State::Passed)
-            && !proposal.is_taken_back()
+            && !page.is_abandoned(proposal)
             && !page.has_failed_parent(proposal);
         is_alive.then_some(*key)
     };

@@ -27,8 +27,7 @@ pub fn of(node: &Node, page: &Governance, seats: &Seats, all: bool) -> (Vec<Batc
     let closed: Vec<Statement> = closed.filter_map(|(id, _)| statement(node, page, id)).collect();
     for batch in open(page).chain(&closed) {
         let Some(ids) = batch.as_batch().map(|batch| &batch.operations) else { continue };
-        let is_open = |id| page.proposal(id).is_some_and(|proposal| !proposal.is_taken_back());
-        if all || ids.iter().any(is_open) {
+        if all || !page.is_batch_replaced(batch) && ids.iter().any(|id| page.is_wanted(id)) {
             reports.push(report(node, page, seats, batch, ids));
             batched.insert(batch.id());
             batched.extend(ids.iter().copied());
@@ -46,7 +45,7 @@ pub fn awaiting(
 ) -> (Vec<Batch>, HashSet<Id>) {
     let mut reports = Vec::new();
     let mut batched = HashSet::new();
-    for batch in open(page) {
+    for batch in open(page).filter(|batch| !page.is_batch_replaced(batch)) {
         let Some(ids) = batch.as_batch().map(|batch| &batch.operations) else { continue };
         if ids.iter().any(|id| page.proposal(id).is_some_and(&awaits)) {
             reports.push(report(node, page, seats, batch, ids));

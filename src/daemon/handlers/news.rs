@@ -160,15 +160,15 @@ fn proposals(
         ended_kinds.extend(of_ended(page, own, &ended).map(|kind| (*id, kind)));
     }
     let mut batch_of: HashMap<Id, (Id, usize)> = HashMap::new();
-    for statement in &batches {
+    for statement in batches.iter().filter(|batch| !page.is_batch_replaced(batch)) {
         let Some(batch) = statement.as_batch() else { continue };
         let whole = (statement.id(), batch.operations.len());
         batch_of.extend(batch.operations.iter().map(|id| (*id, whole)));
     }
     let now = node.timestamp().max(Timestamp(page.page().head().time));
-    let open_kinds = page
-        .proposals()
-        .filter_map(|open| Some((open.statement().id(), of_open(page, own, asked, open, now)?)));
+    let open_kinds = page.proposals().filter_map(|open| {
+        Some((open.statement().id(), of_open(node, page, own, asked, open, now)?))
+    });
     // Each item with the number of its batch's operations that have other news.
     let mut items: BTreeMap<(Id, &str), (NewsKind, usize)> = BTreeMap::new();
     for (operation, kind) in open_kinds.chain(ended_kinds) {
@@ -190,6 +190,7 @@ fn proposals(
 }
 
 fn of_open(
+    node: &Node,
     page: &Governance,
     own: &[PublicKey],
     asked: &[PublicKey],
@@ -200,10 +201,10 @@ fn of_open(
     if !is_author && !own.is_empty() {
         return asked
             .iter()
-            .any(|key| petitions::awaits(page, open, key))
+            .any(|key| petitions::awaits(node, page, open, key))
             .then_some(NewsKind::Vote);
     }
-    if open.is_taken_back() {
+    if page.is_abandoned(open) {
         return None;
     }
     let result = match page.state(open) {

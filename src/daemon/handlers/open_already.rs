@@ -19,7 +19,7 @@ pub fn of(page: &Governance, changes: &[Id]) -> OpenAlready {
         changes.iter().map(|change| open.get(change).copied()).collect();
     let all: Option<BTreeSet<Id>> = operations.iter().copied().collect();
     let is_of_these = |ids: &[Id]| all.as_ref().is_some_and(|all| all.iter().eq(ids));
-    let mut batches = page.batches();
+    let mut batches = page.batches().filter(|batch| !page.is_batch_replaced(batch));
     let batch = batches.find(|one| one.as_batch().is_some_and(|one| is_of_these(&one.operations)));
     OpenAlready { operations, batch: batch.map(Statement::id) }
 }
@@ -36,5 +36,8 @@ fn may_stand_for_another(page: &Governance, proposal: &Proposal) -> bool {
         }
         _ => change.parent() == page.version(&change.register()),
     };
-    matches!(page.state(proposal), State::Open | State::Passed) && is_current
+
+    // A vote would bring the whole batch of a withdrawn change of records back into the inboxes.
+    let is_given_up = proposal.sets().is_some() && page.is_abandoned(proposal);
+    matches!(page.state(proposal), State::Open | State::Passed) && is_current && !is_given_up
 }

@@ -48,7 +48,9 @@ pub fn state(page: &Governance, id: &Id) -> Option<ProposalState> {
 
 fn open_state(proposal: &Open, state: &State) -> ProposalState {
     match state {
-        State::Open if proposal.is_taken_back() => ProposalState::Withdrawn,
+        State::Open if proposal.is_taken_back() || proposal.is_replaced() => {
+            ProposalState::Withdrawn
+        }
         State::Open => ProposalState::Open,
         State::Ratified => ProposalState::Ratified,
         State::Passed => ProposalState::Passed,
@@ -127,7 +129,7 @@ pub(super) fn seal_due(page: &Governance) -> Timestamp {
 pub fn operation(page: &Governance, seats: &Seats, proposal: &Open) -> Proposal {
     let state = page.state(proposal);
     let Awaited { named, more } = match state {
-        State::Open if !proposal.is_taken_back() => awaited(page, proposal),
+        State::Open if !page.is_abandoned(proposal) => awaited(page, proposal),
         _ => Awaited::default(),
     };
     let waits_for_a_seal = matches!(state, State::Ratified | State::Passed);
@@ -249,7 +251,7 @@ fn rivals_of(page: &Governance, proposal: &Open, state: &State) -> Vec<Rival> {
     let may_count = |other: &&Open| {
         let state = page.state(other);
         matches!(state, State::Open | State::Ratified | State::Passed | State::Outvoted(_))
-            && !other.is_taken_back()
+            && !page.is_abandoned(other)
             && !page.has_failed_parent(other)
     };
     let rival = |other: &Open| Rival {
@@ -312,7 +314,7 @@ const AWAITED_NAMED_MAX: usize = 200;
 fn cause(page: &Governance, seats: &Seats, proposal: &Open, state: &State) -> Cause {
     let shortfall = seats.shortfall;
     match state {
-        State::Open if proposal.is_taken_back() => Cause::Withdrawn,
+        State::Open if proposal.is_taken_back() || proposal.is_replaced() => Cause::Withdrawn,
         State::Open => Cause::NeedsVotes(votes_needed(page, proposal)),
         State::Ratified => Cause::Ratified { undone_by: undone::by(page, proposal), shortfall },
         State::Passed => Cause::Passed { shortfall },
@@ -358,7 +360,7 @@ fn fewest(powers: &[u32], tally: Tally, suffices: impl Fn(&Tally) -> bool) -> Vo
 
 /// The least number of further votes for an open operation, if it is known.
 pub(super) fn least_votes(page: &Governance, proposal: &Open) -> Option<usize> {
-    let is_open = matches!(page.state(proposal), State::Open) && !proposal.is_taken_back();
+    let is_open = matches!(page.state(proposal), State::Open) && !page.is_abandoned(proposal);
     match is_open.then(|| votes_needed(page, proposal))? {
         VotesNeeded::Any(n) | VotesNeeded::Strongest(n) => Some(n),
         _ => None,

@@ -47,7 +47,10 @@ use crate::{
             addressee::Addressee,
             decided,
             hosts::{self, is_elsewhere, other_hosts},
-            inbox::{self, objections},
+            inbox::{
+                self,
+                objections::{self, is_outdated_zone_file},
+            },
             outbox, requested,
         },
     },
@@ -300,7 +303,7 @@ impl Api<'_> {
             }
             let seats = Seats::of(&page, &attendance);
             let is_asked = absences::asks_to_vote(self, &page, &key);
-            let awaits = |proposal: &Proposal| is_asked && awaits(&page, proposal, &key);
+            let awaits = |proposal: &Proposal| is_asked && awaits(node, &page, proposal, &key);
             let (batches, batched) = batch::awaiting(node, &page, &seats, awaits);
             let alone = page.proposals().filter(|one| !batched.contains(&one.statement().id()));
             let open: Vec<&Proposal> = alone.filter(|proposal| awaits(proposal)).collect();
@@ -334,11 +337,12 @@ impl Api<'_> {
 
 /// Whether the participant can vote on this operation and has not. A withdrawn ballot can be
 /// replaced.
-pub(super) fn awaits(page: &Governance, proposal: &Proposal, key: &PublicKey) -> bool {
+pub(super) fn awaits(node: &Node, page: &Governance, proposal: &Proposal, key: &PublicKey) -> bool {
     page.state(proposal) == State::Open
-        && !proposal.is_taken_back()
+        && !page.is_abandoned(proposal)
         && proposal.cast_of(key).is_none()
         && !page.has_failed_parent(proposal)
+        && !is_outdated_zone_file(node, proposal)
 }
 
 /// The petitions in the inbox of a page: undecided only, or `all`.

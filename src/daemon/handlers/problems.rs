@@ -147,7 +147,7 @@ fn sealing(survey: &Survey<'_>) -> Vec<Problem> {
 /// The proposals of a page that wait for votes.
 pub(super) fn awaiting_votes(page: &Governance) -> impl Iterator<Item = &Proposal> {
     page.proposals().filter(|one| {
-        page.state(one) == State::Open && !one.is_taken_back() && !page.has_failed_parent(one)
+        page.state(one) == State::Open && !page.is_abandoned(one) && !page.has_failed_parent(one)
     })
 }
 

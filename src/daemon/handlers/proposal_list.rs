@@ -36,7 +36,7 @@ pub fn proposals(api: Api<'_>, page: &Governance, all: bool, after: usize) -> Pr
         matches!(state, State::Open | State::Ratified | State::Passed | State::Waiting)
     };
     let alone = page.proposals().filter(|p| !batched.contains(&p.statement().id()));
-    let alone = alone.filter(|proposal| all || !proposal.is_taken_back());
+    let alone = alone.filter(|proposal| all || !page.is_abandoned(proposal));
     let (mut open, lost): (Vec<&Open>, Vec<&Open>) = alone.partition(concerns);
     open.extend(lost);
     let closed = page.closed().filter(|(id, _)| all && !batched.contains(*id));

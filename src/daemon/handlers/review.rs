@@ -5,6 +5,7 @@ mod lent;
 mod members;
 mod past;
 mod power;
+mod remarks;
 mod requests;
 mod roster;
 mod votes;
@@ -148,11 +149,16 @@ fn waiting(api: Api<'_>, viewers: &[PublicKey]) -> Result<usize, Failure> {
             continue;
         }
 
-        let awaits = |one: &&Proposal| keys.iter().any(|key| petitions::awaits(&page, one, key));
+        let awaits =
+            |one: &&Proposal| keys.iter().any(|key| petitions::awaits(node, &page, one, key));
         let open: HashSet<Id> =
             page.proposals().filter(awaits).map(|one| one.statement().id()).collect();
         let mut alone = open.clone();
-        for batch in page.batches().filter_map(Statement::as_batch) {
+        for batch in page
+            .batches()
+            .filter(|batch| !page.is_batch_replaced(batch))
+            .filter_map(Statement::as_batch)
+        {
             count += usize::from(batch.operations.iter().any(|id| open.contains(id)));
             for id in &batch.operations {
                 alone.remove(id);
@@ -184,12 +190,22 @@ struct Reviewer<'a> {
     /// The ended operations that [`Reviewer::load`] has read.
     versions: Option<Versions>,
     held: OnceCell<requests::Held>,
+    delegations: OnceCell<remarks::Delegations>,
 }
 
 impl<'a> Reviewer<'a> {
     fn new(api: Api<'a>, page: &'a Governance) -> Reviewer<'a> {
         let (powers, needed, absences, versions, held) = Default::default();
-        Reviewer { api, page, powers, needed, absences, versions, held }
+        Reviewer {
+            api,
+            page,
+            powers,
+            needed,
+            absences,
+            versions,
+            held,
+            delegations: OnceCell::new(),
+        }
     }
 
     fn absences(&self) -> &Absences {
@@ -217,6 +233,7 @@ impl<'a> Reviewer<'a> {
             more_in_seal,
             requests,
             links,
+            remarks: Vec::new(),
         }
     }
 
@@ -232,7 +249,11 @@ impl<'a> Reviewer<'a> {
         for (id, statement) in ids.iter().zip(statements) {
             changes.extend(match statement {
                 Some(statement) => self.of_ballot(&statement).or_else(|| {
-                    let diffs = first_operations(&statement).into_iter();
+                    let diffs = match self.page.remainder_of(id) {
+                        Some(remainder) => remainder,
+                        None => first_operations(&statement),
+                    };
+                    let diffs = diffs.into_iter().take(FIRST);
                     let diffs = diffs.filter_map(|id| self.diff(id)).collect();
                     Some(Change { diffs, ..self.of_statement(&statement, viewers)? })
                 }),
@@ -289,11 +310,15 @@ impl<'a> Reviewer<'a> {
 
     /// The operations that the description of a statement covers.
     ///
-    /// A vote on a batch does not affect its ended operations, so they are left out while other operations remain.
+    /// A vote on a batch does not affect its ended or replaced operations, so they are left out while other operations remain.
     fn members(&self, statement: &Statement) -> Vec<Id> {
         let Some(batch) = statement.as_batch() else {
             return statement.as_operation().map(|_| statement.id()).into_iter().collect();
         };
+        if let Some(remainder) = self.page.remainder_of(&statement.id()) {
+            return remainder;
+        }
+
         let ids = batch.operations.iter().copied();
         match ids.clone().any(|id| self.page.proposal(&id).is_some()) {
             true => ids.filter(|id| self.page.outcome(id).is_none()).collect(),
@@ -367,6 +392,9 @@ impl<'a> Reviewer<'a> {
         };
         let open: Vec<&Proposal> = members.iter().filter_map(|id| self.page.proposal(id)).collect();
         change.links = self.checked_links(&members);
+        if tense == Tense::Wants {
+            change.remarks.extend(remarks::earlier_votes(self.page, &open));
+        }
         change.votes = votes::of(self, &open, viewers);
         change.requests = self.requests(&members, &requests::open_ballots(&open), tense);
         Some(change)
@@ -405,7 +433,13 @@ impl<'a> Reviewer<'a> {
             Some((entry.owner.clone(), Features::preview(self.api, entry)?))
         });
         let previews = previews.take(REVIEW_PARTS_MAX).collect();
-        Change { previews, ..self.change(id, author, tense, Content::Operations(Box::new(ranked))) }
+        let remarks =
+            if tense == Tense::Wants { remarks::mistakes(self, &found) } else { Vec::new() };
+        Change {
+            previews,
+            remarks,
+            ..self.change(id, author, tense, Content::Operations(Box::new(ranked)))
+        }
     }
 
     fn author_of(&self, id: &Id) -> Option<PublicKey> {
@@ -417,7 +451,7 @@ impl<'a> Reviewer<'a> {
     fn has_preview(&self, id: &Id) -> bool {
         self.page.proposal(id).is_some_and(|proposal| {
             matches!(self.page.state(proposal), State::Open | State::Outvoted(_))
-                && !proposal.is_taken_back()
+                && !self.page.is_abandoned(proposal)
         })
     }
 
@@ -457,7 +491,8 @@ impl<'a> Reviewer<'a> {
         }
         let mut ranked = batch::rank(self, &petition.author(), &entries);
         ranked.music.playable.clear();
-        Ok(Some(Change { diffs, ..change(Content::Operations(Box::new(ranked))) }))
+        let remarks = remarks::mistakes(self, &entries);
+        Ok(Some(Change { diffs, remarks, ..change(Content::Operations(Box::new(ranked))) }))
     }
 }
 

@@ -294,6 +294,7 @@ fn respond_internal(
         InternalRequest::Portal(request) => {
             InternalAnswer::Portal(running(api)?.change_portal(request).map_err(Failure::refused)?)
         }
+        InternalRequest::Plan(request) => InternalAnswer::Plan(super::plan::handle(api, request)?),
         InternalRequest::Seats(request) => {
             InternalAnswer::Seats(super::seats::handle(api, request)?)
         }

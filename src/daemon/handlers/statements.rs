@@ -1,12 +1,15 @@
 //! Drafts the statements that a client is going to sign, and verifies the statements that it submits.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashSet};
 
 use super::{Api, operations, quorum};
 use crate::{
-    api::request::{Draft, Failure, PageSelector},
+    api::{
+        proposal::ProposalState,
+        request::{Draft, Failure, PageSelector},
+    },
     governance::{
-        Governance, Refusal, operation::Register, presence::Presence, statement::Statement,
+        Governance, Refusal, State, operation::Register, presence::Presence, statement::Statement,
     },
     id::{Id, Kind},
     key::{PublicKey, RawKey},
@@ -89,7 +92,13 @@ pub(super) fn draft(
 fn occupied(page: &Governance, author: &PublicKey) -> Vec<(String, usize)> {
     let mut states: BTreeMap<&str, usize> = BTreeMap::new();
     for proposal in page.proposals().filter(|one| one.statement().author() == *author) {
-        *states.entry(page.state(proposal).word()).or_default() += 1;
+        let state = match page.state(proposal) {
+            // Its slot is counted for the operation that took it.
+            State::Displaced(_) => continue,
+            _ if page.is_abandoned(proposal) => ProposalState::Withdrawn.word(),
+            state => state.word(),
+        };
+        *states.entry(state).or_default() += 1;
     }
     states.into_iter().map(|(word, count)| (word.to_owned(), count)).collect()
 }
@@ -116,7 +125,7 @@ fn check_ballots(node: &Node, statements: &[Statement]) -> Result<(), Failure> {
         ));
     }
 
-    let new: Vec<Id> = statements
+    let new: HashSet<Id> = statements
         .iter()
         .filter(|statement| statement.kind() != Kind::Ballot)
         .map(Statement::id)

@@ -241,5 +241,5 @@ fn waiting(survey: &Survey<'_>, page: &Governance) -> Vec<WaitingProposal> {
 
 /// The number of open operations (G10), as in `djdns proposals`.
 fn open_operations(page: &Governance) -> usize {
-    page.proposals().filter(|proposal| !proposal.is_taken_back()).count()
+    page.proposals().filter(|proposal| !page.is_abandoned(proposal)).count()
 }

@@ -34,7 +34,7 @@ pub(crate) fn of(
     now: Timestamp,
 ) -> Vec<Superseded> {
     let own = || page.proposals().filter(|one| one.statement().author() == *author);
-    let about_to_be = own().filter_map(|one| {
+    let about_to_be = own().filter(|one| !one.is_replaced()).filter_map(|one| {
         let by = excluded_by(page, one)?;
         let is_settled = approves(page, author, &by) && is_alternative(node, one.statement(), &by)
             || is_open_again(page, author, one.statement());
@@ -57,12 +57,13 @@ fn ended<'a>(
         .map(|head| (head.height, head.time))
         .collect_tree();
     let superseded: Vec<_> = recent(page.closed(), author, times).collect();
-    let rivals = superseded.iter().map(|(_, by, _)| *by).collect_tree();
-    let choices = last_choices(node, &page.page().id(), author, &rivals);
+    let both = superseded.iter().flat_map(|(id, by, _)| [*id, *by]).collect_tree();
+    let choices = last_choices(node, &page.page().id(), author, &both);
     superseded.into_iter().filter_map(move |(id, by, sealed)| {
         let statement = operations::read_statement(node, &id)?;
-        let is_settled = choices.get(&by) == Some(&Choice::Approve)
-            && is_alternative(node, &statement, &by)
+        let choice = |id| choices.get(id).map(|(_, choice)| *choice);
+        let is_settled = choice(&id) == Some(Choice::Withdraw)
+            || choice(&by) == Some(Choice::Approve) && is_alternative(node, &statement, &by)
             || is_open_again(page, author, &statement)
             || has_ended_again(node, page, author, &statement, sealed.0);
         (!is_settled).then(|| row(node, page, &statement, &by, Some(sealed)))?
@@ -120,13 +121,13 @@ fn proposes_the_same(one: &Statement, other: &Statement) -> bool {
     change(one) == change(other)
 }
 
-/// A voter's last choices on these operations, individually or in a batch. Reads the whole log.
+/// A voter's last choices on these operations with their sequences, individually or in a batch. Reads the whole log.
 pub(super) fn last_choices(
     node: &Node,
     page: &Id,
     author: &PublicKey,
     operations: &BTreeSet<Id>,
-) -> BTreeMap<Id, Choice> {
+) -> BTreeMap<Id, (u64, Choice)> {
     let mut choices: BTreeMap<Id, (u64, Choice)> = BTreeMap::new();
     let mut batches: BTreeMap<Id, Vec<Id>> = BTreeMap::new();
     if operations.is_empty() {
@@ -154,7 +155,7 @@ pub(super) fn last_choices(
     });
     let mut oldest_first = Vec::from_iter(choices);
     oldest_first.sort_by_key(|(_, (sequence, _))| *sequence);
-    let listed = oldest_first.iter().flat_map(|(on, (_, choice))| {
+    let listed = oldest_first.iter().flat_map(|(on, choice)| {
         batches.get(on).into_iter().flatten().chain([on]).map(|id| (*id, *choice))
     });
     listed.filter(|(id, _)| operations.contains(id)).collect_tree()

@@ -67,8 +67,13 @@ fn prepare(
         companions = direct::companions(page, &targets);
     }
 
+    let mut remainders = Vec::new();
+    for target in &targets {
+        remainders.extend(page.remainder_of(target).map(|remainder| (*target, remainder)));
+    }
+
     let draft = statements::draft(api.node, page, voter, &[], 0)?;
-    Ok(Ok(Box::new(BallotDraft { targets, companions, draft })))
+    Ok(Ok(Box::new(BallotDraft { targets, companions, remainders, draft })))
 }
 
 /// The petition that a voter has taken for a proposal.

@@ -35,7 +35,7 @@ use crate::{
     client::{
         Client, ClientError, Result,
         input::{Input, Limit},
-        participant,
+        propose::plan::Plan,
     },
     key::PublicKey,
     os::stdio,
@@ -367,16 +367,14 @@ fn create(context: &mut Context, name: &str, new: &AgentOptions, casting: &Casti
         context.note("note: --as, --no-vote and --reason have no effect without --page");
     }
     // First, because it may ask for a passphrase, and no connection should be open meanwhile.
-    let signer = match &new.page {
-        Some(page) => Some(participant::signer(context, page, casting.author.key.as_deref())?),
+    let plan = match &new.page {
+        Some(page) => Some(Plan::on_page(context, page, &casting.options())?),
         None => None,
     };
     let agent = context.new_agent(name, new)?;
-    let operation = match (&new.page, signer) {
-        (Some(page), Some(key)) => {
-            context.list_agent_with(page, name, &agent, &casting.options(), &key)?
-        }
-        _ => None,
+    let operation = match plan {
+        Some(plan) => context.list_agent_with(&plan, name, &agent)?,
+        None => None,
     };
     if context.json {
         let operation = operation.as_ref().map(Into::into);

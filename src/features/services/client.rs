@@ -13,12 +13,22 @@ use super::{
 };
 use crate::{
     client::{
-        Client, ClientError, Proposal, ProposeOptions, Result, participant,
-        propose::entry::{self, Sets},
+        Client, ClientError, Proposal, ProposeOptions, Result,
+        propose::{
+            entry::{self, Sets},
+            plan::{Plan, intended_records},
+        },
     },
     id::Id,
     key::PublicKey,
-    page::{entry::Rdata, name::Name, rdata::ServiceRecord, record::RecordType},
+    page::{
+        delta::set_of,
+        entry::{Rdata, data},
+        name::Name,
+        rdata::ServiceRecord,
+        record::RecordType,
+    },
+    util::sort::Order as _,
 };
 
 /// Options of [`Client::share`] and [`Client::unshare`].
@@ -122,15 +132,20 @@ impl Client {
     ) -> Result<ShareChange> {
         let checked = self.call(super::calls::prepare(share))?;
         let data = Rdata(ServiceRecord { node: checked.node }.to_rdata().into());
-        let edit = |sets: &mut Sets, _: &Name| {
+        let edit = |sets: &mut Sets| {
             if sets.iter().any(|set| set.rtype == RecordType::SITE) {
                 return Err(ClientError::refused(ShareError::IsSite(checked.share.name.clone())));
             }
             entry::set(sets, RecordType::SERVICE, None, data.clone())
         };
-        let propose = propose.filter(|_| !checked.is_named);
-        let proposal =
-            propose.map(|options| self.edit_record(&checked, options, &edit)).transpose()?;
+
+        let mut proposal = None;
+        if let Some(options) = propose
+            && !(checked.is_named && will_be_named(self, &checked, options))
+        {
+            let (plan, owner) = Plan::for_name(self, &checked.share.name, options)?;
+            proposal = Some(plan.change(self, &owner, &edit)?);
+        }
         let shared = self.call(super::calls::share(checked.share))?;
         Ok(ShareChange { service: SharedService::of(shared)?, proposal })
     }
@@ -142,10 +157,11 @@ impl Client {
     /// If nothing is shared under the name.
     pub fn unshare(&mut self, name: &Name, options: &ShareOptions) -> Result<ShareChange> {
         let removed = self.call(super::calls::unshare(name.clone()))?;
-        let edit = |sets: &mut Sets, _: &Name| entry::delete(sets, Some(RecordType::SERVICE));
         let mut proposal = None;
-        if let Some(options) = options.proposing().filter(|_| removed.is_named) {
-            match self.edit_record(&removed, options, &edit) {
+        if let Some(options) = options.proposing()
+            && (removed.is_named || will_be_named(self, &removed, options))
+        {
+            match remove_record(self, &removed, options) {
                 Ok(proposed) => proposal = Some(proposed),
                 Err(error) => self.hint(format!(
                     "the service is off, but the deletion of its SERVICE record was not proposed\n{error}"
@@ -202,18 +218,38 @@ impl Client {
         };
         Ok((reader, PipeWriter(writing)))
     }
+}
 
-    fn edit_record(
-        &mut self,
-        report: &ShareReport,
-        options: &ProposeOptions,
-        edit: &dyn Fn(&mut Sets, &Name) -> Result<()>,
-    ) -> Result<Proposal> {
-        // The page answers for the shared name, so its own name selects it.
-        let page = report.page_name.as_ref().ok_or(ClientError::UnexpectedResponse)?.to_string();
-        let key = participant::signer(self, &page, options.key.as_deref())?;
-        self.edit_with(&page, &report.share.name.to_string(), options, &key, edit)
+/// Whether the name leads to this node once the user's open changes have taken effect.
+fn will_be_named(client: &mut Client, report: &ShareReport, options: &ProposeOptions) -> bool {
+    let Ok(records) = intended_records(client, &report.share.name, options) else {
+        return report.is_named;
+    };
+    let own = ServiceRecord { node: report.node }.to_rdata();
+    data(&records, RecordType::SERVICE).any(|record| *record == own[..])
+}
+
+fn remove_record(
+    client: &mut Client,
+    report: &ShareReport,
+    options: &ProposeOptions,
+) -> Result<Proposal> {
+    let (plan, owner) = Plan::for_name(client, &report.share.name, options)?;
+    if report.is_named {
+        return plan.change(client, &owner, &|sets| entry::delete(sets, Some(RecordType::SERVICE)));
     }
+
+    // The record is only proposed. The record of another machine that it would replace stays.
+    let draft = plan
+        .drafts(client, std::slice::from_ref(&owner))?
+        .pop()
+        .ok_or(ClientError::UnexpectedResponse)?;
+    plan.change(client, &owner, &|sets| {
+        sets.retain(|set| set.rtype != RecordType::SERVICE);
+        sets.extend(set_of(&draft.ratified, RecordType::SERVICE).cloned());
+        sets.order_by_key(|set| set.rtype);
+        Ok(())
+    })
 }
 
 /// The bytes that a service sends. Reading returns 0 once the service has finished sending.

@@ -22,5 +22,4 @@ declare_calls! {
     begin_version(page: Id, owner: Owner, record: Rdata, manifest: Rdata) -> Vec<Id>
         = SiteRequest::Begin { page, owner, record, manifest }, SiteAnswer::Missing(roots) => roots;
     store_part(bytes: Rdata) -> () = SiteRequest::Part(bytes), SiteAnswer::Stored => ();
-    set_record(name: Name, record: Option<Rdata>) -> () = SiteRequest::Set { name, record }, SiteAnswer::Stored => ();
 }

@@ -21,9 +21,12 @@ use super::{
 use crate::{
     api::{report::states::ProgressTask, request::Failure},
     client::{
-        Client, ClientError, NoteKind, Proposal, ProposeOptions, Result, participant,
-        propose::entry::{self, Sets},
-        report_fields as field, signing,
+        Client, ClientError, NoteKind, Proposal, ProposalState, ProposeOptions, Result,
+        propose::{
+            entry::{self, Sets},
+            plan::{Plan, intended_records},
+        },
+        report_fields as field,
     },
     features::agents::daemon::secrets,
     id::Id,
@@ -132,12 +135,11 @@ impl Client {
         let findings = findings.map_err(ClientError::refused)?;
         describe(self, &folder, &place);
         report(self, &findings);
-        let key = match options.dry_run || place.is_claimed {
+        let plan = match options.dry_run {
             true => None,
-            false => {
-                Some(participant::signer(self, &place.selector, options.propose.key.as_deref())?)
-            }
+            false => Some(Plan::for_name(self, name, &options.propose)?),
         };
+        self.disconnect();
         let layout = hash(self, &folder)?;
         let mut published = PublishedSite {
             version: layout.record.root,
@@ -148,31 +150,29 @@ impl Client {
             proposal: None,
             findings,
         };
-        if options.dry_run {
-            return Ok(published);
-        }
+        let Some((plan, owner)) = plan else { return Ok(published) };
+
         published.new_bytes = self.store_site(&folder, &layout, &place)?;
         let data = Rdata(layout.record.to_rdata().into());
-        let is_served =
+        let has_version =
             |set: &RecordSet| set.rtype == RecordType::SITE && set.rdata == [data.clone()];
-        let page = &place.selector;
-        match key {
-            _ if place.sets.iter().any(is_served) => {
-                self.note_of_kind(
-                    NoteKind::Result,
-                    format!("{} already has exactly these files", bare(name)),
-                );
-            }
-            None => self.set_claimed_site(name, Some(data))?,
-            Some(key) if signing::drafted(self, page, &key.public(), Vec::new(), 0)?.takes_part => {
-                let edit = |sets: &mut Sets, _: &Name| {
-                    entry::set(sets, RecordType::SITE, None, data.clone())
-                };
-                let proposal =
-                    self.edit_with(page, &name.to_string(), &options.propose, &key, &edit)?;
-                published.proposal = Some(proposal);
-            }
-            Some(_) => suggest_request(self, name, &place, layout.record),
+        let is_served = place.sets.iter().any(has_version);
+        let is_intended =
+            plan.records(self, std::slice::from_ref(&owner))?.iter().flatten().any(has_version);
+
+        if is_served && is_intended {
+            self.note_of_kind(
+                NoteKind::Result,
+                format!("{} already has exactly these files", bare(name)),
+            );
+        } else if plan.needs_request() {
+            suggest_request(self, name, &place, layout.record);
+        } else {
+            let proposal = plan.change(self, &owner, &|sets| {
+                entry::set(sets, RecordType::SITE, None, data.clone())
+            })?;
+            published.proposal = unless_claimed(self, &plan, proposal, name, "is served")
+                .filter(|it| it.state != ProposalState::Withdrawn);
         }
         if !self.daemon_runs()? {
             self.hint(SiteNote::NoDaemon);
@@ -192,16 +192,15 @@ impl Client {
         options: &ProposeOptions,
     ) -> Result<Option<Proposal>> {
         let place = self.site_place(name)?;
-        if place.sets.iter().all(|set| set.rtype != RecordType::SITE) {
+        let has_site = |sets: &Sets| sets.iter().any(|set| set.rtype == RecordType::SITE);
+        if !has_site(&place.sets) && !has_site(&intended_records(self, name, options)?) {
             return Err(SiteActionError::NoSite { name: name.clone() }.into());
         }
-        if place.is_claimed {
-            return self.set_claimed_site(name, None).map(|()| None);
-        }
-        self.disconnect();
-        let key = participant::signer(self, &place.selector, options.key.as_deref())?;
-        let edit = |sets: &mut Sets, _: &Name| entry::delete(sets, Some(RecordType::SITE));
-        self.edit_with(&place.selector, &name.to_string(), options, &key, &edit).map(Some)
+
+        let (plan, owner) = Plan::for_name(self, name, options)?;
+        let proposal =
+            plan.change(self, &owner, &|sets| entry::delete(sets, Some(RecordType::SITE)))?;
+        Ok(unless_claimed(self, &plan, proposal, name, "is removed"))
     }
 
     /// Lists the served and the proposed sites of all pages on this machine.
@@ -235,16 +234,6 @@ impl Client {
         self.call(super::calls::locate(name.clone()))
     }
 
-    fn set_claimed_site(&mut self, name: &Name, record: Option<Rdata>) -> Result<()> {
-        let result = if record.is_some() { "is served" } else { "is removed" };
-        self.call(super::calls::set_record(name.clone(), record))?;
-        self.note_of_kind(
-            NoteKind::Result,
-            format!("the site of {} {result}. A claimed name needs no vote", bare(name)),
-        );
-        Ok(())
-    }
-
     /// Sends the parts that the node is missing. Returns their size.
     fn store_site(&mut self, folder: &Folder, layout: &Layout, place: &SitePlace) -> Result<u64> {
         let record = Rdata(layout.record.to_rdata().into());
@@ -269,6 +258,25 @@ impl Client {
         }
         Ok(total)
     }
+}
+
+/// The proposal, unless the name key has made the change. Then a note says what has become of the site.
+fn unless_claimed(
+    client: &Client,
+    plan: &Plan,
+    proposal: Proposal,
+    name: &Name,
+    result: &str,
+) -> Option<Proposal> {
+    if !plan.page.is_claimed {
+        return Some(proposal);
+    }
+
+    client.note_of_kind(
+        NoteKind::Result,
+        format!("the site of {} {result}. A claimed name needs no vote", bare(name)),
+    );
+    None
 }
 
 /// Divides the folder into parts.

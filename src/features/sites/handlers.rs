@@ -13,8 +13,7 @@ use tokio::time::timeout;
 use super::{
     Index, Part,
     api::{
-        CopyState, MissingPart, SiteAnswer, SiteError, SitePlace, SiteRequest, SiteRow,
-        SitesReport, error::SiteActionError,
+        CopyState, MissingPart, SiteAnswer, SiteError, SitePlace, SiteRequest, SiteRow, SitesReport,
     },
     built_in, changes,
     daemon::{OpenSite, Sites},
@@ -27,22 +26,24 @@ use super::{
 use crate::{
     api::{
         change::{FileChanges, SiteChange, SiteHosts},
+        error::plan::PlanError,
         request::Failure,
         totals::Totals,
     },
     daemon::{
         handle::DaemonHandle,
-        handlers::{Api, entry_version::at_version},
+        handlers::{Api, entry_version::at_version, plan::answering_page},
     },
     features::web::host,
     governance::{Governance, State, operation::Change},
     id::Id,
-    node::{Node, select::locate},
+    node::Node,
     page::{
         change::{self, ChangeKind},
         name::{Name, Owner},
         rdata::SiteRecord,
         record::RecordType,
+        relations::hiding_type,
         zonefile::TTL_DEFAULT,
     },
     text::change::diff,
@@ -65,6 +66,7 @@ pub(crate) fn handle(api: Api<'_>, request: SiteRequest) -> Result<SiteAnswer, F
             api.node.add_site_part(&bytes.0)?;
             SiteAnswer::Stored
         }
+        // Only clients of version 0.5 send this.
         SiteRequest::Set { name, record } => {
             let page = place(api.node, &name)?.page;
             let mut changes = vec![change::Change::DeleteSet(name.clone(), RecordType::SITE)];
@@ -88,19 +90,13 @@ pub(crate) fn handle(api: Api<'_>, request: SiteRequest) -> Result<SiteAnswer, F
 
 /// The page that is authoritative for a name.
 fn place(node: &Node, name: &Name) -> Result<SitePlace, Failure> {
-    let (page, owner) = locate(node, &node.view().load(), name)
-        .ok_or_else(|| SiteActionError::NoPage { name: name.clone() })?;
+    let (page, owner) = answering_page(node, name)?;
     for above in std::iter::successors(Some(owner.clone()), Owner::parent) {
-        let (sets, _) = page.ratified(&above);
-        let at = above.at(page.page().name()).map_err(Failure::refused)?;
-        if sets.page_link().is_some() {
-            return Err(SiteActionError::PageMissing { name: name.clone(), page: at }.into());
-        }
-        let is_delegated = !above.is_apex() && sets.get(RecordType::NS).is_some();
-        if is_delegated || above != owner && sets.get(RecordType::DNAME).is_some() {
-            return Err(Failure::refused(format!(
-                "{name} cannot have a site, because an NS or DNAME record at {at} hides it"
-            )));
+        if let Some(by) =
+            hiding_type(&above, page.ratified(&above).0.as_slice(), &owner, RecordType::SITE)
+        {
+            let at = above.at(page.page().name()).map_err(Failure::refused)?;
+            return Err(PlanError::Hidden { name: name.clone(), at, by }.into());
         }
     }
     Ok(SitePlace {
@@ -216,7 +212,7 @@ fn proposed(page: &Governance, id: &Id) -> Option<Proposed> {
         return None;
     }
     let state = page.state(proposal);
-    let is_open = matches!(state, State::Open | State::Outvoted(_)) && !proposal.is_taken_back();
+    let is_open = matches!(state, State::Open | State::Outvoted(_)) && !page.is_abandoned(proposal);
     (is_open || state == State::Ratified).then_some(Proposed { before, after, is_open })
 }
 

@@ -97,13 +97,6 @@ impl fmt::Display for SiteActionError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         use SiteActionError::*;
         let text = match self {
-            NoPage { name } => format!(
-                "no page on this machine has the name {name}\n`djdns page list` shows the pages"
-            ),
-            PageMissing { name, page } => format!(
-                "{name} belongs to the page {page}, which is not on this machine\n\
-                 `djdns resolve {name}` fetches the page from peers"
-            ),
             Excluded { name, page, owner, by } => format!(
                 "{name} is {}, so it cannot have a site\n\
                  Choose another name, or first run `djdns propose {} delete {} {by}`",

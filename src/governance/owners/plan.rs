@@ -6,7 +6,7 @@ use super::{OwnerRecord, Registry, Standing, is_within, record_name, recorded_na
 use crate::{
     governance::{
         operation::SetEntry,
-        petition::{Petition, edit::Edit},
+        petition::{Petition, edit::Edit, request::is_zone_file},
     },
     id::Id,
     key::PublicKey,
@@ -82,6 +82,10 @@ impl Verified {
         let (first, _) = parts.first()?;
         let (id, author, date) = (first.id(), first.author(), Timestamp(first.asking().created));
         Some(Verified { id, author, date, parts })
+    }
+
+    pub fn is_zone_file(&self) -> bool {
+        self.parts.iter().all(|(part, _)| is_zone_file(&part.asking().words))
     }
 
     pub fn names(&self) -> impl Iterator<Item = &Owner> {
@@ -280,7 +284,9 @@ impl Step<'_> {
         let (name, date) = match (standing, self.registry.holding(name)) {
             // A record that a deleted name has left behind is replaced.
             (Standing::Free, held)
-                if !is_empty && held.as_ref().is_none_or(|held| held.name == *name) =>
+                if !is_empty
+                    && !request.is_zone_file()
+                    && held.as_ref().is_none_or(|held| held.name == *name) =>
             {
                 self.clear_records_below(name)?;
                 (name.clone(), request.date)

@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use super::Asking;
 use crate::{
     limits::REASON_BYTES_MAX,
-    page::{entry::RecordSet, record::RecordType, zonefile::TTL_DEFAULT},
+    page::{delta::set_of, entry::RecordSet, record::RecordType, zonefile::TTL_DEFAULT},
     util::collect::CollectTree as _,
 };
 
@@ -36,10 +36,6 @@ pub(crate) struct Version {
     pub sets: Vec<RecordSet>,
     /// Whether it was written after the petition arrived.
     pub is_later: bool,
-}
-
-fn set_of(sets: &[RecordSet], rtype: RecordType) -> Option<&RecordSet> {
-    sets.iter().find(|set| set.rtype == rtype)
 }
 
 impl Edit {

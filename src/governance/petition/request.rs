@@ -16,6 +16,14 @@ use crate::{
 /// The most names in one request (choice: a site with mail and a few services, and their record of the owner).
 pub(crate) const PARTS_MAX: usize = 16;
 
+/// The first word of the message of a request that brings a page in line with its zone file.
+pub(crate) const ZONE_FILE: &str = "[zone-file]";
+
+/// Whether a request with this message comes from a zone file. Its author becomes no owner, and her next such request replaces it.
+pub(crate) fn is_zone_file(message: &str) -> bool {
+    message.starts_with(ZONE_FILE)
+}
+
 /// Begins the word that makes a petition a part of a request.
 const PREFIX: &str = "part:";
 

@@ -14,6 +14,18 @@ use crate::page::{
     record::RecordType,
 };
 
+/// The first line of an export has these texts around the page's name. They are part of the format.
+const HEAD_START: &str = "; The page";
+const HEAD_END: &str = "as djdns wrote it.";
+
+/// Whether a zone file began as an export, and so speaks for all records of its page.
+pub(crate) fn is_export(text: &[u8]) -> bool {
+    let Ok(text) = crate::util::text_file::decode(text) else { return false };
+    let first =
+        String::from_utf8_lossy(text.split(|octet| *octet == b'\n').next().unwrap_or_default());
+    first.starts_with(HEAD_START) && first.contains(HEAD_END)
+}
+
 /// Appends a whole zone file: the generated SOA and NS, then the entries in canonical order. djdns'
 /// own types are written as octets (RFC 3597). Records for which other software would refuse the
 /// zone are written as comments that `zonefile::read` understands. The same page always gives the
@@ -52,7 +64,7 @@ impl Writer {
         // Writing into a String cannot fail.
         let _ = write!(
             out,
-            "; The page {origin} as djdns wrote it. {}\n\
+            "{HEAD_START} {origin} {HEAD_END} {}\n\
              ; Lines that start with `{MARK}` are records that other software would refuse.\n\
              $ORIGIN {origin}\n$TTL {}\n",
             match servers.are_public() {

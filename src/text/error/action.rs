@@ -260,6 +260,10 @@ impl Display for ActionError {
                 "the file links `{owner}` to a different subpage than the page does\n\
                  To change the link, use `djdns propose PAGE relink`"
             ),
+            ZoneFileDisplaces { owner, rtype } => format!(
+                "the file makes `{owner}` an alias, but the page has a {rtype} record there\n\
+                 An alias allows no other records: remove it from the file, or delete the {rtype} record first"
+            ),
             ZoneFileFillsLink { owner } => format!(
                 "the file has records at `{owner}`, where the page links a subpage\n\
                  A link allows no other records: remove them from the file, or `unlink` the subpage first"

@@ -23,7 +23,7 @@ use crate::{
         machine_list::list_machine,
         pages::lookup,
         presence::update_node,
-        propose::entry::Sets,
+        propose::{entry::Sets, plan::Plan},
     },
     governance::owners::{OwnerRecord, direct, record_name},
     hooks::Features,
@@ -311,7 +311,7 @@ impl Client {
                     Ok(())
                 };
                 let signer = member.map_or_else(old, Ok)?;
-                self.edit_or_request(page, record, signer, member.is_some(), &hand_over)?;
+                self.edit_or_request(page, record, signer, &hand_over)?;
             }
             (Right::ClaimedName { name, .. }, _) => match member {
                 Some(key) => {
@@ -324,7 +324,7 @@ impl Client {
                         sets.clear();
                         Ok(())
                     };
-                    self.edit_or_request(page, owner(name)?, old()?, false, &unlink)?;
+                    self.edit_or_request(page, owner(name)?, old()?, &unlink)?;
                 }
             },
             (Right::Service { name } | Right::Agent { name }, _) => {
@@ -333,7 +333,7 @@ impl Client {
                     Ok(())
                 };
                 let signer = member.map_or_else(old, Ok)?;
-                self.edit_or_request(page, owner(name)?, signer, member.is_some(), &remove)?;
+                self.edit_or_request(page, owner(name)?, signer, &remove)?;
             }
             _ => {}
         }
@@ -345,17 +345,12 @@ impl Client {
         page: &GrantPage,
         owner: Owner,
         key: &SecretKey,
-        is_member: bool,
         edit: &dyn Fn(&mut Sets) -> Result<()>,
     ) -> Result<()> {
-        let selector = page.id.to_string();
-        if !is_member {
-            return self.request_edit(&selector, owner, key.clone(), REASON, edit).map(drop);
-        }
-
-        let name = owner.at(&page.name).map_err(ClientError::invalid)?.to_string();
         let options = ProposeOptions { reason: Some(REASON.to_owned()), ..Default::default() };
-        self.edit_with(&selector, &name, &options, key, &|sets, _| edit(sets)).map(drop)
+        Plan::with_key(self, &page.id.to_string(), key, &options)?
+            .submit(self, &owner, edit)
+            .map(drop)
     }
 
     /// A thief may run the machine, which could fork the page. So its sealing moves at once only if no seal is possible without it.

@@ -3,14 +3,17 @@
 use std::net::{IpAddr, SocketAddr};
 
 use crate::{
-    client::{Name, RecordType},
+    client::{
+        Name, RecordType,
+        propose::typed::{Typist, explain, host_text, target, with_whole_targets},
+    },
     console::{
         records::{self, Kind},
         server::submission::{AtField, Refusal, Submission},
     },
     page::{
         entry::{Rdata, RecordSet},
-        name::{NameRefusal, Owner, to_ascii},
+        name::Owner,
         rdata,
     },
 };
@@ -42,35 +45,6 @@ pub fn owner(form: &Submission<'_>, page: &Name) -> Result<Owner, Refusal> {
     }
     let below = if owner.is_apex() { String::new() } else { format!(".{owner}") };
     Owner::parse(&format!("_{service}._{protocol}{below}"), page).map_err(explain).at("service")
-}
-
-/// A typed host name in ASCII. DNS allows any byte, but here other characters are typing errors.
-fn host_text(text: &str, may_be_wildcard: bool) -> Result<String, String> {
-    let ascii = to_ascii(text).map_err(explain)?;
-    let is_allowed = |letter: char| letter.is_ascii_alphanumeric() || "-_.".contains(letter);
-    match ascii.chars().find(|letter| !is_allowed(*letter)) {
-        Some(letter) if !may_be_wildcard => {
-            Err(format!("a name cannot have “{letter}”. Use letters, digits and hyphens"))
-        }
-        _ => Ok(ascii),
-    }
-}
-
-fn explain(refusal: NameRefusal) -> String {
-    match refusal {
-        NameRefusal::EmptyLabel => {
-            "a name cannot begin with a dot, or have two dots in a row".to_owned()
-        }
-        NameRefusal::LabelTooLong(_) => {
-            "a name can have at most 63 characters between two dots".to_owned()
-        }
-        NameRefusal::NameTooLong => "the full name can have at most 253 characters".to_owned(),
-        NameRefusal::Blank(_) => "a name cannot have spaces. Use a hyphen instead".to_owned(),
-        NameRefusal::WebAddress(_, host) => {
-            format!("enter only the name, without the rest of the web address: {host}")
-        }
-        other => other.to_string(),
-    }
 }
 
 /// The type and data of the record that a form describes, and the field that holds its main value.
@@ -116,6 +90,8 @@ pub fn record(
                 return Err(Refusal::at("type", format!("a page cannot have {rtype} records")));
             }
             let data = filled("data", "enter the record's data")?;
+            let data =
+                with_whole_targets(rtype, &[data], page, Typist::Person).at("data")?.concat();
             (rtype, rdata::parse_text(rtype, &data, page).at("data")?, "data")
         }
     };
@@ -139,19 +115,6 @@ fn address(text: &str) -> Result<IpAddr, &'static str> {
             "this is not an IP address. It has four numbers from 0 to 255, such as 192.168.1.20"
         }
     })
-}
-
-/// The name that a record points to. A name without a dot is in the page.
-fn target(text: &str, page: &Name) -> Result<Name, String> {
-    if text.parse::<IpAddr>().is_ok() {
-        return Err("enter a name, not an IP address. First add a name for the address".to_owned());
-    }
-    let ascii = host_text(text, false)?;
-    let name = Name::parse(&ascii).map_err(explain)?;
-    match ascii.contains('.') || name == *page {
-        true => Ok(name),
-        false => Owner::parse(&ascii, page).and_then(|owner| owner.at(page)).map_err(explain),
-    }
 }
 
 /// Checks that the records of a name allow a record of this type.

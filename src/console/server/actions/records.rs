@@ -5,10 +5,11 @@ use std::cell::Cell;
 use super::record_fields;
 use crate::{
     client::{
-        Client, ClientError, Name, RecordType,
+        Client, ClientError, Name, ProposalState, RecordType,
         propose::{
-            edit::Submitted,
             entry::{self, Sets},
+            plan::{Plan, Submitted},
+            typed::{self, Typist},
         },
     },
     console::{
@@ -81,11 +82,6 @@ impl Typed {
             .ok_or_else(|| Refusal::new("the form has no kind of record. Reload the page"))?;
         let (rtype, data, field) = record_fields::record(form, kind, &target.origin)?;
         let ttl = form.optional("ttl").map(|ttl| ttl.parse::<u32>()).transpose().at("ttl")?;
-        if rtype == RecordType::CNAME
-            && target.owner.at(&target.origin).is_ok_and(|name| *name.wire() == *data.0)
-        {
-            return Err(Refusal::at(field, "an alias cannot point to itself"));
-        }
         Ok(Typed { rtype, data, ttl, field })
     }
 
@@ -124,7 +120,7 @@ impl Typed {
 fn add(client: &mut Client, form: &mut Submission<'_>, target: &Target) -> Result<String, Refusal> {
     let record = Typed::read(form, target)?;
     let exists = form.is_checked("exists");
-    submit(client, form, target, record.field, &|sets| {
+    submit(client, form, target, Some(&record), &|sets| {
         // A second address is rarely what a person means who adds a name.
         if !exists && sets.iter().any(|set| set.rtype == record.rtype) {
             let taken = format!(
@@ -144,7 +140,7 @@ fn change(
     target: &Target,
 ) -> Result<String, Refusal> {
     let (record, old) = (Typed::read(form, target)?, old_record(form)?);
-    submit(client, form, target, record.field, &|sets| {
+    submit(client, form, target, Some(&record), &|sets| {
         let was_last = take_out(sets, &old)?;
         record.add_to(sets, target, record.field)?;
         // No single command replaces one record of several.
@@ -158,7 +154,7 @@ fn remove(
     target: &Target,
 ) -> Result<String, Refusal> {
     let old = old_record(form)?;
-    let result = submit(client, form, target, "owner", &|sets| {
+    let result = submit(client, form, target, None, &|sets| {
         let words = ["delete".to_owned(), target.owner.to_string(), old.0.to_string()];
         Ok(if take_out(sets, &old)? { words.to_vec() } else { Vec::new() })
     })?;
@@ -187,7 +183,7 @@ fn remove_name(
         }
         return Ok(result + stop_sharing(client, target));
     }
-    let result = submit(client, form, target, "owner", &|sets| {
+    let result = submit(client, form, target, None, &|sets| {
         entry::delete(sets, None)?;
         Ok(vec!["delete".to_owned(), target.owner.to_string()])
     })?;
@@ -225,24 +221,29 @@ fn take_out(sets: &mut Sets, (rtype, data): &(RecordType, Rdata)) -> Result<bool
 /// Changes the records of a name. Returns the words of the equivalent command after the page, if there is a command.
 type Edit<'e> = &'e dyn Fn(&mut Sets) -> Result<Vec<String>, Refusal>;
 
-/// Proposes or requests an edit. An edit that changes nothing is an error at `field`.
+/// Proposes or requests an edit. `record` is the record that it adds.
 fn submit(
     client: &mut Client,
     form: &mut Submission<'_>,
     target: &Target,
-    field: &'static str,
+    record: Option<&Typed>,
     edit: Edit<'_>,
 ) -> Result<String, Refusal> {
+    let plan = Plan::on_page(client, &target.page, &form.propose_options())?;
+    let field = record.map_or("owner", |record| record.field);
+    if let Some(Typed { rtype, data, .. }) = record {
+        typed::check(client, &plan, &target.owner, *rtype, data, Typist::Person).at(field)?;
+    }
+
     // The client knows nothing of fields, so the edit's result takes this way.
     let edited = Cell::new(Ok(Vec::new()));
-    let submitted =
-        client.propose_or_request(&target.page, &target.owner, &form.propose_options(), &|sets| {
-            let result = edit(sets);
-            let error =
-                result.as_ref().err().map(|refusal| ClientError::refused(refusal.message.clone()));
-            edited.set(result);
-            error.map_or(Ok(()), Err)
-        });
+    let submitted = plan.submit(client, &target.owner, &|sets| {
+        let result = edit(sets);
+        let error =
+            result.as_ref().err().map(|refusal| ClientError::refused(refusal.message.clone()));
+        edited.set(result);
+        error.map_or(Ok(()), Err)
+    });
     let words = edited.into_inner()?;
     let submitted = submitted.map_err(|error| match error {
         ClientError::Unchanged { .. } => {
@@ -251,10 +252,15 @@ fn submit(
         error => error.into(),
     })?;
     let (verb, result) = match submitted {
-        Submitted::Proposal(id) => ("propose", outcome::proposed(client, &target.page, id)),
-        Submitted::Petition(id) => {
+        Submitted::Proposal(proposal) if proposal.state == ProposalState::Withdrawn => {
+            ("propose", "You withdrew your earlier proposal.".to_owned())
+        }
+        Submitted::Proposal(proposal) => {
+            ("propose", outcome::proposed(client, &target.page, proposal.id))
+        }
+        Submitted::Petition(petition) => {
             form.reason_option = "words";
-            ("request", outcome::requested(client, &target.page, id))
+            ("request", outcome::requested(client, &target.page, petition.id))
         }
     };
     if !words.is_empty() {

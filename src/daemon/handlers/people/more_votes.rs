@@ -1,6 +1,6 @@
 //! Finds out whether an open proposal lacks more votes than it would with the participants and rules that it was made under.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use crate::{
     daemon::handlers::superseded::last_choices,
@@ -44,19 +44,19 @@ pub(super) fn cause(
         let key = PublicKey::admit(raw).ok()?;
         let (old, new) = (power_then(raw), sealed.roster().power(&key));
         // The page has forgotten the ballots of a key that has left.
-        let choices = match new {
-            Some(_) => {
-                proposal.cast_of(&key).map(|cast| (id, cast.choice)).into_iter().collect_tree()
-            }
-            None if old.is_some() => last_choices(node, &sealed.id(), &key, &BTreeSet::from([id])),
-            None => BTreeMap::new(),
+        let choice = match new {
+            Some(_) => proposal.cast_of(&key).map(|cast| cast.choice),
+            None if old.is_some() => last_choices(node, &sealed.id(), &key, &BTreeSet::from([id]))
+                .get(&id)
+                .map(|(_, choice)| *choice),
+            None => None,
         };
         let [old_units, new_units] =
             [old, new].map(|power| u128::from(power.unwrap_or(0)) * POWER_UNITS);
         then.total = (then.total + old_units).saturating_sub(new_units);
         participants =
             (participants + usize::from(old.is_some())).saturating_sub(usize::from(new.is_some()));
-        if choices.get(&id) == Some(&Choice::Approve) {
+        if choice == Some(Choice::Approve) {
             then.approve = (then.approve + old_units).saturating_sub(new_units);
             then.approvers = (then.approvers + u32::from(old.is_some()))
                 .saturating_sub(u32::from(new.is_some()));

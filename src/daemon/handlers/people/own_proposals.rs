@@ -1,5 +1,7 @@
 //! Finds the proposals of a participant that have failed or are held up, and the reasons (G10).
 
+mod settled;
+
 use std::{
     cell::OnceCell,
     collections::{BTreeMap, BTreeSet},
@@ -9,22 +11,21 @@ use super::{more_votes, reported::Reported};
 use crate::{
     api::{
         people::{OwnProposal, Setback},
-        report::effect::fingerprint,
         request::Failure,
         review::{ReviewAnswer, ReviewRequest},
     },
-    daemon::handlers::{Api, operations::read_statement, review, superseded::last_choices, survey},
+    daemon::handlers::{Api, operations::read_statement, review, survey},
     governance::{
         Fault, Governance, Proposal, State,
         ballot::Choice,
         history::{Ended, Outcome},
         lineage::Hindrance,
-        operation::{Operation, Register},
+        operation::Register,
         statement::Statement,
     },
     id::Id,
     key::PublicKey,
-    limits::{INBOX_OPERATIONS_MAX, SOFT_CHAIN_MAX, SUPERSEDED_TOLD_MAX},
+    limits::{INBOX_OPERATIONS_MAX, SUPERSEDED_TOLD_MAX},
     node::{Node, log::roster_changes::SealedChange},
     util::{collect::CollectTree as _, sort::Order as _},
 };
@@ -111,16 +112,24 @@ impl History<'_> {
     fn rows(&self, author: &PublicKey) -> Vec<Row> {
         let page = self.page;
         let open = page.proposals().filter(|one| one.statement().author() == *author);
-        let mut rows: Vec<Row> =
-            open.take(INBOX_OPERATIONS_MAX).filter_map(|one| self.of_open(one)).collect();
+        let mut rows: Vec<Row> = open
+            .filter(|one| !page.is_abandoned(one))
+            .take(INBOX_OPERATIONS_MAX)
+            .filter_map(|one| self.of_open(one))
+            .collect();
         let recent =
             || page.closed().filter(|(_, ended)| Some(ended.outcome.height()) > self.old_height);
         let failed = recent().filter(|(_, ended)| {
             ended.author == Some(*author) && !matches!(ended.outcome, Outcome::Sealed(_))
         });
-        rows.extend(
-            failed.take(INBOX_OPERATIONS_MAX).filter_map(|(id, ended)| self.of_failed(*id, ended)),
-        );
+
+        // Withdrawn operations have no approval. Many of them must not crowd out a real loss.
+        let mut failed: Vec<(&Id, Ended)> = failed.collect();
+        if failed.len() > INBOX_OPERATIONS_MAX {
+            failed.order_by_key(|(_, ended)| ended.tally.is_some_and(|tally| tally.approvers == 0));
+            failed.truncate(INBOX_OPERATIONS_MAX);
+        }
+        rows.extend(failed.into_iter().filter_map(|(id, ended)| self.of_failed(*id, ended)));
         if rows.is_empty() {
             return rows;
         }
@@ -130,7 +139,7 @@ impl History<'_> {
         let batches =
             page.batches().cloned().chain(ended_batches.filter_map(|(id, _)| self.statement(id)));
         batches
-            .filter(|batch| batch.author() == *author)
+            .filter(|batch| batch.author() == *author && !page.is_batch_replaced(batch))
             .for_each(|batch| self.group(&mut rows, &batch));
         // A failure is easier to understand before its consequences.
         rows.order_by_key(|row| row.setback == Setback::ParentFailed);
@@ -246,64 +255,6 @@ impl History<'_> {
         };
         Some(Row::new(id, setback, cause))
     }
-
-    /// Marks the failed operations that were taken back or made again. Of equal operations only the first stays.
-    fn settle(&self, author: &PublicKey, rows: &mut [Row]) {
-        let is_unapproved = |id: &Id| {
-            self.page.ended(id).and_then(|ended| ended.tally).is_some_and(|it| it.approvers == 0)
-        };
-        let unapproved = rows
-            .iter()
-            .filter(|row| row.has_failed())
-            .map(|row| row.id)
-            .filter(is_unapproved)
-            .collect_tree();
-        let choices = last_choices(self.node, &self.page.page().id(), author, &unapproved);
-        let mut seen = BTreeSet::new();
-        for row in rows.iter_mut().filter(|row| row.has_failed()) {
-            let Some(statement) = self.statement(&row.id) else { continue };
-            let Some(operation) = statement.as_operation() else { continue };
-            row.is_settled = !seen.insert(fingerprint(&operation.change))
-                || choices.get(&row.id).is_some_and(|choice| *choice != Choice::Approve)
-                || self.is_made_again(row.id, operation);
-        }
-    }
-
-    /// Whether an operation that is on its way, or that was sealed since, takes the place of a failed operation.
-    fn is_made_again(&self, id: Id, failed: &Operation) -> bool {
-        let (page, register) = (self.page, failed.change.register());
-        // A change of records is made again from the present records, so the two operations can differ.
-        let takes_its_place = |other: &Operation| {
-            fingerprint(&other.change) == fingerprint(&failed.change)
-                || register != Register::Roster && other.author == failed.author
-        };
-        let is_on_its_way = |other: &Proposal| {
-            takes_its_place(other.operation())
-                && matches!(page.state(other), State::Open | State::Passed | State::Ratified)
-                && !other.is_taken_back()
-                && !matches!(
-                    page.hindrance(other),
-                    Some(Hindrance::Rival(_) | Hindrance::FailedParent(_))
-                )
-        };
-        if let Some(open) = page.proposal(&id) {
-            return page.rivals(open).any(is_on_its_way);
-        }
-        let ended_at = page.outcome(&id).map(Outcome::height);
-        let is_since = |version: &Id| {
-            *version != failed.change.parent()
-                && page.outcome(version).is_none_or(|it| Some(it.height()) >= ended_at)
-        };
-        let read = |version: Id| {
-            Some(version)
-                .filter(is_since)
-                .and_then(|id| self.statement(&id)?.as_operation().cloned())
-        };
-        let since =
-            std::iter::successors(read(page.version(&register)), |one| read(one.change.parent()));
-        page.proposals_on(&register).any(is_on_its_way)
-            || since.take(SOFT_CHAIN_MAX).any(|other| takes_its_place(&other))
-    }
 }
 
 /// Replaces the rows of a batch's operations with one row, if they all have the same setback.
@@ -314,13 +265,11 @@ fn group_equal(rows: &mut Vec<Row>, statement: &Statement) {
         rows.iter().copied().enumerate().filter(|(_, row)| is_member(row)).collect_tree();
     let Some((&at, &first)) = members.first_key_value() else { return };
     if members.len() == batch.operations.len()
-        && members.values().all(|row| row.setback == first.setback)
+        && members
+            .values()
+            .all(|row| row.setback == first.setback && row.is_settled == first.is_settled)
     {
-        rows[at] = Row {
-            id: statement.id(),
-            is_settled: members.values().all(|row| row.is_settled),
-            ..first
-        };
+        rows[at] = Row { id: statement.id(), ..first };
         rows.retain(|row| !is_member(row));
     }
 }

@@ -3,10 +3,10 @@
 use super::Agent;
 use crate::{
     client::{
-        Client, ClientError, Proposal, ProposeOptions, Result, participant, propose::entry, signing,
+        Client, ClientError, Proposal, ProposeOptions, Result,
+        propose::{entry, plan::Plan},
     },
     features::agents::api::AgentNote,
-    key::SecretKey,
     page::{entry::Rdata, rdata::AgentEntry, record::RecordType},
 };
 
@@ -23,24 +23,23 @@ impl Client {
         agent: &Agent,
         options: &ProposeOptions,
     ) -> Result<Option<Proposal>> {
-        let key = participant::signer(self, page, options.key.as_deref())?;
-        self.list_agent_with(page, name, agent, options, &key)
+        let plan = Plan::on_page(self, page, options)?;
+        self.list_agent_with(&plan, name, agent)
     }
 
-    /// [`Client::list_agent`] with an unlocked key, which replaces `options.key`.
+    /// [`Client::list_agent`] with a plan, whose key is unlocked.
     pub(crate) fn list_agent_with(
         &mut self,
-        page: &str,
+        plan: &Plan,
         name: &str,
         agent: &Agent,
-        options: &ProposeOptions,
-        key: &SecretKey,
     ) -> Result<Option<Proposal>> {
+        let page = &plan.page.selector;
         let (identity, beacon) = (agent.key, self.beacon_for_record()?);
         let capabilities = agent.capabilities.clone();
         let data = AgentEntry { agent: identity, beacon: beacon.clone(), capabilities }.to_rdata();
         let data = Rdata(data.ok_or(ClientError::UnexpectedResponse)?.into());
-        if !signing::drafted(self, page, &key.public(), Vec::new(), 0)?.takes_part {
+        if plan.needs_request() {
             let strings = [vec![identity.to_string(), beacon], agent.capabilities.clone()].concat();
             self.note(
                 "you are not a participant of the page. Ask its participants to list the agent:",
@@ -48,8 +47,9 @@ impl Client {
             self.suggest(&AgentNote::RequestListing { page, name, strings }.to_string());
             return Ok(None);
         }
-        let edit =
-            |sets: &mut entry::Sets, _: &_| entry::set(sets, RecordType::AGENT, None, data.clone());
-        self.edit_with(page, name, options, key, &edit).map(Some)
+
+        let owner = entry::owner(self, &plan.page.name, name)?;
+        plan.change(self, &owner, &|sets| entry::set(sets, RecordType::AGENT, None, data.clone()))
+            .map(Some)
     }
 }

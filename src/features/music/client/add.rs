@@ -11,9 +11,11 @@ use super::{
 };
 use crate::{
     client::{
-        Client, ClientError, NoteKind, ProposeOptions, ProposedBatch, Result, participant,
-        propose::apply::{self, first_names},
-        signing,
+        Client, ClientError, NoteKind, ProposeOptions, ProposedBatch, Result,
+        propose::{
+            batch::first_names,
+            plan::{Plan, free_slots},
+        },
     },
     clock, demo,
     features::music::{
@@ -25,7 +27,6 @@ use crate::{
         merge::{Merged, merge},
     },
     id::Id,
-    key::PublicKey,
     page::{
         rdata::{self, Style},
         zonefile::TTL_DEFAULT,
@@ -70,13 +71,12 @@ impl Client {
         options: &AddOptions,
     ) -> Result<Option<ProposedBatch>> {
         // First, because it may ask for a passphrase, and no connection should be open meanwhile.
-        let (dry_run, named) = (options.dry_run, options.propose.key.as_deref());
-        let key = if dry_run { None } else { Some(participant::signer(self, page, named)?) };
-        let user = match &key {
-            Some(key) => Some(key.public()),
-            None => signing::identity(self, named).ok(),
+        let dry_run = options.dry_run;
+        let plan = match dry_run {
+            true => Plan::dry_run(self, page, &options.propose)?,
+            false => Plan::on_page(self, page, &options.propose)?,
         };
-        let user = user.or_else(|| Some(demo::key(demo::NAMES[0])?.public()));
+        let user = plan.author().or_else(|| Some(demo::key(demo::NAMES[0])?.public()));
         let user = user.ok_or(ClientError::UnexpectedResponse)?;
         let (files, now) = (files::find(self, paths)?, clock::now());
 
@@ -85,7 +85,7 @@ impl Client {
         let titles = listed.iter().map(|album| title_key(&album.title)).collect_tree();
         let mut found = folders::group(self, paths, files, &titles, now);
         storing::recognize(self, &mut found, &listed);
-        forecast(self, page, &user, &listing, listed, &found)?;
+        forecast(self, &plan, &listing, listed, &found)?;
         storing::store_files(self, &mut found, dry_run)?;
 
         // Storing can take hours, and the page may have changed.
@@ -102,9 +102,7 @@ impl Client {
             return Ok(None);
         }
         confirm_replacements(self, &albums, options)?;
-        let difference = listing.difference(self, page, &user, changes)?;
-        apply::offer(self, page, &listing.name, difference, key.as_ref(), &options.propose)
-            .map(Some)
+        plan.change_all(self, &listing.edits(changes)).map(Some)
     }
 
     /// Stores and serves music files without proposing them. Returns their records as lines of a zone file.
@@ -140,8 +138,7 @@ fn added(groups: &[Vec<File>]) -> impl Iterator<Item = &File> {
 /// Says how many albums fit in the free slots and on the disk, before any file is stored.
 fn forecast(
     client: &mut Client,
-    page: &str,
-    user: &PublicKey,
+    plan: &Plan,
     listing: &Listing,
     listed: Vec<ListedAlbum>,
     found: &Found,
@@ -150,7 +147,7 @@ fn forecast(
         listed.iter().flat_map(|album| &album.items).map(|item| item.track.content).collect_tree();
     let albums = merge(listed, &found.groups);
     let changed = listing.changes(&albums, &found.groups, &BTreeSet::new()).albums;
-    let slots = apply::free_slots(client, page, Some(*user), changed.iter().map(Vec::len).sum())?;
+    let slots = free_slots(client, plan, changed.iter().map(Vec::len).sum())?;
     let fitting = fitting_count(changed.iter().map(|album| album.len() as u64), slots.fits as u64);
     if albums.len() > 1 {
         let bytes: u64 = added(&found.groups).map(|file| file.track.size).sum();

@@ -6,11 +6,7 @@ use crate::{
     client::{
         Client, ClientError, Result,
         pages::export,
-        propose::{
-            apply::DRAFT_OWNERS,
-            diff::{Constraint, Difference, Differing},
-        },
-        signing,
+        propose::{diff::Differing, plan::NameEdit},
     },
     features::music::{
         api::ProposedEntry,
@@ -22,7 +18,7 @@ use crate::{
     id::Id,
     key::PublicKey,
     page::{
-        entry::{RecordSet, RecordSets, data},
+        entry::{RecordSet, data},
         name::{Name, Owner},
         rdata::Track,
         record::RecordType,
@@ -104,44 +100,47 @@ impl Listing {
         changes
     }
 
-    /// Binds each change to the version of its entry that it was made from, so that it cannot overwrite a later change.
-    pub fn difference(
-        &self,
-        client: &mut Client,
-        page: &str,
-        user: &PublicKey,
-        changes: Changes,
-    ) -> Result<Difference> {
-        let mut difference = Difference::default();
+    /// The edits for the plan. The entries of an album are proposed together.
+    pub fn edits(&self, changes: Changes) -> Vec<NameEdit<'_>> {
         let equal = changes.equal.into_iter().map(|entry| vec![entry]);
-        let albums = equal.chain(changes.albums).enumerate();
-        let all: Vec<(usize, Differing)> =
-            albums.flat_map(|(n, album)| album.into_iter().map(move |entry| (n, entry))).collect();
-        for part in all.chunks(DRAFT_OWNERS) {
-            let owners = part.iter().map(|(_, entry)| entry.owner.clone()).collect();
-            let draft = signing::drafted(client, page, user, owners, 0)?;
-            for ((group, entry), (version, sets)) in part.iter().zip(draft.entries) {
-                let owner = &entry.owner;
-                RecordSets::admit(entry.after.clone(), owner, &self.name).map_err(|why| {
-                    ClientError::refused(format!("the album cannot be listed at `{owner}`\n{why}"))
-                })?;
-                let (parent, earlier) = match self.open.get(owner) {
-                    _ if sets == entry.before => (version, Vec::new()),
-                    Some((open, ratified)) if sets == *ratified => {
-                        (open.last, open.by_user.clone())
-                    }
-                    _ => {
-                        return Err(ClientError::refused(format!(
-                            "nothing was proposed, because `{owner}` has just changed\nAdd the music again"
-                        )));
-                    }
-                };
-                let constraint = Constraint { group: *group, parent, earlier };
-                difference.constraints.insert(owner.clone(), constraint);
+
+        let mut edits = Vec::new();
+        for (group, album) in equal.chain(changes.albums).enumerate() {
+            for entry in album {
+                // Tracks that are added to another participant's proposed album wait for that proposal.
+                let open = self.open.get(&entry.owner);
+                let awaited = open.filter(|(open, ratified)| {
+                    !open.by_others.is_empty() && entry.before != *ratified
+                });
+                let after = awaited.map(|(open, _)| (open.last, entry.before.clone()));
+
+                let edit = NameEdit::new(entry.owner.clone(), move |sets| {
+                    self.replace_music(&entry, sets)
+                });
+                edits.push(NameEdit { group: Some(group), after, ..edit });
             }
         }
-        difference.entries = all.into_iter().map(|(_, entry)| entry).collect();
-        Ok(difference)
+        edits
+    }
+
+    /// Gives a name the music of `entry`, unless that would overwrite music which was added since the page was read.
+    fn replace_music(&self, entry: &Differing, sets: &mut Vec<RecordSet>) -> Result<()> {
+        let music = |sets: &[RecordSet]| -> Vec<RecordSet> {
+            sets.iter().filter(|set| set.rtype.is_music()).cloned().collect()
+        };
+        let ratified = self.open.get(&entry.owner).map_or(&entry.before, |(_, ratified)| ratified);
+
+        if ![music(ratified), music(&entry.before), music(&entry.after)].contains(&music(sets)) {
+            let owner = &entry.owner;
+            return Err(ClientError::refused(format!(
+                "nothing was proposed, because `{owner}` has just changed\nAdd the music again"
+            )));
+        }
+
+        sets.retain(|set| !set.rtype.is_music());
+        sets.extend(music(&entry.after));
+        sets.order_by_key(|set| set.rtype);
+        Ok(())
     }
 }
 

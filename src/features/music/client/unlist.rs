@@ -2,12 +2,8 @@
 
 use crate::{
     client::{
-        Client, ClientError, ProposeOptions, ProposedBatch, Result, participant,
-        propose::{
-            apply,
-            diff::{Difference, Differing},
-        },
-        signing,
+        Client, ClientError, ProposeOptions, ProposedBatch, Result,
+        propose::plan::{NameEdit, Plan},
     },
     features::music::layout,
     page::name::{Name, Owner},
@@ -27,15 +23,17 @@ impl Client {
             )));
         }
         let page = selection.album.page;
-        let key = participant::signer(self, &page, options.key.as_deref())?;
+        let plan = Plan::on_page(self, &page, options)?;
         let owners = selection.album.names.iter().map(|name| Owner::parse(name, &Name::root()));
         let owners: Vec<Owner> = owners.collect::<Result<_, _>>().map_err(ClientError::refused)?;
-        let draft = signing::drafted(self, &page, &key.public(), owners.clone(), 0)?;
-        let mut difference = Difference::default();
-        for (owner, (_, before)) in owners.into_iter().zip(draft.entries) {
-            let after = layout::entry(&before, Vec::new());
-            difference.entries.push(Differing { owner, before, after });
+
+        let mut edits = Vec::new();
+        for owner in owners {
+            edits.push(NameEdit::new(owner, |sets| {
+                *sets = layout::entry(sets, Vec::new());
+                Ok(())
+            }));
         }
-        apply::offer(self, &page, &draft.name, difference, Some(&key), options)
+        plan.change_all(self, &edits)
     }
 }

@@ -78,7 +78,7 @@ fn is_foundation(page: &Governance, proposal: &Proposal, owner: &Owner, user: &R
     let mut own_ballots = proposal.cast().filter(|(voter, _)| voter.raw() == *user);
     (has_album || is_own && page.ratified(owner).0.get(RecordType::ALBUM).is_some())
         && matches!(page.state(proposal), State::Open | State::Waiting)
-        && !proposal.is_taken_back()
+        && !page.is_abandoned(proposal)
         && !own_ballots.any(|(_, cast)| cast.choice == Choice::Reject)
 }
 

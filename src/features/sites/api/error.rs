@@ -20,15 +20,6 @@ use crate::{
 /// Why a site cannot be published, removed or copied.
 #[derive(Clone, Debug)]
 pub(crate) enum SiteActionError {
-    /// No stored page is authoritative for the name.
-    NoPage {
-        name: Name,
-    },
-    /// The name is in a linked page that is not stored.
-    PageMissing {
-        name: Name,
-        page: Name,
-    },
     /// The name has a CNAME or SERVICE record. `page` is the page as commands name it.
     Excluded {
         name: Name,

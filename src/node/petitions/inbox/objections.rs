@@ -10,12 +10,13 @@ use super::{held, proposed, refused, row, settle_authors, with_inbox, write};
 use crate::{
     api::request::Failure,
     governance::{
-        Governance,
+        Governance, Proposal,
         operation::Register,
         petition::{
             Petition, Refusal,
             citation::Citation,
             inbox::{Fate, Inbox, Row, Verdict},
+            request::is_zone_file,
         },
     },
     id::Id,
@@ -49,6 +50,25 @@ pub(crate) fn all(node: &Node, page: &Governance, now: Timestamp) -> Vec<Objecti
 
     // An unreadable inbox is reported when it is opened.
     found.unwrap_or_default()
+}
+
+/// Whether an operation takes up a zone file's request that its author has withdrawn, as she does for a later file.
+pub(crate) fn is_outdated_zone_file(node: &Node, proposal: &Proposal) -> bool {
+    let ballot = proposal.own_cast().and_then(|cast| cast.ballot.as_ballot());
+    let Some((citation, _)) = ballot.and_then(|ballot| Citation::read(&ballot.reason)) else {
+        return false;
+    };
+    if !is_zone_file(&citation.words) {
+        return false;
+    }
+
+    let is_withdrawn = with_inbox(node, &proposal.statement().page(), |inbox| {
+        let refusal = inbox
+            .objection(&citation.request)
+            .or_else(|| row(inbox, &citation.request).ok()?.refusal());
+        Ok(refusal.is_some_and(|refusal| refusal.author() == citation.requester))
+    });
+    is_withdrawn.unwrap_or(false)
 }
 
 /// The objection to one petition.

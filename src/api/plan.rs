@@ -1,0 +1,105 @@
+//! The data from which a client plans a change of names.
+
+use serde::{Deserialize, Serialize};
+
+use super::draft::PageSelector;
+use crate::{
+    id::Id,
+    key::PublicKey,
+    page::{
+        delta::Delta,
+        entry::RecordSet,
+        name::{Name, Owner},
+    },
+};
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub enum PlanRequest {
+    /// The page that a command names, and whether this key is its participant.
+    Page(PageSelector, Option<PublicKey>),
+    /// The page that answers for a name.
+    PageOf(Name),
+    /// The names of a page with open changes that their author approves.
+    OpenNames(Id, PublicKey),
+    /// These entries of a page, with the open changes of this author.
+    Entries(Id, Option<PublicKey>, Vec<Owner>),
+    /// See `Governance::rows_to_replace`.
+    RowsToReplace { page: Id, author: PublicKey, replaced: Vec<Id>, moved: Vec<Id> },
+    /// What the next seal of a page would do for an author.
+    NextSeal(Id, PublicKey),
+    /// Changes entries with the page's name key (U2).
+    Write(Id, Vec<(Owner, Delta)>),
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub enum PlanAnswer {
+    Place(Place),
+    Names(Vec<Owner>),
+    Entries(Vec<EntryDraft>),
+    Ids(Vec<Id>),
+    NextSeal(NextSeal),
+}
+
+/// A page that is to be changed.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Place {
+    pub id: Id,
+    pub name: Name,
+    /// The page as commands name it.
+    pub selector: PageSelector,
+    /// Whether a name key of this machine is its only participant.
+    pub is_claimed: bool,
+    /// Whether the key of the request is a participant.
+    pub takes_part: bool,
+    /// Whether other machines host the page, and no daemon runs that could send them a change.
+    pub lacks_daemon: bool,
+}
+
+/// An entry as its author left it.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct EntryDraft {
+    /// The ratified version.
+    pub version: Id,
+    pub ratified: Vec<RecordSet>,
+    /// The ratified records with the changes in `included`. `None` if there are no such changes.
+    pub pending: Option<Vec<RecordSet>>,
+    /// The author's open operations that she approves, and that can still take effect.
+    pub included: Vec<Id>,
+    /// The included operation that has exactly the pending records, and builds on `version`.
+    pub complete: Option<Id>,
+    /// The author's approved operations that are defeated, or have lost to a rival.
+    pub failed: Vec<(Id, Delta)>,
+}
+
+impl EntryDraft {
+    /// An entry without open changes of the author.
+    pub fn unchanged(version: Id, ratified: Vec<RecordSet>) -> EntryDraft {
+        EntryDraft {
+            version,
+            ratified,
+            pending: None,
+            included: Vec::new(),
+            complete: None,
+            failed: Vec::new(),
+        }
+    }
+
+    /// The records from which the author's next change starts.
+    pub fn records(&self) -> &[RecordSet] {
+        self.pending.as_deref().unwrap_or(&self.ratified)
+    }
+}
+
+/// What the next seal would do for an author, and how she gets it (S6).
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct NextSeal {
+    /// Whether the newest seal is old, and the next seal would have today's date.
+    pub renews_base: bool,
+    pub frees_slots: bool,
+    /// Whether her own vote ratifies a change of names, and this machine seals it.
+    pub decides_alone: bool,
+    /// Whether no seal would come by itself, and this machine may sign a presence to cause it.
+    pub needs_presence: bool,
+    /// Whether the seal can come within seconds.
+    pub is_near: bool,
+}

@@ -1,0 +1,90 @@
+//! Causes a seal before a proposal, so that the proposal gets its 30 days or a free slot (S6, P5).
+
+use crate::{
+    api::{plan::NextSeal, request::Draft},
+    client::{Client, Result, signing},
+    clock,
+    control::calls,
+    governance::{
+        machines::{Lane, MachineList},
+        operation::Track,
+        statement::{Body, Statement},
+    },
+    key::SecretKey,
+    limits::{BASE_AGE_MAX, BASE_POLL_INTERVAL, BASE_SEAL_TIMEOUT},
+};
+
+/// Causes a seal if the newest seal is old. Returns whether the draft is outdated now.
+pub(super) fn renew(
+    client: &mut Client,
+    key: &SecretKey,
+    draft: &Draft,
+    track: Track,
+) -> Result<bool> {
+    if clock::now().saturating_sub(draft.seal_time) <= BASE_AGE_MAX.as_secs() {
+        return Ok(false);
+    }
+
+    let next = client.call(calls::plan::next_seal(draft.page, key.public()))?;
+    let needs_time = track == Track::Two || !next.decides_alone;
+    if !(next.renews_base && next.is_near && needs_time) {
+        return Ok(false);
+    }
+
+    cause_seal(client, key, draft, &next)?;
+    Ok(true)
+}
+
+/// Causes a seal if that frees the slots of withdrawn operations.
+pub(super) fn free_slots(client: &mut Client, key: &SecretKey, draft: &Draft) -> Result<()> {
+    let next = client.call(calls::plan::next_seal(draft.page, key.public()))?;
+    if next.frees_slots && !cause_seal(client, key, draft, &next)? {
+        client.hint("the next seal frees the slots of your withdrawn changes. Run this again then");
+    }
+    Ok(())
+}
+
+/// Returns whether the seal has come.
+fn cause_seal(
+    client: &mut Client,
+    key: &SecretKey,
+    draft: &Draft,
+    next: &NextSeal,
+) -> Result<bool> {
+    let mut waits = next.is_near && client.daemon_runs()?;
+    if next.needs_presence {
+        let Some(presence) = same_presence(key, draft) else { return Ok(false) };
+
+        // The proposal is possible without a new seal, so a failure does not stop it.
+        if let Err(error) = signing::submit(client, &[presence]) {
+            tracing::debug!("the presence that should cause a seal was refused: {error}");
+            waits = false;
+        }
+    }
+
+    let page = draft.page.to_string();
+    let deadline = clock::tick() + BASE_SEAL_TIMEOUT;
+    loop {
+        if signing::drafted(client, &page, &key.public(), Vec::new(), 0)?.seal != draft.seal {
+            return Ok(true);
+        }
+        if !waits || clock::tick() >= deadline {
+            return Ok(false);
+        }
+        clock::pause(BASE_POLL_INTERVAL);
+    }
+}
+
+/// The author's presence with a new sequence.
+fn same_presence(key: &SecretKey, draft: &Draft) -> Option<Statement> {
+    let mut presence = draft.presence.clone()?;
+
+    // Without stamps, the new sequence would count as a change of every setting (G6).
+    if !presence.has_stamps() {
+        MachineList::of(&presence).write(&mut presence);
+    }
+
+    let lane = Lane::of(&draft.page, &presence, &draft.node?);
+    presence.sequence = lane.sequence(draft.presence_sequence);
+    Statement::sign(&draft.page, Body::Presence(presence), key).ok()
+}

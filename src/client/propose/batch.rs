@@ -1,0 +1,82 @@
+//! The result of changing many names together (G5b).
+
+use super::diff::Differing;
+use crate::{api::change::Line, id::Id, page::name::Name, util::plural::texts};
+
+/// Names that are listed in a message (choice: two lines).
+const NOTED_OWNERS: usize = 10;
+
+/// The result of proposing many changes of names together.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct ProposedBatch {
+    /// The page's name.
+    pub page: Name,
+    /// All changes. The changes that have a free slot come first.
+    pub changes: Vec<NameChange>,
+    /// The number of changes at the end of `changes` that have no free slot, and are not proposed.
+    pub left_out: usize,
+    /// The ids of the batches.
+    pub batches: Vec<Id>,
+    /// The ids of the proposals, including equal proposals that were already open.
+    pub proposals: Vec<Id>,
+    /// The ids that the other participants vote on. Empty if nothing was proposed.
+    pub vote_on: Vec<Id>,
+    /// Links to subpages that are missing from the zone file. They stay in the page.
+    pub kept_links: Vec<String>,
+    /// The command that gives a slot to each change, if some have none.
+    pub(crate) raise: Option<String>,
+    pub(crate) has_voted: bool,
+    /// The changes that belong together, such as the entries of a long album, counted once: all, and the left out.
+    pub(crate) groups: usize,
+    pub(crate) groups_left_out: usize,
+    /// The author's earlier operations that these changes replace.
+    pub(crate) withdrawn: Vec<Id>,
+}
+
+impl ProposedBatch {
+    pub(super) fn empty(page: Name, has_voted: bool) -> ProposedBatch {
+        ProposedBatch {
+            page,
+            changes: Vec::new(),
+            left_out: 0,
+            batches: Vec::new(),
+            proposals: Vec::new(),
+            vote_on: Vec::new(),
+            kept_links: Vec::new(),
+            raise: None,
+            has_voted,
+            groups: 0,
+            groups_left_out: 0,
+            withdrawn: Vec::new(),
+        }
+    }
+}
+
+/// The changed records of one name.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct NameChange {
+    /// The name, relative to the page.
+    pub name: String,
+    /// Removed records with `-`, then added records with `+`.
+    pub diff: Vec<String>,
+    pub(crate) lines: Vec<Line>,
+}
+
+impl NameChange {
+    pub(super) fn of(entry: &Differing) -> NameChange {
+        let lines = entry.lines();
+        NameChange { name: entry.owner.to_string(), diff: texts(&lines), lines }
+    }
+}
+
+/// The first of these names, and how many more there are.
+pub fn first_names<'n>(mut names: impl ExactSizeIterator<Item = &'n str>) -> String {
+    let mut first: Vec<&str> = names.by_ref().take(NOTED_OWNERS).collect();
+    let more = format!("{} more", names.len());
+    if names.len() > 0 {
+        first.push(&more);
+    }
+    first.join(", ")
+}

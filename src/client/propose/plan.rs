@@ -1,0 +1,320 @@
+//! The plan for every change of names: which page, with which key, and from which records.
+//!
+//! A caller says how the records of each name should change. The plan applies that to the ratified records with the author's own
+//! open changes (`steps`). It then writes with this machine's name key, proposes (`proposal`), or sends a request.
+
+mod order;
+mod owners;
+mod proposal;
+mod steps;
+
+use self::proposal::Form;
+pub(crate) use self::{proposal::free_slots, steps::NameEdit};
+use super::{
+    batch::{NameChange, ProposedBatch},
+    entry::{self, Sets},
+};
+use crate::{
+    api::{
+        error::plan::PlanError,
+        plan::{EntryDraft, Place},
+    },
+    client::{
+        Client, ClientError, NoteKind, Petition, Proposal, ProposeOptions, Result,
+        keys::ring::Keyring, participant, signing,
+    },
+    control::calls,
+    governance::petition::{
+        edit::Edit,
+        request::{PARTS_MAX, Wanted},
+    },
+    key::{PublicKey, SecretKey},
+    page::{
+        delta::Delta,
+        name::{Name, Owner},
+        record::RecordType,
+        relations::hiding_type,
+    },
+    util::plural::counted,
+};
+
+/// Entries in one draft request (choice: the response stays well below the limit of a message, unless entries are unusually large).
+const DRAFT_OWNERS: usize = 512;
+
+/// Changes the records of one name. It may run several times.
+pub(crate) type EditFn<'e> = &'e dyn Fn(&mut Sets) -> Result<()>;
+
+/// A page, and the way in which this user changes it.
+pub(crate) struct Plan {
+    pub page: Place,
+    pub options: ProposeOptions,
+    way: Way,
+}
+
+enum Way {
+    /// This machine has claimed the name, and needs no vote.
+    NameKey,
+    Proposal(SecretKey),
+    /// The key is no participant.
+    Request(SecretKey),
+    /// Nothing is signed. Without an author, all slots count as free.
+    DryRun(Option<PublicKey>),
+}
+
+/// The result of [`Plan::submit`].
+pub(crate) enum Submitted {
+    Proposal(Box<Proposal>),
+    Petition(Box<Petition>),
+}
+
+impl Plan {
+    /// For a whole name, in the page that answers for it.
+    pub fn for_name(
+        client: &mut Client,
+        name: &Name,
+        options: &ProposeOptions,
+    ) -> Result<(Plan, Owner)> {
+        let page = client.call(calls::plan::page_of(name.clone()))?;
+        let owner = name.relative_to(&page.name).map_err(ClientError::refused)?;
+        Ok((Plan::choose_way(client, page, options)?, owner))
+    }
+
+    /// For a page that the user has named. No other page is changed.
+    pub fn on_page(client: &mut Client, page: &str, options: &ProposeOptions) -> Result<Plan> {
+        let page = client.call(calls::plan::page(page, None))?;
+        if page.is_claimed && options.no_vote {
+            return Err(ClientError::refused(
+                "nothing was changed, because a claimed name has no votes to wait for\nLeave out --no-vote to change it at once",
+            ));
+        }
+        Plan::choose_way(client, page, options)
+    }
+
+    /// [`Plan::on_page`] with exactly this key. It never uses the name key.
+    pub fn with_key(
+        client: &mut Client,
+        page: &str,
+        key: &SecretKey,
+        options: &ProposeOptions,
+    ) -> Result<Plan> {
+        let page = client.call(calls::plan::page(page, Some(key.public())))?;
+        let way =
+            if page.takes_part { Way::Proposal(key.clone()) } else { Way::Request(key.clone()) };
+        Ok(Plan { page, options: options.clone(), way })
+    }
+
+    /// [`Plan::on_page`] for a plan that only compares. No key is unlocked.
+    pub fn dry_run(client: &mut Client, page: &str, options: &ProposeOptions) -> Result<Plan> {
+        let author = match options.key.as_deref() {
+            None => match &participant::members(client, page).unwrap_or_default()[..] {
+                [only] => Some(only.file.public()),
+                _ => None,
+            },
+            named => Some(signing::identity(client, named)?),
+        };
+
+        let page = client.call(calls::plan::page(page, author))?;
+        Ok(Plan { page, options: options.clone(), way: Way::DryRun(author) })
+    }
+
+    fn choose_way(client: &mut Client, page: Place, options: &ProposeOptions) -> Result<Plan> {
+        if page.is_claimed {
+            return Ok(Plan { page, options: options.clone(), way: Way::NameKey });
+        }
+
+        // Other commands should not wait while the user types a passphrase.
+        let (keys, _) = Keyring::open(client).and_then(|ring| ring.all()).unwrap_or_default();
+        if keys.iter().any(|key| key.file.is_encrypted()) {
+            client.release_data_dir();
+        }
+
+        let key = participant::signer(client, &page.selector, options.key.as_deref())?;
+        client.finish_with_unlocked(&key);
+        Plan::with_key(client, &page.selector, &key, options)
+    }
+
+    /// `None` for the name key, and in a dry run without a key.
+    pub fn author(&self) -> Option<PublicKey> {
+        match &self.way {
+            Way::NameKey => None,
+            Way::Proposal(key) | Way::Request(key) => Some(key.public()),
+            Way::DryRun(author) => *author,
+        }
+    }
+
+    /// The unlocked key of the author.
+    pub fn key(&self) -> Option<&SecretKey> {
+        match &self.way {
+            Way::Proposal(key) | Way::Request(key) => Some(key),
+            Way::NameKey | Way::DryRun(_) => None,
+        }
+    }
+
+    /// Whether the user can only request changes of this page.
+    pub fn needs_request(&self) -> bool {
+        matches!(self.way, Way::Request(_))
+    }
+
+    /// Fails if the user can only request changes of this page.
+    pub fn require_vote(&self, client: &mut Client) -> Result<()> {
+        if let Way::Request(key) = &self.way {
+            signing::draft(client, &self.page.selector, &key.public(), Vec::new(), 0)?;
+        }
+        Ok(())
+    }
+
+    /// The names with open changes that the author approves, sorted.
+    pub fn open_names(&self, client: &mut Client) -> Result<Vec<Owner>> {
+        match self.author() {
+            Some(author) => client.call(calls::plan::open_names(self.page.id, author)),
+            None => Ok(Vec::new()),
+        }
+    }
+
+    /// A draft of each of these entries.
+    pub fn drafts(&self, client: &mut Client, owners: &[Owner]) -> Result<Vec<EntryDraft>> {
+        let mut drafts = Vec::with_capacity(owners.len());
+        for part in owners.chunks(DRAFT_OWNERS) {
+            drafts.extend(client.call(calls::plan::entries(
+                self.page.id,
+                self.author(),
+                part.to_vec(),
+            ))?);
+        }
+        Ok(drafts)
+    }
+
+    /// The records of these entries, with the author's open changes. For a request, a light copy is enough.
+    pub fn records(&self, client: &mut Client, owners: &[Owner]) -> Result<Vec<Sets>> {
+        if let Way::Request(key) = &self.way {
+            let mut records = Vec::new();
+            for part in owners.chunks(PARTS_MAX) {
+                records
+                    .extend(client.draft_request(&self.page.selector, key, part.to_vec())?.entries);
+            }
+            return Ok(records);
+        }
+        Ok(self.drafts(client, owners)?.iter().map(|draft| draft.records().to_vec()).collect())
+    }
+
+    /// The reason why a record of this type at `owner` would never answer.
+    pub fn obstacle(
+        &self,
+        client: &mut Client,
+        owner: &Owner,
+        rtype: RecordType,
+    ) -> Result<Option<PlanError>> {
+        let path: Vec<Owner> = std::iter::successors(Some(owner.clone()), Owner::parent).collect();
+
+        for (above, sets) in path.iter().zip(self.records(client, &path)?).rev() {
+            if let Some(by) = hiding_type(above, &sets, owner, rtype) {
+                let name = owner.at(&self.page.name).map_err(ClientError::invalid)?;
+                let at = above.at(&self.page.name).map_err(ClientError::invalid)?;
+                return Ok(Some(PlanError::Hidden { name, at, by }));
+            }
+        }
+        Ok(None)
+    }
+
+    /// Changes one name, and sends a request if the user has no vote.
+    pub fn submit(
+        &self,
+        client: &mut Client,
+        owner: &Owner,
+        edit: EditFn<'_>,
+    ) -> Result<Submitted> {
+        let Way::Request(key) = &self.way else {
+            return Ok(Submitted::Proposal(Box::new(self.change(client, owner, edit)?)));
+        };
+
+        let draft = client.draft_request(&self.page.selector, key, vec![owner.clone()])?;
+        let seen = draft.entries.first().ok_or(ClientError::UnexpectedResponse)?;
+        let sets = entry::edited(&self.page.name, owner, seen, edit)?;
+        if sets == *seen {
+            return Err(ClientError::Unchanged { name: owner.to_string() });
+        }
+
+        let wanted = Wanted { owner: owner.clone(), edit: Edit::between(seen, &sets, false), sets };
+        let message = self.options.reason.as_deref().unwrap_or_default();
+        Ok(Submitted::Petition(Box::new(client.send_wanted(&draft, key, message, &[wanted])?)))
+    }
+
+    /// Changes one name, and never sends a request. If the edit only takes an open change back, returns that withdrawn proposal.
+    pub fn change(&self, client: &mut Client, owner: &Owner, edit: EditFn<'_>) -> Result<Proposal> {
+        let batch = self.carry_out(client, &[NameEdit::new(owner.clone(), edit)], Form::Single)?;
+
+        match batch.proposals.first().or(batch.withdrawn.first()) {
+            Some(id) => client.proposal(&self.page.selector, *id),
+            None => Err(ClientError::Unchanged { name: owner.to_string() }),
+        }
+    }
+
+    /// Changes many names as one batch, as far as the author has slots. It never sends a request.
+    pub fn change_all(&self, client: &mut Client, edits: &[NameEdit<'_>]) -> Result<ProposedBatch> {
+        self.carry_out(client, edits, Form::Batch)
+    }
+
+    fn carry_out(
+        &self,
+        client: &mut Client,
+        edits: &[NameEdit<'_>],
+        form: Form,
+    ) -> Result<ProposedBatch> {
+        match &self.way {
+            Way::NameKey => self.write(client, edits, form),
+            Way::Proposal(key) | Way::Request(key) => {
+                proposal::propose(client, self, key, edits, form)
+            }
+            Way::DryRun(_) => proposal::dry_run(client, self, edits),
+        }
+    }
+
+    fn write(
+        &self,
+        client: &mut Client,
+        edits: &[NameEdit<'_>],
+        form: Form,
+    ) -> Result<ProposedBatch> {
+        let mut batch = ProposedBatch::empty(self.page.name.clone(), true);
+        let mut changes = Vec::new();
+        for step in steps::of(client, self, edits)? {
+            batch.changes.push(NameChange::of(&step.change));
+            changes.push((
+                step.change.owner,
+                Delta { before: step.change.before, after: step.change.after },
+            ));
+        }
+        if changes.is_empty() {
+            return Ok(batch);
+        }
+
+        batch.groups = changes.len();
+        batch.proposals = client.call(calls::plan::write(self.page.id, changes))?;
+        if form == Form::Batch {
+            let names = counted(batch.groups, "name");
+            client.note_of_kind(
+                NoteKind::Result,
+                format!("changed {names}. A claimed name needs no vote"),
+            );
+        }
+        Ok(batch)
+    }
+}
+
+/// The records of a whole name with the user's open changes. No key is unlocked.
+pub(crate) fn intended_records(
+    client: &mut Client,
+    name: &Name,
+    options: &ProposeOptions,
+) -> Result<Sets> {
+    let page = client.call(calls::plan::page_of(name.clone()))?;
+    let owner = name.relative_to(&page.name).map_err(ClientError::refused)?;
+
+    let plan = Plan::dry_run(client, &page.selector, options)?;
+    Ok(plan.records(client, &[owner])?.pop().unwrap_or_default())
+}
+
+/// Whether this machine changes a page with its name key.
+pub(crate) fn is_claimed(client: &mut Client, page: &str) -> bool {
+    client.call(calls::plan::page(page, None)).is_ok_and(|page| page.is_claimed)
+}

@@ -1,0 +1,78 @@
+//! Keeps the records of owners in step with the proposals of participants (G15).
+
+use std::collections::BTreeSet;
+
+use super::{Plan, steps::Step};
+use crate::{
+    client::{Client, Result},
+    governance::owners::{direct, record_name, recorded_name},
+    page::{name::Owner, origin_version},
+    util::collect::CollectTree as _,
+};
+
+/// Keeps the dates in the records of owners that a zone file or a revert writes.
+pub(super) fn keep_dates(steps: &mut [Step]) {
+    for Step { change, .. } in steps {
+        if recorded_name(&change.owner).is_some() {
+            change.after = direct::rewritten(&change.before, std::mem::take(&mut change.after));
+        }
+    }
+}
+
+/// Removes the owner of each removed name, and withdraws that removal if the name stays after all.
+pub(super) fn follow(client: &mut Client, plan: &Plan, steps: Vec<Step>) -> Result<Vec<Step>> {
+    let written: BTreeSet<&Owner> = steps.iter().map(|step| &step.change.owner).collect_tree();
+
+    let mut places = Vec::new();
+    let mut records = Vec::new();
+    for (place, Step { change, replaces, .. }) in steps.iter().enumerate() {
+        if (change.before.is_empty() != change.after.is_empty() || !replaces.is_empty())
+            && let Some(record) = record_name(&change.owner, &plan.page.name)
+            && (change.after.is_empty() || !written.contains(&record))
+        {
+            places.push(place);
+            records.push(record);
+        }
+    }
+
+    let mut added = Vec::new();
+    let mut followed = BTreeSet::new();
+    for ((place, record), draft) in
+        places.into_iter().zip(&records).zip(plan.drafts(client, &records)?)
+    {
+        if draft.ratified.is_empty() {
+            continue;
+        }
+
+        let Step { change, parent, group, .. } = &steps[place];
+        let is_original = *parent == origin_version(&plan.page.id, &change.owner);
+        let after = if direct::ends_record(
+            !change.before.is_empty(),
+            !change.after.is_empty(),
+            is_original,
+        ) {
+            Vec::new()
+        } else if draft.records().is_empty() {
+            draft.ratified.clone()
+        } else {
+            continue;
+        };
+
+        // A name and its record get their slots together. Callers count their own groups from 0.
+        let group = group.or(Some(usize::MAX - place));
+        added.push((place, Step { group, ..Step::new(record, draft, after, false) }));
+        followed.insert(record);
+    }
+
+    let mut all = Vec::new();
+    let mut added = added.into_iter().peekable();
+    for (place, step) in steps.into_iter().enumerate() {
+        if let Some((_, record)) = added.next_if(|(after, _)| *after == place) {
+            all.push(Step { group: record.group, ..step });
+            all.push(record);
+        } else if !followed.contains(&step.change.owner) {
+            all.push(step);
+        }
+    }
+    Ok(all)
+}

@@ -1,0 +1,485 @@
+//! Proposes the steps of a plan: signs their operations, and withdraws the author's earlier operations (G5, G5b).
+//!
+//! Each operation has the whole result, and builds on the ratified version. If it built on her earlier operation, a vote for a
+//! correction could ratify only the mistake.
+
+use super::{
+    Plan, order, owners,
+    steps::{self, NameEdit, Step},
+};
+use crate::{
+    api::{
+        error::owner::{OwnerError, OwnerNote},
+        links::NewLink,
+        report::effect::fingerprint,
+        request::Draft,
+    },
+    client::{
+        Client, ClientError, NoteKind, Result,
+        propose::{
+            base,
+            batch::{NameChange, ProposedBatch, first_names},
+            entry, open_already,
+        },
+        signing,
+    },
+    control::calls,
+    demo,
+    governance::{
+        ballot::Choice,
+        corrections::REPLACED,
+        operation::{Change, SetEntry, Track},
+        statement::Statement,
+    },
+    id::Id,
+    key::{PublicKey, SecretKey},
+    limits::{BATCH_ROWS_MAX, OPEN_OPERATIONS_MAX},
+    util::plural::counted,
+};
+
+/// Changed records that are listed with the result (choice: a screenful; `--dry-run` lists all).
+const NOTED_LINES: usize = 40;
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Form {
+    /// One name. Voters get the id of its operation.
+    Single,
+    Batch,
+}
+
+/// The steps of a plan, by what they need.
+struct Work {
+    /// The author's slots and sequence.
+    draft: Draft,
+    /// The steps that need an operation.
+    new: Vec<Step>,
+    /// The steps that an open operation proposes already.
+    open: Vec<(Step, Id)>,
+    /// The batch that has exactly these open operations.
+    open_batch: Option<Id>,
+    /// The author's operations that are to be withdrawn.
+    replaced: Vec<Id>,
+}
+
+/// A plan that is being proposed.
+struct Proposing<'a> {
+    plan: &'a Plan,
+    key: &'a SecretKey,
+    edits: &'a [NameEdit<'a>],
+    form: Form,
+}
+
+pub(super) fn propose(
+    client: &mut Client,
+    plan: &Plan,
+    key: &SecretKey,
+    edits: &[NameEdit<'_>],
+    form: Form,
+) -> Result<ProposedBatch> {
+    Proposing { plan, key, edits, form }.run(client)
+}
+
+pub(super) fn dry_run(
+    client: &mut Client,
+    plan: &Plan,
+    edits: &[NameEdit<'_>],
+) -> Result<ProposedBatch> {
+    let mut work = Work::of(client, plan, edits, Form::Batch)?;
+    work.check_links(client, plan)?;
+
+    if !work.replaced.is_empty() {
+        client.note(format!(
+            "this would replace {} of yours",
+            counted(work.replaced.len(), "open change")
+        ));
+    }
+    Ok(work.divide(plan))
+}
+
+impl Proposing<'_> {
+    fn run(&self, client: &mut Client) -> Result<ProposedBatch> {
+        let mut work = self.work(client)?;
+        if self.form == Form::Batch {
+            work.check_links(client, self.plan)?;
+        }
+        if !work.new.is_empty() && base::renew(client, self.key, &work.draft, Track::One)? {
+            work = self.work(client)?;
+        }
+
+        let mut withdrawn = Vec::new();
+        if work.lacks_slots() {
+            withdrawn = self.free_slots(client, &mut work)?;
+        }
+
+        let mut is_retry = false;
+        let mut batch = signing::retry_overtaken(|| {
+            // A new draft would lack the changes that were withdrawn for their slots.
+            if is_retry && withdrawn.is_empty() {
+                work = self.work(client)?;
+            } else if is_retry {
+                work.draft = slots(client, self.plan, work.new.len())?;
+            }
+            is_retry = true;
+            self.submit(client, &mut work)
+        })
+        .inspect_err(|_| warn_of_withdrawal(client, &withdrawn, &work))?;
+
+        batch.withdrawn.extend(withdrawn);
+        self.report(client, &work, &batch);
+        Ok(batch)
+    }
+
+    fn work(&self, client: &mut Client) -> Result<Work> {
+        let mut work = Work::of(client, self.plan, self.edits, self.form)?;
+        if !self.edits.is_empty() {
+            signing::require_participant(
+                client,
+                &self.plan.page.selector,
+                &self.key.public(),
+                &work.draft,
+            )?;
+        }
+        work.find_equal(client, self.plan)?;
+        Ok(work)
+    }
+
+    /// Withdraws the replaced operations first, and gets their slots by a seal. Returns these operations.
+    fn free_slots(&self, client: &mut Client, work: &mut Work) -> Result<Vec<Id>> {
+        let withdrawn = std::mem::take(&mut work.replaced);
+        if !withdrawn.is_empty() {
+            signing::submit_made(client, &mut |client| {
+                let mut draft = slots(client, self.plan, 0)?;
+                self.withdrawal(client, &mut draft, &withdrawn, &[])
+            })?;
+            work.draft = slots(client, self.plan, work.new.len())?;
+        }
+
+        if work.lacks_slots() {
+            base::free_slots(client, self.key, &work.draft)?;
+            work.draft = slots(client, self.plan, work.new.len())?;
+        }
+        Ok(withdrawn)
+    }
+
+    /// Submits the withdrawal, the operations, their batches and the approval together.
+    fn submit(&self, client: &mut Client, work: &mut Work) -> Result<ProposedBatch> {
+        let mut batch = work.divide(self.plan);
+        let taken = &work.new[..work.new.len() - batch.left_out];
+        if taken.is_empty() && !work.new.is_empty() {
+            self.approve_open(client, work, &work.open_targets(false))?;
+            return Err(self.no_slot(client, work)?);
+        }
+
+        let mut statements = Vec::new();
+        for (step, slot) in taken.iter().zip(&work.draft.slots) {
+            statements.push(signing::operation(&work.draft, self.key, *slot, operation(step))?);
+        }
+        let mut targets: Vec<Id> = statements.iter().map(Statement::id).collect();
+        batch.proposals.extend(&targets);
+
+        // Her kept operations move into the new batch, so that one vote covers the whole change.
+        let can_batch =
+            work.draft.batch_slots.len() * BATCH_ROWS_MAX >= taken.len() + work.open.len();
+        let is_batched = self.form == Form::Batch && can_batch;
+        let moves =
+            is_batched && batch.has_voted && !(taken.is_empty() && work.replaced.is_empty());
+        let moved: Vec<Id> =
+            work.open.iter().filter_map(|(step, _)| step.kept.filter(|_| moves)).collect();
+        targets.extend(&moved);
+
+        if is_batched || can_batch && targets.len() > 1 {
+            let batches = signing::batches(&work.draft, self.key, targets.clone())?;
+            batch.batches = batches.iter().map(Statement::id).collect();
+            statements.extend(batches);
+        }
+        if is_batched {
+            targets.clone_from(&batch.batches);
+        }
+
+        if let Some(reason) = self.plan.options.approval() {
+            let mut draft = work.draft.clone();
+            statements.extend(self.withdrawal(client, &mut draft, &work.replaced, &moved)?);
+            statements.extend(signing::ballots(
+                &draft,
+                self.key,
+                targets.clone(),
+                Choice::Approve,
+                &reason,
+            )?);
+        }
+        if !statements.is_empty() {
+            signing::submit(client, &statements)?;
+        }
+
+        batch.vote_on = work.open_targets(!moved.is_empty());
+        self.approve_open(client, work, &batch.vote_on)?;
+
+        batch.batches.extend(work.open_batch.filter(|_| moved.is_empty()));
+        batch.vote_on.extend(targets);
+        batch.withdrawn.clone_from(&work.replaced);
+        Ok(batch)
+    }
+
+    /// Signs the ballots that replace operations, and advances the draft's sequence past them.
+    fn withdrawal(
+        &self,
+        client: &mut Client,
+        draft: &mut Draft,
+        replaced: &[Id],
+        moved: &[Id],
+    ) -> Result<Vec<Statement>> {
+        if replaced.is_empty() && moved.is_empty() {
+            return Ok(Vec::new());
+        }
+
+        let call = calls::plan::rows_to_replace(
+            draft.page,
+            self.key.public(),
+            replaced.to_vec(),
+            moved.to_vec(),
+        );
+        let ballots =
+            signing::ballots(draft, self.key, client.call(call)?, Choice::Withdraw, REPLACED)?;
+        if let Some(last) = ballots.last().and_then(Statement::as_ballot) {
+            draft.sequence = last.sequence.saturating_add(1);
+        }
+        Ok(ballots)
+    }
+
+    /// Approves open operations in place of equal new operations, of which only one could take effect.
+    fn approve_open(&self, client: &mut Client, work: &Work, targets: &[Id]) -> Result<()> {
+        let page = &self.plan.page.selector;
+        let approval = self.plan.options.approval();
+
+        match (self.form, work.open.first(), &approval) {
+            (Form::Single, Some((_, id)), _) => {
+                open_already::approve(client, page, self.key, approval.as_deref(), *id)
+            }
+            (Form::Batch, _, Some(reason)) if !targets.is_empty() => {
+                client.approve(page, targets, reason, self.key)
+            }
+            _ => Ok(()),
+        }
+    }
+
+    fn no_slot(&self, client: &mut Client, work: &Work) -> Result<ClientError> {
+        if signing::usable(&work.draft) == 0 {
+            return signing::full(client, &self.plan.page.selector, &work.draft);
+        }
+
+        Ok(match self.form {
+            Form::Single => OwnerError::NoSlotForOwner { name: self.edits[0].owner.clone() }.into(),
+            Form::Batch => ClientError::refused(
+                "nothing was proposed, because the changes belong together and need more free slots\n\
+                 Run this again when your other proposals are final, or after a vote for more slots",
+            ),
+        })
+    }
+
+    fn report(&self, client: &Client, work: &Work, batch: &ProposedBatch) {
+        match self.form {
+            Form::Single if work.new.len() > 1 => {
+                client.note(OwnerNote::OwnerRemoved { name: self.edits[0].owner.clone() });
+            }
+            Form::Single => {}
+            Form::Batch => {
+                if self.plan.options.list_changes {
+                    note_changes(client, batch);
+                }
+                note_open(client, work.open.len(), batch.changes.len());
+            }
+        }
+
+        let earlier = match &batch.withdrawn[..] {
+            [] => return,
+            [only] => format!("your proposal {}", only.short()),
+            all => format!("{} of your open changes", all.len()),
+        };
+        let result = match batch.proposals.is_empty() {
+            true => {
+                format!("withdrew {earlier}. The records stay as they are, so no vote is needed")
+            }
+            false => format!("this takes the place of {earlier}"),
+        };
+        client.note_of_kind(NoteKind::Result, result);
+    }
+}
+
+impl Work {
+    fn of(client: &mut Client, plan: &Plan, edits: &[NameEdit<'_>], form: Form) -> Result<Work> {
+        // The slots are read before the records. If another command of the author comes between, it takes the same slot,
+        // and this command starts again. Each name may bring the record of its owner.
+        let draft = slots(client, plan, 2 * edits.len())?;
+
+        let mut steps = steps::of(client, plan, edits)?;
+        if form == Form::Batch {
+            owners::keep_dates(&mut steps);
+        }
+
+        let mut work = Work {
+            draft,
+            new: Vec::new(),
+            open: Vec::new(),
+            open_batch: None,
+            replaced: Vec::new(),
+        };
+        for step in owners::follow(client, plan, steps)? {
+            if !plan.options.no_vote {
+                work.replaced.extend(&step.replaces);
+            }
+            match step.kept {
+                Some(id) => work.open.push((step, id)),
+                None if step.changes_records() => work.new.push(step),
+                None => {}
+            }
+        }
+        Ok(work)
+    }
+
+    /// Finds the open operations of any author that have the results of new steps.
+    fn find_equal(&mut self, client: &mut Client, plan: &Plan) -> Result<()> {
+        let all = self.new.iter().chain(self.open.iter().map(|(step, _)| step));
+        let changes = all.map(|step| fingerprint(&operation(step))).collect();
+        let found = client.call(calls::open_already(&plan.page.selector, changes))?;
+
+        self.open_batch = found.batch;
+        for (step, equal) in std::mem::take(&mut self.new).into_iter().zip(found.operations) {
+            match equal {
+                Some(id) => self.open.push((step, id)),
+                None => self.new.push(step),
+            }
+        }
+        Ok(())
+    }
+
+    fn check_links(&self, client: &mut Client, plan: &Plan) -> Result<()> {
+        let mut links = Vec::new();
+        for Step { change, .. } in self.new.iter().chain(self.open.iter().map(|(step, _)| step)) {
+            if entry::linked(&change.before).is_none() {
+                links.extend(NewLink::in_records(&plan.page.name, &change.owner, &change.after));
+            }
+        }
+        client.check_links(&plan.page.selector, links)
+    }
+
+    fn lacks_slots(&self) -> bool {
+        signing::usable(&self.draft) < self.new.len()
+    }
+
+    /// The ids by which voters approve the open operations.
+    fn open_targets(&self, without_kept: bool) -> Vec<Id> {
+        if let Some(batch) = self.open_batch.filter(|_| !without_kept) {
+            return vec![batch];
+        }
+        let open = self.open.iter().filter(|(step, _)| !without_kept || step.kept.is_none());
+        open.map(|(_, id)| *id).collect()
+    }
+
+    /// Puts the new steps that get a slot first, and describes all changes.
+    fn divide(&mut self, plan: &Plan) -> ProposedBatch {
+        if self.lacks_slots() {
+            order::sort(&plan.page.name, &mut self.new);
+        }
+        let free = FreeSlots::of(plan, &self.draft, self.new.len());
+        let left_out = &self.new[order::fitting(&self.new, free.fits)..];
+
+        let mut batch = ProposedBatch::empty(plan.page.name.clone(), !plan.options.no_vote);
+        for (step, id) in &self.open {
+            batch.changes.push(NameChange::of(&step.change));
+            batch.proposals.push(*id);
+        }
+        for step in &self.new {
+            batch.changes.push(NameChange::of(&step.change));
+        }
+
+        batch.left_out = left_out.len();
+        batch.groups = self.open.len() + order::count_groups(&self.new);
+        batch.groups_left_out = order::count_groups(left_out);
+        batch.raise = free.raise;
+        batch
+    }
+}
+
+fn operation(step: &Step) -> Change {
+    Change::SetEntry(SetEntry {
+        owner: step.change.owner.clone(),
+        parent: step.parent,
+        sets: step.change.after.clone(),
+    })
+}
+
+/// The free slots for a set of changes.
+pub(crate) struct FreeSlots {
+    /// The number of changes that fit.
+    pub fits: usize,
+    /// The command that adds enough slots, if some changes do not fit.
+    pub raise: Option<String>,
+}
+
+impl FreeSlots {
+    fn of(plan: &Plan, draft: &Draft, changes: usize) -> FreeSlots {
+        let fits = signing::usable(draft).min(changes);
+
+        // The taken slots, a slot for each change, and the slot that stays free.
+        let max = signing::parameter(draft, "open_operations_max") as usize;
+        let wanted = max.saturating_sub(draft.slots.len()) + changes + 1;
+        let wanted = u32::try_from(wanted).unwrap_or(OPEN_OPERATIONS_MAX);
+
+        let raise = (fits < changes)
+            .then(|| signing::more_slots(&plan.page.selector, draft, wanted).to_string());
+        FreeSlots { fits, raise }
+    }
+}
+
+pub(crate) fn free_slots(client: &mut Client, plan: &Plan, changes: usize) -> Result<FreeSlots> {
+    Ok(FreeSlots::of(plan, &slots(client, plan, changes)?, changes))
+}
+
+/// A draft with slots for so many changes. Without an author it has the slots of a demonstration key.
+fn slots(client: &mut Client, plan: &Plan, changes: usize) -> Result<Draft> {
+    let author: Option<PublicKey> =
+        plan.author().or_else(|| Some(demo::key(demo::NAMES[0])?.public()));
+    let author = author.ok_or(ClientError::UnexpectedResponse)?;
+
+    let slots = changes.min(OPEN_OPERATIONS_MAX as usize) + 1;
+    signing::drafted(client, &plan.page.selector, &author, Vec::new(), slots)
+}
+
+/// Says what is left to do after a correction that could only withdraw.
+fn warn_of_withdrawal(client: &Client, withdrawn: &[Id], work: &Work) {
+    if withdrawn.is_empty() {
+        return;
+    }
+
+    let lines: Vec<String> =
+        work.new.iter().flat_map(|step| NameChange::of(&step.change).diff).collect();
+    client.warn(format!(
+        "withdrew {} of yours, but the correction is not proposed\nStill to propose: {}",
+        counted(withdrawn.len(), "open change"),
+        first_names(lines.iter().map(String::as_str))
+    ));
+}
+
+/// Reports the first changed records that are proposed.
+fn note_changes(client: &Client, batch: &ProposedBatch) {
+    let proposed = &batch.changes[..batch.changes.len() - batch.left_out];
+    let mut lines = proposed.iter().flat_map(|change| &change.diff);
+    for line in lines.by_ref().take(NOTED_LINES) {
+        client.note(line);
+    }
+
+    let more = lines.count();
+    if more > 0 {
+        client.note(format!("and {more} more lines; --dry-run shows all"));
+    }
+}
+
+fn note_open(client: &Client, open: usize, all: usize) {
+    if open == all && all > 0 {
+        client.note("all of these changes were already proposed, so they are not proposed again");
+    } else if open > 0 {
+        client.note(format!(
+            "{open} of {all} changes were already proposed, so they are not proposed again"
+        ));
+    }
+}

@@ -1,0 +1,129 @@
+//! Applies edits to drafts, and finds the earlier operations that each result replaces.
+
+use super::{EditFn, Plan};
+use crate::{
+    api::plan::EntryDraft,
+    client::{
+        Client, Result,
+        propose::{
+            diff::Differing,
+            entry::{self, Sets},
+        },
+    },
+    id::Id,
+    page::{
+        delta::{Delta, set_of},
+        name::{Name, Owner},
+        record::RecordType,
+    },
+};
+
+type BoxedEdit<'e> = Box<dyn Fn(&mut Sets) -> Result<()> + 'e>;
+
+/// The wanted change of one name.
+pub(crate) struct NameEdit<'e> {
+    pub owner: Owner,
+    pub edit: BoxedEdit<'e>,
+    /// Adjacent edits of one group are proposed together or not at all.
+    pub group: Option<usize>,
+    /// Whether the edit states all ordinary records of the name, as a zone file does.
+    pub is_whole: bool,
+    /// Another participant's open operation that the edit needs, with its records. The change waits for that operation.
+    pub after: Option<(Id, Sets)>,
+}
+
+impl<'e> NameEdit<'e> {
+    pub fn new(owner: Owner, edit: impl Fn(&mut Sets) -> Result<()> + 'e) -> NameEdit<'e> {
+        NameEdit { owner, edit: Box::new(edit), group: None, is_whole: false, after: None }
+    }
+
+    /// Makes the same difference, also if the name has changed in the meantime.
+    pub fn of(Differing { owner, before, after }: Differing) -> NameEdit<'e> {
+        let delta = Delta { before, after };
+        NameEdit::new(owner, move |sets| {
+            delta.apply(sets);
+            Ok(())
+        })
+    }
+}
+
+/// What happens to one entry.
+pub(super) struct Step {
+    /// From the records of `parent` to the whole result. Both are equal if the step only withdraws.
+    pub change: Differing,
+    pub parent: Id,
+    pub group: Option<usize>,
+    /// The author's earlier operations that the step includes or overrides.
+    pub replaces: Vec<Id>,
+    /// The author's open operation that has this result already.
+    pub kept: Option<Id>,
+}
+
+impl Step {
+    pub fn new(owner: &Owner, draft: EntryDraft, after: Sets, is_whole: bool) -> Step {
+        let kept = draft.complete.filter(|_| draft.records() == after && after != draft.ratified);
+        let mut replaces = draft.included.clone();
+        replaces.retain(|id| Some(*id) != kept);
+
+        // A failed change is reported to its author until a later change makes it pointless.
+        for (id, failed) in &draft.failed {
+            let is_restated = is_whole && !failed.types().into_iter().any(RecordType::is_private);
+            if is_restated || failed.is_settled(&after, &[Delta::new(draft.records(), &after)]) {
+                replaces.push(*id);
+            }
+        }
+
+        let change = Differing { owner: owner.clone(), before: draft.ratified, after };
+        Step { change, parent: draft.version, group: None, replaces, kept }
+    }
+
+    pub fn changes_records(&self) -> bool {
+        self.change.before != self.change.after
+    }
+}
+
+/// The steps for the edits that change or withdraw something, in their order.
+pub(super) fn of(client: &mut Client, plan: &Plan, edits: &[NameEdit<'_>]) -> Result<Vec<Step>> {
+    let owners: Vec<Owner> = edits.iter().map(|edit| edit.owner.clone()).collect();
+
+    let mut steps = Vec::new();
+    for (edit, mut draft) in edits.iter().zip(plan.drafts(client, &owners)?) {
+        if let Some((version, records)) = &edit.after {
+            draft = EntryDraft::unchanged(*version, records.clone());
+        }
+
+        let after = result(&plan.page.name, &edit.owner, &draft, &edit.edit)?;
+        let step =
+            Step { group: edit.group, ..Step::new(&edit.owner, draft, after, edit.is_whole) };
+        if step.changes_records() || !step.replaces.is_empty() {
+            steps.push(step);
+        }
+    }
+    Ok(steps)
+}
+
+/// The whole entry after an edit.
+fn result(page: &Name, owner: &Owner, draft: &EntryDraft, edit: EditFn<'_>) -> Result<Sets> {
+    let Some(pending) = &draft.pending else {
+        return entry::edited(page, owner, &draft.ratified, edit);
+    };
+    let check = |sets| entry::checked(page, owner, &draft.ratified, sets);
+
+    let mut sets = pending.clone();
+    let conflict = match edit(&mut sets).and_then(|()| check(sets)) {
+        Ok(sets) => return Ok(sets),
+        Err(error) => error,
+    };
+
+    // The edit repeats or contradicts her open change, so she means the records that are served.
+    let Ok(alone) = entry::edited(page, owner, &draft.ratified, edit) else { return Err(conflict) };
+    let mut merged = pending.clone();
+    Delta::new(&draft.ratified, &alone).apply(&mut merged);
+
+    let is_ambiguous =
+        set_of(&merged, RecordType::SITE).and(set_of(&merged, RecordType::SERVICE)).is_some();
+    match check(merged) {
+        Ok(merged) if !is_ambiguous => Ok(merged),
+        _ => Ok(alone),
+    }
+}

@@ -1,0 +1,228 @@
+//! Reads the records that people type, in the terminal and in the console.
+
+use std::net::IpAddr;
+
+use super::{entry, plan::Plan};
+use crate::{
+    api::error::plan::PlanError,
+    client::{Client, ClientError, Result},
+    page::{
+        entry::Rdata,
+        name::{Name, NameRefusal, Owner, to_ascii},
+        rdata::{self, Token},
+        record::RecordType,
+    },
+    util::text_file::look_alike,
+};
+
+/// Who wrote a record.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Typist {
+    /// A target with a dot is a whole name.
+    Person,
+    /// Released scripts write targets as in a zone file. They get a warning where a person's record is refused.
+    Script,
+}
+
+impl Typist {
+    pub fn of(client: &Client) -> Typist {
+        if client.ui().can_confirm() { Typist::Person } else { Typist::Script }
+    }
+}
+
+/// Reads a record for `owner`, and checks that it can answer.
+pub(crate) fn record(
+    client: &mut Client,
+    plan: &Plan,
+    owner: &Owner,
+    rtype: RecordType,
+    words: &[String],
+) -> Result<Rdata> {
+    let data = noted_data(client, rtype, words, &plan.page.name)?;
+    check(client, plan, owner, rtype, &data, Typist::of(client))?;
+    Ok(data)
+}
+
+/// Reads the data of a record, and notes likely mistakes.
+pub(crate) fn noted_data(
+    client: &Client,
+    rtype: RecordType,
+    words: &[String],
+    page: &Name,
+) -> Result<Rdata> {
+    let words = with_whole_targets(rtype, words, page, Typist::of(client))
+        .map_err(|cause| ClientError::invalid(format!("invalid {rtype} data: {cause}")))?;
+    let data = entry::data(rtype, &words, page)?;
+
+    if let Some(doubt) =
+        rdata::tokens_of(&words).ok().and_then(|tokens| rdata::doubt(rtype, &tokens, page))
+    {
+        client.hint(doubt);
+    }
+    Ok(data)
+}
+
+/// Refuses a record that could never answer.
+pub(crate) fn check(
+    client: &mut Client,
+    plan: &Plan,
+    owner: &Owner,
+    rtype: RecordType,
+    data: &Rdata,
+    typist: Typist,
+) -> Result<()> {
+    let is_own_name = |name: Name| name.wire().eq_ignore_ascii_case(&data.0);
+    let error = match plan.obstacle(client, owner, rtype)? {
+        Some(below_link @ PlanError::Hidden { by: RecordType::PAGE, .. }) => {
+            return Err(below_link.into());
+        }
+        Some(hidden) => hidden.into(),
+        None if rtype == RecordType::CNAME && owner.at(&plan.page.name).is_ok_and(is_own_name) => {
+            ClientError::invalid("an alias cannot point to itself")
+        }
+        None => return Ok(()),
+    };
+
+    if typist == Typist::Person {
+        return Err(error);
+    }
+    client.warn(error);
+    Ok(())
+}
+
+/// The words of a record's data, with each target as a zone file has it.
+pub(crate) fn with_whole_targets(
+    rtype: RecordType,
+    words: &[String],
+    page: &Name,
+    typist: Typist,
+) -> Result<Vec<String>, String> {
+    if let Some(found) = words.iter().find_map(|word| look_alike(word.as_bytes())) {
+        return Err(found.to_string());
+    }
+
+    let mut whole = Vec::new();
+    let mut position = 0;
+    for word in words {
+        // The parser reports bad quotes, and reads the generic form.
+        let Some(fields) = rdata::fields_of(word) else { return Ok(words.to_vec()) };
+
+        // From the last field on, so that the offsets of the earlier fields stay right.
+        let mut word = word.clone();
+        for (offset, Token { raw, quoted, at }) in fields.iter().enumerate().rev() {
+            if rdata::is_name_field(rtype, position + offset)
+                && let Some(name) = meant_target(&String::from_utf8_lossy(raw), page, typist)?
+            {
+                let start = at + usize::from(*quoted);
+                word.replace_range(start..start + raw.len(), &name);
+            }
+        }
+        position += fields.len().max(1);
+        whole.push(word);
+    }
+    Ok(whole)
+}
+
+/// The whole name that a target means, with its final dot. `None` if the text is read as in a zone file.
+fn meant_target(text: &str, page: &Name, typist: Typist) -> Result<Option<String>, String> {
+    // Classless reverse zones have slashes in their names (RFC 2317).
+    let is_reverse = text.contains('/') && text.starts_with(|first: char| first.is_ascii_digit());
+    if text == "@" || text.contains('\\') || is_reverse {
+        return Ok(None);
+    }
+
+    match target(text, page) {
+        Err(cause) if typist == Typist::Person || text.contains("://") => Err(cause),
+        Ok(_) if text.ends_with('.') || page.is_root() => Ok(None),
+        Ok(name) if typist == Typist::Person => Ok(Some(name.to_string())),
+        Ok(name) if Name::parse(text).is_ok_and(|typed| typed.is_at_or_below(page)) => {
+            Ok(Some(name.to_string()))
+        }
+        _ => Ok(None),
+    }
+}
+
+/// The name that a record points to. A name without a dot is in the page.
+pub(crate) fn target(text: &str, page: &Name) -> Result<Name, String> {
+    if text.trim_end_matches('.').parse::<IpAddr>().is_ok() {
+        return Err("enter a name, not an IP address. First add a name for the address".to_owned());
+    }
+    let ascii = host_text(text, false)?;
+    let name = Name::parse(&ascii).map_err(explain)?;
+    match ascii.contains('.') || name == *page {
+        true => Ok(name),
+        false => Owner::parse(&ascii, page).and_then(|owner| owner.at(page)).map_err(explain),
+    }
+}
+
+/// A typed host name in ASCII. DNS allows any byte, but here other characters are typing errors.
+pub(crate) fn host_text(text: &str, may_be_wildcard: bool) -> Result<String, String> {
+    let ascii = to_ascii(text).map_err(explain)?;
+    let is_allowed = |letter: char| letter.is_ascii_alphanumeric() || "-_.".contains(letter);
+    match ascii.chars().find(|letter| !is_allowed(*letter)) {
+        Some(letter) if !may_be_wildcard => {
+            Err(format!("a name cannot have “{letter}”. Use letters, digits and hyphens"))
+        }
+        _ => Ok(ascii),
+    }
+}
+
+pub(crate) fn explain(refusal: NameRefusal) -> String {
+    match refusal {
+        NameRefusal::EmptyLabel => {
+            "a name cannot begin with a dot, or have two dots in a row".to_owned()
+        }
+        NameRefusal::LabelTooLong(_) => {
+            "a name can have at most 63 characters between two dots".to_owned()
+        }
+        NameRefusal::NameTooLong => "the full name can have at most 253 characters".to_owned(),
+        NameRefusal::Blank(_) => "a name cannot have spaces. Use a hyphen instead".to_owned(),
+        NameRefusal::WebAddress(_, host) => {
+            format!("enter only the name, without the rest of the web address: {host}")
+        }
+        other => other.to_string(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::text::change::diff::data_text;
+
+    fn read(record: &str, typist: Typist) -> Option<String> {
+        let page = Name::parse("mylab").unwrap();
+        let (rtype, data) = record.split_once(' ').unwrap();
+        let rtype = rtype.parse().unwrap();
+        let words = with_whole_targets(rtype, &[data.to_owned()], &page, typist).ok()?;
+        Some(data_text(rtype, &entry::data(rtype, &words, &page).ok()?.0))
+    }
+
+    #[test]
+    fn people_and_scripts_mean_the_same_in_the_page() {
+        for (record, meant) in [
+            ("CNAME nas.mylab", Some("nas.mylab.")),
+            ("CNAME nas", Some("nas.mylab.")),
+            ("CNAME @", Some("mylab.")),
+            ("MX 10 mylab", Some("10 mylab.")),
+            ("MX 0 .", Some("0 .")),
+            ("SRV 1 2 3 nas.mylab", Some("1 2 3 nas.mylab.")),
+            (
+                "HTTPS 1 nas.mylab alpn=\"h2\"",
+                read("HTTPS 1 nas alpn=h2", Typist::Script).as_deref(),
+            ),
+            ("TXT see nas.mylab", Some("\"see nas.mylab\"")),
+            ("CNAME https://www.example.com/", None),
+        ] {
+            assert_eq!(read(record, Typist::Person).as_deref(), meant, "{record}");
+            assert_eq!(read(record, Typist::Script).as_deref(), meant, "{record}");
+        }
+    }
+
+    #[test]
+    fn only_a_script_keeps_relative_targets() {
+        assert_eq!(read("CNAME www.example.com", Typist::Person).unwrap(), "www.example.com.");
+        assert_eq!(read("CNAME git.server", Typist::Script).unwrap(), "git.server.mylab.");
+        assert_eq!(read("CNAME 192.0.2.1", Typist::Person), None);
+        assert_eq!(read("CNAME nas:8080", Typist::Person), None);
+    }
+}

@@ -1,0 +1,34 @@
+//! The calls of a change of names.
+
+use crate::{
+    api::{
+        internal::{InternalAnswer, InternalRequest},
+        plan::{EntryDraft, NextSeal, Place, PlanAnswer, PlanRequest},
+    },
+    control::calls::declare_calls,
+    id::Id,
+    key::PublicKey,
+    page::{
+        delta::Delta,
+        name::{Name, Owner},
+    },
+};
+
+declare_calls! {
+    internal;
+    page(page: &str, key: Option<PublicKey>) -> Place
+        = InternalRequest::Plan(PlanRequest::Page(page.into(), key)), InternalAnswer::Plan(PlanAnswer::Place(place)) => place;
+    page_of(name: Name) -> Place
+        = InternalRequest::Plan(PlanRequest::PageOf(name)), InternalAnswer::Plan(PlanAnswer::Place(place)) => place;
+    open_names(page: Id, author: PublicKey) -> Vec<Owner>
+        = InternalRequest::Plan(PlanRequest::OpenNames(page, author)), InternalAnswer::Plan(PlanAnswer::Names(names)) => names;
+    entries(page: Id, author: Option<PublicKey>, owners: Vec<Owner>) -> Vec<EntryDraft>
+        = InternalRequest::Plan(PlanRequest::Entries(page, author, owners)), InternalAnswer::Plan(PlanAnswer::Entries(all)) => all;
+    rows_to_replace(page: Id, author: PublicKey, replaced: Vec<Id>, moved: Vec<Id>) -> Vec<Id>
+        = InternalRequest::Plan(PlanRequest::RowsToReplace { page, author, replaced, moved }),
+        InternalAnswer::Plan(PlanAnswer::Ids(rows)) => rows;
+    next_seal(page: Id, author: PublicKey) -> NextSeal
+        = InternalRequest::Plan(PlanRequest::NextSeal(page, author)), InternalAnswer::Plan(PlanAnswer::NextSeal(next)) => next;
+    write(page: Id, changes: Vec<(Owner, Delta)>) -> Vec<Id>
+        = InternalRequest::Plan(PlanRequest::Write(page, changes)), InternalAnswer::Plan(PlanAnswer::Ids(operations)) => operations;
+}

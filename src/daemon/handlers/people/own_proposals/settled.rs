@@ -1,0 +1,139 @@
+//! Finds the failed operations about which their author has nothing to do.
+
+use std::collections::BTreeSet;
+
+use super::{History, Row};
+use crate::{
+    api::report::effect::fingerprint,
+    daemon::handlers::{entry_version::at_version, superseded::last_choices},
+    governance::{
+        State,
+        ballot::Choice,
+        history::Outcome,
+        lineage::Hindrance,
+        operation::{Change, Operation},
+        statement::Statement,
+    },
+    id::Id,
+    key::PublicKey,
+    limits::SOFT_CHAIN_MAX,
+    node::log::versions::Versions,
+    page::delta::Delta,
+};
+
+impl History<'_> {
+    /// Marks the failed operations that were withdrawn or made again. Of equal operations only the first stays.
+    pub(super) fn settle(&self, author: &PublicKey, rows: &mut [Row]) {
+        let mut failures = Vec::new();
+        let mut ended = BTreeSet::new();
+        for row in rows.iter_mut().filter(|row| row.has_failed()) {
+            let Some(statement) = self.statement(&row.id) else { continue };
+            let Some(operation) = statement.as_operation() else { continue };
+            let successors = self.successors(row.id, operation);
+
+            ended.insert(row.id);
+            ended.extend(successors.iter().map(Statement::id));
+            failures.push((row, operation.clone(), successors));
+        }
+
+        // Only the log has the ballots and the earlier records of ended operations.
+        ended.retain(|id| self.page.proposal(id).is_none());
+        let choices = last_choices(self.node, &self.page.page().id(), author, &ended);
+        let vote = |id: &Id| match self.page.proposal(id) {
+            Some(open) => open
+                .own_cast()
+                .and_then(|cast| Some((cast.ballot.as_ballot()?.sequence, cast.choice))),
+            None => choices.get(id).copied(),
+        };
+        let versions = std::cell::LazyCell::new(|| {
+            Versions::of(self.node, self.page.page(), &Vec::from_iter(ended)).ok()
+        });
+        let delta = |id: &Id| self.open_delta(id).or_else(|| ended_delta(versions.as_ref()?, id));
+
+        let mut seen = BTreeSet::new();
+        for (row, failed, successors) in failures {
+            let own_vote = vote(&row.id);
+            let change = fingerprint(&failed.change);
+            let mut operations = successors.iter().filter_map(Statement::as_operation);
+            row.is_settled = own_vote.is_some_and(|(_, choice)| choice != Choice::Approve)
+                || !seen.insert(change)
+                || operations.any(|other| fingerprint(&other.change) == change);
+            if row.is_settled {
+                continue;
+            }
+
+            // An earlier change of hers that has won is no replacement.
+            let since = own_vote.map_or(0, |(sequence, _)| sequence);
+            let mut later = Vec::new();
+            for other in successors.iter().filter(|other| other.author() == *author) {
+                if matches!(vote(&other.id()), Some((sequence, Choice::Approve)) if sequence > since)
+                {
+                    later.push(other.id());
+                }
+            }
+
+            row.is_settled = match &failed.change {
+                _ if successors.is_empty() => false,
+                Change::SetRoster(_) => false,
+                Change::SetLink(_) => !later.is_empty(),
+                Change::SetEntry(set) => {
+                    let served = self.page.ratified(&set.owner).0;
+                    let later: Vec<Delta> = later.iter().filter_map(delta).collect();
+                    delta(&row.id)
+                        .is_some_and(|failed| failed.is_settled(served.as_slice(), &later))
+                }
+            };
+        }
+    }
+
+    /// The other operations on the register of a failed operation that are on their way, or were sealed since it ended.
+    fn successors(&self, id: Id, failed: &Operation) -> Vec<Statement> {
+        let page = self.page;
+        let register = failed.change.register();
+
+        let open: Vec<_> = match page.proposal(&id) {
+            Some(failed) => page.rivals(failed).collect(),
+            None => page.proposals_on(&register).collect(),
+        };
+        let mut successors = Vec::new();
+        for other in open {
+            if matches!(page.state(other), State::Open | State::Passed | State::Ratified)
+                && !page.is_abandoned(other)
+                && !matches!(
+                    page.hindrance(other),
+                    Some(Hindrance::Rival(_) | Hindrance::FailedParent(_))
+                )
+            {
+                successors.push(other.statement().clone());
+            }
+        }
+
+        let Some(ended_at) = page.outcome(&id).map(Outcome::height) else { return successors };
+        let mut version = page.version(&register);
+        for _ in 0..SOFT_CHAIN_MAX {
+            let is_older =
+                page.outcome(&version).is_some_and(|outcome| outcome.height() < ended_at);
+            if is_older || version == failed.change.parent() {
+                break;
+            }
+
+            let Some(statement) = self.statement(&version) else { break };
+            let Some(operation) = statement.as_operation() else { break };
+            version = operation.change.parent();
+            successors.push(statement);
+        }
+        successors
+    }
+
+    fn open_delta(&self, id: &Id) -> Option<Delta> {
+        let Change::SetEntry(set) = &self.page.proposal(id)?.operation().change else {
+            return None;
+        };
+        Some(Delta::new(at_version(self.page, &set.owner, set.parent).as_slice(), &set.sets))
+    }
+}
+
+fn ended_delta(versions: &Versions, id: &Id) -> Option<Delta> {
+    let change = versions.changed(id)?;
+    Some(Delta::new(change.known_before().as_slice(), change.after.as_slice()))
+}

@@ -1,0 +1,138 @@
+//! Handles the requests from which a client plans a change of names.
+
+mod entries;
+mod next_seal;
+
+use super::Api;
+use crate::{
+    api::{
+        error::plan::PlanError,
+        plan::{Place, PlanAnswer, PlanRequest},
+        request::Failure,
+    },
+    governance::{Governance, operation::Register},
+    hooks::Features,
+    id::Id,
+    key::PublicKey,
+    node::{Node, hooks::NodeHooks, select::locate},
+    page::{
+        change::Change,
+        delta::{Delta, set_of},
+        name::{Name, Owner},
+    },
+};
+
+pub(super) fn handle(api: Api<'_>, request: PlanRequest) -> Result<PlanAnswer, Failure> {
+    let node = api.node;
+    Ok(match request {
+        PlanRequest::Page(selector, key) => PlanAnswer::Place(named_place(api, selector, key)?),
+        PlanRequest::PageOf(name) => {
+            api.fetch_linked(&name.to_string())?;
+            let (page, _) = answering_page(node, &name)?;
+            PlanAnswer::Place(place(api, &page, node.name_selector(page.page()), None))
+        }
+        PlanRequest::OpenNames(page, author) => {
+            PlanAnswer::Names(entries::open_names(&stored(node, &page)?, &author))
+        }
+        PlanRequest::Entries(page, author, owners) => {
+            let page = stored(node, &page)?;
+            PlanAnswer::Entries(
+                owners.iter().map(|owner| entries::draft(&page, author, owner)).collect(),
+            )
+        }
+        PlanRequest::RowsToReplace { page, author, replaced, moved } => {
+            PlanAnswer::Ids(stored(node, &page)?.rows_to_replace(&author, &replaced, &moved))
+        }
+        PlanRequest::NextSeal(page, author) => {
+            PlanAnswer::NextSeal(next_seal::of(api, &stored(node, &page)?, &author))
+        }
+        PlanRequest::Write(page, changes) => PlanAnswer::Ids(write(node, &page, &changes)?),
+    })
+}
+
+fn stored(node: &Node, page: &Id) -> Result<Governance, Failure> {
+    node.page(page).map_or_else(|| node.select(&page.to_string()), Ok)
+}
+
+/// The page that answers for a name, and the name's owner in it.
+pub(crate) fn answering_page(node: &Node, name: &Name) -> Result<(Governance, Owner), Failure> {
+    let Some((page, owner)) = locate(node, &node.view().load(), name) else {
+        return Err(PlanError::NoPage { name: name.clone() }.into());
+    };
+
+    for above in std::iter::successors(Some(owner.clone()), Owner::parent) {
+        if page.ratified(&above).0.page_link().is_some() {
+            let missing = above.at(page.page().name()).map_err(Failure::refused)?;
+            return Err(PlanError::PageMissing { name: name.clone(), page: missing }.into());
+        }
+    }
+    Ok((page, owner))
+}
+
+fn named_place(api: Api<'_>, selector: String, key: Option<PublicKey>) -> Result<Place, Failure> {
+    let failure = match api.select(&selector) {
+        Ok(page) => return Ok(place(api, &page, selector, key)),
+        Err(failure) => failure,
+    };
+
+    // A light copy is enough for a request.
+    let copy = api.node.select_light_copy(&selector).ok_or(failure)?;
+    Ok(Place {
+        id: copy.id(),
+        name: copy.name.clone(),
+        selector,
+        is_claimed: false,
+        takes_part: false,
+        lacks_daemon: api.daemon.is_none(),
+    })
+}
+
+fn place(api: Api<'_>, page: &Governance, selector: String, key: Option<PublicKey>) -> Place {
+    let id = page.page().id();
+    let roster = page.page().roster();
+    let name_key = api.node.name_key(&id).filter(|_| roster.len() == 1);
+    let is_hosted_elsewhere = || page.hosted().any(|(_, node)| node != api.node.key());
+
+    Place {
+        id,
+        name: page.page().name().clone(),
+        selector,
+        is_claimed: name_key.is_some_and(|key| roster.power(&key.public()).is_some()),
+        takes_part: key.is_some_and(|key| roster.power(&key).is_some()),
+        lacks_daemon: api.daemon.is_none()
+            && !page.page().is_demonstration()
+            && is_hosted_elsewhere(),
+    }
+}
+
+/// Changes entries with the name key, and returns their operations.
+///
+/// Only the changed types are written, so that a dynamic update of another type is not lost.
+fn write(node: &Node, page: &Id, changes: &[(Owner, Delta)]) -> Result<Vec<Id>, Failure> {
+    let origin = stored(node, page)?.page().name().clone();
+
+    let mut updates = Vec::new();
+    for (owner, delta) in changes {
+        let name = owner.at(&origin).map_err(Failure::refused)?;
+
+        // Deletions come first, because an update ignores an alias beside other records.
+        for rtype in delta.types() {
+            updates.push(Change::DeleteSet(name.clone(), rtype));
+        }
+        for rtype in delta.types() {
+            let Some(set) = set_of(&delta.after, rtype) else { continue };
+            for data in &set.rdata {
+                updates.push(Change::Add {
+                    name: name.clone(),
+                    rtype,
+                    ttl: set.ttl,
+                    rdata: data.0.to_vec(),
+                });
+            }
+        }
+    }
+    Features::apply_own_changes(node, page, updates).map_err(Failure::refused)?;
+
+    let page = stored(node, page)?;
+    Ok(changes.iter().map(|(owner, _)| page.version(&Register::Entry(owner.clone()))).collect())
+}

@@ -1,0 +1,162 @@
+//! Finds what a voter should know besides the changed records: likely mistakes, and the votes on a replaced proposal.
+//!
+//! The voter's node derives the mistakes from the records, because the author of a zone file may be a job whose log no one reads.
+
+use std::collections::HashMap;
+
+use super::{Found, Reviewer};
+use crate::{
+    api::change::{EntryChange, Remark},
+    governance::{Governance, Proposal, ballot::Choice},
+    limits::{REVIEW_PARTS_MAX, REVIEW_PEOPLE_MAX},
+    page::{
+        entry::RecordSets,
+        icann,
+        name::{Name, Owner},
+        record::RecordType,
+        relations::targets_in,
+    },
+};
+
+/// The most names of a page that is searched for all delegations to a nameserver (choice: a few milliseconds). In a larger page,
+/// only the delegations above the nameserver are found.
+const SEARCHED_NAMES_MAX: usize = 20_000;
+
+/// A page with the changes of one proposal.
+struct Changed<'a> {
+    page: &'a Governance,
+    entries: HashMap<&'a Owner, &'a EntryChange>,
+}
+
+pub(super) fn mistakes(reviewer: &Reviewer<'_>, found: &[Found]) -> Vec<Remark> {
+    let mut changed = Changed { page: reviewer.page, entries: HashMap::new() };
+    for found in found {
+        if let Found::Entry(entry) = found {
+            changed.entries.insert(&entry.owner, entry);
+        }
+    }
+
+    let mut remarks = Vec::new();
+    for found in found {
+        let Found::Entry(entry) = found else { continue };
+        remarks.extend(changed.missing_dot(entry));
+        remarks.extend(changed.lost_glue(reviewer, entry));
+
+        if remarks.len() >= REVIEW_PARTS_MAX {
+            break;
+        }
+    }
+    remarks
+}
+
+impl Changed<'_> {
+    fn records(&self, owner: &Owner) -> RecordSets {
+        match self.entries.get(owner) {
+            Some(entry) => entry.after.clone(),
+            None => self.page.ratified(owner).0,
+        }
+    }
+
+    /// A new name or target that looks like a whole name with the page's name appended.
+    fn missing_dot(&self, entry: &EntryChange) -> Option<Remark> {
+        let origin = self.page.page().name();
+        if origin.is_root() || entry.after.is_empty() {
+            return None;
+        }
+
+        let repeats_origin =
+            |owner: &Owner| owner.at(&Name::root()).is_ok_and(|name| name.is_at_or_below(origin));
+        if entry.known_before().is_empty() && repeats_origin(&entry.owner) {
+            return Some(Remark::MissingDot(entry.owner.clone()));
+        }
+
+        let known = targets_in(origin, entry.known_before().as_slice());
+        for target in targets_in(origin, entry.after.as_slice()) {
+            let is_public = target.labels().skip(1).last().is_some_and(icann::is_delegated);
+            if (is_public || repeats_origin(&target))
+                && !known.contains(&target)
+                && self.records(&target).is_empty()
+            {
+                return Some(Remark::MissingDot(target));
+            }
+        }
+        None
+    }
+
+    /// The deletion of the last address of a nameserver to which a name is still delegated.
+    fn lost_glue(&self, reviewer: &Reviewer<'_>, entry: &EntryChange) -> Option<Remark> {
+        let has_address =
+            |sets: &RecordSets| sets.get(RecordType::A).or(sets.get(RecordType::AAAA)).is_some();
+        if !has_address(entry.known_before()) || has_address(&entry.after) {
+            return None;
+        }
+
+        let server = &entry.owner;
+        let mut candidates: Vec<Owner> =
+            std::iter::successors(Some(server.clone()), Owner::parent).collect();
+        if let Some(delegated) =
+            reviewer.delegations.get_or_init(|| delegations(self.page)).get(server)
+        {
+            candidates.extend_from_slice(delegated);
+        }
+
+        let delegation = candidates
+            .into_iter()
+            .find(|name| nameservers(self.page, &self.records(name)).contains(server))?;
+        Some(Remark::LostGlue(server.clone(), delegation))
+    }
+}
+
+fn nameservers(page: &Governance, sets: &RecordSets) -> Vec<Owner> {
+    let Some(set) = sets.get(RecordType::NS) else { return Vec::new() };
+    targets_in(page.page().name(), std::slice::from_ref(set))
+}
+
+/// For each nameserver in the page, the names that are delegated to it.
+pub(super) type Delegations = HashMap<Owner, Vec<Owner>>;
+
+fn delegations(page: &Governance) -> Delegations {
+    let mut delegations = Delegations::new();
+    if page.page().entry_count() > SEARCHED_NAMES_MAX {
+        return delegations;
+    }
+
+    for (owner, types, entry) in page.outline() {
+        if types.contains(&RecordType::NS) {
+            for server in nameservers(page, &entry.sets()) {
+                delegations.entry(server).or_default().push(owner.clone());
+            }
+        }
+    }
+    delegations
+}
+
+/// The votes on the operations that these operations replace, by people who have not voted again. Rejections come first.
+pub(super) fn earlier_votes(page: &Governance, open: &[&Proposal]) -> Vec<Remark> {
+    let mut remarks = Vec::new();
+    for choice in [Choice::Reject, Choice::Approve] {
+        for proposal in open.iter().filter(|proposal| !proposal.is_replaced()) {
+            for earlier in page.proposals_on(&proposal.register()) {
+                if !earlier.is_replaced()
+                    || earlier.statement().author() != proposal.statement().author()
+                {
+                    continue;
+                }
+
+                for (voter, cast) in earlier.cast() {
+                    let remark = Remark::EarlierVote(*voter, choice);
+                    if cast.choice == choice
+                        && proposal.cast_of(voter).is_none()
+                        && !remarks.contains(&remark)
+                    {
+                        remarks.push(remark);
+                    }
+                    if remarks.len() == REVIEW_PEOPLE_MAX {
+                        return remarks;
+                    }
+                }
+            }
+        }
+    }
+    remarks
+}

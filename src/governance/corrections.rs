@@ -1,0 +1,122 @@
+//! Finds the operations and batches that their authors have withdrawn or replaced (G5, P5).
+//!
+//! Nothing here changes which statements are valid, or which count. It decides what is offered to voters, and which slots a client takes.
+
+use super::*;
+
+/// The reason of the ballot by which an author replaces her own operations or batches.
+pub(crate) const REPLACED: &str = "replaced by a later change";
+
+fn is_replacement(ballot: &Statement, choice: Option<Choice>) -> bool {
+    choice == Some(Choice::Withdraw) && ballot.as_ballot().is_some_and(|it| it.reason == REPLACED)
+}
+
+impl Proposal {
+    /// The ballot of its author, also if it is a withdrawal.
+    pub(crate) fn own_cast(&self) -> Option<&Cast> {
+        self.cast.get(&self.statement.author())
+    }
+
+    /// Whether its author has withdrawn it for a later change. Other participants may still approve it.
+    pub(crate) fn is_replaced(&self) -> bool {
+        self.own_cast().is_some_and(|cast| is_replacement(&cast.ballot, Some(cast.choice)))
+    }
+}
+
+impl Governance {
+    /// Whether an operation needs no more votes, and no slot, because its author no longer wants it.
+    pub(crate) fn is_abandoned(&self, proposal: &Proposal) -> bool {
+        proposal.is_taken_back() || proposal.is_replaced() && !self.has_enough_votes(proposal)
+    }
+
+    /// Whether an operation is open, and not abandoned.
+    pub(crate) fn is_wanted(&self, id: &Id) -> bool {
+        self.operations.get(id).is_some_and(|proposal| !self.is_abandoned(proposal))
+    }
+
+    /// Whether its author has replaced a batch. The operations that she still wants are in a later batch.
+    pub(crate) fn is_batch_replaced(&self, batch: &Statement) -> bool {
+        let own = self.rows.get(&batch.id()).and_then(|rows| rows.get(&batch.author()));
+        let Some(own) = own else { return false };
+        is_replacement(own, own.as_ballot().and_then(|ballot| ballot.choice(&batch.id())))
+    }
+
+    /// The operations that a vote on a batch should cover, if some of them are replaced. `None` means the whole batch.
+    pub(crate) fn remainder_of(&self, batch: &Id) -> Option<Vec<Id>> {
+        let mut remainder = Vec::new();
+        let mut has_replaced = false;
+
+        for id in &self.batches.get(batch)?.as_batch()?.operations {
+            let Some(proposal) = self.operations.get(id) else { continue };
+            if proposal.is_replaced() && self.is_abandoned(proposal) {
+                has_replaced = true;
+            } else {
+                remainder.push(*id);
+            }
+        }
+        (has_replaced && !remainder.is_empty()).then_some(remainder)
+    }
+
+    /// The rows of the ballot by which an author replaces operations. She approves the operations in `moved` again in a new batch.
+    ///
+    /// A batch with no other wanted operation is replaced as a whole.
+    pub(crate) fn rows_to_replace(
+        &self,
+        author: &PublicKey,
+        replaced: &[Id],
+        moved: &[Id],
+    ) -> Vec<Id> {
+        let mut touched = OrdSet::<Id>::new();
+        let mut batches = OrdSet::<Id>::new();
+        for id in replaced.iter().chain(moved) {
+            touched.insert(*id);
+            for batch in self.batches_for(id, author) {
+                if !self.is_batch_replaced(batch) {
+                    batches.insert(batch.id());
+                }
+            }
+        }
+
+        let mut rows = Vec::new();
+        let mut covered = OrdSet::<Id>::new();
+        for batch in batches {
+            let operations = self.operations_behind(&batch);
+            if operations.iter().all(|id| touched.contains(id) || !self.is_wanted(id)) {
+                rows.push(batch);
+                covered.extend(operations);
+            }
+        }
+
+        for id in replaced {
+            if !covered.contains(id) && self.operations.contains_key(id) {
+                rows.push(*id);
+            }
+        }
+        rows
+    }
+
+    /// Whether an operation that is based on a seal of this time may take an occupied slot (P5).
+    pub(super) fn can_reuse(&self, contenders: &OrdSet<Rank>, base_time: u64) -> bool {
+        for (place, (Reverse(base), id)) in contenders.iter().enumerate() {
+            // Two operations in one slot under one seal are evidence against their author (G11).
+            if *base >= base_time || !self.operations.contains_key(id) || self.is_wanted(id) {
+                return false;
+            }
+            // A third operation drops the second. Rows that name it would then wait for ever, and use up their voters' limit.
+            if place > 0 && self.rows.contains_key(id) {
+                return false;
+            }
+        }
+        true
+    }
+
+    /// Whether the next seal frees a slot of this author.
+    pub(crate) fn seal_frees_slots(&self, author: &PublicKey) -> bool {
+        let newest = self.page.head().time;
+        self.slots.iter().any(|((key, ..), contenders)| {
+            key == author
+                && self.can_reuse(contenders, u64::MAX)
+                && !self.can_reuse(contenders, newest)
+        })
+    }
+}

@@ -1,0 +1,95 @@
+//! The difference between two versions of an entry, which can be applied to a third version.
+
+use serde::{Deserialize, Serialize};
+
+use super::{entry::RecordSet, record::RecordType};
+use crate::util::sort::Order as _;
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Delta {
+    pub before: Vec<RecordSet>,
+    pub after: Vec<RecordSet>,
+}
+
+/// The records of one type.
+pub(crate) fn set_of(sets: &[RecordSet], rtype: RecordType) -> Option<&RecordSet> {
+    sets.iter().find(|set| set.rtype == rtype)
+}
+
+impl Delta {
+    pub fn new(before: &[RecordSet], after: &[RecordSet]) -> Delta {
+        Delta { before: before.to_vec(), after: after.to_vec() }
+    }
+
+    /// The changed types.
+    pub fn types(&self) -> Vec<RecordType> {
+        let mut types = Vec::new();
+        for set in self.before.iter().chain(&self.after) {
+            if self.changes(set.rtype) && !types.contains(&set.rtype) {
+                types.push(set.rtype);
+            }
+        }
+        types
+    }
+
+    fn changes(&self, rtype: RecordType) -> bool {
+        set_of(&self.before, rtype) != set_of(&self.after, rtype)
+    }
+
+    /// Whether the type had records, and all of them stay.
+    fn keeps(&self, rtype: RecordType) -> bool {
+        let Some(before) = set_of(&self.before, rtype) else { return false };
+        let Some(after) = set_of(&self.after, rtype) else { return false };
+        before.rdata.iter().all(|record| after.rdata.binary_search(record).is_ok())
+    }
+
+    /// Whether nothing of this change is left to do: each changed type is as wanted in `present`, or after a later change of the
+    /// same author, or such a change has replaced or deleted its records.
+    pub fn is_settled(&self, present: &[RecordSet], later: &[Delta]) -> bool {
+        let settles = |later: &Delta, rtype| {
+            later.after.is_empty() && !later.before.is_empty()
+                || later.changes(rtype) && !later.keeps(rtype)
+                || self.is_applied(rtype, &later.after)
+        };
+
+        for rtype in self.types() {
+            if !self.is_applied(rtype, present) && !later.iter().any(|later| settles(later, rtype))
+            {
+                return false;
+            }
+        }
+        // Without its earlier records, a deletion has no known types.
+        self.before != self.after || present == self.after
+    }
+
+    /// Applies the change. Other types stay, and added records join the present records.
+    pub fn apply(&self, present: &mut Vec<RecordSet>) {
+        for rtype in self.types() {
+            let changed = self.applied(rtype, present);
+            present.retain(|set| set.rtype != rtype);
+            present.extend(changed);
+        }
+        present.order_by_key(|set| set.rtype);
+    }
+
+    /// Whether `present` has the change of this type already.
+    fn is_applied(&self, rtype: RecordType, present: &[RecordSet]) -> bool {
+        self.applied(rtype, present).as_ref() == set_of(present, rtype)
+    }
+
+    fn applied(&self, rtype: RecordType, present: &[RecordSet]) -> Option<RecordSet> {
+        let mut after = set_of(&self.after, rtype)?.clone();
+        if self.keeps(rtype)
+            && let Some(before) = set_of(&self.before, rtype)
+        {
+            // A record that was deleted in the meantime does not come back.
+            after.rdata.retain(|record| before.rdata.binary_search(record).is_err());
+            if let Some(present) = set_of(present, rtype) {
+                after.rdata.extend_from_slice(&present.rdata);
+            }
+            after.rdata.order();
+            after.rdata.dedup();
+        }
+        Some(after).filter(|set| !set.rdata.is_empty())
+    }
+}

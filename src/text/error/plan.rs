@@ -1,0 +1,46 @@
+//! The sentences of changes of names that cannot work.
+
+use std::fmt;
+
+use crate::{
+    api::error::plan::PlanError,
+    page::record::RecordType,
+    text::{bare, shell_word::typed_page},
+};
+
+impl fmt::Display for PlanError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            PlanError::NoPage { name } => {
+                write!(
+                    f,
+                    "no page on this machine has the name {name}\n`djdns page list` shows the pages"
+                )
+            }
+            PlanError::PageMissing { name, page } => write!(
+                f,
+                "{name} belongs to the page {page}, which is not on this machine\n\
+                 `djdns resolve {name}` fetches the page from peers"
+            ),
+            PlanError::Hidden { name, at, by: RecordType::PAGE } => write!(
+                f,
+                "a record at {} would never answer, because {} is a page of its own\n\
+                 Change the name in that page, with `djdns propose {page} …` or `djdns request {page} …`",
+                bare(name),
+                bare(at),
+                page = typed_page(at)
+            ),
+            PlanError::Hidden { name, at, by } => write!(
+                f,
+                "a record at {} would never answer, because the {by} record at {} hides it\n\
+                 Add the record where the {by} record leads, or delete the {by} record first",
+                bare(name),
+                bare(at)
+            ),
+            PlanError::NotSent => f.write_str(
+                "nothing was sent to the page's hosts, because no daemon runs\n\
+                 The change is stored. `djdns serve --background` sends it",
+            ),
+        }
+    }
+}
