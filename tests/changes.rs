@@ -1,0 +1,20 @@
+//! Changes of names do what their authors meant: in random stories, and in examples.
+//!
+//! ```sh
+//! cargo test --test changes                                           # a few seeds
+//! DJDNS_SEED=7 DJDNS_SEEDS=1 cargo test --test changes random         # one seed
+//! DJDNS_SEEDS=500 tests/run --test changes random                     # with the optimised program
+//! ```
+//!
+//! Keys are new in each run, so a tie between two proposals can end either way. A failure prints its story as commands.
+
+#![cfg(target_os = "linux")]
+
+mod changes {
+    pub mod club;
+    mod corrections;
+    pub mod model;
+    mod random_stories;
+    mod zone_files;
+}
+mod support;

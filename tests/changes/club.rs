@@ -1,0 +1,203 @@
+//! A club whose members use the command line, without daemons. The machine `host` seals, and bundles carry the statements.
+
+use std::{
+    collections::BTreeSet,
+    fs,
+    path::PathBuf,
+    process::{Output, Stdio},
+};
+
+use data_encoding::HEXLOWER_PERMISSIVE;
+use serde_json::Value;
+
+use crate::support::{
+    clock::Clock,
+    daemon::{Home, program},
+};
+
+pub const PEOPLE: [&str; 5] = ["ann", "ben", "cleo", "dan", "eve"];
+pub const DAY: i64 = 24 * 3600;
+
+/// A name, a type and the data.
+pub type Record = [String; 3];
+
+pub struct Club {
+    home: Home,
+    clock: Clock,
+    seconds: i64,
+    pub id: String,
+    /// Everything that has happened, for a shell.
+    commands: Vec<String>,
+}
+
+impl Club {
+    /// Founds `ourclub` with so many of [`PEOPLE`]. All machines have all keys.
+    pub fn new(members: usize, zone: &str, options: &str) -> Club {
+        let home = Home::new();
+        let clock = Clock::new(home.data_dir().with_file_name("clock"), 0);
+        let mut club = Club { home, clock, seconds: 0, id: String::new(), commands: Vec::new() };
+
+        let mut founding = format!("page create ourclub --zone zone {options}");
+        for person in &PEOPLE[..members] {
+            club.run(&format!("key new {person}"));
+            founding += &format!(" --participant {person}");
+        }
+        club.write("zone", zone);
+        club.id = club.run(&founding);
+
+        club.run(&format!("page join ourclub {}", club.id));
+        for person in &PEOPLE[..members] {
+            club.run(&format!("host ourclub --as {person}"));
+        }
+        club.seal();
+        club
+    }
+
+    fn path(&self, file: &str) -> PathBuf {
+        self.home.data_dir().with_file_name(file)
+    }
+
+    pub fn write(&mut self, file: &str, text: &str) {
+        self.commands.push(format!("printf {text:?} > {file}"));
+        fs::create_dir_all(self.path(file).parent().unwrap()).unwrap();
+        fs::write(self.path(file), text).unwrap();
+    }
+
+    pub fn attempt_on(&mut self, machine: &str, line: &str) -> Output {
+        self.commands.push(format!("djdns --data-dir {machine} {line}"));
+
+        let mut command = self.home.program(&program());
+        command.current_dir(self.path("")).envs(self.clock.environment()).stderr(Stdio::piped());
+        command.args(["--data-dir", machine]).args(line.split_whitespace()).output().unwrap()
+    }
+
+    fn succeed_on(&mut self, machine: &str, line: &str) -> Output {
+        let output = self.attempt_on(machine, line);
+        assert!(output.status.success(), "{line}: {}", String::from_utf8_lossy(&output.stderr));
+        output
+    }
+
+    /// The standard output of a command that has to succeed.
+    pub fn run_on(&mut self, machine: &str, line: &str) -> String {
+        String::from_utf8(self.succeed_on(machine, line).stdout).unwrap().trim().to_owned()
+    }
+
+    pub fn run(&mut self, line: &str) -> String {
+        self.run_on("host", line)
+    }
+
+    /// Checks the exit code of a command, and that it says these words.
+    pub fn says(&mut self, line: &str, code: i32, words: &str) {
+        let output = self.attempt_on("host", line);
+        let said = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
+        assert!(
+            output.status.code() == Some(code) && said.contains(words),
+            "{line}: {}\n{said}",
+            output.status
+        );
+    }
+
+    pub fn json_on(&mut self, machine: &str, line: &str) -> Value {
+        serde_json::from_str(&self.run_on(machine, &format!("{line} --json"))).unwrap()
+    }
+
+    /// Adds a comment to the last command of the story.
+    pub fn remark(&mut self, text: &str) {
+        *self.commands.last_mut().unwrap() += &format!("  # {text}");
+    }
+
+    pub fn add_machine(&mut self, machine: &str) {
+        self.carry("host", machine);
+        self.run_on(machine, &format!("page join ourclub {}", self.id));
+    }
+
+    pub fn carry(&mut self, from: &str, to: &str) {
+        let bundle = self.succeed_on(from, "page export ourclub --format bundle").stdout;
+        fs::write(self.path("bundle"), bundle).unwrap();
+        *self.commands.last_mut().unwrap() += " > bundle";
+
+        self.run_on(to, "page carry bundle");
+    }
+
+    /// Lets time pass. Without peers, these machines need a person to confirm a gap of days.
+    pub fn wait(&mut self, seconds: i64, machines: &[&str]) {
+        self.seconds += seconds;
+        self.clock.set(self.seconds);
+        self.commands.push(format!("sleep {seconds}"));
+
+        for machine in machines {
+            self.run_on(machine, "clock confirm");
+        }
+    }
+
+    /// Without a daemon, the host seals when it takes a statement.
+    pub fn seal(&mut self) {
+        self.wait(61, &[]);
+        self.run("host ourclub --as ann");
+    }
+
+    /// The ids that a person's inbox offers for a vote, and the ids of her proposals that it reports as failed.
+    pub fn inbox(&mut self, machine: &str, person: &str) -> (Vec<String>, Vec<String>) {
+        let inbox = self.json_on(machine, &format!("inbox --as {person}"));
+        let page = &inbox["pages"][0];
+
+        let offered = items(&page["batches"]).iter().chain(items(&page["operations"]));
+        let failed =
+            items(&inbox["setbacks"]).iter().filter(|setback| setback["can_retry"] == true);
+        (offered.map(|it| text(&it["id"])).collect(), failed.map(|it| text(&it["id"])).collect())
+    }
+
+    /// Approves all that a person's inbox offers, and returns how much that was.
+    pub fn approve_all(&mut self, machine: &str, person: &str) -> usize {
+        let (offered, _) = self.inbox(machine, person);
+        if !offered.is_empty() {
+            self.run_on(machine, &format!("vote ourclub {} --as {person}", offered.join(" ")));
+        }
+        offered.len()
+    }
+
+    /// The records that a machine serves. The data of a site is its version.
+    pub fn records(&mut self, machine: &str) -> BTreeSet<Record> {
+        let mut records = BTreeSet::new();
+        for line in self.run_on(machine, "page export ourclub").lines() {
+            match line.trim_start_matches(";djdns ").split('\t').collect::<Vec<_>>()[..] {
+                ["@", ..] => continue,
+                [name, _, _, "TYPE65285", data] => {
+                    let digits: String = data.split(' ').skip(2).collect();
+                    let octets = HEXLOWER_PERMISSIVE.decode(digits.as_bytes()).unwrap();
+                    records.insert(
+                        [name, "SITE", str::from_utf8(&octets[1..65]).unwrap()].map(String::from),
+                    )
+                }
+                [name, _, _, rtype, data] => records.insert([name, rtype, data].map(String::from)),
+                _ => continue,
+            };
+        }
+        records
+    }
+
+    /// The host's records as sorted lines.
+    pub fn zone(&mut self) -> String {
+        zone_text(&self.records("host"))
+    }
+}
+
+impl Drop for Club {
+    fn drop(&mut self) {
+        if std::thread::panicking() {
+            println!("{}", self.commands.join("\n"));
+        }
+    }
+}
+
+pub fn zone_text(records: &BTreeSet<Record>) -> String {
+    records.iter().map(|record| record.join(" ") + "\n").collect()
+}
+
+pub fn items(value: &Value) -> &[Value] {
+    value.as_array().map_or(&[], Vec::as_slice)
+}
+
+pub fn text(value: &Value) -> String {
+    value.as_str().unwrap().to_owned()
+}

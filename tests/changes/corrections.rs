@@ -1,0 +1,138 @@
+//! An author corrects herself, changes her claimed name, or proposes on a quiet page.
+
+use super::club::{Club, DAY};
+
+const WWW: &str = "www A 192.0.2.1\n";
+
+#[test]
+fn a_correction_replaces_a_contradicting_change() {
+    let mut club = Club::new(3, WWW, "");
+    club.run("propose ourclub set nas A 192.0.2.2 --as ann");
+    club.says(
+        "propose ourclub set nas CNAME www.ourclub --as ann",
+        0,
+        "takes the place of your proposal",
+    );
+
+    assert_eq!(club.approve_all("host", "ben"), 1);
+    club.seal();
+    assert_eq!(club.zone(), format!("nas CNAME www.ourclub.\n{WWW}"));
+    assert_eq!(club.inbox("host", "ann"), (vec![], vec![]));
+}
+
+#[test]
+fn a_change_back_only_withdraws() {
+    let mut club = Club::new(2, WWW, "");
+    let deletion = club.run("propose ourclub delete www --as ann");
+    assert_eq!(club.run("propose ourclub delete www --as ann"), deletion);
+    assert_eq!(club.run("propose ourclub set www A 192.0.2.1 --as ann"), "");
+
+    club.write("site/index.html", "hello");
+    club.run("site publish site blog.ourclub --as ann");
+    club.run("site unpublish blog.ourclub --as ann");
+    club.run("share 8096 --at films.ourclub --as ann");
+    club.run("unshare films.ourclub --as ann");
+    assert_eq!(club.approve_all("host", "ben"), 0);
+}
+
+#[test]
+fn a_proposal_without_a_vote_withdraws_nothing() {
+    let mut club = Club::new(2, WWW, "");
+    club.run("propose ourclub set www A 192.0.2.2 --as ann");
+    club.run("propose ourclub set www A 192.0.2.3 --no-vote --as ann");
+    assert_eq!(club.inbox("host", "ben").0.len(), 2);
+}
+
+#[test]
+fn earlier_voters_are_shown_and_asked_again() {
+    let mut club = Club::new(5, WWW, "--param min_voters=3");
+    let typo = club.run("propose ourclub set www A 192.0.2.2 --as ann");
+    club.run(&format!("vote ourclub {typo} --as ben"));
+    club.run(&format!("vote ourclub {typo} --reject --as cleo"));
+    let correction = club.run("propose ourclub set www A 192.0.2.3 --as ann");
+
+    for voter in ["ben", "cleo", "dan"] {
+        assert_eq!(club.inbox("host", voter).0, [correction.as_str()]);
+    }
+    club.says("inbox --as dan", 0, "It replaces a proposal that cleo rejected.");
+    club.says("inbox --as dan", 0, "It replaces a proposal that ben approved.");
+}
+
+#[test]
+fn a_correction_that_came_too_late_is_retried() {
+    let mut club = Club::new(3, WWW, "");
+    club.run("propose ourclub set www A 192.0.2.2 --as ann");
+    club.add_machine("laptop");
+    let correction = club.run_on("laptop", "propose ourclub set www A 192.0.2.3 --as ann");
+    club.approve_all("host", "ben");
+    club.seal();
+    club.carry("host", "laptop");
+    assert_eq!(club.inbox("laptop", "ann").1, [correction]);
+
+    club.run_on("laptop", "retry --as ann");
+    assert_eq!(club.inbox("laptop", "ann"), (vec![], vec![]));
+    club.carry("laptop", "host");
+    club.approve_all("host", "ben");
+    assert_eq!(club.zone(), "www A 192.0.2.3\n");
+}
+
+#[test]
+fn a_correction_without_a_slot_says_what_is_left() {
+    let mut club = Club::new(2, WWW, "--param open_operations_max=2 --param seal_interval=3600");
+    let correction = "propose ourclub set www A 192.0.2.3 --as ann";
+    club.run("propose ourclub set www A 192.0.2.2 --as ann");
+    club.says(correction, 1, "+ www 3600 A 192.0.2.3");
+    assert_eq!(club.approve_all("host", "ben"), 0);
+
+    club.wait(3600, &[]);
+    club.run(correction);
+    assert_eq!(club.approve_all("host", "ben"), 1);
+}
+
+#[test]
+fn an_owner_changes_her_claimed_name() {
+    let mut club = Club::new(1, WWW, "");
+    club.run("name claim server.ourclub");
+    club.says("propose ourclub set git.server A 192.0.2.2", 1, "`djdns propose server.ourclub …`");
+    club.says("propose server.ourclub set git A 192.0.2.2 --no-vote", 1, "no votes to wait for");
+
+    club.run("propose server.ourclub set git A 192.0.2.2");
+    club.says("resolve git.server.ourclub", 0, "192.0.2.2");
+    club.run("share 8096 --at films.server.ourclub");
+    club.write("zone", "git CNAME www.ourclub.\n");
+    club.run("propose server.ourclub apply zone");
+    club.says("resolve git.server.ourclub", 0, "192.0.2.1");
+    club.says("page export server.ourclub", 0, "films");
+}
+
+#[test]
+fn a_proposal_on_a_quiet_page_has_thirty_days() {
+    let mut club = Club::new(3, WWW, "");
+    club.run("delegate ourclub --to ben=100 --until 370d --as cleo");
+    club.seal();
+    club.wait(365 * DAY, &["host"]);
+    club.run("propose ourclub set www A 192.0.2.2 --as ann");
+
+    for days in [6, 23] {
+        club.wait(days * DAY, &["host"]);
+        club.seal();
+    }
+    assert_eq!(club.approve_all("host", "ben"), 1);
+    assert_eq!(club.zone(), "www A 192.0.2.2\n");
+}
+
+#[test]
+fn a_proposal_made_offline_outlives_many_seals() {
+    let mut club = Club::new(2, WWW, "");
+    club.add_machine("laptop");
+    club.wait(365 * DAY, &["host", "laptop"]);
+    club.run_on("laptop", "propose ourclub set www A 192.0.2.2 --as ann");
+    club.carry("laptop", "host");
+
+    for _ in 0..30 {
+        club.seal();
+    }
+    assert!(club.json_on("host", "page show ourclub")["height"].as_u64() > Some(30));
+    assert_eq!(club.approve_all("host", "ben"), 1);
+    assert_eq!(club.zone(), "www A 192.0.2.2\n");
+}
