@@ -37,6 +37,8 @@ LARGE_PAGES = ROOT / "docs/guide/large-pages.md"
 RESOLVER = ROOT / "docs/guide/resolver.md"
 # test_own_machines.py follows this page.
 OWN_MACHINES = ROOT / "docs/guide/own-machines.md"
+# test_zone_in_git.py follows this page.
+ZONE_IN_GIT = ROOT / "docs/guide/zone-in-git.md"
 README = ROOT / "README.md"
 
 COMMENT = r"<!-- (?P<kind>test|not run): (?P<comment>[^\n]+) -->\n"
