@@ -36,3 +36,8 @@ pub(crate) const DNSSEC_ITERATIONS_MAX: u16 = 150;
 pub(crate) const DNSSEC_KEYS_REFETCH: Duration = Duration::from_secs(1);
 /// Octets of a file with trust anchors (choice: the root's two keys take one kilobyte).
 pub(crate) const TRUST_ANCHOR_BYTES_MAX: u64 = 64 * 1024;
+/// Checks of a signature for one question (choice: a reverse name of IPv6 can take 140 with an empty cache).
+pub(crate) const DNSSEC_WORK_MAX: usize = 192;
+/// Rounds of an NSEC3 hash, and records of a signed set, that count as one more check (choice: about as much processor time).
+pub(crate) const DNSSEC_HASHES_PER_CHECK: usize = 1000;
+pub(crate) const DNSSEC_RECORDS_PER_CHECK: usize = 128;

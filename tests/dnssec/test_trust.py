@@ -52,6 +52,7 @@ def zones():
         zone("broken.org.", more="to-forged CNAME www.forged.org.\n", ds=f"DS 1 13 2 {'ab' * 32}"),
         zone("forged.org.", more="to-broken CNAME www.broken.org.\n", edit=falsify),
         zone("island.de."),
+        zone("newexample."),
         zone("corp.", ds=""),
         # A page delegates these.
         zone("lab.ourclub.", NSEC3),
@@ -211,6 +212,15 @@ class Tolerance(Case):
     def test_short_rsa_counts_as_unsigned(self):
         for zone, verdict in [("ldns-short", "insecure"), ("ldns-short-data", "insecure"), ("ldns-long", "secure")]:
             self.assertEqual(self.check(f"www.{zone}.org", verdict).records, [f"www.{zone}.org. 192.0.2.1"])
+
+    def test_the_root_decides_whether_a_top_level_domain_is_private(self):
+        def unsigned(name):
+            self.replace(name, "A", dns.rcode.NOERROR, [dns.rrset.from_text(f"{name}.", 300, "IN", "A", FORGED)])
+
+        unsigned("www.newexample")
+        self.refused("www.newexample", 10)
+        unsigned("nas.ourhouse")
+        self.assertEqual(world.ask("nas.ourhouse").verdict, "insecure")
 
     def test_attacker_cannot_bring_a_short_key(self):
         owner = "ldns-long.org."

@@ -16,12 +16,14 @@ use crate::{
 mod absence;
 mod anchors;
 mod answer;
+mod budget;
 mod chain;
 mod forgeries;
 mod keys;
 mod record_set;
 mod retry;
 mod route;
+mod short_rsa;
 mod steps;
 #[cfg(test)]
 mod tests;
@@ -29,6 +31,7 @@ mod validator;
 mod zone;
 
 use anchors::{AnchorError, Anchors};
+pub(super) use budget::WorkBudget;
 pub(super) use route::{Delegated, Route};
 pub(super) use validator::Validator;
 
@@ -198,12 +201,20 @@ pub enum Verdict {
     Unanswered,
 }
 
-/// Whether a network may use a name for itself, so that the public DNS has no say: special names, top-level domains that ICANN
-/// has not delegated, and the domain of FRITZ!Box routers. Search domains do not count, because any network can announce them.
+/// Whether a name is below a top-level domain that ICANN had not delegated when this program was built.
+fn has_unknown_top(name: &QueryName) -> bool {
+    let labels = name.labels();
+    labels > 0 && !icann::is_delegated(&name.owner(labels - 1, labels)[1..])
+}
+
+/// Whether a network may use a name for itself, so that the public DNS has no say: special names, single labels, the customary
+/// top-level domains of homes, and the domain of FRITZ!Box routers. Search domains do not count, because any network can announce them.
 fn is_private(name: &QueryName) -> bool {
     let labels = name.labels();
+    let is_top = |top: &&str| name.owner(labels - 1, labels)[1..] == *top.as_bytes();
     labels > 0
-        && (!icann::is_delegated(&name.owner(labels - 1, labels)[1..])
+        && (labels == 1 && has_unknown_top(name)
+            || super::home::CUSTOMARY.iter().any(is_top)
             || name.cut_at(b"\x05fritz\x03box\0").is_some()
             || Special::default().look_up(name, RecordType::A).is_some())
 }

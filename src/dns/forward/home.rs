@@ -17,7 +17,7 @@ use crate::{
 };
 
 /// The top-level domains that routers and companies use (RFC 6762 appendix G, and ICANN's reservation of `internal`).
-const CUSTOMARY: [&str; 5] = ["corp", "home", "internal", "lan", "localdomain"];
+pub(super) const CUSTOMARY: [&str; 5] = ["corp", "home", "internal", "lan", "localdomain"];
 /// Domains below a public top-level domain that belong to the home if the network announces them: the domain of FRITZ!Box
 /// routers, and that of RFC 9665.
 const IF_ANNOUNCED: [&str; 2] = ["fritz.box", "service.arpa"];

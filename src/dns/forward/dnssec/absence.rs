@@ -57,6 +57,17 @@ impl<'r> Proofs<'r> {
         proofs
     }
 
+    /// The most rounds of hashing that the denial of a name with so many labels takes.
+    pub fn hashes_for_denial(&self, labels: usize) -> usize {
+        let Some((_, data)) = self.hashed.first().filter(|_| !self.is_too_costly()) else {
+            return 0;
+        };
+
+        // Each name up to the apex, the next closer name, and the wildcard twice.
+        let names = labels.saturating_sub(self.zone.iter().len()) + 4;
+        names * (usize::from(data.iterations()) + 1)
+    }
+
     /// Why a name has no records of a type. The unsigned `rcode` counts only in an opt-out range.
     pub fn of_denial(&self, name: &Name, qtype: RecordType, rcode: Rcode) -> Presence {
         match self.plain_denial(name, qtype) {

@@ -8,8 +8,9 @@ use tokio::time::timeout;
 use super::{
     Bogus, Chain, Fault, Trust, Validator, Verdict,
     absence::Presence,
+    budget::{Context, WorkBudget},
     chain::Goal,
-    is_private,
+    has_unknown_top, is_private,
     record_set::RecordSet,
     retry::Rejected,
     route::Route,
@@ -31,7 +32,6 @@ use crate::{
     },
     limits::{DNSSEC_BACKGROUND_TIMEOUT, DNSSEC_CHAINS_AT_ONCE},
     page::record::RecordType,
-    time::Timestamp,
     util::mutex::lock,
 };
 
@@ -47,12 +47,19 @@ impl Validator {
         for upstream in network.default_upstreams() {
             self.probe_upstream(network, upstream).await;
         }
-        let _ = self.zone_of(Route::upstreams(network), &QueryName::ROOT, Goal::Signer, None).await;
+        let _ = self
+            .zone_of(
+                Route::upstreams(network, &WorkBudget::default()),
+                &QueryName::ROOT,
+                Goal::Signer,
+                None,
+            )
+            .await;
     }
 
     /// The validated answer of the upstreams.
     pub async fn resolve(&self, network: &Network, key: &Key) -> Result<Kept, NoAnswer> {
-        self.resolve_by(Route::upstreams(network), key).await
+        self.resolve_by(Route::upstreams(network, &WorkBudget::default()), key).await
     }
 
     /// Asks servers until an answer is secure, or proves to be unsigned.
@@ -105,7 +112,8 @@ impl Validator {
 
     /// Validates the address of a name again, and returns the zones that lead to the name.
     pub async fn explain(&self, network: &Network, name: &QueryName) -> Chain {
-        let route = Route::upstreams(network);
+        let work = WorkBudget::default();
+        let route = Route::upstreams(network, &work);
         let mut links = Vec::new();
         if self.is_ruled(network, name.wire()) {
             return Chain { links, verdict: Verdict::Ruled };
@@ -115,7 +123,7 @@ impl Validator {
         let verdict = match result {
             Ok(Ok(kept)) if kept.authentic => Verdict::Secure,
             Ok(Ok(_)) if self.anchor(route, name).is_none() => Verdict::Exempt,
-            Ok(Ok(_)) if self.may_be_unsigned(route, name) => Verdict::Private,
+            Ok(Ok(_)) if self.may_be_unsigned(route, name).await == Ok(true) => Verdict::Private,
             Ok(Ok(_)) => Verdict::Insecure,
             Ok(Err(Invalid::Bogus(bogus))) => Verdict::Bogus(bogus),
             Ok(Err(Invalid::NoAnswer(_))) | Err(_) => Verdict::Unanswered,
@@ -171,6 +179,10 @@ impl Validator {
             if let Some(error) = block.filter(|_| result.is_err()) {
                 return Err(NoAnswer::Bogus(Arc::new(Rejection { error, by: Some(server) })));
             }
+            if result.is_err() && route.work.is_spent() {
+                rejected.reason = Some(Bogus::new(name.wire(), qtype, Fault::TooLarge));
+                return Err(NoAnswer::OverBudget);
+            }
             if route.is_upstreams() {
                 let mut forgeries = lock(&self.forgeries);
                 match &result {
@@ -212,7 +224,7 @@ impl Validator {
         }
 
         let steps = self.steps(route, asked, qtype, kept)?;
-        let mut checked = Checked::new(kept, (self.settings.clock)());
+        let mut checked = Checked::new(kept, self.context(route));
         for group in steps.chunks(DNSSEC_CHAINS_AT_ONCE) {
             let mut walks = Vec::with_capacity(group.len());
             for step in group {
@@ -298,7 +310,7 @@ impl Validator {
 
         let zone = match signer.and_then(QueryName::read) {
             Some(apex) => self.zone_of(route, &apex, Goal::Signer, None).await?,
-            None if self.may_be_unsigned(route, name) => None,
+            None if self.may_be_unsigned(route, name).await? => None,
             None => self.zone_of(route, &holder, Goal::AnyName, None).await?,
         };
         match zone {
@@ -310,15 +322,25 @@ impl Validator {
     }
 
     /// Whether a name is private, and has no trust anchor of its own.
-    fn may_be_unsigned(&self, route: Route<'_>, name: &QueryName) -> bool {
-        route.is_upstreams() && is_private(name) && self.settings.closest(name).0 == name.labels()
+    async fn may_be_unsigned(&self, route: Route<'_>, name: &QueryName) -> Result<bool, Bogus> {
+        if !route.is_upstreams() || self.settings.closest(name).0 != name.labels() {
+            return Ok(false);
+        }
+        if is_private(name) || !has_unknown_top(name) {
+            return Ok(is_private(name));
+        }
+
+        // The top-level domain may be newer than this program, so the root has to deny it.
+        let top = QueryName::read(name.suffix(name.labels() - 1)).unwrap_or(QueryName::ROOT);
+        let zone = Box::pin(self.zone_of(route, &top, Goal::AnyName, None)).await?;
+        Ok(zone.is_none_or(|zone| zone.name.is_root()))
     }
 }
 
 /// The checked part of a response.
 struct Checked<'r> {
     response: &'r Kept,
-    now: Timestamp,
+    context: Context<'r>,
     rcode: Rcode,
     answer: Vec<Record>,
     authority: Vec<Record>,
@@ -326,10 +348,10 @@ struct Checked<'r> {
 }
 
 impl<'r> Checked<'r> {
-    fn new(response: &'r Kept, now: Timestamp) -> Checked<'r> {
+    fn new(response: &'r Kept, context: Context<'r>) -> Checked<'r> {
         Checked {
             response,
-            now,
+            context,
             rcode: Rcode::NOERROR,
             answer: Vec::new(),
             authority: Vec::new(),
@@ -364,7 +386,7 @@ impl<'r> Checked<'r> {
     fn add_records(&mut self, set: &RecordSet<'_>, zone: Option<&Zone>) -> Result<u32, Bogus> {
         let mut ttl = set.ttl();
         if let Some(zone) = zone {
-            let verified = zone.verify(set, &self.response.authority, self.now)?;
+            let verified = zone.verify(set, &self.response.authority, self.context)?;
             ttl = verified.ttl;
             self.add_proofs(verified);
         }
@@ -387,7 +409,7 @@ impl<'r> Checked<'r> {
         };
 
         // The response code has no signature, so the proof decides it.
-        let verified = zone.deny(name, qtype, response.rcode, &response.authority, self.now)?;
+        let verified = zone.deny(name, qtype, response.rcode, &response.authority, self.context)?;
         self.rcode = match verified.presence {
             Presence::Absent => Rcode::NXDOMAIN,
             Presence::Open => response.rcode,

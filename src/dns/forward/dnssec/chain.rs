@@ -10,6 +10,7 @@ use tokio::sync::OwnedMutexGuard;
 
 use super::{
     Bogus, Fault, Link, Trust,
+    budget::Context,
     record_set::RecordSet,
     retry::Rejected,
     route::{Response, Route},
@@ -51,6 +52,10 @@ struct Prefetched {
 }
 
 impl Validator {
+    pub(super) fn context<'a>(&self, route: Route<'a>) -> Context<'a> {
+        Context { now: (self.settings.clock)(), work: route.work }
+    }
+
     /// The label of a name at which its chain of trust begins, and the DS data of that zone. `None` if the name is exempt.
     pub(super) fn anchor<'a>(
         &'a self,
@@ -164,6 +169,12 @@ impl Validator {
 
         let name = QueryName::read(name).unwrap_or(QueryName::ROOT);
         let verified = self.verify_cut(route, &name, above, anchor, &mut prefetched).await;
+
+        // The spent budget of one question says nothing about this zone.
+        if verified.is_err() && route.work.is_spent() {
+            return verified.map(|(cut, _)| cut);
+        }
+
         let lifetime = match &verified {
             Ok((_, ttl)) => Duration::from_secs(u64::from(*ttl)).min(FORWARD_TTL_MAX),
             Err(bogus) => match bogus.fault {
@@ -203,9 +214,16 @@ impl Validator {
             Below::Signed(digests) => digests,
         };
 
-        let verify = |kept: &Kept| Zone::from_keys(name, &digests, kept, (self.settings.clock)());
+        let verify = |kept: &Kept| Zone::from_keys(name, &digests, kept, self.context(route));
         let keys = prefetched.keys.take();
         let (zone, keys_ttl) = self.ask(route, name, RecordType::DNSKEY, keys, verify).await?;
+
+        if let Some(zone) = zone.as_ref().filter(|zone| zone.may_sign_weakly()) {
+            let verify = |kept: &Kept| zone.signs_weakly(kept, self.context(route));
+            if Box::pin(self.ask(route, name, RecordType::SOA, None, verify)).await? {
+                return Ok((Cut::Unsigned, ttl.min(keys_ttl)));
+            }
+        }
 
         let cut = zone.map_or(Cut::Unsigned, |zone| Cut::Signed(Arc::new(zone)));
         Ok((cut, ttl.min(keys_ttl)))
@@ -219,7 +237,7 @@ impl Validator {
         above: &Zone,
         prefetched: Option<Response>,
     ) -> Result<(Below, u32), Bogus> {
-        let verify = |kept: &Kept| above.below(name, kept, (self.settings.clock)());
+        let verify = |kept: &Kept| above.below(name, kept, self.context(route));
         self.ask(route, name, RecordType::DS, prefetched, verify).await
     }
 
@@ -243,6 +261,7 @@ impl Validator {
             self.note_response(route, server, &kept);
             let bogus = match verify(&kept) {
                 Ok(verified) => return Ok(verified),
+                Err(bogus) if route.work.is_spent() => return Err(bogus),
                 Err(bogus) => bogus,
             };
             self.reject(route, &mut rejected, server, &kept, bogus).await;

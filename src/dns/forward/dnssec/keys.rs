@@ -2,7 +2,7 @@
 
 use hickory_proto::{
     dnssec::{
-        DigestType, PublicKey, Verifier,
+        DigestType, PublicKey, TBS, Verifier,
         rdata::{DNSKEY, DNSSECRData, DS},
     },
     rr::{self, DNSClass, RData},
@@ -10,12 +10,13 @@ use hickory_proto::{
 
 use super::{
     Fault,
+    budget::Context,
     record_set::{RecordSet, Signature, convert, hickory_name},
+    short_rsa,
 };
 use crate::{
-    limits::{DNSSEC_RSA_BYTES_MIN, DNSSEC_TAG_COLLISIONS_MAX},
+    limits::{DNSSEC_RECORDS_PER_CHECK, DNSSEC_RSA_BYTES_MIN, DNSSEC_TAG_COLLISIONS_MAX},
     page::record::RecordType,
-    time::Timestamp,
 };
 
 /// The numbers of the algorithms that use RSA (RFC 8624 section 3.1).
@@ -58,18 +59,25 @@ impl ZoneKey {
         self.data.secure_entry_point()
     }
 
-    /// Whether it is an RSA key that is too short to be verified (RFC 3110 section 2).
+    /// Whether it is an RSA key that is too short to be trusted (RFC 3110 section 2).
     pub fn is_short(&self) -> bool {
+        self.short_parts().is_some()
+    }
+
+    /// The exponent and the modulus of a short key.
+    fn short_parts(&self) -> Option<(&[u8], &[u8])> {
         if !RSA_ALGORITHMS.contains(&self.algorithm()) {
-            return false;
+            return None;
         }
 
-        let modulus = match self.data.public_key().public_bytes() {
-            [0, high, low, rest @ ..] => rest.get(usize::from(u16::from_be_bytes([*high, *low]))..),
-            [length, rest @ ..] => rest.get(usize::from(*length)..),
+        let parts = match self.data.public_key().public_bytes() {
+            [0, high, low, rest @ ..] => {
+                rest.split_at_checked(usize::from(u16::from_be_bytes([*high, *low])))
+            }
+            [length, rest @ ..] => rest.split_at_checked(usize::from(*length)),
             [] => None,
         };
-        modulus.is_some_and(|modulus| modulus.len() < DNSSEC_RSA_BYTES_MIN)
+        parts.filter(|(_, modulus)| modulus.len() < DNSSEC_RSA_BYTES_MIN)
     }
 
     fn algorithm(&self) -> u8 {
@@ -81,6 +89,19 @@ impl ZoneKey {
         let RData::DNSSEC(DNSSECRData::RRSIG(parsed)) = parsed else { return false };
         let owner = hickory_name(&signature.record.owner);
 
+        if let Some((exponent, modulus)) = self.short_parts() {
+            let Ok(signed) = TBS::from_input(&owner, DNSClass::IN, parsed.input(), records.iter())
+            else {
+                return false;
+            };
+            return short_rsa::verify(
+                self.algorithm(),
+                exponent,
+                modulus,
+                signed.as_ref(),
+                parsed.sig(),
+            );
+        }
         self.data.public_key().algorithm().is_supported()
             && self.data.verify_rrsig(&owner, DNSClass::IN, &parsed, records.iter()).is_ok()
     }
@@ -95,7 +116,14 @@ pub fn supported_digests(digests: &[Vec<u8>]) -> Vec<DS> {
     let is_supported =
         |digest: &DS| digest.algorithm().is_supported() && digest.digest_type().is_supported();
 
-    digests.iter().filter_map(read).filter(is_supported).collect()
+    let mut supported: Vec<DS> = digests.iter().filter_map(read).filter(is_supported).collect();
+
+    // RFC 4509 section 3.
+    let is_strong = |digest: &DS| digest.digest_type() != DigestType::SHA1;
+    if supported.iter().any(is_strong) {
+        supported.retain(is_strong);
+    }
+    supported
 }
 
 /// Verifies that one of the keys of `zone` has signed a set, and returns its TTL (RFC 4035 section 5.3).
@@ -106,7 +134,7 @@ pub fn verify(
     zone: &[u8],
     keys: &[ZoneKey],
     unknown: Fault,
-    now: Timestamp,
+    context: Context<'_>,
 ) -> Result<u32, Fault> {
     if set.signer() != Some(zone) {
         return Err(Fault::Unsigned);
@@ -127,11 +155,15 @@ pub fn verify(
             continue;
         }
 
-        match signature.seconds_left(now) {
-            Ok(left) if named.iter().any(|key| key.has_signed(signature, &records)) => {
-                return Ok(set.ttl().min(signature.original_ttl).min(left));
-            }
-            Ok(_) => faults.push(Fault::WrongSignature),
+        // The dates of a forged signature mean nothing, and must not pass for a wrong clock.
+        context.work.spend(named.len() * (1 + records.len() / DNSSEC_RECORDS_PER_CHECK))?;
+        if !named.iter().any(|key| key.has_signed(signature, &records)) {
+            faults.push(Fault::WrongSignature);
+            continue;
+        }
+
+        match signature.seconds_left(context.now) {
+            Ok(left) => return Ok(set.ttl().min(signature.original_ttl).min(left)),
             Err(fault) => faults.push(fault),
         }
     }

@@ -1,5 +1,6 @@
 //! Where the queries of one validation go: to the upstreams, or to the servers of a zone below a page.
 
+use super::budget::WorkBudget;
 use crate::{
     dns::{
         answer::CLASS_IN,
@@ -20,6 +21,7 @@ pub struct Route<'a> {
     pub network: &'a Network,
     /// `None` for the upstreams.
     pub delegated: Option<Delegated<'a>>,
+    pub work: &'a WorkBudget,
 }
 
 /// A delegated zone that has DS records, and its servers.
@@ -31,8 +33,8 @@ pub struct Delegated<'a> {
 }
 
 impl<'a> Route<'a> {
-    pub fn upstreams(network: &'a Network) -> Route<'a> {
-        Route { network, delegated: None }
+    pub fn upstreams(network: &'a Network, work: &'a WorkBudget) -> Route<'a> {
+        Route { network, delegated: None, work }
     }
 
     pub fn is_upstreams(self) -> bool {

@@ -7,6 +7,7 @@ use sha2::{Digest, Sha256};
 
 use super::{
     absence::Presence,
+    budget::Context,
     record_set::{RecordSet, hickory_name},
     zone::{Below, Zone},
     *,
@@ -24,6 +25,10 @@ const DAY: i64 = 86_400;
 
 fn now() -> Timestamp {
     Timestamp(1_800_000_000)
+}
+
+fn context() -> Context<'static> {
+    Context { now: now(), work: Box::leak(Box::default()) }
 }
 
 fn path(text: &str) -> QueryName {
@@ -127,7 +132,7 @@ impl Signing {
 
     /// The zone, if these DS records prove its keys.
     fn open(&self, digests: &[Vec<u8>], keys: &Kept) -> Result<Option<Zone>, Fault> {
-        let result = Zone::from_keys(&path(self.0), digests, keys, now());
+        let result = Zone::from_keys(&path(self.0), digests, keys, context());
         result.map(|(zone, _)| zone).map_err(|bogus| bogus.fault)
     }
 }
@@ -151,7 +156,7 @@ fn short_key(flags: u16) -> Vec<u8> {
 fn deny(name: &str, qtype: RecordType, rcode: Rcode, gaps: &[Vec<Record>]) -> Option<Presence> {
     let (signing, zone) = root();
     let kept = signing.denial(rcode, gaps);
-    zone.deny(&path(name), qtype, rcode, &kept.authority, now()).ok().map(|it| it.presence)
+    zone.deny(&path(name), qtype, rcode, &kept.authority, context()).ok().map(|it| it.presence)
 }
 
 fn answer(records: Vec<Record>) -> Kept {
@@ -166,7 +171,7 @@ fn root() -> (Signing, Zone) {
 
 fn verify(zone: &Zone, records: &[Record], authority: &[Record]) -> Result<Presence, Fault> {
     let set = RecordSet::find(records, &records[0].owner, records[0].rtype).unwrap();
-    zone.verify(&set, authority, now()).map(|it| it.presence).map_err(|bogus| bogus.fault)
+    zone.verify(&set, authority, context()).map(|it| it.presence).map_err(|bogus| bogus.fault)
 }
 
 #[test]
@@ -189,7 +194,7 @@ fn ttl_ends_with_the_signature() {
     let (signing, zone) = root();
     let records = signing.sign_at("www", RecordType::A, &[192, 0, 2, 1], 100 - DAY);
     let set = RecordSet::find(&records, &records[0].owner, RecordType::A).unwrap();
-    assert!(zone.verify(&set, &[], now()).unwrap().ttl <= 100);
+    assert!(zone.verify(&set, &[], context()).unwrap().ttl <= 100);
 }
 
 #[test]
@@ -211,7 +216,7 @@ fn keys_need_an_anchor_and_a_signature() {
 #[test]
 fn child_is_unsigned_only_by_a_proof() {
     let ((signing, zone), child) = (root(), Signing::new("org", 3));
-    let below = |kept: &Kept| zone.below(&path("org"), kept, now()).map(|(it, _)| it);
+    let below = |kept: &Kept| zone.below(&path("org"), kept, context()).map(|(it, _)| it);
     let digest = |algorithm| answer(signing.sign("org", RecordType::DS, &child.digest(algorithm)));
     let Ok(Below::Signed(digests)) = below(&digest(ED25519)) else { panic!("it is signed") };
     let keys = |of: &Signing| child.open(&digests, &of.keys());
@@ -251,7 +256,7 @@ fn denial_needs_both_gaps() {
         [signing.gap(".", "a", &[RecordType::SOA]), signing.gap("a", "m", &[RecordType::NS])];
     let deny = |name: &str, gaps: &[Vec<Record>]| {
         let kept = signing.denial(Rcode::NXDOMAIN, gaps);
-        zone.deny(&path(name), RecordType::A, kept.rcode, &kept.authority, now()).is_ok()
+        zone.deny(&path(name), RecordType::A, kept.rcode, &kept.authority, context()).is_ok()
     };
     assert!(deny("b", &gaps));
     assert!(!deny("b", &gaps[1..]), "a wildcard may exist");
@@ -315,7 +320,9 @@ fn short_key_counts_only_if_every_ds_proves_one() {
 #[test]
 fn short_data_key_counts_only_in_a_verified_set() {
     let zone = Signing::new("org", 3);
-    let is_signed = |keys: &Kept| zone.open(&[zone.digest(ED25519)], keys).map(|it| it.is_some());
+    let is_signed = |keys: &Kept| {
+        zone.open(&[zone.digest(ED25519)], keys).map(|it| !it.unwrap().may_sign_weakly())
+    };
     let mut long = Signing::new("org", 4).key();
     long[1] = 0;
 
@@ -446,7 +453,69 @@ fn only_names_without_a_public_owner_are_private() {
     for name in ["nas.lan", "nas", "nas.fritz.box", "nas.home.arpa", "1.1.168.192.in-addr.arpa"] {
         assert!(is_private(&path(name)), "{name}");
     }
-    for name in [".", "org", "www.example.org", "my.box", "1.1.1.1.in-addr.arpa"] {
+    for name in [".", "org", "www.example.org", "my.box", "www.newexample", "1.1.1.1.in-addr.arpa"]
+    {
         assert!(!is_private(&path(name)), "{name}");
     }
+}
+
+#[test]
+fn an_unused_short_key_leaves_a_zone_signed() {
+    let signing = Signing::new("org", 3);
+    let zone = signing
+        .open(&[signing.digest(ED25519)], &signing.keys_with(&[short_key(256)]))
+        .unwrap()
+        .unwrap();
+    let signs_weakly = |soa: &[Record]| {
+        zone.signs_weakly(&answer(soa.to_vec()), context()).map_err(|bogus| bogus.fault)
+    };
+
+    let mut soa = signing.sign("org", RecordType::SOA, &[0; 22]);
+    assert_eq!(signs_weakly(&soa), Ok(false));
+    assert_eq!(signs_weakly(&soa[..1]), Err(Fault::Unsigned));
+
+    // The signature only claims to be made by the short key.
+    let mut forged = soa[1].rdata.to_vec();
+    forged[2] = short_key(256)[3];
+    forged[16..18]
+        .copy_from_slice(&DNSKEY::calculate_key_tag_internal(&short_key(256)).to_be_bytes());
+    soa[1].rdata = forged.into();
+    assert_eq!(signs_weakly(&soa), Err(Fault::WrongSignature));
+}
+
+#[test]
+fn old_dates_do_not_excuse_a_wrong_signature() {
+    let (signing, zone) = root();
+    let mut records = signing.sign_at("time", RecordType::A, &[192, 0, 2, 1], -9 * DAY);
+    assert_eq!(verify(&zone, &records, &[]), Err(Fault::Expired));
+
+    records[0].rdata = vec![192, 0, 2, 66].into();
+    assert_eq!(verify(&zone, &records, &[]), Err(Fault::WrongSignature));
+}
+
+#[test]
+fn a_sha1_digest_does_not_count_beside_sha256() {
+    let signing = Signing::new("org", 3);
+    let hash = sha1_smol::Sha1::from([path("org").wire(), &signing.key()].concat()).digest();
+    let digests = [
+        [&signing.tag()[..], &[ED25519, 1], &hash.bytes()].concat(),
+        Signing::new("org", 4).digest(ED25519),
+    ];
+
+    assert!(signing.open(&digests[..1], &signing.keys()).unwrap().is_some());
+    assert_eq!(signing.open(&digests, &signing.keys()).err(), Some(Fault::NoTrustedKey));
+}
+
+#[test]
+fn all_sets_of_a_question_share_one_budget() {
+    let (signing, zone) = root();
+    let records = signing.sign("www", RecordType::A, &[192, 0, 2, 1]);
+    let set = RecordSet::find(&records, path("www").wire(), RecordType::A).unwrap();
+
+    let question = context();
+    for _ in 0..crate::limits::DNSSEC_WORK_MAX {
+        assert!(zone.verify(&set, &[], question).is_ok());
+    }
+    assert_eq!(zone.verify(&set, &[], question).err().unwrap().fault, Fault::TooLarge);
+    assert!(zone.verify(&set, &[], context()).is_ok());
 }

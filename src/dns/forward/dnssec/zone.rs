@@ -5,6 +5,7 @@ use hickory_proto::{dnssec::rdata::DS, rr};
 use super::{
     Bogus, Fault,
     absence::{Presence, Proofs},
+    budget::Context,
     keys::{self, ZoneKey, supported_digests},
     record_set::{RecordSet, hickory_name},
 };
@@ -14,15 +15,16 @@ use crate::{
         forward::reply::{Kept, Record},
         query_name::QueryName,
     },
-    limits::{DNSSEC_KEY_BYTES_MAX, DNSSEC_KEYS_MAX, DNSSEC_PROOFS_MAX},
+    limits::{DNSSEC_HASHES_PER_CHECK, DNSSEC_KEY_BYTES_MAX, DNSSEC_KEYS_MAX, DNSSEC_PROOFS_MAX},
     page::{name::Name, record::RecordType},
-    time::Timestamp,
 };
 
 /// A zone whose keys are verified.
 pub struct Zone {
     pub name: Name,
     keys: Vec<ZoneKey>,
+    /// The keys for data, if all of them are short. The zone may sign its data with them, or with its entry keys.
+    short_keys: Vec<ZoneKey>,
 }
 
 /// A verified part of an answer.
@@ -53,7 +55,7 @@ impl Zone {
         name: &QueryName,
         digests: &[Vec<u8>],
         kept: &Kept,
-        now: Timestamp,
+        context: Context<'_>,
     ) -> Result<(Option<Zone>, u32), Bogus> {
         let bogus = |fault| Bogus::new(name.wire(), RecordType::DNSKEY, fault);
         let digests = supported_digests(digests);
@@ -79,17 +81,33 @@ impl Zone {
             return Ok((None, set.ttl()));
         }
 
+        let (mut short_keys, keys): (Vec<ZoneKey>, Vec<ZoneKey>) =
+            keys.into_iter().partition(ZoneKey::is_short);
         let is_proved = |key: &&ZoneKey| digests.iter().any(|digest| key.matches(digest, &owner));
         let proved: Vec<ZoneKey> = keys.iter().filter(is_proved).cloned().collect();
-        let ttl =
-            keys::verify(&set, name.wire(), &proved, Fault::NoTrustedKey, now).map_err(bogus)?;
+        let ttl = keys::verify(&set, name.wire(), &proved, Fault::NoTrustedKey, context)
+            .map_err(bogus)?;
 
         // The set is verified now, so an attacker has neither added nor removed a key.
-        let for_data: Vec<&ZoneKey> = keys.iter().filter(|key| !key.is_entry_point()).collect();
-        if !for_data.is_empty() && for_data.iter().all(|key| key.is_short()) {
-            return Ok((None, ttl));
-        }
-        Ok((Some(Zone { name: name.to_name(), keys }), ttl))
+        let has_long_data_key = keys.iter().any(|key| !key.is_entry_point());
+        short_keys.retain(|key| !key.is_entry_point() && !has_long_data_key);
+        Ok((Some(Zone { name: name.to_name(), keys, short_keys }), ttl))
+    }
+
+    /// Whether only [`Zone::signs_weakly`] can tell if the zone counts as signed.
+    pub fn may_sign_weakly(&self) -> bool {
+        !self.short_keys.is_empty()
+    }
+
+    /// Reads the response to a SOA query for the zone. Returns whether only a short key has signed the SOA.
+    pub fn signs_weakly(&self, kept: &Kept, context: Context<'_>) -> Result<bool, Bogus> {
+        let soa = RecordSet::find(&kept.answer, self.name.wire(), RecordType::SOA);
+        let soa =
+            soa.ok_or_else(|| Bogus::new(self.name.wire(), RecordType::SOA, Fault::Unsigned))?;
+        let Err(bogus) = self.verify_literal(&soa, context) else { return Ok(false) };
+
+        let verified = keys::verify(&soa, self.name.wire(), &self.short_keys, bogus.fault, context);
+        verified.map(|_| true).map_err(|fault| soa.bogus(fault))
     }
 
     /// The tags of its keys.
@@ -102,10 +120,10 @@ impl Zone {
         &self,
         name: &QueryName,
         kept: &Kept,
-        now: Timestamp,
+        context: Context<'_>,
     ) -> Result<(Below, u32), Bogus> {
         if let Some(set) = RecordSet::find(&kept.answer, name.wire(), RecordType::DS) {
-            let ttl = self.verify_literal(&set, now)?;
+            let ttl = self.verify_literal(&set, context)?;
             let digests: Vec<Vec<u8>> =
                 set.records.iter().map(|record| record.rdata.to_vec()).collect();
             if supported_digests(&digests).is_empty() {
@@ -115,11 +133,11 @@ impl Zone {
         }
 
         if let Some(alias) = RecordSet::find(&kept.answer, name.wire(), RecordType::CNAME) {
-            return Ok((Below::Inside, self.verify(&alias, &kept.authority, now)?.ttl));
+            return Ok((Below::Inside, self.verify(&alias, &kept.authority, context)?.ttl));
         }
 
         // Only the lack of a DS matters here, and not whether the name exists.
-        let denial = self.deny(name, RecordType::DS, Rcode::NOERROR, &kept.authority, now)?;
+        let denial = self.deny(name, RecordType::DS, Rcode::NOERROR, &kept.authority, context)?;
         let below = match denial.presence {
             Presence::Delegation | Presence::Open => Below::Unsigned,
             _ => Below::Inside,
@@ -132,15 +150,15 @@ impl Zone {
         &self,
         set: &RecordSet<'_>,
         authority: &[Record],
-        now: Timestamp,
+        context: Context<'_>,
     ) -> Result<Verified, Bogus> {
-        let ttl = self.verify_signature(set, now)?;
+        let ttl = self.verify_signature(set, context)?;
         let Some(encloser) = set.encloser() else {
             return Ok(Verified { ttl, presence: Presence::Exists, proofs: Vec::new() });
         };
 
         let sets = self.proofs(authority);
-        let ttl = ttl.min(self.verify_all(&sets, now)?);
+        let ttl = ttl.min(self.verify_all(&sets, context)?);
 
         let records: Vec<rr::Record> = sets.iter().flat_map(RecordSet::converted).collect();
         let proofs = Proofs::new(&records, hickory_name(self.name.wire()));
@@ -157,14 +175,17 @@ impl Zone {
         qtype: RecordType,
         rcode: Rcode,
         authority: &[Record],
-        now: Timestamp,
+        context: Context<'_>,
     ) -> Result<Verified, Bogus> {
         let soa = RecordSet::find(authority, self.name.wire(), RecordType::SOA);
         let sets: Vec<RecordSet<'_>> = soa.into_iter().chain(self.proofs(authority)).collect();
-        let ttl = self.verify_all(&sets, now)?;
+        let ttl = self.verify_all(&sets, context)?;
 
         let records: Vec<rr::Record> = sets.iter().flat_map(RecordSet::converted).collect();
         let proofs = Proofs::new(&records, hickory_name(self.name.wire()));
+        let checks = proofs.hashes_for_denial(name.labels()) / DNSSEC_HASHES_PER_CHECK;
+        context.work.spend(checks).map_err(|fault| Bogus::new(name.wire(), qtype, fault))?;
+
         match proofs.of_denial(&hickory_name(name.wire()), qtype.0.into(), rcode) {
             Presence::Unproven => Err(Bogus::new(name.wire(), qtype, Fault::NoProof)),
             presence => Ok(Verified { ttl, presence, proofs: copies(&sets, ttl) }),
@@ -172,25 +193,25 @@ impl Zone {
     }
 
     /// Verifies the sets of a proof, and returns their smallest TTL.
-    fn verify_all(&self, sets: &[RecordSet<'_>], now: Timestamp) -> Result<u32, Bogus> {
+    fn verify_all(&self, sets: &[RecordSet<'_>], context: Context<'_>) -> Result<u32, Bogus> {
         let mut ttl = u32::MAX;
         for set in sets {
-            ttl = ttl.min(self.verify_literal(set, now)?);
+            ttl = ttl.min(self.verify_literal(set, context)?);
         }
         Ok(ttl)
     }
 
     /// Verifies a set that must not come from a wildcard. The NSEC of a wildcard would deny any name that it is moved to.
-    fn verify_literal(&self, set: &RecordSet<'_>, now: Timestamp) -> Result<u32, Bogus> {
+    fn verify_literal(&self, set: &RecordSet<'_>, context: Context<'_>) -> Result<u32, Bogus> {
         if set.encloser().is_some() {
             return Err(set.bogus(Fault::FromWildcard));
         }
-        self.verify_signature(set, now)
+        self.verify_signature(set, context)
     }
 
-    fn verify_signature(&self, set: &RecordSet<'_>, now: Timestamp) -> Result<u32, Bogus> {
+    fn verify_signature(&self, set: &RecordSet<'_>, context: Context<'_>) -> Result<u32, Bogus> {
         let unknown = Fault::UnknownKey(self.name.clone());
-        let result = keys::verify(set, self.name.wire(), &self.keys, unknown, now);
+        let result = keys::verify(set, self.name.wire(), &self.keys, unknown, context);
         result.map_err(|fault| set.bogus(fault))
     }
 

@@ -10,7 +10,7 @@ use crate::{
         answer::{EDE_NO_REACHABLE_AUTHORITY, ExtendedError},
         forward::{
             cache::{Freshness, Hit, Key, Rejection},
-            dnssec::{Delegated, Route},
+            dnssec::{Delegated, Route, WorkBudget},
             flights::{FlightResult, Joined, NoAnswer},
             servers::Servers,
         },
@@ -117,7 +117,8 @@ impl Network {
         let response = match &self.validator {
             Some(validator) if !zone.digests.is_empty() && !key.checking_disabled => {
                 let delegated = Delegated { zone: &zone, servers: &servers, queries: &queries };
-                let route = Route { network: &self, delegated: Some(delegated) };
+                let work = WorkBudget::default();
+                let route = Route { network: &self, delegated: Some(delegated), work: &work };
                 Box::pin(validator.resolve_by(route, &key)).await
             }
             _ => {

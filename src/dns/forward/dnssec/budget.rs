@@ -1,0 +1,29 @@
+//! Bounds the processor time for one question. The limits on sets, signatures, keys and labels would multiply.
+
+use std::sync::atomic::{AtomicUsize, Ordering};
+
+use super::Fault;
+use crate::{limits::DNSSEC_WORK_MAX, time::Timestamp};
+
+/// The work that a question has taken, counted in checks of a signature.
+#[derive(Default)]
+pub struct WorkBudget(AtomicUsize);
+
+impl WorkBudget {
+    /// Counts work before it is done.
+    pub fn spend(&self, checks: usize) -> Result<(), Fault> {
+        self.0.fetch_add(checks, Ordering::Relaxed);
+        if self.is_spent() { Err(Fault::TooLarge) } else { Ok(()) }
+    }
+
+    pub fn is_spent(&self) -> bool {
+        self.0.load(Ordering::Relaxed) > DNSSEC_WORK_MAX
+    }
+}
+
+/// The time and the budget with which records are verified.
+#[derive(Clone, Copy)]
+pub struct Context<'a> {
+    pub now: Timestamp,
+    pub work: &'a WorkBudget,
+}
