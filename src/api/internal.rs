@@ -65,6 +65,13 @@ pub enum InternalRequest {
     Validates,
 }
 
+impl InternalRequest {
+    /// Whether a daemon of version 0.5 lacks this request. Such a daemon gets all other requests.
+    pub(crate) fn is_new(&self) -> bool {
+        matches!(self, InternalRequest::Plan(_))
+    }
+}
+
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum InternalAnswer {
     /// The daemon's version.

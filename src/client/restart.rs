@@ -75,7 +75,11 @@ impl Client {
                 self.note("starting the daemon as the login does");
                 self.start_daemon(program).map(drop)
             }
-            Launcher::Command(_) | Launcher::Unknown => Err(RestartError::UnknownLauncher.into()),
+            Launcher::Command(_) | Launcher::Unknown => {
+                // The advice is to stop the daemon and start this program, which must not cost the machine its nameserver.
+                self.check_ports(program)?;
+                Err(RestartError::UnknownLauncher.into())
+            }
         }
     }
 

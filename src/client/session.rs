@@ -119,6 +119,8 @@ enum Link {
     Unchecked(Connection),
     /// The daemon of the data directory.
     Daemon(Connection),
+    /// A daemon of an earlier version, which has not been restarted since an update.
+    Older(Connection),
     /// This process, which opened the data directory itself or is the daemon.
     Direct(Box<dyn Session>),
 }
@@ -261,20 +263,24 @@ impl Client {
     }
 
     fn ask(&mut self, request: Request) -> Result<Answer> {
-        self.connect_or_restart()?;
+        self.connect_or_restart(
+            matches!(&request, Request::Internal(request) if request.is_new()),
+        )?;
 
         let mut progress = self.progress();
         let on_progress = &mut |label: &str, done, total| progress.update(label, done, total);
         match &mut *lock(&self.link) {
-            Some(Link::Daemon(connection)) => Ok(connection.ask(&request, on_progress)?),
+            Some(Link::Daemon(connection) | Link::Older(connection)) => {
+                Ok(connection.ask(&request, on_progress)?)
+            }
             Some(Link::Direct(session)) => Ok(session.handle(request, on_progress)?),
             Some(Link::Unchecked(_)) | None => Err(ClientError::UnexpectedResponse),
         }
     }
 
-    /// Connects to the node. With an older daemon, it offers the restart.
-    fn connect_or_restart(&mut self) -> Result<()> {
-        let result = self.connect_to_current();
+    /// Connects to the node. If an older daemon lacks the call, it offers the restart.
+    fn connect_or_restart(&mut self, is_new_call: bool) -> Result<()> {
+        let result = if is_new_call { self.connect_to_current() } else { self.connect_to_node() };
         if !matches!(result, Err(ClientError::OlderDaemon)) || !self.ui.can_confirm() {
             return result;
         }
@@ -287,8 +293,19 @@ impl Client {
         self.connect_to_current()
     }
 
+    /// Connects to the node, and fails if it is an older daemon.
+    pub(crate) fn connect_to_current(&self) -> Result<()> {
+        self.connect_to_node()?;
+
+        // The connection is closed, because the user restarts that daemon next.
+        match lock(&self.link).take_if(|link| matches!(link, Link::Older(_))) {
+            Some(_) => Err(ClientError::OlderDaemon),
+            None => Ok(()),
+        }
+    }
+
     /// Connects to the node, and checks the version of a daemon once for each connection.
-    pub(super) fn connect_to_current(&self) -> Result<()> {
+    fn connect_to_node(&self) -> Result<()> {
         let mut slot = lock(&self.link);
         let link = match slot.take() {
             Some(link) => link,
@@ -299,19 +316,18 @@ impl Client {
         };
 
         *slot = Some(match link {
-            Link::Unchecked(mut connection) => {
-                self.check_version(&mut connection)?;
-                Link::Daemon(connection)
-            }
+            Link::Unchecked(connection) => self.check_version(connection)?,
             link => link,
         });
         Ok(())
     }
 
-    fn check_version(&self, connection: &mut Connection) -> Result<()> {
+    fn check_version(&self, mut connection: Connection) -> Result<Link> {
         match connection.greet()? {
-            Some(version) if !is_older(&version, env!("CARGO_PKG_VERSION")) => Ok(()),
-            Some(_) => Err(ClientError::OlderDaemon),
+            Some(version) if !is_older(&version, env!("CARGO_PKG_VERSION")) => {
+                Ok(Link::Daemon(connection))
+            }
+            Some(_) => Ok(Link::Older(connection)),
             // A daemon that is ending closes the connection too, but does not report its status afterwards.
             None => self.status_of_any_version().and(Err(ClientError::OlderDaemon)),
         }
@@ -354,7 +370,10 @@ impl Client {
     /// When a daemon listens, but cannot be reached.
     pub fn daemon_runs(&mut self) -> Result<bool> {
         if !self.is_in_daemon
-            && !matches!(*lock(&self.link), Some(Link::Unchecked(_) | Link::Daemon(_)))
+            && !matches!(
+                *lock(&self.link),
+                Some(Link::Unchecked(_) | Link::Daemon(_) | Link::Older(_))
+            )
         {
             let Some(client) = self.connect_to_daemon()? else { return Ok(false) };
             *lock(&self.link) = Some(Link::Unchecked(client));
@@ -454,7 +473,9 @@ impl Client {
     /// Takes the connection to the daemon out of this client. The next request connects again.
     pub(crate) fn take_daemon_connection(&mut self) -> Option<Connection> {
         match lock(&self.link).take()? {
-            Link::Unchecked(connection) | Link::Daemon(connection) => Some(connection),
+            Link::Unchecked(connection) | Link::Daemon(connection) | Link::Older(connection) => {
+                Some(connection)
+            }
             Link::Direct(_) => None,
         }
     }

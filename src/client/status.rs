@@ -176,6 +176,7 @@ impl Client {
 
     /// [`Client::status`] with all that the node reports, and the names that the user knows.
     pub(crate) fn user_status(&mut self) -> Result<(UserStatus, Acquaintances)> {
+        self.connect_to_current()?;
         let mut node = self.node_status()?;
         self.drop_reader_problems_of_members(&mut node.problems)?;
         let mut superseded = Vec::new();

@@ -1,0 +1,53 @@
+"""A club in which one machine still runs the released version, whose program DJDNS_RELEASED names. Then that machine is updated."""
+
+import os
+import pathlib
+import unittest
+
+import lab
+
+RELEASED = os.environ.get("DJDNS_RELEASED")
+
+
+@unittest.skipUnless(RELEASED, "DJDNS_RELEASED names no program")
+class Update(lab.Test):
+    @classmethod
+    def setUpClass(cls):
+        cls.ann = lab.Home("ann")
+        cls.old = lab.Home("old", serve=None)
+        (cls.old.folder / "djdns").symlink_to(pathlib.Path(RELEASED).resolve())
+        cls.old.environment["PATH"] = f"{cls.old.folder}:{cls.old.environment['PATH']}"
+        cls.old.start()
+        cls.club = lab.Club("ourclub", cls.ann, cls.old)
+
+    def test_the_released_node_seals_a_correction_in_reused_slots(self):
+        def apply(network):
+            zone = "".join(f"n{n} A 10.0.{network}.{n}\n" for n in range(200))
+            return self.ann.json("propose", "ourclub", "apply", "-", input=zone)
+
+        apply(1)
+        lab.wait_for(lambda: apply(2)["left"] == 0, "the slots")
+        self.club.approve(apply(2)["batches"][0])
+
+        for home in (self.ann, self.old):
+            lab.wait_for(lambda home=home: home.json("page", "show", "ourclub")["entries"] == 200, "the seal")
+            self.assertEqual(home.run("page", "export", "ourclub").count("10.0.2."), 200)
+            self.assertEqual([seat["contradiction"] for seat in home.json("page", "show", "ourclub")["roster"]], [None, None])
+
+    def test_new_commands_work_with_the_released_daemon(self):
+        (self.old.folder / "djdns").unlink()
+        self.club.change("set", "www", "A", "192.0.2.1")
+        self.assertIn("192.0.2.1", self.old.run("resolve", "www.ourclub"))
+        self.assertIn("ourclub", self.old.run("page", "list"))
+        self.old.run("logs")
+        self.old.run("inbox")
+        self.assertIn("djdns serve --restart", self.old.run("status", check=False))
+
+    def test_a_newer_call_needs_the_restart(self):
+        change = ("propose", "ourclub", "set", "nas", "A", "192.0.2.2")
+        self.assertIn("djdns serve --restart", self.old.execute("djdns", *change, check=False).stderr)
+        self.old.run("serve", "--restart")
+        lab.wait_for(lambda: self.old.execute("djdns", *change, check=False).returncode == 0, "the proposal")
+
+
+lab.main()
