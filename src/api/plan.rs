@@ -25,6 +25,8 @@ pub enum PlanRequest {
     Entries(Id, Option<PublicKey>, Vec<Owner>),
     /// See `Governance::rows_to_replace`.
     RowsToReplace { page: Id, author: PublicKey, replaced: Vec<Id>, moved: Vec<Id> },
+    /// The open operations by which this author has granted zone files that a later file has replaced.
+    OutdatedGrants(Id, PublicKey),
     /// What the next seal of a page would do for an author.
     NextSeal(Id, PublicKey),
     /// Changes entries with the page's name key (U2).

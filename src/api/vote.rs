@@ -54,7 +54,7 @@ pub struct BallotDraft {
     pub targets: Vec<Id>,
     /// The changes of owners' records that belong to the targets (G15).
     pub companions: Vec<Companion>,
-    /// The batches among the targets that are partly replaced, with the operations that their author still wants.
+    /// The targets that are partly or wholly replaced, with the operations that their author still wants.
     #[serde(default)]
     pub remainders: Vec<(Id, Vec<Id>)>,
     pub draft: Draft,

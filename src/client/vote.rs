@@ -169,12 +169,19 @@ impl Client {
     ) -> Result<Box<TallyReport>> {
         let Vote { page, key, choice, reason } = *vote;
 
-        // A vote on the whole batch would also count for the changes that its author has replaced.
-        for (batch, remainder) in remainders {
-            targets.retain(|target| *target != batch);
+        targets.extend(self.covered_companions(companions, choice));
+
+        // Approvals of a replaced change could ratify it in place of its correction.
+        for (replaced, remainder) in remainders.into_iter().filter(|_| choice == Choice::Approve) {
+            if remainder.is_empty() {
+                self.warn(format!(
+                    "{} got no vote, because a later change has replaced it",
+                    replaced.short()
+                ));
+            }
+            targets.retain(|target| *target != replaced);
             targets.extend(remainder);
         }
-        targets.extend(self.covered_companions(companions, choice));
         signing::require_participant(self, page, &key.public(), &draft)?;
 
         let mut first_draft = Some(draft);

@@ -6,7 +6,7 @@ use crate::{
         petition::{Petition, mark::Mark},
         sentence::{Note, Text, Word},
     },
-    governance::owners::Standing,
+    governance::{owners::Standing, petition::request::is_zone_file},
     key::PublicKey,
 };
 
@@ -53,7 +53,7 @@ pub(crate) fn notes(request: &Petition) -> Vec<Note> {
 
     request
         .standing
-        .map(of_standing)
+        .map(|standing| of_standing(standing, is_zone_file(&request.message)))
         .into_iter()
         .chain(links)
         .chain(related)
@@ -61,8 +61,11 @@ pub(crate) fn notes(request: &Petition) -> Vec<Note> {
         .collect()
 }
 
-fn of_standing(standing: Standing) -> Note {
+fn of_standing(standing: Standing, is_zone_file: bool) -> Note {
     let text = match standing {
+        Standing::Free | Standing::Unowned if is_zone_file => {
+            words!["This request comes from a zone file. The requester owns no name by it."]
+        }
         Standing::Free => words!["The name is free. The requester becomes its owner."],
         Standing::FromOwner => words!["This request is from the owner."],
         Standing::HandsOver(heir) => {

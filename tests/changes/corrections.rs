@@ -22,7 +22,7 @@ fn a_correction_replaces_a_contradicting_change() {
 
 #[test]
 fn a_change_back_only_withdraws() {
-    let mut club = Club::new(2, WWW, "");
+    let mut club = Club::new(2, "www 300 A 192.0.2.1\n", "");
     let deletion = club.run("propose ourclub delete www --as ann");
     assert_eq!(club.run("propose ourclub delete www --as ann"), deletion);
     assert_eq!(club.run("propose ourclub set www A 192.0.2.1 --as ann"), "");
@@ -51,6 +51,7 @@ fn earlier_voters_are_shown_and_asked_again() {
     club.run(&format!("vote ourclub {typo} --reject --as cleo"));
     let correction = club.run("propose ourclub set www A 192.0.2.3 --as ann");
 
+    club.says(&format!("vote ourclub {typo} --as eve"), 0, "a later change has replaced it");
     for voter in ["ben", "cleo", "dan"] {
         assert_eq!(club.inbox("host", voter).0, [correction.as_str()]);
     }

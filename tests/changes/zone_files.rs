@@ -101,6 +101,8 @@ fn a_job_needs_no_key_of_a_member() {
     let first = request(&mut club, &(hosts("a", 39) + "b A 10.0.1.1\nc A 10.0.1.2\n"));
     club.run(&format!("requests ourclub {first} --approve --as ann"));
 
+    let outdated = club.inbox("host", "ben").0.join(" ");
+
     for last in 3..8 {
         request(&mut club, &(hosts("a", 39) + &format!("c A 10.0.1.{last}\n")));
     }
@@ -109,7 +111,10 @@ fn a_job_needs_no_key_of_a_member() {
     assert_eq!(request(&mut club, &zone), last);
     assert_eq!(club.approve_all("host", "ben"), 0);
 
-    club.run(&format!("requests ourclub {last} --approve --as ben"));
+    club.says(&format!("vote ourclub {outdated} --as ben"), 0, "a later change has replaced it");
+
+    club.run(&format!("requests ourclub {last} --approve --as ann"));
+    assert_eq!(items(&club.json_on("host", "proposals ourclub")["batches"]).len(), 1);
     assert_eq!(club.approve_all("host", "cleo"), 1);
     assert_eq!(club.zone(), zone);
     assert_eq!(request(&mut club, &zone), "");

@@ -39,7 +39,8 @@ pub(super) fn renew(
 pub(super) fn free_slots(client: &mut Client, key: &SecretKey, draft: &Draft) -> Result<()> {
     let next = client.call(calls::plan::next_seal(draft.page, key.public()))?;
     if next.frees_slots && !cause_seal(client, key, draft, &next)? {
-        client.hint("the next seal frees the slots of your withdrawn changes. Run this again then");
+        client
+            .hint("the next seal frees the slots of your withdrawn changes. Propose the rest then");
     }
     Ok(())
 }

@@ -21,6 +21,8 @@ use crate::{
     },
     control::calls,
     governance::{
+        ballot::Choice,
+        corrections::REPLACED,
         operation::{Change, NewParticipant, Replacement, RosterChange, SetEntry, Track},
         owners::{
             Registry, Standing,
@@ -221,6 +223,9 @@ fn submit(
     let mut plan = plan::plan(&registry, requests, usize::MAX);
     let (key, wanted, mut signed) = (&proposer.key, plan.changes.len(), Signed::default());
     if wanted > 0 {
+        if proposer.approval.is_some() && requests.iter().any(Verified::is_zone_file) {
+            withdraw_outdated(client, proposer, page)?;
+        }
         proposer.prepare(client, wanted + 1, Track::One)?;
         signing::submit_made(client, &mut |client| {
             let draft =
@@ -243,6 +248,21 @@ fn submit(
         }
     }
     Ok(Proposed { registry, plan, signed })
+}
+
+/// Withdraws the proposer's grants of earlier zone files, which would keep her slots.
+fn withdraw_outdated(client: &mut Client, proposer: &Proposer, page: Id) -> Result<()> {
+    let author = proposer.key.public();
+    let outdated = client.call(calls::plan::outdated_grants(page, author))?;
+    if outdated.is_empty() {
+        return Ok(());
+    }
+
+    let withdraw = &mut |client: &mut Client| {
+        let draft = signing::draft(client, &proposer.page, &author, Vec::new(), 0)?;
+        signing::ballots(&draft, &proposer.key, outdated.clone(), Choice::Withdraw, REPLACED)
+    };
+    signing::submit_made(client, withdraw).map(drop)
 }
 
 fn warn_of_standing(client: &mut Client, request: Id, standing: Standing) {

@@ -52,17 +52,24 @@ fn without_comment(line: &str) -> &str {
 
 fn lines_of_hosts(bytes: &[u8], page: &Name) -> Option<String> {
     // In a reverse zone, a name can look like an address.
-    if page.labels().next_back().is_some_and(|label| label == b"arpa") {
+    if typed::is_reverse_zone(page) {
         return None;
     }
 
     let bytes = text_file::decode(bytes).ok()?;
     let text = String::from_utf8_lossy(&bytes);
-    let first = text.lines().find_map(|line| without_comment(line).split_whitespace().next())?;
+    let mut words =
+        text.lines().map(without_comment).find(|line| !line.is_empty())?.split_whitespace();
+    let first = words.next()?;
     if first.starts_with('[') {
         return lines_of_pihole(&text);
     }
-    (first.starts_with(ALIAS) || address(first).is_some()).then(|| text.into_owned())
+
+    // In a zone file, a TTL, a class or a type follows the name.
+    let is_record = words.next().is_some_and(|word| {
+        word.parse::<u32>().is_ok() || ["IN", "A", "PTR", "TXT", "CNAME"].contains(&word)
+    });
+    (first.starts_with(ALIAS) || address(first).is_some() && !is_record).then(|| text.into_owned())
 }
 
 fn lines_of_pihole(text: &str) -> Option<String> {
@@ -151,7 +158,8 @@ impl HostList<'_> {
 
     /// `None` for a public name outside of the page.
     fn owner(&self, text: &str) -> Result<Option<Owner>, String> {
-        let name = Name::parse(&typed::host_text(text, false)?).map_err(typed::explain)?;
+        let name = Name::parse(&typed::host_text(text, text.starts_with("*."))?)
+            .map_err(typed::explain)?;
         if let Ok(owner) = name.relative_to(self.page) {
             return Ok(Some(owner));
         }

@@ -30,7 +30,7 @@ use crate::{
     },
     key::{PublicKey, SecretKey},
     page::{
-        delta::Delta,
+        delta::{Delta, set_of},
         name::{Name, Owner},
         record::RecordType,
         relations::hiding_type,
@@ -207,13 +207,24 @@ impl Plan {
         let path: Vec<Owner> = std::iter::successors(Some(owner.clone()), Owner::parent).collect();
 
         for (above, sets) in path.iter().zip(self.records(client, &path)?).rev() {
-            if let Some(by) = hiding_type(above, &sets, owner, rtype) {
+            if let Some(by) = hiding_type(above, &sets, owner, rtype)
+                && self.is_served(client, above, by)?
+            {
                 let name = owner.at(&self.page.name).map_err(ClientError::invalid)?;
                 let at = above.at(&self.page.name).map_err(ClientError::invalid)?;
                 return Ok(Some(PlanError::Hidden { name, at, by }));
             }
         }
         Ok(None)
+    }
+
+    /// Whether a record of [`Plan::records`] is ratified. A record that is only proposed hides nothing yet.
+    fn is_served(&self, client: &mut Client, owner: &Owner, rtype: RecordType) -> Result<bool> {
+        if self.needs_request() {
+            return Ok(true);
+        }
+        let drafts = self.drafts(client, std::slice::from_ref(owner))?;
+        Ok(drafts.iter().any(|draft| set_of(&draft.ratified, rtype).is_some()))
     }
 
     /// Changes one name, and sends a request if the user has no vote.

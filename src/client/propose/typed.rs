@@ -126,7 +126,9 @@ pub(crate) fn with_whole_targets(
 /// The whole name that a target means, with its final dot. `None` if the text is read as in a zone file.
 fn meant_target(text: &str, page: &Name, typist: Typist) -> Result<Option<String>, String> {
     // Classless reverse zones have slashes in their names (RFC 2317).
-    let is_reverse = text.contains('/') && text.starts_with(|first: char| first.is_ascii_digit());
+    let is_reverse = text.contains('/')
+        && (is_reverse_zone(page) || text.ends_with(".arpa."))
+        && !text.contains("://");
     if text == "@" || text.contains('\\') || is_reverse {
         return Ok(None);
     }
@@ -140,6 +142,10 @@ fn meant_target(text: &str, page: &Name, typist: Typist) -> Result<Option<String
         }
         _ => Ok(None),
     }
+}
+
+pub(super) fn is_reverse_zone(page: &Name) -> bool {
+    page.labels().next_back().is_some_and(|label| label == b"arpa")
 }
 
 /// The name that a record points to. A name without a dot is in the page.
@@ -223,6 +229,6 @@ mod tests {
         assert_eq!(read("CNAME www.example.com", Typist::Person).unwrap(), "www.example.com.");
         assert_eq!(read("CNAME git.server", Typist::Script).unwrap(), "git.server.mylab.");
         assert_eq!(read("CNAME 192.0.2.1", Typist::Person), None);
-        assert_eq!(read("CNAME nas:8080", Typist::Person), None);
+        assert_eq!(read("CNAME 10.0.0.1/admin", Typist::Person), None);
     }
 }

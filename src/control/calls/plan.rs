@@ -27,6 +27,8 @@ declare_calls! {
     rows_to_replace(page: Id, author: PublicKey, replaced: Vec<Id>, moved: Vec<Id>) -> Vec<Id>
         = InternalRequest::Plan(PlanRequest::RowsToReplace { page, author, replaced, moved }),
         InternalAnswer::Plan(PlanAnswer::Ids(rows)) => rows;
+    outdated_grants(page: Id, author: PublicKey) -> Vec<Id>
+        = InternalRequest::Plan(PlanRequest::OutdatedGrants(page, author)), InternalAnswer::Plan(PlanAnswer::Ids(operations)) => operations;
     next_seal(page: Id, author: PublicKey) -> NextSeal
         = InternalRequest::Plan(PlanRequest::NextSeal(page, author)), InternalAnswer::Plan(PlanAnswer::NextSeal(next)) => next;
     write(page: Id, changes: Vec<(Owner, Delta)>) -> Vec<Id>

@@ -10,11 +10,13 @@ use crate::{
         plan::{Place, PlanAnswer, PlanRequest},
         request::Failure,
     },
-    governance::{Governance, operation::Register},
+    governance::{Governance, State, operation::Register},
     hooks::Features,
     id::Id,
     key::PublicKey,
-    node::{Node, hooks::NodeHooks, select::locate},
+    node::{
+        Node, hooks::NodeHooks, petitions::inbox::objections::is_outdated_zone_file, select::locate,
+    },
     page::{
         change::Change,
         delta::{Delta, set_of},
@@ -42,6 +44,9 @@ pub(super) fn handle(api: Api<'_>, request: PlanRequest) -> Result<PlanAnswer, F
         }
         PlanRequest::RowsToReplace { page, author, replaced, moved } => {
             PlanAnswer::Ids(stored(node, &page)?.rows_to_replace(&author, &replaced, &moved))
+        }
+        PlanRequest::OutdatedGrants(page, author) => {
+            PlanAnswer::Ids(outdated_grants(node, &stored(node, &page)?, &author))
         }
         PlanRequest::NextSeal(page, author) => {
             PlanAnswer::NextSeal(next_seal::of(api, &stored(node, &page)?, &author))
@@ -103,6 +108,19 @@ fn place(api: Api<'_>, page: &Governance, selector: String, key: Option<PublicKe
             && !page.page().is_demonstration()
             && is_hosted_elsewhere(),
     }
+}
+
+fn outdated_grants(node: &Node, page: &Governance, author: &PublicKey) -> Vec<Id> {
+    let mut operations = Vec::new();
+    for proposal in page.proposals() {
+        if proposal.statement().author() == *author
+            && page.state(proposal) != State::Ratified
+            && is_outdated_zone_file(node, proposal)
+        {
+            operations.push(proposal.statement().id());
+        }
+    }
+    operations
 }
 
 /// Changes entries with the name key, and returns their operations.

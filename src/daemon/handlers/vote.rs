@@ -14,8 +14,10 @@ use crate::{
         },
     },
     governance::{Governance, owners::direct},
+    id::Id,
     key::RawKey,
     limits::BALLOT_ROWS_MAX,
+    node::petitions::inbox::objections::is_outdated_zone_file,
 };
 
 pub(super) fn handle(api: Api<'_>, request: VoteRequest) -> Result<VoteAnswer, Failure> {
@@ -61,19 +63,41 @@ fn prepare(
         targets.push(id.ok_or_else(unknown)?);
     }
 
+    let mut remainders = Vec::new();
+    for target in &targets {
+        if is_outdated(api, page, target, voter) {
+            remainders.push((*target, Vec::new()));
+        } else if let Some(remainder) = page.remainder_of(target) {
+            remainders.push((*target, remainder));
+        }
+    }
+
     // A longer list comes from a program, which has listed all operations.
     let mut companions = Vec::new();
     if targets.len() <= BALLOT_ROWS_MAX {
-        companions = direct::companions(page, &targets);
-    }
-
-    let mut remainders = Vec::new();
-    for target in &targets {
-        remainders.extend(page.remainder_of(target).map(|remainder| (*target, remainder)));
+        let mut current = targets.clone();
+        current.retain(|target| remainders.iter().all(|(replaced, _)| replaced != target));
+        companions = direct::companions(page, &current);
     }
 
     let draft = statements::draft(api.node, page, voter, &[], 0)?;
     Ok(Ok(Box::new(BallotDraft { targets, companions, remainders, draft })))
+}
+
+/// Whether a later change has replaced an operation, or all open operations of a batch. Their author may return to them.
+fn is_outdated(api: Api<'_>, page: &Governance, target: &Id, voter: RawKey) -> bool {
+    let batch = page.batch(target).and_then(|batch| batch.as_batch());
+    let ids = batch.map_or(std::slice::from_ref(target), |batch| &batch.operations);
+
+    let mut is_open = false;
+    for proposal in ids.iter().filter_map(|id| page.proposal(id)) {
+        let is_replaced = proposal.is_replaced() || is_outdated_zone_file(api.node, proposal);
+        if !is_replaced || proposal.operation().author == voter {
+            return false;
+        }
+        is_open = true;
+    }
+    is_open
 }
 
 /// The petition that a voter has taken for a proposal.

@@ -109,14 +109,24 @@ fn result(page: &Name, owner: &Owner, draft: &EntryDraft, edit: EditFn<'_>) -> R
     };
     let check = |sets| entry::checked(page, owner, &draft.ratified, sets);
 
+    let alone = entry::edited(page, owner, &draft.ratified, edit);
+
     let mut sets = pending.clone();
     let conflict = match edit(&mut sets).and_then(|()| check(sets)) {
-        Ok(sets) => return Ok(sets),
+        Ok(mut sets) => {
+            // Records that take the place of her own deletion keep the served TTL, unless the edit gives a TTL.
+            for set in sets.iter_mut().filter(|set| set_of(pending, set.rtype).is_none()) {
+                if let Some(same) = set_of(alone.as_deref().unwrap_or_default(), set.rtype) {
+                    set.ttl = same.ttl;
+                }
+            }
+            return Ok(sets);
+        }
         Err(error) => error,
     };
 
     // The edit repeats or contradicts her open change, so she means the records that are served.
-    let Ok(alone) = entry::edited(page, owner, &draft.ratified, edit) else { return Err(conflict) };
+    let Ok(alone) = alone else { return Err(conflict) };
     let mut merged = pending.clone();
     Delta::new(&draft.ratified, &alone).apply(&mut merged);
 
