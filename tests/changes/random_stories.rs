@@ -151,18 +151,24 @@ impl Story {
     }
 
     fn read_inboxes(&mut self) {
-        for (member, person) in PEOPLE[..self.members.len()].iter().enumerate() {
+        for member in 0..self.members.len() {
             self.receive(member);
-            let (_, failed) = self.club.inbox(person, person);
-            self.club.remark(&format!("failed: {failed:?}"));
+            self.read_inbox(member);
+        }
+    }
 
-            // An equal change is a vote on the first author's proposal, and only she is told.
-            for printed in failed.iter().flat_map(|id| &self.printed[id]) {
-                for name in &printed.names {
-                    self.model.tell(printed.member, printed.step, name);
-                }
+    /// Notes the failures that a member reads, and returns what waits for her vote.
+    fn read_inbox(&mut self, member: usize) -> Vec<String> {
+        let (offered, failed) = self.club.inbox(PEOPLE[member], PEOPLE[member]);
+        self.club.remark(&format!("failed: {failed:?}"));
+
+        // An equal change is a vote on the first author's proposal, and only she is told.
+        for printed in failed.iter().flat_map(|id| &self.printed[id]) {
+            for name in &printed.names {
+                self.model.tell(printed.member, printed.step, name);
             }
         }
+        offered
     }
 
     /// A value that no record has had.
@@ -315,7 +321,7 @@ impl Story {
 
     fn vote(&mut self, member: usize, option: &str) {
         let person = PEOPLE[member];
-        let (mut offered, _) = self.club.inbox(person, person);
+        let mut offered = self.read_inbox(member);
 
         // Ids differ from run to run, and steps do not.
         offered.sort_by_key(|id| self.printed[id][0].step);

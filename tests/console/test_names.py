@@ -1,6 +1,7 @@
 """Names in the console: adding, searching, changing and removing them, and leaving a page."""
 
 import lab
+from nodes import ROOT
 from people import Person
 
 
@@ -171,6 +172,40 @@ class Names(lab.Test):
         ann.type("Passphrase", "open sesame")
         ann.click("Request the name")
         ann.sees("safe.choir")
+
+
+class OwnNames(lab.Test):
+    @classmethod
+    def setUpClass(cls):
+        cls.home = lab.Home("cleo")
+        lab.Club("mylab", cls.home)
+        cls.home.run("name", "claim", "server.mylab")
+
+    def at_terminal(self, *words):
+        """What a command prints at a terminal at which each question gets a no."""
+        return self.home.execute("/usr/bin/python3", ROOT / "tests/support/terminal.py", "", "n", "djdns", *words, check=False).stdout
+
+    def test_the_console_changes_a_claimed_name(self):
+        cleo = Person(self.home)
+        cleo.go("page?id=server.mylab&show=add&kind=alias")
+        cleo.sees("A claimed name needs no vote")
+        cleo.type("Name", "docs")
+        cleo.type("Points to", "www.example.com")
+        cleo.click("Propose the name")
+        cleo.sees("docs.server.mylab Alias www.example.com")
+
+    def test_the_terminal_reads_a_target_as_the_console_does(self):
+        self.at_terminal("propose", "server.mylab", "set", "help", "CNAME", "www.example.com")
+        self.assertEqual(self.home.run("resolve", "help.server.mylab", "CNAME").split()[-1], "www.example.com.")
+        self.assertIn("not an IP address", self.at_terminal("propose", "mylab", "set", "a", "CNAME", "192.0.2.1"))
+
+        self.home.run("propose", "mylab", "set", "town", "NS", "ns.example.com.")
+        self.assertIn("djdns: a record at a.town.mylab would never answer", self.at_terminal("propose", "mylab", "set", "a.town", "TXT", "x"))
+
+    def test_the_terminal_asks_before_an_import_deletes(self):
+        (self.home.folder / "zone").write_text("docs CNAME www.example.com.\n")
+        self.assertIn("missing from the file: help", self.at_terminal("page", "import", "server.mylab", "zone"))
+        self.assertIn("help", self.home.run("page", "export", "server.mylab"))
 
 
 lab.main()
