@@ -89,7 +89,7 @@ class Alone(lab.Test):
         for record in ("alias CNAME www", "away NS ns.example.", "both A 192.0.2.80"):
             self.club.change("set", *record.split())
         self.assertIn("djdns propose solo delete alias CNAME", self.refusal(folder, "alias.solo"))
-        self.assertIn("NS or DNAME record at away.solo.", self.refusal(folder, "www.away.solo"))
+        self.assertIn("the NS record at away.solo hides it", self.refusal(folder, "www.away.solo"))
         said = self.eve.execute("djdns", "site", "publish", folder, "both.solo").stderr
         self.assertIn("the addresses of both.solo. stay", said)
         self.assertIn("has no index.html", said)

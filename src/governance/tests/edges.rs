@@ -454,3 +454,21 @@ fn copies_agree_on_a_body_with_two_signatures() {
     assert_eq!(page.admit(&two), Err(Refusal::Known));
     assert_eq!(evidence(&page), 0);
 }
+
+/// S6 accepts: a seal with the date at which a loan ended, which spares a recent operation.
+#[test]
+fn the_end_of_a_loan_spares_a_recent_operation() {
+    const DAY: u64 = 24 * 3600;
+    let mut page = hosted(5, 5);
+    page.admit(&away(&page, 3, 29 * DAY)).unwrap();
+    let (mut page, _) = sealed(&page, 100);
+
+    let change = set(&page, 0, 0, "late", origin(&page, "late"), a(9));
+    page.admit(&change).unwrap();
+    page.admit(&ballot(&page, 0, 28 * DAY * 1000, &[(change.id(), Approve)])).unwrap();
+
+    let (page, record) = sealed(&page, 33 * DAY);
+    assert_eq!(record.seal.time, 29 * DAY);
+    assert!(!page.is_away(&key(3).public()));
+    assert!(page.proposal(&change.id()).is_some());
+}
