@@ -58,6 +58,8 @@ struct Story {
     random: Random,
     members: Vec<Member>,
     printed: HashMap<String, Vec<Printed>>,
+    /// The proposals that were printed with each batch. A later batch may have the same proposals.
+    batches: HashMap<String, Vec<String>>,
     /// The name that the members are busy with.
     name: &'static str,
     values: usize,
@@ -82,6 +84,7 @@ impl Story {
             random,
             members: vec![Member::default(); size],
             printed: HashMap::new(),
+            batches: HashMap::new(),
             name: NAMES[0],
             values: 0,
         }
@@ -163,7 +166,8 @@ impl Story {
         self.club.remark(&format!("failed: {failed:?}"));
 
         // An equal change is a vote on the first author's proposal, and only she is told.
-        for printed in failed.iter().flat_map(|id| &self.printed[id]) {
+        let batched = failed.iter().filter_map(|id| self.batches.get(id)).flatten();
+        for printed in failed.iter().chain(batched).flat_map(|id| &self.printed[id]) {
             for name in &printed.names {
                 self.model.tell(printed.member, printed.step, name);
             }
@@ -200,6 +204,11 @@ impl Story {
     }
 
     fn note_ids(&mut self, member: usize, result: &Value) {
+        for batch in items(&result["batches"]) {
+            self.batches
+                .insert(text(batch), items(&result["operations"]).iter().map(text).collect());
+        }
+
         let mut ids = Vec::new();
         if result.get("id").is_some() && result["state"] != "withdrawn" {
             ids.push((text(&result["id"]), vec![text(&result["owner"])]));
