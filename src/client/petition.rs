@@ -90,7 +90,20 @@ impl Client {
             let name = owners.first().map(Owner::to_string).unwrap_or_default();
             return Err(ClientError::Unchanged { name });
         }
-        self.send_wanted(&draft, &key, &options.message, &wanted)
+        self.send_many(page, &key, &options.message, &wanted)
+    }
+
+    /// [`Client::send_wanted`] with a draft of exactly these names, which has the dates of their owners' records.
+    fn send_many(
+        &mut self,
+        page: &str,
+        key: &SecretKey,
+        message: &str,
+        wanted: &[Wanted],
+    ) -> Result<Petition> {
+        let owners = wanted.iter().map(|part| part.owner.clone()).collect();
+        let draft = self.draft_request(page, key, owners)?;
+        self.send_wanted(&draft, key, message, wanted)
     }
 
     /// The request, if the only step replaces or removes a link.

@@ -25,7 +25,11 @@ use self::{
 };
 use super::{Client, ClientError, Proposal, ProposeOptions, Result, SignOptions, participant};
 use crate::{
-    api::{error::action::ActionError, links::NewLink},
+    api::{
+        error::action::ActionError,
+        excerpt::{ExcerptOf, Subject},
+        links::NewLink,
+    },
     control::calls,
     governance::operation::{NewParticipant, Power, Replacement, RosterChange},
     id::Id,
@@ -148,7 +152,10 @@ impl Client {
 
     /// The name of a page, in a time that does not grow with the page.
     pub(crate) fn page_name(&mut self, page: &str) -> Result<Name> {
-        Ok(self.call(calls::plan::page(page, None))?.name)
+        let report = self.call(calls::excerpt(ExcerptOf::only(page, Subject::Overview)))?.page;
+        report
+            .and_then(|report| Name::parse(&report.summary.name).ok())
+            .ok_or(ClientError::UnexpectedResponse)
     }
 }
 

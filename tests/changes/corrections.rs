@@ -137,3 +137,21 @@ fn a_proposal_made_offline_outlives_many_seals() {
     assert_eq!(club.approve_all("host", "ben"), 1);
     assert_eq!(club.zone(), "www A 192.0.2.2\n");
 }
+
+#[test]
+fn a_new_owners_request_is_dated_after_the_handover() {
+    let mut club = Club::new(1, WWW, "");
+    club.run("key new zoe");
+    club.run("key new max");
+
+    for (change, seconds) in [
+        ("set shop A 192.0.2.7 --as zoe", 0),
+        ("hand-over shop max --as zoe", 120),
+        ("give-up shop --as max", -60),
+    ] {
+        club.wait(seconds, &[]);
+        let request = club.run(&format!("request ourclub {change}"));
+        club.run(&format!("propose ourclub --from-request {request}"));
+    }
+    assert_eq!(club.zone(), WWW);
+}

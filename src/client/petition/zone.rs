@@ -46,7 +46,7 @@ pub(crate) fn request_zone(
     }
 
     let message = format!("{ZONE_FILE} {}", options.message);
-    client.send_wanted(&draft, &key, message.trim_end(), &wanted).map(Some)
+    client.send_many(page, &key, message.trim_end(), &wanted).map(Some)
 }
 
 /// Withdraws the undecided requests for earlier files. Returns the request that asks for `wanted` already.
