@@ -128,6 +128,15 @@ impl Story {
         self.seal(0);
         self.read_inboxes();
 
+        // A change that equals another member's open proposal is a vote on that proposal, as its command says.
+        for all in self.printed.values() {
+            for printed in all.iter().filter(|printed| printed.member != all[0].member) {
+                for name in &printed.names {
+                    self.model.count_as_vote(printed.member, printed.step, name);
+                }
+            }
+        }
+
         let served = self.club.records("host");
         for member in everyone {
             assert_eq!(self.club.records(PEOPLE[member]), served, "at {}'s", PEOPLE[member]);
@@ -165,7 +174,6 @@ impl Story {
         let (offered, failed) = self.club.inbox(PEOPLE[member], PEOPLE[member]);
         self.club.remark(&format!("failed: {failed:?}"));
 
-        // An equal change is a vote on the first author's proposal, and only she is told.
         let batched = failed.iter().filter_map(|id| self.batches.get(id)).flatten();
         for printed in failed.iter().chain(batched).flat_map(|id| &self.printed[id]) {
             for name in &printed.names {
