@@ -79,6 +79,9 @@ impl Special {
     }
 }
 
+/// The top-level domains that routers and companies use (RFC 6762 appendix G, and ICANN's reservation of `internal`).
+pub(super) const HOME_DOMAINS: [&str; 5] = ["corp", "home", "internal", "lan", "localdomain"];
+
 /// The special zones that the resolver of a home or company network answers itself: `home.arpa.` and the reverse zones
 /// of private, shared and link-local addresses.
 pub(crate) fn of_networks() -> impl Iterator<Item = Name> {

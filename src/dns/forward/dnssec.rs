@@ -7,7 +7,7 @@
 use std::{collections::BTreeMap, fmt, sync::Arc};
 
 use crate::{
-    dns::{Special, answer::ExtendedError, icann, query_name::QueryName},
+    dns::{Special, answer::ExtendedError, icann, query_name::QueryName, special::HOME_DOMAINS},
     page::{name::Name, record::RecordType},
     time::Timestamp,
     util::collect::CollectTree as _,
@@ -214,7 +214,7 @@ fn is_private(name: &QueryName) -> bool {
     let is_top = |top: &&str| name.owner(labels - 1, labels)[1..] == *top.as_bytes();
     labels > 0
         && (labels == 1 && has_unknown_top(name)
-            || super::home::CUSTOMARY.iter().any(is_top)
+            || HOME_DOMAINS.iter().any(is_top)
             || name.cut_at(b"\x05fritz\x03box\0").is_some()
             || Special::default().look_up(name, RecordType::A).is_some())
 }

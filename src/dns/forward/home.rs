@@ -16,8 +16,6 @@ use crate::{
     page::name::Name,
 };
 
-/// The top-level domains that routers and companies use (RFC 6762 appendix G, and ICANN's reservation of `internal`).
-pub(super) const CUSTOMARY: [&str; 5] = ["corp", "home", "internal", "lan", "localdomain"];
 /// Domains below a public top-level domain that belong to the home if the network announces them: the domain of FRITZ!Box
 /// routers, and that of RFC 9665.
 const IF_ANNOUNCED: [&str; 2] = ["fritz.box", "service.arpa"];
@@ -26,7 +24,7 @@ const NEVER: [&str; 5] = ["alt", "example", "invalid", "localhost", "onion"];
 
 /// The zones that belong to the home in every network.
 static FIXED_ZONES: LazyLock<Vec<Name>> = LazyLock::new(|| {
-    let customary = CUSTOMARY.iter().filter_map(|zone| Name::parse(zone).ok());
+    let customary = special::HOME_DOMAINS.iter().filter_map(|zone| Name::parse(zone).ok());
     customary.chain(special::of_networks()).collect()
 });
 
