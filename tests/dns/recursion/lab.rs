@@ -84,8 +84,9 @@ pub async fn server(
                     let len = stream.read_u16().await.unwrap();
                     stream.read_exact(&mut query[..len.into()]).await.unwrap();
                     let Some(response) = respond(&query, &script) else { continue };
-                    stream.write_u16(response.len() as u16).await.unwrap();
-                    stream.write_all(&response).await.unwrap();
+                    // The resolver may have closed the connection already.
+                    let _ = stream.write_u16(response.len() as u16).await;
+                    let _ = stream.write_all(&response).await;
                 }
             }
         }
