@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Measures UDP answer times while a page of a million names is imported, or a page is changed a hundred times
+# Measures UDP answer times while a page of a million names is imported, or commands change a page up to a hundred times
 # per second, and compares them with an idle daemon.
 #
 #     benches/answers_during.sh import
@@ -11,17 +11,60 @@
 # cores must be idle otherwise. This needs root, or user namespaces, ip (iproute2) and target/release/djdns.
 . "$(dirname "$0")/common.sh"
 
-case "${1:-}" in
+what=${1:-}
+case $what in
     import | changes) ;;
     *) echo "usage: $0 import|changes" >&2; exit 2 ;;
 esac
-export SERVER_CORE=${SERVER_CORE:-0}
-client_core=${CLIENT_CORE:-1}
-need taskset ip unshare
+need taskset ip unshare awk
 need_djdns
-[ -n "${ANSWERS_DURING:-}" ] || need cargo
-export ANSWERS_DURING=${ANSWERS_DURING:-$(built answers_during)}
-[ -x "$ANSWERS_DURING" ] || fail "the load generator does not build: see cargo bench --no-run --bench answers_during"
+need_answers
 in_own_namespace "$@"
+make_scratch
 
-DJDNS=$djdns exec taskset -c "$client_core" "$ANSWERS_DURING" "$1"
+server_core=${SERVER_CORE:-0}
+queried_names=10000
+home=$scratch/node
+page_zone "$queried_names" > "$scratch/zone"
+if [ "$what" = import ]; then
+    page_zone "${NAMES:-1000000}" | sed 1d > "$scratch/large"
+    mkdir -p "$scratch/maker/data"
+    imported=$(own "$scratch/maker" page create imported --participant demo:alice --zone "$scratch/large" -q 2> /dev/null)
+    own "$scratch/maker" page export "$imported" --format bundle -q > "$scratch/bundle"
+fi
+
+idle() { sleep 4; }
+import() { own "$home" page carry "$scratch/bundle" -q && own "$home" page join imported "$imported" -q; }
+changes() {
+    for n in $(seq 400); do
+        sleep 0.01 &
+        own "$home" propose bench set "$(printf 'n%07d' "$n")" A 192.0.2.1 -q || return
+        wait
+    done
+}
+export -f idle import changes own at_home
+export djdns home scratch imported
+
+# The commands share the daemon's core with the lowest priority, because only the daemon's own work should delay answers.
+during() {
+    taskset -c "${CLIENT_CORE:-1}" "$answers" during 127.0.0.1:5300 "$queried_names" \
+        chrt --idle 0 taskset -c "$server_core" bash -c "$1" 2> "$scratch/errors" || fail "$(tail "$scratch/errors")"
+}
+
+echo "p50, p99, p99.9 and the maximum in microseconds, and the number of queries"
+for round in $(seq "${ROUNDS:-5}"); do
+    found "$home" "$scratch/zone" --param open_operations_max=512 2> /dev/null
+    serve_on "$server_core" "$home" serve --dns 127.0.0.1:5300 "${alone[@]}"
+    eventually grep 'answers DNS' "$home/djdns.log"
+
+    before=$(during idle)
+    busy=$(during "$what")
+    echo "round $round: idle $before   busy $busy"
+    echo "$before $busy" >> "$scratch/rounds"
+
+    kill "$server"
+    wait "$server" || true
+    rm -rf "$home"
+done
+printf 'p99 during the %s / idle, median: %.2f\n' "$what" "$(awk '{ print $7 / $2 }' "$scratch/rounds" | median)"
+printf 'p99.9 during the %s / idle, median: %.2f\n' "$what" "$(awk '{ print $8 / $3 }' "$scratch/rounds" | median)"

@@ -11,8 +11,7 @@
 . "$(dirname "$0")/common.sh"
 need ip tc unshare awk curl python3
 need_djdns
-[ -n "${NETWORK:-}" ] || need cargo
-export NETWORK=${NETWORK:-$(built network)}
+need_answers
 in_own_namespace "$@"
 make_scratch
 rounds=${ROUNDS:-5}
@@ -108,20 +107,20 @@ report() {
 
 four=(--peer 127.0.0.1:6510 --peer 127.0.0.1:6511 --peer 127.0.0.1:6512 --peer 127.0.0.1:6513)
 for _ in $(seq "$rounds"); do
-    "$NETWORK" --bench plain >> "$scratch/network"
+    "$answers" stream >> "$scratch/network"
     fetch "${four[@]}" >> "$scratch/four"
 done
 for n in 11 12 13; do stop $n; done
 for _ in $(seq "$rounds"); do
     fetch "${sources[@]}" >> "$scratch/one"
-    "$NETWORK" --bench plain >> "$scratch/network"
+    "$answers" stream >> "$scratch/network"
 done
 report one four
 rm "$scratch/network" "$scratch/one"
 tc qdisc add dev lo root tbf rate 1gbit burst 256kb latency 20ms
 for _ in $(seq "$rounds"); do
     fetch "${sources[@]}" >> "$scratch/one"
-    "$NETWORK" --bench plain >> "$scratch/network"
+    "$answers" stream >> "$scratch/network"
 done
 tc qdisc del dev lo root
 stop 10

@@ -1,8 +1,7 @@
 //! Measures how many bytes per second one node sends to another over loopback.
 //!
 //! Answers of 1 MiB, several at a time, are compared with the same data on a plain QUIC stream. The
-//! difference is the cost of framing, limits and one thread per answer. Then the plain stream is also hashed as a music file
-//! is, and written to a file: what a fetch of music cannot do without.
+//! difference is the cost of framing, limits and one thread per answer.
 //!
 //! ```sh
 //! cargo bench --bench network
@@ -11,20 +10,15 @@
 #![expect(clippy::disallowed_methods, reason = "a benchmark measures time")]
 
 use std::{
-    io::Write,
     net::SocketAddr,
     sync::{Arc, OnceLock},
     time::{Duration, Instant},
 };
 
 use bytes::Bytes;
-use tokio::{
-    sync::mpsc,
-    task::{JoinSet, spawn_blocking},
-};
+use tokio::task::JoinSet;
 
 use djdns::{
-    content::tree::Digester,
     key::{PublicKey, SecretKey},
     network::{Bounds, ConnectionHandler, Misbehaviour, Network, Options, Peer, quic},
     system,
@@ -47,7 +41,6 @@ fn main() {
         }
         let plain = Plain::new().await;
         measure("one plain QUIC stream", async || plain.fetch().await).await;
-        measure("one plain QUIC stream, hashed and written", async || plain.store().await).await;
     });
 }
 
@@ -175,34 +168,6 @@ impl Plain {
         let mut bytes = 0;
         self.read(async |chunk| bytes += chunk.len()).await;
         assert_eq!(bytes, PARTS * MIB);
-    }
-
-    /// Fetches, hashes every byte twice on another thread, and writes it to a file.
-    async fn store(&self) {
-        let (parts, mut arrived) = mpsc::channel::<Vec<u8>>(4);
-        let storing = spawn_blocking(move || {
-            let mut file = tempfile::tempfile().expect("a file");
-            let mut digester = Digester::default();
-            while let Some(part) = arrived.blocking_recv() {
-                digester.update(&part);
-                file.write_all(&part).expect("it is written");
-            }
-            digester.finish().expect("hashes").tree.size()
-        });
-        let mut part = Vec::with_capacity(MIB);
-        self.read(async |mut chunk| {
-            while !chunk.is_empty() {
-                let fits = chunk.split_to(chunk.len().min(MIB - part.len()));
-                part.extend_from_slice(&fits);
-                if part.len() == MIB {
-                    let full = std::mem::replace(&mut part, Vec::with_capacity(MIB));
-                    parts.send(full).await.expect("it is stored");
-                }
-            }
-        })
-        .await;
-        drop(parts);
-        assert_eq!(storing.await.expect("it ends"), (PARTS * MIB) as u64);
     }
 
     /// Passes on what the other side sends.

@@ -6,8 +6,10 @@
 //! load bare ADDRESS                        serves one fixed address for every query, on each core
 //! load peak ADDRESS NAMES SECONDS          counts as many answers as possible, 10 % of the names absent
 //! load latency ADDRESS NAMES SECONDS RATE  measures latency at a fixed rate of queries per second
+//! load during ADDRESS NAMES COMMAND...     measures latency at 5,000 queries per second, until a command ends
 //! load flood ADDRESS NAMES SECONDS RATE    sends bursts at this rate, whatever comes back
 //! load same ADDRESS OTHER NAMES            checks that two servers give the same answers
+//! load stream                              measures a plain QUIC stream on loopback
 //! load used PID...                         prints the processor time of each process so far, in microseconds
 //! load run COMMAND...                      runs a command, and prints its processor time and its duration
 //! ```
@@ -20,10 +22,12 @@
 
 mod bare;
 mod dns;
+mod during;
 mod processes;
 mod queries;
+mod stream;
 
-use std::{error::Error, time::Duration};
+use std::{error::Error, process::Command, time::Duration};
 
 use dns::{Load, same};
 
@@ -44,6 +48,14 @@ fn main() -> Result<(), Box<dyn Error>> {
             let load = Load::new(address.parse()?, names.parse()?)?;
             load.flood(Duration::from_secs_f64(seconds.parse()?), rate.parse()?)?;
         }
+        ["during", address, names, program, ref arguments @ ..] => {
+            during::measure(
+                address.parse()?,
+                names.parse()?,
+                Command::new(program).args(arguments),
+            )?;
+        }
+        ["stream"] => tokio::runtime::Runtime::new()?.block_on(stream::measure())?,
         ["same", one, other, names] => same(one.parse()?, other.parse()?, names.parse()?)?,
         ["used", ref pids @ ..] => {
             let mut used = Vec::new();
