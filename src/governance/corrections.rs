@@ -2,10 +2,44 @@
 //!
 //! Nothing here changes which statements are valid, or which count. It decides what is offered to voters, and which slots a client takes.
 
-use super::*;
+use super::{ballot::Ballot, petition::citation::Citation, *};
+use crate::limits::REASON_BYTES_MAX;
 
 /// The reason of the ballot by which an author replaces her own operations or batches.
 pub(crate) const REPLACED: &str = "replaced by a later change";
+
+/// Ends the reason of an approval that its voter has cast in place of an equal operation. She is a co-author from then on.
+const COAUTHORED: &str = " (proposed the same)";
+
+/// The reason of a co-author's approval. A reason that leaves no room for the mark stays as it is.
+pub(crate) fn coauthor_reason(own: &str) -> String {
+    let fits = own.len() + COAUTHORED.len() <= REASON_BYTES_MAX;
+    if fits && Citation::read(own).is_none() {
+        format!("{own}{COAUTHORED}")
+    } else {
+        own.to_owned()
+    }
+}
+
+/// A ballot's reason without the mark of a co-author.
+pub(crate) fn unmarked(reason: &str) -> &str {
+    reason.strip_suffix(COAUTHORED).unwrap_or(reason)
+}
+
+/// A participant's newest vote on an operation.
+#[derive(Clone, Copy)]
+pub(crate) struct LastVote {
+    pub sequence: u64,
+    pub choice: Choice,
+    pub is_coauthor: bool,
+}
+
+impl LastVote {
+    pub fn new(ballot: &Ballot, choice: Choice) -> LastVote {
+        let is_coauthor = choice == Choice::Approve && ballot.reason.ends_with(COAUTHORED);
+        LastVote { sequence: ballot.sequence, choice, is_coauthor }
+    }
+}
 
 fn is_replacement(ballot: &Statement, choice: Option<Choice>) -> bool {
     choice == Some(Choice::Withdraw) && ballot.as_ballot().is_some_and(|it| it.reason == REPLACED)
@@ -17,9 +51,24 @@ impl Proposal {
         self.cast.get(&self.statement.author())
     }
 
-    /// Whether its author has withdrawn it for a later change. Other participants may still approve it.
+    pub(crate) fn last_vote(&self, voter: &PublicKey) -> Option<LastVote> {
+        let cast = self.cast.get(voter)?;
+        Some(LastVote::new(cast.ballot.as_ballot()?, cast.choice))
+    }
+
+    fn has_coauthor(&self, voter: &PublicKey) -> bool {
+        self.last_vote(voter).is_some_and(|vote| vote.is_coauthor)
+    }
+
+    /// Whether a participant is its author or a co-author.
+    pub(crate) fn is_proposed_by(&self, key: &PublicKey) -> bool {
+        self.statement.author() == *key || self.has_coauthor(key)
+    }
+
+    /// Whether its author has withdrawn it for a later change, and no co-author is left. Other participants may still approve it.
     pub(crate) fn is_replaced(&self) -> bool {
         self.own_cast().is_some_and(|cast| is_replacement(&cast.ballot, Some(cast.choice)))
+            && !self.cast.keys().any(|voter| self.has_coauthor(voter))
     }
 }
 

@@ -44,11 +44,12 @@ impl Delta {
     }
 
     /// Whether nothing of this change is left to do: each changed type is as wanted in `present`, or after a later change of the
-    /// same author, or such a change has replaced or deleted its records.
+    /// same author, or such a change has replaced or deleted its records. The first record of a type may be an addition, so it
+    /// replaces nothing.
     pub fn is_settled(&self, present: &[RecordSet], later: &[Delta]) -> bool {
         let settles = |later: &Delta, rtype| {
             later.after.is_empty() && !later.before.is_empty()
-                || later.changes(rtype) && !later.keeps(rtype)
+                || set_of(&later.before, rtype).is_some() && !later.keeps(rtype)
                 || self.is_applied(rtype, &later.after)
         };
 

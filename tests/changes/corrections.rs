@@ -155,3 +155,56 @@ fn a_new_owners_request_is_dated_after_the_handover() {
     }
     assert_eq!(club.zone(), WWW);
 }
+
+#[test]
+fn an_added_record_does_not_hide_a_lost_record() {
+    let mut club = Club::new(3, WWW, "");
+    let lost = club.run("propose ourclub set nas A 192.0.2.2 --as ann");
+    let rival = club.run("propose ourclub set nas TXT hello --as ben");
+    club.run(&format!("vote ourclub {rival} --as cleo"));
+
+    club.run("propose ourclub add nas A 192.0.2.3 --as ann");
+    assert_eq!(club.inbox("host", "ann").1, [lost]);
+
+    club.run("propose ourclub set nas A 192.0.2.4 --as ann");
+    assert_eq!(club.inbox("host", "ann"), (vec![], vec![]));
+}
+
+#[test]
+fn a_coauthor_keeps_and_extends_an_equal_change() {
+    let mut club = Club::new(5, WWW, "--param min_voters=3");
+    club.write("zone", &format!("{WWW}nas A 192.0.2.2\ngit A 192.0.2.3\n"));
+    for author in ["ann", "ben", "ben"] {
+        club.run(&format!("propose ourclub apply zone --as {author}"));
+    }
+
+    club.write("zone", WWW);
+    club.run("propose ourclub apply zone --as ann");
+    club.run("propose ourclub set nas AAAA 2001:db8::2 --as ben");
+    assert_eq!(club.approve_all("host", "cleo"), 2);
+    assert_eq!(club.approve_all("host", "dan"), 2);
+    assert_eq!(
+        club.zone(),
+        format!("git A 192.0.2.3\nnas A 192.0.2.2\nnas AAAA 2001:db8::2\n{WWW}")
+    );
+}
+
+#[test]
+fn a_coauthor_is_told_of_a_loss_and_retries() {
+    let mut club = Club::new(5, WWW, "--param min_voters=3");
+    let lost = club.run("propose ourclub set nas A 192.0.2.2 --as ann");
+    assert_eq!(club.run("propose ourclub set nas A 192.0.2.2 --as ben"), lost);
+
+    let rival = club.run("propose ourclub set nas TXT hello --as cleo");
+    for voter in ["dan", "eve"] {
+        club.run(&format!("vote ourclub {rival} --as {voter}"));
+    }
+    assert_eq!(club.inbox("host", "ben").1, [lost.as_str()]);
+    club.seal();
+    assert_eq!(club.inbox("host", "ben").1, [lost.as_str()]);
+    assert_eq!(club.inbox("host", "dan"), (vec![], vec![]));
+
+    club.run(&format!("retry {lost} --as ben"));
+    assert_eq!(club.inbox("host", "ben"), (vec![], vec![]));
+    assert_eq!(club.approve_all("host", "ann"), 1);
+}

@@ -105,20 +105,6 @@ impl Model {
         }
     }
 
-    /// What the member wanted up to this step is part of another member's proposal, who may replace it and is told if it fails.
-    pub fn count_as_vote(&mut self, member: usize, step: usize, name: &str) {
-        for change in &mut self.changes {
-            if change.author == member
-                && change.step <= step
-                && change.name == name
-                && !change.is_dropped
-            {
-                change.is_dropped = true;
-                change.is_exposed = true;
-            }
-        }
-    }
-
     /// The present changes may get votes.
     pub fn expose(&mut self) {
         for change in &mut self.changes {

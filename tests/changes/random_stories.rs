@@ -128,15 +128,6 @@ impl Story {
         self.seal(0);
         self.read_inboxes();
 
-        // A change that equals another member's open proposal is a vote on that proposal, as its command says.
-        for all in self.printed.values() {
-            for printed in all.iter().filter(|printed| printed.member != all[0].member) {
-                for name in &printed.names {
-                    self.model.count_as_vote(printed.member, printed.step, name);
-                }
-            }
-        }
-
         let served = self.club.records("host");
         for member in everyone {
             assert_eq!(self.club.records(PEOPLE[member]), served, "at {}'s", PEOPLE[member]);
@@ -176,7 +167,7 @@ impl Story {
 
         let batched = failed.iter().filter_map(|id| self.batches.get(id)).flatten();
         for printed in failed.iter().chain(batched).flat_map(|id| &self.printed[id]) {
-            for name in &printed.names {
+            for name in printed.names.iter().filter(|_| printed.member == member) {
                 self.model.tell(printed.member, printed.step, name);
             }
         }

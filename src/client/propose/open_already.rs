@@ -3,11 +3,12 @@
 use crate::{
     api::error::note::{ActionNote, Approval},
     client::{Client, Result},
+    governance::corrections::coauthor_reason,
     id::Id,
     key::SecretKey,
 };
 
-/// Approves an open operation with the reason `approval`, and says that it was proposed already.
+/// Approves an open operation as its co-author, with the reason `approval`, and says that it was proposed already.
 pub(super) fn approve(
     client: &mut Client,
     page: &str,
@@ -16,12 +17,13 @@ pub(super) fn approve(
     id: Id,
 ) -> Result<()> {
     let operation = client.proposal(page, id)?;
+    let is_approved = operation.is_approved_by(key.public());
     let approval = match approval {
         None => Approval::NotCast,
-        Some("") if operation.is_approved_by(key.public()) => Approval::Earlier,
+        Some("") if is_approved && operation.author == key.public() => Approval::Earlier,
         Some(reason) => {
-            client.approve(page, &[id], reason, key)?;
-            Approval::Cast
+            client.approve(page, &[id], &coauthor_reason(reason), key)?;
+            if is_approved && reason.is_empty() { Approval::Earlier } else { Approval::Cast }
         }
     };
 

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use crate::{
     governance::{
         Governance,
+        corrections::unmarked,
         operation::{Register, RosterChange},
         petition::{Joining, inbox::Fate},
         statement::Statement,
@@ -100,5 +101,5 @@ pub(super) fn name_in_log(node: &Node, page: &Id, operation: &Id) -> Option<Stri
 
 fn name_in(statement: &Statement, operation: &Id) -> Option<String> {
     let ballot = statement.as_ballot().filter(|ballot| ballot.choice(operation).is_some())?;
-    Joining::name_in(&ballot.reason).map(str::to_owned)
+    Joining::name_in(unmarked(&ballot.reason)).map(str::to_owned)
 }

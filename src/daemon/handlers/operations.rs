@@ -14,6 +14,7 @@ use crate::{
     governance::{
         Cast, Governance, Proposal as Open, State,
         ballot::Choice,
+        corrections::unmarked,
         history::Outcome,
         operation::{Change, Operation},
         statement::Statement,
@@ -141,7 +142,11 @@ pub fn operation(page: &Governance, seats: &Seats, proposal: &Open) -> Proposal 
             choice: cast.choice,
             power: Power(absorbed.map_or(0, |absorbed| absorbed.own.into())),
             lent: Power(absorbed.map_or(0, |absorbed| absorbed.lent.into())),
-            reason: cast.ballot.as_ballot().map_or("", |ballot| &ballot.reason).to_owned(),
+            reason: cast
+                .ballot
+                .as_ballot()
+                .map_or("", |ballot| unmarked(&ballot.reason))
+                .to_owned(),
         }
     };
     let expires = Timestamp(proposal.base_time()) + OPERATION_LIFE;

@@ -7,6 +7,7 @@ use crate::{
     api::report::Removed,
     governance::{
         Governance,
+        corrections::unmarked,
         history::Outcome,
         operation::{Change, RosterChange, SetRoster},
         statement::Statement,
@@ -70,7 +71,7 @@ fn reason(node: &Node, page: &Governance, operation: &Statement) -> String {
         let said = said.filter(|said| said.author() == operation.author());
         let ballot = said.as_ref().and_then(Statement::as_ballot);
         if let Some(ballot) = ballot.filter(|ballot| ballot.rows.iter().any(|(on, _)| *on == id)) {
-            found.clone_from(&ballot.reason);
+            unmarked(&ballot.reason).clone_into(&mut found);
         }
     });
     found

@@ -10,6 +10,7 @@ use crate::{
     governance::{
         Governance, Proposal, State,
         ballot::Choice,
+        corrections::LastVote,
         history::{Ended, Outcome},
         operation::Change,
         statement::Statement,
@@ -61,7 +62,7 @@ fn ended<'a>(
     let choices = last_choices(node, &page.page().id(), author, &both);
     superseded.into_iter().filter_map(move |(id, by, sealed)| {
         let statement = operations::read_statement(node, &id)?;
-        let choice = |id| choices.get(id).map(|(_, choice)| *choice);
+        let choice = |id| choices.get(id).map(|vote| vote.choice);
         let is_settled = choice(&id) == Some(Choice::Withdraw)
             || choice(&by) == Some(Choice::Approve) && is_alternative(node, &statement, &by)
             || is_open_again(page, author, &statement)
@@ -127,8 +128,8 @@ pub(super) fn last_choices(
     page: &Id,
     author: &PublicKey,
     operations: &BTreeSet<Id>,
-) -> BTreeMap<Id, (u64, Choice)> {
-    let mut choices: BTreeMap<Id, (u64, Choice)> = BTreeMap::new();
+) -> BTreeMap<Id, LastVote> {
+    let mut choices: BTreeMap<Id, LastVote> = BTreeMap::new();
     let mut batches: BTreeMap<Id, Vec<Id>> = BTreeMap::new();
     if operations.is_empty() {
         return BTreeMap::new();
@@ -145,16 +146,19 @@ pub(super) fn last_choices(
             let listed = batch.operations.iter().filter(|id| operations.contains(id));
             batches.insert(said.id(), listed.copied().collect());
         }
-        for (on, choice) in said.as_ballot().into_iter().flat_map(|ballot| &ballot.rows) {
-            let sequence = said.as_ballot().map_or(0, |ballot| ballot.sequence);
-            let last = choices.entry(*on).or_insert((sequence, *choice));
-            if sequence > last.0 {
-                *last = (sequence, *choice);
+
+        // A reason can name the key too.
+        let Some(ballot) = said.as_ballot().filter(|_| said.author() == *author) else { return };
+        for (on, choice) in &ballot.rows {
+            let vote = LastVote::new(ballot, *choice);
+            let last = choices.entry(*on).or_insert(vote);
+            if vote.sequence > last.sequence {
+                *last = vote;
             }
         }
     });
     let mut oldest_first = Vec::from_iter(choices);
-    oldest_first.sort_by_key(|(_, (sequence, _))| *sequence);
+    oldest_first.sort_by_key(|(_, vote)| vote.sequence);
     let listed = oldest_first.iter().flat_map(|(on, choice)| {
         batches.get(on).into_iter().flatten().chain([on]).map(|id| (*id, *choice))
     });

@@ -3,7 +3,7 @@
 //! Petitions are no part of a page, so this is how every voter and the history learn of them. A citation is the voter's claim.
 
 use super::{Petition, request::Words};
-use crate::{id::Id, key::PublicKey, limits::REASON_BYTES_MAX};
+use crate::{governance::corrections, id::Id, key::PublicKey, limits::REASON_BYTES_MAX};
 
 const START: &str = "request ";
 const BY: &str = " by ";
@@ -70,9 +70,9 @@ impl Citation {
         Some((Citation { request, requester, from_owner, by_rule, words: words.to_owned() }, own))
     }
 
-    /// A ballot's reason without its citation.
+    /// A ballot's reason without its citation, or the mark of a co-author.
     pub(crate) fn own_reason(reason: &str) -> &str {
-        Citation::read(reason).map_or(reason, |(_, own)| own)
+        Citation::read(reason).map_or(corrections::unmarked(reason), |(_, own)| own)
     }
 }
 

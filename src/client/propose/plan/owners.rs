@@ -60,7 +60,7 @@ pub(super) fn follow(client: &mut Client, plan: &Plan, steps: Vec<Step>) -> Resu
 
         // A name and its record get their slots together. Callers count their own groups from 0.
         let group = group.or(Some(usize::MAX - place));
-        added.push((place, Step { group, ..Step::new(record, draft, after, false) }));
+        added.push((place, Step { group, ..Step::new(record, draft, after) }));
         followed.insert(record);
     }
 

@@ -27,7 +27,7 @@ use crate::{
     demo,
     governance::{
         ballot::Choice,
-        corrections::REPLACED,
+        corrections::{REPLACED, coauthor_reason},
         operation::{Change, SetEntry, Track},
         statement::Statement,
     },
@@ -256,7 +256,7 @@ impl Proposing<'_> {
                 open_already::approve(client, page, self.key, approval.as_deref(), *id)
             }
             (Form::Batch, _, Some(reason)) if !targets.is_empty() => {
-                client.approve(page, targets, reason, self.key)
+                client.approve(page, targets, &coauthor_reason(reason), self.key)
             }
             _ => Ok(()),
         }
@@ -345,7 +345,13 @@ impl Work {
         self.open_batch = found.batch;
         for (step, equal) in std::mem::take(&mut self.new).into_iter().zip(found.operations) {
             match equal {
-                Some(id) => self.open.push((step, id)),
+                Some(id) => {
+                    // She is its co-author already.
+                    if step.replaces.contains(&id) {
+                        self.replaced.retain(|replaced| *replaced != id);
+                    }
+                    self.open.push((step, id));
+                }
                 None => self.new.push(step),
             }
         }

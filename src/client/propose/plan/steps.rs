@@ -60,18 +60,10 @@ pub(super) struct Step {
 }
 
 impl Step {
-    pub fn new(owner: &Owner, draft: EntryDraft, after: Sets, is_whole: bool) -> Step {
+    pub fn new(owner: &Owner, draft: EntryDraft, after: Sets) -> Step {
         let kept = draft.complete.filter(|_| draft.records() == after && after != draft.ratified);
         let mut replaces = draft.included.clone();
         replaces.retain(|id| Some(*id) != kept);
-
-        // A failed change is reported to its author until a later change makes it pointless.
-        for (id, failed) in &draft.failed {
-            let is_restated = is_whole && !failed.types().into_iter().any(RecordType::is_private);
-            if is_restated || failed.is_settled(&after, &[Delta::new(draft.records(), &after)]) {
-                replaces.push(*id);
-            }
-        }
 
         let change = Differing { owner: owner.clone(), before: draft.ratified, after };
         Step { change, parent: draft.version, group: None, replaces, kept }
@@ -93,13 +85,32 @@ pub(super) fn of(client: &mut Client, plan: &Plan, edits: &[NameEdit<'_>]) -> Re
         }
 
         let after = result(&plan.page.name, &edit.owner, &draft, &edit.edit)?;
-        let step =
-            Step { group: edit.group, ..Step::new(&edit.owner, draft, after, edit.is_whole) };
+        let settled = settled_failures(edit, &draft, &after);
+
+        let mut step = Step { group: edit.group, ..Step::new(&edit.owner, draft, after) };
+        step.replaces.extend(settled);
         if step.changes_records() || !step.replaces.is_empty() {
             steps.push(step);
         }
     }
     Ok(steps)
+}
+
+/// The author's failed operations that an edit makes pointless. All other failures are still reported to her.
+fn settled_failures(edit: &NameEdit<'_>, draft: &EntryDraft, after: &Sets) -> Vec<Id> {
+    let mut settled = Vec::new();
+    for (id, failed) in &draft.failed {
+        // The edit overrides the failed change if its result is the same with that change.
+        let mut sets = draft.records().to_vec();
+        failed.apply(&mut sets);
+        let is_overridden = (edit.edit)(&mut sets).is_ok() && sets == *after;
+
+        let is_restated = edit.is_whole && !failed.types().into_iter().any(RecordType::is_private);
+        if is_overridden || is_restated || failed.is_settled(after, &[]) {
+            settled.push(*id);
+        }
+    }
+    settled
 }
 
 /// The whole entry after an edit.

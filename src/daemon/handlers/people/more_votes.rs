@@ -48,7 +48,7 @@ pub(super) fn cause(
             Some(_) => proposal.cast_of(&key).map(|cast| cast.choice),
             None if old.is_some() => last_choices(node, &sealed.id(), &key, &BTreeSet::from([id]))
                 .get(&id)
-                .map(|(_, choice)| *choice),
+                .map(|vote| vote.choice),
             None => None,
         };
         let [old_units, new_units] =

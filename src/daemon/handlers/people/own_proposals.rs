@@ -10,11 +10,12 @@ use std::{
 use super::{more_votes, reported::Reported};
 use crate::{
     api::{
+        change::Change,
         people::{OwnProposal, Setback},
         request::Failure,
         review::{ReviewAnswer, ReviewRequest},
     },
-    daemon::handlers::{Api, operations::read_statement, review, survey},
+    daemon::handlers::{Api, operations::read_statement, review, superseded::last_choices, survey},
     governance::{
         Fault, Governance, Proposal, State,
         ballot::Choice,
@@ -72,17 +73,22 @@ pub(in crate::daemon::handlers) fn of(
             old_height: reported.old_height(node.timestamp()),
             roster: OnceCell::new(),
         };
-        let rows: Vec<Row> = authors.iter().flat_map(|author| history.rows(author)).collect();
-        let failed = rows.iter().filter_map(|row| page.outcome(&row.id));
-        if let Some(newest) = failed.map(Outcome::height).max() {
+        let failed = history.recent().filter(|(_, ended)| has_failed(ended));
+        if let Some(newest) = failed.map(|(_, ended)| ended.outcome.height()).max() {
             reported.save(node, &id, newest);
         }
-        let rows: Vec<Row> = rows.into_iter().filter(|row| !row.is_settled).collect();
+
+        let mut rows = Vec::new();
+        for author in authors {
+            for row in history.rows(author).into_iter().filter(|row| !row.is_settled) {
+                rows.push((row, author.raw()));
+            }
+        }
         if rows.is_empty() {
             continue;
         }
         let ids: BTreeSet<Id> =
-            rows.iter().flat_map(|row| row.cause.into_iter().chain([row.id])).collect_tree();
+            rows.iter().flat_map(|(row, _)| row.cause.into_iter().chain([row.id])).collect_tree();
         let request = ReviewRequest::Describe {
             page: id.to_string(),
             ids: ids.into_iter().collect(),
@@ -90,12 +96,19 @@ pub(in crate::daemon::handlers) fn of(
         };
         let ReviewAnswer::Reviews(changes) = review::handle(api, request)? else { continue };
         let change = |id: Id| changes.iter().find(|change| change.id == id).cloned();
-        all.extend(rows.iter().filter_map(|row| {
+        all.extend(rows.iter().filter_map(|&(row, author)| {
             let cause = row.cause.and_then(change);
-            Some(OwnProposal { page: id, change: change(row.id)?, setback: row.setback, cause })
+            // A co-author reads and retries the proposal as her own.
+            let change = Change { author, ..change(row.id)? };
+            Some(OwnProposal { page: id, change, setback: row.setback, cause })
         }));
     }
     Ok(all)
+}
+
+/// Whether this is the end of an operation that has not taken effect.
+fn has_failed(ended: &Ended) -> bool {
+    ended.author.is_some() && !matches!(ended.outcome, Outcome::Sealed(_))
 }
 
 /// The proposals of one page.
@@ -111,20 +124,15 @@ struct History<'a> {
 impl History<'_> {
     fn rows(&self, author: &PublicKey) -> Vec<Row> {
         let page = self.page;
-        let open = page.proposals().filter(|one| one.statement().author() == *author);
+        let open = page.proposals().filter(|one| one.is_proposed_by(author));
         let mut rows: Vec<Row> = open
             .filter(|one| !page.is_abandoned(one))
             .take(INBOX_OPERATIONS_MAX)
-            .filter_map(|one| self.of_open(one))
+            .filter_map(|one| self.of_open(one, author))
             .collect();
-        let recent =
-            || page.closed().filter(|(_, ended)| Some(ended.outcome.height()) > self.old_height);
-        let failed = recent().filter(|(_, ended)| {
-            ended.author == Some(*author) && !matches!(ended.outcome, Outcome::Sealed(_))
-        });
+        let mut failed = self.failed(author);
 
         // Withdrawn operations have no approval. Many of them must not crowd out a real loss.
-        let mut failed: Vec<(&Id, Ended)> = failed.collect();
         if failed.len() > INBOX_OPERATIONS_MAX {
             failed.order_by_key(|(_, ended)| ended.tally.is_some_and(|tally| tally.approvers == 0));
             failed.truncate(INBOX_OPERATIONS_MAX);
@@ -135,7 +143,7 @@ impl History<'_> {
         }
         self.settle(author, &mut rows);
         let ended_batches =
-            recent().filter(|(_, ended)| ended.author.is_none()).take(INBOX_OPERATIONS_MAX);
+            self.recent().filter(|(_, ended)| ended.author.is_none()).take(INBOX_OPERATIONS_MAX);
         let batches =
             page.batches().cloned().chain(ended_batches.filter_map(|(id, _)| self.statement(id)));
         batches
@@ -149,6 +157,31 @@ impl History<'_> {
             .into_iter()
             .flat_map(|rows| rows.into_iter().take(SUPERSEDED_TOLD_MAX))
             .collect()
+    }
+
+    /// The operations and batches whose end has not been reported for long.
+    fn recent(&self) -> impl Iterator<Item = (&Id, Ended)> {
+        self.page.closed().filter(|(_, ended)| Some(ended.outcome.height()) > self.old_height)
+    }
+
+    /// The recent operations that have ended without effect, of which this key is the author or a co-author.
+    fn failed(&self, author: &PublicKey) -> Vec<(&Id, Ended)> {
+        let mut failed = Vec::new();
+        let mut foreign = BTreeSet::new();
+        for (id, ended) in self.recent().filter(|(_, ended)| has_failed(ended)) {
+            if ended.author == Some(*author) {
+                failed.push((id, ended));
+            } else if ended.tally.is_some_and(|tally| tally.approvers > 0) {
+                failed.push((id, ended));
+                foreign.insert(*id);
+            }
+        }
+
+        let votes = last_choices(self.node, &self.page.page().id(), author, &foreign);
+        failed.retain(|(id, _)| {
+            !foreign.contains(id) || votes.get(id).is_some_and(|vote| vote.is_coauthor)
+        });
+        failed
     }
 
     /// Replaces the rows of a batch's operations with one row.
@@ -179,11 +212,10 @@ impl History<'_> {
     }
 
     /// `None` if the proposal has no setback, or its author has taken it back.
-    fn of_open(&self, proposal: &Proposal) -> Option<Row> {
-        let (page, id, author) =
-            (self.page, proposal.statement().id(), proposal.statement().author());
-        let own_choice =
-            proposal.cast().find(|(voter, _)| **voter == author).map(|(_, cast)| cast.choice);
+    fn of_open(&self, proposal: &Proposal, author: &PublicKey) -> Option<Row> {
+        let page = self.page;
+        let id = proposal.statement().id();
+        let own_choice = proposal.last_vote(author).map(|vote| vote.choice);
         let (state, hindrance) = (page.state(proposal), page.hindrance(proposal));
         let setback = |setback, cause| Row::new(id, setback, cause);
         Some(match (&state, hindrance) {

@@ -53,20 +53,22 @@ pub(super) fn draft(page: &Governance, author: Option<PublicKey>, owner: &Owner)
         let merged =
             RecordSets::admit(merged, owner, page.page().name()).unwrap_or_else(|_| after.clone());
 
-        draft.complete = (parent == draft.version && merged == *after).then_some(id);
+        // Only her own operations can move into her next batch (G5b).
+        let is_own = proposal.statement().author() == author;
+        draft.complete = (is_own && parent == draft.version && merged == *after).then_some(id);
         draft.pending = Some(merged.into_vec());
         draft.included.push(id);
     }
     draft
 }
 
-/// The sequence of the author's approval, if this is her own change of records, and it is not ratified.
+/// The sequence of the author's approval, if she has proposed this change of records, and it is not ratified.
 fn approved_at(page: &Governance, proposal: &Proposal, author: &PublicKey) -> Option<u64> {
-    if proposal.statement().author() != *author || proposal.sets().is_none() {
+    if !proposal.is_proposed_by(author) || proposal.sets().is_none() {
         return None;
     }
 
-    let cast = proposal.own_cast().filter(|cast| cast.choice == Choice::Approve)?;
+    let cast = proposal.cast_of(author).filter(|cast| cast.choice == Choice::Approve)?;
     let ballot = cast.ballot.as_ballot()?;
 
     // An operation that takes up a request is the requester's change.

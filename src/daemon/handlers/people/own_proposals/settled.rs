@@ -40,9 +40,7 @@ impl History<'_> {
         ended.retain(|id| self.page.proposal(id).is_none());
         let choices = last_choices(self.node, &self.page.page().id(), author, &ended);
         let vote = |id: &Id| match self.page.proposal(id) {
-            Some(open) => open
-                .own_cast()
-                .and_then(|cast| Some((cast.ballot.as_ballot()?.sequence, cast.choice))),
+            Some(open) => open.last_vote(author),
             None => choices.get(id).copied(),
         };
         let versions = std::cell::LazyCell::new(|| {
@@ -55,7 +53,7 @@ impl History<'_> {
             let own_vote = vote(&row.id);
             let change = fingerprint(&failed.change);
             let mut operations = successors.iter().filter_map(Statement::as_operation);
-            row.is_settled = own_vote.is_some_and(|(_, choice)| choice != Choice::Approve)
+            row.is_settled = own_vote.is_some_and(|vote| vote.choice != Choice::Approve)
                 || !seen.insert(change)
                 || operations.any(|other| fingerprint(&other.change) == change);
             if row.is_settled {
@@ -63,11 +61,12 @@ impl History<'_> {
             }
 
             // An earlier change of hers that has won is no replacement.
-            let since = own_vote.map_or(0, |(sequence, _)| sequence);
+            let since = own_vote.map_or(0, |vote| vote.sequence);
             let mut later = Vec::new();
-            for other in successors.iter().filter(|other| other.author() == *author) {
-                if matches!(vote(&other.id()), Some((sequence, Choice::Approve)) if sequence > since)
-                {
+            for other in &successors {
+                let Some(vote) = vote(&other.id()) else { continue };
+                let is_own = other.author() == *author || vote.is_coauthor;
+                if is_own && vote.choice == Choice::Approve && vote.sequence > since {
                     later.push(other.id());
                 }
             }
