@@ -38,6 +38,7 @@ pub(crate) mod public;
 pub(crate) mod public_address;
 pub(crate) mod relay;
 pub mod resolv_conf;
+mod resolvconf_records;
 pub mod resolved_conf;
 pub mod settings;
 pub mod size;

@@ -1,4 +1,4 @@
-//! Upstream resolvers that are configured, and not used.
+//! Upstream resolvers that are configured and not used, and what their settings ask of the machine.
 
 use std::{net::SocketAddr, path::PathBuf};
 
@@ -22,4 +22,15 @@ pub enum Reason {
     Stub,
     /// The interface in the address does not exist.
     NoInterface,
+}
+
+/// What a daemon's settings ask of the machine's set-up.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct ResolverNeeds {
+    /// Whether any upstream is encrypted, or answers are validated.
+    pub is_protected: bool,
+    /// Whether a default upstream is encrypted.
+    pub is_encrypted: bool,
+    /// Whether the pages' domains are not enough.
+    pub wants_all_names: bool,
 }

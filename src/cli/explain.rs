@@ -12,8 +12,10 @@ use super::{
 use crate::{
     api::lookup::{Explained, Reason},
     client::{
-        AnswerStatus, ClientError, ResponseCode, Result, review::Reviews, signing::Acquaintances,
+        AnswerStatus, ClientError, ResponseCode, Result, hooks::ClientHooks, review::Reviews,
+        signing::Acquaintances,
     },
+    hooks::Features,
     page::{name::Name, record::RecordType},
     text::{answer_source, plain_text::list_item, shell_word::typed},
 };
@@ -66,6 +68,12 @@ impl Explain {
                 ));
             }
         }
+        if let Some(obstacle) =
+            Features::machine_obstacle(&context.data_dir()?, name, explained.page.is_some())
+        {
+            context.warn(obstacle);
+        }
+
         match explained.code {
             Some(ResponseCode::NoError) | None => Ok(()),
             Some(ResponseCode::NxDomain) => {

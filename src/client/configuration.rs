@@ -193,7 +193,8 @@ fn report(
     row("allow", texts(&config.allow), &origin(!config.allow.is_empty()));
     row("upstreams", texts(settings.upstreams.usual()), &settings.upstreams_from);
     let order = config::upstream_order::load(config).unwrap_or_default();
-    let word = order.unwrap_or_default().word().to_owned();
+    settings.set_order(order);
+    let word = settings.upstreams.order.word().to_owned();
     row(config::upstream_order::NAME, vec![word], &origin(order.is_some()));
     let may_ask = settings.upstreams.may_ask_network().to_string();
     row(config::home_network::NAME, vec![may_ask], &origin(consent.is_some()));

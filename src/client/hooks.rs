@@ -10,6 +10,7 @@ use crate::{
     api::{grants::Grant, problem::Problem, uninstall::ItemKind},
     client::{Result, SystemOptions},
     id::Id,
+    page::name::Name,
 };
 
 /// Implemented by [`crate::hooks::Features`].
@@ -22,6 +23,9 @@ pub(crate) trait ClientHooks {
 
     /// The problems of a node that only a command can find, because the search may take seconds.
     fn machine_problems(data_dir: &Path) -> Option<Problem>;
+
+    /// Why programs on this machine do not ask the node for a name.
+    fn machine_obstacle(data_dir: &Path, name: &Name, is_page: bool) -> Option<Problem>;
 
     /// Ends a grant that a setting of this machine gives to a key or a node. Returns false for any other grant.
     fn end_local_grant(client: &mut Client, grant: &Grant) -> Result<bool>;

@@ -26,7 +26,15 @@ fn read_regular(path: &Path, bytes_max: u64) -> io::Result<Vec<u8>> {
     if !path.metadata()?.is_file() {
         return Err(no_file());
     }
-    let file = file_system::open_without_blocking(path)?;
+    read_open(file_system::open_without_blocking(path)?, bytes_max)
+}
+
+/// As [`read`], but refuses a symbolic link, by which another account could make root read any file.
+pub(crate) fn read_unless_link(path: &Path, bytes_max: u64) -> io::Result<Vec<u8>> {
+    read_open(file_system::open_unless_link(path)?, bytes_max)
+}
+
+fn read_open(file: std::fs::File, bytes_max: u64) -> io::Result<Vec<u8>> {
     // The path may have been replaced in the meantime.
     let metadata = file.metadata()?;
     if !metadata.is_file() {

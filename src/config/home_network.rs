@@ -13,6 +13,7 @@ use serde::Deserialize;
 use super::{Config, ConfigError, system_dns};
 use crate::{
     dns::{Upstream, forward::home::is_home_domain, special, upstream::home_network::HomeNetwork},
+    os::platform::Platform,
     page::name::Name,
     util::collect::CollectTree as _,
 };
@@ -81,6 +82,13 @@ pub(super) fn read(
         // A chosen resolver on this machine may be a proxy for a public resolver.
         Defaults::Chosen(chosen) => {
             chosen.iter().chain(&announced.resolvers).filter(is_nearby).cloned().collect()
+        }
+        // A router that is only a spare, as behind a VPN, gets no name without djdns either.
+        Defaults::OfSystem(found)
+            if Platform::CURRENT != Platform::Windows
+                && !found.first().is_some_and(|it| is_nearby(&it) || is_loopback(&it)) =>
+        {
+            Vec::new()
         }
         Defaults::OfSystem(found) => {
             found.iter().filter(|it| is_nearby(it) || is_loopback(it)).cloned().collect()

@@ -18,8 +18,9 @@ use super::{
 };
 use crate::{
     api::problem::SettingProblem,
-    dns::{Overrides, Upstream, Upstreams},
+    dns::{Overrides, Upstream, Upstreams, upstream::UpstreamOrder},
     limits::HOSTS_BYTES_MAX,
+    os::platform::Platform,
     page::name::Name,
     util::text_file,
 };
@@ -141,6 +142,25 @@ impl Settings {
             nobody: nothing,
             hosts_faults: hosts.faults,
         }
+    }
+
+    /// Applies the setting `upstream-order`. By default the system's servers keep the system's order. Windows asks all adapters.
+    pub(crate) fn set_order(&mut self, chosen: Option<UpstreamOrder>) {
+        let is_ordered = matches!(self.upstreams_from, Origin::System(_))
+            && Platform::CURRENT != Platform::Windows;
+        let default = if is_ordered { UpstreamOrder::Listed } else { UpstreamOrder::Fastest };
+        self.upstreams.order = chosen.unwrap_or(default);
+    }
+
+    /// Whether the user has a setting that takes effect only if djdns gets the names outside the pages.
+    pub(crate) fn concern_other_names(&self, config: &Config) -> bool {
+        matches!(self.upstreams_from, Origin::Arguments | Origin::Configuration(_))
+            || self.upstreams.validation.is_some()
+            || !config.rules.is_empty()
+            || !config.overrides.is_empty()
+            || !config.allow_tld.is_empty()
+            || config.hosts == Some(true)
+            || config.query_log
     }
 
     /// Applies the setting `network-resolver`.

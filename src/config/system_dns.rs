@@ -1,7 +1,7 @@
-//! Finds the upstream resolvers of this machine in the files of its network managers, or in the adapters of Windows.
+//! Finds the servers that this machine would ask without djdns, in the machine's order.
 //!
-//! Files with the servers of the network come before files that may only name a local stub. djdns
-//! itself is never used, nor a stub that would forward queries back to djdns.
+//! They are the servers of `/etc/resolv.conf`. If that file names only djdns or the stub of systemd-resolved, they are in the file
+//! that djdns has replaced, or in the list of the machine's resolver manager. On Windows, the adapters have them.
 
 use std::{
     collections::BTreeSet,
@@ -15,6 +15,7 @@ pub use super::system_files::{place, read};
 use super::{
     file,
     resolv_conf::{Nameserver, ResolvConf},
+    resolvconf_records,
     resolved_conf::{self, ResolvedConf},
     system_files::is_windows,
 };
@@ -51,6 +52,7 @@ pub struct NothingFound {
 }
 
 /// A file or directory that can name servers.
+#[derive(Clone, Copy)]
 struct Source {
     path: &'static str,
     kind: Kind,
@@ -60,7 +62,7 @@ struct Source {
 #[derive(Clone, Copy)]
 enum Kind {
     File,
-    /// All files of the directory are read together.
+    /// The records of resolvconf or dhcpcd.
     Directory,
     /// The settings of a running systemd-resolved, with drop-in files.
     Resolved,
@@ -84,42 +86,67 @@ const fn directory(path: &'static str) -> Source {
 /// settings name djdns, only the servers of the interfaces are left.
 const UPLINKS: &str = "/run/systemd/resolve/resolv.conf";
 
-/// The sources in the order in which they are read.
-const SOURCES: [Source; 21] = [
-    Source { path: "the network adapters", kind: Kind::Adapters },
+const RESOLV_CONF: &str = "/etc/resolv.conf";
+
+/// The file or link that `djdns system enable` has replaced.
+pub(crate) const REPLACED: &str = "/etc/resolv.conf.before-djdns";
+
+/// What NetworkManager would write without a local resolver (NetworkManager.conf(5), rc-manager).
+pub(crate) const NETWORK_MANAGER: &str = "/run/NetworkManager/no-stub-resolv.conf";
+
+/// What only root can read of systemd-resolved's links, as the guard publishes it. The servers are those of links that take all
+/// names, as a full VPN does. The search list has the domains of all links but that of djdns.
+pub(crate) const RESOLVED_LINKS: &str = "/run/djdns-guard/links.conf";
+
+const RESOLVED: [Source; 4] = [
+    file(RESOLVED_LINKS),
     Source { path: "/etc/systemd/resolved.conf", kind: Kind::Resolved },
     file(UPLINKS),
-    // NetworkManager.conf(5), rc-manager: what it would write if it used no local resolver.
-    file("/run/NetworkManager/no-stub-resolv.conf"),
-    file("/var/run/NetworkManager/no-stub-resolv.conf"),
-    file("/run/NetworkManager/resolv.conf"),
-    file("/var/run/NetworkManager/resolv.conf"),
-    // resolvconf(8) of Debian: a file for each interface and program.
+    Source { path: "/etc/systemd/resolved.conf", kind: Kind::ResolvedFallback },
+];
+
+/// The lists of the other managers. resolvconf comes first, because it merges the other lists.
+const MANAGERS: [Source; 5] = [
     directory("/run/resolvconf/interface"),
-    directory("/etc/resolvconf/run/interface"),
-    // resolvconf(8) of openresolv: since 3.16 in `keys`, before in `interfaces`.
+    // openresolv, since 3.16 and before.
     directory("/run/resolvconf/keys"),
     directory("/run/resolvconf/interfaces"),
-    directory("/var/run/resolvconf/interfaces"),
-    // dhcpcd-run-hooks(8), 20-resolv.conf: a file for each interface, where there is no resolvconf.
+    file(NETWORK_MANAGER),
     directory("/run/dhcpcd/hook-state/resolv.conf"),
-    directory("/run/dhcpcd/resolv.conf"),
-    directory("/var/run/dhcpcd/resolv.conf"),
-    // Before the saved copy, since a DHCP client may have written it for the present network.
-    file("/etc/resolv.conf"),
-    // The copy that `djdns system enable` saves.
-    file("/etc/resolv.conf.before-djdns"),
-    // Copies that other programs saved.
-    file("/etc/resolvconf/resolv.conf.d/original"),
-    file("/etc/resolvconf/resolv.conf.d/base"),
-    file("/etc/resolv.conf.bak"),
-    Source { path: "/etc/systemd/resolved.conf", kind: Kind::ResolvedFallback },
 ];
 
 /// Every file and directory that [`find`] reads, for [`watch`](super::watch).
 pub fn places() -> impl Iterator<Item = &'static str> {
-    let own = SOURCES.iter().filter(|place| matches!(place.kind, Kind::File | Kind::Directory));
-    own.map(|place| place.path).chain(resolved_conf::places())
+    let files = [RESOLV_CONF, REPLACED, RESOLVED_LINKS, UPLINKS];
+    files.into_iter().chain(MANAGERS.map(|source| source.path)).chain(resolved_conf::places())
+}
+
+/// The way of a query on this machine. A source counts only if the sources before it lead back to djdns, or name no server.
+fn sources(root: &Path) -> Vec<Source> {
+    if is_windows(root) {
+        return vec![Source { path: "the network adapters", kind: Kind::Adapters }];
+    }
+    let at = |path| place(root, Path::new(path)).filter(|at| at.exists());
+    let text = |path| read(root, Path::new(path)).unwrap_or_default();
+
+    let first = ResolvConf::parse(&text(RESOLV_CONF)).nameservers.into_iter().next();
+    let is_stub = first.is_some_and(|first| refusal((first.ip, first.port).into(), &[]).is_some());
+    let is_asked = at(RESOLV_CONF) == at(UPLINKS) || asks_resolved(&text("/etc/nsswitch.conf"));
+    if is_stub || at(UPLINKS).is_some() && is_asked {
+        return [&RESOLVED[..], &[file(RESOLV_CONF), file(REPLACED)]].concat();
+    }
+
+    // A copy of NetworkManager's file has the servers of an earlier network.
+    let is_outdated = text(REPLACED).starts_with("# Generated by NetworkManager");
+    let replaced =
+        if is_outdated && at(NETWORK_MANAGER).is_some() { NETWORK_MANAGER } else { REPLACED };
+    [&[file(RESOLV_CONF), file(replaced)][..], &RESOLVED, &MANAGERS].concat()
+}
+
+/// Whether the C library asks systemd-resolved for hosts, by the text of nsswitch.conf(5).
+pub(crate) fn asks_resolved(text: &str) -> bool {
+    let mut lines = text.lines().filter_map(|line| line.trim().strip_prefix("hosts:"));
+    lines.any(|line| line.split_whitespace().any(|word| word == "resolve"))
 }
 
 /// Finds the servers of the first source that names a usable one. `own` are the addresses of djdns.
@@ -128,7 +155,7 @@ pub fn places() -> impl Iterator<Item = &'static str> {
 /// [`NothingFound`].
 pub fn find(root: &Path, own: &[SocketAddr]) -> Result<SystemUpstreams, NothingFound> {
     let mut left_out = Vec::new();
-    for place in &SOURCES {
+    for place in &sources(root) {
         let from = PathBuf::from(place.path);
         let Some(conf) = conf(root, place) else { continue };
         let mut upstreams = Vec::new();
@@ -165,7 +192,7 @@ pub(super) fn announced(root: &Path, own: &[SocketAddr]) -> Announced {
         !(ip.is_loopback() || own.iter().any(is_wildcard) && interfaces::is_local(ip))
     };
 
-    for place in &SOURCES {
+    for place in &sources(root) {
         if matches!(place.kind, Kind::Resolved | Kind::ResolvedFallback) {
             continue;
         }
@@ -197,9 +224,10 @@ pub(super) fn search_domains(root: &Path, own: &[SocketAddr]) -> Vec<String> {
 
 /// The files that [`find`] skipped because they cannot be read, up to the place that is used.
 pub(super) fn unreadable(root: &Path, used: Option<&Path>) -> Vec<SettingProblem> {
-    let last = SOURCES.iter().position(|place| Some(Path::new(place.path)) == used);
+    let sources = sources(root);
+    let last = sources.iter().position(|place| Some(Path::new(place.path)) == used);
     let mut files: Vec<PathBuf> = Vec::new();
-    for Source { path, kind } in &SOURCES[..last.map_or(SOURCES.len(), |last| last + 1)] {
+    for Source { path, kind } in &sources[..last.map_or(sources.len(), |last| last + 1)] {
         let path = Path::new(path);
         match (kind, place(root, path)) {
             (Kind::Directory, Some(at)) => {
@@ -229,7 +257,7 @@ fn conf(root: &Path, place: &Source) -> Option<ResolvConf> {
     match place.kind {
         Kind::Adapters => adapters(root).as_deref().map(ResolvConf::parse),
         Kind::File => Some(ResolvConf::parse(&read(root, path)?)),
-        Kind::Directory => Some(ResolvConf::parse(&read_directory(root, path)?)),
+        Kind::Directory => Some(ResolvConf::parse(&resolvconf_records::read(root, path))),
         Kind::Resolved => {
             let (mut uplinks, configured) = (uplinks()?, ResolvedConf::read(root));
             if configured.servers.is_empty() {
@@ -291,23 +319,6 @@ pub fn refusal(address: SocketAddr, own: &[SocketAddr]) -> Option<Reason> {
 /// The index of an interface, which is given as a number or as a name.
 fn interface(root: &Path, scope: &str) -> Option<u32> {
     scope.parse().ok().or_else(|| interfaces::index_of(scope, |path| read(root, path)))
-}
-
-/// The texts of all files in a directory, those of tunnels first.
-///
-/// Servers of a VPN know more names, and private names must not go to others. resolvconf has the same
-/// order (`interface-order`).
-pub(super) fn read_directory(root: &Path, path: &Path) -> Option<String> {
-    let at = place(root, path)?;
-    let mut names: Vec<_> =
-        fs::read_dir(at).ok()?.filter_map(|entry| Some(entry.ok()?.file_name())).collect();
-    names.sort_by_key(|name| {
-        let text = name.to_string_lossy();
-        let tunnel = ["tun", "tap", "wg", "ppp"].iter().any(|begin| text.starts_with(begin));
-        (!tunnel, name.clone())
-    });
-    let texts = names.iter().filter_map(|name| read(root, &path.join(name)));
-    Some(texts.collect::<Vec<_>>().join("\n"))
 }
 
 #[cfg(test)]
@@ -398,9 +409,6 @@ pub(super) mod tests {
             ("/etc/resolv.conf", "nameserver 127.0.0.1\n"),
         ]);
         check(dhcpcd.path(), &["10.0.0.3"], "/run/dhcpcd/hook-state/resolv.conf");
-        let var = machine(&[("/data/NetworkManager/no-stub-resolv.conf", "nameserver 10.0.0.4\n")]);
-        link(var.path(), "/var/run", "/data");
-        check(var.path(), &["10.0.0.4"], "/var/run/NetworkManager/no-stub-resolv.conf");
     }
 
     #[cfg(all(target_os = "linux", not(feature = "portable")))]
@@ -418,6 +426,18 @@ pub(super) mod tests {
         assert_eq!(found.upstreams.len(), 4);
         assert_eq!(found.upstreams[3].address.to_string(), "[fe80::1%7]:53");
         assert_eq!(found.left_out[0].reason, Reason::NoInterface);
+    }
+
+    #[test]
+    fn resolv_conf_decides_before_any_manager() {
+        let manager = (NETWORK_MANAGER, "nameserver 10.0.0.1\n");
+        let own = (RESOLV_CONF, "nameserver 127.0.0.1\n");
+        let chosen = "nameserver 10.8.0.1\n";
+        let copy = (REPLACED, "# Generated by NetworkManager\nnameserver 10.1.1.1\n");
+
+        check(machine(&[manager, (RESOLV_CONF, chosen)]).path(), &["10.8.0.1"], RESOLV_CONF);
+        check(machine(&[manager, own, (REPLACED, chosen)]).path(), &["10.8.0.1"], REPLACED);
+        check(machine(&[manager, own, copy]).path(), &["10.0.0.1"], NETWORK_MANAGER);
     }
 
     #[test]

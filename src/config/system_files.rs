@@ -11,7 +11,7 @@ use super::file;
 use crate::{
     limits::CONFIG_BYTES_MAX,
     os::{platform::Platform, resolver_settings},
-    util::text_file,
+    util::{sort::Order as _, text_file},
 };
 
 /// The hosts file (hosts(5)).
@@ -38,6 +38,28 @@ pub fn read(root: &Path, path: &Path) -> Option<String> {
     let bytes = file::read(&place(root, path)?, CONFIG_BYTES_MAX).ok()?;
     let text = text_file::decode(&bytes).unwrap_or(Cow::Borrowed(&bytes));
     Some(String::from_utf8_lossy(&text).into_owned())
+}
+
+/// The sorted names in a directory below the root. Empty if it cannot be read.
+pub(super) fn names(root: &Path, directory: &Path) -> Vec<String> {
+    let mut names = Vec::new();
+    if let Some(Ok(entries)) = place(root, directory).map(fs::read_dir) {
+        for entry in entries.flatten() {
+            names.push(entry.file_name().to_string_lossy().into_owned());
+        }
+    }
+    names.order();
+    names
+}
+
+/// The texts of these files of a directory, one after the other.
+pub(super) fn read_all(root: &Path, directory: &Path, names: &[String]) -> String {
+    let mut text = String::new();
+    for name in names {
+        text += &read(root, &directory.join(name)).unwrap_or_default();
+        text.push('\n');
+    }
+    text
 }
 
 /// Resolves an absolute path below `root`, including its symbolic links, which never lead out of `root`.

@@ -4,7 +4,7 @@
 
 use std::path::Path;
 
-use super::system_dns;
+use super::system_files::{self, names, read_all};
 use crate::page::name::Name;
 
 const FILES: [&str; 8] = [
@@ -28,9 +28,9 @@ const DIRECTORIES: [&str; 5] = [
 
 /// The time servers that the files below `root` name.
 pub(crate) fn read(root: &Path) -> Vec<Name> {
-    let files = FILES.iter().filter_map(|path| system_dns::read(root, Path::new(path)));
+    let files = FILES.iter().filter_map(|path| system_files::read(root, Path::new(path)));
     let directories =
-        DIRECTORIES.iter().filter_map(|path| system_dns::read_directory(root, Path::new(path)));
+        DIRECTORIES.iter().map(Path::new).map(|path| read_all(root, path, &names(root, path)));
     let texts: Vec<String> = files.chain(directories).collect();
     texts.iter().flat_map(|text| text.lines()).flat_map(in_line).collect()
 }

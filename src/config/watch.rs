@@ -27,8 +27,8 @@ pub const EVERY: Duration = Duration::from_secs(3);
 /// intermediate symbolic link.
 const EVERY_WITH_NOTICES: Duration = Duration::from_secs(30);
 
-/// The pause between a notice and the check (choice: the writer has finished, and a busy directory causes few checks).
-const SETTLE: Duration = Duration::from_secs(2);
+/// The pause between a notice and the check (choice: the writer has finished, and few queries miss a new VPN).
+const SETTLE: Duration = Duration::from_millis(250);
 
 /// The least difference between wall clock and monotonic clock that counts as sleep.
 ///

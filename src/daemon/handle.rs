@@ -19,11 +19,10 @@ use super::{
 use crate::{
     api::{
         files::{SERVICE_RECORD, SYSTEM_RECORD},
-        problem::BindReason,
-        problem::{DaemonProblem, Outage, Problem, ProblemKind, SettingProblem},
+        problem::{BindReason, DaemonProblem, Outage, Problem, ProblemKind, SettingProblem},
         report::running::{EncryptedDoors, Rule, UpstreamReport},
         status::Upstreams,
-        upstream::LeftOut,
+        upstream::{LeftOut, ResolverNeeds},
     },
     beacon::Beacon,
     clock,
@@ -61,6 +60,7 @@ pub struct DaemonHandle {
     forward: Opaque<Forward>,
     /// The upstream resolvers in force.
     asked: Opaque<ArcSwap<UpstreamSettings>>,
+    needs: Mutex<Option<ResolverNeeds>>,
     /// Counts all answers, and logs them if the query log is on.
     pub witness: QueryObserver,
     /// The same by hour.
@@ -131,6 +131,7 @@ impl DaemonHandle {
             witness: QueryObserver::new(clock::microseconds),
             hours: Hours::default(),
             dns,
+            needs: Mutex::default(),
             http: Mutex::default(),
             content: OnceLock::new(),
             certificate: Opaque::default(),
@@ -225,9 +226,13 @@ impl DaemonHandle {
         problems
     }
 
-    /// Whether the user has chosen encrypted upstreams or validation.
-    pub(crate) fn is_protected(&self) -> bool {
-        self.asked.load().is_protected
+    /// `None` until the daemon has read its settings.
+    pub(crate) fn needs(&self) -> Option<ResolverNeeds> {
+        *lock(&self.needs)
+    }
+
+    pub(super) fn set_needs(&self, needs: ResolverNeeds) {
+        *lock(&self.needs) = Some(needs);
     }
 
     /// Settings that have no effect, and files that are left out.

@@ -22,7 +22,10 @@ use super::{
     unused_settings::Start,
 };
 use crate::{
-    api::problem::{ConfigFault, DaemonProblem, InternalProblem, Problem},
+    api::{
+        problem::{ConfigFault, DaemonProblem, InternalProblem, Problem},
+        upstream::ResolverNeeds,
+    },
     clock,
     config::{
         Config, ConfigError,
@@ -31,7 +34,7 @@ use crate::{
         peers::{Contact, Peers},
         public_address::{PublicAddress, PublicAddressSetting},
         relay::RelaySettings,
-        settings::Settings,
+        settings::{Origin, Settings},
         system_dns, time_servers,
         transfer::TransferError,
         upstream_order,
@@ -63,7 +66,9 @@ pub struct LiveConfig {
     daemon: OnceLock<Arc<DaemonHandle>>,
     /// The resolvers of `--upstream`, which replace those of the configuration.
     upstreams: Vec<Upstream>,
-    upstream_order: Mutex<UpstreamOrder>,
+    upstream_order: Mutex<Option<UpstreamOrder>>,
+    /// The system's servers that forward to this daemon, as the resolver of a mesh VPN does. They count as its own addresses.
+    forwarders: Mutex<Vec<SocketAddr>>,
     /// The peers of `--peer`, which add to those of the configuration.
     peers: Vec<Contact>,
     /// The addresses for plain DNS.
@@ -167,7 +172,8 @@ impl LiveConfig {
         let mut settings =
             Settings::read(&first, &options.upstreams, Path::new("/"), dns_addresses);
         settings.upstreams.validation = dnssec::load(&config, &|name| env::var_os(name))?;
-        settings.upstreams.order = upstream_order::load(&config)?.unwrap_or_default();
+        let order = upstream_order::load(&config)?;
+        settings.set_order(order);
         settings.set_network_consent(home_network::load(&config)?);
         let access = check(&config, dns_addresses)?;
         let rules = config.transfer_rules()?;
@@ -190,7 +196,8 @@ impl LiveConfig {
             node: node.clone(),
             daemon: OnceLock::new(),
             upstreams: options.upstreams.clone(),
-            upstream_order: Mutex::new(settings.upstreams.order),
+            upstream_order: Mutex::new(order),
+            forwarders: Mutex::default(),
             peers: options.peers.clone(),
             dns_addresses: dns_addresses.to_vec(),
             certificate,
@@ -237,11 +244,11 @@ impl LiveConfig {
         let allows_light = light::load(&config)?.unwrap_or(true);
         let http_names = http_names::load(&config)?;
         let validation = dnssec::load(&config, &|name| env::var_os(name))?;
-        let order = upstream_order::load(&config)?.unwrap_or_default();
+        let order = upstream_order::load(&config)?;
         let consent = home_network::load(&config)?;
         let mut state = self.state();
         let mut settings = self.read(&config, validation.as_ref(), consent);
-        settings.upstreams.order = order;
+        settings.set_order(order);
         let access = check(&config, &self.dns_addresses)?;
         // The file of the secret may have new contents.
         let rules = config.transfer_rules()?;
@@ -306,6 +313,7 @@ impl LiveConfig {
         }
         self.check_unused(&config);
         state.config = config;
+        self.report_needs(&state);
         Ok(reloaded)
     }
 
@@ -365,13 +373,43 @@ impl LiveConfig {
                 let config = self.clone();
                 let check = move || {
                     watcher.check().inspect(|change| config.apply_change(change));
+                    config.bypass_forwarders();
                     watcher
                 };
                 let Ok(checked) = spawn_blocking(check).await else { return };
                 watcher = checked;
-                watcher.wait().await;
+                tokio::select! {
+                    () = watcher.wait() => {}
+                    () = self.forward.loop_found() => {}
+                }
             }
         });
+    }
+
+    /// If the system's servers forward to this daemon, uses the servers that they would have found without it.
+    fn bypass_forwarders(&self) {
+        let state = self.state();
+        let mut servers = self.forward.upstreams();
+        servers.retain(|server| state.settings.upstreams.usual().contains(&server.upstream));
+        let has_failed = servers.iter().all(|server| server.looped || server.failures > 0);
+        if !has_failed || !matches!(state.settings.upstreams_from, Origin::System(_)) {
+            return;
+        }
+        drop(state);
+
+        let addresses: Vec<SocketAddr> = servers.iter().map(|server| server.address).collect();
+        let own = [&self.dns_addresses[..], &lock(&self.forwarders), &addresses].concat();
+        if addresses.is_empty() || system_dns::find(Path::new("/"), &own).is_err() {
+            return;
+        }
+
+        if servers.iter().any(|server| server.looped) {
+            lock(&self.forwarders).extend(addresses);
+            self.apply_change(&Change { files: true, slept: false });
+        } else if let Some(daemon) = self.daemon.get() {
+            // The server may not have run yet at the first probe.
+            daemon.find_loops();
+        }
     }
 
     fn read_deferred_hosts(&self) {
@@ -438,11 +476,15 @@ impl LiveConfig {
         validation: Option<&Validation>,
         consent: Option<bool>,
     ) -> Settings {
-        let mut settings =
-            Settings::read(config, &self.upstreams, Path::new("/"), &self.dns_addresses);
+        let mut forwarders = lock(&self.forwarders);
+        let own = [&self.dns_addresses[..], &forwarders].concat();
+        let mut settings = Settings::read(config, &self.upstreams, Path::new("/"), &own);
         settings.upstreams.validation = validation.cloned();
         settings.set_network_consent(consent);
-        settings.upstreams.order = *lock(&self.upstream_order);
+        settings.set_order(*lock(&self.upstream_order));
+
+        // After the VPN has ended, its address may be another server.
+        forwarders.retain(|address| settings.left_out.iter().any(|left| left.address == *address));
         settings
     }
 
@@ -476,12 +518,22 @@ impl LiveConfig {
         daemon.find_loops();
         self.log_queries(state.config.query_log);
         self.check_unused(&state.config);
+        self.report_needs(&state);
 
         if let Some(cause) = fallback::fault(&state.config) {
             let problem = Problem::from(InternalProblem::LastGoodSettings { cause });
             tracing::error!("{problem}");
             daemon.set_reload_problem(Some(problem));
         }
+    }
+
+    fn report_needs(&self, State { config, settings, .. }: &State) {
+        let Some(running) = self.daemon.get() else { return };
+        running.set_needs(ResolverNeeds {
+            is_protected: settings.upstreams.is_protected(),
+            is_encrypted: settings.upstreams.is_any_default_encrypted(),
+            wants_all_names: settings.concern_other_names(config),
+        });
     }
 
     /// Records for `djdns status` which settings have no effect.

@@ -124,6 +124,7 @@ struct Inner {
     dns64: dns64::Dns64,
     /// Whether `network` is in portal mode, for readers that take no lock.
     is_portal_on: Arc<AtomicBool>,
+    loop_found: tokio::sync::Notify,
 }
 
 /// Which upstreams resolve which names, and local overrides.
@@ -143,7 +144,16 @@ impl Forward {
         let counters = Counters::default();
         let dns64 = dns64::Dns64::default();
         let is_portal_on = Arc::default();
-        Forward(Arc::new(Inner { ambient, network, changes, counters, dns64, is_portal_on }))
+        let loop_found = tokio::sync::Notify::new();
+        Forward(Arc::new(Inner {
+            ambient,
+            network,
+            changes,
+            counters,
+            dns64,
+            is_portal_on,
+            loop_found,
+        }))
     }
 
     /// Replaces the rules, as after a change of the network.
@@ -176,6 +186,14 @@ impl Forward {
     /// while the listeners are open. It takes as long as the slowest upstream.
     pub async fn find_loops(&self) {
         self.network().find_loops().await;
+        if self.upstreams().iter().any(|server| server.looped) {
+            self.0.loop_found.notify_one();
+        }
+    }
+
+    /// Waits until [`Forward::find_loops`] has found a loop.
+    pub(crate) async fn loop_found(&self) {
+        self.0.loop_found.notified().await;
     }
 
     /// The chain of trust of a name, if answers are validated.

@@ -45,6 +45,35 @@ use crate::limits::{BUSY_FILE_PAUSE_MAX, BUSY_FILE_WAIT};
 /// The file in which Linux lists the mounts that this process sees (proc_pid_mountinfo(5)).
 pub(crate) const MOUNT_TABLE: &str = "/proc/self/mountinfo";
 
+/// Opens a file for reading, unless it is a symbolic link. Root reads the files of another account in this way.
+pub(crate) fn open_unless_link(path: &Path) -> io::Result<File> {
+    let mut options = File::options();
+    #[cfg(unix)]
+    std::os::unix::fs::OpenOptionsExt::custom_flags(
+        &mut options,
+        libc::O_NOFOLLOW | libc::O_NONBLOCK | libc::O_NOCTTY,
+    );
+    options.read(true).open(path)
+}
+
+/// Gives a file the SELinux label of the file that it is to replace. Most machines have no labels.
+pub(crate) fn copy_label(from: &Path, to: &Path) {
+    #[cfg(target_os = "linux")]
+    {
+        use rustix::fs::{XattrFlags, getxattr, lsetxattr};
+        const LABEL: &str = "security.selinux";
+
+        let mut label = [0; 256];
+        if let Ok(length) = getxattr(from, LABEL, &mut label)
+            && let Err(error) = lsetxattr(to, LABEL, &label[..length], XattrFlags::empty())
+        {
+            tracing::debug!("{} keeps its default label: {error}", to.display());
+        }
+    }
+    #[cfg(not(target_os = "linux"))]
+    let _ = (from, to);
+}
+
 /// Runs an operation on the file at `path`, and repeats it for up to [`BUSY_FILE_WAIT`] while the file is in use.
 ///
 /// # Errors

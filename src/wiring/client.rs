@@ -31,6 +31,10 @@ impl ClientHooks for Features {
         system::client::restart_service(client, program)
     }
 
+    fn machine_obstacle(data_dir: &Path, name: &Name, is_page: bool) -> Option<Problem> {
+        system::client::problem::for_name(data_dir, name, is_page)
+    }
+
     fn machine_problems(data_dir: &Path) -> Option<Problem> {
         system::client::problem::find(data_dir)
     }

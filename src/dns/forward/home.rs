@@ -93,7 +93,7 @@ impl Upstreams {
         resolvers.filter(|resolver| !self.usual().contains(resolver)).cloned().collect()
     }
 
-    fn is_any_default_encrypted(&self) -> bool {
+    pub(crate) fn is_any_default_encrypted(&self) -> bool {
         self.usual().iter().any(|upstream| upstream.transport != Transport::Plain)
     }
 

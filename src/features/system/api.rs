@@ -139,6 +139,36 @@ pub(crate) enum NameserverProblem {
         until: u64,
     },
 
+    // Between programs and the service. `servers` are those of resolv.conf.
+    /// Another program has put this server first in resolv.conf.
+    Taken {
+        server: String,
+    },
+    NoOtherNames {
+        servers: String,
+        is_taken: bool,
+    },
+    /// Version 0.5 has replaced this server with a VPN's server.
+    LostOriginal {
+        server: String,
+    },
+    /// systemd-resolved sends this domain to another link.
+    DomainOfLink {
+        domain: String,
+        is_page: bool,
+    },
+    /// `sources` are those for hosts in nsswitch.conf.
+    NotFound {
+        name: String,
+        sources: String,
+        servers: String,
+    },
+    NotRouted,
+    SettingsNeedTls,
+    FallbackBlocked {
+        path: String,
+    },
+
     // Without the service.
     /// The machine depends on this daemon, and could have the service.
     Fragile,
@@ -202,6 +232,13 @@ pub(crate) enum Advice {
     DependsOnDaemon {
         has_systemd: bool,
     },
+    /// With `is_limited`, the account decides only the routed domains.
+    WhoDecides {
+        account: String,
+        is_limited: bool,
+    },
+    WidensWithSettings,
+    RestoredAfterVpn,
     FallbackQuestion,
     NoFallback,
     DaemonStopped,
@@ -226,6 +263,8 @@ pub(crate) enum Advice {
         platform: Platform,
         domains: Vec<String>,
         allowed: Vec<String>,
+        /// Whether the user has given `--split`.
+        is_split: bool,
     },
 
     // https.

@@ -10,7 +10,7 @@ use clap::{Args, Subcommand, ValueEnum, builder::BoolishValueParser};
 use serde_json::json;
 
 use super::client::{
-    NameserverOptions, SystemChange, SystemOptions, SystemPlan,
+    NameserverOptions, ServiceChoices, SystemChange, SystemOptions, SystemPlan,
     https::{HttpsOptions, ports},
     service::{self, Service},
     systemd,
@@ -74,6 +74,9 @@ enum Action {
 /// change, and ends a pause. Without options, the previous options stay in effect. To change an option,
 /// give all options again.
 ///
+/// With systemd-resolved, djdns gets only page names until you have a setting for other names, such as `upstreams`.
+/// Otherwise Linux sends it all names, and it asks the servers that the machine would ask.
+///
 /// On Linux the machine uses its previous nameservers whenever the service does not answer. The service needs
 /// systemd. Without it, the daemon has to run on port 53, and no name resolves while it is stopped.
 ///
@@ -83,9 +86,12 @@ enum Action {
     after_help = "EXAMPLE\n  djdns system enable --dry-run\n  djdns system enable\n  djdns system enable --split --domain ct"
 )]
 struct Enable {
-    /// Send only page names to djdns; on Linux it needs systemd-resolved
+    /// Send only page names to djdns, whatever your settings are; on Linux it needs systemd-resolved
     #[arg(long)]
     split: bool,
+    /// Send all names to djdns, also with systemd-resolved. Only on Linux
+    #[arg(long, conflicts_with = "split")]
+    all: bool,
     /// A domain of your pages; may be repeated [default: the domains of the daemon]. The service needs this
     /// only for a public domain that your pages may replace
     #[arg(long, value_name = "NAME", value_parser = domain)]
@@ -97,7 +103,7 @@ struct Enable {
     /// you have configured encrypted upstreams or validation]
     #[arg(long, value_name = "CHOICE", value_parser = BoolishValueParser::new(), hide_possible_values = true)]
     fallback: Option<bool>,
-    /// Also overwrite files that were edited since the last change, and give up systemd-resolved's DNS over TLS
+    /// Also overwrite files that were edited since the last change or that a VPN has written, and give up systemd-resolved's DNS over TLS
     #[arg(long)]
     force: bool,
     /// Show the changes, and make none
@@ -242,7 +248,7 @@ fn domain(text: &str) -> Result<Name, String> {
         ));
     }
     match name == Name::root() {
-        true => Err("the root domain covers all names. Leave out --split instead".to_owned()),
+        true => Err("the root domain covers all names. Give --all instead".to_owned()),
         false => Ok(name),
     }
 }
@@ -295,14 +301,17 @@ impl System {
                     false => output::print(&output::clean(&status.to_string())),
                 };
             }
-            Action::Enable(Enable { split, domain, address, fallback, force, dry_run }) => {
+            Action::Enable(Enable { split, all, domain, address, fallback, force, dry_run }) => {
                 let nameserver = NameserverOptions { split, domains: domain, addresses: address };
+                let choices = ServiceChoices { fallback, all };
                 if dry_run {
-                    return show_plan(Some(
-                        context.plan_system_enable(&nameserver, &options(force))?,
-                    ));
+                    return show_plan(Some(context.plan_system_enable_with(
+                        &nameserver,
+                        choices,
+                        &options(force),
+                    )?));
                 }
-                report(context.system_enable_with(&nameserver, fallback, &options(force)))?;
+                report(context.system_enable_with(&nameserver, choices, &options(force)))?;
                 return if is_json { Ok(()) } else { offer_https(context, &options(false)) };
             }
             Action::Https(https) => {

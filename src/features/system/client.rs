@@ -26,6 +26,7 @@ mod resolved;
 pub(crate) mod service;
 pub(crate) mod show;
 pub(crate) mod systemd;
+mod writer;
 
 use apply::{Done, Due};
 use files::{Root, Thing};
@@ -42,7 +43,10 @@ use crate::{
     },
     clock,
     config::patterns,
-    features::system::api::{Advice, SystemError, SystemStatus},
+    features::system::{
+        api::{Advice, SystemError, SystemStatus},
+        limits::LEASE_DELAY,
+    },
     os::{platform::Platform, privileges},
     page::name::Name,
 };
@@ -72,6 +76,26 @@ pub struct NameserverOptions {
     /// The addresses of djdns. With this option Linux gets no service, and keeps using these addresses while djdns is stopped.
     /// Default without a service: 127.0.0.1, and ::1 if djdns responds there.
     pub addresses: Vec<SocketAddr>,
+}
+
+/// The options of `enable` for which the released [`NameserverOptions`] has no fields.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct ServiceChoices {
+    /// Whether the previous nameservers may replace a stopped service.
+    pub fallback: Option<bool>,
+    /// Send all names to djdns, also where the pages' domains could be routed.
+    pub all: bool,
+}
+
+impl ServiceChoices {
+    fn check(self, options: &SystemOptions) -> Result<()> {
+        if self.all && options.platform() != Platform::Linux {
+            return Err(ClientError::invalid(
+                "--all works only on Linux. This system sends only page names to djdns",
+            ));
+        }
+        Ok(())
+    }
 }
 
 /// The result of an action on the machine's nameserver.
@@ -209,31 +233,32 @@ impl Client {
         nameserver: &NameserverOptions,
         options: &SystemOptions,
     ) -> Result<SystemChange> {
-        self.system_enable_with(nameserver, None, options)
+        self.system_enable_with(nameserver, ServiceChoices::default(), options)
     }
 
-    /// [`Client::system_enable`] with a choice whether the previous nameservers may replace a stopped service.
+    /// [`Client::system_enable`] with the choices that only the service on Linux has.
     pub(crate) fn system_enable_with(
         &self,
         nameserver: &NameserverOptions,
-        fallback: Option<bool>,
+        choices: ServiceChoices,
         options: &SystemOptions,
     ) -> Result<SystemChange> {
         let has_service = nameserver.wants_service(self, options)?;
-        if fallback.is_some() && !has_service {
+        if choices.fallback.is_some() && !has_service {
             return Err(ClientError::invalid(SystemError::FallbackWithoutService));
         }
+        choices.check(options)?;
         if let Some(machine) = options.writable_machine()? {
             return service::enable(self, &machine, nameserver, options);
         }
         let root = options.writable_root()?;
         if has_service {
-            return systemd::enable(self, &root, nameserver, fallback, options);
+            return systemd::enable(self, &root, nameserver, choices, options);
         }
 
         let daemon = if root.is_real() { probe::daemon(self) } else { None };
         let served = daemon.as_ref().map(|(_, domains)| domains.clone());
-        let desired = nameserver.desired(&root, served.unwrap_or_default())?;
+        let desired = nameserver.desired(&root, choices.all, served.unwrap_or_default())?;
         if let Some((status, _)) = &daemon {
             check_port(nameserver, &desired, &status.dns, options)?;
         }
@@ -267,16 +292,29 @@ impl Client {
         nameserver: &NameserverOptions,
         options: &SystemOptions,
     ) -> Result<SystemPlan> {
+        self.plan_system_enable_with(nameserver, ServiceChoices::default(), options)
+    }
+
+    pub(crate) fn plan_system_enable_with(
+        &self,
+        nameserver: &NameserverOptions,
+        choices: ServiceChoices,
+        options: &SystemOptions,
+    ) -> Result<SystemPlan> {
+        choices.check(options)?;
         if let Some(machine) = options.machine()? {
             return service::plan_enable(self, &machine, nameserver, options);
         }
         let root = options.root();
         if nameserver.wants_service(self, options)? {
-            return systemd::plan_enable(self, &root, nameserver, options);
+            return systemd::plan_enable(self, &root, nameserver, choices, options);
         }
         let daemon = if root.is_real() { probe::daemon(self) } else { None };
-        let desired =
-            nameserver.desired(&root, daemon.map(|(_, domains)| domains).unwrap_or_default())?;
+        let desired = nameserver.desired(
+            &root,
+            choices.all,
+            daemon.map(|(_, domains)| domains).unwrap_or_default(),
+        )?;
         let (record, plan) = apply::planned(&root, &desired)?;
         let obstacle = may_enable(&root, &desired).err().map(|error| error.to_string());
         Ok(SystemPlan { obstacle, ..SystemPlan::of(&root, &record.manager, &plan) })
@@ -311,6 +349,10 @@ impl Client {
             systemd::disable(self, &root, options.force, starts_daemon)?;
         }
 
+        if plain::original_of(&root.text(detect::RESOLV_CONF)).is_some() {
+            // A VPN may have put back the only file that still names the network's servers.
+            apply::adopt(&root, false)?;
+        }
         let done = apply::disable(&root, options.force, &mut runner(self, &root))?;
         let https = self.turn_https_off(&root, &[], options);
         finish(self, &done)?;
@@ -414,6 +456,14 @@ impl Client {
             return systemd::resume(root, record, early);
         }
 
+        // Only a person can say that an unknown writer is no VPN.
+        match apply::other_writer(root)? {
+            Some(server) if writer::is_of_tunnel(root, &server) => {}
+            Some(_) if early => apply::adopt(root, true)?,
+            Some(_) => clock::pause(LEASE_DELAY),
+            None => {}
+        }
+
         match apply::due(root, clock::now())? {
             Due::Nothing => Ok(SystemChange::NothingDue),
             Due::Later(_) if early => {
@@ -429,7 +479,7 @@ impl Client {
             }
             Due::Enable(desired) => {
                 may_enable(root, &desired)?;
-                apply::adopt(root)?;
+                apply::adopt(root, false)?;
                 enable(self, root, desired, false)
             }
         }
@@ -533,10 +583,10 @@ impl NameserverOptions {
     }
 
     /// Fills in the defaults. `served` has the domains of the running daemon.
-    fn desired(&self, root: &Root, served: Vec<String>) -> Result<DesiredSetup> {
+    fn desired(&self, root: &Root, all: bool, served: Vec<String>) -> Result<DesiredSetup> {
         let is_default = !self.split && self.domains.is_empty() && self.addresses.is_empty();
         if is_default && let Some(record) = record::Record::load(root)? {
-            return Ok(record.desired);
+            return Ok(DesiredSetup { split: record.desired.split && !all, ..record.desired });
         }
         let domains = self.domain_texts()?;
         Ok(DesiredSetup {
@@ -546,6 +596,7 @@ impl NameserverOptions {
                 self.addresses.clone()
             },
             split: self.split,
+            by_link: false,
             domains: if domains.is_empty() { served } else { domains },
         })
     }

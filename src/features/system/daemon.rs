@@ -18,7 +18,10 @@ use std::{
 
 use super::limits::{ROUTED_SUFFIXES_MAX, ROUTES_INTERVAL, SERVICE_POLL_INTERVAL};
 use crate::{
-    api::problem::{Problem, ProblemKind},
+    api::{
+        problem::{Problem, ProblemKind},
+        upstream::ResolverNeeds,
+    },
     clock,
     daemon::attached,
     dns::{PageView, View, packed_name::PackedName},
@@ -37,8 +40,8 @@ pub(crate) const ENDED_FILE: &str = "ended";
 /// The variable that names that directory to the daemon of an existing unit.
 pub(crate) const SERVICE_DIR_VARIABLE: &str = "DJDNS_SERVICE_DIR";
 
-/// The line for [`SuffixList::is_protected`]. It is no valid suffix.
-const PROTECTED: &str = "!protected";
+/// The lines for [`SuffixList::needs`]. They are no valid suffixes.
+const NEEDS: [&str; 3] = ["!protected", "!encrypted", "!all"];
 
 /// The suffix below which all page names resolve, too.
 pub(crate) const COMMON_SUFFIX: &str = "djdns.alt";
@@ -50,8 +53,7 @@ pub(crate) struct SuffixList {
     pub address: SocketAddr,
     /// Each passes [`is_suffix`].
     pub suffixes: Vec<String>,
-    /// Whether the user has chosen encrypted upstreams or validation.
-    pub is_protected: bool,
+    pub needs: ResolverNeeds,
 }
 
 impl SuffixList {
@@ -65,14 +67,24 @@ impl SuffixList {
             return None;
         }
 
-        let is_protected = lines.clone().any(|line| line == PROTECTED);
+        let [is_protected, is_encrypted, wants_all_names] =
+            NEEDS.map(|need| lines.clone().any(|line| line == need));
+        let needs = ResolverNeeds { is_protected, is_encrypted, wants_all_names };
+
         let suffixes = lines.filter(|line| is_suffix(line)).take(ROUTED_SUFFIXES_MAX);
-        Some(SuffixList { address, suffixes: suffixes.map(str::to_owned).collect(), is_protected })
+        Some(SuffixList { address, suffixes: suffixes.map(str::to_owned).collect(), needs })
     }
 
     fn text(&self) -> String {
-        let protection = if self.is_protected { PROTECTED } else { "" };
-        format!("{}\n{}\n{protection}\n", self.address, self.suffixes.join("\n"))
+        let ResolverNeeds { is_protected, is_encrypted, wants_all_names } = self.needs;
+
+        let mut text = format!("{}\n{}\n", self.address, self.suffixes.join("\n"));
+        for (line, is_set) in NEEDS.iter().zip([is_protected, is_encrypted, wants_all_names]) {
+            if is_set {
+                text += &format!("{line}\n");
+            }
+        }
+        text
     }
 }
 
@@ -169,19 +181,19 @@ impl Writer {
     /// Returns false while the daemon has not read its settings.
     fn update(&mut self) -> bool {
         let Some(daemon) = attached::api(&self.node).daemon else { return false };
-        let is_protected = daemon.is_protected();
+        let Some(needs) = daemon.needs() else { return false };
 
-        self.publish(is_protected);
+        self.publish(needs);
         true
     }
 
-    fn publish(&mut self, is_protected: bool) {
+    fn publish(&mut self, needs: ResolverNeeds) {
         let view = self.node.view().load_full();
         let suffixes = match &self.current {
             Some((list, seen)) if Arc::ptr_eq(seen, &view) => list.suffixes.clone(),
             _ => of_pages(&view, &self.node.anchors()),
         };
-        let list = SuffixList { address: self.address, suffixes, is_protected };
+        let list = SuffixList { address: self.address, suffixes, needs };
 
         let is_written = self.current.take().is_some_and(|(written, _)| written == list);
         let result = match is_written && renew(&self.file).is_ok() {
@@ -278,13 +290,13 @@ mod tests {
             has_failed: false,
         };
 
-        writer.publish(false);
+        writer.publish(ResolverNeeds::default());
         assert_eq!(node.task_failures().len(), 1);
 
         fs::create_dir(dir.path().join("new")).unwrap();
-        writer.publish(true);
+        writer.publish(ResolverNeeds { is_protected: true, ..Default::default() });
         assert!(node.task_failures().is_empty());
-        assert!(SuffixList::parse(&fs::read(file).unwrap()).unwrap().is_protected);
+        assert!(SuffixList::parse(&fs::read(file).unwrap()).unwrap().needs.is_protected);
     }
 
     #[test]

@@ -36,3 +36,11 @@ pub const GUARD_RETRY_INTERVALS: u32 = 3;
 pub const SERVICE_REPORT_BYTES_MAX: u64 = 16 * 1024;
 /// Seconds for which `status` mentions a crash from which the service has recovered (choice: time to wonder about the gap).
 pub const RESTART_NEWS_SECONDS: u64 = 3600;
+/// Time for which the boot waits for the daemon (choice: a small board opens its pages, and a person does not yet worry).
+pub const BOOT_TIMEOUT: Duration = Duration::from_secs(8);
+/// Time for the daemon's start (choice: a small board opens a page with a million names).
+pub const SERVICE_START_TIMEOUT: Duration = Duration::from_mins(5);
+/// Queries that find out whether a VPN's resolver forwards to djdns, one in each interval (choice: it starts within seconds).
+pub const FORWARDER_PROBES: u32 = 10;
+/// Time after which dhclient has saved the lease for a resolv.conf that it has written (choice: its script ends within moments).
+pub const LEASE_DELAY: Duration = Duration::from_secs(2);

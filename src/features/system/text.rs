@@ -66,8 +66,8 @@ impl Display for Advice {
                  `djdns system resume` then makes djdns the nameserver again".into()
             }
             ResolvConfReplaced => {
-                "another program, probably a DHCP client, has replaced resolv.conf\n\
-                 Run `djdns system resume`".into()
+                "another program has replaced resolv.conf\n\
+                 Unless that is a VPN, run `djdns system resume`".into()
             }
             FilesEdited => {
                 "files were edited since djdns wrote them\n\
@@ -100,6 +100,21 @@ impl Display for Advice {
                     false => "systemd does not run here, so start the daemon at boot yourself. `djdns system disable` always helps",
                 };
                 format!("this machine can lose all its names while the daemon is stopped\n{remedy}")
+            }
+            WhoDecides { account, is_limited: true } => {
+                format!("{account} now decides the page names for all users of this machine, also for root")
+            }
+            WhoDecides { account, .. } => format!(
+                "{account} now decides names for all users of this machine, also for root\n\
+                 Its pages and settings can replace public names too"
+            ),
+            WidensWithSettings => {
+                "other names go where they went before, also with a VPN\n\
+                 djdns takes them as soon as you set upstreams, rules, overrides, validation or the query log".into()
+            }
+            RestoredAfterVpn => {
+                "another program, probably a VPN, keeps resolv.conf for now\n\
+                 When it ends, djdns-cleanup.service restores the file from before djdns and removes itself".into()
             }
             FallbackQuestion => {
                 "You have chosen encrypted upstreams or validation. The machine's previous nameservers may have neither\n\
@@ -140,8 +155,8 @@ impl Display for Advice {
                      If a VPN or a program for encrypted DNS runs, try without it\n{remedy}"
                 )
             }
-            PublicNamesNotRouted { platform, domains, allowed } => {
-                let split = if *platform == Platform::Linux { " --split" } else { "" };
+            PublicNamesNotRouted { platform, domains, allowed, is_split } => {
+                let split = if *is_split { " --split" } else { "" };
                 let options = allowed.iter().chain(domains.first()).map(|domain| format!(" --domain {domain}"));
                 format!(
                     "not routed, because the public DNS or a local network may have these names: {}\n\
@@ -246,6 +261,47 @@ impl NameserverProblem {
             Paused { until } => advice!(
                 "this machine uses its previous nameservers until {}", date(*until);
                 "To end the pause now, run `djdns system resume`"
+            ),
+
+            Taken { server } => advice!(
+                "page names are out of reach, because another program has made {server} the nameserver";
+                "If that is a VPN, they work again when it ends\n\
+                 If this server is to stay for good, run `djdns system enable --force`"
+            ),
+            NoOtherNames { servers, is_taken: true } => advice!(
+                "programs get no answers from {servers}, which another program has written into resolv.conf";
+                "Start or end that VPN. If it is gone, {DISABLE} restores the previous nameservers"
+            ),
+            NoOtherNames { servers, .. } => advice!(
+                "programs get no answers for internet names from the nameserver at {servers}";
+                "Check the network and the VPN"
+            ),
+            LostOriginal { server } => advice!(
+                "internet names do not resolve, probably because djdns 0.5 has kept the nameserver of a VPN";
+                "Before the VPN, the nameserver was {server}\n\
+                 Run {DISABLE}, and then reconnect the network or write that address into /etc/resolv.conf"
+            ),
+            DomainOfLink { domain, is_page } => advice!(
+                "systemd-resolved sends {} below {domain} to the network's server, and not only to djdns", if *is_page { "page names" } else { "names" };
+                "The network or a VPN has announced that domain, and can see and forge these names\n\
+                 `resolvectl domain` shows the link. Turn off its automatic search domains"
+            ),
+            NotFound { name, sources, servers } => advice!(
+                "programs do not find {name}, although djdns answers it";
+                "They ask \"{sources}\" (/etc/nsswitch.conf), and the nameserver at {servers} (/etc/resolv.conf)\n\
+                 Check both files, and any firewall or VPN that redirects port 53"
+            ),
+            NotRouted => advice!(
+                "programs do not ask djdns for this name, because it is in no routed domain";
+                "`djdns system status` lists these domains"
+            ),
+            SettingsNeedTls => advice!(
+                "your settings for other names have no effect, because they would end the machine's DNS over TLS";
+                "List tls://… servers in `upstreams`, or give up TLS with `djdns system enable --force`"
+            ),
+            FallbackBlocked { path } => advice!(
+                "the machine would lose its names if the service stopped, because {path} is immutable";
+                "Run `sudo chattr -i {}`", typed(path)
             ),
 
             Fragile => advice!(

@@ -16,8 +16,8 @@ use crate::{
             service::{DAEMON_LOG, Service},
             systemd,
         },
-        daemon::{ERROR_FILE, write_public},
-        limits::ROUTES_INTERVAL,
+        daemon::{ERROR_FILE, FILE, write_public},
+        limits::{ROUTES_INTERVAL, SERVICE_START_TIMEOUT},
     },
     os::{platform::Platform, windows_services},
 };
@@ -38,7 +38,18 @@ pub fn run_daemon(dir: &Path, serve: impl FnOnce() -> Result<()> + Send + 'stati
 
     // Mostly there is no such file, and the journal has the cause too.
     let _ = fs::remove_file(&report);
+    let list = dir.join(FILE);
+    std::thread::spawn(move || extend_watchdog(&list));
     serve().inspect_err(|error| drop(write_public(&report, &error.to_string())))
+}
+
+/// Keeps systemd's watchdog quiet while large pages are opened. The daemon does that itself once it has written its list.
+fn extend_watchdog(list: &Path) {
+    let start = clock::tick();
+    while !list.exists() && clock::tick().since(start) < SERVICE_START_TIMEOUT {
+        notify::alive();
+        clock::pause(ROUTES_INTERVAL);
+    }
 }
 
 /// Waits without holding up the boot, and then fails, so that systemd starts the daemon in the usual way.

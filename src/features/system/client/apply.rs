@@ -4,11 +4,12 @@
 //! record as done. Undoing follows the same order, and removes the record last.
 
 use super::{
-    detect::{Governor, RESOLV_CONF, Sight, detect, nameservers},
-    files::{Root, Thing},
+    detect::{RESOLV_CONF, Sight, detect},
+    files::Root,
     managers::plan,
-    plan::{DesiredSetup, HEAD, Plan},
+    plan::{DesiredSetup, Plan},
     record::{Change, Phase, RECORD, RECORD_DIR, Record},
+    writer::{self, Writer},
 };
 use crate::{
     client::{ClientError, Result},
@@ -186,8 +187,8 @@ pub enum Due {
     Nothing,
     /// A pause ends at this time, in seconds since 1970 (UTC).
     Later(u64),
-    /// Call [`enable`]: a pause is over, a change was interrupted, or a program replaced
-    /// `/etc/resolv.conf`.
+    /// Call [`enable`]: a pause is over, a change was interrupted, or `/etc/resolv.conf` is
+    /// outdated.
     Enable(DesiredSetup),
 }
 
@@ -197,38 +198,41 @@ pub fn due(root: &Root, now: u64) -> Result<Due> {
     Ok(match (held.phase, held.paused_until) {
         (_, Some(until)) if until > now => Due::Later(until),
         (_, Some(_)) | (Phase::Enabling, None) => Due::Enable(held.desired),
-        _ if rewritten(root, &held)?.is_some() => Due::Enable(held.desired),
+        _ if matches!(writer::find(root, &held)?, Writer::Network(_)) => Due::Enable(held.desired),
         _ => Due::Nothing,
     })
 }
 
-/// Saves the `/etc/resolv.conf` that a program wrote as the one from before djdns.
+/// Saves the `/etc/resolv.conf` of a DHCP client as the original, or with `any_writer` the file of any program.
 ///
 /// The next [`enable`] then replaces it, djdns uses its servers, and [`disable`] restores it.
-pub fn adopt(root: &Root) -> Result<()> {
+pub fn adopt(root: &Root, any_writer: bool) -> Result<()> {
     let Some(mut held) = Record::load(root)? else { return Ok(()) };
-    let Some(now) = rewritten(root, &held)? else { return Ok(()) };
-    let ours = held.changes.iter_mut().filter(|change| change.path == RESOLV_CONF);
-    ours.for_each(|change| change.before = now.clone());
+    let present = root.read(RESOLV_CONF)?;
+    let original = match writer::find(root, &held)? {
+        Writer::Network(original) => original,
+        Writer::Other(_) if any_writer => present.clone(),
+        _ => return Ok(()),
+    };
+
+    let Some(change) = held.changes.iter_mut().find(|change| change.path == RESOLV_CONF) else {
+        return Ok(());
+    };
+    // The present file is no edit, so it may be overwritten.
+    if !present.says_as(&original) {
+        change.after = present;
+    }
+    change.before = original;
     held.save(root)
 }
 
-/// The present `/etc/resolv.conf`, if a program has replaced the one of djdns.
-///
-/// A program leaves no line of djdns and names another server. A user who edits the file leaves some
-/// lines.
-fn rewritten(root: &Root, held: &Record) -> Result<Option<Thing>> {
-    let writes = [Governor::Plain.name(), Governor::NetworkManager.name()];
-    if held.phase != Phase::Enabled || !writes.contains(&&*held.manager) {
-        return Ok(None);
-    }
-    let now = root.read(RESOLV_CONF)?;
-    let Thing::File { content, .. } = &now else { return Ok(None) };
-    let text = String::from_utf8_lossy(&content.bytes()).into_owned();
-    let own: Vec<String> =
-        held.desired.addresses.iter().map(|address| address.ip().to_string()).collect();
-    let others = nameservers(&text).iter().any(|server| !own.iter().any(|own| own == server));
-    Ok((others && !text.contains(HEAD)).then_some(now))
+/// The first server of a program that has replaced `/etc/resolv.conf`, and is no DHCP client.
+pub fn other_writer(root: &Root) -> Result<Option<String>> {
+    let Some(held) = Record::load(root)? else { return Ok(None) };
+    Ok(match writer::find(root, &held)? {
+        Writer::Other(server) => Some(server),
+        _ => None,
+    })
 }
 
 fn refuse_edits(root: &Root, held: &Record, force: bool) -> Result<()> {

@@ -15,7 +15,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::{
     client::{ClientError, Result},
-    config::file,
+    config::{file, system_dns},
     limits::TEXT_FILE_BYTES_MAX,
     os::{file_system, permissions, platform::Platform},
     store::disk::sync_dir,
@@ -113,6 +113,14 @@ impl Thing {
         }
     }
 
+    /// The text of a file. Empty for a link.
+    pub fn content(&self) -> String {
+        match self {
+            Thing::File { content, .. } => String::from_utf8_lossy(&content.bytes()).into_owned(),
+            _ => String::new(),
+        }
+    }
+
     /// The lines of the text, for a diff.
     pub fn lines(&self) -> Vec<String> {
         match self {
@@ -181,6 +189,11 @@ impl Root {
         read(&at).map_err(|error| ClientError::file("read", &at, &error))
     }
 
+    /// The text of a file, through links. Empty if it cannot be read.
+    pub fn text(&self, path: &str) -> String {
+        system_dns::read(&self.dir, Path::new(path)).unwrap_or_default()
+    }
+
     /// Replaces a path atomically and syncs it.
     ///
     /// A file that is a mount of its own, as in containers, cannot be replaced and is written in place.
@@ -220,6 +233,7 @@ impl Root {
             Thing::File { content, mode, owner } => {
                 fs::create_dir_all(parent)?;
                 write_new(&aside, &content.bytes(), *mode, *owner)?;
+                file_system::copy_label(at, &aside);
                 self.step()?;
                 if let Err(error) = fs::rename(&aside, at) {
                     remove(&aside)?;

@@ -189,7 +189,9 @@ impl Client {
         let host = name.to_host();
 
         let gateway = report.address.filter(|_| report.labels.contains(&top_label(&host)));
-        let gateway = gateway.filter(|ip| probe::system_addresses(&host).contains(&(*ip).into()));
+        let gateway = gateway.filter(|ip| {
+            probe::system_addresses(&host).unwrap_or_default().contains(&(*ip).into())
+        });
         Ok(gateway.map(|_| format!("https://{host}/")))
     }
 

@@ -21,6 +21,8 @@ pub fn plan(found: &ResolverSetup, sight: &Sight, desired: &DesiredSetup) -> Res
         ));
     }
     let mut plan = match found.manager {
+        // The guard keeps the link, which needs no file.
+        Governor::Resolved if desired.by_link => Ok(Plan::default()),
         Governor::Resolved => resolved::plan(found, desired),
         manager if desired.split => Err(no_split(manager)),
         Governor::NetworkManager => network_manager::plan(found, desired),
@@ -49,6 +51,12 @@ pub fn plan(found: &ResolverSetup, sight: &Sight, desired: &DesiredSetup) -> Res
         ));
     } else if touches && found.container {
         plan.note("this is a container, and its next start may restore the old resolv.conf");
+    }
+    if found.has_docker && (touches || found.manager == Governor::Openresolv) {
+        plan.note(
+            "Docker now gives Google's nameservers to containers in its default network\n\
+             To choose their servers, set `dns` in /etc/docker/daemon.json",
+        );
     }
     unbound(found, desired, &mut plan);
     Ok(plan)

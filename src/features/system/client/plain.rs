@@ -1,18 +1,21 @@
 //! Plans the change of a `resolv.conf` that no program manages.
 
+use std::net::IpAddr;
+
 use super::{
     detect::{RESOLV_CONF, ResolverSetup, nameservers},
+    files::Thing,
     plan::{DesiredSetup, HEAD, Plan},
 };
-use crate::{client::Result, features::system::api::Advice};
+use crate::{client::Result, config::system_dns::REPLACED, features::system::api::Advice};
 
-/// A copy of the old file, from which djdns also reads the network's servers.
-pub const KEPT: &str = "/etc/resolv.conf.before-djdns";
+/// Begins the comments that name the replaced servers.
+const WAS: &str = "# was: ";
 
 pub fn plan(found: &ResolverSetup, desired: &DesiredSetup) -> Result<Plan> {
     let mut plan = Plan::default();
     replace(found, desired, &mut plan)?;
-    if found.wsl {
+    if found.wsl && !found.kept {
         plan.note(
             "WSL replaces resolv.conf at every start\n\
                  To keep this file, set `generateResolvConf=false` under \
@@ -24,24 +27,48 @@ pub fn plan(found: &ResolverSetup, desired: &DesiredSetup) -> Result<Plan> {
     Ok(plan)
 }
 
-/// Adds the copy of the old file and the new file to a plan.
+/// Adds the new file to a plan, and the old file or link, from which djdns reads the network's servers.
 pub fn replace(found: &ResolverSetup, desired: &DesiredSetup, plan: &mut Plan) -> Result<()> {
+    match &found.original {
+        Thing::Symlink { .. } => plan.files.push((REPLACED.to_owned(), found.original.clone())),
+        file if file.content().is_empty() => {}
+        file => plan.put(REPLACED, file.content()),
+    }
+    plan.put(RESOLV_CONF, replacement(&found.text, desired)?);
+    Ok(())
+}
+
+/// The resolv.conf that names djdns in place of the original's servers.
+pub fn replacement(original: &str, desired: &DesiredSetup) -> Result<String> {
     let mut text = HEAD.to_owned();
-    for address in nameservers(&found.text) {
-        text += &format!("# was: nameserver {address}\n");
+    for address in nameservers(original) {
+        text += &format!("{WAS}nameserver {address}\n");
     }
     for address in desired.plain_addresses()? {
         text += &format!("nameserver {address}\n");
     }
+
     let kept = ["search", "domain", "options", "sortlist"];
-    for line in found.text.lines() {
+    for line in original.lines() {
         if line.split_whitespace().next().is_some_and(|word| kept.contains(&word)) {
             text += &format!("{line}\n");
         }
     }
-    if !found.text.is_empty() {
-        plan.put(KEPT, found.text.clone());
+    Ok(text)
+}
+
+/// Undoes [`replacement`], except for the original's comments. `None` for any other text.
+pub fn original_of(replacement: &str) -> Option<String> {
+    let is_local = |server: &&str| server.parse::<IpAddr>().is_ok_and(|ip| ip.is_loopback());
+    if !nameservers(replacement).first().is_some_and(is_local) || !replacement.contains(WAS) {
+        return None;
     }
-    plan.put(RESOLV_CONF, text);
-    Ok(())
+
+    let mut text = String::new();
+    for line in replacement.strip_prefix(HEAD)?.lines() {
+        if !line.starts_with("nameserver") {
+            text += &format!("{}\n", line.trim_start_matches(WAS));
+        }
+    }
+    Some(text)
 }

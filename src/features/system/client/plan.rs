@@ -25,6 +25,9 @@ pub struct DesiredSetup {
     pub split: bool,
     /// Top-level domains of pages, without dots at their ends.
     pub domains: Vec<String>,
+    /// Whether systemd-resolved routes these domains to a link of djdns. Only the service does that.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub by_link: bool,
 }
 
 impl DesiredSetup {

@@ -22,7 +22,7 @@ use crate::{
     },
     clock,
     control::{calls, client::Client as Connection},
-    features::system::api::SystemError,
+    features::system::{api::SystemError, daemon::COMMON_SUFFIX, limits::GUARD_PROBE_TIMEOUT},
     os::users,
     random,
 };
@@ -151,26 +151,43 @@ pub fn by_system(desired: &DesiredSetup) -> Result<(), String> {
         if tried > 0 {
             clock::pause(BETWEEN);
         }
-        let found = (name, 0).to_socket_addrs().map(drop).map_err(|error| error.to_string());
-        // A name without an address is an answer, too (getaddrinfo(3): EAI_AGAIN is none).
-        match found {
-            Err(error) if error.contains("emporary failure") || error.contains("Try again") => {
-                last = error;
-            }
-            _ => return Ok(()),
+        match look_up(name) {
+            Ok(_) => return Ok(()),
+            Err(error) => last = error,
         }
     }
     Err(last)
 }
 
-/// The addresses that the system's resolver finds for a name in time. getaddrinfo(3) has no timeout of its own.
-pub fn system_addresses(name: &str) -> Vec<IpAddr> {
-    let ((sender, receiver), name) = (mpsc::channel(), name.to_owned());
-    thread::spawn(move || {
-        let found = (name, 0).to_socket_addrs().into_iter().flatten();
-        sender.send(found.map(|address| address.ip()).collect::<Vec<_>>())
-    });
-    receiver.recv_timeout(2 * PATIENCE).unwrap_or_default()
+/// A name without an address is an answer, too (getaddrinfo(3): EAI_AGAIN is none).
+fn look_up(name: &str) -> Result<Vec<IpAddr>, String> {
+    match (name, 0).to_socket_addrs().map_err(|error| error.to_string()) {
+        Ok(found) => Ok(found.map(|address| address.ip()).collect()),
+        Err(error) if error.contains("emporary failure") || error.contains("Try again") => {
+            Err(error)
+        }
+        Err(_) => Ok(Vec::new()),
+    }
+}
+
+/// The addresses that the system's resolver finds for a name. `None` without an answer in time: getaddrinfo(3) has no timeout.
+pub fn system_addresses(name: &str) -> Option<Vec<IpAddr>> {
+    let (sender, receiver) = mpsc::channel();
+    let name = name.to_owned();
+    thread::spawn(move || sender.send(look_up(&name).ok()));
+    receiver.recv_timeout(2 * PATIENCE).ok().flatten()
+}
+
+/// Whether programs get answers for names outside the pages.
+pub fn has_other_names() -> bool {
+    system_addresses(ELSEWHERE).is_some()
+}
+
+/// Whether a server of resolv.conf passes its queries to djdns. The query has a new name, which only djdns answers.
+pub fn forwards_to_djdns(server: &str) -> bool {
+    let Ok(ip) = server.parse::<IpAddr>() else { return false };
+    let name = format!("{:x}.localhost.{COMMON_SUFFIX}", u64::from_be_bytes(random::bytes()));
+    matches!(query((ip, 53).into(), &name, GUARD_PROBE_TIMEOUT), Ok((NOERROR, 1..)))
 }
 
 /// The reason for a missing answer, as a clause.

@@ -15,6 +15,7 @@ use crate::{
     clock,
     features::system::api::{NameserverProblem, SystemStatus},
     os::platform::Platform,
+    page::name::Name,
 };
 
 /// The worst problem that concerns the node of this data directory.
@@ -30,6 +31,14 @@ pub(crate) fn find(data_dir: &Path) -> Option<Problem> {
         Ok(None) => without_service(&root, data_dir)?,
         Err(error) => NameserverProblem::NotApplied { cause: error.to_string() },
     };
+    Some(InternalProblem::Nameserver(problem).into())
+}
+
+/// Why programs on this machine do not get the answer of the service for a name.
+pub(crate) fn for_name(data_dir: &Path, name: &Name, is_page: bool) -> Option<Problem> {
+    let root = Root::new(Path::new("/"));
+    let record = systemd::record_for(data_dir)?;
+    let problem = systemd::obstacle_for(&root, &record, &name.to_host(), is_page)?;
     Some(InternalProblem::Nameserver(problem).into())
 }
 

@@ -6,6 +6,7 @@
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 
 use super::{
+    detect::RESOLV_CONF,
     files::{Root, Thing},
     plan::DesiredSetup,
 };
@@ -110,6 +111,11 @@ impl Record {
     /// Deletes the record.
     pub fn remove(root: &Root) -> Result<()> {
         root.put(RECORD, &Thing::Absent)
+    }
+
+    /// The change of `/etc/resolv.conf`, unless the machine's manager still writes that file.
+    pub fn resolv_conf(&self) -> Option<&Change> {
+        self.changes.iter().find(|change| change.path == RESOLV_CONF)
     }
 
     /// The present content and state of each changed file.

@@ -6,7 +6,7 @@
 use std::path::{Path, PathBuf};
 
 pub(super) mod apply;
-mod check;
+pub(super) mod check;
 mod follow;
 pub(super) mod https;
 mod machine;

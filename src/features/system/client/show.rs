@@ -56,7 +56,8 @@ pub fn status(root: &Root, now: u64) -> Result<SystemStatus> {
         https: None,
         service: None,
     };
-    let rewritten = held.is_some() && apply::due(root, now)? != apply::Due::Nothing;
+    let rewritten = held.is_some()
+        && (apply::due(root, now)? != apply::Due::Nothing || apply::other_writer(root)?.is_some());
     status.advice = advice(&status, rewritten, now);
     Ok(status)
 }

@@ -97,6 +97,10 @@ fn network_manager_names_the_servers() {
     // and for a VPN.
     write(dir.path(), kept, "nameserver 203.0.113.5\nnameserver 198.51.100.5\n");
     assert_eq!(asks(dir.path()), "203.0.113.5 198.51.100.5");
+
+    write(dir.path(), kept, "search office.example\nnameserver 203.0.113.5\n");
+    assert!(resume(&root, 0));
+    assert!(text(dir.path(), "/etc/resolv.conf").ends_with("127.0.0.1\nsearch office.example\n"));
     assert_eq!(apply::due(&root, 0).unwrap(), Due::Nothing);
 }
 
@@ -130,7 +134,7 @@ fn resolvconf_and_openresolv_name_the_servers() {
 /// The steps of `djdns system resume`, which a unit runs after a change of the file and at a start.
 fn resume(root: &Root, now: u64) -> bool {
     let Due::Enable(desired) = apply::due(root, now).unwrap() else { return false };
-    apply::adopt(root).unwrap();
+    apply::adopt(root, false).unwrap();
     apply::enable(root, &desired, false, &mut |_| Vec::new()).unwrap();
     true
 }
@@ -146,6 +150,10 @@ fn servers_of_a_dhcp_client_become_upstreams() {
     for lease in ["nameserver 198.51.100.1\n", "search b\nnameserver 203.0.113.1\n"] {
         write(dir.path(), at, lease);
         let server = lease.trim_end().rsplit(' ').next().unwrap();
+        assert!(!resume(&root, 0), "without a lease, the writer may be a VPN");
+        fs::create_dir_all(root.at("/var/lib/dhcp")).unwrap();
+        let option = format!("lease {{\n  option domain-name-servers {server};\n}}\n");
+        write(dir.path(), "/var/lib/dhcp/dhclient.eth0.leases", &option);
         // Before the unit runs, the machine's own file has priority over the saved copy.
         assert_eq!(asks(dir.path()), server);
         let advice = show::status(&root, 0).unwrap().to_string();

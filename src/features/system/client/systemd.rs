@@ -11,19 +11,23 @@ use std::{
 mod fallback;
 mod guard;
 mod install;
+mod link;
+mod lookup;
 mod record;
 mod setup;
 mod status;
 mod units;
+mod vpn;
 
 pub(super) use install::has_traces;
+pub(super) use lookup::obstacle_for;
 use record::Daemon;
 pub(super) use record::ServiceRecord;
 pub(super) use status::{add_service, problem};
 
 use super::{
-    NameserverOptions, SystemChange, SystemOptions, SystemPlan, apply,
-    detect::{Governor, Sight, detect},
+    NameserverOptions, ServiceChoices, SystemChange, SystemOptions, SystemPlan, apply,
+    detect::{Governor, Sight, detect, nameservers},
     files::Root,
     plan::DesiredSetup,
     probe,
@@ -33,8 +37,10 @@ use super::{
         apply::{remove_file, wait_until},
         is_routable, path_text, program,
     },
+    writer,
 };
 use crate::{
+    api::upstream::ResolverNeeds,
     client::{Client, ClientError, Result, session::SERVICE},
     clock,
     features::system::{
@@ -68,14 +74,24 @@ fn records(
     client: &Client,
     root: &Root,
     nameserver: &NameserverOptions,
-    fallback: Option<bool>,
+    choices: ServiceChoices,
     options: &SystemOptions,
 ) -> Result<(Option<ServiceRecord>, ServiceRecord)> {
     let previous = ServiceRecord::load(root)?;
     let (data_dir, daemon) = setup::choose(client, root, previous.as_ref())?;
 
     let is_default = !nameserver.split && nameserver.domains.is_empty();
-    let (split, mut domains) = match (&previous, Record::load(root)?) {
+    let held = Record::load(root)?;
+    let found = detect(root, &Sight::new(root, held.as_ref()))?;
+    let is_automatic = !nameserver.split
+        && !choices.all
+        && previous.as_ref().map_or(held.is_none(), |previous| previous.is_automatic);
+    // A VPN's file hides the manager for a while.
+    let is_hidden =
+        nameservers(&found.text).first().is_some_and(|it| writer::is_of_tunnel(root, it));
+    let by_link = link::is_possible(&found, is_hidden && !options.force);
+
+    let (split, mut domains) = match (&previous, held) {
         (Some(previous), _) if is_default => (previous.split, previous.domains.clone()),
         // A set-up without the service is converted.
         (None, Some(held)) if is_default => (held.desired.split, held.desired.domains),
@@ -101,9 +117,15 @@ fn records(
         data_dir,
         daemon,
         address: previous.as_ref().and_then(|previous| previous.address),
-        split,
+        split: if is_automatic { by_link } else { split && !choices.all },
+        is_automatic,
+        by_link,
+        keeps_tls: found.encrypted
+            && !options.force
+            && previous.as_ref().is_none_or(|previous| previous.keeps_tls),
+        lasting_server: vpn::lasting_server(root, previous.as_ref(), options.force),
         domains,
-        fallback: fallback.or(previous.as_ref().and_then(|previous| previous.fallback)),
+        fallback: choices.fallback.or(previous.as_ref().and_then(|previous| previous.fallback)),
         paused_until: None,
     };
     Ok((previous, record))
@@ -120,7 +142,7 @@ fn expected(root: &Root, record: &ServiceRecord) -> DesiredSetup {
     suffixes.retain(|suffix| is_suffix(suffix));
 
     let address = SocketAddr::from((Ipv4Addr::LOCALHOST, 53));
-    record.desired(&SuffixList { address, suffixes, is_protected: false })
+    record.desired(&SuffixList { address, suffixes, needs: ResolverNeeds::default() })
 }
 
 /// Refuses what would fail, or would give up protection, before anything is changed.
@@ -130,7 +152,9 @@ fn check(
     record: &ServiceRecord,
     force: bool,
 ) -> Result<()> {
-    apply::planned(root, &expected(root, record))?;
+    if vpn::holder(root, record)?.is_none() {
+        apply::planned(root, &expected(root, record))?;
+    }
     if force {
         return Ok(());
     }
@@ -139,7 +163,7 @@ fn check(
     let held = Record::load(root)?;
     let found = detect(root, &Sight::new(root, held.as_ref()))?;
     let has_tls = (found.manager == Governor::Resolved || found.resolved_beside) && found.encrypted;
-    let keeps_tls = |split: bool| split && resolved::has_delegates(&found);
+    let keeps_tls = |split: bool| split && (record.by_link || resolved::has_delegates(&found));
 
     let was_split = previous.map(|previous| previous.split).or(held.map(|held| held.desired.split));
     let loses_tls = has_tls && was_split.is_none_or(keeps_tls) && !keeps_tls(record.split);
@@ -149,9 +173,11 @@ fn check(
     Ok(())
 }
 
-/// Fails if a person has edited a changed file. A file that a DHCP client has replaced is no edit.
+/// Fails if a person has edited a changed file. A file that a program has replaced is no edit.
 fn refuse_edits(root: &Root) -> Result<()> {
-    if apply::due(root, clock::now())? == apply::Due::Nothing {
+    if apply::due(root, clock::now())? == apply::Due::Nothing
+        && apply::other_writer(root)?.is_none()
+    {
         apply::undone(root, false)?;
     }
     Ok(())
@@ -161,12 +187,22 @@ pub(super) fn enable(
     client: &Client,
     root: &Root,
     nameserver: &NameserverOptions,
-    fallback: Option<bool>,
+    choices: ServiceChoices,
     options: &SystemOptions,
 ) -> Result<SystemChange> {
-    let (previous, mut record) = records(client, root, nameserver, fallback, options)?;
+    let (previous, mut record) = records(client, root, nameserver, choices, options)?;
     let mut previous = previous.filter(|previous| previous.is_complete);
     check(root, previous.as_ref(), &record, options.force)?;
+
+    // With this command the user says that an unknown writer is no VPN.
+    if apply::other_writer(root)?
+        .is_some_and(|it| options.force || !writer::is_of_tunnel(root, &it))
+    {
+        install::stop_guard(root).map_err(refused)?;
+        apply::adopt(root, true)?;
+        vpn::renew_fallback(root)?;
+        fallback::run(root)?;
+    }
 
     let is_unchanged = previous.as_ref() == Some(&record);
     if let Some(previous) =
@@ -203,7 +239,11 @@ pub(super) fn enable(
 
     let desired = record.desired(&list);
     if !already {
-        report(client, root, &record, &desired, &list)?;
+        report(client, root, &record, &desired, &list);
+    }
+    if let Some(problem) = lookup::taken_by_vpn(root, &record) {
+        client.warn(problem);
+        return Ok(SystemChange::Enabled { addresses: Vec::new(), domains: Vec::new(), already });
     }
     let domains = if desired.split { desired.domains } else { Vec::new() };
     Ok(SystemChange::Enabled { addresses: desired.addresses, domains, already })
@@ -223,6 +263,7 @@ fn install(
 
     let attempt = || {
         let begun = ServiceRecord { is_complete: previous.is_some(), ..record.clone() };
+        vpn::renew_fallback(root)?;
         install::write_files(root, &begun, record.program.as_ref())?;
         if previous.is_none() {
             install::create_node(record)?;
@@ -243,7 +284,10 @@ fn install(
         install::stop_guard(root)?;
         discard_edits(client, root)?;
         install::start_guard(root, record, &list)?;
-        if is_new && let Err(cause) = probe::by_system(&record.desired(&list)) {
+        if is_new
+            && !vpn::is_in_front(root, record)
+            && let Err(cause) = probe::by_system(&record.desired(&list))
+        {
             anyhow::bail!("programs on this machine got no response through djdns ({cause})");
         }
 
@@ -265,7 +309,10 @@ fn install(
 /// The guard overwrites no edits. Here the user has allowed that, or a DHCP client has made them.
 fn discard_edits(client: &Client, root: &Root) -> Result<()> {
     let Some(held) = Record::load(root)? else { return Ok(()) };
-    if held.edits(root)?.is_empty() || apply::due(root, clock::now())? != apply::Due::Nothing {
+    if held.edits(root)?.is_empty()
+        || apply::due(root, clock::now())? != apply::Due::Nothing
+        || apply::other_writer(root)?.is_some()
+    {
         return Ok(());
     }
     apply::enable(root, &held.desired, true, &mut runner(client, root)).map(drop)
@@ -330,7 +377,7 @@ fn report(
     record: &ServiceRecord,
     desired: &DesiredSetup,
     list: &SuffixList,
-) -> Result<()> {
+) {
     client.note(format!("{} starts at boot, with the pages in {}", record.unit(), record.data_dir));
     if let Daemon::Own { options, .. } = &record.daemon
         && !options.is_empty()
@@ -338,21 +385,32 @@ fn report(
         client.note(format!("it has the daemon's options: {}", options.join(" ")));
     }
 
-    let (_, plan) = apply::planned(root, desired)?;
-    plan.notes.iter().for_each(|note| client.hint(note));
+    let account = match &record.daemon {
+        Daemon::Own { user, .. } => format!("the account {}", setup::account_name(*user)),
+        Daemon::Existing { unit } => format!("every account that may control {unit}"),
+    };
+    client.hint(Advice::WhoDecides { account, is_limited: record.split && !record.is_automatic });
+    if record.is_automatic && desired.split {
+        client.hint(Advice::WidensWithSettings);
+    }
+
+    // There is no plan while a VPN's file hides the manager.
+    if let Ok((_, plan)) = apply::planned(root, desired) {
+        plan.notes.iter().for_each(|note| client.hint(note));
+    }
     if !record.may_fall_back(list) {
         client.hint(Advice::NoFallback);
     }
-    Ok(())
 }
 
 pub(super) fn plan_enable(
     client: &Client,
     root: &Root,
     nameserver: &NameserverOptions,
+    choices: ServiceChoices,
     options: &SystemOptions,
 ) -> Result<SystemPlan> {
-    let (previous, record) = records(client, root, nameserver, None, options)?;
+    let (previous, record) = records(client, root, nameserver, choices, options)?;
     let (held, mut plan) = apply::planned(root, &expected(root, &record))?;
     let obstacle =
         check(root, previous.as_ref(), &record, options.force).err().map(|error| error.to_string());
@@ -364,13 +422,17 @@ pub(super) fn plan_enable(
         steps.push(format!("restart the daemon of {} as {}", record.data_dir, record.unit()));
         steps.push(format!("start {}, which changes the nameserver's files", units::GUARD));
     }
+    if held.desired.by_link {
+        steps.push(format!("route {} to the link {}", held.desired.domains.join(", "), link::NAME));
+    }
     Ok(SystemPlan { obstacle, steps, ..SystemPlan::of(root, &held.manager, &plan) })
 }
 
 /// Gives the service a copy of `program`, and restarts it. All choices stay, and so does a pause.
 pub(super) fn update(client: &Client, root: &Root, program: &Path) -> Result<bool> {
     let Some(previous) = complete_record(root)? else { return Ok(false) };
-    let record = ServiceRecord { program: path_text(program)?, ..previous.clone() };
+    let lasting_server = vpn::lasting_server(root, Some(&previous), false);
+    let record = ServiceRecord { program: path_text(program)?, lasting_server, ..previous.clone() };
 
     install(client, root, Some(&previous), &record)?;
     Ok(true)
@@ -386,14 +448,22 @@ pub(super) fn disable(
     let record = record_to_undo(root, force)?;
 
     let remove = || {
+        // A full disk or a damaged record must not prevent the removal. The earlier script then runs.
+        let _ = vpn::renew_fallback(root).inspect_err(|error| tracing::debug!("{error}"));
         install::stop_guard(root)?;
-        fallback::run(root)?;
+        if vpn::undo(root)? {
+            client.hint(Advice::RestoredAfterVpn);
+        }
         install::remove(root, record.as_ref())
     };
     remove().map_err(|error| SystemError::DisableFailed {
         platform: Platform::Linux,
         cause: format!("{error:#}"),
     })?;
+
+    if let Some(problem) = lookup::lost_original(root) {
+        client.warn(problem);
+    }
 
     let is_own = |record: &&ServiceRecord| matches!(record.daemon, Daemon::Own { .. });
     if let Some(record) = record.as_ref().filter(is_own) {
@@ -434,7 +504,7 @@ pub(super) fn pause(root: &Root, record: ServiceRecord, until: u64) -> Result<Sy
     }
 
     // Only one process changes the files.
-    let is_restored = || Ok(!fallback::is_prepared(root));
+    let is_restored = || Ok(!fallback::is_prepared(root) || apply::other_writer(root)?.is_some());
     if !root.has(units::GUARD_DIR)
         || !wait_until(SERVICE_SETTLE_TIMEOUT, is_restored).map_err(refused)?
     {
@@ -465,7 +535,7 @@ pub(super) fn complete_record(root: &Root) -> Result<Option<ServiceRecord>> {
     Ok(ServiceRecord::load(root)?.filter(|record| record.is_complete))
 }
 
-fn record_for(data_dir: &Path) -> Option<ServiceRecord> {
+pub(super) fn record_for(data_dir: &Path) -> Option<ServiceRecord> {
     let root = Root::new(Path::new("/"));
     let record = is_available(&root).then(|| ServiceRecord::load(&root).ok()?).flatten();
     record.filter(|record| record.serves(data_dir))

@@ -41,12 +41,26 @@ pub fn after_change(machine: &Machine) -> Result<Option<Advice>> {
 pub fn once(machine: &Machine) -> Result<Option<Advice>> {
     let (table, record) = (machine.table()?, machine.record()?.filter(|_| machine.root.is_real()));
     let (Some(record), Some(&address)) = (record, table.servers().first()) else { return Ok(None) };
-    let (suffixes, labels) = (table.suffixes(), machine.https_labels());
-    let hosts = hosts(record.daemon.data_dir.as_ref(), &suffixes, &labels);
-    let names = samples(&HEXLOWER.encode(&random::bytes::<6>()), &suffixes, &hosts);
-    let system_finds = |name: &str| !probe::system_addresses(name).is_empty();
-    let missed = first_missed(names, address, &probe::has_address, &system_finds);
+    let missed = missed_name(
+        record.daemon.data_dir.as_ref(),
+        address,
+        &table.suffixes(),
+        &machine.https_labels(),
+    );
     Ok(missed.map(|name| Advice::NotResolved { platform: machine.platform(), name, address }))
+}
+
+/// A name below these suffixes that the daemon at `address` answers, and that programs do not find.
+pub fn missed_name(
+    data_dir: &Path,
+    address: SocketAddr,
+    suffixes: &[String],
+    https_labels: &[String],
+) -> Option<String> {
+    let hosts = hosts(data_dir, suffixes, https_labels);
+    let names = samples(&HEXLOWER.encode(&random::bytes::<6>()), suffixes, &hosts);
+    let system_finds = |name: &str| probe::system_addresses(name).is_some_and(|it| !it.is_empty());
+    first_missed(names, address, &probe::has_address, &system_finds)
 }
 
 /// Names of the pages that have an address: first the sites and services below the labels of https.

@@ -97,7 +97,10 @@ pub fn obstacles(machine: &Machine, routes: &Routes) -> Vec<String> {
         let platform = machine.platform();
         let domains = routes.public.clone();
         let allowed = machine.record().ok().flatten().map_or(Vec::new(), |record| record.allowed);
-        obstacles.push(Advice::PublicNamesNotRouted { platform, domains, allowed }.to_string());
+        obstacles.push(
+            Advice::PublicNamesNotRouted { platform, domains, allowed, is_split: false }
+                .to_string(),
+        );
     }
     if !routes.taken.is_empty() {
         obstacles.push(format!(

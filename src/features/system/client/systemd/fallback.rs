@@ -15,11 +15,12 @@ use sha2::{Digest, Sha256};
 use crate::{
     client::{ClientError, Result},
     features::system::client::{
-        detect::RESOLV_CONF,
+        detect::{Governor, OPENRESOLV_HEAD, RESOLV_CONF},
         files::{Root, Thing},
         plan::MARK,
         record::{Change, RECORD, Record},
     },
+    os::file_system,
     text::shell_word::typed,
 };
 
@@ -35,6 +36,8 @@ keep_edits() {
     edited=$1.djdns-edited-$(date +%Y%m%d-%H%M%S)
     ln -v "$1" "$edited" || cp -v "$1" "$edited"
 }
+# A VPN will put the file of djdns back, so the original has to wait.
+is_taken() { [ ! -L "$1" ] && [ -e "$2" ] && [ "$(cat "$1")" != "$(cat "$2")" ] && grep -m1 ^nameserver "$1" | grep -qvxF "$server"; }
 # A mounted file cannot be replaced.
 restore() { [ ! -e "$2" ] && [ ! -L "$2" ] || mv -f "$2" "$1" || cat "$2" > "$1" || exit 1; }
 "#;
@@ -52,6 +55,7 @@ pub fn is_prepared(root: &Root) -> bool {
 pub fn prepare(root: &Root, record: &Record, is_allowed: bool) -> Result<()> {
     for change in record.changes.iter().filter(|change| change.before != Thing::Absent) {
         root.put(&spare(&change.path), &change.before)?;
+        file_system::copy_label(&root.at(&change.path), &root.at(&spare(&change.path)));
     }
 
     allow(root, is_allowed)?;
@@ -70,7 +74,7 @@ pub fn allow(root: &Root, is_allowed: bool) -> Result<()> {
     fs::rename(&from, root.at(to)).map_err(|error| ClientError::file("renamed", &from, &error))
 }
 
-/// Runs the script, even if it is blocked. Returns false if none is prepared.
+/// Runs the script, even if it is blocked. Returns false if none is prepared, or if another program has resolv.conf.
 pub fn run(root: &Root) -> Result<bool> {
     let Some(script) = [SCRIPT, BLOCKED_SCRIPT].into_iter().find(|path| root.has(path)) else {
         return Ok(false);
@@ -78,7 +82,7 @@ pub fn run(root: &Root) -> Result<bool> {
 
     let output = Command::new("/bin/sh").arg(root.at(script)).stdin(Stdio::null()).output();
     let cause = match output {
-        Ok(output) if output.status.success() => return Ok(true),
+        Ok(output) if output.status.success() => return Ok(!is_prepared(root)),
         Ok(output) => String::from_utf8_lossy(&output.stderr).trim().to_owned(),
         Err(error) => error.to_string(),
     };
@@ -114,6 +118,17 @@ fn script(root: &Root, record: &Record) -> String {
         format!("mark='{MARK}' server='{server}'"),
         FUNCTIONS.to_owned(),
     ];
+
+    if record.desired.by_link && root.is_real() {
+        lines.push(format!("ip link delete {} 2> /dev/null", super::link::NAME));
+    }
+    let file = quoted(RESOLV_CONF);
+    if record.manager == Governor::Openresolv.name() {
+        lines.push(format!("if is_taken {file} /dev/null && ! grep -qxF '{OPENRESOLV_HEAD}' {file}; then exit 0; fi"));
+    } else if record.resolv_conf().is_some_and(|change| change.after.content().contains(MARK)) {
+        let original = quoted(&spare(RESOLV_CONF));
+        lines.push(format!("if is_taken {file} {original}; then exit 0; fi"));
+    }
 
     // resolv.conf comes first, because the copy of its old servers goes too.
     let mut changes: Vec<&Change> = record.changes.iter().collect();

@@ -10,14 +10,16 @@
 use std::{fs, net::SocketAddr, time::SystemTime};
 
 use super::{
-    fallback,
+    fallback, install, link,
     record::ServiceRecord,
+    status,
     units::{DAEMON_DIR, GUARD_DIR},
+    vpn::{self, Forwarder},
 };
 use crate::{
     client::{ClientError, Result},
     clock,
-    config::file,
+    config::{file, system_dns::REPLACED},
     daemon::systemd::notify,
     features::system::{
         api::FileState,
@@ -27,12 +29,12 @@ use crate::{
             files::{Root, Thing},
             plan::DesiredSetup,
             probe,
-            record::{Phase, RECORD, Record},
+            record::{Change, Phase, RECORD, Record},
         },
         daemon::{ERROR_FILE, FILE, SuffixList, write_public},
         limits::{
-            GUARD_MISSES_MAX, GUARD_PROBE_INTERVALS, GUARD_PROBE_TIMEOUT, GUARD_RETRY_INTERVALS,
-            ROUTES_INTERVAL, SUFFIX_LIST_BYTES_MAX,
+            BOOT_TIMEOUT, GUARD_MISSES_MAX, GUARD_PROBE_INTERVALS, GUARD_PROBE_TIMEOUT,
+            GUARD_RETRY_INTERVALS, ROUTES_INTERVAL, SERVICE_POLL_INTERVAL, SUFFIX_LIST_BYTES_MAX,
         },
     },
 };
@@ -43,7 +45,7 @@ pub type Heartbeat = (SuffixList, SystemTime);
 /// `None` if the daemon does not run, or this user cannot read its directory.
 pub fn heartbeat(root: &Root) -> Option<Heartbeat> {
     let path = root.at(DAEMON_DIR).join(FILE);
-    let list = SuffixList::parse(&file::read(&path, SUFFIX_LIST_BYTES_MAX).ok()?)?;
+    let list = SuffixList::parse(&file::read_unless_link(&path, SUFFIX_LIST_BYTES_MAX).ok()?)?;
     Some((list, path.metadata().ok()?.modified().ok()?))
 }
 
@@ -100,6 +102,34 @@ pub enum Goal {
     Previous,
     /// The previous nameservers, if that was allowed when the daemon last ran.
     Fallback,
+    /// No change, because another program has resolv.conf.
+    Yield,
+    /// The file of djdns in place of that program's file. The next goal follows from there.
+    Reclaim,
+}
+
+impl Goal {
+    /// The goal beside a VPN. With `is_held` the VPN has resolv.conf, and with `forwards` its resolver forwards to djdns.
+    pub fn beside_vpn(self, root: &Root, is_held: bool, forwards: bool) -> Goal {
+        let has_own_file =
+            matches!(Record::load(root), Ok(Some(held)) if vpn::own_file(&held).is_some());
+        let is_protected = match self {
+            Goal::Djdns { may_fall_back, .. } => !may_fall_back,
+            Goal::Fallback => !fallback::is_allowed(root),
+            _ => false,
+        };
+
+        match self {
+            // Programs have to ask the VPN's resolver first, because djdns cannot.
+            Goal::Djdns { .. } if !is_held && forwards && !is_protected => Goal::Previous,
+            goal if !is_held => goal,
+            Goal::Djdns { .. } if forwards || !has_own_file => Goal::Yield,
+            goal if !has_own_file => goal,
+            // A user who has refused the fallback has also refused a VPN's servers. A forwarder needs the daemon.
+            _ if is_protected != forwards => Goal::Reclaim,
+            _ => Goal::Yield,
+        }
+    }
 }
 
 pub fn goal(record: &ServiceRecord, answering: Option<&SuffixList>, now: u64) -> Goal {
@@ -115,11 +145,28 @@ pub fn goal(record: &ServiceRecord, answering: Option<&SuffixList>, now: u64) ->
 
 /// Changes the machine if it is not in this state. Returns whether it did.
 pub fn reach(root: &Root, goal: &Goal) -> Result<bool> {
+    vpn::repair(root)?;
+
     match goal {
-        Goal::Djdns { desired, may_fall_back } => take_over(root, desired, *may_fall_back),
-        Goal::Previous => fallback::run(root),
-        Goal::Fallback if fallback::is_allowed(root) => fallback::run(root),
-        Goal::Fallback => Ok(false),
+        Goal::Djdns { desired, may_fall_back } => {
+            let is_changed = take_over(root, desired, *may_fall_back)?;
+            link::apply(root, desired).map_err(super::refused)?;
+            Ok(is_changed)
+        }
+        Goal::Fallback if !fallback::is_allowed(root) => Ok(false),
+        // The set-up stays for the next boot.
+        Goal::Previous | Goal::Fallback if root.has(RECORD) && install::is_shutting_down(root) => {
+            Ok(false)
+        }
+        Goal::Previous | Goal::Fallback => {
+            // A DHCP client may have written the file since the script was prepared.
+            if matches!(apply::due(root, clock::now()), Ok(Due::Enable(_))) {
+                let _ = vpn::renew_fallback(root).inspect_err(|error| tracing::warn!("{error}"));
+            }
+            fallback::run(root)
+        }
+        Goal::Yield => Ok(false),
+        Goal::Reclaim => vpn::reclaim(root).map(|()| false),
     }
 }
 
@@ -158,19 +205,27 @@ fn take_over(root: &Root, desired: &DesiredSetup, may_fall_back: bool) -> Result
         return Ok(false);
     }
 
+    apply::adopt(root, false)?;
     let held = Record::load(root)?;
-    let was_intact = held.as_ref().map_or(Ok(false), |held| is_intact(root, held))?;
-    apply::adopt(root)?;
     let (planned, _) = apply::planned(root, desired)?;
     fallback::prepare(root, &planned, may_fall_back)?;
 
-    // A new page changes no file of most managers. Writing them again would send a few queries to the previous nameservers.
-    if let Some(held) = held.filter(|held| was_intact && held.changes == planned.changes) {
-        return Record { desired: desired.clone(), ..held }.save(root).map(|()| true);
+    // Undoing and redoing the whole set-up would send a few queries to the previous nameservers.
+    if let Some(held) = held
+        && let Some(outdated) = outdated_files(root, &held, &planned)?
+    {
+        planned.save(root)?;
+        for change in outdated {
+            root.put(&change.path, &change.after)?;
+        }
+        return Record { phase: Phase::Enabled, ..planned }.save(root).map(|()| true);
     }
 
+    // A manager whose files go has to read its settings again too.
+    let mut undoing = Record::load(root)?.map_or(Vec::new(), |held| held.commands);
+    undoing.retain(|command| !planned.commands.contains(command));
     let mut run = |commands: &[Vec<String>]| match root.is_real() {
-        true => probe::run(&fallback::with_resets(commands)),
+        true => probe::run(&fallback::with_resets(&[&undoing, commands].concat())),
         false => Vec::new(),
     };
     for failure in apply::enable(root, desired, false, &mut run)?.failed {
@@ -180,20 +235,79 @@ fn take_over(root: &Root, desired: &DesiredSetup, may_fall_back: bool) -> Result
     Ok(true)
 }
 
+/// The files to write after a new page or in a new network. `None` if a manager has to read its settings again.
+fn outdated_files<'r>(
+    root: &Root,
+    held: &Record,
+    planned: &'r Record,
+) -> Result<Option<Vec<&'r Change>>> {
+    if held.phase != Phase::Enabled || held.changes.len() != planned.changes.len() {
+        return Ok(None);
+    }
+
+    let mut outdated = Vec::new();
+    for ((old, _, state), new) in held.standings(root)?.into_iter().zip(&planned.changes) {
+        if old == new && state != FileState::AsBefore {
+            continue;
+        }
+        if old.path != new.path
+            || state == FileState::Edited
+            || ![RESOLV_CONF, REPLACED].contains(&&*new.path)
+        {
+            return Ok(None);
+        }
+        outdated.push(new);
+    }
+    Ok(Some(outdated))
+}
+
+/// Keeps the set-up of the last boot while the daemon starts, so that no page name goes to the network.
+fn await_daemon(root: &Root) {
+    let held = Record::load(root).unwrap_or_default();
+    let start = clock::tick();
+
+    while clock::tick().since(start) < BOOT_TIMEOUT && !status::has_daemon_ended(root) {
+        // This fails until systemd-resolved runs.
+        let has_link = held.as_ref().is_none_or(|held| link::apply(root, &held.desired).is_ok());
+        if has_link && install::answering(root).is_some() {
+            return;
+        }
+        clock::pause(SERVICE_POLL_INTERVAL);
+    }
+}
+
 /// Runs until it is killed.
 pub fn run(root: &Root) -> Result<()> {
-    notify::ready("watching the daemon");
+    let load = || {
+        ServiceRecord::load(root)?.ok_or_else(|| {
+            ClientError::refused("the guard has nothing to do, because the service is not set up")
+        })
+    };
+    if load()?.is_complete {
+        await_daemon(root);
+    }
+
     let mut monitor = Monitor::default();
+    let mut forwarder = Forwarder::default();
+    let mut is_ready = false;
     // The goal that was not reached, and the checks since then.
     let mut failed: Option<(Goal, u32)> = None;
 
     loop {
-        let record = ServiceRecord::load(root)?.ok_or_else(|| {
-            ClientError::refused("the guard has nothing to do, because the service is not set up")
-        })?;
+        let record = load()?;
+        if let Err(error) = link::publish_others(root) {
+            tracing::debug!("cannot publish the links of systemd-resolved: {error}");
+        }
+
         let responds = |address| probe::responds_within(address, GUARD_PROBE_TIMEOUT);
         let answering = monitor.check(heartbeat(root), responds);
-        let goal = goal(&record, answering.as_ref(), clock::now());
+        let holder = vpn::holder(root, &record).unwrap_or_default();
+        let forwards = forwarder.check(root, holder.as_deref(), answering.is_some());
+        let goal = goal(&record, answering.as_ref(), clock::now()).beside_vpn(
+            root,
+            holder.is_some(),
+            forwards,
+        );
 
         failed = match failed {
             Some((last, checks)) if last == goal && checks < GUARD_RETRY_INTERVALS => {
@@ -202,6 +316,10 @@ pub fn run(root: &Root) -> Result<()> {
             _ => (!reach_and_report(root, &goal)).then_some((goal, 0)),
         };
 
+        // Services that wait for nss-lookup.target start now.
+        if !std::mem::replace(&mut is_ready, true) {
+            notify::ready("watching the daemon");
+        }
         notify::alive();
         if !monitor.is_in_doubt() {
             clock::pause(ROUTES_INTERVAL);

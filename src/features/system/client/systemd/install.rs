@@ -9,11 +9,12 @@ use std::{
 use anyhow::{Context, bail};
 
 use super::{
-    fallback, guard,
+    fallback, guard, link,
     record::{Daemon, ServiceRecord},
     setup::home,
-    status::{daemon_error, guard_error},
+    status::{daemon_error, guard_error, has_daemon_ended},
     units::{self, DAEMON_DIR, GUARD, PROGRAM},
+    vpn,
 };
 use crate::{
     api::files::SERVICE_RECORD,
@@ -29,8 +30,8 @@ use crate::{
                 wait_until,
             },
         },
-        daemon::{ENDED_FILE, SuffixList},
-        limits::{GUARD_PROBE_TIMEOUT, SERVICE_SETTLE_TIMEOUT},
+        daemon::{ENDED_FILE, ERROR_FILE, SuffixList},
+        limits::{GUARD_PROBE_TIMEOUT, SERVICE_SETTLE_TIMEOUT, SERVICE_START_TIMEOUT},
     },
     node,
     os::{systemd::USER_SERVICE, users},
@@ -45,7 +46,13 @@ pub fn systemctl(arguments: &[&str]) -> anyhow::Result<()> {
         .with_context(|| format!("`systemctl {}` failed", arguments.join(" ")))
 }
 
-fn run(command: &mut Command) -> anyhow::Result<()> {
+pub fn is_shutting_down(root: &Root) -> bool {
+    let state = || Command::new("systemctl").arg("is-system-running").output();
+    root.is_real() && state().is_ok_and(|state| state.stdout.trim_ascii() == b"stopping")
+}
+
+/// Runs a command. The error has what it has printed.
+pub fn run(command: &mut Command) -> anyhow::Result<()> {
     let output = command.stdin(Stdio::null()).output()?;
     if !output.status.success() {
         bail!("{}", String::from_utf8_lossy(&output.stderr).trim());
@@ -68,6 +75,13 @@ pub fn is_installed(root: &Root, record: &ServiceRecord, program: &Path) -> bool
 pub fn write_files(root: &Root, record: &ServiceRecord, program: &Path) -> anyhow::Result<()> {
     create_public_dir(&root.at(RECORD_DIR))?;
     record.save(root)?;
+
+    // The guard takes over the job of this unit.
+    stop(root, units::CLEANUP)?;
+    root.put(units::ORIGINAL, &Thing::Absent)?;
+    for path in units::paths(units::CLEANUP) {
+        root.put(&path, &Thing::Absent)?;
+    }
 
     let copy = root.at(PROGRAM);
     copy.parent().filter(|dir| !dir.exists()).map_or(Ok(()), create_public_dir)?;
@@ -99,9 +113,13 @@ pub fn start_daemon(
     record: &ServiceRecord,
 ) -> anyhow::Result<SuffixList> {
     let unit = record.unit();
-    if matches!(record.daemon, Daemon::Own { .. }) {
+    let is_own = matches!(record.daemon, Daemon::Own { .. });
+    if is_own {
         systemctl(&["stop", unit])?;
         stop_user_daemon(client, &record.data_dir)?;
+        for report in [ENDED_FILE, ERROR_FILE] {
+            remove_file(&root.at(DAEMON_DIR).join(report))?;
+        }
     }
 
     // This fails if the unit is not loaded, and then there is nothing to reset.
@@ -109,9 +127,13 @@ pub fn start_daemon(
     let started = systemctl(&["restart", unit]);
 
     let mut answering = None;
-    wait_until(SERVICE_SETTLE_TIMEOUT, || {
+    // systemd waits only for an existing unit.
+    wait_until(if is_own { SERVICE_START_TIMEOUT } else { SERVICE_SETTLE_TIMEOUT }, || {
         answering = self::answering(root);
-        Ok(answering.is_some() || started.is_err() || daemon_error(root).is_some())
+        Ok(answering.is_some()
+            || started.is_err()
+            || daemon_error(root).is_some()
+            || is_own && has_daemon_ended(root))
     })?;
     match (answering, daemon_error(root)) {
         (Some(list), _) => {
@@ -141,7 +163,7 @@ pub fn start_guard(root: &Root, record: &ServiceRecord, list: &SuffixList) -> an
 }
 
 pub fn await_guard(root: &Root, record: &ServiceRecord, list: &SuffixList) -> anyhow::Result<()> {
-    if record.is_paused(clock::now()) {
+    if record.is_paused(clock::now()) || vpn::is_in_front(root, record) {
         return Ok(());
     }
 
@@ -149,6 +171,7 @@ pub fn await_guard(root: &Root, record: &ServiceRecord, list: &SuffixList) -> an
         // The daemon may list further pages after its start.
         let list = guard::heartbeat(root).map_or_else(|| list.clone(), |(list, _)| list);
         Ok(guard::is_applied(root, &record.desired(&list)).unwrap_or(false)
+            && link::is_applied(root, &record.desired(&list))
             && fallback::is_allowed(root) == record.may_fall_back(&list))
     })?;
     if !is_applied {

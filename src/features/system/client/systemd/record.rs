@@ -19,6 +19,7 @@ use crate::{
             service::{is_routable, is_same_path},
         },
         daemon::{COMMON_SUFFIX, SuffixList},
+        limits::ROUTED_SUFFIXES_MAX,
     },
     limits::TEXT_FILE_BYTES_MAX,
     os::{platform::Platform, systemd::USER_SERVICE},
@@ -37,6 +38,18 @@ pub struct ServiceRecord {
     pub address: Option<SocketAddr>,
     /// Whether only page names go to the daemon.
     pub split: bool,
+    /// Whether the user has left that choice to djdns. All names then go to the daemon while its settings need them.
+    #[serde(default)]
+    pub is_automatic: bool,
+    /// Whether systemd-resolved can route the page names to a link.
+    #[serde(default)]
+    pub by_link: bool,
+    /// Whether systemd-resolved uses DNS over TLS, which an automatic choice must not end.
+    #[serde(default)]
+    pub keeps_tls: bool,
+    /// A server in a tunnel that is this machine's lasting nameserver, so that the guard does not wait for the tunnel's end.
+    #[serde(default)]
+    pub lasting_server: Option<String>,
     /// The domains that the administrator has allowed, in addition to the suffixes that the daemon lists.
     pub domains: Vec<String>,
     /// Whether the machine may use its previous nameservers while the daemon does not answer. `None` until the user has chosen.
@@ -89,9 +102,21 @@ impl ServiceRecord {
         self.paused_until.is_some_and(|until| until > now)
     }
 
+    /// Whether the daemon should get all names, although the pages' domains could be routed. A full list may lack some domains.
+    pub fn wants_all_names(&self, list: &SuffixList) -> bool {
+        let is_full = list.suffixes.len() + self.domains.len() >= ROUTED_SUFFIXES_MAX;
+        self.is_automatic && (list.needs.wants_all_names || is_full)
+    }
+
+    /// Whether only page names go to a daemon with this list.
+    pub fn is_split(&self, list: &SuffixList) -> bool {
+        let loses_tls = self.keeps_tls && !list.needs.is_encrypted;
+        self.split && (!self.wants_all_names(list) || loses_tls)
+    }
+
     /// Whether the previous nameservers may replace the daemon. That would give up its protection, so the user has to agree.
     pub fn may_fall_back(&self, list: &SuffixList) -> bool {
-        self.fallback.unwrap_or(self.split || !list.is_protected)
+        self.fallback.unwrap_or(self.is_split(list) || !list.needs.is_protected)
     }
 
     /// The machine's settings for a daemon with this list. Its user needs no privileges to change the list, so a public domain in
@@ -107,6 +132,10 @@ impl ServiceRecord {
             // Without any domain, the plan would turn off the validation of systemd-resolved.
             domains.push(COMMON_SUFFIX.to_owned());
         }
-        DesiredSetup { addresses: vec![list.address], split: self.split, domains }
+
+        // Any account could take another port while the daemon is down.
+        let split = self.is_split(list);
+        let by_link = split && self.by_link && list.address.port() == 53;
+        DesiredSetup { addresses: vec![list.address], split, domains, by_link }
     }
 }

@@ -195,6 +195,11 @@ pub fn protection(daemon: &Daemon) -> Protection {
     }
 }
 
+pub fn account_name(user: u32) -> String {
+    users::find(|account| account.id.to_string() == user.to_string())
+        .map_or(user.to_string(), |account| account.name)
+}
+
 pub fn home(user: u32) -> Option<PathBuf> {
     users::find(|account| account.id.to_string() == user.to_string()).map(|account| account.home)
 }

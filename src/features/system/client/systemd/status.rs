@@ -3,7 +3,7 @@
 use std::time::UNIX_EPOCH;
 
 use super::{
-    fallback, guard,
+    fallback, guard, lookup,
     record::ServiceRecord,
     units::{DAEMON_DIR, GUARD_DIR, PROGRAM},
 };
@@ -11,7 +11,7 @@ use crate::{
     config::file,
     features::system::{
         api::{Advice, NameserverProblem, Outage, ServiceStatus, SystemState, SystemStatus},
-        client::{files::Root, probe, record::RECORD, service::is_routable},
+        client::{files::Root, probe, record::Record, service::is_routable},
         daemon::{ENDED_FILE, ERROR_FILE},
         limits::{GUARD_PROBE_TIMEOUT, RESTART_NEWS_SECONDS, SERVICE_REPORT_BYTES_MAX},
     },
@@ -22,16 +22,18 @@ use crate::{
 /// A short file of the daemon or the guard.
 fn report(root: &Root, dir: &str, name: &str) -> Option<String> {
     let path = root.at(dir).join(name);
-    // The daemon's user could otherwise make root show any file.
-    path.symlink_metadata().ok().filter(std::fs::Metadata::is_file)?;
-
-    let bytes = file::read(&path, SERVICE_REPORT_BYTES_MAX).ok()?;
+    let bytes = file::read_unless_link(&path, SERVICE_REPORT_BYTES_MAX).ok()?;
     Some(clean(String::from_utf8_lossy(&bytes).trim()))
 }
 
 /// Why the daemon has failed or waits.
 pub fn daemon_error(root: &Root) -> Option<String> {
     report(root, DAEMON_DIR, ERROR_FILE)
+}
+
+/// Whether the daemon has failed, waits or has ended since the boot.
+pub fn has_daemon_ended(root: &Root) -> bool {
+    daemon_error(root).is_some() || last_end(root).is_some()
 }
 
 /// Why the guard cannot change the machine's nameserver.
@@ -83,7 +85,12 @@ pub fn problem(root: &Root, record: &ServiceRecord, now: u64) -> Option<Nameserv
     }
 
     if let Some(outage) = can_see_daemon(root).then(|| outage(root)).flatten() {
-        let is_cut_off = root.has(RECORD) && !fallback::is_allowed(root) && !record.split;
+        let takes_all = matches!(Record::load(root), Ok(Some(held)) if !held.desired.split);
+        if let Some(cause) = guard_error(root).filter(|_| takes_all) {
+            return Some(NameserverProblem::NotApplied { cause });
+        }
+
+        let is_cut_off = takes_all && !fallback::is_allowed(root);
         let unit = record.unit().to_owned();
         return Some(NameserverProblem::ServiceDown { outage, is_cut_off, unit });
     }
@@ -92,6 +99,12 @@ pub fn problem(root: &Root, record: &ServiceRecord, now: u64) -> Option<Nameserv
     }
     if let Some(cause) = guard_error(root) {
         return Some(NameserverProblem::NotApplied { cause });
+    }
+
+    if !record.is_paused(now)
+        && let Some(problem) = lookup::problem(root, record)
+    {
+        return Some(problem);
     }
 
     let (outage, at) = last_end(root)?;
@@ -109,6 +122,10 @@ pub fn add_service(status: &mut SystemStatus, root: &Root, record: &ServiceRecor
         status.advice.clear();
         status.split = record.split;
         status.domains.clone_from(&record.domains);
+    }
+    if super::vpn::holder(root, record).is_ok_and(|holder| holder.is_some()) {
+        status.advice.clear();
+        status.points_to_djdns = lookup::taken_by_vpn(root, record).is_none();
     }
     status.state = match is_paused {
         _ if !record.is_complete => SystemState::Interrupted,
@@ -134,11 +151,19 @@ pub fn add_service(status: &mut SystemStatus, root: &Root, record: &ServiceRecor
         }
 
         let mut domains = list.suffixes.clone();
-        domains.retain(|suffix| record.split && !is_routable(suffix, &record.domains));
+        domains.retain(|suffix| record.is_split(list) && !is_routable(suffix, &record.domains));
         if !domains.is_empty() {
             let platform = Platform::Linux;
             let allowed = record.domains.clone();
-            advice.push(Advice::PublicNamesNotRouted { platform, domains, allowed }.to_string());
+            advice.push(
+                Advice::PublicNamesNotRouted {
+                    platform,
+                    domains,
+                    allowed,
+                    is_split: !record.is_automatic,
+                }
+                .to_string(),
+            );
         }
     }
     status.advice.splice(0..0, advice);

@@ -7,6 +7,7 @@ use super::{
 use crate::{
     features::system::{
         client::{
+            detect::RESOLV_CONF,
             files::{Target, Thing},
             plan::HEAD,
         },
@@ -27,6 +28,27 @@ pub const GUARD: &str = "djdns-guard.service";
 /// The directories that systemd creates for the daemon and for the guard.
 pub const DAEMON_DIR: &str = "/run/djdns-service";
 pub const GUARD_DIR: &str = "/run/djdns-guard";
+
+/// The unit that `disable` leaves while a VPN has a copy of the resolv.conf of djdns, and the original that this unit restores.
+pub const CLEANUP: &str = "djdns-cleanup.service";
+pub const ORIGINAL: &str = "/etc/.resolv.conf.djdns-original";
+
+/// What neither the daemon nor the guard needs. None of these settings needs free disk space.
+const RESTRICTIONS: &str = "\
+    NoNewPrivileges=yes\n\
+    LockPersonality=yes\n\
+    ProtectControlGroups=yes\n\
+    ProtectHostname=yes\n\
+    ProtectKernelLogs=yes\n\
+    ProtectKernelModules=yes\n\
+    ProtectKernelTunables=yes\n\
+    RestrictAddressFamilies=AF_INET AF_INET6 AF_UNIX AF_NETLINK\n\
+    RestrictNamespaces=yes\n\
+    RestrictRealtime=yes\n\
+    RestrictSUIDSGID=yes\n\
+    SystemCallArchitectures=native\n\
+    SystemCallErrorNumber=EPERM\n\
+    SystemCallFilter=@system-service\n";
 
 const INSTALL: &str = "[Install]\nWantedBy=multi-user.target";
 
@@ -64,28 +86,38 @@ fn enabled(unit: &str, text: String) -> Vec<(String, Thing)> {
 fn daemon(user: u32, data_dir: &str, options: &[String]) -> String {
     let command = [PROGRAM, "serve", "--service", DAEMON_DIR, "--data-dir", data_dir];
     let command = unit_command(&[&command.map(str::to_owned)[..], options].concat());
+    let root_access = if user == 0 { " CAP_DAC_OVERRIDE" } else { "" };
+    let is_in_system = data_dir.starts_with("/usr/") || data_dir.starts_with("/etc/");
+    let protects_system = if is_in_system { "no" } else { "full" };
 
     format!(
         "{HEAD}\
          [Unit]\n\
          Description=djdns: names from the pages of a user\n\
-         After=network.target nss-user-lookup.target\n\
+         After=nss-user-lookup.target\n\
          # The start succeeds again as soon as its obstacle is gone.\n\
          StartLimitIntervalSec=0\n\
          \n\
          [Service]\n\
-         Type=notify\n\
+         # A slow start must not delay the boot. The guard waits for the first answer.\n\
+         Type=exec\n\
+         NotifyAccess=main\n\
          ExecStart={command}\n\
          ExecReload=/bin/sh -c 'kill -HUP $$MAINPID'\n\
          User={user}\n\
          Restart=on-failure\n\
          RestartSec=3s\n\
-         TimeoutStartSec=300s\n\
+         TimeoutStartSec=10s\n\
          TimeoutStopSec=30s\n\
          WatchdogSec=30s\n\
          OOMPolicy=continue\n\
          LimitNOFILE=65536\n\
-         NoNewPrivileges=yes\n\
+         CapabilityBoundingSet=CAP_NET_BIND_SERVICE{root_access}\n\
+         # The user's sites, music and agents may be anywhere else, also in /tmp.\n\
+         ProtectSystem={protects_system}\n\
+         {RESTRICTIONS}\
+         # These calls confine and supervise agents' programs.\n\
+         SystemCallFilter=landlock_create_ruleset landlock_add_rule landlock_restrict_self seccomp pidfd_getfd\n\
          {}\n\
          {INSTALL}\n",
         reporting()
@@ -112,23 +144,59 @@ fn guard() -> String {
         "{HEAD}\
          [Unit]\n\
          Description=djdns: makes djdns the nameserver while it answers\n\
+         After={USER_SERVICE}\n\
+         Before=nss-lookup.target\n\
+         Wants=nss-lookup.target\n\
          StartLimitIntervalSec=5min\n\
          StartLimitBurst=30\n\
          \n\
          [Service]\n\
          Type=notify\n\
          ExecStart={PROGRAM} system guard -v\n\
-         # This also runs if the program is missing or fails, and at shutdown.\n\
-         ExecStopPost=-/bin/sh -c 'test ! -e {SCRIPT} || . {SCRIPT}'\n\
+         # This also runs if the program is missing or fails. After a shutdown the set-up stays for the next boot.\n\
+         ExecStopPost=-+/bin/sh -c 'test ! -e {SCRIPT} || systemctl is-system-running | grep -qx stopping || . {SCRIPT}'\n\
+         TimeoutStartSec=20s\n\
          Restart=always\n\
          RestartSec=2s\n\
          TimeoutStopSec=20s\n\
          WatchdogSec=30s\n\
          OOMScoreAdjust=-500\n\
          RuntimeDirectory=djdns-guard\n\
+         CapabilityBoundingSet=CAP_CHOWN CAP_DAC_OVERRIDE CAP_FOWNER CAP_NET_ADMIN\n\
+         DevicePolicy=closed\n\
+         MemoryDenyWriteExecute=yes\n\
+         ProtectClock=yes\n\
          ProtectHome=yes\n\
-         NoNewPrivileges=yes\n\
+         ProtectSystem=yes\n\
+         {RESTRICTIONS}\
          \n\
          {INSTALL}\n"
     )
+}
+
+/// The unit that restores the original as soon as the file of djdns is back. It then removes itself, or else a minute after
+/// the next boot.
+pub fn cleanup_files(server: std::net::IpAddr) -> Vec<(String, Thing)> {
+    const THIS_BOOT: &str = "/run/djdns-cleanup";
+    let [unit, link] = paths(CLEANUP);
+
+    let script = format!(
+        "n=0; while [ -e {THIS_BOOT} ] || [ $$((n += 1)) -le 60 ]; do \
+         if grep -m1 ^nameserver {RESOLV_CONF} | grep -qxF \"nameserver {server}\"; \
+         then mv -f {ORIGINAL} {RESOLV_CONF} || cat {ORIGINAL} > {RESOLV_CONF}; break; fi; sleep 1; done; \
+         rm -f {ORIGINAL} {THIS_BOOT} {unit} {link}"
+    );
+    let text = format!(
+        "[Unit]\n\
+         Description=djdns: restores resolv.conf after a VPN\n\
+         \n\
+         [Service]\n\
+         ExecStart=/bin/sh -c '{script}'\n\
+         \n\
+         {INSTALL}\n"
+    );
+
+    let mut files = enabled(CLEANUP, text);
+    files.push((THIS_BOOT.to_owned(), Thing::text("")));
+    files
 }

@@ -1,0 +1,53 @@
+//! Reads the records of resolvconf(8), in the order in which it would write their servers.
+
+use std::path::Path;
+
+use super::system_files::{names, read_all};
+use crate::util::sort::Order as _;
+
+/// The interfaces that come first by default: `interface_order` and `dynamic_order` of resolvconf.conf(5).
+const FIRST: [&str; 6] = ["lo", "tap", "tun", "vpn", "wg", "ppp"];
+
+/// The records in a directory as one resolv.conf. openresolv keeps their options in the directories beside it.
+pub(super) fn read(root: &Path, directory: &Path) -> String {
+    let marked = |option| names(root, &directory.with_file_name(option));
+    // These marks are named "NUMBER RECORD", and the lowest number wins.
+    let rank = |marks: &[String], record: &str| {
+        let is_its = |mark: &String| mark.split_once(' ').is_some_and(|(_, name)| name == record);
+        marks.iter().position(is_its).unwrap_or(usize::MAX)
+    };
+    let exclusive = marked("exclusive");
+    let metrics = marked("metrics");
+    let private = marked("private");
+
+    let mut records = names(root, directory);
+    records.retain(|record| !private.contains(record));
+    records.order_by_key(|record| {
+        let kind = FIRST.iter().position(|start| record.starts_with(start)).unwrap_or(usize::MAX);
+        [rank(&exclusive, record), kind, rank(&metrics, record)]
+    });
+    if records.first().is_some_and(|first| rank(&exclusive, first) != usize::MAX) {
+        records.truncate(1);
+    }
+    read_all(root, directory, &records)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::config::system_dns::tests::machine;
+
+    #[test]
+    fn options_choose_and_order_the_records() {
+        let check = |mark: &str, expect: &str| {
+            let records =
+                [("/keys/eth0", "eth"), ("/keys/office", "office"), ("/keys/tun0", "tun")];
+            let root = machine(&[&records[..], &[(mark, "")]].concat());
+            assert_eq!(read(root.path(), Path::new("/keys")).trim().replace('\n', " "), expect);
+        };
+        check("/exclusive/9999999 gone", "tun eth office");
+        check("/exclusive/9999999 office", "office");
+        check("/metrics/0000000 office", "tun office eth");
+        check("/private/tun0", "eth office");
+    }
+}

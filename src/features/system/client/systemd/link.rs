@@ -1,0 +1,170 @@
+//! Routes the pages' domains to the daemon through a network link of its own, as a split VPN does.
+//!
+//! systemd-resolved then handles all other names as before, and needs no changed file and no restart. The link carries no packets.
+
+use std::process::Command;
+
+use anyhow::Context;
+
+use super::install::run;
+use crate::{
+    config::{resolved_conf::ResolvedConf, system_dns::RESOLVED_LINKS},
+    features::system::{
+        client::{
+            detect::{Governor, ResolverSetup},
+            files::Root,
+            plan::DesiredSetup,
+        },
+        daemon::{COMMON_SUFFIX, write_public},
+        limits::ROUTED_SUFFIXES_MAX,
+    },
+};
+
+pub const NAME: &str = "djdns0";
+
+/// systemd-resolved ignores a link without an address of global scope. No host chooses this address (RFC 3927 section 2.1).
+const ADDRESS: &str = "169.254.0.153/32";
+
+/// Where systemd-resolved and systemd-networkd save the settings of each link, under its index.
+const STATE_DIRS: [&str; 2] = ["/run/systemd/resolve/netif", "/run/systemd/netif/links"];
+
+/// The DNS settings of a link.
+#[derive(Debug, Default, PartialEq, Eq)]
+struct Settings {
+    servers: Vec<String>,
+    /// Without `~`. The root stands for all names.
+    domains: Vec<String>,
+    is_default_route: bool,
+}
+
+impl Settings {
+    fn read(root: &Root, dir: &str, index: &str) -> Settings {
+        let mut settings = Settings::default();
+        for line in root.text(&format!("{dir}/{index}")).lines() {
+            let Some((key, values)) = line.split_once('=') else { continue };
+            for value in values.trim_matches('"').split_whitespace() {
+                match key {
+                    "SERVERS" | "DNS" => {
+                        settings.servers.extend(value.split('#').next().map(str::to_owned))
+                    }
+                    "DOMAINS" | "ROUTE_DOMAINS" => {
+                        settings.domains.push(value.trim_start_matches('~').to_owned())
+                    }
+                    "DEFAULT_ROUTE" => settings.is_default_route = value == "yes",
+                    _ => {}
+                }
+            }
+        }
+        settings
+    }
+}
+
+/// Whether programs ask systemd-resolved, and the commands for a link work. `resolvectl` needs D-Bus.
+///
+/// If a VPN's file hides the manager, a running systemd-resolved counts as the manager.
+pub fn is_possible(found: &ResolverSetup, is_hidden: bool) -> bool {
+    let runs = || command("systemctl is-active systemd-resolved").is_ok();
+    (found.manager == Governor::Resolved || is_hidden && found.manager == Governor::Plain && runs())
+        && !found.uplink
+        && command("ip link show lo").is_ok()
+        && command("resolvectl default-route").is_ok()
+}
+
+fn index(root: &Root) -> String {
+    root.text(&format!("/sys/class/net/{NAME}/ifindex")).trim().to_owned()
+}
+
+/// The links with servers, except the link of djdns.
+fn other_links(root: &Root) -> Vec<Settings> {
+    let own = index(root);
+
+    // systemd-networkd also runs without systemd-resolved.
+    let mut links = Vec::new();
+    if !root.has("/run/systemd/resolve/resolv.conf") {
+        return links;
+    }
+    for dir in STATE_DIRS {
+        for index in root.names(dir).iter().filter(|index| **index != own) {
+            links.push(Settings::read(root, dir, index));
+        }
+    }
+    links.retain(|link| !link.servers.is_empty());
+    links
+}
+
+/// Tells the daemon and `status` where systemd-resolved sends other names.
+pub fn publish_others(root: &Root) -> std::io::Result<()> {
+    let mut text = String::new();
+    let mut domains = Vec::new();
+    for link in other_links(root) {
+        if link.domains.iter().any(|domain| domain == ".") {
+            text.extend(link.servers.iter().map(|server| format!("nameserver {server}\n")));
+        }
+        domains.extend(link.domains.into_iter().filter(|domain| domain != "."));
+    }
+    if !domains.is_empty() {
+        text += &format!("search {}\n", domains.join(" "));
+    }
+
+    if root.text(RESOLVED_LINKS) == text {
+        return Ok(());
+    }
+    write_public(&root.at(RESOLVED_LINKS), &text)
+}
+
+fn wanted(root: &Root, desired: &DesiredSetup) -> Settings {
+    let mut domains = desired.domains.clone();
+    domains.retain(|domain| domain != COMMON_SUFFIX);
+    domains.push(COMMON_SUFFIX.to_owned());
+    domains.truncate(ROUTED_SUFFIXES_MAX);
+
+    // systemd-resolved stops using `FallbackDNS=` as soon as any link has a server, so djdns has to ask these servers.
+    let is_default_route =
+        other_links(root).is_empty() && ResolvedConf::read(&root.at("/")).servers.is_empty();
+    let servers = desired.addresses.iter().map(|address| address.ip().to_string()).collect();
+    Settings { servers, domains, is_default_route }
+}
+
+/// Whether the link has these settings, or is absent if they need none.
+pub fn is_applied(root: &Root, desired: &DesiredSetup) -> bool {
+    let index = index(root);
+    if !desired.by_link {
+        return index.is_empty();
+    }
+    Settings::read(root, STATE_DIRS[0], &index) == wanted(root, desired)
+}
+
+/// Creates, changes or deletes the link.
+pub fn apply(root: &Root, desired: &DesiredSetup) -> anyhow::Result<()> {
+    if is_applied(root, desired) {
+        return Ok(());
+    }
+    if !desired.by_link {
+        return command(&format!("ip link delete {NAME}"));
+    }
+
+    if index(root).is_empty() {
+        // Small kernels lack dummy links.
+        let add = |kind| command(&format!("ip link add {NAME} type {kind}"));
+        add("dummy")
+            .or_else(|_| add("bridge"))
+            .context("cannot add a network link. `djdns system enable --all` needs none")?;
+    }
+    command(&format!("ip address replace {ADDRESS} scope global dev {NAME}"))?;
+    command(&format!("ip link set {NAME} multicast off up"))?;
+
+    // The server comes last, because a link without domains would get all names.
+    let Settings { servers, domains, is_default_route } = wanted(root, desired);
+    command(&format!("resolvectl default-route {NAME} {is_default_route}"))?;
+    command(&format!("resolvectl domain {NAME} ~{}", domains.join(" ~")))?;
+    command(&format!("resolvectl dnssec {NAME} no"))?;
+    command(&format!("resolvectl dnsovertls {NAME} no"))?;
+    command(&format!("resolvectl dns {NAME} {}", servers.join(" ")))
+}
+
+/// Runs a command whose arguments have no spaces.
+fn command(line: &str) -> anyhow::Result<()> {
+    let words: Vec<&str> = line.split(' ').collect();
+    run(Command::new(words[0]).args(&words[1..]))
+        .with_context(|| format!("`{} {}` failed", words[0], words[1]))
+}

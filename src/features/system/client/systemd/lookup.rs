@@ -1,0 +1,131 @@
+//! Looks names up as a program does, and finds what stands between programs and a running service.
+
+use super::{fallback, guard, record::ServiceRecord, vpn};
+use crate::{
+    config::{
+        resolv_conf::ResolvConf,
+        system_dns::{REPLACED, RESOLVED_LINKS},
+    },
+    dns::icann,
+    features::system::{
+        api::NameserverProblem,
+        client::{
+            detect::{RESOLV_CONF, nameservers},
+            files::Root,
+            plain, probe,
+            record::Record,
+            service::check::missed_name,
+        },
+        daemon::COMMON_SUFFIX,
+    },
+};
+
+/// The first obstacle. Known obstacles come before the lookup of a page name, which would send that name to another server.
+pub fn problem(root: &Root, record: &ServiceRecord) -> Option<NameserverProblem> {
+    let (list, _) = guard::heartbeat(root).filter(|_| root.is_real())?;
+    if !probe::has_other_names() {
+        let servers = nameservers(&root.text(RESOLV_CONF)).join(", ");
+        let is_taken = vpn::holder(root, record).is_ok_and(|holder| holder.is_some());
+        return Some(
+            earlier_servers(root).unwrap_or(NameserverProblem::NoOtherNames { servers, is_taken }),
+        );
+    }
+    if let Some(problem) = taken_by_vpn(root, record) {
+        return Some(problem);
+    }
+
+    // The guard routes a new page within a second.
+    let held = Record::load(root).ok()?;
+    let mut domains =
+        held.as_ref().map_or(list.suffixes.clone(), |held| held.desired.domains.clone());
+    let is_page = |domain: &String| domains.iter().any(|page| is_at_or_below(domain, page));
+    if let Some(domain) = link_domains(root).into_iter().find(is_page) {
+        return Some(NameserverProblem::DomainOfLink { domain, is_page: true });
+    }
+
+    // Newer versions of systemd-resolved forward no name below `alt`.
+    domains.retain(|domain| domain != COMMON_SUFFIX);
+    if let Some(name) = missed_name(record.data_dir.as_ref(), list.address, &domains, &[]) {
+        let switch = root.text("/etc/nsswitch.conf");
+        let sources = switch.lines().find_map(|line| line.strip_prefix("hosts:")).unwrap_or("dns");
+        let servers = nameservers(&root.text(RESOLV_CONF)).join(", ");
+        return Some(NameserverProblem::NotFound {
+            name,
+            sources: sources.trim().to_owned(),
+            servers,
+        });
+    }
+
+    // A company's own domain is normal, but a whole top-level domain defeats the user's protection.
+    let is_top_level = |domain: &String| icann::is_delegated(domain.as_bytes());
+    if list.needs.is_protected
+        && let Some(domain) = link_domains(root).into_iter().find(is_top_level)
+    {
+        return Some(NameserverProblem::DomainOfLink { domain, is_page: false });
+    }
+    if record.is_split(&list) && record.wants_all_names(&list) {
+        return Some(NameserverProblem::SettingsNeedTls);
+    }
+
+    let frozen = held?.changes.into_iter().find(|change| root.is_immutable(&change.path))?;
+    fallback::is_allowed(root).then_some(NameserverProblem::FallbackBlocked { path: frozen.path })
+}
+
+/// Why programs do not ask djdns for a name.
+pub fn obstacle_for(
+    root: &Root,
+    record: &ServiceRecord,
+    name: &str,
+    is_page: bool,
+) -> Option<NameserverProblem> {
+    if let Some(problem) = taken_by_vpn(root, record) {
+        return Some(problem);
+    }
+
+    // systemd-resolved asks the links with the longest matching domain.
+    let desired = Record::load(root).ok()??.desired;
+    let longest = |domains: Vec<String>| {
+        domains.into_iter().filter(|domain| is_at_or_below(name, domain)).max_by_key(String::len)
+    };
+    let own = longest(desired.domains).unwrap_or_default();
+    match longest(link_domains(root)) {
+        _ if desired.split && own.is_empty() => Some(NameserverProblem::NotRouted),
+        Some(domain) if domain.len() >= own.len() => {
+            Some(NameserverProblem::DomainOfLink { domain, is_page })
+        }
+        _ => None,
+    }
+}
+
+pub fn taken_by_vpn(root: &Root, record: &ServiceRecord) -> Option<NameserverProblem> {
+    let server = vpn::holder(root, record).ok()??;
+    (!probe::forwards_to_djdns(&server)).then_some(NameserverProblem::Taken { server })
+}
+
+/// Names the servers from before a VPN, if the machine has no names because version 0.5 has kept the VPN's servers.
+pub fn lost_original(root: &Root) -> Option<NameserverProblem> {
+    earlier_servers(root).filter(|_| !probe::has_other_names())
+}
+
+/// That version took the file that the VPN had put back for an edit, and kept a copy.
+fn earlier_servers(root: &Root) -> Option<NameserverProblem> {
+    let copy = root
+        .names("/etc")
+        .into_iter()
+        .rfind(|name| name.starts_with("resolv.conf.djdns-edited-"))?;
+    let original = plain::original_of(&root.text(&format!("/etc/{copy}")))?;
+    let present = root.text(if root.has(REPLACED) { REPLACED } else { RESOLV_CONF });
+
+    let server = (*nameservers(&original).first()?).to_owned();
+    (!nameservers(&present).contains(&&*server))
+        .then_some(NameserverProblem::LostOriginal { server })
+}
+
+/// The domains that systemd-resolved routes to other links.
+fn link_domains(root: &Root) -> Vec<String> {
+    ResolvConf::parse(&root.text(RESOLVED_LINKS).to_lowercase()).search
+}
+
+fn is_at_or_below(name: &str, domain: &str) -> bool {
+    name.strip_suffix(domain).is_some_and(|rest| rest.is_empty() || rest.ends_with('.'))
+}

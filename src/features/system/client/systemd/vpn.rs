@@ -1,0 +1,168 @@
+//! Steps aside for another program that decides the machine's nameserver, which mostly is a VPN client.
+//!
+//! | the program | djdns |
+//! |---|---|
+//! | has replaced resolv.conf | changes nothing until it has put the file back |
+//! | was there first | waits for its end, because only that program has the original |
+//! | has a resolver that forwards to djdns | stays behind it, and takes the file back before the daemon goes |
+
+use super::{fallback, install::systemctl, record::ServiceRecord, units};
+use crate::{
+    client::Result,
+    features::system::{
+        client::{
+            apply,
+            detect::{Governor, OPENRESOLV_HEAD, RESOLV_CONF, Sight, detect, nameservers},
+            files::{Root, Thing},
+            plain, probe,
+            record::{RECORD, Record},
+            writer::{self, Writer},
+        },
+        limits::FORWARDER_PROBES,
+    },
+};
+
+/// The first server of the program that has resolv.conf now, if djdns leaves the file to it.
+pub fn holder(root: &Root, record: &ServiceRecord) -> Result<Option<String>> {
+    if root.has(RECORD) {
+        return apply::other_writer(root);
+    }
+
+    let text = root.text(RESOLV_CONF);
+    let Some(&first) = nameservers(&text).first() else { return Ok(None) };
+    if record.lasting_server.as_deref() == Some(first) || !writer::is_of_tunnel(root, first) {
+        return Ok(None);
+    }
+
+    // A VPN that has registered with the machine's manager leaves the file to that manager.
+    let found = detect(root, &Sight::new(root, None))?;
+    let list = match found.manager {
+        Governor::Plain => String::new(),
+        Governor::Resolved => root.text("/run/systemd/resolve/resolv.conf"),
+        _ => found.text,
+    };
+    let is_registered = nameservers(&list).contains(&first);
+    Ok((!is_registered).then(|| first.to_owned()))
+}
+
+/// The tunnel's server that is this machine's own: in the saved original, or with `force` in the present file.
+pub fn lasting_server(
+    root: &Root,
+    previous: Option<&ServiceRecord>,
+    force: bool,
+) -> Option<String> {
+    let held = Record::load(root).unwrap_or_default();
+    let saved = held.as_ref().and_then(Record::resolv_conf).map(|change| change.before.content());
+
+    for text in [force.then(|| root.text(RESOLV_CONF)), saved].into_iter().flatten() {
+        if let Some(first) = nameservers(&text).first().filter(|it| writer::is_of_tunnel(root, it))
+        {
+            return Some((*first).to_owned());
+        }
+    }
+    previous?.lasting_server.clone()
+}
+
+/// Whether programs ask a VPN's server first, so that the guard changes nothing.
+pub fn is_in_front(root: &Root, record: &ServiceRecord) -> bool {
+    holder(root, record).is_ok_and(|holder| holder.is_some())
+        || Forwarder::default().check(root, None, true)
+}
+
+/// Remembers whether the machine's first other server forwards to djdns. That can be asked only while the daemon answers.
+#[derive(Default)]
+pub struct Forwarder {
+    server: String,
+    probes: u32,
+    forwards: bool,
+}
+
+impl Forwarder {
+    pub fn check(&mut self, root: &Root, holder: Option<&str>, is_answering: bool) -> bool {
+        // Debian's resolvconf lists a VPN's server after djdns.
+        let text = root.text(RESOLV_CONF);
+        let listed = nameservers(&text).into_iter().find(|server| !server.starts_with("127."));
+        let server = holder.or(listed).unwrap_or_default();
+        if server != self.server {
+            *self = Forwarder { server: server.to_owned(), ..Forwarder::default() };
+        }
+
+        if is_answering && !self.forwards && self.probes < FORWARDER_PROBES {
+            self.probes += 1;
+            let is_vpn = holder.is_some() || writer::is_of_tunnel(root, server);
+            self.forwards = is_vpn && probe::forwards_to_djdns(server);
+        }
+        self.forwards
+    }
+}
+
+/// Overwrites another program's resolv.conf with the file of djdns. The saved original stays.
+pub fn reclaim(root: &Root) -> Result<()> {
+    let Some(held) = Record::load(root)? else { return Ok(()) };
+    own_file(&held).map_or(Ok(()), |file| root.put(RESOLV_CONF, &file))
+}
+
+/// The resolv.conf of a set-up in which that file names only djdns.
+pub fn own_file(held: &Record) -> Option<Thing> {
+    if held.manager != Governor::Openresolv.name() {
+        return Some(held.resolv_conf()?.after.clone());
+    }
+    let server = held.desired.addresses.first()?.ip();
+    Some(Thing::text(format!("{OPENRESOLV_HEAD}\nnameserver {server}\n")))
+}
+
+/// Restores the original if a VPN has put the file of djdns back after the set-up was undone.
+pub fn repair(root: &Root) -> Result<()> {
+    if root.has(RECORD) {
+        return Ok(());
+    }
+    match plain::original_of(&root.read(RESOLV_CONF)?.content()) {
+        Some(original) => root.put(RESOLV_CONF, &Thing::text(original)),
+        None => Ok(()),
+    }
+}
+
+/// Prepares the fallback with this version's script, and with the original that the present resolv.conf shows.
+///
+/// Version 0.5 has saved a VPN's file as the original, and its script would overwrite the file of a running VPN.
+pub fn renew_fallback(root: &Root) -> Result<()> {
+    let Some(mut held) = Record::load(root)?.filter(|_| fallback::is_prepared(root)) else {
+        return Ok(());
+    };
+    if matches!(writer::find(root, &held)?, Writer::Network(_)) {
+        apply::adopt(root, false)?;
+        held = Record::load(root)?.unwrap_or(held);
+    }
+    fallback::prepare(root, &held, fallback::is_allowed(root))
+}
+
+/// Undoes the set-up for good, while the daemon still answers. Returns true if a VPN keeps resolv.conf for now.
+pub fn undo(root: &Root) -> anyhow::Result<bool> {
+    let held = Record::load(root).unwrap_or_default();
+    let address = held
+        .filter(|held| own_file(held).is_some())
+        .and_then(|held| held.desired.addresses.first().copied());
+    let Some((address, server)) = address.zip(apply::other_writer(root).unwrap_or_default()) else {
+        fallback::run(root)?;
+        repair(root)?;
+        return Ok(false);
+    };
+
+    let present = root.read(RESOLV_CONF)?;
+    let works_alone = !probe::forwards_to_djdns(&server) && probe::has_other_names();
+    reclaim(root)?;
+    fallback::run(root)?;
+    let original = root.read(RESOLV_CONF)?;
+    if works_alone {
+        root.put(RESOLV_CONF, &present)?;
+    }
+
+    // The VPN will put the file of djdns back when no daemon answers any more.
+    root.put(units::ORIGINAL, &original)?;
+    for (path, thing) in units::cleanup_files(address.ip()) {
+        root.put(&path, &thing)?;
+    }
+    systemctl(&["daemon-reload"])?;
+    systemctl(&["restart", units::CLEANUP])?;
+    Ok(works_alone)
+}
