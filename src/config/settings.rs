@@ -257,8 +257,8 @@ mod tests {
         let huge = "#".repeat(crate::limits::CONFIG_BYTES_MAX as usize + 1);
         let root = machine(&[
             ("/run/resolvconf/interface/eth0", &huge),
-            ("/etc/resolv.conf", "nameserver 192.0.2.3\n"),
-            ("/etc/resolv.conf.bak", &huge),
+            ("/run/NetworkManager/no-stub-resolv.conf", "nameserver 192.0.2.3\n"),
+            ("/run/dhcpcd/hook-state/resolv.conf/eth0", &huge),
             ("/etc/hosts/file", ""),
         ]);
         let of = |text| {

@@ -86,7 +86,7 @@ const fn directory(path: &'static str) -> Source {
 /// settings name djdns, only the servers of the interfaces are left.
 const UPLINKS: &str = "/run/systemd/resolve/resolv.conf";
 
-const RESOLV_CONF: &str = "/etc/resolv.conf";
+pub(crate) const RESOLV_CONF: &str = "/etc/resolv.conf";
 
 /// The file or link that `djdns system enable` has replaced.
 pub(crate) const REPLACED: &str = "/etc/resolv.conf.before-djdns";

@@ -8,6 +8,14 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer, de::Error};
 
 use crate::{id::Id, key::RawKey};
 
+/// Ends the reason of an approval that its voter has cast in place of an equal operation. She is a co-author from then on.
+pub(super) const COAUTHORED: &str = " (proposed the same)";
+
+/// A ballot's reason without the mark of a co-author.
+pub(crate) fn unmarked(reason: &str) -> &str {
+    reason.strip_suffix(COAUTHORED).unwrap_or(reason)
+}
+
 /// A voter's choice on one operation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 #[repr(u8)]

@@ -2,14 +2,15 @@
 //!
 //! Nothing here changes which statements are valid, or which count. It decides what is offered to voters, and which slots a client takes.
 
-use super::{ballot::Ballot, petition::citation::Citation, *};
+use super::{
+    ballot::{Ballot, COAUTHORED},
+    petition::citation::Citation,
+    *,
+};
 use crate::limits::REASON_BYTES_MAX;
 
 /// The reason of the ballot by which an author replaces her own operations or batches.
 pub(crate) const REPLACED: &str = "replaced by a later change";
-
-/// Ends the reason of an approval that its voter has cast in place of an equal operation. She is a co-author from then on.
-const COAUTHORED: &str = " (proposed the same)";
 
 /// The reason of a co-author's approval. A reason that leaves no room for the mark stays as it is.
 pub(crate) fn coauthor_reason(own: &str) -> String {
@@ -19,11 +20,6 @@ pub(crate) fn coauthor_reason(own: &str) -> String {
     } else {
         own.to_owned()
     }
-}
-
-/// A ballot's reason without the mark of a co-author.
-pub(crate) fn unmarked(reason: &str) -> &str {
-    reason.strip_suffix(COAUTHORED).unwrap_or(reason)
 }
 
 /// A participant's newest vote on an operation.

@@ -26,6 +26,9 @@ pub(crate) use system::{ipv6_states, is_local};
 
 use super::platform::Platform;
 
+/// Where Linux has a directory with the attributes of each interface (sysfs(5)).
+pub(crate) const INTERFACES_DIR: &str = "/sys/class/net";
+
 /// Notifications about links, addresses and routes. Clones share one subscription, and each clone gets every notification.
 #[derive(Clone, Debug)]
 pub(crate) struct NetworkChanges(watch::Receiver<()>);

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use crate::{
     governance::{
         Governance,
-        corrections::unmarked,
+        ballot::unmarked,
         operation::{Register, RosterChange},
         petition::{Joining, inbox::Fate},
         statement::Statement,

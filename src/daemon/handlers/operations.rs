@@ -13,8 +13,7 @@ use crate::{
     },
     governance::{
         Cast, Governance, Proposal as Open, State,
-        ballot::Choice,
-        corrections::unmarked,
+        ballot::{Choice, unmarked},
         history::Outcome,
         operation::{Change, Operation},
         statement::Statement,

@@ -7,7 +7,7 @@ use crate::{
     api::report::Removed,
     governance::{
         Governance,
-        corrections::unmarked,
+        ballot::unmarked,
         history::Outcome,
         operation::{Change, RosterChange, SetRoster},
         statement::Statement,

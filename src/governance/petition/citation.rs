@@ -3,7 +3,7 @@
 //! Petitions are no part of a page, so this is how every voter and the history learn of them. A citation is the voter's claim.
 
 use super::{Petition, request::Words};
-use crate::{governance::corrections, id::Id, key::PublicKey, limits::REASON_BYTES_MAX};
+use crate::{governance::ballot, id::Id, key::PublicKey, limits::REASON_BYTES_MAX};
 
 const START: &str = "request ";
 const BY: &str = " by ";
@@ -72,7 +72,7 @@ impl Citation {
 
     /// A ballot's reason without its citation, or the mark of a co-author.
     pub(crate) fn own_reason(reason: &str) -> &str {
-        Citation::read(reason).map_or(corrections::unmarked(reason), |(_, own)| own)
+        Citation::read(reason).map_or(ballot::unmarked(reason), |(_, own)| own)
     }
 }
 

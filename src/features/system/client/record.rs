@@ -6,12 +6,12 @@
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 
 use super::{
-    detect::RESOLV_CONF,
     files::{Root, Thing},
     plan::DesiredSetup,
 };
 use crate::{
     client::{ClientError, Result},
+    config::system_dns::RESOLV_CONF,
     features::system::api::FileState,
 };
 

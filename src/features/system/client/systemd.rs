@@ -8,12 +8,14 @@ use std::{
     path::{Path, PathBuf},
 };
 
+mod commands;
 mod fallback;
 mod guard;
 mod install;
 mod link;
 mod lookup;
 mod record;
+mod reports;
 mod setup;
 mod status;
 mod units;
@@ -133,7 +135,7 @@ fn records(
 
 /// The machine's settings as far as they are known before the service runs.
 fn expected(root: &Root, record: &ServiceRecord) -> DesiredSetup {
-    if let Some((list, _)) = guard::heartbeat(root) {
+    if let Some((list, _)) = reports::heartbeat(root) {
         return record.desired(&list);
     }
 
@@ -214,7 +216,7 @@ pub(super) fn enable(
     }
 
     let edits = Record::load(root)?.map_or(Ok(Vec::new()), |held| held.edits(root))?;
-    let running = install::answering(root).filter(|_| {
+    let running = reports::answering(root).filter(|_| {
         previous.is_some()
             && edits.is_empty()
             && root.has(units::GUARD_DIR)
@@ -272,7 +274,7 @@ fn install(
             // The machine depends on the daemon that is about to stop.
             let may_fall_back = record.split || !setup::protection(&record.daemon).is_any();
             fallback::prepare(root, held, record.fallback.unwrap_or(may_fall_back))?;
-            install::systemctl(&["start", units::GUARD])?;
+            commands::systemctl(&["start", units::GUARD])?;
         }
 
         let list = install::start_daemon(client, root, record)?;
@@ -353,8 +355,8 @@ fn restore_service(
         install::write_files(root, previous, &root.at(units::PROGRAM))?;
     }
 
-    install::systemctl(&[if is_replaced { "restart" } else { "start" }, units::GUARD])?;
-    let runs = !is_replaced && install::answering(root).is_some()
+    commands::systemctl(&[if is_replaced { "restart" } else { "start" }, units::GUARD])?;
+    let runs = !is_replaced && reports::answering(root).is_some()
         || install::start_daemon(client, root, previous).is_ok();
     Ok(if runs { RollBack::RunsAsBefore } else { RollBack::StillDown })
 }
@@ -521,7 +523,7 @@ pub(super) fn resume(root: &Root, record: ServiceRecord, early: bool) -> Result<
     let record = ServiceRecord { paused_until: None, ..record };
     record.save(root)?;
 
-    let Some(list) = install::answering(root) else {
+    let Some(list) = reports::answering(root) else {
         return Err(SystemError::ServiceStopped.into());
     };
     install::await_guard(root, &record, &list).map_err(refused)?;

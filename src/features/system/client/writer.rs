@@ -11,7 +11,10 @@ use super::{
     plain,
     record::{Phase, Record},
 };
-use crate::{client::Result, config::system_dns::NETWORK_MANAGER, dns::special};
+use crate::{
+    client::Result, config::system_dns::NETWORK_MANAGER, dns::special,
+    os::interfaces::INTERFACES_DIR,
+};
 
 /// What DHCP clients and network managers write into the first line.
 const NETWORK_WRITERS: [&str; 8] = [
@@ -122,7 +125,7 @@ fn is_of_dhcp(root: &Root, text: &str, server: &str) -> bool {
 pub fn is_of_tunnel(root: &Root, server: &str) -> bool {
     let private = server.parse().ok().filter(|ip| root.is_real() && special::is_private(*ip));
     let Some(interface) = private.and_then(interface_to) else { return false };
-    TUNNEL_TYPES.contains(&root.text(&format!("/sys/class/net/{interface}/type")).trim())
+    TUNNEL_TYPES.contains(&root.text(&format!("{INTERFACES_DIR}/{interface}/type")).trim())
 }
 
 /// The interface through which this machine reaches a server. No packet is sent.

@@ -10,16 +10,16 @@
 use std::{fs, net::SocketAddr, time::SystemTime};
 
 use super::{
-    fallback, install, link,
+    commands, fallback, link,
     record::ServiceRecord,
-    status,
-    units::{DAEMON_DIR, GUARD_DIR},
+    reports::{self, Heartbeat, heartbeat},
+    units::GUARD_DIR,
     vpn::{self, Forwarder},
 };
 use crate::{
     client::{ClientError, Result},
     clock,
-    config::{file, system_dns::REPLACED},
+    config::system_dns::REPLACED,
     daemon::systemd::notify,
     features::system::{
         api::FileState,
@@ -31,23 +31,13 @@ use crate::{
             probe,
             record::{Change, Phase, RECORD, Record},
         },
-        daemon::{ERROR_FILE, FILE, SuffixList, write_public},
+        daemon::{ERROR_FILE, SuffixList, write_public},
         limits::{
             BOOT_TIMEOUT, GUARD_MISSES_MAX, GUARD_PROBE_INTERVALS, GUARD_PROBE_TIMEOUT,
-            GUARD_RETRY_INTERVALS, ROUTES_INTERVAL, SERVICE_POLL_INTERVAL, SUFFIX_LIST_BYTES_MAX,
+            GUARD_RETRY_INTERVALS, ROUTES_INTERVAL, SERVICE_POLL_INTERVAL,
         },
     },
 };
-
-/// The daemon's list, and the time at which the daemon has last renewed it.
-pub type Heartbeat = (SuffixList, SystemTime);
-
-/// `None` if the daemon does not run, or this user cannot read its directory.
-pub fn heartbeat(root: &Root) -> Option<Heartbeat> {
-    let path = root.at(DAEMON_DIR).join(FILE);
-    let list = SuffixList::parse(&file::read_unless_link(&path, SUFFIX_LIST_BYTES_MAX).ok()?)?;
-    Some((list, path.metadata().ok()?.modified().ok()?))
-}
 
 /// Decides whether the daemon answers. A query every second would fill the query log, so a renewed list mostly stands in for it.
 #[derive(Default)]
@@ -155,7 +145,7 @@ pub fn reach(root: &Root, goal: &Goal) -> Result<bool> {
         }
         Goal::Fallback if !fallback::is_allowed(root) => Ok(false),
         // The set-up stays for the next boot.
-        Goal::Previous | Goal::Fallback if root.has(RECORD) && install::is_shutting_down(root) => {
+        Goal::Previous | Goal::Fallback if root.has(RECORD) && commands::is_shutting_down(root) => {
             Ok(false)
         }
         Goal::Previous | Goal::Fallback => {
@@ -266,10 +256,10 @@ fn await_daemon(root: &Root) {
     let held = Record::load(root).unwrap_or_default();
     let start = clock::tick();
 
-    while clock::tick().since(start) < BOOT_TIMEOUT && !status::has_daemon_ended(root) {
+    while clock::tick().since(start) < BOOT_TIMEOUT && !reports::has_daemon_ended(root) {
         // This fails until systemd-resolved runs.
         let has_link = held.as_ref().is_none_or(|held| link::apply(root, &held.desired).is_ok());
-        if has_link && install::answering(root).is_some() {
+        if has_link && reports::answering(root).is_some() {
             return;
         }
         clock::pause(SERVICE_POLL_INTERVAL);

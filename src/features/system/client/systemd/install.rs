@@ -1,18 +1,15 @@
 //! Installs, updates and removes the service on Linux. Every step can be repeated, also after an interruption.
 
-use std::{
-    fs,
-    path::Path,
-    process::{Command, Stdio},
-};
+use std::{fs, path::Path};
 
 use anyhow::{Context, bail};
 
 use super::{
+    commands::{run, systemctl},
     fallback, guard, link,
     record::{Daemon, ServiceRecord},
+    reports::{self, daemon_error, guard_error, has_daemon_ended},
     setup::home,
-    status::{daemon_error, guard_error, has_daemon_ended},
     units::{self, DAEMON_DIR, GUARD, PROGRAM},
     vpn,
 };
@@ -31,7 +28,7 @@ use crate::{
             },
         },
         daemon::{ENDED_FILE, ERROR_FILE, SuffixList},
-        limits::{GUARD_PROBE_TIMEOUT, SERVICE_SETTLE_TIMEOUT, SERVICE_START_TIMEOUT},
+        limits::{SERVICE_SETTLE_TIMEOUT, SERVICE_START_TIMEOUT},
     },
     node,
     os::{systemd::USER_SERVICE, users},
@@ -39,26 +36,6 @@ use crate::{
 
 /// The program from before an update, until the new program runs.
 pub const PREVIOUS_PROGRAM: &str = "/usr/local/sbin/.djdns-service.previous";
-
-/// Runs `systemctl`. It waits until a unit has started or stopped.
-pub fn systemctl(arguments: &[&str]) -> anyhow::Result<()> {
-    run(Command::new("systemctl").args(arguments))
-        .with_context(|| format!("`systemctl {}` failed", arguments.join(" ")))
-}
-
-pub fn is_shutting_down(root: &Root) -> bool {
-    let state = || Command::new("systemctl").arg("is-system-running").output();
-    root.is_real() && state().is_ok_and(|state| state.stdout.trim_ascii() == b"stopping")
-}
-
-/// Runs a command. The error has what it has printed.
-pub fn run(command: &mut Command) -> anyhow::Result<()> {
-    let output = command.stdin(Stdio::null()).output()?;
-    if !output.status.success() {
-        bail!("{}", String::from_utf8_lossy(&output.stderr).trim());
-    }
-    Ok(())
-}
 
 /// Whether the service has this program and its units.
 pub fn is_installed(root: &Root, record: &ServiceRecord, program: &Path) -> bool {
@@ -129,7 +106,7 @@ pub fn start_daemon(
     let mut answering = None;
     // systemd waits only for an existing unit.
     wait_until(if is_own { SERVICE_START_TIMEOUT } else { SERVICE_SETTLE_TIMEOUT }, || {
-        answering = self::answering(root);
+        answering = reports::answering(root);
         Ok(answering.is_some()
             || started.is_err()
             || daemon_error(root).is_some()
@@ -149,12 +126,6 @@ pub fn start_daemon(
     }
 }
 
-/// The daemon's list, if the daemon answers now.
-pub fn answering(root: &Root) -> Option<SuffixList> {
-    let (list, _) = guard::heartbeat(root)?;
-    probe::responds_within(list.address, GUARD_PROBE_TIMEOUT).then_some(list)
-}
-
 /// Starts or restarts the guard, and waits until the machine has the settings of the record.
 pub fn start_guard(root: &Root, record: &ServiceRecord, list: &SuffixList) -> anyhow::Result<()> {
     let _ = systemctl(&["reset-failed", GUARD]);
@@ -169,7 +140,7 @@ pub fn await_guard(root: &Root, record: &ServiceRecord, list: &SuffixList) -> an
 
     let is_applied = wait_until(SERVICE_SETTLE_TIMEOUT, || {
         // The daemon may list further pages after its start.
-        let list = guard::heartbeat(root).map_or_else(|| list.clone(), |(list, _)| list);
+        let list = reports::heartbeat(root).map_or_else(|| list.clone(), |(list, _)| list);
         Ok(guard::is_applied(root, &record.desired(&list)).unwrap_or(false)
             && link::is_applied(root, &record.desired(&list))
             && fallback::is_allowed(root) == record.may_fall_back(&list))

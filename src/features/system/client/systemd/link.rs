@@ -6,7 +6,7 @@ use std::process::Command;
 
 use anyhow::Context;
 
-use super::install::run;
+use super::commands::run;
 use crate::{
     config::{resolved_conf::ResolvedConf, system_dns::RESOLVED_LINKS},
     features::system::{
@@ -18,6 +18,7 @@ use crate::{
         daemon::{COMMON_SUFFIX, write_public},
         limits::ROUTED_SUFFIXES_MAX,
     },
+    os::interfaces::INTERFACES_DIR,
 };
 
 pub const NAME: &str = "djdns0";
@@ -71,7 +72,7 @@ pub fn is_possible(found: &ResolverSetup, is_hidden: bool) -> bool {
 }
 
 fn index(root: &Root) -> String {
-    root.text(&format!("/sys/class/net/{NAME}/ifindex")).trim().to_owned()
+    root.text(&format!("{INTERFACES_DIR}/{NAME}/ifindex")).trim().to_owned()
 }
 
 /// The links with servers, except the link of djdns.
@@ -148,7 +149,7 @@ pub fn apply(root: &Root, desired: &DesiredSetup) -> anyhow::Result<()> {
         let add = |kind| command(&format!("ip link add {NAME} type {kind}"));
         add("dummy")
             .or_else(|_| add("bridge"))
-            .context("cannot add a network link. `djdns system enable --all` needs none")?;
+            .context("cannot add a network link. With --all, the service needs none")?;
     }
     command(&format!("ip address replace {ADDRESS} scope global dev {NAME}"))?;
     command(&format!("ip link set {NAME} multicast off up"))?;

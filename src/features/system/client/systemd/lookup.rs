@@ -1,6 +1,6 @@
 //! Looks names up as a program does, and finds what stands between programs and a running service.
 
-use super::{fallback, guard, record::ServiceRecord, vpn};
+use super::{fallback, record::ServiceRecord, reports, vpn};
 use crate::{
     config::{
         resolv_conf::ResolvConf,
@@ -22,7 +22,7 @@ use crate::{
 
 /// The first obstacle. Known obstacles come before the lookup of a page name, which would send that name to another server.
 pub fn problem(root: &Root, record: &ServiceRecord) -> Option<NameserverProblem> {
-    let (list, _) = guard::heartbeat(root).filter(|_| root.is_real())?;
+    let (list, _) = reports::heartbeat(root).filter(|_| root.is_real())?;
     if !probe::has_other_names() {
         let servers = nameservers(&root.text(RESOLV_CONF)).join(", ");
         let is_taken = vpn::holder(root, record).is_ok_and(|holder| holder.is_some());

@@ -1,64 +1,25 @@
 //! The state of the service on Linux, and what has happened to it. Needs no privileges.
 
-use std::time::UNIX_EPOCH;
-
 use super::{
-    fallback, guard, lookup,
+    fallback, lookup,
     record::ServiceRecord,
+    reports::{self, daemon_error, guard_error, last_end},
     units::{DAEMON_DIR, GUARD_DIR, PROGRAM},
+    vpn,
 };
 use crate::{
-    config::file,
     features::system::{
         api::{Advice, NameserverProblem, Outage, ServiceStatus, SystemState, SystemStatus},
         client::{files::Root, probe, record::Record, service::is_routable},
-        daemon::{ENDED_FILE, ERROR_FILE},
-        limits::{GUARD_PROBE_TIMEOUT, RESTART_NEWS_SECONDS, SERVICE_REPORT_BYTES_MAX},
+        daemon::ERROR_FILE,
+        limits::{GUARD_PROBE_TIMEOUT, RESTART_NEWS_SECONDS},
     },
     os::platform::Platform,
-    text::plain_text::clean,
 };
-
-/// A short file of the daemon or the guard.
-fn report(root: &Root, dir: &str, name: &str) -> Option<String> {
-    let path = root.at(dir).join(name);
-    let bytes = file::read_unless_link(&path, SERVICE_REPORT_BYTES_MAX).ok()?;
-    Some(clean(String::from_utf8_lossy(&bytes).trim()))
-}
-
-/// Why the daemon has failed or waits.
-pub fn daemon_error(root: &Root) -> Option<String> {
-    report(root, DAEMON_DIR, ERROR_FILE)
-}
-
-/// Whether the daemon has failed, waits or has ended since the boot.
-pub fn has_daemon_ended(root: &Root) -> bool {
-    daemon_error(root).is_some() || last_end(root).is_some()
-}
-
-/// Why the guard cannot change the machine's nameserver.
-pub fn guard_error(root: &Root) -> Option<String> {
-    report(root, GUARD_DIR, ERROR_FILE)
-}
-
-/// How the daemon has last ended, and when.
-fn last_end(root: &Root) -> Option<(Outage, u64)> {
-    let text = report(root, DAEMON_DIR, ENDED_FILE)?;
-    let modified = root.at(DAEMON_DIR).join(ENDED_FILE).metadata().ok()?.modified().ok()?;
-
-    // $SERVICE_RESULT and $EXIT_STATUS of systemd.exec(5).
-    let outage = match text.split_once(' ').unwrap_or((&text, "")) {
-        ("success", _) => Outage::Stopped,
-        ("watchdog" | "timeout", _) => Outage::Hung,
-        ("signal" | "core-dump", signal) => Outage::Killed { signal: signal.to_owned() },
-        _ => Outage::Failed { cause: format!("systemd reports `{text}`") },
-    };
-    Some((outage, modified.duration_since(UNIX_EPOCH).ok()?.as_secs()))
-}
 
 /// Why the daemon does not answer. `None` if it does.
 fn outage(root: &Root) -> Option<Outage> {
-    if let Some((list, _)) = guard::heartbeat(root) {
+    if let Some((list, _)) = reports::heartbeat(root) {
         let responds = !root.is_real() || probe::responds_within(list.address, GUARD_PROBE_TIMEOUT);
         return (!responds).then_some(Outage::Hung);
     }
@@ -115,7 +76,7 @@ pub fn problem(root: &Root, record: &ServiceRecord, now: u64) -> Option<Nameserv
 /// Adds the service to the status of the machine's files.
 pub fn add_service(status: &mut SystemStatus, root: &Root, record: &ServiceRecord, now: u64) {
     let is_paused = record.is_paused(now);
-    let list = guard::heartbeat(root).map(|(list, _)| list);
+    let list = reports::heartbeat(root).map(|(list, _)| list);
 
     if status.state != SystemState::Enabled {
         // The guard restores the files when the daemon stops, so the advice about them does not apply.
@@ -123,7 +84,7 @@ pub fn add_service(status: &mut SystemStatus, root: &Root, record: &ServiceRecor
         status.split = record.split;
         status.domains.clone_from(&record.domains);
     }
-    if super::vpn::holder(root, record).is_ok_and(|holder| holder.is_some()) {
+    if vpn::holder(root, record).is_ok_and(|holder| holder.is_some()) {
         status.advice.clear();
         status.points_to_djdns = lookup::taken_by_vpn(root, record).is_none();
     }

@@ -6,7 +6,7 @@
 //! | was there first | waits for its end, because only that program has the original |
 //! | has a resolver that forwards to djdns | stays behind it, and takes the file back before the daemon goes |
 
-use super::{fallback, install::systemctl, record::ServiceRecord, units};
+use super::{commands::systemctl, fallback, record::ServiceRecord, units};
 use crate::{
     client::Result,
     features::system::{

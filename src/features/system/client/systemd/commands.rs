@@ -1,0 +1,27 @@
+//! Runs `systemctl` and other commands of the system.
+
+use std::process::{Command, Stdio};
+
+use anyhow::{Context, bail};
+
+use crate::features::system::client::files::Root;
+
+/// Runs `systemctl`. It waits until a unit has started or stopped.
+pub fn systemctl(arguments: &[&str]) -> anyhow::Result<()> {
+    run(Command::new("systemctl").args(arguments))
+        .with_context(|| format!("`systemctl {}` failed", arguments.join(" ")))
+}
+
+pub fn is_shutting_down(root: &Root) -> bool {
+    let state = || Command::new("systemctl").arg("is-system-running").output();
+    root.is_real() && state().is_ok_and(|state| state.stdout.trim_ascii() == b"stopping")
+}
+
+/// Runs a command. The error has what it has printed.
+pub fn run(command: &mut Command) -> anyhow::Result<()> {
+    let output = command.stdin(Stdio::null()).output()?;
+    if !output.status.success() {
+        bail!("{}", String::from_utf8_lossy(&output.stderr).trim());
+    }
+    Ok(())
+}

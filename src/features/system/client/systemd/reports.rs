@@ -1,0 +1,68 @@
+//! Reads what the daemon and the guard report in their runtime directories.
+
+use std::time::{SystemTime, UNIX_EPOCH};
+
+use super::units::{DAEMON_DIR, GUARD_DIR};
+use crate::{
+    config::file,
+    features::system::{
+        api::Outage,
+        client::{files::Root, probe},
+        daemon::{ENDED_FILE, ERROR_FILE, FILE, SuffixList},
+        limits::{GUARD_PROBE_TIMEOUT, SERVICE_REPORT_BYTES_MAX, SUFFIX_LIST_BYTES_MAX},
+    },
+    text::plain_text::clean,
+};
+
+/// The daemon's list, and the time at which the daemon has last renewed it.
+pub type Heartbeat = (SuffixList, SystemTime);
+
+/// `None` if the daemon does not run, or this user cannot read its directory.
+pub fn heartbeat(root: &Root) -> Option<Heartbeat> {
+    let path = root.at(DAEMON_DIR).join(FILE);
+    let list = SuffixList::parse(&file::read_unless_link(&path, SUFFIX_LIST_BYTES_MAX).ok()?)?;
+    Some((list, path.metadata().ok()?.modified().ok()?))
+}
+
+/// The daemon's list, if the daemon answers now.
+pub fn answering(root: &Root) -> Option<SuffixList> {
+    let (list, _) = heartbeat(root)?;
+    probe::responds_within(list.address, GUARD_PROBE_TIMEOUT).then_some(list)
+}
+
+/// A short file of the daemon or the guard.
+fn report(root: &Root, dir: &str, name: &str) -> Option<String> {
+    let path = root.at(dir).join(name);
+    let bytes = file::read_unless_link(&path, SERVICE_REPORT_BYTES_MAX).ok()?;
+    Some(clean(String::from_utf8_lossy(&bytes).trim()))
+}
+
+/// Why the daemon has failed or waits.
+pub fn daemon_error(root: &Root) -> Option<String> {
+    report(root, DAEMON_DIR, ERROR_FILE)
+}
+
+/// Whether the daemon has failed, waits or has ended since the boot.
+pub fn has_daemon_ended(root: &Root) -> bool {
+    daemon_error(root).is_some() || last_end(root).is_some()
+}
+
+/// Why the guard cannot change the machine's nameserver.
+pub fn guard_error(root: &Root) -> Option<String> {
+    report(root, GUARD_DIR, ERROR_FILE)
+}
+
+/// How the daemon has last ended, and when.
+pub fn last_end(root: &Root) -> Option<(Outage, u64)> {
+    let text = report(root, DAEMON_DIR, ENDED_FILE)?;
+    let modified = root.at(DAEMON_DIR).join(ENDED_FILE).metadata().ok()?.modified().ok()?;
+
+    // $SERVICE_RESULT and $EXIT_STATUS of systemd.exec(5).
+    let outage = match text.split_once(' ').unwrap_or((&text, "")) {
+        ("success", _) => Outage::Stopped,
+        ("watchdog" | "timeout", _) => Outage::Hung,
+        ("signal" | "core-dump", signal) => Outage::Killed { signal: signal.to_owned() },
+        _ => Outage::Failed { cause: format!("systemd reports `{text}`") },
+    };
+    Some((outage, modified.duration_since(UNIX_EPOCH).ok()?.as_secs()))
+}
