@@ -29,6 +29,7 @@ pub mod attestations;
 pub mod ballot;
 pub mod chain;
 pub(crate) mod checkpoint;
+mod contested_keys;
 pub(crate) mod corrections;
 pub(crate) mod covered;
 pub mod envelope;

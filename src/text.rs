@@ -6,6 +6,7 @@ pub(crate) mod answer_source;
 pub(crate) mod carry_over;
 pub mod change;
 mod confinement;
+pub(crate) mod contested_key;
 pub(crate) mod copied_home;
 mod dnssec;
 pub mod error;

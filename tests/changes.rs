@@ -13,6 +13,7 @@
 mod changes {
     pub mod club;
     mod corrections;
+    mod members;
     pub mod model;
     mod random_stories;
     mod zone_files;

@@ -17,6 +17,10 @@ pub struct LockWarning {
     pub has_unlent_seats: bool,
     /// How many lenders have to switch on a machine before the successor of [`LockStep::Renew`] can seal.
     pub lenders_needed: usize,
+    /// Whether the absent members may only be on holiday, so that the advice is to reach them. It replaces `step`, which a client of
+    /// version 0.5 has to be able to read.
+    #[serde(default)]
+    pub is_early: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -47,6 +51,7 @@ impl LockWarning {
         let longest = self.absent.iter().map(|(_, time)| time.as_secs()).max().unwrap_or(0);
         let months = longest / ABSENCE_LONG_AFTER.as_secs();
 
-        format!("{:?} {} {months}", self.risk, self.absent.len())
+        let stage = if self.is_early { " early" } else { "" };
+        format!("{:?} {} {months}{stage}", self.risk, self.absent.len())
     }
 }

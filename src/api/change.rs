@@ -63,6 +63,8 @@ pub enum Remark {
     LostGlue(Owner, Owner),
     /// A vote on the proposal that this proposal replaces.
     EarlierVote(PublicKey, Choice),
+    /// Another new key is proposed for the same member.
+    ContestedKey,
 }
 
 /// The requests that an operation, a batch or a ballot carries out (G13).

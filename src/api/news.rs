@@ -43,7 +43,15 @@ pub enum NewsKind {
     Setback(Box<OwnProposal>),
     /// The reader's proposal was accepted, or in the news for all members, any proposal was decided. `is_partial`: only some
     /// changes of a batch.
-    Decided { result: Verdict, is_partial: bool },
+    Decided {
+        result: Verdict,
+        is_partial: bool,
+        /// The reader is a member, and another member's proposal was decided.
+        #[serde(default)]
+        is_of_others: bool,
+    },
+    /// Different keys are proposed in place of this member's key.
+    ContestedKey { member: PublicKey },
     /// A change waits for its seal, and too few machines are online. `offline` has some members whose machines are missing.
     MachineNeeded { own: Option<OwnMachine>, offline: Vec<PublicKey> },
     /// Another page has decided about the reader's page or name. Only [`crate::control::calls::links::news`] returns this, because a
@@ -145,6 +153,8 @@ impl NewsKind {
             {
                 "delayed"
             }
+            NewsKind::ContestedKey { .. } => "alarm",
+            NewsKind::Decided { is_of_others: true, .. } => "decided",
             NewsKind::Decided { result: Verdict::Accepted, .. } => "accepted",
             NewsKind::Setback(_) | NewsKind::Decided { .. } => "failed",
             NewsKind::MachineNeeded { .. } => "machine",
@@ -162,6 +172,10 @@ impl NewsKind {
             }
             NewsKind::Name { event: NameEvent::Removed | NameEvent::Reassigned, .. } => "removed",
         }
+    }
+
+    pub(crate) fn is_decision_of_others(&self) -> bool {
+        matches!(self, NewsKind::Decided { is_of_others: true, .. })
     }
 
     /// Whether the reader has something to do.

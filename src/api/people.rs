@@ -82,7 +82,13 @@ pub enum ProposedChange {
 }
 
 impl OwnProposal {
-    /// Whether it helps to propose the change again.
+    /// Whether it helps to propose the change again. Rejections stand while the rejected proposal is open.
+    pub(crate) fn is_retry_useful(&self) -> bool {
+        let is_open = self.change.tense == super::change::Tense::Wants;
+        self.can_retry() && !(is_open && self.setback == Setback::Rejected)
+    }
+
+    /// Whether the change can be proposed again.
     pub fn can_retry(&self) -> bool {
         !self.setback.awaits_votes() && self.setback != Setback::AuthorLeft
     }

@@ -4,7 +4,9 @@ use serde::{Deserialize, Serialize};
 
 use super::{draft::PageSelector, report::Participant};
 use crate::{
+    api::change::Subject,
     governance::lent_seats::Risk,
+    id::Id,
     key::{PublicKey, RawKey},
     page::name::Name,
 };
@@ -21,6 +23,8 @@ pub enum SeatRequest {
         page: PageSelector,
         members: Vec<PublicKey>,
         lends_to: Option<Vec<(PublicKey, u16)>>,
+        #[serde(default)]
+        loss: Loss,
     },
     /// The first members who have vanished.
     Vanished { page: PageSelector },
@@ -148,6 +152,26 @@ pub struct Departure {
     /// The first members who have vanished, and the number of all.
     pub vanished: Vec<PublicKey>,
     pub vanished_count: usize,
+    #[serde(default)]
+    pub loss: Loss,
+    /// The first open proposals that a new loan would give enough votes.
+    #[serde(default)]
+    pub passing: Vec<(Id, Subject)>,
+    /// Whether a new loan leads back to its lender.
+    #[serde(default)]
+    pub closes_circle: bool,
+}
+
+/// What a page loses by an action.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Loss {
+    /// The members leave or lend, and their machines go off.
+    #[default]
+    Members,
+    /// The members get new keys. Loans name the old keys.
+    Keys,
+    /// This machine stops signing. It takes no members.
+    Machine,
 }
 
 impl Departure {

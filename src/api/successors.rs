@@ -72,6 +72,9 @@ pub struct StoredSuccessor {
     pub comparison: Option<Comparison>,
     /// When each member of [`Comparison::left_out`] was last seen, if that is known.
     pub last_seen: Vec<Option<Timestamp>>,
+    /// The same for successors that were founded with the same name, records, roster and parameters.
+    #[serde(default)]
+    pub founding: Option<Id>,
 }
 
 /// How much of each successor is requested.
@@ -104,6 +107,10 @@ pub enum SuccessorRequest {
     ReaderNews { keys: Vec<PublicKey> },
     /// The members who are likely to sign for a successor of the page.
     AbleMembers { page: Id },
+    /// When these members were last heard.
+    LastHeard { page: Id, members: Vec<PublicKey> },
+    /// The endorsed successor that equals a stored renewal.
+    Equal { page: Id, renewal: Id },
     /// Fetches a successor without trusting it, and waits some seconds for it.
     Fetch { page: Id, successor: Id },
     /// Trusts a stored successor for its name, and records that it replaces the page. `None` returns to the page.
@@ -122,6 +129,8 @@ pub enum SuccessorAnswer {
     Unlisted(Vec<Id>),
     ReaderNews(Vec<super::reader_news::ReaderNews>),
     AbleMembers(Vec<PublicKey>),
+    LastHeard(Vec<Option<Timestamp>>),
+    Equal(Option<Id>),
     /// Whether the successor is stored now.
     Fetched(bool),
     MissedChanges(Sample<RecordDifference>),
@@ -144,7 +153,9 @@ impl Succession {
             return Ok(chosen);
         }
 
-        let is_meant = |it: &&Successor| digits.is_none_or(|digits| it.page.has_hex_prefix(digits));
+        let is_meant = |it: &&Successor| {
+            digits.map_or(self.first_equal(it) == it.page, |digits| it.page.has_hex_prefix(digits))
+        };
         let found: Vec<&Successor> = self.successors.first.iter().filter(is_meant).collect();
         let error = match (&found[..], digits) {
             ([only], _) => return Ok(*only),
@@ -166,6 +177,12 @@ impl Succession {
         namesake.and_then(|stored| stored.comparison.as_ref()).is_some_and(|it| !it.has_changes())
     }
 
+    /// Whether the user stays on a page whose members' machines have stopped signing for it.
+    pub(crate) fn is_deserted(&self) -> bool {
+        let Some(first) = self.successors.first.first() else { return false };
+        self.is_member() && self.switched_to.is_none() && first.power > self.total_power / 2
+    }
+
     /// Whether the user is a participant of the old page.
     pub(crate) fn is_member(&self) -> bool {
         !self.own_keys.is_empty()
@@ -183,15 +200,34 @@ impl Succession {
             && !self.hearing.support(successor.power).is_offered()
     }
 
-    /// The successors that wait for a member's decision. After a switch, only a rival with more power does.
+    /// The page that stands for a successor and all its equals. All machines list the successors in one order.
+    fn first_equal(&self, successor: &Successor) -> Id {
+        // After its first seal, a page can differ from its founding.
+        let founding = |it: &Successor| it.stored.as_ref()?.founding;
+        let is_unsealed = successor.stored.as_ref().is_some_and(|stored| stored.height == 0);
+        let own = founding(successor).filter(|_| is_unsealed);
+
+        let first = self.successors.first.iter().find(|it| own.is_some() && founding(it) == own);
+        first.unwrap_or(successor).page
+    }
+
+    /// The successors that wait for a member's decision. After a switch, only a rival with more power does, or an equal page that
+    /// comes first.
     pub(crate) fn undecided(&self) -> impl Iterator<Item = &Successor> {
         let chosen_power =
             self.switched_to.map(|page| self.successor(page).map_or(0, |chosen| chosen.power));
 
+        let preferred = self
+            .chosen()
+            .map(|chosen| self.first_equal(chosen))
+            .filter(|page| Some(*page) != self.switched_to);
+
         self.successors.first.iter().filter(move |successor| {
             self.is_member()
                 && !successor.is_declined
-                && chosen_power.is_none_or(|power| successor.power > power)
+                && self.first_equal(successor) == successor.page
+                && (preferred == Some(successor.page)
+                    || chosen_power.is_none_or(|power| successor.power > power))
         })
     }
 }

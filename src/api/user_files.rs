@@ -24,6 +24,8 @@ pub(crate) enum UserFile {
     Recovery,
     /// The replaced keys, and which of their machines were stolen.
     Retired,
+    /// An empty file that shows that [`UserFile::Retired`] has to exist.
+    RetiredMark,
     /// The user's settings in each page, for a merge with another machine's settings.
     Presences,
     /// The proposed removals after which the member's grants are to be ended.
@@ -40,13 +42,14 @@ pub(crate) enum UserFile {
 
 impl UserFile {
     /// All files with a fixed name.
-    pub const FIXED: [UserFile; 11] = [
+    pub const FIXED: [UserFile; 12] = [
         UserFile::People,
         UserFile::KnownKeys,
         UserFile::Joining,
         UserFile::Loans,
         UserFile::Recovery,
         UserFile::Retired,
+        UserFile::RetiredMark,
         UserFile::Presences,
         UserFile::Removals,
         UserFile::Dismissed,
@@ -63,6 +66,7 @@ impl UserFile {
             UserFile::Loans => "loans".into(),
             UserFile::Recovery => "recovery".into(),
             UserFile::Retired => "retired".into(),
+            UserFile::RetiredMark => "retired-mark".into(),
             UserFile::Presences => "presences".into(),
             UserFile::Removals => "removals".into(),
             UserFile::Dismissed => "dismissed".into(),
@@ -92,12 +96,23 @@ impl UserFile {
 
     /// Whether a loss only repeats notices or a merge. A damaged cache is overwritten, and other damaged files are kept.
     pub fn is_cache(self) -> bool {
-        matches!(self, UserFile::Presences | UserFile::Dismissed | UserFile::SentNotices(_))
+        matches!(
+            self,
+            UserFile::RetiredMark
+                | UserFile::Presences
+                | UserFile::Dismissed
+                | UserFile::SentNotices(_)
+        )
     }
 
     /// Whether backups have the file. Another machine has not lost the keys of this machine.
     pub fn is_saved(self) -> bool {
-        self != UserFile::KnownKeys
+        !matches!(self, UserFile::KnownKeys | UserFile::RetiredMark)
+    }
+
+    /// Whether its loss is listed by a repair, which can take it from a backup.
+    pub fn is_repairable(self) -> bool {
+        self.is_saved() && !self.is_cache()
     }
 
     /// Whether only a backup with keys has the file. Anyone who knows the address of an ntfy topic can read its notices.

@@ -15,7 +15,7 @@ use crate::{
     store::files::NODE_KEY,
 };
 
-/// Get back a damaged or missing file of the data directory, or an identity key.
+/// Get back a damaged or missing file of the data directory or of the key directory.
 ///
 /// Without options, the command checks the files and lists what is lost. Damaged files are never deleted: they are
 /// renamed to NAME.damaged-N. Pages need no command, since peers repair them.

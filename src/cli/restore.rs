@@ -19,7 +19,9 @@ use crate::{
 /// The data directory has to be empty, or have only the demonstration that the first start of djdns creates. Existing
 /// pages, keys and settings are never replaced. The whole file is checked first. If it is damaged, nothing changes.
 ///
-/// The node gets a new key, because the old machine may still be running. The new node signs seals for a participant
+/// On a terminal it asks whether the old disk is destroyed or wiped. Then the node keeps its key, and the seats that are lent to it.
+///
+/// Otherwise the node gets a new key, because the old machine may still be running. The new node signs seals for a participant
 /// only after the participant has chosen it. The command prints how to do that, and every other step
 /// that is left. `djdns status` repeats the steps until they are done.
 #[derive(Args)]
@@ -34,6 +36,9 @@ pub struct Restore {
     /// with one key can fork every page
     #[arg(long)]
     same_node: bool,
+    /// Do not ask about the old machine. The node gets a new key, unless you give --same-node
+    #[arg(long)]
+    yes: bool,
 }
 
 /// The JSON output.
@@ -60,7 +65,7 @@ struct Hosting {
 }
 
 impl Restore {
-    pub fn run(self, context: &mut Context) -> Result<()> {
+    pub fn run(mut self, context: &mut Context) -> Result<()> {
         if !self.file.exists() && code::read(&self.file.to_string_lossy()).is_ok() {
             return Err(ClientError::refused(
                 "this is a recovery code, but `djdns restore` needs a backup file\n\
@@ -69,7 +74,7 @@ impl Restore {
             ));
         }
 
-        let options = RestoreOptions { same_node: self.same_node };
+        let options = RestoreOptions { same_node: self.same_node, asks: !self.yes };
         let restored = if self.file.as_os_str() == "-" {
             if io::stdin().is_terminal() {
                 return Err(ClientError::invalid(
@@ -80,6 +85,7 @@ impl Restore {
         } else {
             context.restore(&self.file, &options)?
         };
+        self.same_node |= restored.contents.node_key;
         let host = restored.hosting.into_iter().map(|row| Hosting {
             page: row.page.to_string(),
             participant: row.participant.to_string(),

@@ -74,7 +74,7 @@ fn notice(own: &OwnProposal, known: &Acquaintances) -> String {
     let reader = Reader { people: known.people(), own: Some(&author) };
     let mut lines: Vec<String> =
         own_proposal::setback(own).iter().map(|text| text.line(reader)).collect();
-    if own.can_retry() {
+    if own.is_retry_useful() {
         let how = if own.setback == Setback::Blocked { "on its own" } else { "again" };
         lines.push(format!("To propose it {how}: `djdns retry {}`", own.change.id.short()));
     }

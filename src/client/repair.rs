@@ -14,7 +14,9 @@ use super::{
     restore::add_key,
 };
 use crate::{
-    api::{files::FilesReport, missing_key::MissingKey, request::PageSelector},
+    api::{
+        files::FilesReport, missing_key::MissingKey, request::PageSelector, user_files::UserFile,
+    },
     control::calls,
     limits::{BACKUP_KEYS_MAX, REPAIRED_FILE_BYTES_MAX},
     os::privileges,
@@ -22,7 +24,7 @@ use crate::{
         backup::{hand_over, survey::stage_repair},
         files::Declared,
     },
-    text::missing_key,
+    text::{missing_key, user_files},
 };
 
 /// The names of the files that were taken from a backup.
@@ -30,6 +32,7 @@ use crate::{
 pub(crate) struct Repaired {
     /// Files of the data directory. A running daemon uses them after its next start.
     pub files: Vec<&'static str>,
+    /// Keys, and the files beside them.
     pub keys: Vec<String>,
 }
 
@@ -39,13 +42,37 @@ impl Client {
         Keyring::open(self).map(|ring| ring.known().missing()).unwrap_or_default()
     }
 
-    /// The lost files of the data directory, and the lost identity keys.
+    /// The lost files beside the keys, each with the path that shows its loss.
+    fn lost_user_files(&self) -> Vec<(UserFile, std::path::PathBuf)> {
+        let Ok(dir) = self.key_dir() else { return Vec::new() };
+
+        let mut lost = Vec::new();
+        for file in UserFile::FIXED.into_iter().filter(|file| file.is_repairable()) {
+            lost.extend(file.losses(&dir).pop().map(|path| (file, path)));
+        }
+        lost
+    }
+
+    fn settle_user_file(&self, file: UserFile) -> Result<()> {
+        let dir = self.key_dir()?;
+        file.settle_losses(&dir)
+            .map_err(|error| ClientError::file("renamed", &file.path(&dir), &error))
+    }
+
+    /// The lost files of the data directory and of the key directory.
     pub(crate) fn check_files(&mut self) -> Result<FilesReport> {
         self.call(calls::check_files()).map(|report| self.with_missing_keys(report))
     }
 
     /// Goes on without a lost file or identity key.
     pub(crate) fn reset_file(&mut self, name: String) -> Result<FilesReport> {
+        if let Some((file, _)) =
+            self.lost_user_files().into_iter().find(|(file, _)| file.name() == name)
+        {
+            self.settle_user_file(file)?;
+            return self.check_files();
+        }
+
         let mut keys = self.missing_keys();
         keys.retain(|missing| missing.file_name() == name);
         if keys.is_empty() {
@@ -62,6 +89,12 @@ impl Client {
     }
 
     fn with_missing_keys(&self, mut report: FilesReport) -> FilesReport {
+        for (file, path) in self.lost_user_files() {
+            report
+                .troubles
+                .push(user_files::damaged(Some(file), &path.to_string_lossy()).to_string());
+            report.wanted.push((file.name(), None));
+        }
         for missing in self.missing_keys() {
             report.troubles.push(missing_key::advice(&missing).to_string());
             report.wanted.push((missing.file_name(), None));
@@ -80,11 +113,25 @@ impl Client {
         let missing = known.missing();
         let has_no_keys = self.keys().is_ok_and(|keys| keys.is_empty());
 
+        let lost_user_files = self.lost_user_files();
+        let mut user_files = Vec::new();
+        let mut is_own = false;
+
         let mut found = Vec::new();
         let mut keys = Vec::new();
         let take = &mut |about: &archive::About, member: &mut Member<'_>| {
+            is_own |= node.is_some() && about.node == node;
+            if let Some((file, _)) =
+                lost_user_files.iter().find(|(file, _)| file.name() == member.name)
+            {
+                user_files.retain(|(other, _)| other != file);
+                user_files.push((*file, member.bytes(file.bytes_max() as usize)?));
+                return Ok(());
+            }
+
             if let Some((name, file)) = earlier::key_in(member)? {
                 let key = file.public();
+                is_own |= known.has(&key);
                 let listed = missing.iter().find(|missing| missing.key == key);
                 // The list of keys may be lost too. But a machine that only lacks a file must not get another machine's keys.
                 let is_meant =
@@ -117,7 +164,9 @@ impl Client {
         };
         archive::read(backup, from, take)?;
 
-        if found.is_empty() && keys.is_empty() {
+        // Another person's backup has other names and other stolen machines.
+        user_files.retain(|(file, bytes)| is_own && file.is_intact(bytes));
+        if found.is_empty() && keys.is_empty() && user_files.is_empty() {
             if wanted.is_empty() {
                 return Err(ClientError::refused(
                     "no file is lost, so nothing was taken from the backup",
@@ -132,7 +181,12 @@ impl Client {
         }
 
         let keys = keys.into_iter().map(|(name, file)| self.put_key_back(&known, &name, file));
-        let keys = keys.collect::<Result<Vec<String>>>()?;
+        let mut keys = keys.collect::<Result<Vec<String>>>()?;
+        for (file, bytes) in user_files {
+            self.restore_user_file(file, &bytes)?;
+            self.settle_user_file(file)?;
+            keys.push(file.name());
+        }
         if found.is_empty() {
             return Ok(Repaired { files: Vec::new(), keys });
         }

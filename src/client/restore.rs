@@ -48,7 +48,11 @@ use crate::{
         backup::{Part, RestoreError, Restoring, SavedFile, hand_over},
         content::{ContentError, ContentStore},
     },
-    text::{error::action::host_command, shell_word::typed},
+    text::{
+        error::action::host_command,
+        seats::{OLD_MACHINE_QUESTION, lent_to_old_node},
+        shell_word::typed,
+    },
     util::plural::counted,
 };
 
@@ -58,6 +62,8 @@ use crate::{
 pub struct RestoreOptions {
     /// Keep the key of the old node. Only if that node never runs again: two nodes with one key can fork every page.
     pub same_node: bool,
+    /// Ask the user for `same_node`, if the backup has that key.
+    pub(crate) asks: bool,
 }
 
 /// The result of a restore.
@@ -127,6 +133,7 @@ impl Client {
             client: self,
             file: name,
             same_node: options.same_node,
+            asks: options.asks && !options.same_node && self.ui().can_confirm(),
             machine: OldMachine::default(),
             settings: None,
             settings_notes: Vec::new(),
@@ -142,11 +149,12 @@ impl Client {
         };
         let about = archive::read(name, from, &mut |about, member| arriving.take(about, member))?;
         let machine = OldMachine { node: about.node.clone(), ..arriving.machine.clone() };
+        let same_node = arriving.same_node;
         let (dir, contents) = arriving.settle()?;
         // The mark only improves advice. If the node cannot be opened, the next request reports that.
         let _ = super::keys::recovery::mark_restored(self, &dir);
-        let host = open_pages(self).and_then(|pages| match (&about.node, options.same_node) {
-            (Some(old), false) => hosting(self, &dir, old, pages),
+        let host = open_pages(self).and_then(|pages| match (&about.node, same_node) {
+            (Some(old), false) => hosting(self, &dir, old, about.keys, pages),
             _ => Ok(Vec::new()),
         });
         let machine = serde_json::to_string(&machine).map_err(ClientError::refused)?;
@@ -177,6 +185,7 @@ struct Arriving<'a> {
     /// The backup's name in messages.
     file: &'a Path,
     same_node: bool,
+    asks: bool,
     machine: OldMachine,
     settings: Option<String>,
     /// Notes about settings that come from another system.
@@ -202,6 +211,9 @@ struct Destination {
 impl Arriving<'_> {
     /// Takes one file of the backup.
     fn take(&mut self, about: &About, member: &mut Member<'_>) -> Result<()> {
+        if std::mem::take(&mut self.asks) && about.keys && about.node.is_some() {
+            self.same_node = self.client.ui().confirm(OLD_MACHINE_QUESTION)?;
+        }
         if self.same_node && !about.keys {
             return Err(ClientError::refused(
                 "the backup has no node key, because it was made without --keys\nRestore it without --same-node",
@@ -498,6 +510,7 @@ fn hosting(
     client: &mut Client,
     dir: &Path,
     old: &str,
+    has_node_key: bool,
     pages: Vec<PageSummary>,
 ) -> Result<Vec<HostingChange>> {
     let new = node::key::existing(dir).map(|key| key.to_string()).unwrap_or_default();
@@ -515,9 +528,19 @@ fn hosting(
     let claims = client.call(calls::claims())?;
     let is_claimed =
         |page: &PageSummary| claims.iter().any(|claim| claim.page.to_string() == page.page_id);
+    let unlisted = client.call(calls::successors::unlisted())?;
     for page in pages.into_iter().filter(|page| page.damaged.is_none() && !is_claimed(page)) {
+        if unlisted.contains(&field::id(&page.page_id)?) {
+            continue;
+        }
+
         let report = client.call(calls::page(&page.page_id))?;
         let seats = client.seat_overview(&page.page_id)?;
+        let old_node = field::key(old)?.raw();
+        if let lent @ 1.. = seats.lenders.iter().filter(|(_, node)| *node == old_node).count() {
+            client.warn(lent_to_old_node(lent, &seats.page, has_node_key.then_some(dir)));
+        }
+
         let chosen = report.roster.into_iter().filter(|seat| {
             [&seat.node, &seat.voting_node].into_iter().flatten().any(|node| node == old)
                 && !seats.is_lender(seat)

@@ -84,6 +84,11 @@ impl Client {
             self.warn(format!("it is unknown whether you are a member of a club, because {error}"));
         }
         let clubs = clubs.unwrap_or_default();
+        for (_, page) in &clubs {
+            if let Some(preview) = self.sharing_link().preview_loss(page, None) {
+                self.warn(preview);
+            }
+        }
 
         self.disconnect();
         Ok(Installation { items, clubs, program })
@@ -144,7 +149,7 @@ impl Client {
     }
 
     /// The names and ids of the clubs in which the user is a member.
-    fn own_clubs(&mut self) -> Result<Vec<(String, String)>> {
+    pub(crate) fn own_clubs(&mut self) -> Result<Vec<(String, String)>> {
         let keys = self.keys()?.iter().map(|identity| identity.key.raw()).collect();
         let mut clubs = Vec::new();
         for page in self.call(calls::machines(MachinesOf::Own(keys)))?.pages {

@@ -78,6 +78,31 @@ impl UserFile {
         }
     }
 
+    /// The paths that show a loss: the damaged or missing file, and a damaged copy that was kept.
+    pub(crate) fn losses(self, dir: &Path) -> Vec<PathBuf> {
+        let path = self.path(dir);
+        let is_missing =
+            self == UserFile::Retired && !path.exists() && UserFile::RetiredMark.path(dir).exists();
+
+        let mut losses = Vec::from_iter((is_missing || self.is_damaged(dir)).then_some(path));
+        losses.extend(Some(self.damaged_path(dir)).filter(|path| path.exists()));
+        losses
+    }
+
+    /// Ends the warnings about a loss. The last damaged version is kept under another name.
+    pub(crate) fn settle_losses(self, dir: &Path) -> io::Result<()> {
+        for path in self.losses(dir).iter().filter(|path| path.exists()) {
+            file_system::rename(
+                path,
+                &self.path(dir).with_added_extension(format!("old{DAMAGED_SUFFIX}")),
+            )?;
+        }
+        if self == UserFile::Retired && !self.losses(dir).is_empty() {
+            fs::remove_file(UserFile::RetiredMark.path(dir))?;
+        }
+        Ok(())
+    }
+
     /// Replaces the file in one step. Only its owner can read it. A damaged file is kept, so that `status` still reports it.
     pub(crate) fn replace(self, dir: &Path, bytes: &[u8]) -> io::Result<()> {
         let path = self.path(dir);
@@ -98,7 +123,12 @@ impl UserFile {
             }
             file_system::rename(&new, &path)
         };
-        write().inspect_err(|_| drop(fs::remove_file(&new)))
+        write().inspect_err(|_| drop(fs::remove_file(&new)))?;
+
+        if self == UserFile::Retired && !UserFile::RetiredMark.path(dir).exists() {
+            return UserFile::RetiredMark.replace(dir, &[]);
+        }
+        Ok(())
     }
 }
 
@@ -108,9 +138,7 @@ impl Client {
         let Ok(dir) = self.key_dir() else { return Vec::new() };
         let mut problems = Vec::new();
         for file in UserFile::all(&dir) {
-            let damaged = file.is_damaged(&dir).then(|| file.path(&dir));
-            let kept = Some(file.damaged_path(&dir)).filter(|path| path.exists());
-            for path in damaged.into_iter().chain(kept) {
+            for path in file.losses(&dir) {
                 let (name, path) = (file.name(), path.display().to_string());
                 problems.push(Problem::new(ProblemKind::UserFileDamaged { name, path }));
             }

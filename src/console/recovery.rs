@@ -150,6 +150,7 @@ fn replace_form(console: &Console<'_>, keys: &[OwnKey], lists: &[MemberMachines]
             p { "If a machine with your key was stolen, or another person has seen your recovery code, ask your clubs to accept a new key. The other members vote on that. The names and services of a stolen machine end too." }
             @for (n, (node, name)) in others.iter().enumerate() { (theft_question(n, node, name)) }
             (form.marker()) (form.signature(keys))
+            (super::seats::departure_step(&form))
             div .buttons { button .secondary name="act" value="replace-key" { "Replace my key" } }
             (command(&["key", "replace"]))
         }

@@ -23,7 +23,7 @@ pub fn notices(console: &mut Console<'_>) -> Markup {
             @let signer: Vec<OwnKey> = keys.iter().filter(|key| key.public.raw() == own.change.author).cloned().collect();
             (console.dismissible(&format!("{} {:?}", own.change.id, own.setback), notice(if own.can_retry() { Tone::Notice } else { Tone::Dim }, "", html! {
                 p { (voice.texts(&own_proposal::setback(own))) }
-                @if own.can_retry() {
+                @if own.is_retry_useful() {
                     form method="post" action="do" {
                         (hidden("id", &own.change.id.to_string())) (hidden("back", "inbox")) (signature(&signer))
                         button .secondary name="act" value="retry" {

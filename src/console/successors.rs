@@ -183,6 +183,7 @@ fn decision_form(console: &Console<'_>, succession: &Succession, successor: &Suc
                     } @else if !succession.is_member() {
                         button .secondary[succession.needs_replace(successor)] name="act" value="switch-page" { "Follow the new page" }
                     } @else {
+                        button name="act" value="rejoin-page" { "Ask to come back" }
                         button .secondary name="act" value="switch-page" { "Follow it without a vote" }
                     }
                     @if !successor.is_declined {
@@ -275,7 +276,7 @@ fn renew_form(console: &Console<'_>, page: &PageReport, seats: &[OwnKey]) -> Mar
                     label .check { input type="checkbox" name="leftovers" checked[form.has("leftovers", "on")]; "Rename the club without the listed names" }
                 }
                 @if form.is_refused() {
-                    label .check { input type="checkbox" name="few-signers" checked[form.has("few-signers", "on")]; "Found the page even if too few members can sign" }
+                    label .check { input type="checkbox" name="few-signers" checked[form.has("few-signers", "on")]; "Found the page even if too few members can sign, or active members are left out" }
                     label .check { input type="checkbox" name="replace"; "Replace whatever has this name on this machine now" }
                 }
                 (form.signature(seats))

@@ -71,7 +71,9 @@ impl Proposal {
 impl Governance {
     /// Whether an operation needs no more votes, and no slot, because its author no longer wants it.
     pub(crate) fn is_abandoned(&self, proposal: &Proposal) -> bool {
-        proposal.is_taken_back() || proposal.is_replaced() && !self.has_enough_votes(proposal)
+        // A thief may have withdrawn the owner's replacement of her key.
+        proposal.is_taken_back() && !self.is_key_contested(proposal)
+            || proposal.is_replaced() && !self.has_enough_votes(proposal)
     }
 
     /// Whether an operation is open, and not abandoned.

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 use super::{
-    Governance,
+    Governance, Proposal, State,
     ballot::Choice,
     lending::{Flow, Lending, Row, Rows},
     presence::Presence,
@@ -165,15 +165,12 @@ impl Governance {
         nodes
     }
 
-    /// The power that `voters` would cast together if `members` lent by these rows in place of their own, in units (G7).
-    ///
-    /// Without rows, the power that reaches the members abstains, as it does once they have left.
-    pub(crate) fn power_cast_without(
+    /// A copy of the loans, in which `members` lend by these rows.
+    fn lending_with(
         &self,
         members: &BTreeSet<PublicKey>,
         lends_to: &[(PublicKey, u16)],
-        voters: impl Iterator<Item = PublicKey>,
-    ) -> u128 {
+    ) -> Lending {
         let positions: BTreeSet<u32> =
             members.iter().filter_map(|key| self.position(key)).collect_tree();
         let rows = lends_to.iter().map(|(to, bp)| Row { to: self.position(to), bp: *bp });
@@ -183,7 +180,44 @@ impl Governance {
         let others = others.map(|(lender, rows)| (lender, rows.clone()));
 
         let powers = self.page.roster().iter().map(|(_, power)| power).collect();
-        let lending = Lending::from_rows(powers, others.chain(changed));
+        Lending::from_rows(powers, others.chain(changed))
+    }
+
+    /// The open operations that would have enough votes if `members` lent by these rows.
+    pub(crate) fn passing_with(
+        &self,
+        members: &BTreeSet<PublicKey>,
+        lends_to: &[(PublicKey, u16)],
+    ) -> Vec<&Proposal> {
+        let lending = std::cell::LazyCell::new(|| self.lending_with(members, lends_to));
+
+        let mut passing = Vec::new();
+        for proposal in self.proposals().filter(|it| self.state(it) == State::Open) {
+            let votes = proposal.cast().filter(|(_, cast)| cast.choice != Choice::Withdraw);
+            let ballots =
+                votes.filter_map(|(voter, cast)| Some((self.position(voter)?, cast.choice)));
+            let track = proposal.operation().change.track();
+            if Flow::count(&lending, ballots).tally().is_eligible(
+                track,
+                self.page.parameters(),
+                self.page.roster().len(),
+            ) {
+                passing.push(proposal);
+            }
+        }
+        passing
+    }
+
+    /// The power that `voters` would cast together if `members` lent by these rows in place of their own, in units (G7).
+    ///
+    /// Without rows, the power that reaches the members abstains, as it does once they have left.
+    pub(crate) fn power_cast_without(
+        &self,
+        members: &BTreeSet<PublicKey>,
+        lends_to: &[(PublicKey, u16)],
+        voters: impl Iterator<Item = PublicKey>,
+    ) -> u128 {
+        let lending = self.lending_with(members, lends_to);
         let voters = voters.filter(|voter| !members.contains(voter));
         let ballots = voters.filter_map(|voter| Some((self.position(&voter)?, Choice::Approve)));
         Flow::count(&lending, ballots).tally().approve

@@ -51,6 +51,9 @@ impl Node {
         now: Timestamp,
     ) -> bool {
         let Some(page) = state.page(id).cloned() else { return false };
+        if self.has_stopped_signing(state, &page) {
+            return false;
+        }
         let Some(mut height) = self.take_height(state, &page) else { return false };
         self.recall_votes(state, &page, &mut height);
 

@@ -37,6 +37,7 @@ impl Node {
         {
             return;
         }
+        self.note_listening(state, state.freshness_checked, now);
         state.freshness_checked = now;
         self.show_light_freshness(state, now);
         for id in state.held().map(|(id, _)| *id).collect::<Vec<Id>>() {

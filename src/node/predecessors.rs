@@ -6,7 +6,7 @@ use std::sync::Mutex;
 
 use serde::{Deserialize, Serialize};
 
-use super::{Node, State, name_path::responsible_page, renewed::is_renewed, sentence};
+use super::{Node, State, name_path::responsible_page, role::is_renewed, sentence};
 use crate::{
     api::request::Failure, governance::Governance, id::Id, page::codec, store::files,
     time::Timestamp, util::mutex::lock,
@@ -48,10 +48,11 @@ impl Rows {
 
     /// The end of the chain of pages to which a page's settings have moved.
     fn newest(&self, old: &Id) -> Option<Id> {
-        let next = |page: &Id| {
-            self.0.iter().find(|row| row.is_carried && row.old == *page).map(|row| row.new)
-        };
-        std::iter::successors(next(old), next).take(CHAIN_MAX).last()
+        std::iter::successors(self.next(old), |page| self.next(page)).take(CHAIN_MAX).last()
+    }
+
+    fn next(&self, old: &Id) -> Option<Id> {
+        self.0.iter().find(|row| row.is_carried && row.old == *old).map(|row| row.new)
     }
 
     /// Adds a row. `old_height` is `None` if the serials of the two pages have nothing to do with each other.
@@ -101,6 +102,11 @@ impl Node {
         self.with_predecessors(|rows| rows.newest(old))
     }
 
+    /// The next page to which a page's settings have moved.
+    pub(crate) fn carried_directly_to(&self, old: &Id) -> Option<Id> {
+        self.with_predecessors(|rows| rows.next(old))
+    }
+
     /// Whether the name of a stored page or light copy leads to it.
     pub(crate) fn is_in_use(&self, page: &Id) -> bool {
         is_in_use(&self.state(), page)
@@ -114,16 +120,6 @@ impl Node {
     /// [`Node::carried_successor`] while the node is locked.
     pub(super) fn carried_successor_in(&self, state: &State, old: &Id) -> Option<Id> {
         self.carried_to(old).filter(|new| is_in_use(state, new))
-    }
-
-    /// The stored pages without replaced pages and unchosen successors. Only these pages say who a member is.
-    pub(crate) fn unreplaced_pages(&self) -> Vec<Governance> {
-        let mut pages = self.pages_without_unchosen_successors();
-        pages.retain(|page| {
-            self.carried_successor(&page.page().id()).is_none()
-                && self.successor_page(page.page()).is_none()
-        });
-        pages
     }
 
     /// What is added to a page's height to make its serial for secondaries.

@@ -290,6 +290,16 @@ impl Node {
         })
     }
 
+    /// Whether all seats of this node endorse a sealed successor that has most of the power. The node then signs no more seals, or
+    /// returning members could make changes final for the readers of the old page.
+    pub(super) fn has_stopped_signing(&self, state: &State, page: &Governance) -> bool {
+        let Some(id) = page.endorsed_by_seats_of(&self.key()) else { return false };
+        let half = page.page().roster().total() / 2;
+
+        state.page(&id).is_some_and(|new| new.page().height() > 0)
+            && page.successors().iter().any(|it| it.page == id && it.power > half)
+    }
+
     /// Whether this node has left a page for a successor that has a seal. It then no longer attests the page (T6).
     pub(super) fn has_left_for_successor(&self, state: &State, page: &Governance) -> bool {
         let chosen = self.switched_to_in(state, page.page());

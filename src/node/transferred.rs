@@ -1,6 +1,6 @@
 //! Decides which page secondaries get under a name. Anyone can found a page of any name, and queries can bring it here.
 
-use super::{Node, name_path::responsible_page, renewed::is_renewed, retention::choice::Choice};
+use super::{Node, name_path::responsible_page, retention::choice::Choice, role::is_renewed};
 use crate::{
     api::report::replacement::NameSource,
     governance::Governance,

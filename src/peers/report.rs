@@ -156,7 +156,7 @@ impl Peers {
         let postponed = beside.iter().filter_map(|(page, one)| Some((page, one.postponed?)));
         let node = &self.shared.node;
         let is_renewed =
-            |id: &Id| node.page(id).and_then(|old| node.successor_page(old.page())).is_some();
+            |id: &Id| node.page(id).and_then(|old| node.role(old.page()).successor()).is_some();
         let postponed = postponed.filter(|(page, _)| !is_renewed(page));
         let now = node.now();
         problems.extend(

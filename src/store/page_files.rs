@@ -19,6 +19,8 @@ pub(crate) enum PageFile {
     Heard,
     /// Operations that arrived after they had ended (G10).
     Late,
+    /// The last days on which this node listened for the page's nodes.
+    Listened,
     /// When failed proposals were first reported to their authors.
     Reported,
 }
@@ -29,6 +31,7 @@ impl PageFile {
             PageFile::Carried => ("carried", *b"djdnsca1"),
             PageFile::Heard => ("heard", *b"djdnshd1"),
             PageFile::Late => ("late", *b"djdnsla1"),
+            PageFile::Listened => ("listened", *b"djdnsli1"),
             PageFile::Reported => ("reported", *b"djdnsrp1"),
         }
     }

@@ -94,6 +94,7 @@ impl LockWarning {
 
     fn advice_within(&self, page: &Name, people: &People, names_max: usize) -> Advice {
         let step = match &self.step {
+            _ if self.is_early => "Ask them to switch on a machine, or to lend their vote and seat. Keep this machine on, so that it hears them".to_owned(),
             LockStep::Remove(members) | LockStep::Renew(members) if members.len() > names_max => {
                 remedy(self.risk == LockRisk::Locked, "`djdns status` shows the command")
             }
@@ -172,6 +173,7 @@ mod tests {
             step: LockStep::Remove(keys),
             has_unlent_seats: false,
             lenders_needed: 0,
+            is_early: false,
         };
 
         let advice = warning.brief_advice(&Name::parse("club").unwrap(), &People::default());

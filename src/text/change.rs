@@ -28,6 +28,7 @@ use crate::{
     key::{PublicKey, RawKey},
     limits::REVIEW_TEXT_CHARS_MAX,
     page::name::{Name, Owner},
+    text::contested_key,
     time::date,
     util::plural::percent,
 };
@@ -77,6 +78,10 @@ fn add_remark(page: &Name, remark: &Remark, description: &mut Description) {
             whole(delegation),
             " is still delegated to it."
         ]),
+        Remark::ContestedKey => description.warn(format!(
+            "Another new key is proposed for this member too. {}.",
+            contested_key::REMEDY
+        )),
         Remark::EarlierVote(voter, choice) => {
             let verb = if *choice == Choice::Reject { "rejected" } else { "approved" };
             description.note(words![

@@ -16,6 +16,7 @@ use crate::{
         news::{ClubNews, MembershipEvent, NewsItem, NewsKind, OwnMachine, RequestAnswer, Verdict},
         sentence::{Review, Text, Word},
     },
+    text::contested_key::contested_key,
     util::plural::agree,
 };
 
@@ -50,7 +51,7 @@ impl Notice {
             kind: item.kind.topic(),
             club: Some(bare_ascii(&club.page)),
             id: (!is_machine).then(|| item.id.to_string()),
-            text: sentences(club, &item.kind, review, reader).line(reader),
+            text: sentences(club, item, review, reader).line(reader),
             link: None,
         }
     }
@@ -62,6 +63,7 @@ impl Notice {
             *counts.entry(item.kind.topic()).or_default() += 1;
         }
         let phrases = [
+            ("alarm", "key", "may be in a thief's hands", "may be in a thief's hands"),
             ("vote", "proposal", "waits for a vote", "wait for a vote"),
             ("join", "request", "to join waits", "to join wait"),
             ("request", "request", "for a name waits", "for names wait"),
@@ -81,6 +83,12 @@ impl Notice {
             ("delayed", "proposal", "has to wait longer", "have to wait longer"),
             ("accepted", "proposal", "was accepted", "were accepted"),
             ("failed", "proposal", "was not accepted", "were not accepted"),
+            (
+                "decided",
+                "proposal",
+                "of another member was decided",
+                "of other members were decided",
+            ),
             ("machine", "club", "needs a machine", "need a machine"),
             ("admitted", "club", "has admitted you", "have admitted you"),
             ("left", "club", "no longer has you as a member", "no longer have you as a member"),
@@ -136,7 +144,7 @@ impl Notice {
 
 fn sentences(
     club: &ClubNews,
-    kind: &NewsKind,
+    item: &NewsItem,
     review: Option<&Review>,
     reader: Reader<'_>,
 ) -> Text {
@@ -158,7 +166,7 @@ fn sentences(
         }
         None => "A proposal".into(),
     };
-    match kind {
+    match &item.kind {
         NewsKind::Vote if review.is_some_and(Review::viewer_decides) => {
             with_summary("A vote waits, and your vote decides")
         }
@@ -217,13 +225,17 @@ fn sentences(
         NewsKind::Expiring => words![proposal, " is about to expire. It still needs votes."],
         NewsKind::Setback(own) => {
             let mut sentences: Vec<String> = setback(own).into_iter().take(3).map(cut).collect();
-            if own.can_retry() {
+            if own.is_retry_useful() {
                 sentences
                     .push(format!("To propose it again: `djdns retry {}`", own.change.id.short()));
             }
             sentences.join(" ").into()
         }
-        NewsKind::Decided { result, is_partial } => {
+        NewsKind::ContestedKey { member } => {
+            let advice = contested_key(&club.page, member, reader.people);
+            format!("Alarm: {}. {}.", advice.fact, advice.remedy).into()
+        }
+        NewsKind::Decided { result, is_partial, is_of_others } => {
             let part = if *is_partial { " in part" } else { "" };
             let (verb, reason) = match result {
                 Verdict::Accepted => (" was accepted", "."),
@@ -232,7 +244,15 @@ fn sentences(
                 Verdict::Expired => (" expired", ". It did not get enough votes in time."),
                 Verdict::Dropped => (" was dropped", ". It no longer fits the club as it is now."),
             };
-            words![proposal, verb, part, reason]
+            let mut undo = String::new();
+            if *is_of_others && *result == Verdict::Accepted {
+                undo = format!(
+                    " To undo it: `djdns propose {} revert {}`",
+                    typed_page(&club.page),
+                    item.id.short()
+                );
+            }
+            words![proposal, verb, part, reason, undo]
         }
         NewsKind::MachineNeeded { own, offline } => {
             let owners = offline.iter().map(|key| Text::from(Word::Person(key.to_string())));

@@ -286,6 +286,7 @@ fn internal_sentence(problem: &InternalProblem, command: &str, people: &People) 
         OldKey(problem) => problem.advice(),
         AdmissionsHeld(held) => super::newcomers::held_back(held, people),
         Absences { page, warning } => warning.advice(page, people),
+        ContestedKey { page, member } => super::contested_key::contested_key(page, member, people),
         LoanFault { page, fault } => fault.advice(page, people),
         LinkedPageMissing { page, name, progress } => {
             super::tree::missing_link(name, page, progress.as_ref())

@@ -10,8 +10,8 @@ use super::{
 use crate::{
     api::{
         seats::{
-            Departure, LoanTrouble, NodePower, OwnLoan, SeatObstacle, SeatOverview, SeatPreview,
-            SeatProblem,
+            Departure, LoanTrouble, Loss, NodePower, OwnLoan, SeatObstacle, SeatOverview,
+            SeatPreview, SeatProblem,
         },
         sentence::Description,
     },
@@ -259,6 +259,12 @@ fn loans(departure: &Departure) -> String {
 /// The votes and seats that would remain, in sentences without names.
 fn remaining(departure: &Departure) -> Vec<String> {
     let cause = match (departure.is_leaving, departure.borrowed) {
+        _ if departure.closes_circle => {
+            "This loan closes a circle, in which no one casts these votes"
+        }
+        _ if departure.loss == Loss::Keys => {
+            "Loans end with the old key, and only the lenders can lend again"
+        }
         (true, _) => "Only the lenders can move their loans",
         (false, 0) => "The lent votes pass on to the next delegate",
         (false, _) => {
@@ -284,14 +290,35 @@ fn remaining(departure: &Departure) -> Vec<String> {
     sentences
 }
 
+/// The proposals that a new loan completes.
+fn passing(departure: &Departure, people: &People) -> Advice {
+    let lines = departure
+        .passing
+        .iter()
+        .map(|(id, subject)| format!("{} {}", id.short(), subject.named(people)));
+    advice!(
+        "with your lent vote, {} would pass at once", counted(departure.passing.len(), "open proposal");
+        "{}\nTo prevent that, reject first: `djdns vote {} ID --reject`", joined(lines, "\n"), typed_page(&departure.page)
+    )
+}
+
 /// What would remain without a delegate, and who has vanished.
 pub(crate) fn departure(departure: &Departure, people: &People) -> Advice {
     let delegates = match &departure.members[..] {
+        [] => "this machine".to_owned(),
         [member] => people.brief(member),
         _ => "these members".to_owned(),
     };
     let fact = format!("{} to {delegates}", loans(departure));
-    let advice = Advice::new(fact, remaining(departure).join("\n"));
+    let mut advice = Advice::new(fact, remaining(departure).join("\n"));
+    if !departure.passing.is_empty() {
+        let of_loans = if departure.lenders + departure.borrowed > 0 {
+            advice.to_string()
+        } else {
+            String::new()
+        };
+        advice = passing(departure, people).then(&of_loans);
+    }
     if departure.vanished.is_empty() {
         return advice;
     }
@@ -357,6 +384,26 @@ pub(crate) fn left_behind(seats: usize, page: &Name, is_lost: bool) -> Advice {
         "Only a lender can move her seat. If you can, keep that machine on until the lenders have run \
          `djdns delegate {} --to NAME --seat` again", typed_page(page)
     )
+}
+
+/// The question of a restore.
+pub(crate) const OLD_MACHINE_QUESTION: &str = "\
+    This machine can take the old machine's place, with its seat and the seats that are lent to it.\n\
+    Answer no if the old machine still works, or is lost or stolen: two machines with one key can fork a page.\n\
+    Is the old machine's disk destroyed or wiped?";
+
+/// After a restore with a new node key. `data_dir` is given if the backup has the old key.
+pub(crate) fn lent_to_old_node(
+    seats: usize,
+    page: &Name,
+    data_dir: Option<&std::path::Path>,
+) -> Advice {
+    let advice = advice!(
+        "the old machine signed for {} in {}, and this machine does not", counted(seats, "lent seat"), bare(page);
+        "Only a lender can move her seat. Ask the lenders to run `djdns status`, which shows how"
+    );
+    let Some(dir) = data_dir else { return advice };
+    advice.then(&format!("If the old disk is destroyed or wiped, delete {} and restore with --same-node, which keeps the seats", dir.display()))
 }
 
 /// Confirms a newcomer's choice.

@@ -22,6 +22,7 @@ use crate::{
             SuccessorEvent,
         },
     },
+    key::PublicKey,
     limits::NODE_LOST_AFTER,
     page::{name::Name, outside_use::OutsideUse},
     time::Timestamp,
@@ -88,7 +89,7 @@ impl CardWriter<'_> {
         }
         lines.extend(name_lines(&succession.name, stored));
         if let Some(comparison) = &stored.comparison {
-            lines.extend(self.left_out(comparison, &stored.last_seen));
+            lines.extend(self.left_out(&comparison.left_out, &stored.last_seen));
             lines.extend(self.members_and_rules(comparison));
             lines.extend(self.records(comparison).into_iter().filter(|_| !succession.is_light));
         }
@@ -110,8 +111,12 @@ impl CardWriter<'_> {
         format!("Endorsed by {}: {names}.", succession.shares.members(successor.power))
     }
 
-    fn left_out(self, comparison: &Comparison, last_seen: &[Option<Timestamp>]) -> Vec<CardLine> {
-        let left_out = &comparison.left_out;
+    /// The lines about the members that a page leaves out. Its author reads them before the founding.
+    pub(crate) fn left_out(
+        self,
+        left_out: &Sample<(PublicKey, u32)>,
+        last_seen: &[Option<Timestamp>],
+    ) -> Vec<CardLine> {
         if left_out.count == 0 {
             return vec![CardLine::Fact("It keeps all members.".to_owned())];
         }
@@ -449,7 +454,16 @@ impl RenewalProblem {
             ),
             RenewalState::LeftOut => advice!(
                 "members endorse a new page for {name} that leaves you out";
-                "This machine stays on the old page. See who endorses the new page: `djdns page successors {page}`"
+                "This machine stays on the old page. See who endorses the new page: `djdns page successors {page}`\n\
+                 To follow it and ask to come back: `djdns page switch {page} --rejoin`"
+            ),
+            RenewalState::Deserted => advice!(
+                "most members of {name} have moved to a new page, so changes of the old page do not become final";
+                "You have declined the new page. To look at it again: `djdns page successors {page}`"
+            ),
+            RenewalState::EqualRival(rival) => advice!(
+                "another member has renewed {name} in the same way, and all machines offer that page";
+                "Switch to it: `djdns page switch {page} {}`", rival.short()
             ),
             RenewalState::StrongerRival => advice!(
                 "more members endorse another new page for {name} than the page that you switched to";
@@ -461,7 +475,8 @@ impl RenewalProblem {
             ),
             RenewalState::TooFewSwitched { successor, shares, hosted, quorum } => advice!(
                 "the new page of {} waits for more members", bare(successor);
-                "Its {}\nEach member approves it in `djdns inbox`, or under Votes in the console",
+                "Its {}\nEach member approves it in `djdns inbox`, or under Votes in the console\n\
+                 If they do not follow, take it back: `djdns page switch {page} --back`",
                 awaited_switches(*shares, *hosted, *quorum)
             ),
             RenewalState::MissedChanges(count) => advice!(

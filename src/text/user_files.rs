@@ -12,6 +12,7 @@ pub(crate) fn holds(file: UserFile) -> &'static str {
         UserFile::Loans => "the loans that you chose when joining",
         UserFile::Recovery => "the state of your keys' copies and replacements",
         UserFile::Retired => "your replaced keys and stolen machines",
+        UserFile::RetiredMark => "the mark that you have replaced a key",
         UserFile::Presences => "the settings for a merge between your machines",
         UserFile::Removals => "what is to end after removals",
         UserFile::Dismissed => "the dismissed notices",
@@ -33,6 +34,7 @@ pub(crate) fn damaged(file: Option<UserFile>, path: &str) -> Advice {
             "If you are replacing your key, run `djdns host CLUB --as NAME-new` once that is final"
         }
         UserFile::Retired => "djdns no longer checks what an old key or a stolen machine can do",
+        UserFile::RetiredMark => "Nothing is lost",
         UserFile::Presences => {
             "If your machines changed your settings while apart, the later settings stay"
         }
@@ -41,8 +43,14 @@ pub(crate) fn damaged(file: Option<UserFile>, path: &str) -> Advice {
         UserFile::Approvals => "The hourly limits for approving owners' requests count too few",
         UserFile::NoticeSettings => "Give the options again with `djdns autostart`",
     };
-    advice!(
-        "the file with {} is damaged: {path}", holds(file);
-        "{effect}\nDelete the file to end this warning"
-    )
+
+    let state = if file == UserFile::Retired { "damaged or missing" } else { "damaged" };
+    let remedy = match file.is_repairable() {
+        true => format!(
+            "Get it back with `djdns repair --from BACKUP`, or go on without it: `djdns repair --reset {}`",
+            file.name()
+        ),
+        false => "Delete the file to end this warning".to_owned(),
+    };
+    advice!("the file with {} is {state}: {path}", holds(file); "{effect}\n{remedy}")
 }

@@ -22,6 +22,9 @@ impl NodeHooks for Features {
     fn page_stored(node: &Node, id: &Id, page: Option<&Governance>) {
         node.note_site_change(*id);
         node.services().note_page(id, page);
+        if let Some(successor) = node.carried_directly_to(id) {
+            node.services().note_earlier_page(successor, page);
+        }
     }
 
     fn page_touched(node: &Node, id: Id) {

@@ -35,9 +35,9 @@ class LockWarning(lab.Test):
 
         for name in ("eve", "fay", "max"):
             self.club[name].stop()
-        self.club.pass_days(9)
+        self.club.pass_days(31)
 
-        text = self.club.wait_for_notice("ann", "absent", "eve (not seen for 9 days)", "fay (not seen for 9 days)", "remove")
+        text = self.club.wait_for_notice("ann", "absent", "eve (not seen for 31 days)", "fay (not seen for 31 days)", "remove")
         self.assertNotIn("max", text)
         self.assertEqual(self.club.notices("ann"), [])
 
@@ -54,11 +54,11 @@ class LockWarning(lab.Test):
     def test_the_console_proposes_the_removal_with_one_click(self):
         self.club.wait_until_sealed()
         self.club["dan"].stop()
-        self.club.pass_days(10)
-        self.club.wait_for_notice("ann", "absent", "dan (not seen for 10 days)", "`djdns people ourclub remove dan`")
+        self.club.pass_days(32)
+        self.club.wait_for_notice("ann", "absent", "dan (not seen for 32 days)", "`djdns people ourclub remove dan`")
 
         ann = Person(self.ann, width=390)
-        ann.sees("Absent members can lock this club", "dan (not seen for 10 days)")
+        ann.sees("Absent members can lock this club", "dan (not seen for 32 days)")
         self.assertEqual(ann.faults(), [])
         ann.screenshot("lock-warning")
         ann.click("Propose their removal")
@@ -66,19 +66,26 @@ class LockWarning(lab.Test):
         ann.leave()
         self.assertNotIn("cannot pass", self.club.wait_for_text("ben", "inbox", "wants to remove dan"))
 
-    def test_a_locked_club_is_told_to_renew(self):
+    def test_a_locked_club_is_told_to_renew_after_a_month(self):
         self.club["cleo"].stop()
         self.club.pass_days(8)
 
-        self.club.wait_for_notice("ben", "locked", "`djdns page renew ourclub --without dan --without cleo`")
-        self.club.wait_for_text("ben", "status", "can no longer be changed", "--without dan --without cleo")
-        absent = "It cannot pass without long absent members: dan (not seen for 18 days) and cleo (not seen for 8 days)."
+        self.club.wait_for_notice("ben", "locked", "Ask them to switch on")
+        self.club.wait_for_text("ben", "status", "can no longer be changed", "Ask them to switch on")
+        absent = "It cannot pass without long absent members: dan (not seen for 40 days) and cleo (not seen for 8 days)."
         self.club.wait_for_text("ben", "inbox", absent)
 
         ben = Person(self.club["ben"])
         self.addCleanup(ben.leave)
         ben.go("inbox")
         ben.sees(absent, "can no longer be changed")
+        ben.leave()
+
+        self.club.pass_days(23)
+        self.club.wait_for_notice("ben", "locked", "`djdns page renew ourclub --without dan --without cleo`")
+        ben = Person(self.club["ben"])
+        self.addCleanup(ben.leave)
+        ben.go("inbox")
         ben.click("What to do", near="can no longer be changed")
         ben.sees("djdns page renew ourclub --without dan --without cleo")
 

@@ -53,6 +53,8 @@ pub(crate) enum InternalProblem {
     TreeIncomplete(TreeSummary),
     /// The configuration file is refused, so the service runs with its copy of the last good file.
     LastGoodSettings { cause: ConfigFault },
+    /// Different keys are proposed in place of this member's key.
+    ContestedKey { page: Name, member: PublicKey },
     /// Programs of this machine cannot use djdns, or depend on it too much.
     Nameserver(NameserverProblem),
     /// No phone can open a page of the public gateway (W6).

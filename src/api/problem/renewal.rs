@@ -7,6 +7,7 @@ use crate::{
         shares::Shares,
         successors::{Succession, Successor},
     },
+    id::Id,
     page::name::Name,
 };
 
@@ -24,6 +25,10 @@ pub(crate) enum RenewalState {
     Offered(usize),
     /// Every successor that waits leaves the user out.
     LeftOut,
+    /// Most of the power has moved to a successor that the user has declined.
+    Deserted,
+    /// The user has switched to a page, and this equal page comes first.
+    EqualRival(Id),
     /// The user has switched, but more power endorses a rival.
     StrongerRival,
     /// The user has switched, but the old page lacks her endorsement.
@@ -43,7 +48,13 @@ impl RenewalProblem {
         let mut states = Vec::new();
 
         match succession.undecided().count() {
+            0 if succession.is_deserted() => states.push(RenewalState::Deserted),
             0 => {}
+            1 if let Some(rival) =
+                succession.undecided().find(|it| Some(it.power) == chosen.map(|own| own.power)) =>
+            {
+                states.push(RenewalState::EqualRival(rival.page));
+            }
             _ if chosen.is_some() => states.push(RenewalState::StrongerRival),
             _ if succession.undecided().all(Successor::leaves_user_out) => {
                 states.push(RenewalState::LeftOut);

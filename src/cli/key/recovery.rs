@@ -38,6 +38,9 @@ pub(crate) fn replace(
     confirms: bool,
     answers: &TheftAnswers,
 ) -> Result<()> {
+    let preview = context.preview_new_key(name);
+    context.confirm_preview(preview, false)?;
+
     let question = "Replace your key? The other members have to vote for that";
     if confirms && terminal::is_interactive() && !context.confirm(question)? {
         return Err(ClientError::refused("nothing was changed"));

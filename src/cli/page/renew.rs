@@ -26,6 +26,8 @@ use crate::{
 /// with the printed line instead. If you are a participant of the parent page, the new link is proposed there.
 /// Otherwise the parent that links the page gets a request.
 ///
+/// If another member has founded the same renewal, you join that page. `djdns page switch PAGE --back` takes a renewal back.
+///
 /// A page whose newest seal is dated more than a day ahead is renewed with all its participants, without --without.
 /// Peers accept no seal of such a page before that date. Check first that this machine's clock is right.
 ///
@@ -48,8 +50,8 @@ pub struct Renew {
     /// Give the new page this name. The old page may then be healthy
     #[arg(long, value_name = "NAME", value_parser = args::name)]
     rename: Option<Name>,
-    /// Rename without asking, although some names do not move by themselves
-    #[arg(long, requires = "rename")]
+    /// Do not ask, also if a renaming leaves some names behind
+    #[arg(long)]
     yes: bool,
     #[command(flatten)]
     author: Author,

@@ -68,7 +68,7 @@ pub struct Successors {
 #[derive(Args)]
 #[command(
     after_help = "EXAMPLE\n  djdns page switch ourclub\n  djdns page switch ourclub 5f0c7a21 --decline",
-    group = clap::ArgGroup::new("instead").args(["decline", "back", "propose_changes", "dismiss_changes"])
+    group = clap::ArgGroup::new("instead").args(["decline", "rejoin", "back", "propose_changes", "dismiss_changes"])
 )]
 pub struct Switch {
     /// The old page: its name, or the first digits of its id
@@ -87,6 +87,9 @@ pub struct Switch {
     /// Stay on the old page, and stop being asked about this new page
     #[arg(long)]
     decline: bool,
+    /// Follow a new page that has left you out, and ask its members to admit you again
+    #[arg(long)]
+    rejoin: bool,
     /// Return to the old page, and withdraw your endorsement
     #[arg(long)]
     back: bool,
@@ -196,6 +199,11 @@ impl Switch {
             replace: self.replace,
             accept_split: self.replace,
         };
+        if self.rejoin && successor.leaves_user_out() {
+            let name = bare(&context.rejoin_successor(old, new, &options)?);
+            context.note(format!("you have asked the members of {name} to admit you again. Its names now come from the new page"));
+            return Ok(());
+        }
         switch(context, old, new, &options)
     }
 
@@ -213,7 +221,8 @@ impl Switch {
         };
         let card = card_text(&writer.card(succession, successor), Style::plain());
 
-        if let Err(refusal) = check_support(succession, successor.page, self.replace) {
+        if let Err(refusal) = check_support(succession, successor.page, self.replace || self.rejoin)
+        {
             context.note(card.trim_end());
             return Err(refusal);
         }

@@ -130,6 +130,17 @@ impl Client {
         RetiredKeys::parse(&self.read_user_file(UserFile::Retired)).unwrap_or_default()
     }
 
+    /// Adds the keys of a backup that the file lacks.
+    pub(crate) fn add_retired_keys(&self, saved: RetiredKeys) -> Result<()> {
+        self.change_retired_keys(|all| {
+            for key in saved.keys {
+                if all.keys.iter().all(|own| own.old != key.old) {
+                    all.insert(key);
+                }
+            }
+        })
+    }
+
     fn change_retired_keys(&self, edit: impl FnOnce(&mut RetiredKeys)) -> Result<()> {
         let _lock = FilesLock::require(&self.key_dir()?)?;
         let before = self.retired_keys();

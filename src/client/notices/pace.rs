@@ -14,6 +14,8 @@ const FLOOD_DELAY_MAX: Duration = Duration::from_secs(60);
 /// Two limits, each as a burst of notices and the time that earns one more notice. The first limit ends a slow flood. The
 /// second allows 240 notices a day, and ntfy's public server takes 250.
 const LIMITS: [(u32, Duration); 2] = [(10, Duration::from_mins(1)), (60, Duration::from_mins(8))];
+/// The same for other members' decisions, which then wait for one digest (choice: a club's evening, and four digests a day).
+const DECISIONS_LIMIT: (u32, Duration) = (3, Duration::from_hours(6));
 /// The first and the longest pause after a failure (choice: at login, the desktop is ready within seconds).
 const RETRY_MIN: Duration = Duration::from_secs(4);
 const RETRY_MAX: Duration = Duration::from_secs(300);
@@ -35,6 +37,7 @@ pub(super) struct Pace {
     last: Tick,
     /// When each of the [`LIMITS`] has its whole burst again.
     restored: [Tick; 2],
+    decisions_restored: Tick,
     /// The pause after the last failure, or 0, and its end.
     pause: Duration,
     retry: Tick,
@@ -81,6 +84,17 @@ impl Pace {
         (self.unsent, self.pause) = (self.unsent.saturating_sub(items), Duration::ZERO);
     }
 
+    /// Whether other members' decisions wait for the next digest.
+    pub fn holds_decisions(&self, now: Tick) -> bool {
+        let (burst, interval) = DECISIONS_LIMIT;
+        now + (burst - 1) * interval < self.decisions_restored
+    }
+
+    /// Counts a notice about such decisions.
+    pub fn sent_decisions(&mut self, now: Tick) {
+        self.decisions_restored = now.max(self.decisions_restored) + DECISIONS_LIMIT.1;
+    }
+
     /// Delays the next attempt. Returns whether the attempt before had worked.
     pub fn failed(&mut self, now: Tick) -> bool {
         let is_first = self.pause.is_zero();
@@ -111,6 +125,20 @@ mod tests {
             }
         }
         notices
+    }
+
+    #[test]
+    fn a_busy_page_sends_a_digest_every_six_hours() {
+        let mut pace = Pace::default();
+        let mut sent = Vec::new();
+        for minute in 0..13 * 60 {
+            let now = Tick::START + Duration::from_mins(minute);
+            if !pace.holds_decisions(now) {
+                pace.sent_decisions(now);
+                sent.push(minute);
+            }
+        }
+        assert_eq!(sent, [0, 1, 2, 360, 720]);
     }
 
     #[test]

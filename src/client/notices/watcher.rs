@@ -308,7 +308,11 @@ impl Outlet {
                 client.warn(ClientError::file("written", &path, &error));
             }
         };
-        let (unsent, now) = (sent.unsent(clubs), clock::tick_since_boot());
+        let now = clock::tick_since_boot();
+        let mut unsent = sent.unsent(clubs);
+        if pace.holds_decisions(now) {
+            unsent.retain(|(_, item)| !item.kind.is_decision_of_others());
+        }
         save(sent, client);
         let (notices, items_each) = match pace.step(unsent.len(), now, is_last) {
             Step::Idle => return Ok(Duration::MAX),
@@ -343,6 +347,9 @@ impl Outlet {
                 return Ok(Duration::ZERO);
             }
             pace.sent(items.len(), now);
+            if items.iter().any(|(_, item)| item.kind.is_decision_of_others()) {
+                pace.sent_decisions(now);
+            }
             for (_, item) in items {
                 sent.add(item);
             }

@@ -61,6 +61,8 @@ impl Client {
         page: &str,
         options: &ForgetOptions,
     ) -> Result<Forgotten> {
+        let preview = self.preview_loss(page, None);
+        self.confirm_preview(preview, !options.force)?;
         if !options.force {
             confirm_loss(self, page)?;
         }

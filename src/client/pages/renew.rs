@@ -7,13 +7,14 @@ use crate::{
         error::{action::ActionError, successor::SuccessorError},
         report::PageReport,
         shares::Shares,
-        successors::Detail,
+        successors::{Detail, Sample},
     },
     client::{
         Client, ClientError, Page, Result,
         links::LinkRequest,
         pages::{anchor::NewAnchor, create, parent_link::NewPage, renaming::check_new_name, stage},
-        report_fields as field, signing,
+        report_fields as field,
+        signing::{self, Acquaintances},
     },
     clock,
     control::calls,
@@ -21,7 +22,10 @@ use crate::{
     id::Id,
     key::{PublicKey, SecretKey},
     page::{entry::Rdata, genesis::Parameters, name::Name},
-    text::successors::{lock_warning, too_few_signers},
+    text::{
+        bare,
+        successors::{CardLine, CardWriter, lock_warning, too_few_signers},
+    },
 };
 
 /// Options for [`Client::renew_page`].
@@ -39,7 +43,8 @@ pub struct RenewOptions {
     pub rename: Option<Name>,
     /// Rename the page without asking, although some of its names do not move by themselves.
     pub accept_leftovers: bool,
-    /// Refuse if too few members can sign for the new page. Otherwise the user is asked if that is possible, and else warned.
+    /// Refuse if too few members can sign for the new page, or if it leaves out members who were seen within a week.
+    /// Otherwise the user is asked if that is possible, and else warned.
     pub refuse_few_signers: bool,
 }
 
@@ -79,11 +84,21 @@ impl Client {
         }
 
         let entries = self.successor_entries(page, &name, options.accept_leftovers)?;
+        self.confirm_left_out(page, &name, options)?;
         self.confirm_few_signers(page, &left, parameters.track2_bp, options)?;
         let key = self.renewing_key(page, &left, options.key.as_deref())?;
 
         let genesis = create::genesis(name.clone(), left, parameters)?;
-        let renewed = stage::found(self, Rdata(genesis.encode().into()), entries)?;
+        let mut renewed = stage::found(self, Rdata(genesis.encode().into()), entries)?;
+
+        // Every member gets the same advice, and two equal pages would wait for each other's members.
+        if let Some(equal) =
+            self.call(calls::successors::equal(page, field::id(&renewed.page_id)?))?
+        {
+            self.forget_page_unchecked(&renewed.page_id, false)?;
+            self.note("another member has founded the same renewal, so you join that page");
+            renewed = self.page_report(&equal.to_string())?.summary;
+        }
         let id = field::id(&renewed.page_id)?;
         if options.rename.is_some() {
             self.confirm_new_name(&name, id, options.replace)?;
@@ -146,6 +161,40 @@ impl Client {
             }
             key => key,
         }
+    }
+
+    /// Shows the author what the other members will read about the members who are left out. A script gets only the warnings.
+    fn confirm_left_out(&mut self, page: Id, name: &Name, options: &RenewOptions) -> Result<()> {
+        if options.without.is_empty() {
+            return Ok(());
+        }
+        let heard = self.call(calls::successors::last_heard(page, options.without.clone()))?;
+        let left_out = Sample::new(options.without.iter().map(|key| (*key, 0)), usize::MAX);
+
+        let people = Acquaintances::of(self);
+        let writer =
+            CardWriter { people: people.people(), now: clock::timestamp(), is_complete: true };
+        let mut card = format!("A new page would take the place of {}.", bare(name));
+        let mut has_warning = false;
+        for line in writer.left_out(&left_out, &heard) {
+            has_warning |= matches!(line, CardLine::Warning(_));
+            let (CardLine::Fact(text) | CardLine::Warning(text) | CardLine::Record(text)) = line;
+            card += &format!("\n{text}");
+        }
+
+        if has_warning && options.refuse_few_signers {
+            return Err(ClientError::refused(format!(
+                "{card}\nNothing was changed. Keep these members, or agree to found the page anyway"
+            )));
+        }
+        if self.ui().can_confirm() && !options.accept_leftovers {
+            if !self.confirm(&format!("{card}\nGo on without them?"))? {
+                return Err(ClientError::refused("nothing was changed"));
+            }
+        } else if has_warning {
+            self.warn(card);
+        }
+        Ok(())
     }
 
     /// Asks before the founding if too few of the remaining members can sign. A script gets only the warning afterwards.

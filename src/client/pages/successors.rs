@@ -6,7 +6,7 @@ use crate::{
         successors::{Detail, Succession},
     },
     client::{
-        Client, HostOptions, Result, TrustedPage, dht_entry,
+        Client, HostOptions, JoinOptions, Result, TrustedPage, dht_entry,
         keys::ring::Keyring,
         pages::anchor::{NewAnchor, check_name},
         participant,
@@ -130,6 +130,28 @@ impl Client {
 
         let light_copy = succession.is_light.then_some(succession.name);
         Ok(Switched { name, member: key.map(|key| key.public()), light_copy })
+    }
+
+    /// Follows a successor that has left the user out, and asks its members to admit her under her earlier name.
+    pub(crate) fn rejoin_successor(
+        &mut self,
+        old: Id,
+        new: Id,
+        options: &SwitchOptions,
+    ) -> Result<Name> {
+        let key = participant::signer(self, &old.to_string(), options.key.as_deref())?.public();
+        let roster = self.page_report(&old.to_string())?.roster;
+        let name =
+            roster.into_iter().find(|seat| seat.key == key.to_string()).and_then(|seat| seat.name);
+
+        let options = SwitchOptions { key: None, replace: options.replace, accept_split: true };
+        let switched = self.switch_to_successor(old, new, &options)?;
+        if switched.member.is_none() {
+            let options =
+                JoinOptions { key: Some(key.to_string()), name, ..JoinOptions::default() };
+            self.send_request(&switched.name, new, true, &options, None)?;
+        }
+        Ok(switched.name)
     }
 
     /// Completes the switch of a member who has accepted an invitation to an endorsed successor in place of the old page.

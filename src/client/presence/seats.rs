@@ -9,7 +9,7 @@ use crate::{
     api::{
         problem::{InternalProblem, Problem},
         request::Draft,
-        seats::{Departure, NodePower, SeatOverview, SeatPreview, SeatProblem},
+        seats::{Departure, Loss, NodePower, SeatOverview, SeatPreview, SeatProblem},
     },
     client::{
         Client, ClientError, Result, Silent,
@@ -116,7 +116,49 @@ impl Client {
         member: PublicKey,
         lends_to: Option<&[(PublicKey, u16)]>,
     ) -> Result<Option<Box<Departure>>> {
-        self.call(calls::seats::departure(page, vec![member], lends_to.map(<[_]>::to_vec)))
+        self.call(calls::seats::departure(
+            page,
+            vec![member],
+            lends_to.map(<[_]>::to_vec),
+            Loss::Members,
+        ))
+    }
+
+    /// The preview of a member's new key, or without a member of this machine's end. Errors are left to the action.
+    pub(crate) fn preview_loss(&mut self, page: &str, member: Option<PublicKey>) -> Option<String> {
+        let loss = if member.is_some() { Loss::Keys } else { Loss::Machine };
+        let departure =
+            self.call(calls::seats::departure(page, Vec::from_iter(member), None, loss)).ok()??;
+        Some(
+            crate::text::seats::departure(&departure, Acquaintances::of(self).people()).to_string(),
+        )
+    }
+
+    /// Asks whether to go on after a preview. A script, and a user who has said yes already, get a warning.
+    pub(crate) fn confirm_preview(&mut self, preview: Option<String>, asks: bool) -> Result<()> {
+        let Some(preview) = preview else { return Ok(()) };
+        if !asks || !self.ui().can_confirm() {
+            self.warn(preview);
+        } else if !self.confirm(&format!("{preview}\nContinue?"))? {
+            return Err(ClientError::refused("nothing was changed"));
+        }
+        Ok(())
+    }
+
+    /// The previews of a new key in all clubs: for the named key, or else for all keys of the user.
+    pub(crate) fn preview_new_key(&mut self, name: Option<&str>) -> Option<String> {
+        let keys = match name {
+            Some(_) => vec![signing::identity(self, name).ok()?],
+            None => self.keys().ok()?.iter().map(|identity| identity.key).collect(),
+        };
+
+        let mut previews = Vec::new();
+        for (_, page) in self.own_clubs().ok()? {
+            for key in &keys {
+                previews.extend(self.preview_loss(&page, Some(*key)));
+            }
+        }
+        (!previews.is_empty()).then(|| previews.join("\n"))
     }
 
     /// [`Client::departure`] before a removal. Errors are left to the removal, which meets them too.
@@ -128,7 +170,9 @@ impl Client {
         let mut client = self.sharing_link().with_ui(Silent);
         let member = match leaver {
             Leaver::Several(members) => {
-                return client.call(calls::seats::departure(page, members.to_vec(), None)).ok()?;
+                return client
+                    .call(calls::seats::departure(page, members.to_vec(), None, Loss::Members))
+                    .ok()?;
             }
             Leaver::Member(name) => client.member_called(page, name).ok()?,
             Leaver::Key(key) => signing::public_key(&mut client, key).ok()?,

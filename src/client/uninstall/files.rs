@@ -45,7 +45,8 @@ fn is_beside_keys(dir: &Path, path: &str) -> bool {
     let (name, ending) = path.split_at(path.find('.').unwrap_or(path.len()));
     let Some(file) = UserFile::named(name) else { return false };
     let is_intact = || fs::read(dir.join(path)).is_ok_and(|bytes| file.is_intact(&bytes));
-    ending == DAMAGED_SUFFIX || (ending.is_empty() || ending.ends_with(NEW_SUFFIX)) && is_intact()
+    ending.ends_with(DAMAGED_SUFFIX)
+        || (ending.is_empty() || ending.ends_with(NEW_SUFFIX)) && is_intact()
 }
 
 pub(super) fn has_files_beside_keys(dir: &Path) -> bool {

@@ -36,6 +36,7 @@ impl UserFile {
             UserFile::Loans => has_rows(|line| planned::Row::parse(line).is_some()),
             UserFile::Recovery => copies::parse(bytes).is_some(),
             UserFile::Retired => RetiredKeys::parse(bytes).is_some(),
+            UserFile::RetiredMark => bytes.is_empty(),
             UserFile::Presences => merge::is_intact(bytes),
             UserFile::Removals => has_rows(|line| PendingRemoval::parse(line).is_some()),
             UserFile::Approvals => has_rows(Approvals::is_line),
@@ -57,6 +58,9 @@ impl Client {
             UserFile::Recovery => {
                 copies::change(self, |state| state.add(copies::parse(bytes).unwrap_or_default()));
                 Ok(())
+            }
+            UserFile::Retired if !self.retired_keys().keys.is_empty() => {
+                self.add_retired_keys(RetiredKeys::parse(bytes).unwrap_or_default())
             }
             _ if file.is_saved() && file.is_intact(bytes) => {
                 let lock = FilesLock::require(&dir)?;

@@ -3,7 +3,7 @@
 use crate::{
     api::{
         internal::{InternalAnswer, InternalRequest},
-        seats::{Departure, SeatAnswer, SeatOverview, SeatPreview, SeatRequest},
+        seats::{Departure, Loss, SeatAnswer, SeatOverview, SeatPreview, SeatRequest},
     },
     control::calls::declare_calls,
     key::PublicKey,
@@ -17,8 +17,8 @@ declare_calls! {
     overview(page: &str, own: Vec<PublicKey>) -> SeatOverview
         = InternalRequest::Seats(SeatRequest::Overview { page: page.to_owned(), own }),
         InternalAnswer::Seats(SeatAnswer::Overview(overview)) => *overview;
-    departure(page: &str, members: Vec<PublicKey>, lends_to: Option<Vec<(PublicKey, u16)>>) -> Option<Box<Departure>>
-        = InternalRequest::Seats(SeatRequest::Departure { page: page.to_owned(), members, lends_to }),
+    departure(page: &str, members: Vec<PublicKey>, lends_to: Option<Vec<(PublicKey, u16)>>, loss: Loss) -> Option<Box<Departure>>
+        = InternalRequest::Seats(SeatRequest::Departure { page: page.to_owned(), members, lends_to, loss }),
         InternalAnswer::Seats(SeatAnswer::Departure(departure)) => departure;
     vanished(page: &str) -> Vec<PublicKey>
         = InternalRequest::Seats(SeatRequest::Vanished { page: page.to_owned() }),

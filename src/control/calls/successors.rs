@@ -10,6 +10,7 @@ use crate::{
     control::calls::declare_calls,
     id::Id,
     key::PublicKey,
+    time::Timestamp,
 };
 
 declare_calls! {
@@ -45,4 +46,10 @@ declare_calls! {
     dismiss_changes(page: Id) -> ()
         = InternalRequest::Successors(SuccessorRequest::DismissChanges { page }),
         InternalAnswer::Successors(SuccessorAnswer::Done) => ();
+    last_heard(page: Id, members: Vec<PublicKey>) -> Vec<Option<Timestamp>>
+        = InternalRequest::Successors(SuccessorRequest::LastHeard { page, members }),
+        InternalAnswer::Successors(SuccessorAnswer::LastHeard(times)) => times;
+    equal(page: Id, renewal: Id) -> Option<Id>
+        = InternalRequest::Successors(SuccessorRequest::Equal { page, renewal }),
+        InternalAnswer::Successors(SuccessorAnswer::Equal(successor)) => successor;
 }

@@ -38,6 +38,8 @@ struct Absence {
     /// Whether no node signs for her.
     is_seat_out: bool,
     is_seat_lent: bool,
+    /// Whether her silence is long and certain enough for the advice to go on without her.
+    is_gone: bool,
 }
 
 /// The absences on one page, as this node sees them.
@@ -52,22 +54,24 @@ impl Absences {
         }
         let Some(listened) = attendance.listening_since(page) else { return Absences::default() };
 
-        let last_seen = |key: &PublicKey| {
-            let presence = page.presence(key).and_then(Statement::as_presence);
-            let machines = presence.map(Presence::further_machines).unwrap_or_default();
-            let seen = machines.into_iter().map(PublicKey::admitted_before).filter_map(|machine| {
-                if attendance.is_own(&machine) {
-                    Some(now)
-                } else {
-                    attendance.last_met(page, &machine)
-                }
-            });
-            seen.fold(page.last_signed(key), Ord::max)
-        };
-        Absences::decide(page, &attendance.lost_nodes(page), &last_seen, listened, now)
+        let last_seen = |key: &PublicKey| attendance.last_heard(page, key).unwrap_or_default();
+
+        let found = Absences::decide(page, &attendance.lost_nodes(page), &last_seen, listened, now);
+        if found.is_empty() { found } else { found.gone_after(attendance.gone_after(page)) }
     }
 
-    /// `last_seen` is a member's last sign of life, apart from the node that signs for her.
+    fn gone_after(mut self, silence: Option<Duration>) -> Absences {
+        for absence in self.0.values_mut() {
+            absence.is_gone = absence.is_away && silence.is_some_and(|it| absence.time >= it);
+        }
+        self
+    }
+
+    fn is_gone(&self, key: &PublicKey) -> bool {
+        self.0.get(key).is_some_and(|absence| absence.is_gone)
+    }
+
+    /// `last_seen` is when a member was last heard.
     fn decide(
         page: &Governance,
         lost_nodes: &BTreeMap<PublicKey, Duration>,
@@ -86,6 +90,7 @@ impl Absences {
                     is_away: true,
                     is_seat_out: true,
                     is_seat_lent: false,
+                    is_gone: false,
                 });
             };
 
@@ -97,7 +102,8 @@ impl Absences {
 
                 // The page has missed her only since her delegate went.
                 let time = silence.map_or(quiet, |silence| silence.min(quiet));
-                let absence = Absence { time, is_away, is_seat_out, is_seat_lent: true };
+                let absence =
+                    Absence { time, is_away, is_seat_out, is_seat_lent: true, is_gone: false };
                 return (is_away || is_seat_out).then_some(absence);
             }
 
@@ -105,7 +111,7 @@ impl Absences {
             let quiet = now.since(last_seen(key));
             let is_away = quiet >= NODE_LOST_AFTER;
             let time = if is_away { silence.min(quiet) } else { silence };
-            Some(Absence { time, is_away, is_seat_out: true, is_seat_lent: false })
+            Some(Absence { time, is_away, is_seat_out: true, is_seat_lent: false, is_gone: false })
         };
 
         let members = page.page().roster().iter();
@@ -141,7 +147,7 @@ impl Absences {
         self.away_for(key).is_none()
     }
 
-    /// The members who are away, and whose seat or vote the page misses, also if no warning is due.
+    /// The members who are gone, and whose seat or vote the page misses, also if no warning is due.
     pub fn vanished(&self, page: &Governance) -> Vec<PublicKey> {
         if self.0.is_empty() {
             return Vec::new();
@@ -150,7 +156,7 @@ impl Absences {
         let (votes, _) = page.count_choices(&|key| self.is_present(key).then_some(Choice::Approve));
         let has_votes = votes.approve >= votes.needed(Track::Two, page.page().parameters());
         let missed = self.missed(page, has_votes).into_iter().map(|(key, _)| key);
-        missed.filter(|key| !self.is_present(key)).collect()
+        missed.filter(|key| self.is_gone(key)).collect()
     }
 
     /// The members whose votes or seats are out of reach. `has_votes`: the present members can still change the members.
@@ -303,18 +309,25 @@ impl Absences {
             absent.iter().map(|(key, _)| *key).filter(|key| !is_present(key)).collect();
         let can_recover = has_votes && seats.signing + seats.movable >= needed;
         let is_lost = risk == LockRisk::Locked && !can_recover;
-        let lenders_needed = if is_lost { self.lenders_to_return(page, &away) } else { 0 };
-        let step = match risk {
-            _ if is_lost => LockStep::Renew(away),
-            LockRisk::Locked => LockStep::ReplaceMachines,
-            _ if away.is_empty() => LockStep::ReplaceMachines,
-            _ => removal(page, away),
+
+        // A renewal has to leave out all who are away, and a removal can begin with those who are gone.
+        let gone: Vec<PublicKey> = away.iter().copied().filter(|key| self.is_gone(key)).collect();
+        let needs_machines = away.is_empty() || risk == LockRisk::Locked && !is_lost;
+        let is_early = !needs_machines && (gone.is_empty() || is_lost && gone != away);
+        let lenders_needed =
+            if is_lost && !is_early { self.lenders_to_return(page, &away) } else { 0 };
+        let step = if needs_machines || is_early {
+            LockStep::ReplaceMachines
+        } else if is_lost {
+            LockStep::Renew(away)
+        } else {
+            removal(page, gone)
         };
 
         let has_unlent_seats = absent
             .iter()
             .any(|(key, _)| page.is_away(key) && !has_lent_seat(page, key) && !is_present(key));
-        Some(LockWarning { absent, risk, step, has_unlent_seats, lenders_needed })
+        Some(LockWarning { absent, risk, step, has_unlent_seats, lenders_needed, is_early })
     }
 
     fn count_seats(&self, page: &Governance) -> SeatCount {
@@ -438,6 +451,7 @@ mod tests {
         };
 
         Absences::decide(page, &lost, &last_seen, Timestamp::EPOCH, Timestamp(NOW))
+            .gone_after(Some(NODE_LOST_AFTER))
     }
 
     fn warning(page: &Governance, lost: &[u8], days: u64, active: &[u8]) -> Option<LockWarning> {
@@ -457,6 +471,20 @@ mod tests {
 
         let statement = Statement::sign(&page.page().id(), Body::Presence(presence), &key(lender));
         page.admit(&statement.unwrap()).unwrap();
+    }
+
+    #[test]
+    fn a_holiday_gets_a_warning_without_the_advice_to_remove() {
+        let club = page(5, &[]);
+        let is_early = |days, gone_after| {
+            absences(&club, &[4, 5], days, &[])
+                .gone_after(gone_after)
+                .warning(&club)
+                .unwrap()
+                .is_early
+        };
+        assert!(is_early(29, Some(ABSENCE_LONG_AFTER)) && is_early(90, None));
+        assert!(!is_early(30, Some(ABSENCE_LONG_AFTER)));
     }
 
     #[test]
@@ -501,7 +529,8 @@ mod tests {
         let week = Duration::from_secs(7 * DAY);
         let lost = BTreeMap::from([(key(101).public(), week)]);
         let last_seen = |_: &PublicKey| Timestamp(NOW - 300 * DAY);
-        let found = Absences::decide(&club, &lost, &last_seen, Timestamp::EPOCH, Timestamp(NOW));
+        let found = Absences::decide(&club, &lost, &last_seen, Timestamp::EPOCH, Timestamp(NOW))
+            .gone_after(Some(NODE_LOST_AFTER));
         assert_eq!(found.away_for(&lender), Some(week));
         assert_eq!(found.vanished(&club), [delegate, lender]);
         assert!(found.asks_to_vote(&club, &lender));

@@ -107,7 +107,10 @@ fn hosting(api: Api<'_>, old: &OldMachine, page: &Governance) -> Option<Problem>
     let own = api.node.key();
     let old = replaced_node(api, old)?;
     // A claimed name has a notice of its own.
-    if page.page().is_demonstration() || api.node.name_key(&page.page().id()).is_some() {
+    if page.page().is_demonstration()
+        || !api.node.role(page.page()).is_current()
+        || api.node.name_key(&page.page().id()).is_some()
+    {
         return None;
     }
     let named =

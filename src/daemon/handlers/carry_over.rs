@@ -174,9 +174,7 @@ pub(super) fn problems(survey: &Survey<'_>) -> Vec<Problem> {
                 earlier.page().name() == page.page().name() && node.is_linked(earlier.page())
             })
         };
-        let new = (node.carried_successor(&old))
-            .or_else(|| node.successor_page(page.page()))
-            .or_else(|| Some(returned()?.0.page().id()))?;
+        let new = node.role(page.page()).successor().or_else(|| Some(returned()?.0.page().id()))?;
         let pages = replacement(node, old, new)?;
 
         let mut left = bindings(survey.api, &pages);

@@ -131,6 +131,7 @@ fn stored(node: &Node, copy: &LightCopy, report: &Report, id: &Id) -> Option<Sto
     let current = node.replaced_by(name, id);
 
     Some(StoredSuccessor {
+        founding: None,
         name: name.clone(),
         height: 0,
         members: roster.len(),

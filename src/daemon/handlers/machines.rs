@@ -39,7 +39,7 @@ pub(super) fn report(api: Api<'_>, of: &MachinesOf) -> Result<Machines, Failure>
                 (takes_part || node.is_hosted(page))
                     && !is_claimed
                     && !page.page().is_demonstration()
-                    && node.successor_page(page.page()).is_none()
+                    && node.role(page.page()).is_current()
             };
             let pages = status::in_order(node).into_iter().filter(is_own);
             (pages.take(PAGES_MAX).collect(), PARTICIPANTS_MAX)

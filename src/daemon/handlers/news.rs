@@ -1,5 +1,7 @@
 //! Collects the news of the user's clubs. Nothing is stored for it: a client remembers what it has sent.
 
+mod decisions;
+
 use std::{
     collections::{BTreeMap, HashMap, HashSet},
     time::Duration,
@@ -64,7 +66,7 @@ pub(crate) fn of(api: Api<'_>, keys: &[PublicKey]) -> Result<Vec<ClubNews>, Fail
         if own.is_empty() && !keys.is_empty()
             || page.page().is_demonstration()
             || !survey::concerns_user(node, &page)
-            || node.successor_page(page.page()).is_some()
+            || !node.role(page.page()).has_votes()
             || node.name_key(&id).is_some()
         {
             continue;
@@ -75,6 +77,9 @@ pub(crate) fn of(api: Api<'_>, keys: &[PublicKey]) -> Result<Vec<ClubNews>, Fail
         items.extend(setbacks.iter().filter(|proposal| proposal.page == id).map(|proposal| {
             NewsItem { id: proposal.change.id, kind: NewsKind::Setback(Box::new(proposal.clone())) }
         }));
+        for (member, id) in page.contested_keys() {
+            items.push(NewsItem { id, kind: NewsKind::ContestedKey { member } });
+        }
         let mut requests = Vec::new();
         if own.is_empty() || !asked.is_empty() {
             requests = petitions::petitions(node, &page, false, node.timestamp())?;
@@ -135,7 +140,8 @@ fn answer(request: &Petition) -> Option<RequestAnswer> {
     })
 }
 
-/// The news about open and recently ended proposals. A batch counts as one proposal. Only `asked` are asked to vote.
+/// The news about open and recently ended proposals. A batch counts as one proposal. Only `asked` are asked to vote,
+/// and hear of other members' decisions.
 fn proposals(
     node: &Node,
     page: &Governance,
@@ -171,7 +177,12 @@ fn proposals(
     });
     // Each item with the number of its batch's operations that have other news.
     let mut items: BTreeMap<(Id, &str), (NewsKind, usize)> = BTreeMap::new();
+    let notable = std::cell::LazyCell::new(|| decisions::notable(node, page));
     for (operation, kind) in open_kinds.chain(ended_kinds) {
+        if kind.is_decision_of_others() && (asked.is_empty() || !notable.contains(&operation)) {
+            continue;
+        }
+
         let (id, size) = batch_of.get(&operation).copied().unwrap_or((operation, 1));
         let key = (id, kind.topic());
         if items.len() < ITEMS_MAX || items.contains_key(&key) {
@@ -199,10 +210,16 @@ fn of_open(
 ) -> Option<NewsKind> {
     let is_author = own.contains(&open.statement().author());
     if !is_author && !own.is_empty() {
-        return asked
-            .iter()
-            .any(|key| petitions::awaits(node, page, open, key))
-            .then_some(NewsKind::Vote);
+        return match page.state(open) {
+            State::Ratified | State::Passed if page.hindrance(open).is_none() => {
+                of_others(Verdict::Accepted)
+            }
+            State::Defeated if !page.is_abandoned(open) => of_others(Verdict::Rejected),
+            _ => asked
+                .iter()
+                .any(|key| petitions::awaits(node, page, open, key))
+                .then_some(NewsKind::Vote),
+        };
     }
     if page.is_abandoned(open) {
         return None;
@@ -225,7 +242,7 @@ fn of_open(
 fn of_ended(page: &Governance, own: &[PublicKey], ended: &Ended) -> Option<NewsKind> {
     let is_author = own.contains(&ended.author?);
     // A proposal that its author has withdrawn has no approval.
-    if !is_author && !own.is_empty() || ended.tally.is_some_and(|tally| tally.approve == 0) {
+    if ended.tally.is_some_and(|tally| tally.approve == 0) {
         return None;
     }
     let is_defeated = |tally: Tally| tally.is_defeated(Track::One, page.page().parameters());
@@ -236,13 +253,26 @@ fn of_ended(page: &Governance, own: &[PublicKey], ended: &Ended) -> Option<NewsK
         Outcome::Expired(_) => Verdict::Expired,
         Outcome::AuthorGone(_) | Outcome::Impossible(_) => Verdict::Dropped,
     };
+    if !is_author && !own.is_empty() {
+        return of_others(result);
+    }
     decided(result, ended.tally, is_author)
+}
+
+/// Only its author hears of a proposal that has ended without a decision.
+fn of_others(result: Verdict) -> Option<NewsKind> {
+    let is_decision = matches!(result, Verdict::Accepted | Verdict::Rejected);
+    is_decision.then_some(NewsKind::Decided { result, is_partial: false, is_of_others: true })
 }
 
 /// An author learns of a failure as a setback, and knows the result of a vote that needed no other member.
 fn decided(result: Verdict, tally: Option<Tally>, is_author: bool) -> Option<NewsKind> {
     let is_known = result != Verdict::Accepted || tally.is_some_and(|tally| tally.approvers <= 1);
-    (!is_author || !is_known).then_some(NewsKind::Decided { result, is_partial: false })
+    (!is_author || !is_known).then_some(NewsKind::Decided {
+        result,
+        is_partial: false,
+        is_of_others: false,
+    })
 }
 
 /// The news that a change waits for its seal while too few machines are online (S8).

@@ -5,7 +5,8 @@ use std::collections::{BTreeSet, HashMap};
 use crate::{
     api::report::effect::{OpenAlready, fingerprint},
     governance::{
-        Governance, Proposal, State, lineage::Hindrance, operation::Change, statement::Statement,
+        Governance, Proposal, State, ballot::Choice, lineage::Hindrance, operation::Change,
+        statement::Statement,
     },
     id::Id,
 };
@@ -36,6 +37,13 @@ fn may_stand_for_another(page: &Governance, proposal: &Proposal) -> bool {
         }
         _ => change.parent() == page.version(&change.register()),
     };
+
+    // A new operation would start without the rejections.
+    let author = proposal.statement().author();
+    if proposal.cast().any(|(voter, cast)| *voter != author && cast.choice == Choice::Reject) {
+        return is_current
+            && matches!(page.state(proposal), State::Open | State::Passed | State::Defeated);
+    }
 
     // A vote would bring the whole batch of a withdrawn change of records back into the inboxes.
     let is_given_up = proposal.sets().is_some() && page.is_abandoned(proposal);

@@ -292,9 +292,8 @@ impl Api<'_> {
         let (mut pages, mut unsealed, mut unhosted, mut gone) =
             <(Vec<_>, Vec<_>, Vec<_>, Vec<_>)>::default();
         let attendance = Attendance::of(self);
-        let unchosen = node.unchosen_successors();
         for page in survey::in_order(node) {
-            if node.successor_page(page.page()).is_some() || unchosen.contains(&page.page().id()) {
+            if !node.role(page.page()).has_votes() {
                 continue;
             }
             if page.page().roster().power(&key).is_none() {

@@ -9,7 +9,7 @@ use super::{
     unchosen,
 };
 use crate::{
-    api::problem::{Problem, ProblemKind, Remedy},
+    api::problem::{InternalProblem, Problem, ProblemKind, Remedy},
     daemon::handle::DaemonHandle,
     governance::{Governance, Proposal, State},
     hooks::Features,
@@ -29,6 +29,7 @@ const SOURCES: &[fn(&Survey<'_>) -> Vec<Problem>] = &[
     super::copied_home::problems,
     after_restore::problems,
     super::member_grants::problems,
+    contested_keys,
     super::seats::problems,
     super::carry_over::problems,
     |survey| survey.node.view_problems(),
@@ -63,6 +64,18 @@ pub(super) fn all(survey: &Survey<'_>) -> Vec<Problem> {
 fn daemon(survey: &Survey<'_>) -> Vec<Problem> {
     let none = || vec![Problem::new(ProblemKind::NoDaemon).with(Remedy::StartDaemon)];
     survey.api.daemon.map_or_else(none, DaemonHandle::problems)
+}
+
+fn contested_keys(survey: &Survey<'_>) -> Vec<Problem> {
+    let mut problems = Vec::new();
+    for page in survey.voting() {
+        for (member, _) in page.contested_keys() {
+            problems.push(
+                InternalProblem::ContestedKey { page: page.page().name().clone(), member }.into(),
+            );
+        }
+    }
+    problems
 }
 
 fn storage(survey: &Survey<'_>) -> Vec<Problem> {

@@ -20,7 +20,7 @@ use crate::{
     },
     id::{Id, Kind},
     key::{PublicKey, RawKey},
-    limits::NODE_LOST_AFTER,
+    limits::{ABSENCE_LONG_AFTER, NODE_LOST_AFTER},
     node::{Node, liveness::Liveness},
     page::genesis::Roster,
     peers::Peers,
@@ -51,6 +51,9 @@ pub struct Attendance<'n> {
     node: Option<&'n Node>,
     /// When the nodes of each page were last online. None while this node has not listened for them.
     heard: RefCell<BTreeMap<Id, Option<LastHeard>>>,
+    /// The same at any time, and the node that has stored it.
+    stored: RefCell<BTreeMap<Id, Option<LastHeard>>>,
+    local: Option<&'n Node>,
 }
 
 /// The node that votes for a seat.
@@ -71,7 +74,18 @@ impl Attendance<'_> {
         let (own, now, new_pages) = (node.key(), node.timestamp(), node.new_pages());
         let connected = peers.filter(|peers| peers.stats().connected > 0).map(|_| node);
         let (liveness, heard, node) = (RefCell::default(), RefCell::default(), peers.map(|_| node));
-        Attendance { own, now, met, new_pages, connected, liveness, node, heard }
+        Attendance {
+            own,
+            now,
+            met,
+            new_pages,
+            connected,
+            liveness,
+            node,
+            heard,
+            stored: RefCell::default(),
+            local: Some(api.node),
+        }
     }
 
     /// Whether a node of a page is present: it was connected recently, or its signatures arrive through other peers.
@@ -113,6 +127,48 @@ impl Attendance<'_> {
         let met = self.met.as_ref().filter(|_| *node != self.own)?.get(node).copied();
         let heard = self.with_heard(page, |heard| heard.time(node));
         met.max(heard).max(self.with_liveness(page, |liveness| liveness.last_signed(node)))
+    }
+
+    /// When a person was last heard, over all her machines and statements. A machine that has borrowed her seat is not hers.
+    pub(super) fn last_heard(&self, page: &Governance, person: &PublicKey) -> Option<Timestamp> {
+        let presence = page.presence(person).and_then(Statement::as_presence);
+
+        let mut heard = page.last_signed(person);
+        for machine in presence.map(Presence::machines).unwrap_or_default() {
+            if self.is_own(&machine) {
+                return Some(self.now);
+            }
+            let attested = self.with_stored(page, |stored| stored.time(&machine));
+            heard = heard.max(attested.max(self.last_met(page, &machine)).unwrap_or_default());
+        }
+        Some(heard.min(self.now)).filter(|time| *time != Timestamp::EPOCH)
+    }
+
+    /// The silence after which a member counts as gone, so that her removal or a renewal is advised. `None` if no silence does.
+    ///
+    /// This node may have been away itself. So it has to have listened for a week of that silence, unless its peers confirm the
+    /// silence: together they hold most of the power, and each has passed on what it has heard.
+    pub(super) fn gone_after(&self, page: &Governance) -> Option<Duration> {
+        let roster = page.page().roster();
+        let own = self.power(page, roster, |node| self.is_own(node));
+        let present = self.power(page, roster, |node| self.is_there(page, node) == Some(true));
+        if present > own && present > roster.total() / 2 {
+            return Some(ABSENCE_LONG_AFTER);
+        }
+
+        let week_start = self.node?.listened_week_start(&page.page().id())?;
+        Some(self.now.since(week_start).max(ABSENCE_LONG_AFTER))
+    }
+
+    /// Reads the stored attestations, also before this node has listened.
+    fn with_stored<T>(
+        &self,
+        page: &Governance,
+        read: impl FnOnce(&LastHeard) -> Option<T>,
+    ) -> Option<T> {
+        let id = page.page().id();
+        let mut pages = self.stored.borrow_mut();
+        read(pages.entry(id).or_insert_with(|| self.local?.last_heard(&id)).as_ref()?)
     }
 
     fn with_heard<T>(
@@ -219,7 +275,8 @@ impl Attendance<'_> {
                 }
                 Voter::Lost(silence) => {
                     lost.add(key.raw(), Some(silence.as_secs()));
-                    can_remove_lost |= roster.total() - u64::from(power) >= quorum;
+                    can_remove_lost |= silence >= ABSENCE_LONG_AFTER
+                        && roster.total() - u64::from(power) >= quorum;
                 }
                 Voter::Unnamed => {
                     unnamed.add(key.raw(), None);
@@ -457,7 +514,18 @@ pub(super) mod tests {
         let (own, new_pages) = (key(100).public(), OrdSet::new());
         let (connected, node, liveness, heard) =
             (None, None, RefCell::default(), RefCell::new(heard));
-        Attendance { own, now: Timestamp(NOW), met, new_pages, connected, liveness, node, heard }
+        Attendance {
+            own,
+            now: Timestamp(NOW),
+            met,
+            new_pages,
+            connected,
+            liveness,
+            node,
+            heard,
+            stored: RefCell::default(),
+            local: None,
+        }
     }
 
     /// S8 accepts: advice about a node that was not seen for a week.

@@ -25,7 +25,7 @@ pub(super) fn list(api: Api<'_>, keys: &[PublicKey]) -> Vec<ReaderNews> {
         let page = old.page();
         let is_member = keys.iter().any(|key| page.roster().power(key).is_some());
         let is_anchored = anchors.get(page.name()) == Some(&page.id());
-        if is_member || !is_anchored || node.successor_page(page).is_some() {
+        if is_member || !is_anchored || !node.role(page).is_current() {
             continue;
         }
 

@@ -30,7 +30,7 @@ use super::{
 };
 use crate::{
     api::{
-        change::{Change, Content, Diff, EntryChange, Tense},
+        change::{Change, Content, Diff, EntryChange, Remark, Tense},
         links::{CheckedLink, LinkCheck, NewLink},
         request::{Answer, Changes, Failure},
         review::{ReviewAnswer, ReviewRequest},
@@ -131,9 +131,7 @@ fn pages_of(node: &Node, viewers: &[PublicKey]) -> Vec<(Governance, Vec<PublicKe
     let with_keys = |page: Governance| {
         let takes_part = |key: &&PublicKey| page.page().roster().power(key).is_some();
         let keys: Vec<PublicKey> = viewers.iter().filter(takes_part).copied().collect();
-        let is_meant = !keys.is_empty()
-            && node.successor_page(page.page()).is_none()
-            && !node.unchosen_successors().contains(&page.page().id());
+        let is_meant = !keys.is_empty() && node.role(page.page()).has_votes();
         is_meant.then_some((page, keys))
     };
     node.pages().into_iter().filter_map(with_keys).collect()
@@ -394,6 +392,9 @@ impl<'a> Reviewer<'a> {
         change.links = self.checked_links(&members);
         if tense == Tense::Wants {
             change.remarks.extend(remarks::earlier_votes(self.page, &open));
+            if open.iter().any(|proposal| self.page.is_key_contested(proposal)) {
+                change.remarks.push(Remark::ContestedKey);
+            }
         }
         change.votes = votes::of(self, &open, viewers);
         change.requests = self.requests(&members, &requests::open_ballots(&open), tense);

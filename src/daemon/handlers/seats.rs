@@ -43,10 +43,16 @@ pub(super) fn handle(api: Api<'_>, request: SeatRequest) -> Result<SeatAnswer, F
         SeatRequest::Overview { page, own } => {
             SeatAnswer::Overview(Box::new(overview(api, &api.select(&page)?, &own)))
         }
-        SeatRequest::Departure { page, members, lends_to } => {
+        SeatRequest::Departure { page, members, lends_to, loss } => {
             let page = api.select(&page)?;
             let members = members.into_iter().collect_tree();
-            SeatAnswer::Departure(departure::remaining(api, &page, members, lends_to.as_deref()))
+            SeatAnswer::Departure(departure::remaining(
+                api,
+                &page,
+                members,
+                lends_to.as_deref(),
+                loss,
+            ))
         }
         SeatRequest::Vanished { page } => {
             SeatAnswer::Vanished(departure::vanished(api, &api.select(&page)?))

@@ -19,8 +19,7 @@ use crate::{
     id::Id,
     key::PublicKey,
     node::{Node, successors::SUCCESSORS_MAX},
-    page::Page,
-    sync::last_heard::LastHeard,
+    page::{Page, codec, genesis::RawGenesis},
     time::Timestamp,
     util::{collect::CollectTree as _, sort::Order as _},
 };
@@ -54,6 +53,19 @@ pub(super) fn handle(api: Api<'_>, request: SuccessorRequest) -> Result<Successo
             let able = heard_members(api, &old).into_iter().filter(|key| signs_herself(&old, key));
             return Ok(SuccessorAnswer::AbleMembers(able.collect()));
         }
+        SuccessorRequest::LastHeard { page, members } => {
+            let page = stored(node, page)?;
+            let attendance = Attendance::of(api);
+            let times = members.iter().map(|member| attendance.last_heard(&page, member));
+            return Ok(SuccessorAnswer::LastHeard(times.collect()));
+        }
+        SuccessorRequest::Equal { page, renewal } => {
+            return Ok(SuccessorAnswer::Equal(equal_successor(
+                node,
+                &stored(node, page)?,
+                &stored(node, renewal)?,
+            )));
+        }
         SuccessorRequest::Fetch { page, successor } => {
             let old = stored(node, page)?;
             let fetch =
@@ -84,12 +96,32 @@ pub(super) fn handle(api: Api<'_>, request: SuccessorRequest) -> Result<Successo
     Ok(SuccessorAnswer::Done)
 }
 
-fn unlisted(node: &Node) -> Vec<Id> {
-    let pages = node.pages();
-    let replaced =
-        pages.iter().map(Governance::page).filter(|page| node.successor_page(page).is_some());
+/// Identifies the name, records, roster and parameters with which a page was founded.
+fn founding(page: &Page) -> Id {
+    let genesis = RawGenesis { created: 0, salt: Id::ZERO, ..page.genesis().raw().clone() };
+    Id::hash(&[&codec::encode(&genesis)])
+}
 
-    replaced.map(Page::id).chain(node.unchosen_successors()).collect()
+/// The strongest successor that was founded like a new renewal, and has not changed since.
+fn equal_successor(node: &Node, old: &Governance, renewal: &Governance) -> Option<Id> {
+    for endorsed in old.successors().iter().take(SUCCESSORS_MAX) {
+        let Some(other) = node.page(&endorsed.page) else { continue };
+        if founding(other.page()) != founding(renewal.page()) {
+            continue;
+        }
+
+        let comparison = Comparison::new(renewal, &other, 0);
+        if !comparison.has_changes() && comparison.left_out.count == 0 {
+            return Some(endorsed.page);
+        }
+    }
+    None
+}
+
+fn unlisted(node: &Node) -> Vec<Id> {
+    let mut pages = node.pages();
+    pages.retain(|page| !node.role(page.page()).is_current());
+    pages.iter().map(|page| page.page().id()).collect()
 }
 
 fn stored(node: &Node, page: Id) -> Result<Governance, Failure> {
@@ -105,7 +137,7 @@ fn old_page(node: &Node, page: Governance) -> Governance {
     let id = page.page().id();
     let namesake = || {
         let mut pages = node.pages_with_successors().into_iter();
-        pages.find(|old| node.successor_page(old.page()) == Some(id))
+        pages.find(|old| node.role(old.page()).successor() == Some(id))
     };
     node.predecessor(&id).or_else(namesake).unwrap_or(page)
 }
@@ -256,6 +288,7 @@ impl Reader<'_> {
             displaces: self.displaced_page(new),
             comparison,
             last_seen: last_seen.unwrap_or_default(),
+            founding: Some(founding(page)),
         }
     }
 
@@ -263,11 +296,10 @@ impl Reader<'_> {
     ///
     /// The members who were seen last come first, so that a long list of absent members cannot hide an active member.
     fn compare(&self, new: &Governance) -> (Comparison, Vec<Option<Timestamp>>) {
-        let heard = self.node.last_heard(&self.old.page().id());
         let members = self.old.page().roster().iter();
         let mut left_out: Vec<_> = members
             .filter(|(key, _)| new.page().roster().power(key).is_none())
-            .map(|(key, power)| (self.last_seen(key, heard.as_ref()), (*key, power)))
+            .map(|(key, power)| (self.attendance.last_heard(self.old, key), (*key, power)))
             .collect();
         left_out.order_by_key(|(seen, _)| Reverse(*seen));
 
@@ -296,19 +328,5 @@ impl Reader<'_> {
         let is_kept =
             expected.contains(&Some(current)) || self.node.hides_only_demonstration(&current, name);
         Some(current).filter(|_| !is_kept)
-    }
-
-    /// When any machine of a member was last connected, or signed for the old page.
-    fn last_seen(&self, member: &PublicKey, heard: Option<&LastHeard>) -> Option<Timestamp> {
-        let presence = self.old.presence(member).and_then(Statement::as_presence)?;
-
-        let seen = presence.machines().into_iter().filter_map(|machine| {
-            if self.attendance.is_own(&machine) {
-                return Some(self.node.timestamp());
-            }
-            let attested = heard.and_then(|heard| heard.time(&machine));
-            self.attendance.last_met(self.old, &machine).max(attested)
-        });
-        seen.max()
     }
 }

@@ -31,12 +31,8 @@ pub(super) struct Survey<'a> {
 impl<'a> Survey<'a> {
     pub fn of(api: Api<'a>) -> Survey<'a> {
         let (node, pages) = (api.node, api.node.pages());
-        let unchosen = node.unchosen_successors();
         let mut served = pages.clone();
-        served.retain(|page| !unchosen.contains(&page.page().id()));
-        served.retain(|page| {
-            node.successor_page(page.page()).is_none() && !node.is_only_subpage(page)
-        });
+        served.retain(|page| node.role(page.page()).is_current() && !node.is_only_subpage(page));
         let own = served.iter().filter(|page| concerns_user(node, page)).cloned().collect();
         let (peers, peer_problems) = api.peers().map(Peers::summary).unzip();
         let (attendance, peer_problems) = (Attendance::of(api), peer_problems.unwrap_or_default());

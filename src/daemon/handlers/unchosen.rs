@@ -14,7 +14,7 @@ use crate::{
 pub(super) fn only_sealed(survey: &Survey<'_>) -> Vec<Problem> {
     let node = survey.node;
     let mut pages = node.only_sealed();
-    pages.retain(|page| node.successor_page(page.page()).is_none());
+    pages.retain(|page| node.role(page.page()).is_current());
     let first = pages.iter().map(Governance::page).min_by_key(|page| page.name().to_string());
     Vec::from_iter(first.map(|first| {
         Problem::new(ProblemKind::PagesOnlySealed {

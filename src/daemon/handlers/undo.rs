@@ -42,9 +42,7 @@ pub(super) fn latest(
     let node = api.node;
     let pages = match page {
         Some(page) => vec![node.select(&page.to_owned())?],
-        None => {
-            node.pages().into_iter().filter(|it| node.successor_page(it.page()).is_none()).collect()
-        }
+        None => node.pages().into_iter().filter(|it| node.role(it.page()).has_votes()).collect(),
     };
     let mut found = Vec::new();
     for page in &pages {

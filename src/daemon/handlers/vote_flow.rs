@@ -48,7 +48,7 @@ fn standings(api: Api<'_>, keys: &[PublicKey]) -> Vec<Standing> {
         (keys.is_empty() || keys.iter().any(|key| page.page().roster().power(key).is_some()))
             && !page.page().is_demonstration()
             && survey::concerns_user(node, page)
-            && node.successor_page(page.page()).is_none()
+            && node.role(page.page()).is_current()
             && node.name_key(&page.page().id()).is_none()
     });
 

@@ -90,7 +90,7 @@ fn begin_jobs(
         let running: Vec<Id> = lock(busy).iter().copied().collect();
         let now = node.now();
         let next = node.with_agents(|agents| {
-            agents.reject_other_senders(&|| node.unreplaced_pages(), Timestamp(now));
+            agents.reject_other_senders(&|| node.current_pages(), Timestamp(now));
             if running.len() < JOBS_AT_ONCE { agents.next_job(&running, now) } else { None }
         });
         let Ok(Some(assignment)) = next else { return };

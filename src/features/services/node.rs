@@ -31,7 +31,7 @@ use crate::{
     id::Id,
     key::{PublicKey, RawKey},
     node::{Node, sentence},
-    page::name::Name,
+    page::{name::Name, renaming::rename_name},
     store::Store,
     time::Tick,
     util::{collect::CollectTree as _, mutex::lock},
@@ -59,6 +59,8 @@ pub(crate) struct Table {
     owners: GatewayOwners,
     /// The current state of the stored pages that have a share.
     pages: BTreeMap<Id, Governance>,
+    /// For each of these pages, the page from which its shares have moved. Members who have not switched yet still use it.
+    earlier: BTreeMap<Id, Governance>,
 }
 
 /// The node that opens a stream.
@@ -87,8 +89,7 @@ pub(crate) struct Grant<'a> {
 impl Table {
     /// Decides on a stream. This node itself counts as a participant's node.
     pub fn admit(&self, visitor: Visiting, request: &StreamRequest) -> Result<Grant<'_>, Refusal> {
-        let share = self.shares.get(&request.name).filter(|share| share.page == request.page);
-        let share = share.ok_or(Refusal::NotShared)?;
+        let share = self.share_for(request).ok_or(Refusal::NotShared)?;
         let node = visitor.key();
         // A node of version 0.3 gives the same status, since it does not know the flag.
         if request.is_gateway && !self.admits_gateway(share, &node) {
@@ -97,7 +98,7 @@ impl Table {
         // An admitted gateway vouches for the passes of its visitors. It needs no seat, and so no key of a member.
         let is_named = request.is_gateway
             || matches!(visitor, Visiting::Own(_))
-            || self.pages.get(&share.page).is_some_and(|page| names(page, &node));
+            || self.is_machine_of(&share.page, &node);
         let is_participant = !request.is_guest && is_named;
         match is_participant || share.is_public {
             true => Ok(Grant { share, is_participant }),
@@ -136,6 +137,38 @@ impl Table {
         let member = page.and_then(|page| only_member(page, &node.raw()));
         let name = member.and_then(|it| Some(it.as_presence()?.name()?.to_owned()));
         Identity { node, is_guest, is_gateway, member: member.map(Statement::author), name }
+    }
+
+    /// The share that a visitor means. During a renewal, only one of the two machines may have switched.
+    fn share_for(&self, request: &StreamRequest) -> Option<&Share> {
+        if let Some(share) = self.shares.get(&request.name) {
+            let is_endorsed =
+                |page: &Governance| page.successors().iter().any(|it| it.page == request.page);
+            if share.page == request.page || self.pages.get(&share.page).is_some_and(is_endorsed) {
+                return Some(share);
+            }
+        }
+
+        let (new, old) = self.earlier.iter().find(|(_, old)| old.page().id() == request.page)?;
+        let name =
+            rename_name(&request.name, old.page().name(), self.pages.get(new)?.page().name())?;
+        self.shares.get(&name).filter(|share| share.page == *new)
+    }
+
+    /// Whether a node is a member's machine. Until a member has switched, the earlier page lists her machines.
+    fn is_machine_of(&self, id: &Id, node: &PublicKey) -> bool {
+        let Some(page) = self.pages.get(id) else { return false };
+        if names(page, node) {
+            return true;
+        }
+        let Some(old) = self.earlier.get(id).filter(|old| names(old, node)) else { return false };
+
+        let mut waiting =
+            page.page().roster().iter().filter(|(key, _)| page.presence(key).is_none());
+        waiting.any(|(key, _)| {
+            let presence = old.presence(key).and_then(Statement::as_presence);
+            presence.is_some_and(|presence| presence.machines().contains(node))
+        })
     }
 
     fn has_share_on(&self, page: &Id) -> bool {
@@ -215,6 +248,14 @@ impl SharedServices {
         if table.shares.get(&share.name) == Some(share) {
             self.visits.note(share, visit, now);
         }
+    }
+
+    /// Notes the new state of the page from which the settings have moved to `successor`, or that it is gone.
+    pub(crate) fn note_earlier_page(&self, successor: Id, page: Option<&Governance>) {
+        self.table.send_modify(|table| match page {
+            Some(page) => drop(table.earlier.insert(successor, page.clone())),
+            None => drop(table.earlier.remove(&successor)),
+        });
     }
 
     /// Notes the new state of a page, or that the page is gone.
@@ -312,6 +353,7 @@ impl SharedServices {
         }
 
         let stored = node.save_closing(SERVICES, &[write(&shares), write_owners(&owners)].concat());
+        self.note_earlier_page(pages.new.id, node.state().page(&pages.old.id));
         self.publish(node, shares, owners);
         for name in &moved {
             self.visits.forget(name);
@@ -323,7 +365,8 @@ impl SharedServices {
         let state = node.state();
         let page = |share: &Share| Some((share.page, state.page(&share.page)?.clone()));
         let pages = shares.values().filter_map(page).collect_tree();
-        self.table.send_replace(Table { shares, owners, pages });
+        let earlier = self.table.borrow().earlier.clone();
+        self.table.send_replace(Table { shares, owners, pages, earlier });
     }
 }
 

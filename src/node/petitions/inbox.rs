@@ -308,7 +308,7 @@ fn check_chosen(node: &Node, page: &Governance) -> Result<(), Failure> {
 /// Participants answer no petitions to a page that they have renewed.
 fn check_current(node: &Node, page: &Governance) -> Result<(), Failure> {
     let name = page.page().name();
-    match node.successor_page(page.page()) {
+    match node.role(page.page()).successor() {
         None => Ok(()),
         Some(next) => {
             Err(ProposalError::PageRenewed { page: name.clone(), successor: next }.into())

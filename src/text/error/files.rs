@@ -63,6 +63,7 @@ const CONSEQUENCES: Consequences = &[
     (&["pages/*/image", "pages/*/checkpoint", "pages/*/verified"], "The next start takes longer"),
     (&["pages/*/carried"], "They are collected again"),
     (&["pages/*/heard"], "The times are requested from peers, and no node counts as lost for a week"),
+    (&["pages/*/listened"], "The advice to remove absent members can come a week later"),
     (&["pages/*/late"], "They are requested from peers"),
     (&["pages/*/reported"], "They are shown for eight more days"),
     (&["pages/*/log"], "The page is repaired or fetched again, if a peer has it"),

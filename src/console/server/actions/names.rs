@@ -83,6 +83,10 @@ pub fn parse(form: &mut Submission<'_>) -> Parsed {
 
 /// Stops trusting a page, and deletes this machine's copy.
 fn forget(client: &mut Client, page: &str, force: bool) -> Result<String, Refusal> {
+    if !force && let Some(preview) = client.preview_loss(page, None) {
+        return Err(Refusal::at("force", preview));
+    }
+
     let options = ForgetOptions { untrust: true, force };
     let forgotten = client.forget_page(page, &options).map_err(|error| match error {
         ClientError::OnlyCopy { .. } => Refusal::at(

@@ -16,7 +16,8 @@ use crate::{
     },
     console::{
         Fields, link,
-        server::submission::{AtField, Parsed, Submission, action},
+        seats::DEPARTURE,
+        server::submission::{AtField, Parsed, Refusal, Submission, action},
     },
     http::plain,
     text::{advice::Advice, bare, old_key::OTHER_PAGES, recovery::restored},
@@ -52,6 +53,12 @@ fn replace_key(form: &mut Submission<'_>) -> Parsed {
     "key".clone_into(&mut form.back);
     let answers = theft_answers(form);
     action(move |client, form| {
+        if !form.is_checked(DEPARTURE)
+            && let Some(preview) = client.preview_new_key(form.key().as_deref())
+        {
+            return Err(Refusal::at(DEPARTURE, preview));
+        }
+
         let replaced = client.replace_key_with(form.key().as_deref(), &answers)?;
         for proposal in replaced.proposals.iter().filter(|one| one.needs_other_machine) {
             client.warn(format!(

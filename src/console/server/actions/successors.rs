@@ -27,7 +27,7 @@ pub fn parse(form: &mut Submission<'_>) -> Parsed {
                 Ok("This machine's services and agents now belong to the page in use.".to_owned())
             })
         }
-        "switch-page" => switch(form),
+        "switch-page" | "rejoin-page" => switch(form),
         "ask-parent" => {
             let page = form.page()?;
             form.command.arguments(&["page", "ask-parent", &page]);
@@ -139,16 +139,23 @@ fn switch(form: &mut Submission<'_>) -> Parsed {
     let old = id(form, "page")?;
     let new = id(form, "successor")?;
     let replace = form.is_checked("replace");
+    let rejoins = form.get("act") == "rejoin-page";
     let accept_split = form.is_checked("split");
 
     form.back = view_of(form, settings(old));
     form.folds_notes = true;
     form.command
         .arguments(&["page", "switch", &old.short(), &new.short()])
-        .flag("replace", replace || accept_split);
+        .flag("replace", replace || accept_split)
+        .flag("rejoin", rejoins);
 
     action(move |client, form| {
         let options = SwitchOptions { key: form.key(), replace, accept_split };
+        if rejoins {
+            let name = client.rejoin_successor(old, new, &options)?;
+            return Ok(format!("You asked the members of {} to admit you again.", bare(&name)));
+        }
+
         let switched = client.switch_to_successor(old, new, &options)?;
 
         form.back = view_of(form, link("page", &[("id", &new.to_string())]));

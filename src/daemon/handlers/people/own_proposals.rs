@@ -63,7 +63,7 @@ pub(in crate::daemon::handlers) fn of(
             page.page().roster().power(key).is_some()
                 || page.closed().any(|(_, ended)| ended.author == Some(*key))
         };
-        if !authors.iter().any(is_known) || node.successor_page(page.page()).is_some() {
+        if !authors.iter().any(is_known) || !node.role(page.page()).has_votes() {
             continue;
         }
         let reported = Reported::read(node, &id);

@@ -1,4 +1,4 @@
-//! Counts the votes and seats that would remain without a delegate (G7, S2).
+//! The preview of an action that moves votes or seats: what would pass, and what would remain to decide and seal (G7, S2).
 //!
 //! Only a lender's key moves her loan. So the votes that are lent to a delegate who has left abstain, and the seats stay on
 //! her machine.
@@ -6,11 +6,13 @@
 use std::collections::BTreeSet;
 
 use crate::{
-    api::seats::Departure,
-    daemon::handlers::{Api, absences::Absences, grants::presence_of, quorum::Attendance},
+    api::seats::{Departure, Loss},
+    daemon::handlers::{
+        Api, absences::Absences, grants::presence_of, operations, quorum::Attendance,
+    },
     governance::{Governance, operation::RosterChange, presence::Presence},
     key::{PublicKey, RawKey},
-    limits::{ABSENT_REMOVED_MAX, BASIS_POINTS, POWER_UNITS},
+    limits::{ABSENT_REMOVED_MAX, BASIS_POINTS, LOAN_NAMES_MAX, POWER_UNITS},
     util::collect::CollectTree as _,
 };
 
@@ -23,29 +25,35 @@ pub(super) fn vanished(api: Api<'_>, page: &Governance) -> Vec<PublicKey> {
     vanished
 }
 
-/// [`remaining`] for the removals among proposed changes.
+/// [`remaining`] for a new key, or for the removals among proposed changes.
 pub(crate) fn by_changes(
     api: Api<'_>,
     page: &Governance,
     changes: &[&RosterChange],
 ) -> Option<Box<Departure>> {
+    if let [RosterChange::Replace(replacement)] = changes {
+        let member = PublicKey::admit(replacement.old).ok()?;
+        return remaining(api, page, BTreeSet::from([member]), None, Loss::Keys);
+    }
+
     let removed = changes.iter().filter_map(|change| match change {
         RosterChange::Remove(member) => PublicKey::admit(*member).ok(),
         _ => None,
     });
-    remaining(api, page, removed.collect_tree(), None)
+    remaining(api, page, removed.collect_tree(), None, Loss::Members)
 }
 
-/// What would remain if members left, or lent to these delegates. `None` if no other member lends to them.
+/// What would remain if members left, or lent to these delegates. `None` if that affects no loan and no proposal.
 pub(super) fn remaining(
     api: Api<'_>,
     page: &Governance,
     mut leavers: BTreeSet<PublicKey>,
     lends_to: Option<&[(PublicKey, u16)]>,
+    loss: Loss,
 ) -> Option<Box<Departure>> {
     let roster = page.page().roster();
     leavers.retain(|key| roster.power(key).is_some());
-    if leavers.is_empty() {
+    if leavers.is_empty() && loss != Loss::Machine {
         return None;
     }
     let staying = || roster.iter().filter(|(key, _)| !leavers.contains(*key));
@@ -57,13 +65,25 @@ pub(super) fn remaining(
     let lenders = lenders.count();
 
     let mut machines = page.seats_by_node();
-    machines.retain(|_, seats| seats.owner.is_some_and(|owner| leavers.contains(&owner)));
+    machines.retain(|node, seats| match loss {
+        Loss::Members => seats.owner.is_some_and(|owner| leavers.contains(&owner)),
+        Loss::Keys => false,
+        Loss::Machine => *node == api.node.key(),
+    });
     let node_of = |key: &PublicKey| presence_of(page, key).and_then(Presence::node);
     let is_borrowed = |key: &PublicKey| {
         page.is_seat_lent(key) && node_of(key).is_some_and(|node| machines.contains_key(&node))
     };
     let borrowed = staying().filter(|(key, _)| is_borrowed(key)).count();
-    if lenders == 0 && borrowed == 0 {
+
+    let mut passing = Vec::new();
+    if let Some(rows) = lends_to {
+        for proposal in page.passing_with(&leavers, rows).into_iter().take(LOAN_NAMES_MAX) {
+            passing
+                .push((proposal.statement().id(), operations::subject(page, proposal.operation())));
+        }
+    }
+    if lenders == 0 && borrowed == 0 && passing.is_empty() {
         return None;
     }
 
@@ -76,11 +96,23 @@ pub(super) fn remaining(
         let own = presence_of(page, key).map(Presence::machines).unwrap_or_default();
         own.iter().any(|machine| attendance.is_there(page, machine) == Some(true))
     };
+
+    // In a circle, each lender relies on the next lender to vote.
+    let leads_back = |key: &PublicKey| {
+        let ends = page.vote_path(key, &|voter| leavers.contains(voter)).ends;
+        !ends.is_empty() && ends.iter().all(|(end, _)| leavers.contains(end))
+    };
+    let closes_circle =
+        lends_to.is_some_and(|rows| !rows.is_empty() && rows.iter().all(|(to, _)| leads_back(to)));
     let is_voter = |key: &PublicKey| {
-        if page.is_away(key) { has_machine_on(key) } else { absences.is_present(key) }
+        if page.is_away(key) {
+            has_machine_on(key) && !(closes_circle && leads_back(key))
+        } else {
+            absences.is_present(key)
+        }
     };
     let voters = staying().map(|(key, _)| *key).filter(is_voter);
-    let votes = page.power_cast_without(&leavers, lends_to.unwrap_or_default(), voters);
+    let mut votes = page.power_cast_without(&leavers, lends_to.unwrap_or_default(), voters);
 
     let mut seats: u64 = 0;
     let mut movable: u64 = 0;
@@ -99,7 +131,10 @@ pub(super) fn remaining(
 
     // A member who lends in turn takes her own seat along.
     let is_leaving = lends_to.is_none();
-    if !is_leaving {
+    if loss == Loss::Keys {
+        votes += u128::from(roster.total() - total) * POWER_UNITS;
+    }
+    if !is_leaving || loss == Loss::Keys {
         seats += roster.total() - total;
         total = roster.total();
     }
@@ -121,6 +156,9 @@ pub(super) fn remaining(
         needed_bp: page.page().parameters().track2_bp.into(),
         vanished,
         vanished_count,
+        loss,
+        passing,
+        closes_circle,
     }))
 }
 

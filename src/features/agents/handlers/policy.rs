@@ -97,7 +97,7 @@ pub(crate) fn gaps(node: &Node) -> Vec<Gap> {
 
 /// The known facts about the senders of messages and tasks.
 pub(crate) fn senders(node: &Node, senders: &[RawKey]) -> Result<Vec<SenderReport>, Failure> {
-    let pages = node.unreplaced_pages();
+    let pages = node.current_pages();
     node.with_agents(|agents| {
         let report = |sender: &RawKey| {
             let key = PublicKey::admitted_before(*sender);

@@ -1,14 +1,69 @@
-//! Finds the page that has replaced a page on this machine (G16).
+//! The role of a stored page on this machine: in use, replaced, or only a candidate (G16).
 
 use super::pages_towards;
 use crate::{governance::Governance, id::Id, node::Node, page::Page};
 
+/// What a stored page is to this machine. Every list and every advice goes by it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Role {
+    Current,
+    /// The user has switched to this renamed page, which has no seal yet. The club still decides on the old page.
+    Leaving(Id),
+    Replaced(Id),
+    /// An endorsed successor that the user has not chosen. It is stored only to be compared.
+    Candidate,
+}
+
+impl Role {
+    pub fn is_current(self) -> bool {
+        self == Role::Current
+    }
+
+    /// Whether the user is asked to vote there, and hears of decisions.
+    pub fn has_votes(self) -> bool {
+        matches!(self, Role::Current | Role::Leaving(_))
+    }
+
+    pub fn successor(self) -> Option<Id> {
+        match self {
+            Role::Leaving(page) | Role::Replaced(page) => Some(page),
+            Role::Current | Role::Candidate => None,
+        }
+    }
+}
+
 impl Node {
+    pub(crate) fn role(&self, page: &Page) -> Role {
+        let id = page.id();
+        let Some(successor) = self.carried_successor(&id).or_else(|| self.successor_page(page))
+        else {
+            return if self.unchosen_successors().contains(&id) {
+                Role::Candidate
+            } else {
+                Role::Current
+            };
+        };
+
+        match self.page(&successor) {
+            Some(new) if new.page().height() == 0 && new.page().name() != page.name() => {
+                Role::Leaving(successor)
+            }
+            _ => Role::Replaced(successor),
+        }
+    }
+
+    /// The pages in use. Only these pages say who a member is.
+    pub(crate) fn current_pages(&self) -> Vec<Governance> {
+        let mut pages = self.pages();
+        pages.retain(|page| self.role(page.page()).is_current());
+        pages
+    }
+
     /// The stored page that has replaced an old page here, so that nothing on the old page needs an answer.
     ///
     /// That is the successor that the user has switched to, or the page that the old page's name leads to now. A page of other
     /// people that only has the same name replaces nothing.
-    pub(crate) fn successor_page(&self, old: &Page) -> Option<Id> {
+    fn successor_page(&self, old: &Page) -> Option<Id> {
         let state = self.state();
         if let Some(id) = self.switched_to_in(&state, old).filter(|id| state.page(id).is_some()) {
             return Some(id);

@@ -1,0 +1,47 @@
+//! Finds the operations whose results are news for the members who did not propose them.
+
+use std::collections::HashSet;
+
+use crate::{
+    governance::{Governance, petition::citation::Citation, statement::Statement},
+    id::{Id, Kind},
+    node::Node,
+    store::Cursor,
+};
+
+/// The end of the log that is searched (choice: about a thousand decisions of a club, and a few milliseconds).
+const SEARCHED_BYTES: u64 = 2 << 20;
+
+/// The recent operations of a page, without the updates that owners have requested for their own names.
+///
+/// Only ballots say who has asked for an operation, and only the log has the ballots of an ended operation.
+pub(super) fn notable(node: &Node, page: &Governance) -> HashSet<Id> {
+    let id = page.page().id();
+    let end = node.store.bytes(&id).unwrap_or(0);
+    let start = node.statements_start(&id).map_or(end, |start| start.offset());
+
+    let mut notable = HashSet::new();
+    let mut of_owners = Vec::new();
+    let bytes = SEARCHED_BYTES.min(end.saturating_sub(start));
+    let read = node.store.read_before(&id, Cursor::at(end), bytes, &mut |record| {
+        if !matches!(Kind::from_tag(record.kind), Some(Kind::Operation | Kind::Ballot)) {
+            return;
+        }
+        let Ok(statement) = Statement::reopen(&record.bytes) else { return };
+        let Some(ballot) = statement.as_ballot() else {
+            notable.insert(statement.id());
+            return;
+        };
+        if Citation::read(&ballot.reason).is_some_and(|(it, _)| it.from_owner == Some(true)) {
+            of_owners.extend(ballot.rows.iter().map(|(operation, _)| *operation));
+        }
+    });
+    if let Err(error) = read {
+        tracing::debug!(page = %id, "cannot read the recent decisions: {error}");
+    }
+
+    for operation in of_owners {
+        notable.remove(&operation);
+    }
+    notable
+}

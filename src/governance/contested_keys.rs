@@ -1,0 +1,38 @@
+//! Finds the keys for which different replacements are proposed (G4).
+//!
+//! A thief with a member's key can withdraw her replacement, and propose his own key on a card that looks the same.
+
+use super::{
+    operation::{Replacement, RosterChange},
+    *,
+};
+
+fn replacement(proposal: &Proposal) -> Option<&Replacement> {
+    match proposal.roster_change()? {
+        RosterChange::Replace(replacement) => Some(replacement),
+        _ => None,
+    }
+}
+
+impl Governance {
+    /// Whether an operation replaces a key for which another open operation has another new key, withdrawn or not.
+    pub(crate) fn is_key_contested(&self, proposal: &Proposal) -> bool {
+        let Some(own) = replacement(proposal) else { return false };
+        let mut others = self.proposals_on(&Register::Roster).filter_map(replacement);
+        others.any(|other| other.old == own.old && other.new != own.new)
+    }
+
+    /// Each contested key, with one of its replacements.
+    pub(crate) fn contested_keys(&self) -> Vec<(PublicKey, Id)> {
+        let mut keys: Vec<(PublicKey, Id)> = Vec::new();
+        for proposal in self.proposals_on(&Register::Roster) {
+            if let Some(Ok(old)) = replacement(proposal).map(|it| PublicKey::admit(it.old))
+                && keys.iter().all(|(key, _)| *key != old)
+                && self.is_key_contested(proposal)
+            {
+                keys.push((old, proposal.statement().id()));
+            }
+        }
+        keys
+    }
+}
