@@ -45,6 +45,7 @@ pub(crate) mod seats;
 pub(crate) mod sentence;
 pub(crate) mod shares;
 pub mod status;
+mod subject;
 pub(crate) mod successors;
 pub(crate) mod totals;
 pub mod trace;

@@ -6,6 +6,7 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
+pub use super::subject::Subject;
 use super::{links::CheckedLink, review::Votes, totals::Totals};
 use crate::{
     features::{
@@ -176,23 +177,6 @@ pub enum Effect {
     Entry(EntryEffect),
     Link(SetLink),
     Roster(Box<RosterEffect>),
-}
-
-/// The subject of an operation, without the data of records.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Subject {
-    /// The types that it sets and removes are empty if the previous records are not known.
-    Entry {
-        owner: Owner,
-        is_deletion: bool,
-        set: Vec<RecordType>,
-        removed: Vec<RecordType>,
-    },
-    Link {
-        owner: Owner,
-        page: Option<Id>,
-    },
-    Roster(Box<RosterChange>),
 }
 
 impl Subject {

@@ -68,7 +68,13 @@ pub enum InternalRequest {
 impl InternalRequest {
     /// Whether a daemon of version 0.5 lacks this request. Such a daemon gets all other requests.
     pub(crate) fn is_new(&self) -> bool {
-        matches!(self, InternalRequest::Plan(_))
+        matches!(
+            self,
+            InternalRequest::Plan(_)
+                | InternalRequest::Successors(
+                    SuccessorRequest::LastHeard { .. } | SuccessorRequest::Equal { .. }
+                )
+        )
     }
 }
 

@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{draft::PageSelector, report::Participant};
 use crate::{
-    api::change::Subject,
+    api::subject::Subject,
     governance::lent_seats::Risk,
     id::Id,
     key::{PublicKey, RawKey},

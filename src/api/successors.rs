@@ -180,7 +180,17 @@ impl Succession {
     /// Whether the user stays on a page whose members' machines have stopped signing for it.
     pub(crate) fn is_deserted(&self) -> bool {
         let Some(first) = self.successors.first.first() else { return false };
-        self.is_member() && self.switched_to.is_none() && first.power > self.total_power / 2
+        let is_sealed = first.stored.as_ref().is_some_and(|stored| stored.height > 0);
+        self.is_member()
+            && self.switched_to.is_none()
+            && is_sealed
+            && first.power > self.total_power / 2
+    }
+
+    /// Whether the club has gone on without the user. A minority's page is a split, which she follows only with her explicit consent.
+    pub(crate) fn can_rejoin(&self, successor: &Successor) -> bool {
+        let has_support = successor.power > self.total_power / 2 || !self.needs_replace(successor);
+        self.is_member() && successor.leaves_user_out() && has_support
     }
 
     /// Whether the user is a participant of the old page.

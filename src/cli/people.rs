@@ -111,7 +111,7 @@ enum Action {
     },
     /// Propose to remove the members who have vanished.
     ///
-    /// Such a member has not been seen for a week, or for 30 days if she has no machine, and no present member signs and
+    /// Such a member has not been heard for 30 days, also by the other machines, and no present member signs and
     /// votes for her. On a terminal the command names them and asks first. Up to 50 removals become one batch.
     #[command(after_help = "EXAMPLE\n  djdns people prune")]
     Prune {

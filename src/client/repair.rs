@@ -183,7 +183,7 @@ impl Client {
         let keys = keys.into_iter().map(|(name, file)| self.put_key_back(&known, &name, file));
         let mut keys = keys.collect::<Result<Vec<String>>>()?;
         for (file, bytes) in user_files {
-            self.restore_user_file(file, &bytes)?;
+            self.repair_user_file(file, &bytes)?;
             self.settle_user_file(file)?;
             keys.push(file.name());
         }

@@ -183,7 +183,7 @@ fn decision_form(console: &Console<'_>, succession: &Succession, successor: &Suc
                     } @else if !succession.is_member() {
                         button .secondary[succession.needs_replace(successor)] name="act" value="switch-page" { "Follow the new page" }
                     } @else {
-                        button name="act" value="rejoin-page" { "Ask to come back" }
+                        @if succession.can_rejoin(successor) { button name="act" value="rejoin-page" { "Ask to come back" } }
                         button .secondary name="act" value="switch-page" { "Follow it without a vote" }
                     }
                     @if !successor.is_declined {

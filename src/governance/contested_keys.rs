@@ -17,8 +17,14 @@ fn replacement(proposal: &Proposal) -> Option<&Replacement> {
 impl Governance {
     /// Whether an operation replaces a key for which another open operation has another new key, withdrawn or not.
     pub(crate) fn is_key_contested(&self, proposal: &Proposal) -> bool {
-        let Some(own) = replacement(proposal) else { return false };
-        let mut others = self.proposals_on(&Register::Roster).filter_map(replacement);
+        // In a small club, the thief's own rejection would defeat the owner's proposal.
+        let is_alive = |proposal: &&Proposal| {
+            self.state(proposal) != State::Defeated || !proposal.is_rejected_by_others()
+        };
+        let Some(own) = replacement(proposal).filter(|_| is_alive(&proposal)) else { return false };
+
+        let mut others =
+            self.proposals_on(&Register::Roster).filter(is_alive).filter_map(replacement);
         others.any(|other| other.old == own.old && other.new != own.new)
     }
 

@@ -52,6 +52,12 @@ impl Proposal {
         Some(LastVote::new(cast.ballot.as_ballot()?, cast.choice))
     }
 
+    /// Whether any participant but its author rejects it.
+    pub(crate) fn is_rejected_by_others(&self) -> bool {
+        let author = self.statement.author();
+        self.cast.iter().any(|(voter, cast)| *voter != author && cast.choice == Choice::Reject)
+    }
+
     fn has_coauthor(&self, voter: &PublicKey) -> bool {
         self.last_vote(voter).is_some_and(|vote| vote.is_coauthor)
     }
@@ -63,7 +69,8 @@ impl Proposal {
 
     /// Whether its author has withdrawn it for a later change, and no co-author is left. Other participants may still approve it.
     pub(crate) fn is_replaced(&self) -> bool {
-        self.own_cast().is_some_and(|cast| is_replacement(&cast.ballot, Some(cast.choice)))
+        self.sets().is_some()
+            && self.own_cast().is_some_and(|cast| is_replacement(&cast.ballot, Some(cast.choice)))
             && !self.cast.keys().any(|voter| self.has_coauthor(voter))
     }
 }
@@ -72,8 +79,8 @@ impl Governance {
     /// Whether an operation needs no more votes, and no slot, because its author no longer wants it.
     pub(crate) fn is_abandoned(&self, proposal: &Proposal) -> bool {
         // A thief may have withdrawn the owner's replacement of her key.
-        proposal.is_taken_back() && !self.is_key_contested(proposal)
-            || proposal.is_replaced() && !self.has_enough_votes(proposal)
+        (proposal.is_taken_back() || proposal.is_replaced() && !self.has_enough_votes(proposal))
+            && !self.is_key_contested(proposal)
     }
 
     /// Whether an operation is open, and not abandoned.
@@ -88,14 +95,14 @@ impl Governance {
         is_replacement(own, own.as_ballot().and_then(|ballot| ballot.choice(&batch.id())))
     }
 
-    /// The operations that a vote on a batch should cover, if some of them are replaced. `None` means the whole batch.
+    /// The operations that a vote on a batch should cover, if some of its names are abandoned. `None` means the whole batch.
     pub(crate) fn remainder_of(&self, batch: &Id) -> Option<Vec<Id>> {
         let mut remainder = Vec::new();
         let mut has_replaced = false;
 
         for id in &self.batches.get(batch)?.as_batch()?.operations {
             let Some(proposal) = self.operations.get(id) else { continue };
-            if proposal.is_replaced() && self.is_abandoned(proposal) {
+            if proposal.sets().is_some() && self.is_abandoned(proposal) {
                 has_replaced = true;
             } else {
                 remainder.push(*id);

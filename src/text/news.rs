@@ -245,7 +245,8 @@ fn sentences(
                 Verdict::Dropped => (" was dropped", ". It no longer fits the club as it is now."),
             };
             let mut undo = String::new();
-            if *is_of_others && *result == Verdict::Accepted {
+            let has_records = review.is_some_and(|review| !review.diffs.is_empty());
+            if *is_of_others && *result == Verdict::Accepted && has_records {
                 undo = format!(
                     " To undo it: `djdns propose {} revert {}`",
                     typed_page(&club.page),

@@ -454,8 +454,11 @@ impl RenewalProblem {
             ),
             RenewalState::LeftOut => advice!(
                 "members endorse a new page for {name} that leaves you out";
-                "This machine stays on the old page. See who endorses the new page: `djdns page successors {page}`\n\
-                 To follow it and ask to come back: `djdns page switch {page} --rejoin`"
+                "This machine stays on the old page. See who endorses the new page: `djdns page successors {page}`"
+            ),
+            RenewalState::LeftBehind(successor) => advice!(
+                "members endorse a new page for {name} that leaves you out";
+                "To see it, follow it and ask to come back: `djdns page switch {page} {} --rejoin`", successor.short()
             ),
             RenewalState::Deserted => advice!(
                 "most members of {name} have moved to a new page, so changes of the old page do not become final";

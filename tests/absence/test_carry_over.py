@@ -174,6 +174,9 @@ class CarryOver(lab.Test):
             self.assertIn(words, said)
         self.assertEqual(self.ben.json("page", "follow", CLUB)["bytes_max"], self.ben.json("page", "follow", self.club.id)["bytes_max"])
 
+    def test_the_service_of_a_member_who_has_not_switched_opens(self):
+        lab.wait_for(lambda: visit(self.ann, "films").text == "our films", "ben's service")
+
     def test_a_repetition_moves_nothing(self):
         self.ben.run("page", "follow", CLUB, "--max-size", "none")
         self.assertEqual(self.ben.json("page", "carry-over", self.club.id, CLUB)["moved"], [])

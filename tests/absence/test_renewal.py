@@ -158,6 +158,9 @@ class Renewal(lab.Test):
             eve.click(name, selector="#renew label")
         self.assertEqual(eve.faults(), [])
         eve.click("Found the new page")
+        eve.sees("It leaves out members who were seen within the last week")
+        eve.click("Found the page even if", selector="label")
+        eve.click("Found the new page")
         eve.sees(f"You renewed {CLUB}", "your new page is a rival")
 
         self.wait_until_says(self.fay, ["inbox"], "It leaves out 6 members: fay (seen just now)")

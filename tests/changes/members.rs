@@ -40,7 +40,7 @@ fn a_circle_of_loans_casts_no_votes() {
 }
 
 #[test]
-fn a_delegates_new_key_has_a_preview_for_her_and_the_voters() {
+fn a_delegates_new_key_has_a_preview() {
     let mut club = Club::new(4, WWW, "");
     club.run("delegate ourclub --to ann --as ben");
 
@@ -54,7 +54,11 @@ fn a_second_replacement_of_a_key_is_an_alarm() {
     let mut club = Club::new(4, WWW, "");
     let replace = |club: &mut Club, key: &str| {
         club.run(&format!("key new {key}"));
-        club.run(&format!("propose ourclub participant replace ann {key} --as ann"))
+        let accepted = club.run(&format!("page accept {} --as {key}", club.id));
+        let code = accepted.split_whitespace().find(|word| word.starts_with("accept:")).unwrap();
+        club.run(&format!(
+            "propose ourclub participant replace ann {key} --acceptance {code} --as ann"
+        ))
     };
     let own = replace(&mut club, "fresh");
     club.run(&format!("vote ourclub {own} --withdraw --as ann"));
@@ -94,4 +98,19 @@ fn equal_renewals_that_were_founded_apart_become_one() {
         let status = club.json_on(person, "status").to_string();
         assert_eq!(status.contains("in the same way"), own != first, "{status}");
     }
+}
+
+#[test]
+fn an_equal_change_revives_no_withdrawn_batch() {
+    let mut club = Club::new(5, WWW, "");
+    club.write("zone", "www A 192.0.2.9\nnas A 192.0.2.2\n");
+    let batch = club.run("propose ourclub apply zone --as ann");
+    club.run(&format!("vote ourclub {batch} --reject --as ben"));
+    club.run(&format!("vote ourclub {batch} --withdraw --as ann"));
+
+    club.run("propose ourclub set nas A 192.0.2.2 --as cleo");
+    for voter in ["dan", "eve"] {
+        club.approve_all("host", voter);
+    }
+    assert_eq!(club.zone(), format!("nas A 192.0.2.2\n{WWW}"));
 }

@@ -25,6 +25,8 @@ pub(crate) enum RenewalState {
     Offered(usize),
     /// Every successor that waits leaves the user out.
     LeftOut,
+    /// The same, and the club has gone on with this successor.
+    LeftBehind(Id),
     /// Most of the power has moved to a successor that the user has declined.
     Deserted,
     /// The user has switched to a page, and this equal page comes first.
@@ -57,7 +59,10 @@ impl RenewalProblem {
             }
             _ if chosen.is_some() => states.push(RenewalState::StrongerRival),
             _ if succession.undecided().all(Successor::leaves_user_out) => {
-                states.push(RenewalState::LeftOut);
+                let club = succession.undecided().find(|it| succession.can_rejoin(it));
+                states.push(
+                    club.map_or(RenewalState::LeftOut, |it| RenewalState::LeftBehind(it.page)),
+                );
             }
             count => states.push(RenewalState::Offered(count)),
         }

@@ -221,8 +221,11 @@ impl Switch {
         };
         let card = card_text(&writer.card(succession, successor), Style::plain());
 
-        if let Err(refusal) = check_support(succession, successor.page, self.replace || self.rejoin)
-        {
+        if let Err(refusal) = check_support(
+            succession,
+            successor.page,
+            self.replace || self.rejoin && succession.can_rejoin(successor),
+        ) {
             context.note(card.trim_end());
             return Err(refusal);
         }

@@ -165,10 +165,11 @@ impl Client {
 
     /// Shows the author what the other members will read about the members who are left out. A script gets only the warnings.
     fn confirm_left_out(&mut self, page: Id, name: &Name, options: &RenewOptions) -> Result<()> {
-        if options.without.is_empty() {
+        // An older daemon lacks this call, so its restart is offered before any page is founded.
+        let heard = self.call(calls::successors::last_heard(page, options.without.clone()))?;
+        if heard.is_empty() {
             return Ok(());
         }
-        let heard = self.call(calls::successors::last_heard(page, options.without.clone()))?;
         let left_out = Sample::new(options.without.iter().map(|key| (*key, 0)), usize::MAX);
 
         let people = Acquaintances::of(self);

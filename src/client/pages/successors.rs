@@ -144,7 +144,10 @@ impl Client {
         let name =
             roster.into_iter().find(|seat| seat.key == key.to_string()).and_then(|seat| seat.name);
 
-        let options = SwitchOptions { key: None, replace: options.replace, accept_split: true };
+        let succession = self.succession(&old.to_string(), Detail::Summary)?;
+        let accept_split = options.accept_split
+            || succession.successor(new).is_some_and(|it| succession.can_rejoin(it));
+        let options = SwitchOptions { key: None, replace: options.replace, accept_split };
         let switched = self.switch_to_successor(old, new, &options)?;
         if switched.member.is_none() {
             let options =

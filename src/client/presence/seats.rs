@@ -129,6 +129,10 @@ impl Client {
         let loss = if member.is_some() { Loss::Keys } else { Loss::Machine };
         let departure =
             self.call(calls::seats::departure(page, Vec::from_iter(member), None, loss)).ok()??;
+        // A daemon of version 0.5 knows only departures.
+        if departure.loss != loss {
+            return None;
+        }
         Some(
             crate::text::seats::departure(&departure, Acquaintances::of(self).people()).to_string(),
         )

@@ -49,6 +49,26 @@ impl UserFile {
 }
 
 impl Client {
+    /// Takes a lost file from a backup. A list that was written again since the loss gets its earlier rows back.
+    pub(crate) fn repair_user_file(&self, file: UserFile, bytes: &[u8]) -> Result<()> {
+        self.restore_user_file(file, bytes)?;
+        if !matches!(
+            file,
+            UserFile::Joining | UserFile::Loans | UserFile::Removals | UserFile::Approvals
+        ) {
+            return Ok(());
+        }
+
+        let _lock = FilesLock::require(&self.key_dir()?)?;
+        let present = String::from_utf8_lossy(&self.read_user_file(file)).into_owned();
+        let known: std::collections::HashSet<&str> = present.lines().collect();
+        let mut merged = String::new();
+        for row in String::from_utf8_lossy(bytes).lines().filter(|row| !known.contains(row)) {
+            merged += &format!("{row}\n");
+        }
+        self.write_user_file(file, (merged + &present).as_bytes())
+    }
+
     /// Takes a file of a backup, after its keys. What this machine has stays as it is.
     pub(crate) fn restore_user_file(&self, file: UserFile, bytes: &[u8]) -> Result<()> {
         let dir = self.key_dir()?;

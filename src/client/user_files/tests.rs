@@ -70,7 +70,7 @@ fn status_names_each_damaged_file() {
     assert!(UserFile::all(&dir).contains(&SENT));
     for file in UserFile::all(&dir) {
         let (path, whole) = (file.path(&dir), file.read(&dir));
-        fs::write(&path, &whole[..10]).unwrap();
+        fs::write(&path, whole.get(..10).unwrap_or(b"x")).unwrap();
         assert_eq!(reported(&mut client), [path.file_name().unwrap().to_str().unwrap()]);
         fs::write(&path, whole).unwrap();
     }
@@ -121,4 +121,15 @@ fn a_damaged_file_replaces_no_earlier_backup() {
     fs::write(home.path().join("keys/recovery"), "damage").unwrap();
     let error = client.backup(&backup, &options).unwrap_err();
     assert!(error.to_string().contains("backup.incomplete"), "{error}");
+}
+
+#[test]
+fn a_deleted_list_of_retired_keys_is_a_loss() {
+    let home = tempfile::tempdir().unwrap();
+    let mut client = user(home.path());
+    fs::remove_file(UserFile::Retired.path(&home.path().join("keys"))).unwrap();
+    assert_eq!(reported(&mut client), ["retired"]);
+
+    assert!(client.reset_file("retired".to_owned()).unwrap().wanted.is_empty());
+    assert_eq!(reported(&mut client), [""; 0]);
 }

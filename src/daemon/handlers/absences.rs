@@ -310,7 +310,7 @@ impl Absences {
         let can_recover = has_votes && seats.signing + seats.movable >= needed;
         let is_lost = risk == LockRisk::Locked && !can_recover;
 
-        // A renewal has to leave out all who are away, and a removal can begin with those who are gone.
+        // A renewal has to leave out all absent members, and a removal can begin with the members who are gone.
         let gone: Vec<PublicKey> = away.iter().copied().filter(|key| self.is_gone(key)).collect();
         let needs_machines = away.is_empty() || risk == LockRisk::Locked && !is_lost;
         let is_early = !needs_machines && (gone.is_empty() || is_lost && gone != away);
@@ -474,7 +474,7 @@ mod tests {
     }
 
     #[test]
-    fn a_holiday_gets_a_warning_without_the_advice_to_remove() {
+    fn a_holiday_gets_no_advice_to_remove() {
         let club = page(5, &[]);
         let is_early = |days, gone_after| {
             absences(&club, &[4, 5], days, &[])

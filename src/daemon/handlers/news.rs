@@ -179,7 +179,7 @@ fn proposals(
     let mut items: BTreeMap<(Id, &str), (NewsKind, usize)> = BTreeMap::new();
     let notable = std::cell::LazyCell::new(|| decisions::notable(node, page));
     for (operation, kind) in open_kinds.chain(ended_kinds) {
-        if kind.is_decision_of_others() && (asked.is_empty() || !notable.contains(&operation)) {
+        if kind.is_decision_of_others() && (asked.is_empty() || !notable.contains_key(&operation)) {
             continue;
         }
 

@@ -5,8 +5,7 @@ use std::collections::{BTreeSet, HashMap};
 use crate::{
     api::report::effect::{OpenAlready, fingerprint},
     governance::{
-        Governance, Proposal, State, ballot::Choice, lineage::Hindrance, operation::Change,
-        statement::Statement,
+        Governance, Proposal, State, lineage::Hindrance, operation::Change, statement::Statement,
     },
     id::Id,
 };
@@ -39,8 +38,7 @@ fn may_stand_for_another(page: &Governance, proposal: &Proposal) -> bool {
     };
 
     // A new operation would start without the rejections.
-    let author = proposal.statement().author();
-    if proposal.cast().any(|(voter, cast)| *voter != author && cast.choice == Choice::Reject) {
+    if proposal.is_rejected_by_others() {
         return is_current
             && matches!(page.state(proposal), State::Open | State::Passed | State::Defeated);
     }

@@ -125,15 +125,17 @@ impl Table {
 
     /// Whether a node belongs to a participant of any page with a share, or is the gateway of a share.
     pub fn is_participant(&self, node: &PublicKey) -> bool {
-        self.pages.values().any(|page| names(page, node))
+        self.pages.keys().any(|page| self.is_machine_of(page, node))
             || self.shares.values().any(|share| self.admits_gateway(share, node))
     }
 
     /// Who visits a share from a node. The visitors of a gateway are not its owner.
     pub fn identify(&self, node: PublicKey, request: &StreamRequest) -> Identity {
         let StreamRequest { is_guest, is_gateway, .. } = *request;
-        let page = self.pages.get(&request.page);
-        let page = page.filter(|page| !is_guest && !is_gateway && names(page, &node));
+        let id = self.share_for(request).map_or(request.page, |share| share.page);
+        let is_member = !is_guest && !is_gateway && self.is_machine_of(&id, &node);
+        let mut pages = self.pages.get(&id).into_iter().chain(self.earlier.get(&id));
+        let page = pages.find(|page| is_member && names(page, &node));
         let member = page.and_then(|page| only_member(page, &node.raw()));
         let name = member.and_then(|it| Some(it.as_presence()?.name()?.to_owned()));
         Identity { node, is_guest, is_gateway, member: member.map(Statement::author), name }
@@ -159,7 +161,9 @@ impl Table {
     fn is_machine_of(&self, id: &Id, node: &PublicKey) -> bool {
         let Some(page) = self.pages.get(id) else { return false };
         if names(page, node) {
-            return true;
+            // Until the first seal, the club can still remove a member on the earlier page.
+            return page.page().height() > 0
+                || self.earlier.get(id).is_none_or(|old| names(old, node));
         }
         let Some(old) = self.earlier.get(id).filter(|old| names(old, node)) else { return false };
 

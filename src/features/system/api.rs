@@ -164,6 +164,11 @@ pub(crate) enum NameserverProblem {
         servers: String,
     },
     NotRouted,
+    /// The resolv.conf of a running VPN with this server was overwritten.
+    VpnBypassed {
+        server: String,
+    },
+    SharedWithVpn,
     SettingsNeedTls,
     FallbackBlocked {
         path: String,

@@ -352,6 +352,7 @@ impl Client {
         if plain::original_of(&root.text(detect::RESOLV_CONF)).is_some() {
             // A VPN may have put back the only file that still names the network's servers.
             apply::adopt(&root, false)?;
+            systemd::repair(&root)?;
         }
         let done = apply::disable(&root, options.force, &mut runner(self, &root))?;
         let https = self.turn_https_off(&root, &[], options);
@@ -458,7 +459,7 @@ impl Client {
 
         // Only a person can say that an unknown writer is no VPN.
         match apply::other_writer(root)? {
-            Some(server) if writer::is_of_tunnel(root, &server) => {}
+            Some(server) if writer::is_of_vpn(root, &server) => {}
             Some(_) if early => apply::adopt(root, true)?,
             Some(_) => clock::pause(LEASE_DELAY),
             None => {}

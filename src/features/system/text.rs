@@ -291,6 +291,14 @@ impl NameserverProblem {
                 "They ask \"{sources}\" (/etc/nsswitch.conf), and the nameserver at {servers} (/etc/resolv.conf)\n\
                  Check both files, and any firewall or VPN that redirects port 53"
             ),
+            VpnBypassed { server } => advice!(
+                "a VPN's nameserver {server} is not asked, because its resolv.conf was overwritten";
+                "Restart the VPN. If you have refused the fallback, first run `djdns system enable --fallback yes`"
+            ),
+            SharedWithVpn => advice!(
+                "systemd-resolved sends internet names to a VPN too, and takes the first answer";
+                "So your settings for these names may have no effect. To change that, remove the VPN's DNS setting"
+            ),
             NotRouted => advice!(
                 "programs do not ask djdns for this name, because it is in no routed domain";
                 "`djdns system status` lists these domains"

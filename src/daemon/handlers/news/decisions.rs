@@ -1,10 +1,13 @@
 //! Finds the operations whose results are news for the members who did not propose them.
 
-use std::collections::HashSet;
+use std::collections::HashMap;
 
 use crate::{
-    governance::{Governance, petition::citation::Citation, statement::Statement},
+    governance::{
+        Governance, operation::Change, owners, petition::citation::Citation, statement::Statement,
+    },
     id::{Id, Kind},
+    key::PublicKey,
     node::Node,
     store::Cursor,
 };
@@ -15,12 +18,12 @@ const SEARCHED_BYTES: u64 = 2 << 20;
 /// The recent operations of a page, without the updates that owners have requested for their own names.
 ///
 /// Only ballots say who has asked for an operation, and only the log has the ballots of an ended operation.
-pub(super) fn notable(node: &Node, page: &Governance) -> HashSet<Id> {
+pub(super) fn notable(node: &Node, page: &Governance) -> HashMap<Id, Statement> {
     let id = page.page().id();
     let end = node.store.bytes(&id).unwrap_or(0);
     let start = node.statements_start(&id).map_or(end, |start| start.offset());
 
-    let mut notable = HashSet::new();
+    let mut notable = HashMap::new();
     let mut of_owners = Vec::new();
     let bytes = SEARCHED_BYTES.min(end.saturating_sub(start));
     let read = node.store.read_before(&id, Cursor::at(end), bytes, &mut |record| {
@@ -29,19 +32,31 @@ pub(super) fn notable(node: &Node, page: &Governance) -> HashSet<Id> {
         }
         let Ok(statement) = Statement::reopen(&record.bytes) else { return };
         let Some(ballot) = statement.as_ballot() else {
-            notable.insert(statement.id());
+            notable.insert(statement.id(), statement);
             return;
         };
-        if Citation::read(&ballot.reason).is_some_and(|(it, _)| it.from_owner == Some(true)) {
-            of_owners.extend(ballot.rows.iter().map(|(operation, _)| *operation));
+        if let Some((Citation { from_owner: Some(true), requester, .. }, _)) =
+            Citation::read(&ballot.reason)
+        {
+            of_owners.extend(ballot.rows.iter().map(|(operation, _)| (*operation, requester)));
         }
     });
     if let Err(error) = read {
         tracing::debug!(page = %id, "cannot read the recent decisions: {error}");
     }
 
-    for operation in of_owners {
-        notable.remove(&operation);
+    // A citation is only its voter's claim.
+    for (operation, requester) in of_owners {
+        if notable.get(&operation).and_then(|it| owner_of(page, it)) == Some(requester) {
+            notable.remove(&operation);
+        }
     }
     notable
+}
+
+/// The owner of the name that an operation changes.
+fn owner_of(page: &Governance, statement: &Statement) -> Option<PublicKey> {
+    let Change::SetEntry(set) = &statement.as_operation()?.change else { return None };
+    let name = owners::recorded_name(&set.owner).unwrap_or_else(|| set.owner.clone());
+    Some(owners::nearest_record(page, &name)?.key)
 }

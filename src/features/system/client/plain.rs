@@ -9,6 +9,9 @@ use super::{
 };
 use crate::{client::Result, config::system_dns::REPLACED, features::system::api::Advice};
 
+/// The script of vpnc and OpenConnect restores its copy only over a file with this comment.
+pub const VPNC_MARK: &str = "#@VPNC_GENERATED@";
+
 /// Begins the comments that name the replaced servers.
 const WAS: &str = "# was: ";
 
@@ -48,7 +51,7 @@ pub fn replacement(original: &str, desired: &DesiredSetup) -> Result<String> {
         text += &format!("nameserver {address}\n");
     }
 
-    let kept = ["search", "domain", "options", "sortlist"];
+    let kept = ["search", "domain", "options", "sortlist", VPNC_MARK];
     for line in original.lines() {
         if line.split_whitespace().next().is_some_and(|word| kept.contains(&word)) {
             text += &format!("{line}\n");

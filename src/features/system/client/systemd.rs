@@ -26,6 +26,7 @@ pub(super) use lookup::obstacle_for;
 use record::Daemon;
 pub(super) use record::ServiceRecord;
 pub(super) use status::{add_service, problem};
+pub(super) use vpn::repair;
 
 use super::{
     NameserverOptions, ServiceChoices, SystemChange, SystemOptions, SystemPlan, apply,
@@ -89,9 +90,8 @@ fn records(
         && !choices.all
         && previous.as_ref().map_or(held.is_none(), |previous| previous.is_automatic);
     // A VPN's file hides the manager for a while.
-    let is_hidden =
-        nameservers(&found.text).first().is_some_and(|it| writer::is_of_tunnel(root, it));
-    let by_link = link::is_possible(&found, is_hidden && !options.force);
+    let is_hidden = nameservers(&found.text).first().is_some_and(|it| writer::is_of_vpn(root, it));
+    let by_link = link::is_possible(root, &found, is_hidden && !options.force);
 
     let (split, mut domains) = match (&previous, held) {
         (Some(previous), _) if is_default => (previous.split, previous.domains.clone()),
@@ -196,10 +196,9 @@ pub(super) fn enable(
     let mut previous = previous.filter(|previous| previous.is_complete);
     check(root, previous.as_ref(), &record, options.force)?;
 
+    vpn::reclaim_if_dead(root)?;
     // With this command the user says that an unknown writer is no VPN.
-    if apply::other_writer(root)?
-        .is_some_and(|it| options.force || !writer::is_of_tunnel(root, &it))
-    {
+    if apply::other_writer(root)?.is_some_and(|it| options.force || !writer::is_of_vpn(root, &it)) {
         install::stop_guard(root).map_err(refused)?;
         apply::adopt(root, true)?;
         vpn::renew_fallback(root)?;
@@ -453,7 +452,7 @@ pub(super) fn disable(
         // A full disk or a damaged record must not prevent the removal. The earlier script then runs.
         let _ = vpn::renew_fallback(root).inspect_err(|error| tracing::debug!("{error}"));
         install::stop_guard(root)?;
-        if vpn::undo(root)? {
+        if vpn::undo(root, record.as_ref())? {
             client.hint(Advice::RestoredAfterVpn);
         }
         install::remove(root, record.as_ref())
@@ -498,6 +497,9 @@ pub(super) fn plan_disable(root: &Root, force: bool, plan: &mut SystemPlan) -> R
 
 /// Restores the previous nameservers until a time. The daemon keeps running.
 pub(super) fn pause(root: &Root, record: ServiceRecord, until: u64) -> Result<SystemChange> {
+    // A failure here must not prevent the pause.
+    let _ = vpn::reclaim_if_dead(root).inspect_err(|error| tracing::warn!("{error}"));
+
     if (ServiceRecord { paused_until: Some(until), ..record }).save(root).is_err() {
         // This command is the rescue, so it has to work on a full disk.
         install::stop_guard(root).map_err(refused)?;

@@ -121,7 +121,14 @@ fn is_of_dhcp(root: &Root, text: &str, server: &str) -> bool {
     false
 }
 
-/// Whether a server is private to a VPN, and so ends with it.
+/// Whether a server of resolv.conf belongs to a VPN, and so ends with it.
+pub fn is_of_vpn(root: &Root, server: &str) -> bool {
+    let text = root.text(RESOLV_CONF);
+    text.starts_with(plain::VPNC_MARK) && nameservers(&text).contains(&server)
+        || is_of_tunnel(root, server)
+}
+
+/// Whether a server is private, and is reached through a tunnel now.
 pub fn is_of_tunnel(root: &Root, server: &str) -> bool {
     let private = server.parse().ok().filter(|ip| root.is_real() && special::is_private(*ip));
     let Some(interface) = private.and_then(interface_to) else { return false };

@@ -141,6 +141,9 @@ pub fn reach(root: &Root, goal: &Goal) -> Result<bool> {
         Goal::Djdns { desired, may_fall_back } => {
             let is_changed = take_over(root, desired, *may_fall_back)?;
             link::apply(root, desired).map_err(super::refused)?;
+            if is_changed {
+                vpn::give_back(root)?;
+            }
             Ok(is_changed)
         }
         Goal::Fallback if !fallback::is_allowed(root) => Ok(false),
@@ -292,6 +295,9 @@ pub fn run(root: &Root) -> Result<()> {
         let responds = |address| probe::responds_within(address, GUARD_PROBE_TIMEOUT);
         let answering = monitor.check(heartbeat(root), responds);
         let holder = vpn::holder(root, &record).unwrap_or_default();
+        if let Err(error) = vpn::remember(root, holder.is_some()) {
+            tracing::debug!("{error}");
+        }
         let forwards = forwarder.check(root, holder.as_deref(), answering.is_some());
         let goal = goal(&record, answering.as_ref(), clock::now()).beside_vpn(
             root,

@@ -53,13 +53,6 @@ pub fn write_files(root: &Root, record: &ServiceRecord, program: &Path) -> anyho
     create_public_dir(&root.at(RECORD_DIR))?;
     record.save(root)?;
 
-    // The guard takes over the job of this unit.
-    stop(root, units::CLEANUP)?;
-    root.put(units::ORIGINAL, &Thing::Absent)?;
-    for path in units::paths(units::CLEANUP) {
-        root.put(&path, &Thing::Absent)?;
-    }
-
     let copy = root.at(PROGRAM);
     copy.parent().filter(|dir| !dir.exists()).map_or(Ok(()), create_public_dir)?;
     replace_program(program, &copy, &root.at(PREVIOUS_PROGRAM))

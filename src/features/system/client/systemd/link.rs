@@ -63,10 +63,11 @@ impl Settings {
 /// Whether programs ask systemd-resolved, and the commands for a link work. `resolvectl` needs D-Bus.
 ///
 /// If a VPN's file hides the manager, a running systemd-resolved counts as the manager.
-pub fn is_possible(found: &ResolverSetup, is_hidden: bool) -> bool {
+pub fn is_possible(root: &Root, found: &ResolverSetup, is_hidden: bool) -> bool {
     let runs = || command("systemctl is-active systemd-resolved").is_ok();
     (found.manager == Governor::Resolved || is_hidden && found.manager == Governor::Plain && runs())
         && !found.uplink
+        && !(found.encrypted && has_only_fallback(root))
         && command("ip link show lo").is_ok()
         && command("resolvectl default-route").is_ok()
 }
@@ -113,15 +114,18 @@ pub fn publish_others(root: &Root) -> std::io::Result<()> {
     write_public(&root.at(RESOLVED_LINKS), &text)
 }
 
+/// systemd-resolved stops using `FallbackDNS=` as soon as any link has a server. djdns then has to ask these servers, without TLS.
+fn has_only_fallback(root: &Root) -> bool {
+    other_links(root).is_empty() && ResolvedConf::read(&root.at("/")).servers.is_empty()
+}
+
 fn wanted(root: &Root, desired: &DesiredSetup) -> Settings {
     let mut domains = desired.domains.clone();
     domains.retain(|domain| domain != COMMON_SUFFIX);
     domains.push(COMMON_SUFFIX.to_owned());
     domains.truncate(ROUTED_SUFFIXES_MAX);
 
-    // systemd-resolved stops using `FallbackDNS=` as soon as any link has a server, so djdns has to ask these servers.
-    let is_default_route =
-        other_links(root).is_empty() && ResolvedConf::read(&root.at("/")).servers.is_empty();
+    let is_default_route = has_only_fallback(root) && !ResolvedConf::read(&root.at("/")).encrypted;
     let servers = desired.addresses.iter().map(|address| address.ip().to_string()).collect();
     Settings { servers, domains, is_default_route }
 }

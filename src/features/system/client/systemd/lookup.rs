@@ -63,6 +63,12 @@ pub fn problem(root: &Root, record: &ServiceRecord) -> Option<NameserverProblem>
     {
         return Some(NameserverProblem::DomainOfLink { domain, is_page: false });
     }
+    if let Some(server) = vpn::displaced_server(root) {
+        return Some(NameserverProblem::VpnBypassed { server });
+    }
+    if list.needs.wants_all_names && !record.is_split(&list) && has_full_vpn(root) {
+        return Some(NameserverProblem::SharedWithVpn);
+    }
     if record.is_split(&list) && record.wants_all_names(&list) {
         return Some(NameserverProblem::SettingsNeedTls);
     }
@@ -93,6 +99,7 @@ pub fn obstacle_for(
         Some(domain) if domain.len() >= own.len() => {
             Some(NameserverProblem::DomainOfLink { domain, is_page })
         }
+        None if own.is_empty() && has_full_vpn(root) => Some(NameserverProblem::SharedWithVpn),
         _ => None,
     }
 }
@@ -119,6 +126,11 @@ fn earlier_servers(root: &Root) -> Option<NameserverProblem> {
     let server = (*nameservers(&original).first()?).to_owned();
     (!nameservers(&present).contains(&&*server))
         .then_some(NameserverProblem::LostOriginal { server })
+}
+
+/// Whether another link of systemd-resolved takes all names.
+fn has_full_vpn(root: &Root) -> bool {
+    !nameservers(&root.text(RESOLVED_LINKS)).is_empty()
 }
 
 /// The domains that systemd-resolved routes to other links.

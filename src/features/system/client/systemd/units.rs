@@ -10,6 +10,7 @@ use crate::{
             detect::RESOLV_CONF,
             files::{Target, Thing},
             plan::HEAD,
+            record::RECORD,
         },
         daemon::{ENDED_FILE, FILE, SERVICE_DIR_VARIABLE},
     },
@@ -175,13 +176,13 @@ fn guard() -> String {
 }
 
 /// The unit that restores the original as soon as the file of djdns is back. It then removes itself, or else a minute after
-/// the next boot.
+/// the next boot, or when the guard has taken over again.
 pub fn cleanup_files(server: std::net::IpAddr) -> Vec<(String, Thing)> {
     const THIS_BOOT: &str = "/run/djdns-cleanup";
     let [unit, link] = paths(CLEANUP);
 
     let script = format!(
-        "n=0; while [ -e {THIS_BOOT} ] || [ $$((n += 1)) -le 60 ]; do \
+        "n=0; while [ -e {THIS_BOOT} ] || [ $$((n += 1)) -le 60 ]; do [ ! -e {RECORD} ] || break; \
          if grep -m1 ^nameserver {RESOLV_CONF} | grep -qxF \"nameserver {server}\"; \
          then mv -f {ORIGINAL} {RESOLV_CONF} || cat {ORIGINAL} > {RESOLV_CONF}; break; fi; sleep 1; done; \
          rm -f {ORIGINAL} {THIS_BOOT} {unit} {link}"

@@ -22,6 +22,58 @@ use crate::{
     },
 };
 
+/// Copies of a VPN's resolv.conf: while the VPN has the file, and after djdns or a DHCP client has overwritten it. In both cases the
+/// VPN may still put the file of djdns back.
+const HELD: &str = "/run/djdns-vpn-held";
+const DISPLACED: &str = "/run/djdns-vpn-displaced";
+
+/// Remembers a VPN's file, so that it stays the VPN's file while the tunnel reconnects.
+pub fn remember(root: &Root, is_held: bool) -> Result<()> {
+    let present = root.text(RESOLV_CONF);
+    let known = root.text(HELD);
+    if is_held {
+        return if present == known { Ok(()) } else { root.put(HELD, &Thing::text(present)) };
+    }
+    if known.is_empty() {
+        return Ok(());
+    }
+
+    if root.has(RECORD) && !nameservers(&present).iter().any(|it| it.starts_with("127.")) {
+        root.put(DISPLACED, &Thing::text(known))?;
+    }
+    root.put(HELD, &Thing::Absent)
+}
+
+/// Notes that the present file is about to be overwritten.
+fn displace(root: &Root) -> Result<()> {
+    root.put(DISPLACED, &Thing::text(root.text(RESOLV_CONF)))?;
+    root.put(HELD, &Thing::Absent)
+}
+
+/// The server of a running VPN whose file was overwritten.
+pub fn displaced_server(root: &Root) -> Option<String> {
+    let server = (*nameservers(&root.text(DISPLACED)).first()?).to_owned();
+    writer::is_of_tunnel(root, &server).then_some(server)
+}
+
+/// Gives resolv.conf back to a VPN that forwards to djdns, now that the daemon answers again.
+pub fn give_back(root: &Root) -> Result<()> {
+    if !displaced_server(root).is_some_and(|server| probe::forwards_to_djdns(&server)) {
+        return Ok(());
+    }
+    root.put(RESOLV_CONF, &root.read(DISPLACED)?)?;
+    root.put(DISPLACED, &Thing::Absent)
+}
+
+/// Takes resolv.conf back from a VPN that has died without restoring it.
+pub fn reclaim_if_dead(root: &Root) -> Result<()> {
+    let is_down = |server: String| !writer::is_of_tunnel(root, &server);
+    if apply::other_writer(root)?.is_some_and(is_down) && !probe::has_other_names() {
+        return reclaim(root);
+    }
+    Ok(())
+}
+
 /// The first server of the program that has resolv.conf now, if djdns leaves the file to it.
 pub fn holder(root: &Root, record: &ServiceRecord) -> Result<Option<String>> {
     if root.has(RECORD) {
@@ -30,7 +82,8 @@ pub fn holder(root: &Root, record: &ServiceRecord) -> Result<Option<String>> {
 
     let text = root.text(RESOLV_CONF);
     let Some(&first) = nameservers(&text).first() else { return Ok(None) };
-    if record.lasting_server.as_deref() == Some(first) || !writer::is_of_tunnel(root, first) {
+    let is_of_vpn = text == root.text(HELD) || writer::is_of_vpn(root, first);
+    if record.lasting_server.as_deref() == Some(first) || !is_of_vpn {
         return Ok(None);
     }
 
@@ -55,8 +108,7 @@ pub fn lasting_server(
     let saved = held.as_ref().and_then(Record::resolv_conf).map(|change| change.before.content());
 
     for text in [force.then(|| root.text(RESOLV_CONF)), saved].into_iter().flatten() {
-        if let Some(first) = nameservers(&text).first().filter(|it| writer::is_of_tunnel(root, it))
-        {
+        if let Some(first) = nameservers(&text).first().filter(|it| writer::is_of_vpn(root, it)) {
             return Some((*first).to_owned());
         }
     }
@@ -89,7 +141,7 @@ impl Forwarder {
 
         if is_answering && !self.forwards && self.probes < FORWARDER_PROBES {
             self.probes += 1;
-            let is_vpn = holder.is_some() || writer::is_of_tunnel(root, server);
+            let is_vpn = holder.is_some() || writer::is_of_vpn(root, server);
             self.forwards = is_vpn && probe::forwards_to_djdns(server);
         }
         self.forwards
@@ -99,7 +151,10 @@ impl Forwarder {
 /// Overwrites another program's resolv.conf with the file of djdns. The saved original stays.
 pub fn reclaim(root: &Root) -> Result<()> {
     let Some(held) = Record::load(root)? else { return Ok(()) };
-    own_file(&held).map_or(Ok(()), |file| root.put(RESOLV_CONF, &file))
+    let Some(file) = own_file(&held) else { return Ok(()) };
+
+    displace(root)?;
+    root.put(RESOLV_CONF, &file)
 }
 
 /// The resolv.conf of a set-up in which that file names only djdns.
@@ -137,25 +192,30 @@ pub fn renew_fallback(root: &Root) -> Result<()> {
 }
 
 /// Undoes the set-up for good, while the daemon still answers. Returns true if a VPN keeps resolv.conf for now.
-pub fn undo(root: &Root) -> anyhow::Result<bool> {
-    let held = Record::load(root).unwrap_or_default();
-    let address = held
-        .filter(|held| own_file(held).is_some())
-        .and_then(|held| held.desired.addresses.first().copied());
-    let Some((address, server)) = address.zip(apply::other_writer(root).unwrap_or_default()) else {
-        fallback::run(root)?;
-        repair(root)?;
-        return Ok(false);
-    };
+pub fn undo(root: &Root, record: Option<&ServiceRecord>) -> anyhow::Result<bool> {
+    let has_own_file = matches!(Record::load(root), Ok(Some(held)) if own_file(&held).is_some());
+    let holder = apply::other_writer(root).unwrap_or_default().filter(|_| has_own_file);
+    let works_alone = holder
+        .as_ref()
+        .is_some_and(|server| !probe::forwards_to_djdns(server) && probe::has_other_names());
 
     let present = root.read(RESOLV_CONF)?;
-    let works_alone = !probe::forwards_to_djdns(&server) && probe::has_other_names();
-    reclaim(root)?;
+    if holder.is_some() {
+        reclaim(root)?;
+    }
     fallback::run(root)?;
+    repair(root)?;
+
     let original = root.read(RESOLV_CONF)?;
     if works_alone {
         root.put(RESOLV_CONF, &present)?;
     }
+
+    let address = record.and_then(|record| record.address).filter(|_| root.has(DISPLACED));
+    for copy in [HELD, DISPLACED] {
+        root.put(copy, &Thing::Absent)?;
+    }
+    let Some(address) = address else { return Ok(works_alone) };
 
     // The VPN will put the file of djdns back when no daemon answers any more.
     root.put(units::ORIGINAL, &original)?;

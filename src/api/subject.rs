@@ -1,0 +1,26 @@
+//! What an operation is about.
+
+use serde::{Deserialize, Serialize};
+
+use crate::{
+    governance::operation::RosterChange,
+    id::Id,
+    page::{name::Owner, record::RecordType},
+};
+
+/// The subject of an operation, without the data of records.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Subject {
+    /// The types that it sets and removes are empty if the previous records are not known.
+    Entry {
+        owner: Owner,
+        is_deletion: bool,
+        set: Vec<RecordType>,
+        removed: Vec<RecordType>,
+    },
+    Link {
+        owner: Owner,
+        page: Option<Id>,
+    },
+    Roster(Box<RosterChange>),
+}
