@@ -19,7 +19,7 @@ STEPS = 8
 # A node listens for five seconds before it calls another node silent.
 LISTEN_SECONDS = 7
 # These commands only show something, or set up the computer.
-PASSIVE = re.compile(r"(status|inbox|proposals|peers|open|autostart|system|serve|backup|key (code|list)|page (successors|show))\b")
+PASSIVE = re.compile(r"(status|inbox|proposals|peers|open|autostart|system|serve|backup|key (code|list)|page (successors|show)|people \S+ lending)\b")
 
 
 class RandomStory(lab.Test):
@@ -51,7 +51,7 @@ class RandomStory(lab.Test):
     def note_meeting(self):
         running = self.club.running()
         for name in running:
-            self.nodes[name] = self.club.status(name)["node"]
+            self.nodes[name] = self.club[name].json("peers")["node"]
             self.node_ran[self.nodes[name]] = self.day
             self.met.update({(name, other): self.day for other in running})
 
@@ -117,8 +117,10 @@ class RandomStory(lab.Test):
             return left_out <= self.vanished
         if "--old-node-lost" in words:
             return any(seat["name"] == name and seat["voting_node"] in self.dead_nodes for seat in self.club.page(name)["roster"])
-        if re.search(r"\b(runs?|run,) $", condition) and re.match("(Ask|Have)", condition):
-            return name in condition
+        if "A lender can" in condition:
+            return any(seat["name"] == name and seat["away"] for seat in self.club.page(name)["roster"])
+        if " to run " in condition:
+            return re.search(rf"\b({name}|[Yy]ou)\b", condition)
         return not re.search(r"\b[Ii]f\b", condition)
 
     def follow_advice(self, name):
@@ -127,9 +129,11 @@ class RandomStory(lab.Test):
         has_had_quorum = self.can_seal(name, "voting_node", lambda node: not node or self.day - self.node_ran.get(node, 0) < 30)
         self.check(has_had_quorum or "all is well" not in status, f"{name} reads that all is well:\n{status}")
 
-        for condition, command in re.findall(r"([^`\n]*)`djdns ([^`]*)`", status):
+        for found in re.finditer(r"`djdns ([^`]*)`", status):
+            command = found[1]
+            condition = status[: found.start()].rsplit("\n", 1)[-1]
             words = shlex.split(command)
-            if PASSIVE.match(command) or re.search(r"\b[A-Z]{2,}\b", command) or not self.is_true(name, condition.lstrip(), words):
+            if PASSIVE.match(command) or re.search(r"\b[A-Z]{2,}\b", command) or not self.is_true(name, condition, words):
                 continue
 
             could_seal = self.can_seal(name, "node", lambda node: node not in self.dead_nodes)
