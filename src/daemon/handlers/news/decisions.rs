@@ -21,7 +21,7 @@ const SEARCHED_BYTES: u64 = 2 << 20;
 pub(super) fn notable(node: &Node, page: &Governance) -> HashMap<Id, Statement> {
     let id = page.page().id();
     let end = node.store.bytes(&id).unwrap_or(0);
-    let start = node.statements_start(&id).map_or(end, |start| start.offset());
+    let start = node.statements_start(&id).map_or(end, Cursor::offset);
 
     let mut notable = HashMap::new();
     let mut of_owners = Vec::new();

@@ -46,10 +46,10 @@ impl Settings {
             for value in values.trim_matches('"').split_whitespace() {
                 match key {
                     "SERVERS" | "DNS" => {
-                        settings.servers.extend(value.split('#').next().map(str::to_owned))
+                        settings.servers.extend(value.split('#').next().map(str::to_owned));
                     }
                     "DOMAINS" | "ROUTE_DOMAINS" => {
-                        settings.domains.push(value.trim_start_matches('~').to_owned())
+                        settings.domains.push(value.trim_start_matches('~').to_owned());
                     }
                     "DEFAULT_ROUTE" => settings.is_default_route = value == "yes",
                     _ => {}
