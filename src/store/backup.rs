@@ -24,6 +24,7 @@ use super::{
     files::{self, Declared, FileHooks, Saved},
     hooks::StoreHooks,
     lock::{Lock, LockError},
+    page_files::HEARD,
     page_of,
     report::{StoreError, failed},
 };
@@ -94,6 +95,7 @@ impl SavedFile {
                 Part::Settings
             }
             [PAGES, page, LOG] => Part::Log(page_of(page)?),
+            [PAGES, page, HEARD] if is_page(page) => Part::Settings,
             [PAGES, page, "inbox" | "outbox", letter] if is_page(page) && is_page(letter) => {
                 Part::Petition
             }
@@ -124,6 +126,10 @@ fn expected(dir: &Path) -> Result<Vec<SavedFile>, (PathBuf, io::Error)> {
     let mut found: Vec<String> = saved_names(Saved::Always).map(str::to_owned).collect();
     for page in names(&dir.join(PAGES))?.into_iter().filter(|name| page_of(name).is_some()) {
         found.push(format!("{PAGES}/{page}/{LOG}"));
+        // A restored folder without a log would be a damaged page.
+        if dir.join(PAGES).join(&page).join(LOG).exists() {
+            found.push(format!("{PAGES}/{page}/{HEARD}"));
+        }
         for tray in ["inbox", "outbox"] {
             let letters = names(&dir.join(PAGES).join(&page).join(tray))?;
             found.extend(letters.iter().map(|letter| format!("{PAGES}/{page}/{tray}/{letter}")));

@@ -10,6 +10,9 @@ use super::{
 };
 use crate::id::Id;
 
+/// The only file of these that a backup has. Without it, a restored node takes long-lost nodes for present.
+pub(super) const HEARD: &str = "heard";
+
 /// One of these files.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum PageFile {
@@ -29,7 +32,7 @@ impl PageFile {
     fn name_and_magic(self) -> (&'static str, Magic) {
         match self {
             PageFile::Carried => ("carried", *b"djdnsca1"),
-            PageFile::Heard => ("heard", *b"djdnshd1"),
+            PageFile::Heard => (HEARD, *b"djdnshd1"),
             PageFile::Late => ("late", *b"djdnsla1"),
             PageFile::Listened => ("listened", *b"djdnsli1"),
             PageFile::Reported => ("reported", *b"djdnsrp1"),
