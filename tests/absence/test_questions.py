@@ -4,8 +4,8 @@ import lab
 from calendar_club import CalendarClub
 from laptops import CLUB
 from people import Person
+from questions import Terminal
 from successors import anchor, switch, wait_until_says
-from terminal import Terminal
 
 
 class Questions(lab.Test):
@@ -17,36 +17,39 @@ class Questions(lab.Test):
     def run(self, result):
         return super().run(result) if result.wasSuccessful() else result
 
-    def restore(self, data_dir, reply):
+    def restore(self, home, reply):
         """Returns the node key after the restore."""
-        self.ann.stop()
-        self.ann.execute("rm", "-r", data_dir)
+        home.execute("rm", "-r", self.club.status(home.name)["data_dir"])
 
-        terminal = Terminal(self.ann, "restore", "backup")
+        terminal = Terminal(home, "restore", "backup")
         terminal.answer("destroyed or wiped?", reply)
         terminal.end()
 
-        self.ann.start()
-        return self.ann.json("peers")["node"]
+        home.start()
+        node = home.json("peers")["node"]
+        home.stop()
+        return node
 
     def test_a_restore_keeps_the_node_key_only_after_a_yes(self):
         self.cleo.stop()
         self.club.pass_days(35)
-        self.club.wait_for_text("ann", "status", "cleo (not seen for 35 days)")
-        self.ben.stop()
-
         node = self.ann.json("peers")["node"]
-        data_dir = self.club.status("ann")["data_dir"]
-        self.ann.run("backup", "--keys", "backup")
+        for home in self.ann, self.ben:
+            self.club.wait_for_text(home.name, "status", "cleo (not seen for 35 days)")
+        for home in self.ann, self.ben:
+            home.stop()
+            home.run("backup", "--keys", "backup")
 
-        self.assertNotEqual(self.restore(data_dir, ""), node)
-        self.assertEqual(self.restore(data_dir, "y"), node)
+        self.assertNotEqual(self.restore(self.ann, ""), node)
+        self.assertEqual(self.restore(self.ann, "y"), node)
 
-    def test_the_restored_node_knows_who_is_missing_without_a_peer(self):
+    def test_restored_nodes_know_who_is_missing(self):
+        self.restore(self.ben, "y")
+        self.ann.start()
+        self.ben.start()
         self.club.wait_for_text("ann", "status", "cleo (not seen for 35 days)")
 
     def test_a_renewal_shows_its_card_first(self):
-        self.ben.start()
         old = anchor(self.ann)
 
         terminal = Terminal(self.ann, "page", "renew", CLUB, "--without", "cleo")

@@ -1,7 +1,7 @@
 """A lost laptop on the command line: the recovery code, a second machine, a lost key, and a stolen key."""
 
 import lab
-from terminal import Terminal
+from questions import Terminal
 
 
 def says(home, *words, **options):
