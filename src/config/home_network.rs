@@ -49,6 +49,12 @@ impl Subnets {
         Subnets(subnets.collect_tree())
     }
 
+    /// A machine with only link-local IPv6 addresses reaches no public IPv6 address.
+    fn may_reach(&self, address: IpAddr) -> bool {
+        let is_routed = |subnet: &u128| !Ipv6Addr::from_bits(subnet << 64).is_unicast_link_local();
+        address.to_canonical().is_ipv4() || self.0.iter().any(is_routed)
+    }
+
     /// Whether an address is private, or is a global address in one of the subnets, as a router has.
     fn is_nearby(&self, address: IpAddr) -> bool {
         special::is_private(address)
@@ -83,15 +89,14 @@ pub(super) fn read(
         Defaults::Chosen(chosen) => {
             chosen.iter().chain(&announced.resolvers).filter(is_nearby).cloned().collect()
         }
-        // A router that is only a spare, as behind a VPN, gets no name without djdns either.
-        Defaults::OfSystem(found)
-            if Platform::CURRENT != Platform::Windows
-                && !found.first().is_some_and(|it| is_nearby(&it) || is_loopback(&it)) =>
-        {
-            Vec::new()
-        }
         Defaults::OfSystem(found) => {
-            found.iter().filter(|it| is_nearby(it) || is_loopback(it)).cloned().collect()
+            let is_local = |upstream: &&Upstream| is_nearby(upstream) || is_loopback(upstream);
+            let mut earlier = found.iter().take_while(|it| !is_local(it));
+
+            // A router that is only a spare, as behind a VPN, gets no name without djdns either.
+            let is_spare = Platform::CURRENT != Platform::Windows
+                && earlier.any(|it| subnets.may_reach(it.address.ip()));
+            if is_spare { Vec::new() } else { found.iter().filter(is_local).cloned().collect() }
         }
     };
 

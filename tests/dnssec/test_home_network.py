@@ -162,9 +162,12 @@ class HomeNames(lab.Test):
         shell(router, "ip address add 2001:db8:bb::1/64 dev wlan0 nodad")
         router.forward_dns(*HOSTS, "--listen-address=2001:db8:bb::1")
         configure(None)
-        for resolvers in (("2001:db8:bb::1", "192.168.1.1"), (internet.home.ipv4, "192.168.1.1")):
-            announce(*resolvers)
-            self.check_home_names()
+        announce("2001:db8:bb::1", "192.168.1.1")
+        self.check_home_names()
+
+        # After a public server, the router gets no name without djdns either.
+        announce(internet.home.ipv4, "192.168.1.1")
+        self.assertEqual(addresses("tv.lan") + addresses("tv.home.arpa"), [])
 
         # The laptop gets its address after the router has announced itself.
         announce("2001:db8:bb::1")
