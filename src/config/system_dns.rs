@@ -94,8 +94,8 @@ pub(crate) const REPLACED: &str = "/etc/resolv.conf.before-djdns";
 /// What NetworkManager would write without a local resolver (NetworkManager.conf(5), rc-manager).
 pub(crate) const NETWORK_MANAGER: &str = "/run/NetworkManager/no-stub-resolv.conf";
 
-/// What only root can read of systemd-resolved's links, as the guard publishes it. The servers are those of links that take all
-/// names, as a full VPN does. The search list has the domains of all links but that of djdns.
+/// The guard's copy of systemd-resolved's link settings, which only root can read. It has the servers of links that take all
+/// names, as a full VPN does. The search list has the domains of all links except the link of djdns.
 pub(crate) const RESOLVED_LINKS: &str = "/run/djdns-guard/links.conf";
 
 const RESOLVED: [Source; 4] = [

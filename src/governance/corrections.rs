@@ -12,7 +12,7 @@ use crate::limits::REASON_BYTES_MAX;
 /// The reason of the ballot by which an author replaces her own operations or batches.
 pub(crate) const REPLACED: &str = "replaced by a later change";
 
-/// The reason of a co-author's approval. A reason that leaves no room for the mark stays as it is.
+/// The reason of a co-author's approval. The mark is omitted if the reason would exceed its length limit.
 pub(crate) fn coauthor_reason(own: &str) -> String {
     let fits = own.len() + COAUTHORED.len() <= REASON_BYTES_MAX;
     if fits && Citation::read(own).is_none() {

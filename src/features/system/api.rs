@@ -139,7 +139,7 @@ pub(crate) enum NameserverProblem {
         until: u64,
     },
 
-    // Between programs and the service. `servers` are those of resolv.conf.
+    // Between programs and the service. `servers` lists the servers in resolv.conf.
     /// Another program has put this server first in resolv.conf.
     Taken {
         server: String,
