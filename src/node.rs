@@ -613,7 +613,9 @@ impl Node {
         if page.is_named(&self.key.public()) {
             held.next_seal = Some(Timestamp::EPOCH);
         }
-        Features::page_stored(self, &page.page().id(), Some(&page));
+        let id = page.page().id();
+        Features::page_stored(self, state, &id, Some(&page));
+        let held = state.of(&id);
         held.governance = Some(page);
         held.is_changed = true;
         held.changed_at = self.timestamp();

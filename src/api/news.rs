@@ -7,6 +7,7 @@ use crate::{
     id::Id,
     key::PublicKey,
     page::name::{Name, Owner},
+    time::Timestamp,
 };
 
 /// The current news of one club.
@@ -49,6 +50,9 @@ pub enum NewsKind {
         /// The reader is a member, and another member's proposal was decided.
         #[serde(default)]
         is_of_others: bool,
+        /// When another member's proposal has ended. `None` until its seal.
+        #[serde(default)]
+        ended_at: Option<Timestamp>,
     },
     /// Different keys are proposed in place of this member's key.
     ContestedKey { member: PublicKey },

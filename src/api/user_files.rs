@@ -1,6 +1,9 @@
-//! The one list of the user's files in the key directory, beside the keys. Backups, `status` and uninstalling follow it.
+//! Names the user's files in the key directory, beside the keys. The store's table declares them.
 
-use crate::limits::TEXT_FILE_BYTES_MAX;
+use crate::{
+    limits::TEXT_FILE_BYTES_MAX,
+    store::files::{Class, Declared, Saved, beside_keys},
+};
 
 /// The folder of the watcher's files.
 pub(crate) const NOTICES: &str = "notices";
@@ -57,24 +60,20 @@ impl UserFile {
         UserFile::NoticeSettings,
     ];
 
+    /// Its row in the store's table.
+    pub fn declared(self) -> &'static Declared {
+        let row = UserFile::FIXED.iter().position(|file| *file == self);
+        &beside_keys::FILES[row.unwrap_or(UserFile::FIXED.len())]
+    }
+
     /// Its path in the key directory, and in a backup.
     pub fn name(self) -> String {
+        let name = self.declared().name;
         match self {
-            UserFile::People => "people".into(),
-            UserFile::KnownKeys => "known-keys".into(),
-            UserFile::Joining => "joining".into(),
-            UserFile::Loans => "loans".into(),
-            UserFile::Recovery => "recovery".into(),
-            UserFile::Retired => "retired".into(),
-            UserFile::RetiredMark => "retired-mark".into(),
-            UserFile::Presences => "presences".into(),
-            UserFile::Removals => "removals".into(),
-            UserFile::Dismissed => "dismissed".into(),
-            UserFile::Approvals => "approvals".into(),
-            UserFile::NoticeSettings => format!("{NOTICES}/login.json"),
             UserFile::SentNotices(hash) => {
-                format!("{NOTICES}/sent-{:08x}", u32::from_be_bytes(hash))
+                name.replace('*', &format!("{:08x}", u32::from_be_bytes(hash)))
             }
+            _ => name.to_owned(),
         }
     }
 
@@ -96,18 +95,12 @@ impl UserFile {
 
     /// Whether a loss only repeats notices or a merge. A damaged cache is overwritten, and other damaged files are kept.
     pub fn is_cache(self) -> bool {
-        matches!(
-            self,
-            UserFile::RetiredMark
-                | UserFile::Presences
-                | UserFile::Dismissed
-                | UserFile::SentNotices(_)
-        )
+        self.declared().class == Class::Cache
     }
 
     /// Whether backups have the file. Another machine has not lost the keys of this machine.
     pub fn is_saved(self) -> bool {
-        !matches!(self, UserFile::KnownKeys | UserFile::RetiredMark)
+        self.declared().saved != Saved::Never
     }
 
     /// Whether its loss is listed by a repair, which can take it from a backup.
@@ -117,6 +110,6 @@ impl UserFile {
 
     /// Whether only a backup with keys has the file. Anyone who knows the address of an ntfy topic can read its notices.
     pub fn is_secret(self) -> bool {
-        self == UserFile::NoticeSettings
+        self.declared().saved == Saved::WithKeys
     }
 }

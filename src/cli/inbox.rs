@@ -45,7 +45,7 @@ mod review;
 /// Lists the open proposals that you have not voted on, each as a sentence with its changes and expiry. A batch is one item.
 /// Also lists requests by people who are not participants. For some days it lists your
 /// proposals that have failed or need more votes, with the reason. It also says when the link to your page was granted, removed
-/// or given to another page, and when a name was taken from you.
+/// or given to another page, and when a name was taken from you. On a terminal it adds the last week's decisions.
 ///
 /// While your vote is lent, nothing waits for you. The inbox says where your vote ends up, which votes you carry, and when
 /// absent members endanger a page.
@@ -154,6 +154,9 @@ impl Inbox {
                 text += &format!("for {name}:\n");
             }
             text += &listing;
+        }
+        if is_at_terminal {
+            notices.extend(context.decision_notices(self.author.key.as_deref())?);
         }
         text += &notice_list(context, &notices);
         if !text.is_empty() {

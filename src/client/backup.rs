@@ -47,7 +47,7 @@ use crate::{
     },
     text::{
         missing_key,
-        user_files::{damaged, holds},
+        user_files::damaged,
     },
     util::plural::counted,
 };
@@ -393,7 +393,8 @@ impl Saving<'_> {
             self.contents.people = people.rows.len();
             people.text().into_bytes()
         } else if file.is_secret() && !with_keys {
-            self.left_out.extend(file.path(&dir).exists().then(|| holds(file).to_owned()));
+            self.left_out
+                .extend(file.path(&dir).exists().then(|| file.declared().holds.to_owned()));
             Vec::new()
         } else if file.is_damaged(&dir) {
             let path = file.path(&dir).display().to_string();
@@ -406,7 +407,7 @@ impl Saving<'_> {
         };
         if !bytes.is_empty() {
             self.writer.add(&file.name(), bytes.len() as u64, &mut &bytes[..], &mut |_| {})?;
-            self.also.extend(file.is_secret().then(|| holds(file)));
+            self.also.extend(file.is_secret().then(|| file.declared().holds));
         }
         Ok(())
     }

@@ -6,6 +6,7 @@ use crate::{
     governance::Governance,
     hooks::{Extensions, Features},
     id::Id,
+    node::state::State,
     page::change::Change,
     store::Store,
 };
@@ -18,7 +19,7 @@ pub(crate) trait NodeHooks {
     fn open_state(store: &Store) -> Extensions;
 
     /// Notifies the features that a page was stored, or removed if `page` is `None`. The node is locked meanwhile.
-    fn page_stored(node: &Node, id: &Id, page: Option<&Governance>);
+    fn page_stored(node: &Node, state: &State, id: &Id, page: Option<&Governance>);
 
     /// Notifies the features that a page was installed from a peer, or that the choice to hold it has changed. The node may be locked.
     fn page_touched(node: &Node, id: Id);

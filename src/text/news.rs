@@ -235,7 +235,7 @@ fn sentences(
             let advice = contested_key(&club.page, member, reader.people);
             format!("Alarm: {}. {}.", advice.fact, advice.remedy).into()
         }
-        NewsKind::Decided { result, is_partial, is_of_others } => {
+        NewsKind::Decided { result, is_partial, is_of_others, .. } => {
             let part = if *is_partial { " in part" } else { "" };
             let (verb, reason) = match result {
                 Verdict::Accepted => (" was accepted", "."),

@@ -3,25 +3,6 @@
 use super::advice::{Advice, advice};
 use crate::api::user_files::UserFile;
 
-/// The contents of a file, as a noun.
-pub(crate) fn holds(file: UserFile) -> &'static str {
-    match file {
-        UserFile::People => "your names for people",
-        UserFile::KnownKeys => "the list of your keys",
-        UserFile::Joining => "your requests to join",
-        UserFile::Loans => "the loans that you chose when joining",
-        UserFile::Recovery => "the state of your keys' copies and replacements",
-        UserFile::Retired => "your replaced keys and stolen machines",
-        UserFile::RetiredMark => "the mark that you have replaced a key",
-        UserFile::Presences => "the settings for a merge between your machines",
-        UserFile::Removals => "what is to end after removals",
-        UserFile::Dismissed => "the dismissed notices",
-        UserFile::Approvals => "the requests that your watcher has approved",
-        UserFile::NoticeSettings => "the options for notices",
-        UserFile::SentNotices(_) => "the list of sent notices",
-    }
-}
-
 /// The problem of a damaged file, or of the copy that was kept of it.
 pub(crate) fn damaged(file: Option<UserFile>, path: &str) -> Advice {
     let Some(file) = file else { return advice!("the file {path} is damaged") };
@@ -52,5 +33,5 @@ pub(crate) fn damaged(file: Option<UserFile>, path: &str) -> Advice {
         ),
         false => "Delete the file to end this warning".to_owned(),
     };
-    advice!("the file with {} is {state}: {path}", holds(file); "{effect}\n{remedy}")
+    advice!("the file with {} is {state}: {path}", file.declared().holds; "{effect}\n{remedy}")
 }

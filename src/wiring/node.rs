@@ -5,7 +5,7 @@ use crate::{
     governance::Governance,
     hooks::{Extensions, Features},
     id::Id,
-    node::{Node, hooks::NodeHooks},
+    node::{Node, hooks::NodeHooks, state::State},
     page::{Page, change::Change},
     store::Store,
 };
@@ -19,9 +19,12 @@ impl NodeHooks for Features {
         state
     }
 
-    fn page_stored(node: &Node, id: &Id, page: Option<&Governance>) {
+    fn page_stored(node: &Node, state: &State, id: &Id, page: Option<&Governance>) {
         node.note_site_change(*id);
         node.services().note_page(id, page);
+        node.services().note_successors(node, &|other| {
+            if other == id { page } else { state.page(other) }.cloned()
+        });
         if let Some(successor) = node.carried_directly_to(id) {
             node.services().note_earlier_page(successor, page);
         }

@@ -212,9 +212,9 @@ fn of_open(
     if !is_author && !own.is_empty() {
         return match page.state(open) {
             State::Ratified | State::Passed if page.hindrance(open).is_none() => {
-                of_others(Verdict::Accepted)
+                of_others(Verdict::Accepted, None)
             }
-            State::Defeated if !page.is_abandoned(open) => of_others(Verdict::Rejected),
+            State::Defeated if !page.is_abandoned(open) => of_others(Verdict::Rejected, None),
             _ => asked
                 .iter()
                 .any(|key| petitions::awaits(node, page, open, key))
@@ -254,15 +254,21 @@ fn of_ended(page: &Governance, own: &[PublicKey], ended: &Ended) -> Option<NewsK
         Outcome::AuthorGone(_) | Outcome::Impossible(_) => Verdict::Dropped,
     };
     if !is_author && !own.is_empty() {
-        return of_others(result);
+        let seal = page.known_seals().find(|head| head.height == ended.outcome.height());
+        return of_others(result, seal.map(|head| Timestamp(head.time)));
     }
     decided(result, ended.tally, is_author)
 }
 
 /// Only its author hears of a proposal that has ended without a decision.
-fn of_others(result: Verdict) -> Option<NewsKind> {
+fn of_others(result: Verdict, ended_at: Option<Timestamp>) -> Option<NewsKind> {
     let is_decision = matches!(result, Verdict::Accepted | Verdict::Rejected);
-    is_decision.then_some(NewsKind::Decided { result, is_partial: false, is_of_others: true })
+    is_decision.then_some(NewsKind::Decided {
+        result,
+        is_partial: false,
+        is_of_others: true,
+        ended_at,
+    })
 }
 
 /// An author learns of a failure as a setback, and knows the result of a vote that needed no other member.
@@ -272,6 +278,7 @@ fn decided(result: Verdict, tally: Option<Tally>, is_author: bool) -> Option<New
         result,
         is_partial: false,
         is_of_others: false,
+        ended_at: None,
     })
 }
 

@@ -6,7 +6,7 @@
 pub(crate) mod visits;
 
 use std::{
-    collections::BTreeMap,
+    collections::{BTreeMap, HashMap},
     sync::{Arc, Mutex, OnceLock},
 };
 
@@ -27,7 +27,7 @@ use crate::{
         request::Failure,
     },
     dns::{Answer, View, Wanted},
-    governance::{Governance, machines::MachineList, presence::Presence, statement::Statement},
+    governance::{Governance, machines::MachineList, statement::Statement},
     id::Id,
     key::{PublicKey, RawKey},
     node::{Node, sentence},
@@ -61,6 +61,9 @@ pub(crate) struct Table {
     pages: BTreeMap<Id, Governance>,
     /// For each of these pages, the page from which its shares have moved. Members who have not switched yet still use it.
     earlier: BTreeMap<Id, Governance>,
+    /// For each of these pages, the successor to which this machine's member has switched elsewhere: on another machine, or after
+    /// the backup that was restored here. `None` while it is not stored.
+    later: HashMap<Id, (Id, Option<Governance>)>,
 }
 
 /// The node that opens a stream.
@@ -108,7 +111,10 @@ impl Table {
 
     /// Whether a share admits a gateway. A gateway that was admitted as a member's machine has to be one still.
     fn admits_gateway(&self, share: &Share, node: &PublicKey) -> bool {
-        let is_members = || self.pages.get(&share.page).is_some_and(|page| names(page, node));
+        let is_members = || {
+            self.pages.get(&share.page).is_some_and(|page| names(page, node))
+                && (!self.later.contains_key(&share.page) || self.is_machine_of(&share.page, node))
+        };
 
         share.gateways.iter().any(|gateway| gateway.node == *node)
             && (!self.owners.contains_key(&(share.name.clone(), *node)) || is_members())
@@ -160,6 +166,14 @@ impl Table {
     /// Whether a node is a member's machine. Until a member has switched, the earlier page lists her machines.
     fn is_machine_of(&self, id: &Id, node: &PublicKey) -> bool {
         let Some(page) = self.pages.get(id) else { return false };
+        if let Some((successor, stored)) = self.later.get(id) {
+            let stays = |member: PublicKey| match stored {
+                Some(new) => new.page().roster().power(&member).is_some(),
+                None => page.endorsed_by(&member) == Some(*successor),
+            };
+            return names(page, node) && members_with(page, &node.raw()).into_iter().any(stays);
+        }
+
         if names(page, node) {
             // Until the first seal, the club can still remove a member on the earlier page.
             return page.page().height() > 0
@@ -175,6 +189,18 @@ impl Table {
         })
     }
 
+    /// Returns whether a page has a chosen successor, or had one.
+    fn find_successors(&mut self, node: &Node, stored: &dyn Fn(&Id) -> Option<Governance>) -> bool {
+        let had_successor = !self.later.is_empty();
+        self.later.clear();
+        for (id, page) in &self.pages {
+            if let Some(successor) = chosen_successor(node, page) {
+                self.later.insert(*id, (successor, stored(&successor)));
+            }
+        }
+        had_successor || !self.later.is_empty()
+    }
+
     fn has_share_on(&self, page: &Id) -> bool {
         self.shares.values().any(|share| share.page == *page)
     }
@@ -187,13 +213,44 @@ fn names(page: &Governance, node: &PublicKey) -> bool {
 
 /// The presence of the participant who has a node, unless several have it. A participant can list any node.
 pub(crate) fn only_member<'p>(page: &'p Governance, node: &RawKey) -> Option<&'p Statement> {
-    let is_listed = |it: &Presence| {
-        it.node.contains(node) && !it.is_seat_lent() || MachineList::of(it).get(node).is_some()
-    };
-    let takes_part = |it: &&Statement| page.page().roster().power(&it.author()).is_some();
-    let listing = page.presences().filter(|it| it.as_presence().is_some_and(is_listed));
-    let mut members = listing.filter(takes_part);
-    members.next().filter(|_| members.next().is_none())
+    match members_with(page, node)[..] {
+        [member] => page.presence(&member),
+        _ => None,
+    }
+}
+
+/// The participants who list a node as their own machine.
+fn members_with(page: &Governance, node: &RawKey) -> Vec<PublicKey> {
+    let mut members = Vec::new();
+    for statement in page.presences() {
+        let Some(presence) = statement.as_presence() else { continue };
+        let is_listed = presence.node.contains(node) && !presence.is_seat_lent()
+            || MachineList::of(presence).get(node).is_some();
+        if is_listed && page.page().roster().power(&statement.author()).is_some() {
+            members.push(statement.author());
+        }
+    }
+    members
+}
+
+/// The successor that this machine's member endorses.
+fn chosen_successor(node: &Node, page: &Governance) -> Option<Id> {
+    let successors = page.successors();
+    successors.first()?;
+
+    let mut members = members_with(page, &node.key().raw());
+    if let Some(old) = node.old_machine().and_then(|old| PublicKey::parse(&old.node?).ok()) {
+        members.extend(members_with(page, &old.raw()));
+    }
+    for successor in successors {
+        // Another member can list this machine too. The majority then decides.
+        let endorsers = members.iter().filter(|it| successor.endorsers.contains(it)).count();
+        let has_majority = successor.power > page.page().roster().total() / 2;
+        if endorsers > 0 && (endorsers == members.len() || has_majority) {
+            return Some(successor.page);
+        }
+    }
+    None
 }
 
 /// The members whose machines the gateways of a share are now. A later listing does not count: with it, a member could end
@@ -271,6 +328,11 @@ impl SharedServices {
             }
             None => table.pages.remove(id).is_some(),
         });
+    }
+
+    /// Looks again for the successors of the pages with shares. `stored` finds a page.
+    pub(crate) fn note_successors(&self, node: &Node, stored: &dyn Fn(&Id) -> Option<Governance>) {
+        self.table.send_if_modified(|table| table.find_successors(node, stored));
     }
 
     /// Replaces or removes the share of a name, durably. Returns the previous share. Access is closed also if the disk fails.
@@ -370,7 +432,9 @@ impl SharedServices {
         let page = |share: &Share| Some((share.page, state.page(&share.page)?.clone()));
         let pages = shares.values().filter_map(page).collect_tree();
         let earlier = self.table.borrow().earlier.clone();
-        self.table.send_replace(Table { shares, owners, pages, earlier });
+        let mut table = Table { shares, owners, pages, earlier, later: HashMap::new() };
+        table.find_successors(node, &|id| state.page(id).cloned());
+        self.table.send_replace(table);
     }
 }
 

@@ -79,3 +79,22 @@ files! {
     "control.sock" Other Own, Never, "the socket for commands, or on Windows the name of a pipe";
     "restore.*/**" Other Own, Never, "an interrupted restore";
 }
+
+/// The user's files in the key directory, in the order of `UserFile`.
+pub(crate) mod beside_keys {
+    files! {
+        "people" Choice Own, Always, "your names for people";
+        "known-keys" Choice Own, Never, "the list of your keys";
+        "joining" Choice Own, Always, "your requests to join";
+        "loans" Choice Own, Always, "the loans that you chose when joining";
+        "recovery" Choice Own, Always, "the state of your keys' copies and replacements";
+        "retired" Choice Own, Always, "your replaced keys and stolen machines";
+        "retired-mark" Cache Own, Never, "the mark that you have replaced a key";
+        "presences" Cache Own, Always, "the settings for a merge between your machines";
+        "removals" Choice Own, Always, "what is to end after removals";
+        "dismissed" Cache Own, Always, "the dismissed notices";
+        "approvals" Choice Own, Always, "the requests that your watcher has approved";
+        "notices/login.json" Choice Own, WithKeys, "the options for notices";
+        "notices/sent-*" Cache Own, Always, "the list of sent notices";
+    }
+}
