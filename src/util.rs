@@ -1,5 +1,6 @@
 //! Small helpers that know nothing about pages or nodes.
 
+pub(crate) mod backoff;
 pub(crate) mod chunks;
 pub(crate) mod collect;
 pub(crate) mod folding;

@@ -45,10 +45,7 @@ use crate::{
         content::{self, PinnedContent},
         files::{Class, Declared, Format, LostFile},
     },
-    text::{
-        missing_key,
-        user_files::damaged,
-    },
+    text::{missing_key, user_files::damaged},
     util::plural::counted,
 };
 

@@ -23,7 +23,7 @@ use crate::{
     node::{Node, transferred::Meant},
     page::name::Name,
     runtime::{Spawner, spawn_blocking},
-    util::{collect::CollectTree as _, mutex::lock},
+    util::{backoff::Backoff, collect::CollectTree as _, mutex::lock},
 };
 
 mod domains;
@@ -103,7 +103,7 @@ impl TransferService {
                 pause = NOTIFY_FIRST_WAIT;
                 woken.await;
             } else if timeout(pause, woken).await.is_err() {
-                pause = PUBLIC_RETRY_MAX.min(pause * 2);
+                pause = Backoff::new(NOTIFY_FIRST_WAIT, PUBLIC_RETRY_MAX).after(pause);
             }
             let changed = std::mem::take(&mut *lock(&self.pending.changed));
             let Some(rules) = self.notifier.transfers.rules() else {

@@ -41,6 +41,7 @@ use crate::{
     random,
     runtime::spawn_blocking,
     time::{Clock, Tick},
+    util::backoff::Backoff,
 };
 
 mod entry;
@@ -281,7 +282,7 @@ impl Shared {
             }
             sleep(DHT_LOOK_LEAST).await;
             let _ = timeout(rest, self.dht.wake.notified()).await;
-            rest = (rest * 2).min(DHT_REST_MAX);
+            rest = Backoff::new(DHT_REST, DHT_REST_MAX).after(rest);
         }
     }
 

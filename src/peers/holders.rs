@@ -22,7 +22,7 @@ use crate::{
     node::petitions::hosts::hosts,
     runtime::spawn_blocking,
     sync::{Replica, message::Request},
-    util::collect::CollectTree as _,
+    util::{backoff::Backoff, collect::CollectTree as _},
 };
 
 /// Nodes that may have a content, with their beacons.
@@ -45,7 +45,7 @@ impl Shared {
             } else if !self.call_holders(content, &mut called).await {
                 // All have been called. The next round begins later.
                 called.clear();
-                pause = (pause * 2).clamp(CONTENT_ASKED_EVERY, HOLDERS_PAUSE_MAX);
+                pause = Backoff::new(CONTENT_ASKED_EVERY, HOLDERS_PAUSE_MAX).after(pause);
                 sleep(pause).await;
             }
             sleep(CONTENT_ASKED_EVERY).await;

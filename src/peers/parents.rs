@@ -20,6 +20,7 @@ use crate::{
     node::select::{parent_page, stored_name},
     page::{codec, name::Name},
     sync::parent_report::{ParentReport, RESPONSE_BYTES_MAX},
+    util::backoff::Backoff,
 };
 
 /// The reports to the connected peers.
@@ -118,7 +119,7 @@ impl Shared {
             }
 
             sleep(pause).await;
-            pause = (pause * 2).min(PARENT_REPORT_RETRY_MAX);
+            pause = Backoff::new(PARENT_REPORT_RETRY, PARENT_REPORT_RETRY_MAX).after(pause);
         }
     }
 

@@ -14,6 +14,7 @@ use crate::{
     config::public_address::{Host, PublicAddress, is_remote},
     limits::{CONTACTS_NAMED_EVERY, PEERS_PORT, PUBLIC_ADDRESS_RETRY},
     page::name::Name,
+    util::backoff::Backoff,
 };
 
 /// The setting, and what it resolves to.
@@ -94,7 +95,7 @@ impl Shared {
                 if state.setting == setting && !state.resolved(name, &found) {
                     // The resolver may be this daemon, which starts to answer a moment later.
                     pause = retry;
-                    retry = (retry * 2).min(PUBLIC_ADDRESS_RETRY);
+                    retry = Backoff::new(Duration::from_secs(1), PUBLIC_ADDRESS_RETRY).after(retry);
                 }
                 self.beacon_due.notify_one();
             }

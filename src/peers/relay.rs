@@ -24,7 +24,7 @@ use crate::{
     runtime::spawn_blocking,
     sync::{Input, SyncEngine},
     time::Tick,
-    util::collect::CollectTree as _,
+    util::{backoff::Backoff, collect::CollectTree as _},
 };
 
 impl Peers {
@@ -65,7 +65,11 @@ impl Retry {
     fn tried(&mut self, addresses: BTreeSet<SocketAddr>, now: Tick) {
         let is_known = addresses.is_subset(&self.addresses);
         let pause = if is_known { self.pause } else { RELAY_DIRECT_FIRST };
-        *self = Retry { addresses, tried_at: now, pause: (pause * 2).min(RELAY_DIRECT_MAX) };
+        *self = Retry {
+            addresses,
+            tried_at: now,
+            pause: Backoff::new(RELAY_DIRECT_FIRST, RELAY_DIRECT_MAX).after(pause),
+        };
     }
 }
 

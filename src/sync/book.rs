@@ -26,7 +26,7 @@ use crate::{
     key::PublicKey,
     limits::*,
     time::{Tick, millis},
-    util::{collect::CollectTree as _, sort::Order as _},
+    util::{backoff::Backoff, collect::CollectTree as _, sort::Order as _},
 };
 
 pub use file::BookRefusal;
@@ -601,7 +601,7 @@ impl Tries {
         }
         let doublings = self.failures.min(20);
         self.failures = self.failures.saturating_add(1);
-        let mut pause = (BOOK_RETRY_FIRST * (1 << doublings)).min(BOOK_RETRY_MAX);
+        let mut pause = Backoff::new(BOOK_RETRY_FIRST, BOOK_RETRY_MAX).pause(doublings);
         if self.is_needed {
             let share = now.tick().since(self.since) / NEEDED_RETRY_SHARE;
             pause = pause.min(share.max(NEEDED_RETRY_MIN));

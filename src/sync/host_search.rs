@@ -16,7 +16,7 @@ use crate::{
     key::PublicKey,
     limits::*,
     time::Tick,
-    util::{collect::CollectTree as _, sort::Order as _},
+    util::{backoff::Backoff, collect::CollectTree as _, sort::Order as _},
 };
 
 impl SyncEngine {
@@ -94,7 +94,7 @@ impl SyncEngine {
     }
 
     fn begin_round(&mut self, id: &Id, parent: Id, search: &mut Search, replica: &dyn Replica) {
-        let pause = (HOST_SEARCH_PAUSE * (1 << search.rounds)).min(HOST_SEARCH_PAUSE_MAX);
+        let pause = Backoff::new(HOST_SEARCH_PAUSE, HOST_SEARCH_PAUSE_MAX).pause(search.rounds);
         search.next_round = self.manager.after(pause);
         search.rounds += 1;
         search.asked.clear();

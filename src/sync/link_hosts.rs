@@ -20,6 +20,7 @@ use crate::{
     page::{codec, entry::Rdata},
     time::{Tick, Timestamp},
     util::{
+        backoff::Backoff,
         collect::CollectTree as _,
         rate_limiter::{Rate, RateLimiter},
         sort::Order as _,
@@ -366,8 +367,8 @@ impl LinkHosts {
         }
 
         self.links.entry(*page).and_modify(|link| {
-            let pause = LOST_SEARCH_PAUSE * (1 << link.searches.min(16));
-            link.search_at = now + pause.min(LOST_SEARCH_PAUSE_MAX);
+            let pause = Backoff::new(LOST_SEARCH_PAUSE, LOST_SEARCH_PAUSE_MAX).pause(link.searches);
+            link.search_at = now + pause;
             link.searches += 1;
         });
         self.lost.push(*page);

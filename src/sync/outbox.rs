@@ -27,11 +27,11 @@ use crate::{
         entry::Rdata,
     },
     time::Timestamp,
-    util::retries::{Pauses, Retries},
+    util::{backoff::Backoff, retries::Retries},
 };
 
 /// The pauses between questions to a host that does not answer.
-const PAUSES: Pauses = Pauses { first: PETITION_RETRY, max: PETITION_RETRY_MAX };
+const PAUSES: Backoff = Backoff { first: PETITION_RETRY, max: PETITION_RETRY_MAX };
 
 /// The petitions that were sent to one page.
 #[derive(Clone, Debug, Default)]

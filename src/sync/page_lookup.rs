@@ -7,6 +7,7 @@ use crate::{
     limits::*,
     page::{genesis::Genesis, name::Name},
     time::Tick,
+    util::backoff::Backoff,
 };
 
 /// Why a page is wanted, and how long it is looked for.
@@ -100,7 +101,7 @@ impl PageLookup {
         if self.ask_at > manager.now.tick() {
             return false;
         }
-        let span = WANT_ASK_FIRST.saturating_mul(1 << self.rounds.min(16)).min(PAUSE_MAX);
+        let span = Backoff::new(WANT_ASK_FIRST, PAUSE_MAX).pause(self.rounds);
         self.rounds += 1;
         self.ask_at = manager.after(span);
         true
@@ -120,7 +121,7 @@ impl PageLookup {
     /// Puts off the next download, for longer each time, because there was no space for the last one. Returns
     /// the end of the pause.
     pub fn rest(&mut self, manager: &mut PeerManager) -> Tick {
-        let span = ROOM_WAIT.saturating_mul(1 << self.rests.min(16)).min(ROOM_WAIT_MAX);
+        let span = Backoff::new(ROOM_WAIT, ROOM_WAIT_MAX).pause(self.rests);
         self.rests += 1;
         self.rests_until = manager.after(span);
         self.rests_until

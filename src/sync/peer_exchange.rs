@@ -14,7 +14,7 @@ use crate::{
     key::PublicKey,
     limits::*,
     time::Tick,
-    util::sort::Order as _,
+    util::{backoff::Backoff, sort::Order as _},
 };
 
 impl SyncEngine {
@@ -255,8 +255,7 @@ impl SyncEngine {
             let Some(page) = self.pages.get_mut(&id).filter(|page| page.meet_at <= now) else {
                 continue;
             };
-            let span =
-                MEET_INTERVAL.saturating_mul(1 << page.meetings.min(16)).min(MEET_INTERVAL_MAX);
+            let span = Backoff::new(MEET_INTERVAL, MEET_INTERVAL_MAX).pause(page.meetings);
             page.meetings += 1;
             page.meet_at = self.manager.after(span);
             self.timers.set(id, Some(page.wake_at()));

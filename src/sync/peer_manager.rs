@@ -22,6 +22,7 @@ use crate::{
     limits::*,
     time::{Tick, millis},
     util::{
+        backoff::Backoff,
         collect::CollectTree as _,
         rate_limiter::{Rate, RateLimiter},
     },
@@ -188,7 +189,7 @@ impl Peer {
 
     /// Consecutive timeouts, or 0 if the last one is long ago.
     fn silent_of_late(&self, now: Tick) -> u32 {
-        let span = ASK_PATIENCE.saturating_mul(1 << self.silences.min(16)).min(PAUSE_MAX);
+        let span = Backoff::new(ASK_PATIENCE, PAUSE_MAX).pause(self.silences);
         let is_past = now >= self.silent_at + span;
         if is_past { 0 } else { self.silences }
     }

@@ -3,7 +3,10 @@
 use std::{collections::BTreeSet, sync::Arc};
 
 use super::{LocalPage, message::Standing, peer_manager::PeerManager};
-use crate::{governance::forks::Forks, id::Id, limits::*, page::trie::Trie, time::Tick};
+use crate::{
+    governance::forks::Forks, id::Id, limits::*, page::trie::Trie, time::Tick,
+    util::backoff::Backoff,
+};
 
 /// One peer on one page. Times are in ticks.
 #[derive(Default)]
@@ -163,7 +166,7 @@ impl PeerState {
 
     /// Pauses requests after a useless answer, twice as long each time. Returns the end of the pause.
     pub fn back_off(&mut self, manager: &mut PeerManager) -> Tick {
-        let span = PAUSE_FIRST.saturating_mul(1 << self.failures.min(16)).min(PAUSE_MAX);
+        let span = Backoff::new(PAUSE_FIRST, PAUSE_MAX).pause(self.failures);
         self.failures += 1;
         self.not_before = manager.after(span);
         self.not_before
@@ -172,7 +175,7 @@ impl PeerState {
     /// Pauses requests after a timeout. The limit is lower than after useless answers, because the answer may
     /// have been lost on the way. Returns the end of the pause.
     pub fn timed_out(&mut self, manager: &mut PeerManager) -> Tick {
-        let span = PAUSE_FIRST.saturating_mul(1 << self.timeouts.min(16)).min(PAUSE_SILENT_MAX);
+        let span = Backoff::new(PAUSE_FIRST, PAUSE_SILENT_MAX).pause(self.timeouts);
         self.timeouts += 1;
         self.not_before = self.not_before.max(manager.after(span));
         self.not_before
@@ -181,7 +184,7 @@ impl PeerState {
     /// Pauses requests for seals and certificates, because the peer follows another history. Returns the end
     /// of the pause.
     pub fn avoid(&mut self, manager: &mut PeerManager) -> Tick {
-        let span = PAUSE_FIRST.saturating_mul(1 << self.avoided.min(16)).min(PAUSE_MAX);
+        let span = Backoff::new(PAUSE_FIRST, PAUSE_MAX).pause(self.avoided);
         self.avoided += 1;
         self.avoided_until = manager.after(span);
         self.avoided_until

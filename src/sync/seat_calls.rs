@@ -10,7 +10,9 @@ use super::{
     How, Pace, Replica, book::Known, engine::SyncEngine, message::Request, named_nodes::NamedBy,
     peer_manager::Peer,
 };
-use crate::{beacon::Beacon, id::Id, key::PublicKey, limits::*, time::Tick};
+use crate::{
+    beacon::Beacon, id::Id, key::PublicKey, limits::*, time::Tick, util::backoff::Backoff,
+};
 
 impl SyncEngine {
     /// Updates the named nodes of a page that has changed.
@@ -139,8 +141,8 @@ impl SyncEngine {
         if calls.visit_at > now.tick() {
             return calls.visit_at;
         }
-        let pause = VISIT_PAUSE_FIRST.saturating_mul(1 << calls.visits.min(16));
-        let next = self.manager.after(pause.min(VISIT_PAUSE_MAX));
+        let pause = Backoff::new(VISIT_PAUSE_FIRST, VISIT_PAUSE_MAX).pause(calls.visits);
+        let next = self.manager.after(pause);
         (calls.visit_at, calls.visits) = (next, calls.visits.saturating_add(1));
         let is_calling =
             self.connecting.values().any(|(key, _)| key.as_ref().is_some_and(has_seat));

@@ -2,14 +2,7 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
-use crate::{key::PublicKey, limits::CLOCK_SET_BACK_MIN, time::Timestamp};
-
-/// The pause after a first failure, and the longest one. It doubles each time.
-#[derive(Clone, Copy, Debug)]
-pub struct Pauses {
-    pub first: Duration,
-    pub max: Duration,
-}
+use crate::{key::PublicKey, limits::CLOCK_SET_BACK_MIN, time::Timestamp, util::backoff::Backoff};
 
 /// The next attempt for each host. Not stored: after a restart all hosts are asked again.
 #[derive(Clone, Debug, Default)]
@@ -48,14 +41,13 @@ impl Retries {
     }
 
     /// Notes that a host is asked. Without an answer it is asked again after a pause that doubles each time.
-    pub fn asked(&mut self, host: &PublicKey, pauses: Pauses, now: Timestamp) {
-        let before = self.0.get(host).map(|retry| retry.pause.saturating_mul(2));
-        let pause = before.unwrap_or(pauses.first).min(pauses.max);
+    pub fn asked(&mut self, host: &PublicKey, pauses: Backoff, now: Timestamp) {
+        let pause = pauses.after(self.0.get(host).map_or(Duration::ZERO, |retry| retry.pause));
         self.0.insert(*host, Retry { since: now, next: now + pause, pause, has_answered: false });
     }
 
     /// Notes an answer, after which the host is asked again in so much time.
-    pub fn settle(&mut self, host: &PublicKey, after: Duration, pauses: Pauses, now: Timestamp) {
+    pub fn settle(&mut self, host: &PublicKey, after: Duration, pauses: Backoff, now: Timestamp) {
         let pause = Duration::from_secs(pauses.first.as_secs() / 2);
         self.0.insert(*host, Retry { since: now, next: now + after, pause, has_answered: true });
     }
@@ -84,7 +76,7 @@ mod tests {
     #[test]
     fn pauses_double_until_an_answer() {
         let host = SecretKey::from_seed(&[1; 32]).public();
-        let pauses = Pauses { first: Duration::from_secs(5), max: Duration::from_secs(30) };
+        let pauses = Backoff { first: Duration::from_secs(5), max: Duration::from_secs(30) };
         let mut retries = Retries::default();
         assert!(retries.is_due(&host, Timestamp(100)) && !retries.is_silent(&host));
         let next = [5, 10, 20, 30, 30].map(|pause| {

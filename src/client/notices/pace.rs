@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::time::Tick;
+use crate::{time::Tick, util::backoff::Backoff};
 
 /// More new items than this are a flood (choice: a desktop shows about three notices at once).
 const SINGLES_MAX: usize = 3;
@@ -98,7 +98,7 @@ impl Pace {
     /// Delays the next attempt. Returns whether the attempt before had worked.
     pub fn failed(&mut self, now: Tick) -> bool {
         let is_first = self.pause.is_zero();
-        self.pause = (self.pause * 2).clamp(RETRY_MIN, RETRY_MAX);
+        self.pause = Backoff::new(RETRY_MIN, RETRY_MAX).after(self.pause);
         self.retry = now + self.pause;
         is_first
     }

@@ -7,8 +7,13 @@ use std::{collections::BTreeMap, time::Duration};
 
 use super::topic::Topic;
 use crate::{
-    beacon::Short, id::Id, key::PublicKey, limits::*, sync::Moment, time::Tick,
-    util::collect::CollectTree as _,
+    beacon::Short,
+    id::Id,
+    key::PublicKey,
+    limits::*,
+    sync::Moment,
+    time::Tick,
+    util::{backoff::Backoff, collect::CollectTree as _},
 };
 
 /// The facts on which an [`Agenda`] decides.
@@ -218,8 +223,8 @@ impl Agenda {
             let first = search.rounds as usize * DHT_NODES_SOUGHT % nodes.len().max(1);
             let nodes = nodes.iter().cycle().skip(first).take(DHT_NODES_SOUGHT.min(nodes.len()));
             tasks.extend(nodes.map(|key| Task::FindBeacon(*key)));
-            let pause = DHT_SEARCH_PAUSE.saturating_mul(1 << search.rounds.min(16));
-            search.next = now.tick() + pause.min(DHT_SEARCH_PAUSE_MAX);
+            let pause = Backoff::new(DHT_SEARCH_PAUSE, DHT_SEARCH_PAUSE_MAX).pause(search.rounds);
+            search.next = now.tick() + pause;
             search.rounds += 1;
         }
         tasks

@@ -15,6 +15,7 @@ use crate::{
     dns::{Rcode, convert, response},
     limits::{NOTIFY_FIRST_WAIT, NOTIFY_LATER_WAIT, NOTIFY_PENDING_MAX, NOTIFY_TRIES_MAX},
     page::{apex::Nameservers, name::Name, record::RecordType},
+    util::backoff::Backoff,
 };
 
 /// Notifications that are not sent or not answered yet.
@@ -126,7 +127,7 @@ impl Notifier {
             let mut signer = Signer::of_request(key.clone());
             pending.mac = signer.sign(&mut message, seconds).to_vec();
             let wait = match pending.tries < NOTIFY_TRIES_MAX {
-                true => NOTIFY_FIRST_WAIT * (1 << pending.tries),
+                true => Backoff::new(NOTIFY_FIRST_WAIT, NOTIFY_LATER_WAIT).pause(pending.tries),
                 false => NOTIFY_LATER_WAIT,
             };
             pending.due = now + wait.as_millis() as u64;

@@ -29,7 +29,7 @@ use crate::{
     },
     page::{name::Name, record::RecordType},
     time::Tick,
-    util::collect::CollectTree as _,
+    util::{backoff::Backoff, collect::CollectTree as _},
 };
 
 #[cfg(test)]
@@ -123,7 +123,10 @@ impl SerialChecks {
             let Some((_, pause)) = check.due.filter(|(due, _)| due.0 <= now.ticks) else {
                 continue;
             };
-            check.due = Some((now.tick() + pause, (pause * 2).min(NOTIFY_LATER_WAIT)));
+            check.due = Some((
+                now.tick() + pause,
+                Backoff::new(NOTIFY_FIRST_WAIT, NOTIFY_LATER_WAIT).after(pause),
+            ));
             let id = id();
             let mut message = query(page, id);
             let mac = Signer::of_request(key.clone()).sign(&mut message, now.seconds).to_vec();

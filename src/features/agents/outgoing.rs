@@ -30,7 +30,7 @@ use crate::{
     limits::*,
     page::{codec, entry::Rdata},
     time::Timestamp,
-    util::{collect::CollectTree as _, quota::Source, retries::Pauses},
+    util::{backoff::Backoff, collect::CollectTree as _, quota::Source},
 };
 
 mod handover;
@@ -38,7 +38,7 @@ mod handover;
 use handover::keepers;
 
 /// The pauses between requests to a node that does not answer.
-const PAUSES: Pauses = Pauses { first: MAIL_RETRY, max: MAIL_RETRY_MAX };
+const PAUSES: Backoff = Backoff { first: MAIL_RETRY, max: MAIL_RETRY_MAX };
 
 /// The time of the last fetch that makes the next fetch due.
 const NEVER_FETCHED: Timestamp = Timestamp(0);

@@ -20,6 +20,7 @@ use crate::{
     },
     random,
     time::{Clock, Tick},
+    util::backoff::Backoff,
 };
 
 impl Shared {
@@ -39,8 +40,8 @@ impl Shared {
             if offered.is_none() && !is_seeking || !self.may_use_public_entries(settings) {
                 (searches, tries_at) = (0, Tick::START);
             } else if now >= tries_at {
-                let pause = DHT_SEARCH_PAUSE.saturating_mul(1 << searches.min(16));
-                tries_at = now + pause.min(DHT_SEARCH_PAUSE_MAX);
+                let pause = Backoff::new(DHT_SEARCH_PAUSE, DHT_SEARCH_PAUSE_MAX).pause(searches);
+                tries_at = now + pause;
                 searches += 1;
                 joined = self.join_ipv6_dht(settings, joined).await;
                 match (&joined, offered) {

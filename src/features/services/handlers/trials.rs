@@ -18,6 +18,7 @@ use crate::{
     },
     node::Node,
     runtime::Spawner,
+    util::backoff::Backoff,
 };
 
 /// Tries shares, and notes the visits in the node.
@@ -56,7 +57,7 @@ async fn repeat(node: Arc<Node>, connector: Connector) {
         let has_fault = services.list().iter().any(fails);
         pause = tokio::select! {
             () = services.visits.wanted.notified() => TRIAL_FAILED_AGE,
-            () = sleep(pause), if has_fault => TRIAL_RETRY_PAUSE_MAX.min(pause * 2),
+            () = sleep(pause), if has_fault => Backoff::new(TRIAL_FAILED_AGE, TRIAL_RETRY_PAUSE_MAX).after(pause),
         };
     }
 }

@@ -31,7 +31,7 @@ use crate::{
     limits::*,
     page::rdata::SiteRecord,
     runtime::{Spawner, spawn_blocking},
-    util::mutex::lock,
+    util::{backoff::Backoff, mutex::lock},
 };
 
 /// Starts both tasks.
@@ -163,7 +163,7 @@ async fn fetch_all(
 
 /// Waits for a new peer, or for a pause that doubles.
 async fn wait_for_retry(sites: &Sites, pause: &mut Duration) {
-    *pause = (*pause * 2).clamp(CONTENT_ASKED_EVERY, SITE_RETRY_MAX);
+    *pause = Backoff::new(CONTENT_ASKED_EVERY, SITE_RETRY_MAX).after(*pause);
     match sites.parts.peers.get() {
         Some(peers) => _ = timeout(*pause, peers.next_peer()).await,
         None => sleep(*pause).await,
