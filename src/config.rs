@@ -123,7 +123,7 @@ pub struct Config {
     pub overrides: BTreeMap<OneName, Addresses>,
     /// Whether the hosts file is read. The default is yes.
     pub hosts: Option<bool>,
-    /// Top-level domains that pages may use although the public DNS has them, too.
+    /// Domains that pages may use although the public DNS has them, too.
     #[serde(default)]
     pub allow_tld: Vec<TopLevel>,
     /// The address for HTTP.
@@ -492,7 +492,7 @@ mod tests {
             "`nas.lan` is not an IP address",
         );
         check("[overrides]\n\"*\" = [\"192.168.1.9\"]", 2, "such as \"*.home.example\"");
-        check("allow-tld = [\"a.dev\"]", 1, "one label");
+        check("allow-tld = [\"a..dev\"]", 1, "a..dev");
         check(
             "[rules]\n\"a.b\" = [\"192.0.2.1\"]\n\"A.b.\" = [\"192.0.2.2\"]",
             3,

@@ -67,7 +67,7 @@
 //! | G13 | `governance::petition`, `governance::petition::inbox`, `sync::outbox`, `node::petitions::outbox`, `node::petitions::inbox` | built |
 //! | G14 | `governance::founding`, `api::admissions`, `daemon::handlers::admissions`, `client::founding` | built |
 //! | G15 | `governance::owners`, `governance::owners::plan`, `governance::owners::rule`, `governance::owners::direct`, `client::notices::approver` | built |
-//! | G16 | `governance::successors`, `governance::successors::comparison`, `node::successors`, `peers::successors`, `client::pages::successors` | built |
+//! | G16 | `governance::successors`, `governance::successors::comparison`, `node::successors`, `peers::wanted`, `client::pages::successors` | built |
 //! | G17 | `governance::successors::readers`, `sync::endorsements`, `node::successors::interim_anchors`, `client::pages::reader`, `client::pages::parent_link` | built |
 //! | S1 | `governance::seal`, `governance::apply_seal`, `governance::covered`, `node::append_seal` | built |
 //! | S2 | `governance::seal`, `governance::speakers`, `governance::rounds` | built |
@@ -79,7 +79,7 @@
 //! | S8 | `governance::solo`, `daemon::handlers::problems`, `daemon::handlers::seal_progress`, `sync::last_heard` | built |
 //! | S9 | `governance::height::carried`, `node::carrying`, `simulation::laptops` | built |
 //! | T1 | `governance::chain`, `governance::chain::certificate_chain`, `node::verify` | built |
-//! | T2 | `node::anchors`, `node::add_page`, `node::name_source`, `daemon::handlers::trust`, `peers::candidates`, `dns::view` | built |
+//! | T2 | `node::anchors`, `node::add_page`, `node::name_source`, `daemon::handlers::trust`, `peers::wanted`, `dns::view` | built |
 //! | T3 | `governance::snapshot`, `node::import`, `node::repair`, `node::resolve_fork` | built |
 //! | T4 | `governance::forks`, `node::forks`, `node::resolve_fork`, `node::import`, `node::remote`, `node::seal`, `node::log::replay`, `sync` | built |
 //! | T5 | `sync`, `sync::peer_manager` | built |
@@ -87,7 +87,7 @@
 //! | T7 | `governance::attestations`, `node::import`, `node::install_snapshot` | built |
 //! | T8 | `dns::view::authentic`, `dns::lookup`, `dns::fast_path` | built |
 //! | N1 | `network`, `network::tls` | built |
-//! | N2 | `sync`, `sync::page_lookup`, `sync::page`, `dns::fetch`, `peers::missing_pages`, `node::retention` | built |
+//! | N2 | `sync`, `sync::page_lookup`, `sync::page`, `dns::fetch`, `peers::wanted`, `node::retention` | built |
 //! | N3 | `sync`, `sync::reconcile`, `sync::catch_up` | built |
 //! | N4 | `sync::announce`, `sync::want_list`, `sync::seal_delta` | built |
 //! | N5 | `page::trie`, `governance::snapshot`, `sync::snapshot`, `node::install_snapshot` | built |
@@ -99,8 +99,9 @@
 //! | N11 | `network::relay`, `network::relay::quota`, `network::relay::health`, `peers::relay`, `config::relay` | built |
 //! | N12 | `page::trie::partial`, `governance::light_seal`, `sync::light`, `sync::light_copy`, `node::light`, `dns::lookup::light`, `peers::light` | built |
 //! | N13 | `node::history` | built |
-//! | N14 | `node::retention::trees`, `peers::trees` | built |
+//! | N14 | `node::retention::trees`, `peers::wanted` | built |
 //! | N15 | `sync::parent_report`, `node::reported_parents`, `peers::parents` | built |
+//! | N16 | `sync::small_page`, `sync::snapshot::small_page` | built |
 //! | D1 | `beacon`, `beacon::code` | built |
 //! | D2 | `discovery`, `discovery::broadcast`, `discovery::lan` | built |
 //! | D3 | `discovery::dht`, `discovery::dht::topic`, `peers::dht`, `node::announced`, `node::dht_memory` | built |
@@ -131,7 +132,7 @@
 //! | W5 | `features::web::origin`, `features::gateway::dns`, `features::gateway::http::origin`, `features::web::http::dane`, `features::gateway::http::proxy` | built |
 //! | W6 | `features::gateway::public`, `features::gateway::dns::public`, `features::gateway::http::public` | built |
 //! | W7 | `features::gateway::pass`, `features::gateway::node::passes`, `features::gateway::daemon::passes`, `features::gateway::daemon::start_page`, `features::gateway::daemon::players` | built |
-//! | U1 | `node::name_keys`, `node::follower`, `node::addresses`, `node::retention::subpages`, `peers::subpages`, `daemon::handlers::names` | built |
+//! | U1 | `node::name_keys`, `node::follower`, `node::addresses`, `node::retention::subpages`, `peers::wanted`, `daemon::handlers::names` | built |
 //! | U2 | `features::updates`, `features::updates::evaluate`, `page::credential`, `features::updates::credential`, `features::updates::node`, `features::updates::http` | built |
 //! | U3 | `dns::service::signed`, `features::updates::dns`, `features::updates::dns::route`, `features::updates::dns::replays`, `features::updates::store` | built |
 

@@ -106,6 +106,7 @@ mod reported_parents;
 pub(crate) mod resolve_fork;
 pub(crate) mod retention;
 pub(crate) mod role;
+pub(crate) mod root_names;
 pub(crate) mod seal;
 mod seal_clock;
 pub(crate) mod seal_delay;

@@ -29,6 +29,7 @@ pub mod rdata;
 pub mod record;
 pub(crate) mod relations;
 pub(crate) mod renaming;
+pub(crate) mod reverse_name;
 mod state;
 pub mod trie;
 pub mod trie_codec;

@@ -31,14 +31,13 @@ use crate::{
     node::{Node, retention::policy},
     os::interfaces::NetworkChanges,
     runtime::Spawner,
-    sync::{Book, Event, Handed, Input, Moment, SyncEngine, Want},
+    sync::{Book, Event, Handed, Input, Moment, SyncEngine},
     util::{mutex::lock, opaque::Opaque},
 };
 
 pub(crate) mod ability;
 mod address_evidence;
 mod calling;
-mod candidates;
 mod connections;
 mod contacts;
 pub mod content;
@@ -61,7 +60,6 @@ mod link_hosts;
 mod local_beacon;
 mod log_limiter;
 mod memberships;
-pub mod missing_pages;
 mod page_beacons;
 mod parents;
 mod partings;
@@ -80,18 +78,16 @@ mod routes;
 mod search_log;
 pub mod sightings;
 pub mod sockets;
-mod subpages;
-mod successors;
 mod symmetric_router;
-mod trees;
+mod wanted;
 
 use duplicate_key::DuplicateKeys;
 pub use known_peers::remembered;
 use log_limiter::LogLimiter;
-use missing_pages::MissingPages;
 use partings::Partings;
 use queue::Queue;
 use sightings::Sightings;
+use wanted::{Reason, WantedPages};
 
 /// Settings for peers.
 pub struct Options {
@@ -130,9 +126,9 @@ pub(crate) struct Shared {
     beacon_due: Notify,
     /// This node's own beacon.
     beacon: ArcSwapOption<Beacon>,
-    missing: Mutex<MissingPages>,
+    /// Lock nothing else while this is locked.
+    wanted: Mutex<WantedPages>,
     buckets: light::WantedBuckets,
-    candidates: Mutex<candidates::Candidates>,
     endorsement_rounds: endorsements::EndorsementRounds,
     genesis_lookups: Mutex<genesis_lookup::GenesisLookups>,
     sightings: Mutex<Sightings>,
@@ -159,13 +155,10 @@ pub(crate) struct Shared {
     /// Wakes the upkeep of relaying.
     peer_joined: Notify,
     changed_pages: petition_delivery::ChangedPages,
-    subpages: subpages::SubpageFetcher,
     parent_reports: parents::ParentReports,
-    /// Wakes the task that fetches followed trees.
-    trees: Notify,
-    /// Wakes the task that fetches successors.
-    successors: Notify,
-    /// Wakes the queries that wait for the open statements of a page.
+    /// Wakes the selection of wanted pages.
+    selection_due: Notify,
+    /// Wakes the queries that wait for a page.
     arrived: Notify,
 }
 
@@ -213,9 +206,8 @@ impl Peers {
             public_address: public_address::ConfiguredAddress::default(),
             beacon_due: Notify::new(),
             beacon: ArcSwapOption::empty(),
-            missing: Mutex::default(),
+            wanted: Mutex::default(),
             buckets: light::WantedBuckets::default(),
-            candidates: Mutex::default(),
             endorsement_rounds: endorsements::EndorsementRounds::default(),
             genesis_lookups: Mutex::default(),
             sightings: Mutex::default(),
@@ -238,10 +230,8 @@ impl Peers {
             page_added: Notify::new(),
             peer_joined: Notify::new(),
             changed_pages: petition_delivery::ChangedPages::default(),
-            subpages: subpages::SubpageFetcher::default(),
             parent_reports: parents::ParentReports::default(),
-            trees: Notify::new(),
-            successors: Notify::new(),
+            selection_due: Notify::new(),
             arrived: Notify::new(),
         });
         let network = {
@@ -321,9 +311,7 @@ impl Shared {
         let runtime = self.runtime.clone();
         Features::start_peer_tasks(&self);
         runtime.spawn(self.clone().maintain_relaying());
-        runtime.spawn(self.clone().keep_subpages());
-        runtime.spawn(self.clone().keep_trees());
-        runtime.spawn(self.clone().keep_successors());
+        runtime.spawn(wanted::selection::run(self.clone()));
         runtime.spawn(last_heard::keep_asking(self.me.clone()));
         runtime.spawn(self.clone().poll_petitions());
         runtime.spawn(async move { self.deliver_petitions().await });
@@ -332,7 +320,7 @@ impl Shared {
     /// Requests every trusted page that is not stored here, and every page that damage has destroyed.
     fn fetch_anchors(&self) {
         for lacking in self.node.pages_to_refetch() {
-            self.queue.want(lacking, Want::Anchor);
+            self.urge(Reason::Chosen, lacking);
         }
         for copy in self
             .node
@@ -340,11 +328,11 @@ impl Shared {
             .into_iter()
             .filter(|copy| self.node.light_choice(&copy.id()) == Some(false))
         {
-            self.queue.want(Lacking { page: copy.id(), name: copy.name }, Want::Anchor);
+            self.urge(Reason::Chosen, Lacking { page: copy.id(), name: copy.name });
         }
         for (name, page) in self.node.anchors() {
             if self.node.page(&page).is_none() && !self.node.is_damaged(&page) {
-                self.queue.want(Lacking { page, name }, Want::Anchor);
+                self.urge(Reason::Chosen, Lacking { page, name });
             }
         }
     }
@@ -368,8 +356,35 @@ impl Shared {
         self.network().is_none_or(|network| network.peers().is_empty())
     }
 
-    fn missing(&self) -> MutexGuard<'_, MissingPages> {
-        lock(&self.missing)
+    fn wanted(&self) -> MutexGuard<'_, WantedPages> {
+        lock(&self.wanted)
+    }
+
+    /// Changes the wanted pages from outside the sync engine's thread.
+    fn change_wanted<T>(&self, change: impl FnOnce(&mut WantedPages) -> T) -> T {
+        let mut wanted = self.wanted();
+        let before = wanted.step_at();
+        let result = change(&mut wanted);
+        let is_due = wanted.step_at() != before;
+        drop(wanted);
+
+        if is_due {
+            self.queue.push(Input::Wake);
+        }
+        result
+    }
+
+    /// Wants a page for a person.
+    fn urge(&self, reason: Reason, page: Lacking) {
+        self.change_wanted(|wanted| wanted.urge(reason, reason.demand(page), clock::tick()));
+    }
+
+    /// Forgets why a page could not be fetched.
+    fn forget_failure(&self, page: &Id) {
+        self.update_facts(|facts| {
+            facts.given_up.remove(page);
+            facts.stuck.remove(page);
+        });
     }
 
     /// Changes the reported facts and wakes their waiters.
@@ -400,19 +415,15 @@ impl Shared {
         match event {
             Event::Ready { page } => {
                 tracing::info!(page = %page.short(), "page fetched");
-                self.missing().found(&page);
-                self.subpages.due.notify_one();
+                self.wanted().on_stored(&page);
+                self.selection_due.notify_one();
                 self.page_added.notify_one();
-                self.trees.notify_one();
-                self.update_facts(|facts| {
-                    facts.given_up.remove(&page);
-                    facts.stuck.remove(&page);
-                });
+                self.forget_failure(&page);
             }
             Event::GaveUp { page, why } => {
                 tracing::info!(page = %page.short(), "page cannot be fetched: {why}");
-                self.missing().failed(&page, clock::tick());
-                self.subpage_failed(page);
+                self.wanted().on_failed(&page, clock::tick());
+                self.selection_due.notify_one();
                 self.update_facts(|facts| remember(&mut facts.given_up, page, why));
             }
             Event::Stuck { page, why } => {

@@ -34,7 +34,7 @@ use crate::{
 };
 
 mod announce;
-pub(crate) mod arrival;
+mod arrival;
 mod book;
 mod catch_up;
 mod context;
@@ -71,6 +71,7 @@ mod seals;
 mod seat_calls;
 mod seat_schedule;
 mod serve;
+pub(crate) mod small_page;
 mod snapshot;
 mod timers;
 mod turnover;
@@ -82,6 +83,7 @@ pub use book::Heard;
 pub use book::{BeaconOutcome, Book, BookRefusal, Candidate, Known, Lie, Link, Source};
 pub use engine::SyncEngine;
 pub(crate) use link_hosts::{LinkHosts, LostPage, SealSigners};
+pub(crate) use page_lookup::Terms;
 pub use reconcile::{open_set, open_set_with};
 pub use serve::{Handed, answer};
 

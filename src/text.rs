@@ -34,6 +34,7 @@ pub mod recovery;
 pub mod report;
 pub mod request;
 pub mod review;
+pub(crate) mod root_names;
 pub(crate) mod seats;
 pub mod secondaries;
 pub mod sentence;

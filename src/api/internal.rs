@@ -14,10 +14,10 @@ use super::{
     report::connections::Connections,
     review::ReviewRequest,
     successors::{SuccessorAnswer, SuccessorRequest},
-    tree::{Hierarchy, TreeRequest},
+    tree::{Hierarchy, RootNames, TreeRequest},
     vote::{VoteAnswer, VoteRequest},
 };
-use crate::{key::RawKey, page::entry::Rdata};
+use crate::{id::Id, key::RawKey, page::entry::Rdata};
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum InternalRequest {
@@ -53,6 +53,8 @@ pub enum InternalRequest {
     Successors(SuccessorRequest),
     /// Lists the hierarchy of pages, or follows a tree (N14).
     Tree(TreeRequest),
+    /// The unserved entries of a root page, after the user's answer about its reverse names is stored.
+    RootNames(Id, Option<bool>),
     /// A step of a vote.
     Vote(VoteRequest),
     /// Where lent votes go, and which absences endanger a page.
@@ -60,7 +62,7 @@ pub enum InternalRequest {
     /// A signed withdrawal for each part of a request (G13).
     Withdraw(Vec<Rdata>),
     /// The handovers in a page that their owners' keys have withdrawn (G15).
-    WithdrawnHandovers(crate::id::Id),
+    WithdrawnHandovers(Id),
     /// Whether a daemon runs and validates answers by DNSSEC.
     Validates,
 }
@@ -84,7 +86,7 @@ pub enum InternalAnswer {
     Hello {
         version: String,
     },
-    BatchToApprove(Option<crate::id::Id>),
+    BatchToApprove(Option<Id>),
     CarryOver(super::carry_over::CarryAnswer),
     /// `None` without a daemon, or if peers are off.
     Connections(Option<Connections>),
@@ -99,6 +101,7 @@ pub enum InternalAnswer {
     Seats(super::seats::SeatAnswer),
     Successors(SuccessorAnswer),
     Tree(Hierarchy),
+    RootNames(RootNames),
     Vote(VoteAnswer),
     VoteFlow(super::vote_flow::FlowAnswer),
     Validates(bool),

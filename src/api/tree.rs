@@ -71,3 +71,14 @@ pub struct TreeSummary {
     pub(crate) missing: usize,
     pub(crate) excess: usize,
 }
+
+/// The entries of a root page that are not served (T2).
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub struct RootNames {
+    /// Names of the public DNS.
+    pub(crate) public: Vec<Name>,
+    /// Private reverse names, about which the user has not answered yet.
+    pub(crate) offered: Vec<Name>,
+    /// Reverse names of this machine's networks.
+    pub(crate) own: Vec<Name>,
+}

@@ -96,12 +96,10 @@ impl TryFrom<String> for TopLevel {
 
     fn try_from(text: String) -> Result<TopLevel, String> {
         let Domain(name) = Domain::try_from(text.trim_start_matches('.').to_owned())?;
-        match name.labels().count() {
-            1 => Ok(TopLevel(name)),
-            _ => Err(format!(
-                "`{text}` is not a top-level domain, which has one label, such as \"dev\""
-            )),
+        if name.is_root() {
+            return Err(format!("`{text}` is not a domain, such as \"dev\" or \"example.org\""));
         }
+        Ok(TopLevel(name))
     }
 }
 

@@ -61,7 +61,7 @@ use crate::{
 
 /// The configuration in force.
 pub struct LiveConfig {
-    node: Arc<Node>,
+    pub(super) node: Arc<Node>,
     /// Set once the daemon answers DNS.
     daemon: OnceLock<Arc<DaemonHandle>>,
     /// The resolvers of `--upstream`, which replace those of the configuration.
@@ -268,7 +268,9 @@ impl LiveConfig {
         if self.http_names.set(http_names) {
             reloaded.changed.push(http_names::NAME);
         }
-        if (&config.allow_tld, &config.rules) != (&state.config.allow_tld, &state.config.rules) {
+        if (&config.allow_tld, &config.rules, &config.public)
+            != (&state.config.allow_tld, &state.config.rules, &state.config.public)
+        {
             self.node.serve_by(&config);
         }
         if validation.as_ref() != state.validation() {

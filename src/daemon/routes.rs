@@ -8,6 +8,7 @@ use super::live_config::LiveConfig;
 use crate::{
     config::home_network::Subnets,
     limits::INTERFACES_SETTLE,
+    node::root_names,
     os::interfaces::{NetworkChanges, Route, default_routes},
     runtime::{Spawner, spawn_blocking},
 };
@@ -49,6 +50,8 @@ pub(super) fn follow(config: Arc<LiveConfig>, mut changes: NetworkChanges, runti
 }
 
 fn update(config: &LiveConfig, last: &Attachment) -> Attachment {
+    root_names::publish(&config.node);
+
     let current = Attachment::read();
     if current != *last {
         config.forward.set_routes(current.has_ipv4_route());

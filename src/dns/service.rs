@@ -545,6 +545,13 @@ impl Service {
             .or_else(|| if is_signed { None } else { feature_answer() })
             .unwrap_or_else(|| Answer::of(view, query));
 
+        if !query.recursion_desired
+            && !is_signed
+            && !client.address.to_canonical().is_loopback()
+            && let Some(question) = &query.question
+        {
+            view.name_servers(&mut answer, &question.path);
+        }
         // That page need not be trusted here.
         answer.authentic &= !is_signed;
         // They also get the SOA and NS of a demonstration root.

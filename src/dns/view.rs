@@ -21,6 +21,8 @@ mod arriving;
 mod authentic;
 mod group;
 mod image;
+mod nameservers;
+mod root_names;
 mod search_domains;
 
 pub(crate) use authentic::PageKind;
@@ -28,6 +30,7 @@ use authentic::Trust;
 pub(super) use authentic::UNTRUSTED_WAY;
 pub(super) use group::Group;
 pub use image::{Image, ImageFault};
+pub(crate) use root_names::ReverseConsent;
 pub(crate) use search_domains::SearchDomains;
 
 use super::{
@@ -42,6 +45,7 @@ use crate::{
     id::Id,
     limits::STALE_TTL,
     page::{
+        apex::Nameservers,
         entry::{EntryRef, RecordSets},
         name::{Name, Owner},
         owner_key,
@@ -106,6 +110,9 @@ pub struct View {
     has_lost_anchors: bool,
     /// Names that the operator allows to be served from pages although the public DNS has them too.
     allowed: Arc<[Name]>,
+    /// The nameservers of the pages in `[public]`.
+    nameservers: Arc<[(Name, Nameservers)]>,
+    reverse: Option<Arc<ReverseConsent>>,
     /// The gateway's address, and the labels whose web names get it (W5).
     gateway: Option<(IpAddr, Arc<[Name]>)>,
 }
@@ -195,6 +202,8 @@ impl View {
             awaits_hosts: false,
             has_lost_anchors: false,
             allowed: Arc::default(),
+            reverse: None,
+            nameservers: Arc::default(),
             gateway: None,
         }
     }
@@ -480,8 +489,7 @@ impl View {
             return false;
         }
         let tld = path.owner(label - 1, label);
-        icann::is_delegated(&tld[1..])
-            && !self.allowed.iter().any(|name| path.cut_at(name.wire()).is_some())
+        icann::is_delegated(&tld[1..]) && !self.is_given_to_root(path)
     }
 
     fn find<'v>(

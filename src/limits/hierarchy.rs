@@ -68,3 +68,6 @@ pub(crate) const TREE_RETRY: Duration = Duration::from_secs(15);
 pub(crate) const TREE_RETRY_MAX: Duration = Duration::from_secs(3600);
 /// The least pause between two passes over the trees (choice: a small page arrives in that time).
 pub(crate) const TREE_PASS_PAUSE: Duration = Duration::from_millis(100);
+
+/// The least time for which queries wait for a host after a stranger has sent a small page (choice: a connection on a LAN).
+pub(crate) const HOST_AWAITED_MIN: Duration = Duration::from_millis(50);

@@ -4,28 +4,42 @@ use std::{collections::BTreeSet, sync::Arc};
 
 use super::Node;
 use crate::{
-    api::problem::{InternalProblem, Problem, ProblemKind, Remedy},
+    api::{
+        problem::{InternalProblem, Problem, ProblemKind, Remedy},
+        tree::RootNames,
+    },
     config::Config,
     dns::{Overrides, PageMeta, PageView, Special, View, lookup, suffix, view::SearchDomains},
     governance::Governance,
     id::Id,
+    node::root_names,
     page::{
         entry::RecordSets,
-        icann,
         name::{Name, Owner},
     },
     util::collect::CollectTree as _,
 };
 
 impl Node {
-    /// Applies the configuration to the view: the top-level domains that the root page may
+    /// Applies the configuration to the view: the public domains that the root page may
     /// override, and the special names that forwarding rules take over.
     pub fn serve_by(&self, config: &Config) {
+        root_names::publish(self);
+
         let allowed = || config.allow_tld.iter().map(|allowed| allowed.0.clone());
+        let public: Arc<[_]> = config
+            .public
+            .keys()
+            .map(|zone| (zone.0.clone(), config.nameservers(&zone.0)))
+            .collect();
         let ruled = || config.rules.keys().map(|suffix| suffix.0.clone());
         // The lock keeps other changes of the view out.
         let _alone = self.state();
-        self.view.rcu(|view| view.allowing(allowed()).with_special(Special::except(ruled())));
+        self.view.rcu(|view| {
+            view.allowing(allowed())
+                .with_nameservers(public.clone())
+                .with_special(Special::except(ruled()))
+        });
     }
 
     /// Sets the zones about which the resolver of this network is asked, and the network's search domains.
@@ -81,9 +95,14 @@ impl Node {
         let mut problems: Vec<Problem> =
             hidden.iter().map(|page| hidden_page(page.name().clone(), page.id())).collect();
 
-        // The root may have far more names than the public DNS has top-level domains.
-        let public = icann::listed().filter_map(|label| Name::parse(label).ok());
-        let mut names: Vec<Name> = public.filter(|name| view.hides(&name.into())).collect();
+        let Some(root) = anchors.get(&Name::root()) else { return problems };
+        let RootNames { public: mut names, offered, own } = root_names::unserved(self, *root);
+        if !offered.is_empty() {
+            problems.push(InternalProblem::ReverseNamesOffered { names: offered }.into());
+        }
+        if !own.is_empty() {
+            problems.push(InternalProblem::RootNamesHidden { names: own }.into());
+        }
         names.retain(|name| hidden.iter().all(|page| page.name() != name));
         if !names.is_empty() {
             problems.push(InternalProblem::RootNamesHidden { names }.into());

@@ -33,6 +33,8 @@ pub enum Family {
     Parents,
     /// Requests of light copies for the endorsements of successors (G17).
     Endorsements,
+    /// Requests for a small page in one response (N16).
+    SmallPages,
 }
 
 /// Whether a peer understands a family; `None` before its first answer, for which all other requests wait.

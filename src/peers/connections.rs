@@ -102,6 +102,7 @@ impl ConnectionHandler for PeerConnections {
             RequestKind::Membership => shared.serve_membership(&peer.key, &request),
             RequestKind::Agents => Features::answer_peer(&shared.node, peer, &request),
             RequestKind::Probe => shared.serve_probe(&peer.key, &request),
+            RequestKind::SmallPage => sync::small_page::respond(&peer.key, &request, &*shared.node),
             RequestKind::Relay => None,
             RequestKind::LastHeard => shared.node.serve_heard(&request),
             RequestKind::Endorsements => shared.node.serve_endorsements(&request),

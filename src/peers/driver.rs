@@ -13,19 +13,21 @@ use std::{
 };
 
 use super::{
-    Shared, known_peers::remembered, moment, page_beacons, queue::Job, search_log::SearchLog,
+    Shared, ability::Family, known_peers::remembered, moment, page_beacons, queue::Job,
+    search_log::SearchLog, wanted::Reason,
 };
 use crate::{
     clock,
     dns::Lacking,
     id::Id,
+    key::PublicKey,
     limits::{
-        BOOK_SAVED_EVERY, HOST_INTRODUCTION_AFTER, IDLE_LOOK_INTERVAL, INTRODUCTION_AFTER,
-        INTRODUCTIONS_KEPT, MACHINE_REST,
+        ASK_PATIENCE, BOOK_SAVED_EVERY, HOST_INTRODUCTION_AFTER, IDLE_LOOK_INTERVAL,
+        INTRODUCTION_AFTER, INTRODUCTIONS_KEPT, MACHINE_REST,
     },
     network::AskError,
     runtime::panic_message,
-    sync::{AskFailed, Book, Input, Output, SyncEngine, Want},
+    sync::{AskFailed, AskId, Book, Event, Input, Output, SyncEngine, Terms, small_page},
     time::Tick,
 };
 
@@ -94,7 +96,7 @@ impl Driver {
     /// The time until the next timer is due.
     fn timeout(&self) -> Duration {
         let now = clock::tick();
-        let missing = self.shared.missing().next();
+        let missing = self.shared.wanted().step_at();
         let due = [self.engine.wake_at().map(Tick), missing].into_iter().flatten().min();
 
         let is_idle = self.is_saved && self.shared.is_alone();
@@ -108,24 +110,18 @@ impl Driver {
             Some(Job::Input(input)) => self.handle(input),
             Some(Job::Changed(page)) => {
                 if self.shared.node.page(&page).is_some() {
-                    self.shared.missing().found(&page);
+                    self.shared.wanted().on_stored(&page);
                     self.shared.changed_pages.note(page);
                 }
-                self.shared.subpages.due.notify_one();
+                self.shared.selection_due.notify_one();
                 self.handle(Input::Changed { page });
-                self.shared.trees.notify_one();
-                self.shared.successors.notify_one();
                 self.find_parent(&page);
             }
-            Some(Job::Want(lacking, why)) => self.want(lacking, why),
-            Some(Job::WantForTree(lacking, bytes_max)) => self.want_for_tree(lacking, bytes_max),
-            Some(Job::UnwantForTree(page)) => {
-                if self.engine.is_wanted_by_tree(&page) {
-                    self.handle(Input::Unwant { page });
-                    self.shared.missing().cancel(&page);
-                }
+            Some(Job::SmallPage(ask, response)) => {
+                self.engine.set_now(moment());
+                self.engine.on_small_page(ask, &response, &*self.shared.node);
+                self.handle(Input::Wake);
             }
-            Some(Job::WantSuccessor(lacking, bytes_max)) => self.want_successor(lacking, bytes_max),
             Some(Job::FindParents) => self.find_parents(),
             Some(Job::Bucket { page, key }) => {
                 self.engine.set_now(moment());
@@ -140,10 +136,10 @@ impl Driver {
         }
 
         let now = clock::tick();
+        self.update_lookups(now);
         if self.engine.wake_at().map(Tick).is_some_and(|at| at <= now) {
             self.handle(Input::Wake);
         }
-        self.cancel_overdue_searches(now);
         self.release_arrived();
         self.shared.run_link_tasks();
         self.note_synced();
@@ -153,16 +149,13 @@ impl Driver {
         }
     }
 
-    /// Gives up the searches that took too long, unless the page is trusted, or kept as a subpage or in a tree.
-    fn cancel_overdue_searches(&mut self, now: Tick) {
-        let overdue = self.shared.missing().overdue(now);
-        for page in overdue {
-            let node = &self.shared.node;
-            let is_anchor = node.anchors().values().any(|anchor| *anchor == page);
-            let is_chosen = node.light_choice(&page) == Some(false);
-            let is_kept = node.is_kept_subpage(&page) || self.engine.is_wanted_by_tree(&page);
-            if !is_anchor && !is_chosen && !is_kept {
-                self.handle(Input::Unwant { page });
+    /// Makes the engine's lookups follow the table of wanted pages.
+    fn update_lookups(&mut self, now: Tick) {
+        let changes = self.shared.wanted().step(&|page| self.engine.fetched_bytes(page), now);
+        for (page, terms) in changes {
+            match terms {
+                Some(terms) => self.want(page, terms),
+                None => self.handle(Input::Unwant { page }),
             }
         }
     }
@@ -175,6 +168,12 @@ impl Driver {
         for output in outputs {
             if let Output::Ask { peer, request, .. } = &output {
                 self.search_log.on_request(peer, request);
+            }
+            if let Output::Event(Event::GaveUp { page, .. }) = &output
+                && let Some(bytes_max) = self.engine.take_exceeded_limit(page)
+                && self.shared.wanted().is_searching(page, Reason::Tree)
+            {
+                self.shared.node.note_too_large_for_tree(*page, bytes_max);
             }
             self.shared.clone().execute(output, &self.engine);
         }
@@ -193,15 +192,17 @@ impl Driver {
         }
     }
 
-    fn want(&mut self, lacking: Lacking, why: Want) {
-        let beacons =
-            page_beacons::beacons_towards(&self.shared.node, &lacking.name, &lacking.page);
-        let Lacking { page, name } = lacking;
+    fn want(&mut self, page: Id, mut terms: Terms) {
+        let name = terms.name.clone();
+        let beacons = page_beacons::beacons_towards(&self.shared.node, &name, &page);
 
         // The user's choice of the whole page lifts the size limit of pages for queries.
-        let is_chosen = self.shared.node.light_choice(&page) == Some(false);
-        let why = if is_chosen && why == Want::Resolve { Want::Anchor } else { why };
-        if why != Want::Resolve {
+        if terms.is_queried && self.shared.node.light_choice(&page) == Some(false) {
+            terms.merge(&Reason::Chosen.demand(Lacking { page, name: name.clone() }).terms);
+        }
+        // The limit of a tree's page changes with each page that arrives.
+        let is_new = !self.engine.is_arriving(&page);
+        if terms.is_lasting && (is_new || terms.bytes_max.is_none()) {
             self.shared.dht.hurry(page);
         }
 
@@ -212,27 +213,11 @@ impl Driver {
         }
 
         let parent = self.shared.node.parent_of(&name, &page);
-        self.handle(Input::Want { page, name, beacons, why });
+        self.engine.set_now(moment());
+        self.engine.want(page, terms, beacons, &*self.shared.node);
         self.engine.set_parent(&page, parent);
         self.engine.search_hosts(page);
-    }
-
-    fn want_for_tree(&mut self, lacking: Lacking, bytes_max: u64) {
-        let page = lacking.page;
-        if !self.engine.is_wanted_by_user(&page) {
-            self.want(lacking, Want::Anchor);
-            self.engine.limit_lookup(&page, bytes_max);
-        }
-    }
-
-    fn want_successor(&mut self, lacking: Lacking, bytes_max: u64) {
-        let page = lacking.page;
-        if !self.engine.is_wanted_by_user(&page) {
-            // Forgets that an earlier lookup has found the page too large.
-            self.engine.take_lookup_state(&page);
-            self.want_for_tree(lacking, bytes_max);
-            self.engine.accept_any_name(&page);
-        }
+        self.handle(Input::Wake);
     }
 
     /// Tells a new engine which page links to each stored page (D11).
@@ -285,12 +270,24 @@ impl Driver {
                 network.close(&peer.key, "restarting");
             }
         }
-        self.shared.fetch_anchors();
-        self.shared.subpages.due.notify_one();
+        self.shared.wanted().on_restart();
+        self.shared.selection_due.notify_one();
     }
 }
 
 impl Shared {
+    /// Requests a whole page in place of its genesis (N16). `None` if the peer has to be asked for the genesis.
+    async fn request_small_page(&self, ask: AskId, peer: &PublicKey, page: Id) -> Option<Job> {
+        let family = Family::SmallPages;
+        let request = small_page::request(page);
+        let response = self
+            .ask_newer(peer, family, request, small_page::RESPONSE_BYTES_MAX, ASK_PATIENCE)
+            .await?;
+
+        tracing::debug!(%peer, page = %page.short(), bytes = response.len(), "received a page in one response");
+        (!response.is_empty()).then_some(Job::SmallPage(ask, response))
+    }
+
     /// Carries out an output of the engine.
     fn execute(self: Arc<Self>, output: Output, engine: &SyncEngine) {
         let Some(network) = self.network().cloned() else { return };
@@ -303,7 +300,14 @@ impl Shared {
                 }
             }
             Output::Ask { ask, peer, request, answer_bytes_max, patience: timeout } => {
+                let small = engine.small_page_of(ask, &*self.node);
                 self.runtime.clone().spawn(async move {
+                    if let Some(page) = small
+                        && let Some(job) = self.request_small_page(ask, &peer, page).await
+                    {
+                        return self.queue.add(job);
+                    }
+
                     let tag = request.get(1).copied();
                     let sent = request.len();
                     let asked = clock::ticks();

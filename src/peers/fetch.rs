@@ -1,21 +1,25 @@
 //! Fetches missing pages, for queries that wait (N2) and for `djdns page join`.
 
-use std::{pin::pin, sync::Arc, time::Duration};
+use std::{pin::pin, time::Duration};
 
 use tokio::time::timeout;
 
-use super::{Peers, Shared, lock};
+use super::{
+    Peers, Shared, lock,
+    wanted::{Reason, selection},
+};
 use crate::{
-    api::{page::JoinProgress, problem::FetchProgress},
+    api::{page::JoinProgress, problem::FetchProgress, report::peers::JoinState},
     clock,
     dns::{Fetch, Lacking, View, fetch::Waiting},
     id::Id,
     limits::{
-        JOIN_LOOKED_EVERY, JOIN_PATIENCE, MISS_PAGES_ON_THE_WAY_MAX, MISS_PATIENCE,
-        PEERS_LOOK_PATIENCE,
+        ASKED_PAGE_BYTES_MAX, JOIN_LOOKED_EVERY, JOIN_PATIENCE, MISS_PAGES_ON_THE_WAY_MAX,
+        MISS_PATIENCE, PEERS_LOOK_PATIENCE,
     },
-    node::Progress,
-    sync::{self, Input, Want},
+    node::{Progress, successors::size_limit},
+    page::Page,
+    sync::{self, Input},
     time::Tick,
 };
 
@@ -35,24 +39,16 @@ impl Fetch for Peers {
         if self.shared.view.load().is_light(&lacking.page) {
             return Box::pin(async move { self.shared.wait_for_bucket(&lacking).await });
         }
-        let entered = self.shared.missing().enter(&lacking.page, clock::tick());
-        Box::pin(async move {
-            let Some(mut outcome) = entered else {
-                return self.shared.wait_for_statements(&lacking).await;
-            };
-            let _guard = WaitGuard(&self.shared, lacking.page);
-            let result = outcome.wait_for(Option::is_some).await;
-            result.is_ok_and(|found| *found == Some(true))
-        })
+        Box::pin(self.shared.wait_for_page(lacking.page))
     }
 }
 
 /// One waiter for a page, removed when dropped.
-struct WaitGuard<'s>(&'s Arc<Shared>, Id);
+struct WaitGuard<'s>(&'s Shared, Id);
 
 impl Drop for WaitGuard<'_> {
     fn drop(&mut self) {
-        self.0.missing().leave(&self.1);
+        self.0.wanted().leave(&self.1);
     }
 }
 
@@ -80,7 +76,10 @@ impl Peers {
         let deadline = clock::tick() + limit;
         for _ in 0..MISS_PAGES_ON_THE_WAY_MAX {
             let lacking = next(&self.shared.view.load())?;
-            self.shared.missing().renew(&lacking.page, clock::tick());
+            if self.shared.view.load().page(&lacking.page).is_none() {
+                self.shared.forget_failure(&lacking.page);
+                self.shared.urge(Reason::Query, lacking.clone());
+            }
 
             if !self.fetch_within(&lacking, deadline.since(clock::tick())) {
                 break;
@@ -94,12 +93,61 @@ impl Peers {
     /// # Errors
     /// Why the page cannot be fetched.
     pub fn join(&self, lacking: &Lacking, progress: Progress) -> Result<JoinProgress, String> {
+        self.fetch_for(Reason::Chosen, lacking, progress)
+    }
+
+    /// Fetches a page without trusting it, to compare it with the page that it would replace (T2).
+    ///
+    /// # Errors
+    /// Why the page cannot be fetched.
+    pub fn fetch_candidate(
+        &self,
+        page: &Lacking,
+        progress: Progress,
+    ) -> Result<JoinProgress, String> {
+        let joining = self.fetch_for(Reason::Comparison, page, progress)?;
+
+        // A candidate is not trusted, so there is no trust to withdraw after a delay.
+        let delay = self.fetch_delay(&page.page).filter(|_| joining.state() == JoinState::Wanted);
+        Ok(delay.map_or(joining, |cause| JoinProgress::Delayed { trusted_as: None, cause }))
+    }
+
+    /// Whether a page was fetched for a comparison, and has not expired.
+    pub fn is_candidate(&self, page: &Id) -> bool {
+        self.shared.wanted().compared().contains(page)
+    }
+
+    /// Fetches a successor for a person who waits. Returns whether it is stored after some seconds.
+    pub(crate) fn fetch_successor(&self, old: &Page, successor: Id) -> bool {
         let shared = &self.shared;
-        shared.update_facts(|facts| {
-            facts.given_up.remove(&lacking.page);
-            facts.stuck.remove(&lacking.page);
-        });
-        shared.queue.want(lacking.clone(), Want::Anchor);
+        let demand =
+            selection::successor(old, successor).within(size_limit(old).max(ASKED_PAGE_BYTES_MAX));
+        shared.change_wanted(|wanted| wanted.urge(Reason::Comparison, demand, clock::tick()));
+
+        let deadline = clock::tick() + JOIN_PATIENCE;
+        let is_stored = || shared.node.page(&successor).is_some();
+        let is_complete = || is_stored() && !shared.view.load().is_arriving(&successor);
+        while !is_complete() && clock::tick() < deadline {
+            shared.wait_for_change(JOIN_LOOKED_EVERY);
+        }
+        is_stored()
+    }
+
+    /// Notes that the user has changed which trees are followed.
+    pub(crate) fn on_trees_changed(&self) {
+        self.shared.selection_due.notify_one();
+    }
+
+    fn fetch_for(
+        &self,
+        reason: Reason,
+        lacking: &Lacking,
+        progress: Progress,
+    ) -> Result<JoinProgress, String> {
+        let shared = &self.shared;
+        shared.forget_failure(&lacking.page);
+        shared.urge(reason, lacking.clone());
+
         let begun = clock::tick();
         while clock::tick().since(begun) < JOIN_PATIENCE {
             if shared.node.page(&lacking.page).is_some() {
@@ -141,14 +189,12 @@ impl Peers {
         JoinProgress::Fetched { is_in_sync: true }
     }
 
-    /// Stops fetching a page. No fetch is running when this returns.
+    /// Ends the user's reasons to fetch a page. Unless another page needs it, no fetch is running when this returns.
     pub fn cancel_fetch(&self, page: &Id) {
-        self.shared.queue.push(Input::Unwant { page: *page });
-        let page = *page;
-        self.shared.update_facts(|facts| {
-            facts.given_up.remove(&page);
-            facts.stuck.remove(&page);
-        });
+        self.shared.wanted().end(page, &[Reason::Chosen, Reason::Comparison, Reason::Query]);
+        self.shared.queue.push(Input::Wake);
+        self.shared.forget_failure(page);
+
         // The queue is in order, so the input above is handled first.
         let _ = self.shared.query_engine(PEERS_LOOK_PATIENCE, |_| ());
         self.shared.dht.wake();
@@ -213,23 +259,34 @@ impl Peers {
 impl Shared {
     /// Requests a missing page as a query does. Returns whether it can be expected soon.
     pub(super) fn want_page(&self, lacking: &Lacking) -> bool {
-        let wanted = self.missing().want_linked(lacking.page, &lacking.name, clock::tick());
-        if wanted.is_new {
+        let now = clock::tick();
+        let demand = Reason::Query.demand(lacking.clone());
+        let (is_new, may_wait) = self.change_wanted(|wanted| {
+            (wanted.query(demand, now), wanted.may_wait(&lacking.page, now))
+        });
+        if is_new {
             self.update_facts(|facts| _ = facts.given_up.remove(&lacking.page));
-            self.queue.want(lacking.clone(), Want::Resolve);
         }
-        wanted.may_wait
+        may_wait
     }
 
-    /// Waits until a stored page has its open statements. False if it is not stored, or too many queries wait.
-    async fn wait_for_statements(&self, lacking: &Lacking) -> bool {
-        let Ok(_permit) = self.buckets.waiting.try_acquire() else { return false };
+    /// Waits until a page is stored with its open statements. False if its search has failed, or too many queries wait.
+    async fn wait_for_page(&self, page: Id) -> bool {
+        if !self.wanted().enter(page) {
+            return false;
+        }
+        let _guard = WaitGuard(self, page);
+
         loop {
             let mut arrived = pin!(self.arrived.notified());
             arrived.as_mut().enable();
 
-            let is_stored = self.view.load().page(&lacking.page).is_some();
-            if !is_stored || !self.view.load().is_arriving(&lacking.page) {
+            // A page is stored before its search ends.
+            let is_searching = self.wanted().is_searching(&page, Reason::Query);
+            let is_stored = self.view.load().page(&page).is_some();
+            let is_pending =
+                if is_stored { self.view.load().is_arriving(&page) } else { is_searching };
+            if !is_pending {
                 return is_stored;
             }
             arrived.await;

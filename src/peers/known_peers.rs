@@ -26,7 +26,6 @@ impl Shared {
     pub(crate) fn new_engine(&self, known: Book) -> SyncEngine {
         let [seed, ..] = random::words();
         let mut engine = SyncEngine::with_book(self.node.key(), seed, self.own_beacon(), known);
-        engine.limit_linked_pages(crate::limits::KEPT_SUBPAGE_BYTES_MAX);
         engine.enable_light_copies();
         *engine.handed().link_hosts() = LinkHosts::decode(&self.node.store.load(files::LINK_HOSTS));
         engine

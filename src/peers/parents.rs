@@ -33,8 +33,8 @@ pub(super) struct ParentReports {
 }
 
 impl Shared {
-    /// Requests the missing pages above the hosted pages, and reports the stored parents. Returns whether a page is missing.
-    pub(super) fn follow_parents(self: &Arc<Self>) -> bool {
+    /// Reports the stored parents of the hosted pages, and returns the missing pages above them.
+    pub(super) fn follow_parents(self: &Arc<Self>) -> Vec<Lacking> {
         let mut missing = Vec::new();
         let mut reports = Vec::new();
 
@@ -61,10 +61,7 @@ impl Shared {
         }
 
         missing.retain(|lacking| !self.node.is_damaged(&lacking.page));
-        for lacking in &missing {
-            self.want_page(lacking);
-        }
-        !missing.is_empty()
+        missing
     }
 
     fn missing_reported_parent(&self, page: &Id, name: &Name) -> Option<Lacking> {
@@ -132,14 +129,14 @@ impl Shared {
         }
 
         if self.parent_reports.has_parent.load(Ordering::Relaxed) {
-            self.subpages.due.notify_one();
+            self.selection_due.notify_one();
         }
     }
 
     pub(super) fn serve_parent_report(&self, peer: &PublicKey, report: ParentReport) -> Vec<u8> {
         let is_taken = self.node.take_parent_report(peer, report);
         if is_taken {
-            self.subpages.due.notify_one();
+            self.selection_due.notify_one();
         }
         codec::encode(&is_taken)
     }

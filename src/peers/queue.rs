@@ -11,11 +11,10 @@ use std::{
 };
 
 use crate::{
-    dns::Lacking,
     id::Id,
     key::PublicKey,
     limits::{JOBS_LOOKS_MAX, JOBS_NOTICES_BYTES_MAX},
-    sync::{Input, SyncEngine, Want},
+    sync::{AskId, Input, SyncEngine},
     util::mutex::lock,
 };
 
@@ -24,14 +23,8 @@ pub enum Job {
     Input(Input),
     /// A page was changed on this node.
     Changed(Id),
-    /// A missing page is wanted.
-    Want(Lacking, Want),
-    /// A followed tree wants a whole page of at most this many bytes (N14).
-    WantForTree(Lacking, u64),
-    /// That lookup ends.
-    UnwantForTree(Id),
-    /// An endorsed successor is wanted like a page of a tree, but may have any name (G16).
-    WantSuccessor(Lacking, u64),
+    /// A peer has sent a page in response to this request (N16).
+    SmallPage(AskId, Vec<u8>),
     /// The engine is new, and does not know which page links to each page.
     FindParents,
     /// A light copy needs the bucket of this key.
@@ -115,11 +108,6 @@ impl Queue {
     /// Adds a job that has no limit here.
     pub(super) fn add(&self, job: Job) {
         self.put(self.state(), job);
-    }
-
-    /// Requests a missing page.
-    pub fn want(&self, lacking: Lacking, why: Want) {
-        self.put(self.state(), Job::Want(lacking, why));
     }
 
     /// Requests the bucket of a key in a light copy.

@@ -2,9 +2,9 @@
 //!
 //! [`crate::node::retention`] chooses which.
 
-use std::sync::Arc;
+use std::{collections::BTreeSet, sync::Arc};
 
-use super::{Shared, lock};
+use super::Shared;
 use crate::{
     clock, limits::EVICTION_LOOKED_EVERY, node::retention::policy::Bounds, runtime::spawn_blocking,
 };
@@ -22,10 +22,18 @@ impl Shared {
     }
 
     fn evict(&self, bounds: Bounds) {
-        self.expire_candidates();
-        let mut searching = self.missing().searching();
-        searching.extend(lock(&self.candidates).pages());
+        let mut searching = BTreeSet::new();
         searching.extend(self.node.wanted_successors().into_iter().map(|(_, successor)| successor));
+
+        // The command that asked for a comparison may have been interrupted.
+        let uncompared = self.change_wanted(|wanted| wanted.end_comparisons(clock::tick()));
+        searching.extend(self.wanted().searched());
+        for page in uncompared.iter().filter(|page| !searching.contains(page)) {
+            self.forget_failure(page);
+            self.node.remove_candidate(page);
+        }
+
+        searching.extend(self.wanted().compared());
         let queried = self.view.load().take_asked();
         for page in self.node.evict_after(&queried, bounds, &searching) {
             self.update_facts(|facts| {

@@ -1,23 +1,10 @@
 //! What the driver asks about pages that are being fetched: for queries that wait (N2), and for followed trees (N14).
 
-use super::{Want, engine::SyncEngine, page_lookup::PageLookup};
+use super::{
+    AskId, Replica, engine::SyncEngine, light_copy::CopyPolicy, message::Request,
+    page_lookup::PageLookup, small_page::SmallPage,
+};
 use crate::id::Id;
-
-/// The state of the lookup of a page in a tree.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum LookupState {
-    /// No connected peer has the page.
-    Searching,
-    Downloading {
-        bytes: u64,
-    },
-    /// The page has more bytes than this limit.
-    TooLarge {
-        bytes_max: u64,
-    },
-    /// The page has arrived, or was refused.
-    Ended,
-}
 
 impl SyncEngine {
     /// Whether a page is being fetched, or has just arrived and lacks its open statements.
@@ -29,40 +16,51 @@ impl SyncEngine {
         self.pages.get(id)?.context.lookup.as_ref()
     }
 
-    /// Whether a person wants a missing page, whatever its size.
-    pub(crate) fn is_wanted_by_user(&self, id: &Id) -> bool {
-        self.lookup(id).is_some_and(|it| it.why == Want::Anchor && it.tree_bytes_max.is_none())
+    /// The received bytes of a missing page. `None` while no connected peer has the page.
+    pub(crate) fn fetched_bytes(&self, id: &Id) -> Option<u64> {
+        self.pages.get(id).filter(|page| !page.context.peers.is_empty())?;
+        Some(self.progress(id)?.fetched_bytes)
     }
 
-    /// Marks the lookup of a page as that of a tree, and limits its size.
-    pub(crate) fn limit_lookup(&mut self, id: &Id, bytes_max: u64) {
-        if let Some(lookup) = self.pages.get_mut(id).and_then(|page| page.context.lookup.as_mut()) {
-            lookup.tree_bytes_max = Some(bytes_max);
-        }
+    /// The size limit that has just ended the lookup of a page.
+    pub(crate) fn take_exceeded_limit(&mut self, id: &Id) -> Option<u64> {
+        Some(self.manager.too_large.take_if(|(page, _)| page == id)?.1)
     }
 
-    /// Lets a lookup take its page under any name, because an endorsement has only the id (G16).
-    pub(crate) fn accept_any_name(&mut self, id: &Id) {
-        if let Some(lookup) = self.pages.get_mut(id).and_then(|page| page.context.lookup.as_mut()) {
-            lookup.has_other_name = true;
-        }
+    /// The page of a request for a genesis, if the driver may request the whole page in its place (N16).
+    pub(crate) fn small_page_of(&self, ask: AskId, replica: &dyn Replica) -> Option<Id> {
+        let Request::Genesis(id) = self.manager.request(ask)? else { return None };
+        Some(*id).filter(|id| self.takes_small_page(id, replica))
     }
 
-    /// Whether a page is being fetched for a tree.
-    pub(crate) fn is_wanted_by_tree(&self, id: &Id) -> bool {
-        self.lookup(id).is_some_and(|lookup| lookup.tree_bytes_max.is_some())
+    /// Light copies and the user's limits decide between the steps of a download.
+    fn takes_small_page(&self, id: &Id, replica: &dyn Replica) -> bool {
+        let Some(page) = self.pages.get(id) else { return false };
+        let policy = replica.light_store().map(|store| store.copy_policy(id));
+        page.context.lookup.is_some()
+            && !page.has_policy()
+            && !page.light.is_held()
+            && policy != Some(CopyPolicy::Light)
     }
 
-    /// The state of the lookup of a page in a tree. [`LookupState::TooLarge`] is returned once.
-    pub(crate) fn take_lookup_state(&mut self, id: &Id) -> LookupState {
-        if let Some(bytes_max) = self.manager.too_large_for_tree.remove(id) {
-            return LookupState::TooLarge { bytes_max };
-        }
+    /// Takes the response to the request of [`SyncEngine::small_page_of`]. The next input continues the sync.
+    pub(crate) fn on_small_page(&mut self, ask: AskId, response: &[u8], replica: &dyn Replica) {
+        let Some(asked) = self.manager.answered(ask) else { return };
+        let Request::Genesis(id) = asked.request else { return };
+        self.manager.spoke(&asked.peer);
+        self.dirty.insert(id);
 
-        match self.lookup(id).and_then(|_| self.progress(id)) {
-            None => LookupState::Ended,
-            Some(progress) if progress.peers.is_empty() => LookupState::Searching,
-            Some(progress) => LookupState::Downloading { bytes: progress.fetched_bytes },
+        match SmallPage::decode(&id, response) {
+            Some(small) if self.takes_small_page(&id, replica) => {
+                let Some(page) = self.pages.get_mut(&id) else { return };
+                page.context.on_answer(&asked, response.len());
+                page.on_small_page(&asked.peer, small, &mut self.manager, replica);
+            }
+            Some(_) => self.dispatch(&asked, None, replica),
+            None => {
+                self.manager.lied(&asked.peer, "invalid response with a page");
+                self.dispatch(&asked, None, replica);
+            }
         }
     }
 }

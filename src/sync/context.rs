@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 
 use super::{
-    Event, Moment, Pace, Postponed, Refused, Replica, Want, Wish,
+    Event, Moment, Pace, Postponed, Refused, Replica, Wish,
     error::SyncError,
     message::{Request, Standing},
     page_lookup::PageLookup,
@@ -61,15 +61,15 @@ impl PageContext {
     /// Bytes that the state may have: the person's limit, or that of a page that no person has chosen.
     pub fn bytes_max(&self) -> Option<u64> {
         let chosen = self.policy.bytes_max.filter(|_| !self.is_sealed_here);
-        chosen.or_else(|| self.lookup.as_ref()?.bytes_max())
+        chosen.or_else(|| self.lookup.as_ref()?.terms.bytes_max)
     }
 
     /// Why a state that is larger than this is not fetched, and what to do.
     pub fn too_large_message(&self, max: u64) -> String {
         let lookup = self.lookup.as_ref().filter(|_| self.policy.bytes_max.is_none());
         match lookup {
-            Some(PageLookup { name, .. }) => {
-                SyncError::OverLimitOnDemand { name, page: self.id, max }.to_string()
+            Some(PageLookup { terms, .. }) => {
+                SyncError::OverLimitOnDemand { name: &terms.name, page: self.id, max }.to_string()
             }
             None => SyncError::OverLimit { max }.to_string(),
         }
@@ -206,7 +206,7 @@ impl PageContext {
     /// longer pauses each time, unless it is too large for this machine.
     pub fn not_stored(&mut self, why: String, manager: &mut PeerManager, replica: &dyn Replica) {
         let may_fit = !replica.exceeds_memory(&self.id);
-        let lookup = self.lookup.as_mut().filter(|lookup| may_fit && lookup.why != Want::Resolve);
+        let lookup = self.lookup.as_mut().filter(|lookup| may_fit && lookup.terms.is_lasting);
         let Some(lookup) = lookup else { return self.fail(why, manager) };
         let until = lookup.rest(manager);
         self.wake(until);

@@ -16,7 +16,7 @@ use super::{
     light_copy::{CopyPolicy, LightStore},
     message::{Follow, Hello, News, Notice, Request, Standing},
     page::Page,
-    page_lookup::PageLookup,
+    page_lookup::{PageLookup, Terms},
     peer_manager::{Charge, PeerManager},
     serve::Handed,
     timers::Timers,
@@ -26,7 +26,7 @@ use crate::{
     id::Id,
     key::PublicKey,
     limits::*,
-    page::{entry::Rdata, name::Name},
+    page::entry::Rdata,
     time::{Tick, millis},
     util::rate_limiter::{Rate, RateLimiter},
 };
@@ -191,7 +191,11 @@ impl SyncEngine {
             Input::Misbehaved { peer, .. } => self.manager.charge(&peer, Charge::Misbehaved),
             Input::Changed { page } => self.on_changed(page, replica),
             Input::Want { page, name, beacons, why } => {
-                self.want(page, name, beacons, why, replica);
+                let mut terms = Terms::of(name, why);
+                if let Some(lookup) = self.lookup(&page) {
+                    terms.merge(&lookup.terms);
+                }
+                self.want(page, terms, beacons, replica);
             }
             Input::Unwant { page } => self.unwant(page),
             Input::Wish { page, wish } => self.set_policy(page, wish, replica),
@@ -395,14 +399,21 @@ impl SyncEngine {
         self.manager.has_light_copies = true;
     }
 
-    fn want(&mut self, id: Id, name: Name, beacons: Vec<Beacon>, why: Want, replica: &dyn Replica) {
+    /// Begins the lookup of a page, or replaces its terms. The next input sends the requests.
+    pub(crate) fn want(
+        &mut self,
+        id: Id,
+        terms: Terms,
+        beacons: Vec<Beacon>,
+        replica: &dyn Replica,
+    ) {
         for beacon in &beacons {
             self.hear(beacon, How::Page, None);
         }
 
         let is_light = |store: &dyn LightStore| store.copy_policy(&id) == CopyPolicy::Light;
         let is_light_enough = self.has_light_copy(&id, replica)
-            && (why != Want::Anchor || replica.light_store().is_some_and(is_light));
+            && (!terms.needs_whole || replica.light_store().is_some_and(is_light));
         if replica.held(&id).is_some() || is_light_enough {
             self.on_changed(id, replica);
             return self.manager.event(Event::Ready { page: id });
@@ -410,8 +421,7 @@ impl SyncEngine {
 
         let lookup = self.pages.get_mut(&id).and_then(|page| page.context.lookup.as_mut());
         if let Some(lookup) = lookup {
-            lookup.want(why);
-            lookup.has_other_name |= lookup.name != name;
+            lookup.set_terms(terms, self.manager.now.tick());
         } else {
             let wanted = self.pages.values().filter(|page| page.context.lookup.is_some()).count();
             if wanted >= WANTS_MAX {
@@ -421,7 +431,7 @@ impl SyncEngine {
 
             self.manager.named.set_beacons(id, &beacons);
             self.manager.update_names(&id);
-            let lookup = PageLookup::new(name, why, beacons, &mut self.manager);
+            let lookup = PageLookup::new(terms, beacons, self.manager.now.tick());
             self.pages.entry(id).or_insert_with(|| Page::new(id)).context.lookup = Some(lookup);
         }
         self.dirty.insert(id);
@@ -579,11 +589,6 @@ impl SyncEngine {
         }
     }
 
-    /// Limits the size of pages that are wanted with [`Want::Link`] (U1).
-    pub(crate) fn limit_linked_pages(&mut self, bytes_max: u64) {
-        self.manager.linked_bytes_max = Some(bytes_max);
-    }
-
     /// Notes that a peer is of use as a relay, so that it is among the last to be replaced (N7, N11).
     pub(crate) fn note_relay(&mut self, key: &PublicKey) {
         self.manager.gave_news(key);
@@ -678,7 +683,7 @@ impl SyncEngine {
     /// Every page that is held or wanted, with why it is wanted if it is not held, and how many connected peers have it.
     pub fn sources(&self) -> Vec<(Id, Option<Want>, usize)> {
         let pages = self.pages.iter().map(|(id, page)| (id, &page.context));
-        let why = |page: &PageContext| page.lookup.as_ref().map(|lookup| lookup.why);
+        let why = |page: &PageContext| page.lookup.as_ref().map(|lookup| lookup.terms.why());
         pages.map(|(id, page)| (*id, why(page), page.peers.len())).collect()
     }
 

@@ -110,7 +110,7 @@ impl SyncEngine {
         }
 
         // This node may host the parent itself. Its kept subpages have a search of their own in the DHT (U1).
-        if self.lookup(id).is_some_and(|lookup| lookup.why != Want::Link) {
+        if self.lookup(id).is_some_and(|lookup| lookup.terms.why() != Want::Link) {
             self.handed.link_hosts().on_wanted(id, self.manager.now.tick());
         }
         let remembered = self.handed.link_hosts().beacons(id);

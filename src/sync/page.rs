@@ -9,6 +9,7 @@ use super::{
     catch_up::{CatchUp, Step},
     context::PageContext,
     deferred::Deferred,
+    delta_codec::statement_id,
     error::SyncError,
     fork_search, future_seals,
     light::{LightSync, NextStep, light_store},
@@ -21,6 +22,7 @@ use super::{
     reconcile::Reconciliation,
     rounds,
     seat_schedule::SeatCalls,
+    small_page::SmallPage,
     snapshot::SnapshotSync,
     want_list::WantList,
 };
@@ -57,6 +59,8 @@ pub struct Page {
     pub parent: Option<Id>,
     /// Until when queries wait for the open statements, after the page has arrived.
     arriving_until: Tick,
+    /// Until when queries wait for a host, after a stranger has sent the page (N16).
+    awaits_host_until: Tick,
 }
 
 impl Page {
@@ -78,6 +82,7 @@ impl Page {
             seat_calls: SeatCalls::new(),
             parent: None,
             arriving_until: Tick::START,
+            awaits_host_until: Tick::START,
         }
     }
 
@@ -93,7 +98,9 @@ impl Page {
         if page.lookup.is_some() {
             return true;
         }
-        if self.arriving_until <= manager.now.tick() || page.peers.is_empty() {
+        if self.arriving_until.max(self.awaits_host_until) <= manager.now.tick()
+            || page.peers.is_empty()
+        {
             return false;
         }
 
@@ -113,8 +120,10 @@ impl Page {
     /// Updates this node's standing, notifies peers of it, and requests what is missing.
     pub fn look(&mut self, manager: &mut PeerManager, replica: &dyn Replica) {
         self.context.look_at = Tick::NEVER;
-        if self.arriving_until > manager.now.tick() {
-            self.context.wake(self.arriving_until);
+        for until in [self.arriving_until, self.awaits_host_until] {
+            if until > manager.now.tick() {
+                self.context.wake(until);
+            }
         }
 
         rounds::run(&mut self.context, &mut self.want_list, manager, replica);
@@ -395,6 +404,9 @@ impl Page {
         live: bool,
         manager: &mut PeerManager,
     ) {
+        if self.awaits_host_until > manager.now.tick() {
+            self.arriving_until = manager.now.tick() + ARRIVAL_TIMEOUT;
+        }
         let Some(state) = self.context.peers.get_mut(peer) else {
             let state = PeerState::new(standing, live, manager.now.tick());
             self.context.peers.insert(*peer, state);
@@ -592,6 +604,34 @@ impl Page {
         let found = self.reconciliation.on_open(peer, asked, answer, page, manager);
         if !self.want_list.on_found(peer, found, page, replica) {
             self.reconciliation.on_full(peer);
+        }
+    }
+
+    /// Takes a small page with its open statements (N16).
+    pub fn on_small_page(
+        &mut self,
+        peer: &PublicKey,
+        mut small: SmallPage,
+        manager: &mut PeerManager,
+        replica: &dyn Replica,
+    ) {
+        let open = std::mem::take(&mut small.statements);
+        self.on_new_standing(peer, small.standing, manager);
+        if self.snapshot.on_small_page(peer, small, &mut self.context, manager, replica).is_none() {
+            return;
+        }
+        self.refresh(replica.held(&self.context.id).as_ref(), manager, Some(peer));
+
+        let mut statements = Vec::new();
+        for Rdata(bytes) in open {
+            statements.extend(statement_id(&bytes).map(|id| (id, bytes.into_vec())));
+        }
+        self.admit(peer, statements, manager, replica);
+
+        // A stranger's copy may be old, and has come faster than a connection to the hosts that the parent names.
+        if self.parent.is_some_and(|parent| !manager.named.has_seat(&parent, peer)) {
+            self.awaits_host_until = manager.now.tick()
+                + (manager.round_trip(peer) * 4).clamp(HOST_AWAITED_MIN, HOST_SEARCH_PAUSE);
         }
     }
 

@@ -10,18 +10,61 @@ use crate::{
     util::backoff::Backoff,
 };
 
-/// Why a page is wanted, and how long it is looked for.
-pub struct PageLookup {
+/// What a lookup accepts, for all reasons for which its page is wanted.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Terms {
     pub name: Name,
-    /// Whether it is also wanted under another name. One of the links is wrong then, and the genesis shows which (P6).
-    pub has_other_name: bool,
-    pub why: Want,
-    /// Whether a DNS query has asked for it.
-    is_queried: bool,
-    /// Its size limit while only a link wants it.
-    linked_bytes_max: Option<u64>,
-    /// Its size limit, if a followed tree wants it and no person does (N14).
-    pub tree_bytes_max: Option<u64>,
+    /// Whether the page may have another name: links disagree (P6), or an endorsement has only its id (G16).
+    pub takes_any_name: bool,
+    /// Bytes that the page's state may have, unless the user has set a limit.
+    pub bytes_max: Option<u64>,
+    /// Whether a light copy is not enough (N12).
+    pub needs_whole: bool,
+    pub is_queried: bool,
+    /// Whether the page is wanted even if no query needs it.
+    pub is_lasting: bool,
+}
+
+impl Terms {
+    /// The terms of [`Input::Want`](super::Input::Want).
+    pub fn of(name: Name, why: Want) -> Terms {
+        Terms {
+            name,
+            takes_any_name: false,
+            bytes_max: (why == Want::Resolve).then_some(ASKED_PAGE_BYTES_MAX),
+            needs_whole: why == Want::Anchor,
+            is_queried: why == Want::Resolve,
+            is_lasting: why != Want::Resolve,
+        }
+    }
+
+    /// Adds the terms of another reason. The wider terms hold.
+    pub fn merge(&mut self, other: &Terms) {
+        self.takes_any_name |= other.takes_any_name || self.name != other.name;
+        self.bytes_max = self.bytes_max.zip(other.bytes_max).map(|(a, b)| a.max(b));
+        self.needs_whole |= other.needs_whole;
+        self.is_queried |= other.is_queried;
+        self.is_lasting |= other.is_lasting;
+    }
+
+    /// The nearest released reason.
+    pub fn why(&self) -> Want {
+        match (self.needs_whole, self.is_lasting) {
+            (true, _) => Want::Anchor,
+            (false, true) => Want::Link,
+            (false, false) => Want::Resolve,
+        }
+    }
+
+    /// Whether a person wants the whole page, whatever its size.
+    fn is_chosen(&self) -> bool {
+        self.needs_whole && self.bytes_max.is_none()
+    }
+}
+
+/// The search for one page.
+pub struct PageLookup {
+    pub terms: Terms,
     /// Nodes that may have it, named by the pages that link to it.
     pub beacons: Vec<Beacon>,
     /// When the search ends; none: never.
@@ -35,21 +78,10 @@ pub struct PageLookup {
 }
 
 impl PageLookup {
-    pub fn new(
-        name: Name,
-        why: Want,
-        beacons: Vec<Beacon>,
-        manager: &mut PeerManager,
-    ) -> PageLookup {
-        let until = (why == Want::Resolve).then(|| manager.now.tick() + WANT_RESOLVE_TIME);
-        let is_queried = why == Want::Resolve;
+    pub fn new(terms: Terms, beacons: Vec<Beacon>, now: Tick) -> PageLookup {
+        let until = (!terms.is_lasting).then_some(now + WANT_RESOLVE_TIME);
         PageLookup {
-            name,
-            has_other_name: false,
-            why,
-            is_queried,
-            linked_bytes_max: manager.linked_bytes_max,
-            tree_bytes_max: None,
+            terms,
             beacons,
             until,
             ask_at: Tick::START,
@@ -59,36 +91,20 @@ impl PageLookup {
         }
     }
 
-    /// Notes that the page is wanted again, maybe for a stronger reason.
-    pub fn want(&mut self, why: Want) {
-        self.why = self.why.max(why);
-        self.is_queried |= why == Want::Resolve;
-        if why != Want::Resolve {
-            self.until = None;
-        }
-        // A person wants it now, whether there was space for it or not.
-        if why == Want::Anchor {
-            (self.rests_until, self.rests) = (Tick::START, 0);
-            self.tree_bytes_max = None;
-        }
-    }
+    pub fn set_terms(&mut self, terms: Terms, now: Tick) {
+        self.until = (!terms.is_lasting).then_some(self.until.unwrap_or(now + WANT_RESOLVE_TIME));
 
-    /// Bytes that the page's state may have, unless the user has set a limit (N2, U1).
-    pub fn bytes_max(&self) -> Option<u64> {
-        match self.why {
-            Want::Anchor if self.is_queried => {
-                self.tree_bytes_max.map(|max| max.max(ASKED_PAGE_BYTES_MAX))
-            }
-            Want::Anchor => self.tree_bytes_max,
-            Want::Resolve => Some(ASKED_PAGE_BYTES_MAX),
-            Want::Link if self.is_queried => self.linked_bytes_max.and(Some(ASKED_PAGE_BYTES_MAX)),
-            Want::Link => self.linked_bytes_max,
+        // A person wants it now, whether there was space for it or not.
+        if terms.is_chosen() && terms.is_queried == self.terms.is_queried {
+            self.rests_until = Tick::START;
+            self.rests = 0;
         }
+        self.terms = terms;
     }
 
     /// Whether a query wants the page, and the user has not joined it.
     pub fn is_on_demand(&self) -> bool {
-        self.is_queried && (self.why != Want::Anchor || self.tree_bytes_max.is_some())
+        self.terms.is_queried && !self.terms.is_chosen()
     }
 
     /// Whether the time for a search is over.
@@ -130,9 +146,9 @@ impl PageLookup {
     /// Why a page with this genesis is not taken from any peer (P6).
     pub fn refuses(&self, genesis: &Genesis) -> Option<String> {
         let raw = genesis.raw();
-        if raw.name != self.name && !self.has_other_name {
+        if raw.name != self.terms.name && !self.terms.takes_any_name {
             return Some(
-                SyncError::OtherName { name: &raw.name, linked_as: &self.name }.to_string(),
+                SyncError::OtherName { name: &raw.name, linked_as: &self.terms.name }.to_string(),
             );
         }
         raw.demonstration.then(|| SyncError::Demonstration.to_string())
@@ -160,12 +176,10 @@ mod tests {
 
     #[test]
     fn pages_wanted_by_queries_have_a_size_limit() {
-        let me = SecretKey::from_seed(&[1; 32]).public();
-        let mut manager = PeerManager::new(me, 1, Book::new(me, 1));
-        manager.linked_bytes_max = Some(KEPT_SUBPAGE_BYTES_MAX);
-        let mut check = |why, chosen, expect: Option<u64>| {
+        let check = |why, chosen, expect: Option<u64>| {
             let mut page = PageContext::new(Id::ZERO);
-            page.lookup = Some(PageLookup::new(Name::root(), why, Vec::new(), &mut manager));
+            page.lookup =
+                Some(PageLookup::new(Terms::of(Name::root(), why), Vec::new(), Tick::START));
             page.policy = Wish { pace: Pace::Live, bytes_max: chosen, bytes_per_second_max: None };
             assert_eq!(page.bytes_max(), expect);
         };
@@ -173,7 +187,6 @@ mod tests {
         check(Want::Resolve, Some(5), Some(5));
         check(Want::Resolve, Some(u64::MAX), Some(u64::MAX));
         check(Want::Anchor, None, None);
-        check(Want::Link, None, Some(KEPT_SUBPAGE_BYTES_MAX));
         check(Want::Anchor, Some(5), Some(5));
     }
 }

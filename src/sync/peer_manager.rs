@@ -131,10 +131,8 @@ pub struct PeerManager {
     pub orphaned: Vec<Asked>,
     /// Disconnected peers that pages do not know of yet.
     pub gone: Vec<PublicKey>,
-    /// The size limit of a page that is wanted only because a page links to it (U1).
-    pub linked_bytes_max: Option<u64>,
-    /// The pages that have exceeded the size limit of their tree, with that limit, until the driver takes them (N14).
-    pub too_large_for_tree: BTreeMap<Id, u64>,
+    /// The last page that has exceeded its size limit, with that limit.
+    pub too_large: Option<(Id, u64)>,
     /// Whether pages may be light copies (N12).
     pub has_light_copies: bool,
 }
@@ -223,8 +221,7 @@ impl PeerManager {
             outputs: Vec::new(),
             orphaned: Vec::new(),
             gone: Vec::new(),
-            linked_bytes_max: None,
-            too_large_for_tree: BTreeMap::new(),
+            too_large: None,
             has_light_copies: false,
         }
     }
@@ -339,6 +336,16 @@ impl PeerManager {
     pub fn late_at(&self, peer: &PublicKey) -> Tick {
         let after = self.peers.get(peer).map_or(Duration::ZERO, Peer::late_after);
         self.now.tick() + after
+    }
+
+    /// The usual time of a peer's responses.
+    pub fn round_trip(&self, peer: &PublicKey) -> Duration {
+        self.peers.get(peer).and_then(|peer| peer.round_trip).unwrap_or_default()
+    }
+
+    /// A request that is under way.
+    pub fn request(&self, ask: AskId) -> Option<&Request> {
+        Some(&self.asks.get(&ask)?.request)
     }
 
     /// Peers with late answers, and when the oldest of these requests was sent.

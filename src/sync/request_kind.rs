@@ -29,6 +29,8 @@ pub(crate) enum RequestKind {
     ParentReport,
     /// `sync::endorsements` (G17).
     Endorsements,
+    /// `sync::small_page` (N16).
+    SmallPage,
 }
 
 /// MessagePack's header of an array with two elements.
@@ -52,6 +54,7 @@ impl RequestKind {
             32 => RequestKind::PetitionStages,
             33 => RequestKind::ParentReport,
             34 => RequestKind::Endorsements,
+            35 => RequestKind::SmallPage,
             _ => return None,
         })
     }

@@ -4,6 +4,8 @@
 //! parts are here. Each part is requested by its hash, so that any peer that has the part can send it, even a peer
 //! at another seal. The replica stores the parts, so that a download continues after a restart.
 
+mod small_page;
+
 use std::{collections::BTreeSet, iter::repeat_with, time::Duration};
 
 use super::{
@@ -483,9 +485,7 @@ impl SnapshotSync {
         }
         if let Some(max) = page.bytes_max().filter(|max| fetched_bytes > *max) {
             self.download = None;
-            if page.lookup.as_ref().is_some_and(|lookup| lookup.tree_bytes_max.is_some()) {
-                manager.too_large_for_tree.insert(page.id, max);
-            }
+            manager.too_large = Some((page.id, max));
             page.fail(page.too_large_message(max), manager);
         }
     }

@@ -92,7 +92,7 @@ impl Explained {
         let is_hidden = matches!(
             self.reasons.first(),
             Some(Reason::Problem(problem))
-                if matches!(problem.internal(), Some(InternalProblem::RootNamesHidden { .. }))
+                if matches!(problem.internal(), Some(InternalProblem::RootNamesHidden { .. } | InternalProblem::ReverseNamesOffered { .. }))
         );
         self.reasons
             .iter()

@@ -298,7 +298,9 @@ fn internal_sentence(problem: &InternalProblem, command: &str, people: &People) 
         }
         ReaderNews(news) => super::reader_news::advice(news),
         OutdatedLink(link) => super::links::outdated_link(link, command),
-        RootNamesHidden { names } => hidden_root_names(names),
+        RootNamesHidden { names } => super::root_names::hidden(names),
+        ReverseNamesOffered { names } => super::root_names::offered(names),
+        TreePagesStale(count) => super::tree::stale(*count),
         CopiedHome(stage) => super::copied_home::question(*stage),
         KeyMissing(missing) => super::missing_key::advice(missing),
         TreeIncomplete(tree) => super::tree::incomplete(tree),
@@ -751,19 +753,6 @@ impl Display for Remedy {
 
 fn only_if(condition: bool, text: String) -> String {
     if condition { text } else { String::new() }
-}
-
-fn hidden_root_names(names: &[Name]) -> Advice {
-    let more = names.len().saturating_sub(NAMES_LISTED);
-    let shown = &names[..names.len() - more];
-    let labels: Vec<String> = shown.iter().map(Name::to_host).collect();
-
-    advice!(
-        "the root page's names below {}{} are not served, because the public DNS answers there",
-        listed(shown),
-        only_if(more > 0, format!(" and {more} more"));
-        "They resolve as NAME.djdns.alt. To serve them in place of all public names there, set allow-tld = {labels:?} in the configuration"
-    )
 }
 
 fn listed(names: &[Name]) -> String {

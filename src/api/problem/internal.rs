@@ -43,8 +43,12 @@ pub(crate) enum InternalProblem {
     ReaderNews(Box<crate::api::reader_news::ReaderNews>),
     /// The parent still links the page that the user has left.
     OutdatedLink(crate::api::reader_news::OutdatedLink),
-    /// The root page has records at or below these top-level domains, for which the public DNS answers.
+    /// The root page has records at or below these domains, for which the public DNS or this network answers.
     RootNamesHidden { names: Vec<Name> },
+    /// The root page has these private reverse names, and the user has not said whether to use them.
+    ReverseNamesOffered { names: Vec<Name> },
+    /// So many pages that only a followed tree keeps are stale.
+    TreePagesStale(usize),
     /// The data directory is a copy, and the old machine may have the same node key (S5).
     CopiedHome(crate::api::copied_home::CopyStage),
     /// The file of an identity key is missing or damaged.

@@ -65,6 +65,12 @@ pub struct Follow {
     /// Stop following the pages below this page
     #[arg(long, conflicts_with_all = PAGE_OPTIONS, conflicts_with_all = ["tree", "max_size"])]
     no_tree: bool,
+    /// Let the root page answer reverse lookups of private addresses, where it has an entry
+    #[arg(long, conflicts_with_all = PAGE_OPTIONS, conflicts_with_all = ["tree", "no_tree"])]
+    reverse_names: bool,
+    /// Do not use the root page's reverse names
+    #[arg(long, conflicts_with_all = PAGE_OPTIONS, conflicts_with_all = ["tree", "no_tree", "reverse_names"])]
+    no_reverse_names: bool,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, ValueEnum)]
@@ -79,6 +85,11 @@ enum History {
 
 impl Follow {
     pub fn run(self, context: &mut Context) -> Result<()> {
+        if self.reverse_names || self.no_reverse_names {
+            context.set_reverse_names(&self.page, self.reverse_names)?;
+            let state = if self.reverse_names { "used" } else { "not used" };
+            context.note(format!("the root page's reverse names are {state}"));
+        }
         if self.tree {
             return super::tree::follow(context, &self.page, self.max_size);
         }

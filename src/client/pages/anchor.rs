@@ -114,6 +114,9 @@ impl NewAnchor<'_> {
     pub fn trust(&self, client: &mut Client) -> Result<TrustedPage> {
         let trusted = self.set(client)?;
         client.warn_of_takeover(self.name);
+        if self.name.is_root() {
+            client.offer_reverse_names(self.page, self.replaces)?;
+        }
         if let Some(old) = trusted.replaced.filter(|_| !trusted.replaced_is_above) {
             client.carry_over_if_renewed(old, self.page);
         }

@@ -11,6 +11,7 @@ use crate::{
         },
     },
     clock,
+    control::calls,
     dns::icann,
     governance::founding,
     id::Id,
@@ -22,7 +23,7 @@ use crate::{
         roster_rows,
     },
     random,
-    text::advice::advice,
+    text::{advice::advice, root_names},
 };
 
 /// A page to be founded.
@@ -107,8 +108,15 @@ impl Client {
             self.advise(warning.clone());
         }
 
+        let page = Page::of(page)?;
+        if name.is_root() {
+            let public = self.call(calls::tree::root_names(page.id, None))?.public;
+            if !public.is_empty() {
+                self.advise(root_names::not_for_readers(&public));
+            }
+        }
         Ok(CreatedPage {
-            page: Page::of(page)?,
+            page,
             survival: Survival::of(powers, parameters),
             warning: warning.map(|warning| warning.to_string()),
         })

@@ -4,7 +4,9 @@ use crate::{
     api::error::note::ActionNote,
     client::{Client, ClientError, Result},
     control::calls,
+    id::Id,
     page::{name::Name, outside_use::OutsideUse},
+    text::root_names,
 };
 
 impl Client {
@@ -36,6 +38,36 @@ impl Client {
             "nothing was changed".to_owned()
         };
         Err(ClientError::WouldReplacePublicNames { message })
+    }
+
+    /// Asks whether a newly trusted root page may give its private reverse names. With `replace` the user has agreed already.
+    pub(crate) fn offer_reverse_names(&mut self, root: Id, replace: bool) -> Result<()> {
+        let offered = self.call(calls::tree::root_names(root, replace.then_some(true)))?.offered;
+        if offered.is_empty() {
+            return Ok(());
+        }
+
+        if self.ui().can_confirm() {
+            let agrees = self.confirm(&root_names::question(&offered))?;
+            self.call(calls::tree::root_names(root, Some(agrees)))?;
+        } else {
+            self.advise(root_names::offered(&offered));
+        }
+        Ok(())
+    }
+
+    /// Sets whether the trusted root page gives its private reverse names.
+    pub(crate) fn set_reverse_names(&mut self, page: &str, agrees: bool) -> Result<()> {
+        let anchors = self.call(calls::status())?.anchors;
+        let root = anchors
+            .iter()
+            .find(|(name, id)| name.is_root() && (page == "." || id.has_hex_prefix(page)));
+        let Some((_, root)) = root else {
+            return Err(ClientError::refused(format!(
+                "`{page}` is not the trusted root page\nOnly that page can give reverse names. Its name is `.`"
+            )));
+        };
+        self.call(calls::tree::root_names(*root, Some(agrees))).map(drop)
     }
 
     /// Warns if the page that is now trusted for a name takes over public or special names.

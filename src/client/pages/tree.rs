@@ -1,15 +1,30 @@
 //! Lists the hierarchy of pages, and follows all pages below a name (N14).
 
 use crate::{
-    api::tree::{Hierarchy, TreeRequest},
+    api::tree::{Hierarchy, Storage, TreeRequest, TreeRow},
     client::{Client, Result},
     control::calls::tree,
+    text::tree::left_out,
 };
 
 impl Client {
     /// The trusted pages with the pages below them, and the followed trees.
     pub(crate) fn hierarchy(&mut self) -> Result<Hierarchy> {
         self.call(tree::tree(TreeRequest::List))
+    }
+
+    /// Says how many linked pages a list over all pages leaves out, if there are any.
+    pub(crate) fn note_pages_left_out(&mut self) -> Result<()> {
+        let pages = self.hierarchy()?.pages;
+        let is_left_out = |row: &TreeRow| {
+            row.depth > 0 && matches!(row.storage, Storage::Missing | Storage::Light)
+        };
+        if let Some(first) = pages.iter().position(is_left_out)
+            && let Some(top) = pages[..first].iter().rfind(|row| row.depth == 0)
+        {
+            self.note(left_out(pages.iter().filter(|row| is_left_out(row)).count(), &top.name));
+        }
+        Ok(())
     }
 
     /// Keeps every page below a page. `None` keeps the tree's size limit, or sets the default. 0 removes the limit.

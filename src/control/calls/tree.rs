@@ -3,12 +3,15 @@
 use crate::{
     api::{
         internal::{InternalAnswer, InternalRequest},
-        tree::{Hierarchy, TreeRequest},
+        tree::{Hierarchy, RootNames, TreeRequest},
     },
     control::calls::declare_calls,
+    id::Id,
 };
 
 declare_calls! {
     internal;
     tree(request: TreeRequest) -> Hierarchy = InternalRequest::Tree(request), InternalAnswer::Tree(hierarchy) => hierarchy;
+    root_names(root: Id, agrees: Option<bool>) -> RootNames
+        = InternalRequest::RootNames(root, agrees), InternalAnswer::RootNames(names) => names;
 }

@@ -6,7 +6,7 @@ use super::{Api, survey::Survey};
 use crate::{
     api::{
         page::{Freshness, FreshnessReason},
-        problem::{Problem, ProblemKind, Remedy, StaleReason},
+        problem::{InternalProblem, Problem, ProblemKind, Remedy, StaleReason},
         report::{CandidateReport, Contradiction, FieldReport, VoiceReport},
     },
     governance::{
@@ -80,7 +80,19 @@ pub(super) fn problems(survey: &Survey<'_>) -> Vec<Problem> {
             ProblemKind::PageStale { page: name.clone(), is_ahead: is_ahead(node, page), reason };
         Some(Problem::new(kind).with(Remedy::ShowAttestations { page: name.clone() }))
     };
-    survey.served.iter().filter_map(problem).collect()
+
+    let mut problems = Vec::new();
+    let mut in_trees = 0;
+    for page in &survey.served {
+        match problem(page) {
+            Some(_) if node.is_only_in_tree(&page.page().id()) => in_trees += 1,
+            found => problems.extend(found),
+        }
+    }
+    if in_trees > 0 {
+        problems.push(InternalProblem::TreePagesStale(in_trees).into());
+    }
+    problems
 }
 
 /// Whether the newest seal here is dated so far ahead that peers do not accept it yet (T7).

@@ -24,7 +24,7 @@ use crate::{
     },
     governance::{Governance, Proposal, State, operation::Register},
     hooks::Features,
-    node::{Node, forks, select::locate},
+    node::{Node, forks, root_names, select::locate},
     page::{
         name::{Name, Owner},
         origin_version,
@@ -87,15 +87,22 @@ fn explain_delegation(api: Api<'_>, explained: &mut Explained) {
     }
 }
 
-/// Says first if the root page has the name's top-level domain, and the public DNS hides it.
+/// Says first if the root page has an entry for the name that is not served.
 fn explain_hidden(node: &Node, explained: &mut Explained) {
     let name = QueryName::from(&explained.name);
     if !node.view().load().hides(&name) {
         return;
     }
 
-    let names = Vec::from_iter(Name::from_wire(name.suffix(name.labels() - 1)));
-    let problem = Problem::from(InternalProblem::RootNamesHidden { names });
+    let Some(root) = node.anchors().get(&Name::root()).copied() else { return };
+    let mut names = node.view().load().entries_in_public_domains(&root);
+    names.retain(|entry| explained.name.is_at_or_below(entry));
+    let Some(entry) = names.first() else { return };
+    let problem = Problem::from(if root_names::unserved(node, root).offered.contains(entry) {
+        InternalProblem::ReverseNamesOffered { names }
+    } else {
+        InternalProblem::RootNamesHidden { names }
+    });
     explained.reasons.insert(0, Reason::Problem(problem));
 }
 

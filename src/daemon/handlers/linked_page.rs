@@ -16,7 +16,10 @@ use crate::{
     dns::{Answer, Lacking, View, query_name::QueryName},
     governance::Governance,
     limits::JOIN_PATIENCE,
-    page::{name::Name, record::RecordType},
+    page::{
+        name::{Name, to_ascii},
+        record::RecordType,
+    },
 };
 
 impl Api<'_> {
@@ -31,7 +34,9 @@ impl Api<'_> {
     /// # Errors
     /// If a linked page does not arrive.
     pub(crate) fn fetch_linked(self, selector: &str) -> Result<(), Failure> {
-        let Ok(name) = Name::parse(selector) else { return Ok(()) };
+        let Ok(name) = to_ascii(selector).and_then(|ascii| Name::parse(&ascii)) else {
+            return Ok(());
+        };
         let missing = match self.peers() {
             Some(peers) => peers.fetch_in_turn(JOIN_PATIENCE, &|view| next_link(view, &name)),
             None => self.node.missing_link(&name),

@@ -42,7 +42,7 @@ use crate::{
         memory,
         petitions::inbox,
         resolve_fork::{self, Resolved},
-        sentence,
+        root_names, sentence,
         submit::Submitted,
         verify,
     },
@@ -302,6 +302,12 @@ fn respond_internal(
             InternalAnswer::Successors(super::successors::handle(api, request)?)
         }
         InternalRequest::Tree(request) => InternalAnswer::Tree(super::tree::handle(api, request)?),
+        InternalRequest::RootNames(root, agrees) => {
+            if let Some(agrees) = agrees {
+                root_names::set_answer(api.node, root, agrees)?;
+            }
+            InternalAnswer::RootNames(root_names::unserved(api.node, root))
+        }
         InternalRequest::Validates => {
             InternalAnswer::Validates(api.daemon.is_some_and(DaemonHandle::validates))
         }

@@ -433,6 +433,7 @@ fn remove(context: &mut Context, name: &str, yes: bool) -> Result<()> {
 
 fn find(context: &mut Context, capability: Option<&str>) -> Result<()> {
     let offers = context.find_agents(capability)?;
+    context.note_pages_left_out()?;
     if context.json {
         return output::print_json(&offers.into_iter().map(json::offer).collect::<Vec<_>>());
     }

@@ -150,12 +150,19 @@ fn owned<'a>(agents: &'a Agents, user: User, name: &str) -> Result<&'a OwnAgent,
     }
 }
 
-/// Fetches the linked page that a new agent names.
+/// Fetches the linked pages on the way to the page or agent that a request names.
 pub(crate) fn fetch_page(api: Api<'_>, request: &AgentRequest) -> Result<(), Failure> {
-    let (AgentRequest::New(new) | AgentRequest::NewWithPolicy(new, _)) = request else {
-        return Ok(());
+    let name = match request {
+        AgentRequest::New(new) | AgentRequest::NewWithPolicy(new, _) => {
+            return new.page.as_deref().map_or(Ok(()), |page| api.fetch_linked(page));
+        }
+        AgentRequest::Send { to, .. } => Some(to),
+        AgentRequest::Ask(NewTask { to, .. }) | AgentRequest::InputLimit { to, .. } => to.as_ref(),
+        _ => None,
     };
-    new.page.as_deref().map_or(Ok(()), |page| api.fetch_linked(page))
+
+    // A name without a dot is a key, or an agent of this node.
+    name.filter(|name| name.contains('.')).map_or(Ok(()), |name| api.fetch_linked(name))
 }
 
 fn create(node: &Node, user: User, new: NewAgent, policy: Policy) -> Result<AgentReport, Failure> {

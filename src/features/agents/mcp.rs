@@ -131,6 +131,7 @@ pub const TOOLS: &[Tool] = &[
 fn find(call: &mut Call) -> Result<Value> {
     let capability = call.text("capability");
     let offers = call.client.find_agents(capability)?;
+    call.client.note_pages_left_out()?;
     let agents = offers.iter().take(MCP_ROWS_MAX).map(|offer| {
         json!({
             "name": offer.name,

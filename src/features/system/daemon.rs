@@ -27,7 +27,11 @@ use crate::{
     dns::{PageView, View, packed_name::PackedName},
     node::{Node, anchors::Anchors},
     os::{permissions, platform::Platform},
-    page::name::{Name, Owner},
+    page::{
+        name::{Name, Owner},
+        reverse_name,
+    },
+    util::sort::Order as _,
 };
 
 /// The name of the file, in the daemon's directory of the service.
@@ -98,7 +102,7 @@ pub(crate) fn is_suffix(text: &str) -> bool {
         && !text.rsplit('.').next().is_some_and(is_number)
 }
 
-/// The names of the trusted pages, then the top-level names that are served from the root page.
+/// The names of the trusted pages, then the domains that are served from the root page.
 fn of_pages(view: &View, anchors: &Anchors) -> Vec<String> {
     let text = |name: &Name| name.to_string().trim_end_matches('.').to_owned();
     let root = anchors.get(&Name::root()).and_then(|id| view.page(id));
@@ -109,9 +113,31 @@ fn of_pages(view: &View, anchors: &Anchors) -> Vec<String> {
     let served = owners.filter(is_one_label).filter_map(name);
     let served = served.filter(|name| !anchors.contains_key(name) && !view.collides(name));
     let mut top_level: Vec<String> = served.map(|name| text(&name)).collect();
-    top_level.sort();
+    let entries = root.map(|root| view.entries_in_public_domains(&root.meta().id));
+    for entry in entries.unwrap_or_default().iter().filter(|entry| view.serves_entry(entry)) {
+        let zone = routed_zone(entry);
+        // An allowed top-level domain is in the list already.
+        if zone.labels().count() > 1 {
+            top_level.push(text(&zone));
+        }
+    }
+
+    // Reverse zones give way if the list is too long.
+    top_level.order_by_key(|suffix| (suffix.contains('.'), suffix.clone()));
+    top_level.dedup();
     let all = [COMMON_SUFFIX.to_owned()].into_iter().chain(anchors.keys().map(text));
     all.chain(top_level).filter(|suffix| is_suffix(suffix)).take(ROUTED_SUFFIXES_MAX).collect()
+}
+
+/// The names of single addresses share the route of their subnet, a /24 or a /64.
+fn routed_zone(entry: &Name) -> Name {
+    let labels_max = match entry.labels().nth_back(1) {
+        _ if !reverse_name::is_private(entry.wire()) => usize::MAX,
+        Some(b"ip6") => 2 + 16,
+        _ => 2 + 3,
+    };
+    let mut names = std::iter::successors(Some(entry.clone()), Name::parent);
+    names.find(|name| name.labels().count() <= labels_max).unwrap_or_else(Name::root)
 }
 
 /// The address at which this machine reaches the daemon. Port 53 comes first, because Windows can use no other port.

@@ -31,6 +31,7 @@ files! {
     COPIES = "copies" Choice Framed(*b"djdnsco1"), Always, "the choices of light copies";
     ANNOUNCED = "announced" Choice Framed(*b"djdnsan1"), Always, "the pages to announce";
     TREES = "trees" Choice Framed(*b"djdnstr1"), Always, "the followed trees";
+    REVERSE_NAMES = "reverse-names" Choice Framed(*b"djdnsrn1"), Always, "the consent to the root's reverse names";
     PREDECESSORS = "predecessors" Choice Framed(*b"djdnspd1"), Always, "the pages that successors have replaced";
     SUCCESSORS = "successors" Choice Framed(*b"djdnssu1"), Always, "the successors that you switched to or declined";
     JOINS = "joins" Choice Framed(*b"djdnsjo1"), Always, "the requests to join";

@@ -41,7 +41,12 @@ impl SyncEngine {
     }
 
     /// Passes a response to its page. `answer` is `None` if the request failed.
-    pub(super) fn dispatch(&mut self, asked: &Asked, answer: Option<&[u8]>, replica: &dyn Replica) {
+    pub(in crate::sync) fn dispatch(
+        &mut self,
+        asked: &Asked,
+        answer: Option<&[u8]>,
+        replica: &dyn Replica,
+    ) {
         let Asked { peer, request, .. } = asked;
         if let Request::Standings(pages) = request {
             return self.on_standings(peer, request, pages, answer);

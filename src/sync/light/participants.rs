@@ -10,7 +10,7 @@ use crate::{
     limits::{LIGHT_FETCHED_MAX, LIGHT_WHOLE_RETRY, MISS_SOUGHT},
     page::{Page, participant_key, trie},
     sync::{
-        Want,
+        Terms, Want,
         context::PageContext,
         light_copy::{CopyPolicy, LightCopy, LightStore},
         page_lookup::PageLookup,
@@ -81,7 +81,11 @@ impl LightSync {
         };
         if let Some(why) = keys.iter().filter_map(reason).max() {
             self.whole_at = manager.after(LIGHT_WHOLE_RETRY);
-            page.lookup = Some(PageLookup::new(copy.name.clone(), why, Vec::new(), manager));
+            page.lookup = Some(PageLookup::new(
+                Terms::of(copy.name.clone(), why),
+                Vec::new(),
+                manager.now.tick(),
+            ));
             return;
         }
         // New keys may have moved the other keys in the list. The next poll starts again from the first key.

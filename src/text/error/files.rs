@@ -32,6 +32,7 @@ const CONSEQUENCES: Consequences = &[
     (&["history"], "No log is shortened. `djdns page follow PAGE --history` sets what a page keeps"),
     (&["copies"], "Trusted pages are fetched whole, until you run `djdns page follow PAGE --light` again"),
     (&["announced"], "Only hosted pages are announced in the DHT, until you run `djdns page follow PAGE --announce` again"),
+    (&["reverse-names"], "The root page gives no reverse names, until you reset the file and run `djdns page follow . --reverse-names`"),
     (&["trees"], "No further page is fetched in advance, until you reset the file and run `djdns page follow NAME --tree` again"),
     (&["predecessors"], "Members who were left out of a renewal are no longer named, and secondaries may ignore the renewed page, until you run `djdns page carry-over OLD NEW`"),
     (&["successors"], "Trusted pages stay trusted. Their successors are offered again, and `djdns page switch PAGE` records each switch again"),

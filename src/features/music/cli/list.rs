@@ -78,6 +78,10 @@ fn album_json<'a>((album, details): (&'a AlbumRow, &'a AlbumDetails)) -> AlbumJs
 
 pub(super) fn run(context: &mut Context, page: Option<&str>) -> Result<()> {
     let (report, details) = catalog::albums(context, page)?;
+    if page.is_none() {
+        context.note_pages_left_out()?;
+    }
+
     let albums = report.albums.iter().zip(&details);
     if context.json {
         return output::print_json(&CatalogJson {

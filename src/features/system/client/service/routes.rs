@@ -10,7 +10,7 @@ use crate::{
         limits::NRPT_RULE_NAMESPACES_MAX,
     },
     os::platform::Platform,
-    page::{icann, outside_use::RESERVED},
+    page::{icann, name::Name, outside_use::RESERVED, reverse_name},
     util::sort::Order as _,
 };
 
@@ -112,7 +112,8 @@ pub fn can_use(platform: Platform, address: SocketAddr) -> bool {
 /// Whether a suffix may go to djdns. `allowed` has the public domains that an administrator has named.
 pub fn is_routable(suffix: &str, allowed: &[String]) -> bool {
     let covers = |domain: &String| format!(".{suffix}").ends_with(&format!(".{domain}"));
-    !is_public(suffix) || allowed.iter().any(covers)
+    let is_private = Name::parse(suffix).is_ok_and(|name| reverse_name::is_private(name.wire()));
+    is_private || !is_public(suffix) || allowed.iter().any(covers)
 }
 
 /// Whether the public DNS or a local network may have names below a suffix.

@@ -1,0 +1,75 @@
+//! Stores the user's answer about the reverse names of the root page, and finds the root's entries that are not served (T2).
+
+use std::sync::Arc;
+
+use if_addrs::IfAddr;
+
+use super::{Failure, Node, sentence};
+use crate::{
+    api::tree::RootNames,
+    dns::view::ReverseConsent,
+    id::Id,
+    page::{
+        codec,
+        name::Name,
+        reverse_name::{self, Network},
+    },
+    store::files::REVERSE_NAMES,
+};
+
+/// The root page that the user has last answered for, and whether she agreed.
+fn stored_answer(node: &Node) -> Option<(Id, bool)> {
+    let bytes = node.store.load(REVERSE_NAMES);
+    codec::decode(&bytes, bytes.len()).ok()
+}
+
+pub(crate) fn set_answer(node: &Node, root: Id, agrees: bool) -> Result<(), Failure> {
+    node.store.save(REVERSE_NAMES, &codec::encode(&(root, agrees))).map_err(sentence)?;
+    publish(node);
+    Ok(())
+}
+
+/// Gives the DNS view the answer, and the networks that this machine is in now.
+pub(crate) fn publish(node: &Node) {
+    // The lock keeps other changes of the view out.
+    let _alone = node.state();
+    let consent = match stored_answer(node) {
+        Some((root, true)) => Some(Arc::new(ReverseConsent { root, own_networks: own_networks() })),
+        _ => None,
+    };
+    if node.view.load().reverse_consent() != consent.as_deref() {
+        node.view.rcu(|view| view.with_reverse_consent(consent.clone()));
+    }
+}
+
+fn own_networks() -> Vec<Network> {
+    let mut networks = Vec::new();
+    for interface in if_addrs::get_if_addrs().unwrap_or_default() {
+        networks.push(match interface.addr {
+            IfAddr::V4(address) => Network::new(address.ip.into(), address.prefixlen),
+            IfAddr::V6(address) => Network::new(address.ip.into(), address.prefixlen),
+        });
+    }
+    networks
+}
+
+/// The entries of a root page that this machine does not serve, or would not if it trusted the page.
+pub(crate) fn unserved(node: &Node, root: Id) -> RootNames {
+    publish(node);
+    let view = node.view.load().with_anchor(&Name::root(), root);
+    let answer = stored_answer(node).filter(|(page, _)| *page == root).map(|(_, agrees)| agrees);
+
+    let mut names = RootNames::default();
+    for entry in view.entries_in_public_domains(&root) {
+        if view.serves_entry(&entry) || reverse_name::is_loopback(entry.wire()) {
+            continue;
+        }
+        match answer {
+            _ if !reverse_name::is_private(entry.wire()) => names.public.push(entry),
+            None => names.offered.push(entry),
+            Some(true) => names.own.push(entry),
+            Some(false) => {}
+        }
+    }
+    names
+}

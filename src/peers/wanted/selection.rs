@@ -1,0 +1,98 @@
+//! Selects the pages that are wanted because of other pages: subpages, parents, trees and successors.
+
+use std::sync::Arc;
+
+use tokio::{
+    task::spawn_blocking,
+    time::{sleep, timeout},
+};
+
+use super::{Demand, Reason};
+use crate::{
+    clock,
+    dns::Lacking,
+    id::Id,
+    limits::*,
+    node::successors::size_limit,
+    page::Page,
+    peers::{Shared, moment},
+    util::collect::CollectTree as _,
+};
+
+/// The pause after a pass is at least this multiple of its duration, so that a large tree takes little of a processor.
+const PAUSE_FACTOR: u32 = 4;
+
+/// Selects again after each change of a page.
+pub(in crate::peers) async fn run(shared: Arc<Shared>) {
+    let mut successors = Vec::new();
+    loop {
+        let started = clock::tick();
+        let selecting = shared.clone();
+        let pass = spawn_blocking(move || {
+            select_subpages(&selecting);
+            select(&selecting, Reason::Parent, selecting.follow_parents());
+            (select_successors(&selecting, &successors), select_trees(&selecting))
+        });
+        let is_tree_growing;
+        (successors, is_tree_growing) = pass.await.unwrap_or_default();
+
+        let pause = if is_tree_growing { TREE_PASS_PAUSE } else { SUBPAGE_REST };
+        sleep(pause.max(clock::tick().since(started) * PAUSE_FACTOR)).await;
+        let _ = timeout(SUBPAGE_RETRY, shared.selection_due.notified()).await;
+    }
+}
+
+fn select(shared: &Shared, reason: Reason, pages: Vec<Lacking>) {
+    let demands = pages.into_iter().map(|page| reason.demand(page)).collect();
+    shared.change_wanted(|wanted| wanted.select(reason, demands, clock::tick()));
+}
+
+fn select_subpages(shared: &Shared) {
+    let links = shared.node.links_of_hosted_pages();
+    shared.handed.load().link_hosts().set_links(links.iter().map(|link| link.page), moment());
+
+    let refused = shared.wanted().resting(Reason::Subpage).into_iter().collect_tree();
+    select(shared, Reason::Subpage, shared.node.choose_subpages(links, &refused));
+}
+
+/// Returns whether a page is missing.
+fn select_trees(shared: &Shared) -> bool {
+    let mut demands = Vec::new();
+    for (link, bytes_max) in shared.node.select_trees().missing {
+        demands.push(Reason::Tree.demand(link).within(bytes_max));
+    }
+
+    let is_missing = !demands.is_empty();
+    shared.change_wanted(|wanted| wanted.select(Reason::Tree, demands, clock::tick()));
+    is_missing
+}
+
+/// Returns the endorsed successors. The pages in `earlier` that have lost their endorsements are removed.
+fn select_successors(shared: &Shared, earlier: &[Id]) -> Vec<Id> {
+    let node = &shared.node;
+    node.release_interim_anchors();
+    let compared = shared.wanted().compared().into_iter().collect_tree();
+    node.remove_oversized_successors(&compared);
+
+    // A declined successor stays for its card, until other pages need the space.
+    let mut endorsed = Vec::from_iter(node.unchosen_successors());
+    endorsed.retain(|id| node.page(id).is_some());
+    let mut demands = Vec::new();
+    for (old, id) in node.wanted_successors() {
+        endorsed.push(id);
+        let is_stored = node.page(&id).is_some() || node.loading.has(&id) || node.is_damaged(&id);
+        if !is_stored && let Some(old) = node.page(&old) {
+            demands.push(successor(old.page(), id).within(size_limit(old.page())));
+        }
+    }
+    shared.change_wanted(|wanted| wanted.select(Reason::Successor, demands, clock::tick()));
+
+    for id in earlier.iter().filter(|id| !endorsed.contains(id)) {
+        node.remove_candidate(id);
+    }
+    endorsed
+}
+
+pub(in crate::peers) fn successor(old: &Page, page: Id) -> Demand {
+    Reason::Successor.demand(Lacking { page, name: old.name().clone() })
+}

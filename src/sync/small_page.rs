@@ -1,0 +1,111 @@
+//! The request for a small page in one response (N16).
+//!
+//! The response has the items that six requests would return one after another, and the same code verifies them.
+
+use serde::{Deserialize, Serialize};
+
+use super::{LocalPage, Replica, message::Standing, trie_codec};
+use crate::{
+    governance::covered::is_covered,
+    id::Id,
+    key::PublicKey,
+    limits::{LADDER_RUNGS_MAX, PIECE_BYTES_MAX, REQUEST_BYTES_MAX},
+    page::{
+        codec::{self, tagged},
+        entry::Rdata,
+        trie::Path,
+    },
+};
+
+/// The longest response (choice: the state, and as much again for certificates and open statements).
+pub(crate) const RESPONSE_BYTES_MAX: usize = 512 * 1024;
+/// The bytes of the state: the most that one part may show.
+pub(super) const STATE_BYTES_MAX: u32 = 2 * PIECE_BYTES_MAX;
+/// The names and participants of a small page (choice: about what fits in these bytes).
+const LEAVES_MAX: usize = 2048;
+/// A page with more open statements is sent without them (choice: the proposals and votes of a busy club).
+const STATEMENTS_MAX: usize = 256;
+
+tagged! {
+    pub enum RawRequest {
+        35 => SmallPage(Id),
+    }
+}
+
+/// Of a page that is not small, only the standing and the genesis are set.
+#[derive(Default, Serialize, Deserialize)]
+pub struct SmallPage {
+    pub standing: Standing,
+    pub genesis: Vec<Rdata>,
+    pub chain: Vec<Rdata>,
+    pub state: Vec<Rdata>,
+    pub window: Vec<Rdata>,
+    pub statements: Vec<Rdata>,
+}
+
+pub(crate) fn request(page: Id) -> Vec<u8> {
+    codec::encode(&RawRequest::SmallPage(page))
+}
+
+/// `None` if the request is malformed. An empty response tells the peer to request the genesis.
+pub(crate) fn respond(peer: &PublicKey, request: &[u8], replica: &dyn Replica) -> Option<Vec<u8>> {
+    let RawRequest::SmallPage(id) = codec::decode(request, REQUEST_BYTES_MAX).ok()?;
+    replica.note_fetched_by(&id, peer);
+    let Some(held) = replica.held(&id) else { return Some(Vec::new()) };
+
+    let page = held.governance.page();
+    if page.genesis().roster().len() > LEAVES_MAX {
+        return Some(Vec::new());
+    }
+    let genesis = vec![Rdata(page.genesis().encode().into())];
+    let mut small = SmallPage { standing: Standing::of(&held), genesis, ..SmallPage::default() };
+    let beginning = codec::encode(&small);
+
+    if page.entry_count() + page.roster().len() > LEAVES_MAX || small.fill(&held, replica).is_none()
+    {
+        return Some(beginning);
+    }
+    let whole = codec::encode(&small);
+    Some(if whole.len() <= RESPONSE_BYTES_MAX { whole } else { beginning })
+}
+
+impl SmallPage {
+    /// `None` if the page has been sealed again meanwhile.
+    fn fill(&mut self, held: &LocalPage, replica: &dyn Replica) -> Option<()> {
+        let page = held.governance.page();
+        let state =
+            trie_codec::write_state_piece(page, &Path::default(), STATE_BYTES_MAX as usize)?;
+        self.state.push(Rdata(state.into()));
+
+        if page.height() > 0 {
+            let window = replica.window(&page.id())?;
+            window.seals.first().filter(|(seal, _)| seal.id() == page.seal())?;
+            self.window.push(Rdata(window.encode().into()));
+            for proof in held.ladder.above(0) {
+                self.chain.push(Rdata(proof.encode().into()));
+            }
+        }
+
+        // A part of the statements could lack what they depend on.
+        let mut bytes = 0;
+        for (id, _) in held.open.iter() {
+            let Some(statement) = replica.stored(&page.id(), id) else { continue };
+            bytes += statement.len();
+            if self.statements.len() == STATEMENTS_MAX || bytes > RESPONSE_BYTES_MAX / 4 {
+                self.statements.clear();
+                break;
+            }
+            if !is_covered(&statement) {
+                self.statements.push(Rdata(statement.into()));
+            }
+        }
+        Some(())
+    }
+
+    pub(super) fn decode(page: &Id, response: &[u8]) -> Option<SmallPage> {
+        let small: SmallPage = codec::decode(response, RESPONSE_BYTES_MAX).ok()?;
+        let is_bounded =
+            small.chain.len() <= LADDER_RUNGS_MAX && small.statements.len() <= STATEMENTS_MAX;
+        (is_bounded && small.standing.page == *page).then_some(small)
+    }
+}

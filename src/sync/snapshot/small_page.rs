@@ -1,0 +1,53 @@
+//! Passes the items of a small page through the steps of a state transfer (N16).
+
+use super::SnapshotSync;
+use crate::{
+    key::PublicKey,
+    sync::{
+        Replica,
+        context::PageContext,
+        message::{CertificatesRequest, Part, Parts, WindowRequest},
+        peer_manager::PeerManager,
+        small_page::{STATE_BYTES_MAX, SmallPage},
+    },
+};
+
+impl SnapshotSync {
+    /// Returns the source if the page was installed. Otherwise the transfer continues at the step that is missing.
+    pub fn on_small_page(
+        &mut self,
+        peer: &PublicKey,
+        small: SmallPage,
+        page: &mut PageContext,
+        manager: &mut PeerManager,
+        replica: &dyn Replica,
+    ) -> Option<PublicKey> {
+        // The other peer of a hedged request may have been faster.
+        self.download.as_ref().filter(|download| download.genesis.is_none())?;
+        self.on_genesis(peer, Some(small.genesis), page, manager, replica);
+        let download = self.download.as_mut().filter(|download| download.genesis.is_some())?;
+
+        let height = small.standing.height;
+        let is_old = page.peers.values().any(|other| other.standing.height > height);
+        if is_old || small.state.is_empty() {
+            return None;
+        }
+
+        if height == 0 {
+            download.target_genesis(peer, page, manager);
+        } else {
+            let above = CertificatesRequest { page: page.id, height: 0 };
+            self.on_chain(peer, above, Some(small.chain), page, manager, replica);
+            let at = WindowRequest { page: page.id, seal: small.standing.seal };
+            self.on_window(peer, at, Some(small.window), page, manager);
+        }
+
+        let download = self.download.as_mut()?;
+        download.begin_fetch(None);
+        let root = download.fetch.as_mut()?.next(1).pop()?;
+        let part = Part { path: root.path, hash: root.hash, bytes_max: STATE_BYTES_MAX };
+        let parts = Parts { page: page.id, parts: vec![part] };
+        self.on_parts(peer, &parts, Some(small.state), page, manager, replica);
+        self.install(page, manager, replica)
+    }
+}
