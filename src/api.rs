@@ -49,6 +49,7 @@ mod subject;
 pub(crate) mod successors;
 pub(crate) mod totals;
 pub mod trace;
+pub(crate) mod transfer;
 pub mod tree;
 pub mod undo;
 pub mod uninstall;

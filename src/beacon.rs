@@ -26,10 +26,11 @@ use crate::{
 mod code;
 pub(crate) mod hints;
 mod invitation;
-mod pages;
+pub(crate) mod pages;
 pub(crate) mod scope;
 pub(crate) mod ticket;
 mod verified;
+pub(crate) mod web_address;
 
 pub use code::{Code, CodeRefusal, Short};
 pub(crate) use invitation::HEAD as INVITATION_HEAD;

@@ -43,6 +43,7 @@ pub mod resolved_conf;
 pub mod settings;
 pub mod size;
 mod source;
+pub(crate) mod streams;
 pub mod system_dns;
 mod system_files;
 pub(crate) mod time_servers;
@@ -61,6 +62,7 @@ pub use {errors as words, validate as reach};
 use self::hooks::ConfigHooks;
 use crate::{
     api::problem::ConfigFault,
+    beacon::web_address::WebAddress,
     dns::{Upstream, access::Prefix, transfer::Rules},
     hooks::Features,
     os::platform::Platform,
@@ -260,7 +262,12 @@ impl Config {
             // Characters that look right on the screen are reported first.
             let found = text.lines().nth(line - 1).and_then(text_file::in_line);
             let message = found.map(|found| found.to_string());
-            (line, message.unwrap_or_else(|| errors::plain(&parser_message, text, line)))
+            (
+                line,
+                errors::without_credentials(
+                    message.unwrap_or_else(|| errors::plain(&parser_message, text, line)),
+                ),
+            )
         };
         if let Some(misplaced) = errors::misplaced(text) {
             return Err(misplaced);
@@ -283,8 +290,18 @@ impl Config {
         }
         if let Some(DeValue::Table(peers)) = table.get_mut().get_mut("peers").map(Spanned::get_mut)
         {
-            for name in relay::NAMES.into_iter().chain([public_address::NAME, light::NAME]) {
+            for name in relay::NAMES
+                .into_iter()
+                .chain([public_address::NAME, light::NAME])
+                .chain(streams::NAMES)
+            {
                 peers.remove(name);
+            }
+            if let Some(DeValue::Array(contacts)) = peers.get_mut("contact").map(Spanned::get_mut) {
+                let is_url = |contact: &Spanned<DeValue>| {
+                    contact.get_ref().as_str().is_some_and(WebAddress::is_meant)
+                };
+                *contacts = contacts.iter().filter(|contact| !is_url(contact)).cloned().collect();
             }
         }
         if let Some(DeValue::Table(content)) =
@@ -305,6 +322,7 @@ impl Config {
         let config = Config::deserialize(toml::Deserializer::from(table)).map_err(refused)?;
         PublicAddress::in_text(text).map_err(refused)?;
         relay::RelaySettings::parse(text).map_err(refused)?;
+        streams::StreamSettings::parse(text).map_err(refused)?;
         light::parse(text).map_err(refused)?;
         PublicSettings::parse(text).map_err(refused)?;
         Features::check_settings(text).map_err(refused)?;

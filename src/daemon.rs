@@ -29,6 +29,7 @@ use crate::{
         peers::{Contact, PeerListen},
         public_address::{PublicAddress, PublicAddressSetting},
         relay::RelaySettings,
+        streams::StreamSettings,
     },
     control::server::{self, Session},
     dns::{Cookies, Encrypted, Listeners, Places, Service, Upstream},
@@ -389,6 +390,7 @@ struct PeerSetup {
     public_address: Option<PublicAddress>,
     content: Content,
     relay: Option<RelayLimits>,
+    streams: StreamSettings,
     network_changes: NetworkChanges,
 }
 
@@ -409,6 +411,7 @@ impl PeerSetup {
         let content = content.clone();
         // A file that has become invalid since it was read allows no relaying.
         let relay = RelaySettings::load(&options.config).ok().and_then(|relay| relay.limits());
+        let streams = StreamSettings::load(&options.config).unwrap_or_default();
         let options = peers::Options {
             contacts: live_config::contacts(&options.peers, &options.config),
             lan: chosen.lan.unwrap_or_default(),
@@ -426,6 +429,7 @@ impl PeerSetup {
             public_address,
             content,
             relay,
+            streams,
             network_changes,
         })
     }
@@ -444,12 +448,21 @@ fn start_peers(
     peers: &PeersHandle,
 ) -> Option<Problem> {
     let start = |setup| {
-        let PeerSetup { sockets, known, options, public_address, content, relay, network_changes } =
-            setup;
+        let PeerSetup {
+            sockets,
+            known,
+            options,
+            public_address,
+            content,
+            relay,
+            streams,
+            network_changes,
+        } = setup;
         let peers = Peers::start(runtime, node, sockets, known, options, network_changes)?;
         peers.set_public_address(public_address);
         peers.transfers().set_rates(content.rates());
         peers.set_relay_limits(relay);
+        peers.set_stream_settings(streams);
         Ok::<_, NetworkError>(peers)
     };
     let started = setup.map(start).transpose();

@@ -102,6 +102,7 @@
 //! | N14 | `node::retention::trees`, `peers::wanted` | built |
 //! | N15 | `sync::parent_report`, `node::reported_parents`, `peers::parents` | built |
 //! | N16 | `sync::small_page`, `sync::snapshot::small_page` | built |
+//! | N17 | `network::stream`, `peers::web`, `beacon::web_address` | built |
 //! | D1 | `beacon`, `beacon::code` | built |
 //! | D2 | `discovery`, `discovery::broadcast`, `discovery::lan` | built |
 //! | D3 | `discovery::dht`, `discovery::dht::topic`, `peers::dht`, `node::announced`, `node::dht_memory` | built |

@@ -26,6 +26,7 @@ mod relay;
 mod reviews;
 mod routers;
 mod sealing;
+mod streams;
 mod upstreams;
 mod vote_flow;
 
@@ -53,6 +54,7 @@ pub(crate) use relay::*;
 pub(crate) use reviews::*;
 pub(crate) use routers::*;
 pub(crate) use sealing::*;
+pub(crate) use streams::*;
 pub(crate) use upstreams::*;
 pub(crate) use vote_flow::*;
 

@@ -35,7 +35,7 @@ use crate::{
     hooks::{Extensions, Features},
     key::{PublicKey, SecretKey},
     limits::{
-        NETWORK_FAREWELL, NETWORK_KEEP_ALIVE, NETWORK_LONG_ANSWERS_MAX,
+        INTRODUCTION_PORT_MIN, NETWORK_FAREWELL, NETWORK_KEEP_ALIVE, NETWORK_LONG_ANSWERS_MAX,
         NETWORK_STREAM_WINDOW_BYTES, NETWORK_STREAMS_MAX, NETWORK_UNACKNOWLEDGED_BYTES,
         NETWORK_WAITING_BYTES, NETWORK_WAITING_BYTES_ALL, NETWORK_WAITING_MAX,
         NETWORK_WINDOW_BYTES, NETWORK_WORKED_ON_MAX, RELAY_RECEIVE_BUFFER_BYTES,
@@ -62,6 +62,7 @@ mod search;
 mod shared_socket;
 mod slow_readers;
 mod sockets;
+pub(crate) mod stream;
 mod table;
 #[cfg(test)]
 mod tests;
@@ -198,6 +199,7 @@ pub(crate) struct Shared {
     places: ConnectionLimits,
     pub(crate) table: Table,
     relaying: relay::Relaying,
+    streams: stream::Streams,
     pub(crate) features: Extensions,
     /// Requests being handled.
     worked_on: Arc<Semaphore>,
@@ -245,6 +247,7 @@ impl Network {
             places: ConnectionLimits::new(&bounds, clock.now()),
             answers: Arc::new(Semaphore::new(bounds.answers_bytes)),
             relaying: relay::Relaying::new(&key, &bounds, clock)?,
+            streams: stream::Streams::new(&key, &bounds)?,
             features: Features::network_state(&key)?,
             bounds,
             clock,
@@ -261,6 +264,7 @@ impl Network {
             runtime::spawn(handshake::receive(shared.clone(), listening.endpoint.clone(), None));
         }
         runtime::spawn(shared.clone().accept_relayed());
+        runtime::spawn(stream::accept(shared.clone()));
         Ok(Network(shared))
     }
 
@@ -340,6 +344,7 @@ impl Network {
             live.close(Code::Farewell, "the node shuts down");
         }
         let mut endpoints = self.0.found.endpoints();
+        endpoints.push(self.0.streams.endpoint.clone());
         endpoints.extend(self.0.sockets.iter().map(|listening| listening.endpoint.clone()));
         for endpoint in &endpoints {
             endpoint.close(VarInt::from_u32(Code::Farewell as u32), b"the node shuts down");
@@ -364,7 +369,11 @@ impl Shared {
     fn socket_for(&self, address: SocketAddr) -> Option<&Listening> {
         let fit = |socket: &&Listening| sockets::fitness(socket.address, socket.both, address);
         let fitting = self.sockets.iter().filter(|socket| fit(socket).is_some());
-        fitting.max_by_key(fit)
+
+        // The first socket is the socket whose port other nodes learn. They call back no port of another service, such as 443.
+        fitting
+            .rev()
+            .max_by_key(|socket| (fit(socket), socket.address.port() >= INTRODUCTION_PORT_MIN))
     }
 }
 

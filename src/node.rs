@@ -82,7 +82,7 @@ pub(crate) mod key;
 mod last_heard;
 mod late;
 pub(crate) mod light;
-mod links;
+pub(crate) mod links;
 mod listened;
 pub(crate) mod liveness;
 pub(crate) mod load;

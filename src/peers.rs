@@ -37,10 +37,12 @@ use crate::{
 
 pub(crate) mod ability;
 mod address_evidence;
+mod call_pauses;
 mod calling;
 mod connections;
 mod contacts;
 pub mod content;
+mod cut_off;
 pub mod dht;
 mod doorbell;
 mod driver;
@@ -80,6 +82,7 @@ pub mod sightings;
 pub mod sockets;
 mod symmetric_router;
 mod wanted;
+mod web;
 
 use duplicate_key::DuplicateKeys;
 pub use known_peers::remembered;
@@ -158,6 +161,8 @@ pub(crate) struct Shared {
     parent_reports: parents::ParentReports,
     /// Wakes the selection of wanted pages.
     selection_due: Notify,
+    web: Opaque<web::Web>,
+    call_pauses: Mutex<call_pauses::CallPauses>,
     /// Wakes the queries that wait for a page.
     arrived: Notify,
 }
@@ -232,6 +237,8 @@ impl Peers {
             changed_pages: petition_delivery::ChangedPages::default(),
             parent_reports: parents::ParentReports::default(),
             selection_due: Notify::new(),
+            web: Opaque::new(web::Web::load(node)),
+            call_pauses: Mutex::default(),
             arrived: Notify::new(),
         });
         let network = {
@@ -311,6 +318,7 @@ impl Shared {
         let runtime = self.runtime.clone();
         Features::start_peer_tasks(&self);
         runtime.spawn(self.clone().maintain_relaying());
+        runtime.spawn(web::run(self.clone()));
         runtime.spawn(wanted::selection::run(self.clone()));
         runtime.spawn(last_heard::keep_asking(self.me.clone()));
         runtime.spawn(self.clone().poll_petitions());

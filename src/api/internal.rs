@@ -17,12 +17,19 @@ use super::{
     tree::{Hierarchy, RootNames, TreeRequest},
     vote::{VoteAnswer, VoteRequest},
 };
-use crate::{id::Id, key::RawKey, page::entry::Rdata};
+use crate::{
+    api::transfer::{TransferAnswer, TransferRequest},
+    id::Id,
+    key::RawKey,
+    page::entry::Rdata,
+};
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum InternalRequest {
     /// The first request of a connection, with the client's version. Without it, the connection has a released client.
-    Hello { version: String },
+    Hello {
+        version: String,
+    },
     /// The batch of additions that a newcomer approves (G4).
     BatchToApprove(PageSelector, crate::key::PublicKey),
     /// Moves this machine's settings to a page's successor.
@@ -52,6 +59,7 @@ pub enum InternalRequest {
     /// A request about the successors of a page (G16).
     Successors(SuccessorRequest),
     /// Lists the hierarchy of pages, or follows a tree (N14).
+    Transfer(TransferRequest),
     Tree(TreeRequest),
     /// The unserved entries of a root page, after the user's answer about its reverse names is stored.
     RootNames(Id, Option<bool>),
@@ -100,6 +108,7 @@ pub enum InternalAnswer {
     Portal(Option<super::public_names::PortalMode>),
     Seats(super::seats::SeatAnswer),
     Successors(SuccessorAnswer),
+    Transfer(TransferAnswer),
     Tree(Hierarchy),
     RootNames(RootNames),
     Vote(VoteAnswer),

@@ -7,10 +7,12 @@ use std::collections::BTreeMap;
 
 use super::{Beacon, Short, Verified};
 use crate::{
+    beacon::web_address::WebAddress,
     governance::{Governance, statement::Statement},
     key::PublicKey,
     limits::{
         BEACON_ENTRIES_READ_MAX, BEACON_RECORD_LETTERS, BEACON_TEXTS_READ_MAX, BEACONS_OF_PAGE_MAX,
+        WEB_ADDRESSES_SENT_MAX,
     },
     page::{
         entry::RecordSets,
@@ -103,13 +105,7 @@ pub fn beacons_of_node(
     verified: &mut Verified,
 ) -> BTreeMap<Owner, Beacon> {
     let mut found: BTreeMap<Owner, Beacon> = BTreeMap::new();
-    let soft = page.soft_owners().cloned();
-    // Every status request comes here, so entries without beacons are neither decoded nor looked up.
-    let sealed = page.page().outline().map(|(owner, types, _)| {
-        (types.contains(&RecordType::BEACON) || types.contains(&RecordType::PAGE)).then_some(owner)
-    });
-    let owners = [Owner::default()].into_iter().chain(soft).map(Some).chain(sealed);
-    for owner in owners.take(BEACON_ENTRIES_READ_MAX).flatten() {
+    for owner in owners_with_beacons(page) {
         for text in texts_at(&page.ratified(&owner).0) {
             // Only beacons of this node cost a signature check.
             let short: Option<Short> = text.split('/').next().and_then(|short| short.parse().ok());
@@ -124,6 +120,32 @@ pub fn beacons_of_node(
             }
         }
     }
+    found
+}
+
+fn owners_with_beacons(page: &Governance) -> impl Iterator<Item = Owner> {
+    let soft = page.soft_owners().cloned();
+    // Every status request comes here, so entries without beacons are neither decoded nor looked up.
+    let sealed = page.page().outline().map(|(owner, types, _)| {
+        (types.contains(&RecordType::BEACON) || types.contains(&RecordType::PAGE)).then_some(owner)
+    });
+    let owners = [Owner::default()].into_iter().chain(soft).map(Some).chain(sealed);
+    owners.take(BEACON_ENTRIES_READ_MAX).flatten()
+}
+
+/// The first web addresses in the BEACON records of a page (N17).
+pub(crate) fn web_addresses_of(page: &Governance) -> Vec<WebAddress> {
+    let mut found = Vec::new();
+    for owner in owners_with_beacons(page) {
+        let (sets, _) = page.ratified(&owner);
+        for data in sets.get(RecordType::BEACON).iter().flat_map(|set| &set.rdata) {
+            found.extend(
+                texts_of_record(&data.0).iter().filter_map(|text| text.parse::<WebAddress>().ok()),
+            );
+        }
+    }
+    found.dedup();
+    found.truncate(WEB_ADDRESSES_SENT_MAX);
     found
 }
 

@@ -22,6 +22,7 @@ use crate::{
         relay::RelaySettings,
         settings::{Origin, Settings},
         size::{Size, size_words},
+        streams::{OwnAddress, StreamSettings},
         system_dns,
         transfer::KeyName,
     },
@@ -231,7 +232,9 @@ fn report(
     let peers = &config.peers;
     let listen = peers.listen.clone().unwrap_or_default();
     row("peers.listen", vec![listen.to_string()], &origin(peers.listen.is_some()));
-    row("peers.contact", texts(&peers.contact), &origin(!peers.contact.is_empty()));
+    let streams = StreamSettings::load(config).unwrap_or_default();
+    let contacts = [texts(&peers.contact), texts(&streams.contacts())].concat();
+    row("peers.contact", contacts.clone(), &origin(!contacts.is_empty()));
     row("peers.lan", vec![peers.lan.unwrap_or_default().to_string()], &origin(peers.lan.is_some()));
     let port_mapping = vec![peers.port_mapping.unwrap_or(true).to_string()];
     row("peers.port-mapping", port_mapping, &origin(peers.port_mapping.is_some()));
@@ -253,6 +256,18 @@ fn report(
         let size = (bytes > 0).then(|| size_words(bytes));
         row(&format!("peers.{name}"), size.into_iter().collect(), &origin(is_set));
     }
+    row("peers.proxy", texts(streams.proxy.as_slice()), &origin(streams.proxy.is_some()));
+    let web_address = match &streams.web_address {
+        OwnAddress::Gateway => None,
+        OwnAddress::Off => Some("off".to_owned()),
+        OwnAddress::At(address) => Some(address.to_string()),
+    };
+    row("peers.web-address", texts(web_address.as_slice()), &origin(web_address.is_some()));
+    row(
+        "peers.web-listen",
+        texts(streams.listener().as_slice()),
+        &origin(streams.web_listen.is_some()),
+    );
     let content = &config.content;
     let listen = content.listen.unwrap_or(HttpListen::At(content::USUAL)).to_string();
     row("content.listen", vec![listen], &origin(content.listen.is_some()));

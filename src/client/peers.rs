@@ -14,7 +14,8 @@ use crate::{
         peers::PeerList,
         report::{connections::Connections, peers as report},
     },
-    beacon::Code,
+    beacon::{Code, web_address::WebAddress},
+    clock,
     config::peers::Contact,
     control::calls,
     id::Id,
@@ -115,6 +116,17 @@ impl Client {
         })
     }
 
+    /// Says when no other machine gets the statements that were just signed. An action with many submissions says it once.
+    pub(crate) fn note_if_unsent(&mut self, page: Id) {
+        let is_checked = clock::tick() < self.unsent_checked_until;
+        if !is_checked && self.call(calls::transfer::is_unsent(page)).unwrap_or(false) {
+            self.warn(
+                "no other machine has this yet. It is sent when djdns runs here and reaches a peer",
+            );
+        }
+        self.unsent_checked_until = clock::tick() + Duration::from_secs(5);
+    }
+
     pub(crate) fn connect_report(&mut self, to: &str) -> Result<report::Connected> {
         let named = pasted::key(to);
         if let Some(too_short) = key_prefix::too_short(&named) {
@@ -125,6 +137,9 @@ impl Client {
             true => signing::key_named(self, &named)?.to_string(),
             false => match Code::find(to) {
                 Ok(code) => code.to_string(),
+                Err(_) if WebAddress::is_meant(to) => {
+                    to.parse::<WebAddress>().map_err(ClientError::invalid)?.to_string()
+                }
                 Err(_) => to.parse::<Contact>().map_err(ClientError::invalid)?.to_string(),
             },
         };

@@ -38,6 +38,7 @@ use crate::{
     os::{path_error, privileges, users},
     store::StoreError,
     text::error::client::OLDER_DAEMON,
+    time::Tick,
     util::mutex::lock,
 };
 
@@ -55,6 +56,8 @@ pub struct Client {
     is_in_daemon: bool,
     /// The program with which an older daemon is restarted, if the user agrees. The user is asked only once.
     restart_offer: Option<PathBuf>,
+    /// Until when no further submission checks whether it can leave this machine.
+    pub(super) unsent_checked_until: Tick,
     /// Shared with the clients that [`Client::sharing_link`] makes.
     link: Arc<Mutex<Option<Link>>>,
 }
@@ -143,7 +146,15 @@ impl Client {
     /// Creates a client with the [`Silent`] user interface. Opens nothing yet.
     pub fn new(options: Options) -> Client {
         let (ui, link) = (Arc::new(Silent), Arc::default());
-        Client { options, ui, may_create: false, is_in_daemon: false, restart_offer: None, link }
+        Client {
+            options,
+            ui,
+            may_create: false,
+            is_in_daemon: false,
+            restart_offer: None,
+            unsent_checked_until: Tick::START,
+            link,
+        }
     }
 
     /// A client inside the daemon. It has no keys, and reads no configuration and no other file of a user.

@@ -538,7 +538,11 @@ fn submit_for(client: &mut Client, petition: Option<Id>, statements: &[Statement
         None => calls::submit(encode(statements)),
     };
 
-    client.call(call)?.map_err(|error| explain_refusal(client, &error))
+    client.call(call)?.map_err(|error| explain_refusal(client, &error))?;
+    if let Some(first) = statements.first() {
+        client.note_if_unsent(first.page());
+    }
+    Ok(())
 }
 
 pub(super) fn encode(statements: &[Statement]) -> Vec<Rdata> {

@@ -54,7 +54,11 @@ const CONTENT: [&str; 4] = ["listen", "max-size", "upload", "download"];
 /// The sections that have settings, each with the names of its settings.
 pub(super) fn section_settings() -> [(&'static str, Vec<&'static str>); 4] {
     [
-        ("peers", [&PEERS[..], &super::relay::NAMES, &[super::light::NAME]].concat()),
+        (
+            "peers",
+            [&PEERS[..], &super::relay::NAMES, &super::streams::NAMES, &[super::light::NAME]]
+                .concat(),
+        ),
         ("content", [&CONTENT[..], Features::CONTENT_NAMES].concat()),
         ("gateway", Features::GATEWAY_NAMES.to_vec()),
         ("transfer", TRANSFER.to_vec()),
@@ -193,6 +197,15 @@ fn unquoted_word(line: &str) -> &str {
     let value = value.trim_start_matches([' ', '\t', '[']);
 
     value.split(|c: char| !c.is_alphanumeric() && c != '.').next().unwrap_or_default()
+}
+
+/// Hides the user and the password of a URL that a message repeats.
+pub(super) fn without_credentials(message: String) -> String {
+    let Some((start, rest)) = message.split_once("://") else { return message };
+    match rest.lines().next().and_then(|line| line.rfind('@')) {
+        Some(end) => format!("{start}://***{}", &rest[end..]),
+        None => message,
+    }
 }
 
 /// Rewrites a message of the TOML parser about a line, counted from 1, so that it says what to write.

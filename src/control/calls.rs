@@ -15,6 +15,7 @@ pub(crate) mod plan;
 pub(crate) mod portal;
 pub(crate) mod seats;
 pub(crate) mod successors;
+pub(crate) mod transfer;
 pub(crate) mod tree;
 pub(crate) mod vote;
 pub(crate) mod vote_flow;

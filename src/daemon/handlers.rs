@@ -67,6 +67,7 @@ mod successor_summary;
 pub(crate) mod successors;
 pub(crate) mod superseded;
 mod survey;
+mod transfer;
 mod tree;
 pub(crate) mod trust;
 mod unchosen;

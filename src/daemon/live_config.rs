@@ -35,6 +35,7 @@ use crate::{
         public_address::{PublicAddress, PublicAddressSetting},
         relay::RelaySettings,
         settings::{Origin, Settings},
+        streams::StreamSettings,
         system_dns, time_servers,
         transfer::TransferError,
         upstream_order,
@@ -240,6 +241,7 @@ impl LiveConfig {
         let config = Config::load(file.as_deref(), &|name| env::var_os(name))?;
         let public_address = PublicAddress::load(&config)?;
         let relay = RelaySettings::load(&config)?;
+        let streams = StreamSettings::load(&config)?;
         let of_features = hooks::Settings::load(&config)?;
         let allows_light = light::load(&config)?.unwrap_or(true);
         let http_names = http_names::load(&config)?;
@@ -309,6 +311,7 @@ impl LiveConfig {
         if let Some(peers) = self.running_peers() {
             peers.transfers().set_rates(config.content.rates());
             peers.set_relay_limits(relay.limits());
+            reloaded.changed.extend(peers.set_stream_settings(streams));
         }
         if std::mem::replace(&mut state.relay, relay).limits() != relay.limits() {
             reloaded.changed.push("peers.relay");

@@ -1,9 +1,9 @@
 //! Recognises requests that come through a reverse proxy, by the host names that the operator configured.
 
-use std::sync::Arc;
+use std::{net::IpAddr, sync::Arc};
 
 use arc_swap::ArcSwap;
-use hyper::Request;
+use hyper::{HeaderMap, Request};
 
 /// The host names of reverse proxies, in lower case. Clones share them, so that a reload reaches running servers.
 #[derive(Clone, Default)]
@@ -46,4 +46,10 @@ pub(crate) fn host_of<B>(request: &Request<B>) -> Option<&str> {
         Some((host, port)) if port.bytes().all(|byte| byte.is_ascii_digit()) => host,
         _ => named,
     })
+}
+
+/// The visitor that a reverse proxy names. The proxy writes the last entry of the header.
+pub(crate) fn forwarded_for(headers: &HeaderMap) -> Option<IpAddr> {
+    let last = headers.get_all("x-forwarded-for").into_iter().next_back()?;
+    last.to_str().ok()?.rsplit(',').next()?.trim().parse().ok()
 }

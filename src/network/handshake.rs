@@ -26,15 +26,15 @@ use crate::{
     key::PublicKey,
     limits::{NETWORK_ADDRESSES_TRIED_MAX, NETWORK_NEXT_ADDRESS},
     runtime,
-    sync::introduction::is_relayed,
+    sync::introduction::Way,
 };
 
 /// Accepts inbound connections on a socket until it is closed. `only`: the socket is for this one address.
 pub(super) async fn receive(shared: Arc<Shared>, endpoint: Endpoint, only: Option<SocketAddr>) {
     while let Some(incoming) = endpoint.accept().await {
         let from = canonical(incoming.remote_address());
-        // The port 0 marks relayed peers, and no answer can be sent to it.
-        if is_relayed(from) || only.is_some_and(|only| only != from) {
+        // Two ports mark the other ways.
+        if Way::of(from) != Way::Udp || only.is_some_and(|only| only != from) {
             incoming.ignore();
             continue;
         }
@@ -95,7 +95,7 @@ pub(super) async fn welcome(
     // The handshake has proved the key.
     let Ok(key) = tls::peer_of(&connection) else { return };
     let from = match relayed {
-        None => canonical(connection.remote_address()),
+        None => shared.streams.socket.shown(connection.remote_address()),
         Some(relayed) if relayed.key == *key.as_bytes() => relayed.address,
         Some(_) => return close(&connection, Code::OtherNode, "the relay named another node"),
     };
@@ -159,7 +159,7 @@ pub(super) async fn connect(
         return Err(ConnectError::Oneself(first));
     }
     if let Some(live) = expected.and_then(|key| shared.table.get(&key))
-        && !live.peer.is_relayed()
+        && Way::of(live.peer.address) == Way::Udp
     {
         return Ok(live.peer.clone());
     }

@@ -56,6 +56,13 @@ impl Network {
         }
     }
 
+    /// Lets a call from an IPv6 address pass this network's firewall, by sending one octet.
+    pub(crate) fn keep_firewall_open(&self, address: SocketAddr) {
+        if let Some(own) = self.0.socket_for(address).filter(|_| address.is_ipv6()) {
+            own.shared.confirm_refusal(address);
+        }
+    }
+
     /// Sends a KRPC query from the socket for peers, and returns the response.
     pub(crate) async fn query_dht_node(
         &self,

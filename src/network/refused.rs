@@ -10,6 +10,7 @@ use crate::{
     beacon::scope::is_global,
     limits::{NETWORK_HANDSHAKE_TIME, REFUSED_ADDRESSES_MAX, REFUSED_REMEMBERED},
     os::refused_sends::{Refusal, is_on_link},
+    sync::introduction::Way,
     time::Tick,
 };
 
@@ -75,7 +76,8 @@ impl Network {
             let suspects = socket.shared.suspects();
             let is_suspect = |ip: IpAddr| suspects.iter().any(|one| one.address.ip() == ip);
             let is_link_open = || {
-                let mut direct = self.peers().into_iter().filter(|peer| !peer.is_relayed());
+                let mut direct =
+                    self.peers().into_iter().filter(|peer| Way::of(peer.address) == Way::Udp);
                 direct.any(|peer| !is_suspect(peer.address.ip()) && is_on_link(peer.address.ip()))
             };
             suspects.iter().filter(|one| is_meant(one.address)).find_map(|one| {

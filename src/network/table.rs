@@ -4,6 +4,7 @@
 //! decide it by the same rule, without a message. A direct connection replaces a relayed one (N11).
 
 use std::{
+    cmp::Ordering,
     collections::{HashMap, HashSet},
     sync::{Arc, Mutex, MutexGuard},
 };
@@ -16,7 +17,7 @@ use super::{
     fault::{CloseReason, Code, DIRECT, REPLACED},
     news::News,
 };
-use crate::{key::PublicKey, runtime, time::Tick, util::mutex::lock};
+use crate::{key::PublicKey, runtime, sync::introduction::Way, time::Tick, util::mutex::lock};
 
 pub(crate) struct Table {
     me: PublicKey,
@@ -78,7 +79,8 @@ impl Table {
             {
                 let mut rows = self.rows();
                 let live = rows.live.get(&key);
-                if let Some(live) = live.filter(|live| peer.is_relayed() || !live.peer.is_relayed())
+                if let Some(live) =
+                    live.filter(|live| Way::of(peer.address) <= Way::of(live.peer.address))
                 {
                     return Err(live.clone());
                 }
@@ -105,18 +107,18 @@ impl Table {
             // A peer accepts an outbound connection before this node does, and completes no connection of its own while it
             // has one. So if its handshake began after that, it has lost the old connection, however young that is.
             let aged = begun > old.since;
-            let is_direct = [old, new].map(|live| !live.peer.is_relayed());
-            let stays = match is_direct {
-                [false, true] => Stays::New,
-                // Only a peer that has lost the direct connection opens a relayed one afterwards.
-                [true, false] if aged && !new.peer.outbound => Stays::New,
-                [true, false] => Stays::Old,
-                _ => stays(self.me, key, old.peer.outbound, new.peer.outbound, aged),
+            let way = Way::of(new.peer.address).cmp(&Way::of(old.peer.address));
+            let stays = match way {
+                Ordering::Greater => Stays::New,
+                // Only a peer that has lost its connection opens a worse connection afterwards.
+                Ordering::Less if aged && !new.peer.outbound => Stays::New,
+                Ordering::Less => Stays::Old,
+                Ordering::Equal => stays(self.me, key, old.peer.outbound, new.peer.outbound, aged),
             };
             if stays == Stays::Old {
                 return Err(Some(old.clone()));
             }
-            let why = if is_direct == [false, true] {
+            let why = if way.is_gt() {
                 runtime::spawn(old.clone().drain(new.connection.clone()));
                 CloseReason::Other(DIRECT.to_owned())
             } else {

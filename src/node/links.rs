@@ -57,6 +57,11 @@ pub(super) fn missing_link(state: &State, name: &Name) -> Option<Lacking> {
     Some(Lacking { page, name }).filter(|_| state.name_of(&page).is_none())
 }
 
+/// [`links_of`] for a caller that reads the page once.
+pub(crate) fn all_links(page: &Governance) -> Vec<Lacking> {
+    links_of(page, &mut EntryIndex::default())
+}
+
 /// The pages that a page links to, with the links that are ratified but not sealed.
 pub(super) fn links_of(page: &Governance, index: &mut EntryIndex) -> Vec<Lacking> {
     let filter = Filter {

@@ -42,7 +42,8 @@ pub(crate) fn publish(node: &Node) {
     }
 }
 
-fn own_networks() -> Vec<Network> {
+/// The networks of this machine's interfaces.
+pub(crate) fn own_networks() -> Vec<Network> {
     let mut networks = Vec::new();
     for interface in if_addrs::get_if_addrs().unwrap_or_default() {
         networks.push(match interface.addr {

@@ -153,6 +153,13 @@ pub(crate) fn records(bytes: &[u8]) -> Result<impl Iterator<Item = Record<'_>>, 
     Ok(std::iter::from_fn(move || next_record(bytes, &mut at).ok().flatten()))
 }
 
+/// Splits the first bundle from a file of several bundles, without checking its hash.
+pub(crate) fn split_first(bytes: &[u8]) -> Option<(&[u8], &[u8])> {
+    let mut at = is_bundle(bytes).then_some(MAGIC.len())?;
+    while next_record(bytes, &mut at).ok()?.is_some() {}
+    bytes.split_at_checked(at + 1 + HASH_BYTES)
+}
+
 /// Reads the record at `at`, and moves `at` behind it. Returns `None` at the end mark.
 fn next_record<'b>(bytes: &'b [u8], at: &mut usize) -> Result<Option<Record<'b>>, BundleRefusal> {
     let truncated = || BundleRefusal::Truncated(bytes.len());

@@ -35,6 +35,8 @@ pub enum Family {
     Endorsements,
     /// Requests for a small page in one response (N16).
     SmallPages,
+    /// Requests for web addresses (N17).
+    WebAddresses,
 }
 
 /// Whether a peer understands a family; `None` before its first answer, for which all other requests wait.

@@ -1,7 +1,7 @@
 //! Calls the addresses of a node directly, without spoiling a later meeting through its router (D8).
 
 use std::{
-    net::{SocketAddr, SocketAddrV4},
+    net::{Ipv4Addr, SocketAddr, SocketAddrV4},
     sync::Arc,
 };
 
@@ -9,11 +9,19 @@ use tokio::task::JoinSet;
 
 use super::{Shared, reachability::public_v4};
 use crate::{
+    clock,
     key::PublicKey,
     limits::{NETWORK_ADDRESSES_TRIED_MAX, NETWORK_HANDSHAKE_TIME},
     network::{ConnectError, Network, Peer, PeerLook},
+    node::root_names::own_networks,
+    page::reverse_name,
+    peers::{call_pauses::CallPauses, doorbell::Callee, lock, reachability::is_global},
     random,
+    sync::introduction::Way,
 };
+
+/// An address that only the default route leads to (RFC 5737). Nothing is sent there.
+const ANY_PUBLIC: SocketAddr = SocketAddr::V4(SocketAddrV4::new(Ipv4Addr::new(192, 0, 2, 1), 9));
 
 impl Shared {
     /// Connects to a node at any of its addresses. While doorbells work, a public IPv4 address is called only if it answers
@@ -31,6 +39,10 @@ impl Shared {
                 let call = |address| self.clone().call_if_open(network.clone(), address, key);
                 public_v4(address).map(|address| calls.spawn(call(address)));
             }
+        }
+        for address in addresses.extract_if(.., |address| !self.take_call(&network, *address)) {
+            network.keep_firewall_open(address);
+            calls.spawn(self.clone().wait_for_call(address, key));
         }
         if calls.is_empty() || !addresses.is_empty() {
             calls.spawn(call_any(network, addresses, key));
@@ -61,17 +73,63 @@ impl Shared {
         to: SocketAddrV4,
         key: Option<PublicKey>,
     ) -> Result<Peer, ConnectError> {
-        let (address, time) = (SocketAddr::V4(to), NETWORK_HANDSHAKE_TIME);
+        let address = SocketAddr::V4(to);
         let is_meant = |peer: &PeerLook| key.map_or(peer.address == address, |key| key == peer.key);
-        let is_direct = |peer: &PeerLook| is_meant(peer) && !peer.is_relayed();
-        if !self.is_behind_router(to) || key.is_some() && network.peers().iter().any(is_direct) {
+        let is_direct = |peer: &PeerLook| is_meant(peer) && Way::of(peer.address) == Way::Udp;
+        let is_open = key.is_some() && network.peers().iter().any(is_direct)
+            || self.take_call(&network, address)
+                && (!self.is_behind_router(to) || network.probe(address, random::bytes()).await);
+        if is_open {
             return network.connect(&[address], key).await;
         }
-        if network.probe(address, random::bytes()).await {
-            return network.connect(&[address], key).await;
-        }
+
         self.open_router(to).await;
+        self.wait_for_call(address, key).await
+    }
+
+    async fn wait_for_call(
+        self: Arc<Self>,
+        address: SocketAddr,
+        key: Option<PublicKey>,
+    ) -> Result<Peer, ConnectError> {
+        let is_meant = |peer: &PeerLook| {
+            key.map_or(peer.address == address, |key| key == peer.key)
+                && Way::of(peer.address) == Way::Udp
+        };
+        let time = NETWORK_HANDSHAKE_TIME;
         self.wait_for_peer(is_meant, time).await.ok_or(ConnectError::TimedOut { address, time })
+    }
+
+    /// Whether an address is called now. Without the DHT a node that returns cannot ring, so calls have no pauses of their own.
+    fn take_call(&self, network: &Network, address: SocketAddr) -> bool {
+        if !self.dht.is_usable() || address.ip().is_loopback() {
+            return true;
+        }
+
+        // A VPN has another source address than the default route.
+        let source = network.source_towards(address);
+        let is_likely = is_global(&address)
+            || source != network.source_towards(ANY_PUBLIC)
+            || reverse_name::Network::new(address.ip(), 128).is_within(&own_networks());
+        is_likely && !self.dht.is_findable()
+            || lock(&self.call_pauses).take(address, is_likely, clock::tick())
+    }
+
+    /// Ends all pauses and rings the members' nodes, because this machine has woken up, moved, or got its network back.
+    pub(super) fn call_again(&self) {
+        tracing::debug!("calling all nodes again");
+        *lock(&self.call_pauses) = CallPauses::default();
+        self.doorbell.forget_failures();
+        self.web.retry_now();
+
+        let Some(shared) = self.me.upgrade() else { return };
+        self.queue.run(move |engine| {
+            engine.retry_now();
+            let Some(network) = shared.network().filter(|_| shared.dht.is_usable()) else { return };
+            for (key, known) in engine.book().nodes().filter(|(key, _)| network.is_own_node(key)) {
+                shared.meet(Callee { addresses: known.addresses(), key: Some(*key) }, false);
+            }
+        });
     }
 }
 

@@ -43,6 +43,8 @@ impl ConnectionHandler for PeerConnections {
         self.0.transfers.copies.notify_one();
         self.0.peer_joined.notify_one();
         self.0.introductions.note_joined();
+        self.0.web.on_joined(&self.0, peer, address);
+        lock(&self.0.call_pauses).on_connected(address);
         self.0.reset_parent_reports(&peer);
         self.0.outside.wake();
         self.0.dht.wake();
@@ -69,6 +71,11 @@ impl ConnectionHandler for PeerConnections {
 
         self.0.dht.wake();
         self.0.abilities.forget(key);
+        self.0.web.on_closed(key);
+        if self.0.network().is_some_and(|network| network.is_own_node(key)) {
+            // It may have moved, and then rings.
+            self.0.doorbell.expect_callers();
+        }
         self.0.reset_parent_reports(key);
         self.0.outside.forget(key);
         lock(&self.0.partings).note(*key, self.0.node.timestamp());
@@ -103,6 +110,7 @@ impl ConnectionHandler for PeerConnections {
             RequestKind::Agents => Features::answer_peer(&shared.node, peer, &request),
             RequestKind::Probe => shared.serve_probe(&peer.key, &request),
             RequestKind::SmallPage => sync::small_page::respond(&peer.key, &request, &*shared.node),
+            RequestKind::WebAddresses => super::web::exchange::respond(shared, &peer.key, &request),
             RequestKind::Relay => None,
             RequestKind::LastHeard => shared.node.serve_heard(&request),
             RequestKind::Endorsements => shared.node.serve_endorsements(&request),

@@ -40,7 +40,7 @@ impl Peers {
         self.connect_any(vec![Callee { addresses, key: Some(*key) }], &self.connected_keys())
     }
 
-    fn connected_keys(&self) -> Vec<PublicKey> {
+    pub(super) fn connected_keys(&self) -> Vec<PublicKey> {
         let peers = self.shared.connected_peers();
         peers.iter().map(|peer| peer.key).collect()
     }

@@ -119,6 +119,8 @@ struct State {
     sought: Vec<String>,
     /// Whether a page that a person uses has no peer.
     is_isolated: bool,
+    /// Whether all of the user's pages that lack peers are announced.
+    is_findable: bool,
     /// The public addresses in the beacons of peers, which may be connected at other addresses or through a relay.
     peer_addresses: BTreeMap<SocketAddr, PublicKey>,
 }
@@ -218,6 +220,20 @@ impl DhtService {
         lock(&self.state).peer_addresses.get(address).copied()
     }
 
+    /// Why the last attempt to join has found no node.
+    pub(super) fn silence(&self) -> Option<DhtState> {
+        let state = lock(&self.state);
+        let is_silence =
+            |trouble: &DhtState| matches!(trouble, DhtState::Silent | DhtState::NoBootstrap);
+        state.trouble.clone().filter(|trouble| state.dht.is_none() && is_silence(trouble))
+    }
+
+    /// Whether the absent nodes of the user's pages find this node when they return.
+    pub(super) fn is_findable(&self) -> bool {
+        let state = lock(&self.state);
+        state.dht.is_some() && state.is_findable
+    }
+
     /// Whether a page that a person uses has no peer.
     pub(super) fn is_isolated(&self) -> bool {
         lock(&self.state).is_isolated
@@ -260,6 +276,7 @@ impl Shared {
     async fn run_dht(self: &Arc<Self>, settings: &DhtSettings) {
         let mut bound: Option<(Dht, Role)> = None;
         let mut rest = DHT_REST;
+        let mut has_joined = false;
         loop {
             let (role, may_use) = (role(settings), self.may_use_dht(settings));
             if bound.take_if(|(_, before)| *before != role).is_some() {
@@ -275,6 +292,9 @@ impl Shared {
                     || self.join_by_public_entries(settings, dht).await
                 {
                     rest = DHT_REST;
+                    if std::mem::replace(&mut has_joined, true) {
+                        self.call_again();
+                    }
                     self.use_dht(settings, dht).await;
                     lock(&self.dht.state).dht = None;
                 }
@@ -345,6 +365,7 @@ impl Shared {
             };
             if self.dht.must_restart.swap(false, Ordering::Relaxed) {
                 agenda.restart();
+                self.call_again();
             }
             // A peer that has just left may have moved.
             let has_lost = |page: &&Id| counts.get(*page) < counts_before.get(*page);

@@ -30,7 +30,7 @@ use crate::{
     limits::*,
     network::PeerLook,
     runtime::spawn_blocking,
-    sync::introduction::Limits,
+    sync::introduction::{Limits, Way, Who},
     time::Tick,
 };
 
@@ -127,6 +127,19 @@ impl Doorbell {
         Some(first_at)
     }
 
+    /// Whether the next meeting can wait, because that node rings when it returns.
+    fn has_failed_lately(&self, address: SocketAddrV4, now: Tick) -> bool {
+        lock(&self.meetings).get(&address).is_some_and(|meeting| {
+            let pause =
+                if meeting.first_at == meeting.last_at { MEETING_CALL_UNREACHED } else { DHT_SLOT };
+            !meeting.is_running && now < meeting.last_at + pause
+        })
+    }
+
+    pub fn forget_failures(&self) {
+        lock(&self.meetings).retain(|_, meeting| meeting.is_running);
+    }
+
     fn is_ringing(&self, address: SocketAddrV4) -> bool {
         lock(&self.meetings).get(&address).is_some_and(|meeting| meeting.is_running)
     }
@@ -193,6 +206,9 @@ impl Shared {
             return;
         }
         let now = clock::tick();
+        if !is_urgent && self.dht.is_findable() && self.doorbell.has_failed_lately(address, now) {
+            return;
+        }
         let first_at = self.doorbell.begin(address, callee.key.is_some(), is_urgent, now);
         // The meeting that rings may have begun earlier, with an announced address and without the key.
         if let Some(key) = callee.key.filter(|_| self.doorbell.is_ringing(address)) {
@@ -217,7 +233,7 @@ impl Shared {
         let is_in_same_home = |peer: &PeerLook| {
             let ip = peer.address.ip();
             callee.key.is_none()
-                && !peer.is_relayed()
+                && Way::of(peer.address) == Way::Udp
                 && own != Some(ip)
                 && callee.addresses.iter().any(|at| at.ip() == ip)
         };
@@ -296,7 +312,11 @@ impl Shared {
                 let _ = self.reach(&[address], None, INTRODUCTIONS_PER_PEER).await;
             }
             if is_connected().await.is_some() && !self.has_met(callee) {
-                let _ = self.reach(&callee.addresses, callee.key, 0).await;
+                let who =
+                    callee.key.map(Who::Key).or(callee.addresses.first().copied().map(Who::At));
+                if let Some(who) = who {
+                    self.introduce(&who).await;
+                }
             }
         };
         join_all(introducers.iter().copied().map(connect)).await;

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use super::Shared;
 use crate::{
+    beacon::web_address::WebAddress,
     governance::Governance,
     id::Id,
     key::PublicKey,
@@ -24,6 +25,9 @@ pub(crate) trait PeerHooks {
 
     /// Notifies the features that a peer has connected. It may wait for the disk.
     fn peer_connected(peers: &Shared, peer: &PublicKey);
+
+    /// The address at which a feature accepts streams for this node (N17).
+    fn web_address(node: &Node) -> Option<WebAddress>;
 
     /// The pages that list a content, so that their hosts may have it.
     fn pages_listing(node: &Node, content: &Id) -> Vec<Governance>;

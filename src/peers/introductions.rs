@@ -23,7 +23,7 @@ use crate::{
     network::{ConnectError, Peer, PeerLook},
     sync::{
         How,
-        introduction::{ANSWER_BYTES_MAX, Introduced, Limits, Request, Step, Who},
+        introduction::{ANSWER_BYTES_MAX, Introduced, Limits, Request, Step, Way, Who},
     },
 };
 
@@ -75,6 +75,9 @@ impl Shared {
         let shared = self.me.upgrade().ok_or(ConnectError::Closed)?;
         if let Some(peer) = key.and_then(|key| self.connected_any_way(&Who::Key(key))) {
             return Ok(peer);
+        }
+        if kept < INTRODUCTIONS_KEPT {
+            lock(&self.call_pauses).hurry(addresses);
         }
         // A task of its own: the peer may have chosen this connection already when another one is found.
         let mut direct = self.runtime.spawn(shared.call_directly(addresses.to_vec(), key));
@@ -238,7 +241,9 @@ impl Shared {
 
     /// Whether this node calls one that a neighbour has introduced.
     fn may_call(&self, neighbour: &PeerLook, node: &Introduced) -> bool {
-        self.may_connect(&node.key) && node.is_callable(neighbour.address)
+        Way::of(neighbour.address) == Way::Udp
+            && self.may_connect(&node.key)
+            && node.is_callable(neighbour.address)
     }
 
     fn may_connect(&self, key: &PublicKey) -> bool {

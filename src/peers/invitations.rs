@@ -56,8 +56,8 @@ impl Peers {
         // An expired beacon still names the key by which the DHT finds the present addresses.
         let Some(beacon) = beacon else { return is_usable };
         let callee = Callee::of(&beacon);
+        shared.queue.push(Input::Found { beacon, how: How::Told });
         if is_usable {
-            shared.queue.push(Input::Found { beacon, how: How::Told });
             shared.meet(callee.clone(), true);
         }
         let meet = async move { shared.meet_through(&hints.introducers, &callee).await };

@@ -86,6 +86,7 @@ impl Shared {
         if beacon.key() == self.node.key() {
             return self.check_duplicate(&beacon);
         }
+        lock(&self.call_pauses).hurry(beacon.addresses());
         let (key, addresses) = (beacon.key(), hints.clone());
         lock(&self.sightings).add(Seen { beacon: beacon.clone(), hints });
         self.reported.changed.notify_all();
@@ -137,6 +138,7 @@ impl Shared {
             let attachment = self.attachment();
             if attachment != network.last || has_slept {
                 network.last = attachment;
+                self.call_again();
                 self.ask_router_again();
                 self.public_address.due.notify_one();
                 self.dht.wake();

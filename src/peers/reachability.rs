@@ -31,7 +31,10 @@ use crate::{
     page::codec::{self, tagged},
     random,
     runtime::spawn_blocking,
-    sync::{Group, introduction::Limits},
+    sync::{
+        Group,
+        introduction::{Limits, Way},
+    },
     time::Tick,
 };
 
@@ -355,7 +358,8 @@ impl Shared {
     /// The peers that are connected directly, across the internet.
     fn public_peers(&self) -> Vec<Peer> {
         let looks = self.connected_peers().into_iter();
-        let public = looks.filter(|look| is_global(&look.address) && !look.is_relayed());
+        let public =
+            looks.filter(|look| is_global(&look.address) && Way::of(look.address) == Way::Udp);
         public
             .map(|look| Peer { key: look.key, address: look.address, outbound: look.outbound })
             .collect()

@@ -28,7 +28,11 @@ impl Shared {
     pub(super) fn obstacles(&self) -> Vec<PeerProblem> {
         match self.refused_sends(|_| true) {
             Some(problem) => vec![problem],
-            None => self.refused_broadcasts().into_iter().chain(self.unreached()).collect(),
+            None => self
+                .refused_broadcasts()
+                .into_iter()
+                .chain(super::cut_off::problem(self).or_else(|| self.unreached()))
+                .collect(),
         }
     }
 }

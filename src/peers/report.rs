@@ -177,7 +177,11 @@ impl Peers {
             .chain(shared.symmetric_router(reports))
             .chain(shared.obstacles());
         let clock = clock_problem(&facts);
-        let finding = facts.problems.into_iter().chain(shared.public_address_failure());
+        let finding = facts
+            .problems
+            .into_iter()
+            .chain(shared.public_address_failure())
+            .chain(shared.web.problem());
         reaching.map(Problem::from).chain(clock).chain(finding.map(Problem::from)).collect()
     }
 

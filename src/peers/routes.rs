@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::Peers;
 use crate::{
-    api::report::connections::Route, key::PublicKey, network::Network,
+    api::report::connections::Route, key::PublicKey, network::Network, sync::introduction::Way,
     util::collect::CollectTree as _,
 };
 
@@ -18,10 +18,18 @@ impl Peers {
         let peers = network.map(Network::peers).unwrap_or_default();
         let keys: Vec<PublicKey> = peers.iter().map(|peer| peer.key).collect();
         let participants = self.participants_of(&keys);
+        let stream = |key: &PublicKey| {
+            let peer = peers
+                .iter()
+                .find(|peer| peer.key == *key && Way::of(peer.address) == Way::Stream)?;
+            let address = self.shared.web.address_of(key).filter(|_| peer.outbound);
+            Some(address.map_or_else(|| "https".to_owned(), String::from))
+        };
         let route = |key: &PublicKey| Route {
             key: key.to_string(),
             participants: participants[key].iter().map(ToString::to_string).collect(),
             name: None,
+            stream: stream(key),
             relay: network.and_then(|network| network.relay_of(key)).map(|relay| relay.to_string()),
         };
         let mut routes: Vec<Route> = keys.iter().map(route).collect();

@@ -25,6 +25,7 @@ use crate::{
     id::Id,
     key::PublicKey,
     limits::*,
+    sync::introduction::Way,
     time::{Tick, millis},
     util::{backoff::Backoff, collect::CollectTree as _, sort::Order as _},
 };
@@ -244,7 +245,7 @@ impl Book {
         });
         let known = self.met.remove(&key).or_else(|| self.heard.remove(&key));
         let mut known = known.unwrap_or_else(|| Known::new(None, Source { how, ..source }, now));
-        if !super::introduction::is_relayed(address) {
+        if Way::of(address) == Way::Udp {
             known.note(address);
         }
         (known.met, known.tries.next) = (now.unix, Tick::START);
@@ -283,6 +284,19 @@ impl Book {
     /// Notes that seals may wait for a node.
     pub(crate) fn need(&mut self, key: &PublicKey) {
         self.met.get_mut(key).into_iter().for_each(|known| known.tries.is_needed = true);
+    }
+
+    /// Ends all pauses. Only the nodes that were reached before begin again with short pauses.
+    pub(crate) fn retry_now(&mut self) {
+        for known in self.met.values_mut() {
+            known.tries.reset();
+        }
+        for known in self.heard.values_mut() {
+            known.tries.next = Tick::START;
+        }
+        for place in self.places.values_mut() {
+            place.tries.next = Tick::START;
+        }
     }
 
     /// Records a failed attempt to connect.

@@ -170,9 +170,31 @@ impl Request {
     }
 }
 
+/// The port in the address of a peer whose packets travel in a stream (N17). No service has it.
+pub(crate) const STREAM_PORT: u16 = 4;
+
+/// How the packets of a connection travel. A connection replaces a connection of an earlier way.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Way {
+    Relay,
+    Stream,
+    /// Only such a peer can be called at its address, and sees the address of this node.
+    Udp,
+}
+
+impl Way {
+    pub fn of(peer: SocketAddr) -> Way {
+        match peer.port() {
+            0 => Way::Relay,
+            STREAM_PORT => Way::Stream,
+            _ => Way::Udp,
+        }
+    }
+}
+
 /// Whether the address of a peer is that of its relay, which the port 0 marks (N11). No node can be called there.
 pub(crate) fn is_relayed(address: SocketAddr) -> bool {
-    address.port() == 0
+    Way::of(address) == Way::Relay
 }
 
 /// From how far an address is reached: this machine, a private network, or the internet. `None`: no node has it.

@@ -13,6 +13,7 @@ use crate::{
     id::Id,
     key::PublicKey,
     limits::*,
+    sync::introduction::Way,
     time::Tick,
     util::{backoff::Backoff, sort::Order as _},
 };
@@ -37,8 +38,7 @@ impl SyncEngine {
         peer.is_named.get_or_insert_with(is_named);
         peer.greeted = true;
         peer.program = hello.program.clone();
-        peer.seen_as =
-            hello.seen_as.read().filter(|_| !super::introduction::is_relayed(peer.address));
+        peer.seen_as = hello.seen_as.read().filter(|_| Way::of(peer.address) == Way::Udp);
         let ticks = (now.ticks / 1000) as i64;
         peer.clock = Some(i64::try_from(hello.time).unwrap_or(i64::MAX) - ticks);
         if let Some(beacon) = beacon {
@@ -120,6 +120,14 @@ impl SyncEngine {
         let behind = off.iter().filter(|seconds| **seconds < -limit).count();
         let is_off = off.len() >= 2 && ahead.max(behind) >= most;
         is_off.then(|| off[off.len() / 2])
+    }
+
+    /// Calls the known nodes again, because the earlier calls have failed on another way.
+    pub(crate) fn retry_now(&mut self) {
+        self.manager.book.retry_now();
+        self.connecting.clear();
+        self.has_called = false;
+        self.connect_at = self.manager.now.tick();
     }
 
     /// Opens more connections while there are too few.

@@ -31,6 +31,8 @@ pub(crate) enum RequestKind {
     Endorsements,
     /// `sync::small_page` (N16).
     SmallPage,
+    /// `peers::web::exchange` (N17).
+    WebAddresses,
 }
 
 /// MessagePack's header of an array with two elements.
@@ -55,6 +57,7 @@ impl RequestKind {
             33 => RequestKind::ParentReport,
             34 => RequestKind::Endorsements,
             35 => RequestKind::SmallPage,
+            36 => RequestKind::WebAddresses,
             _ => return None,
         })
     }

@@ -193,6 +193,7 @@ impl Connections {
     pub fn way(&self, route: &Route) -> String {
         match &route.relay {
             Some(relay) => format!("relayed by {}", self.name(relay)),
+            None if let Some(stream) = &route.stream => format!("over {stream}"),
             None => "direct".to_owned(),
         }
     }

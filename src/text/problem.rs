@@ -119,6 +119,9 @@ pub(crate) fn headline(problem: &Problem) -> Headline<'_> {
         Other(OtherProblem(InternalProblem::PublicNames(problem))) => {
             (14, problem.headline(), ". See below")
         }
+        Peers(PeerProblem::CutOff { .. }) => {
+            (14, "this machine is cut off from the other machines", BELOW)
+        }
         Peers(PeerProblem::SendsRefused { .. }) => {
             (14, "this machine is not allowed to send to other machines", BELOW)
         }

@@ -105,10 +105,10 @@ pub(crate) fn stale(count: usize) -> Advice {
     advice!("{} of your followed trees may be outdated", counted(count, "page"); "Their names still resolve. `djdns page list --tree` shows them")
 }
 
-/// Says that a list is incomplete.
-pub(crate) fn left_out(count: usize, top: &Name) -> String {
+/// Says that a list or a file is incomplete.
+pub(crate) fn left_out(what: &str, count: usize, top: &Name) -> String {
     format!(
-        "the list leaves out {} that {} not stored whole. To fetch all: `djdns page follow {} --tree`",
+        "the {what} leaves out {} that {} not stored whole. To fetch all: `djdns page follow {} --tree`",
         counted(count, "linked page"),
         agree(count, "is", "are"),
         typed_page(top)

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use crate::{
+    beacon::web_address::WebAddress,
     features::{services, sites},
     governance::Governance,
     hooks::{Extensions, Features},
@@ -50,6 +51,10 @@ impl PeerHooks for Features {
 
     fn peer_connected(peers: &Shared, peer: &PublicKey) {
         peers.met_for_agents(peer);
+    }
+
+    fn web_address(node: &Node) -> Option<WebAddress> {
+        format!("https://{}", node.public_settings()?.domain.to_host()).parse().ok()
     }
 
     fn pages_listing(node: &Node, content: &Id) -> Vec<Governance> {

@@ -34,7 +34,7 @@ class RestoreBeforeSwitch(lab.Test):
         ben.run("restore", "backup", "--same-node")
         ben.start()
 
-        lab.wait_for(lambda: len([page for page in ben.json("page", "list") if not page["demonstration"]]) == 2, "the successor")
+        wait_until_says(ben, ["page", "successors", CLUB], "cleo")
         lab.wait_for(lambda: opens_service(ann), "the service")
         lab.wait_for(lambda: cleo.way_to(ben), "Cleo at Ben's")
         self.assertFalse(opens_service(cleo))

@@ -33,6 +33,7 @@ MORE_FILES = {
 SHARED_INPUTS = "tests/* pages/* packaging/* systemd/*"
 MORE_INPUTS = {
     "absence": "docs/guide/*",
+    "blocked": "docs/reference/without-udp.md",
     "club": "src/api/grants.rs",
     "domain": "docs/reference/*",
     "files": "docs/reference/data.md",

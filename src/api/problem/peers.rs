@@ -30,4 +30,8 @@ pub enum PeerProblem {
     SendsRefused { to: IpAddr, is_on_link: bool, cause: String },
     /// This machine's system refuses the broadcasts that find nodes on the local network.
     BroadcastsRefused { cause: String },
+    /// Neither the DHT nor any peer responds. `web_failure` has a web address that has failed too, with the cause.
+    CutOff { has_resolver: bool, web_failure: Option<String> },
+    /// The address of the setting `web-listen` cannot be bound.
+    WebListenerUnbound { address: SocketAddr, cause: String },
 }

@@ -38,6 +38,9 @@ pub struct Route {
     pub name: Option<String>,
     /// The node that forwards the packets. `None` for a direct connection.
     pub relay: Option<String>,
+    /// The peer's web address if the packets travel in a WebSocket, or "https" if the peer has opened that stream.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) stream: Option<String>,
 }
 
 impl Connections {
@@ -84,6 +87,7 @@ mod tests {
             key: key.to_owned(),
             participants: participants.iter().map(|key| (*key).to_owned()).collect(),
             name: None,
+            stream: None,
             relay: relay.map(str::to_owned),
         };
         let routes = vec![

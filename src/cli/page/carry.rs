@@ -7,14 +7,14 @@ use clap::Args;
 use crate::{
     api::report::{Carried, PageSummary, states::CarryOutcome},
     cli::{anchor, context::Context, output, zone},
-    client::{ClientError, Result, pages::anchor::NewAnchor},
+    client::{ClientError, Result, pages::anchor::NewAnchor, tree_file},
     id::Id,
     page::{bundle, name::Name},
     text::shell_word::typed,
     util::plural::counted,
 };
 
-/// Import a bundle, a file with a signed copy of a page.
+/// Import a bundle, a file with a signed copy of a page or of a whole tree.
 ///
 /// All signatures are checked. If the page is already on this machine, only new statements are added; an older
 /// bundle changes nothing. If the bundle has a different history, the page stays unchanged until you choose a history
@@ -41,6 +41,10 @@ impl Carry {
                 self.file.display()
             )));
         };
+        if tree_file::is_tree(&bytes) {
+            return carry_tree(context, &bytes, self.replace);
+        }
+
         let mut carried = crate::client::bundle::carry(context, &bytes, |_| Ok(()))?;
         if !self.replace || CarryOutcome::parse(&carried.outcome) == Some(CarryOutcome::Fork) {
             return report(context, &carried);
@@ -52,6 +56,46 @@ impl Carry {
         report(context, &carried)?;
         if context.json { Ok(()) } else { anchor::report(context, &trusted) }
     }
+}
+
+fn carry_tree(context: &mut Context, file: &[u8], replaces: bool) -> Result<()> {
+    let tree = tree_file::carry(context, file)?;
+    if context.json {
+        output::print_json(&tree)?;
+    } else {
+        for carried in &tree.pages {
+            let is_new = CarryOutcome::parse(&carried.outcome) == Some(CarryOutcome::New);
+            let line = sentence(carried)
+                .filter(|_| !is_new)
+                .unwrap_or_else(|| format!("{} is added", carried.page.name));
+            output::print(&(line + "\n"))?;
+        }
+    }
+    if tree.unlinked > 0 {
+        context.note(format!(
+            "skipped {} that no page above links to",
+            counted(tree.unlinked, "page")
+        ));
+    }
+
+    if let Some(top) = tree.pages.first() {
+        if replaces {
+            let (name, page) = name_and_id(&top.page)?;
+            NewAnchor { name: &name, page, replaces }.trust(context)?;
+        } else if let Some(hint) = hint(&top.page) {
+            let hint = rivalry(context, &top.page).unwrap_or(hint);
+            context.note(hint);
+        }
+    }
+
+    if tree.problems.is_empty() {
+        return Ok(());
+    }
+    let taken = counted(tree.pages.len(), "page");
+    Err(ClientError::refused(format!(
+        "only {taken} of the file could be taken\n{}\nCopy the whole file again",
+        tree.problems.join("\n")
+    )))
 }
 
 fn name_and_id(page: &PageSummary) -> Result<(Name, Id)> {

@@ -7,7 +7,7 @@ use clap::{Args, ValueEnum};
 use crate::{
     api::request::PageSelector,
     cli::{args, context::Context, out::Out},
-    client::{ClientError, ExportFormat, ExportOptions, Result},
+    client::{ClientError, ExportFormat, ExportOptions, Result, tree_file},
 };
 
 /// Write a page to a file.
@@ -28,11 +28,14 @@ pub struct Export {
     #[arg(value_name = "PAGE", value_parser = args::page)]
     page: PageSelector,
     /// The file format
-    #[arg(long, default_value = "zone")]
+    #[arg(long, default_value = "zone", default_value_if("tree", "true", "bundle"))]
     format: Format,
     /// Write the records as they were at this height [default: the current records]
     #[arg(long, value_name = "N")]
     height: Option<u64>,
+    /// Also write all stored pages below the page, as bundles or snapshots. `djdns page carry` reads the file
+    #[arg(long, conflicts_with = "height")]
+    tree: bool,
     /// Write to this file instead of standard output
     #[arg(short, long, value_name = "FILE")]
     output: Option<PathBuf>,
@@ -60,13 +63,22 @@ impl Export {
         };
         let options = ExportOptions { format, height: self.height };
         options.check()?;
+        if self.tree && matches!(format, ExportFormat::Zone | ExportFormat::Json) {
+            return Err(ClientError::invalid(
+                "a tree is written as bundles or snapshots. Omit --format and --json",
+            ));
+        }
         let mut out = Out::open(self.output.as_deref())?;
         if matches!(format, ExportFormat::Bundle | ExportFormat::Snapshot) && out.is_terminal() {
             return Err(ClientError::refused(
                 "a bundle is binary and cannot be shown on a terminal\nWrite it to a file with `-o FILE`",
             ));
         }
-        context.export_page(&self.page, &options, &mut out)?;
+        if self.tree {
+            tree_file::export(context, &self.page, &options, &mut out)?;
+        } else {
+            context.export_page(&self.page, &options, &mut out)?;
+        }
         out.finish()
     }
 }

@@ -88,10 +88,10 @@ impl Client {
 }
 
 /// The caller's writer. A [`ClientError`] inside its errors is passed on unchanged.
-struct Output<'a>(&'a mut dyn Write);
+pub(crate) struct Output<'a>(pub &'a mut dyn Write);
 
 impl Output<'_> {
-    fn write(&mut self, bytes: &[u8]) -> Result<()> {
+    pub fn write(&mut self, bytes: &[u8]) -> Result<()> {
         self.0.write_all(bytes).map_err(|error| match error.downcast::<ClientError>() {
             Ok(error) => error,
             Err(error) if error.kind() == io::ErrorKind::BrokenPipe => ClientError::Cancelled,

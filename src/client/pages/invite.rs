@@ -65,6 +65,9 @@ pub fn invitation(client: &mut Client, page: &PageSummary) -> Result<Invitation>
     let (name, id) = (field::name(&page.name)?, field::id(&page.page_id)?);
     dht_entry::permit(client, Some(id), true);
     let (line, has_address) = client.invitation_line(&page.page_id)?;
+    if let Ok(Some(problem)) = client.call(calls::transfer::cut_off()) {
+        client.warn(format!("for now this invitation works only on this network\n{problem}"));
+    }
     if !has_address {
         client.hint(
             "no address of this node is known, so your friends find the page only in the DHT or on this network",

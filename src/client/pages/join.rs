@@ -2,7 +2,7 @@
 
 use crate::{
     api::error::action::ActionError,
-    beacon::{Code, Invitation, InvitationRefusal, hints::Hints},
+    beacon::{Code, Invitation, InvitationRefusal, hints::Hints, web_address::WebAddress},
     client::{
         Client, ClientError, NoteKind, Result, Silent, TrustedPage, dht_entry,
         keys::{
@@ -292,7 +292,8 @@ fn look_for_inviter(client: &mut Client, invitation: &Invitation, line: &str) ->
     if invitation.beacon.is_some() {
         client.note("looking for the machine that invited you");
     }
-    let line = format!("{invitation} {}", Hints::find(line));
+    let web = WebAddress::find(line).map(|address| address.word()).unwrap_or_default();
+    let line = format!("{invitation} {} {web}", Hints::find(line));
     if client.call(calls::accept_invitation(line))? {
         return Ok(true);
     }

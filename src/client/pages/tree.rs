@@ -22,7 +22,11 @@ impl Client {
         if let Some(first) = pages.iter().position(is_left_out)
             && let Some(top) = pages[..first].iter().rfind(|row| row.depth == 0)
         {
-            self.note(left_out(pages.iter().filter(|row| is_left_out(row)).count(), &top.name));
+            self.note(left_out(
+                "list",
+                pages.iter().filter(|row| is_left_out(row)).count(),
+                &top.name,
+            ));
         }
         Ok(())
     }

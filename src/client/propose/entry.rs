@@ -3,7 +3,7 @@
 pub(crate) use crate::governance::owners::plan::linked;
 use crate::{
     api::error::{action::ActionError, link::LinkError},
-    beacon::{Code, joined_strings, texts_of_record},
+    beacon::{Code, joined_strings, texts_of_record, web_address::WebAddress},
     client::{Client, ClientError, Result},
     id::Id,
     page::{
@@ -108,7 +108,9 @@ pub fn check_beacons(client: &Client, rtype: RecordType, data: &Rdata) {
         _ => return,
     };
     for text in texts {
-        if let Err(refusal) = text.parse::<Code>() {
+        if let Err(refusal) = text.parse::<Code>()
+            && text.parse::<WebAddress>().is_err()
+        {
             client.warn(format!("`{text}` is not a valid beacon: {refusal}"));
         }
     }

@@ -3,11 +3,10 @@
 use super::Api;
 use crate::{
     api::request::{Answer, Failure, PageSelector},
-    beacon::{Invitation, hints::Hints},
+    beacon::{Invitation, hints::Hints, web_address::WebAddress},
     id::Id,
     limits::{PEERS_PORT, PRESENCE_BEACON_BYTES_MAX},
     node::dht_memory::Permission,
-    peers::Peers,
 };
 
 /// Notes that the user has done something that concerns other machines. Demonstration pages concern none.
@@ -46,8 +45,11 @@ pub fn invite(api: Api<'_>, page: &PageSelector) -> Result<Answer, Failure> {
     let has_address = beacon.is_some();
     let invitation =
         Invitation { name: held.page().name().clone(), page: held.page().id(), beacon };
-    let line =
+    let mut line =
         if hints.is_empty() { invitation.to_string() } else { format!("{invitation} {hints}") };
+    if let Some(address) = api.peers().and_then(|peers| peers.web_address_for(&held)) {
+        line = format!("{line} {}", address.word());
+    }
     Ok(Answer::Invitation { line, has_address })
 }
 
@@ -58,6 +60,12 @@ pub fn accept(api: Api<'_>, line: &str) -> Result<Answer, Failure> {
     if api.node.light_choice(&invitation.page) == Some(true) {
         api.node.choose_light(&invitation.page, None)?;
     }
-    let accept = |peers: &Peers| peers.accept_invitation(&invitation, Hints::find(line));
-    Ok(Answer::Accepted { is_searching: api.peers().is_some_and(accept) })
+    let Some(peers) = api.peers() else { return Ok(Answer::Accepted { is_searching: false }) };
+
+    let mut is_searching = peers.accept_invitation(&invitation, Hints::find(line));
+    if let Some(address) = WebAddress::find(line) {
+        peers.add_invited_address(address);
+        is_searching = true;
+    }
+    Ok(Answer::Accepted { is_searching })
 }

@@ -22,6 +22,7 @@ use crate::{
         },
         request::{Answer, Failure, PageSelector, Request},
     },
+    beacon::web_address::WebAddress,
     config::peers::Contact,
     control::server::{Session, Takeover},
     daemon::{attached, handle::DaemonHandle},
@@ -118,6 +119,9 @@ impl NodeSession {
                 let peers = peers(api)?;
                 Answer::Connected(match PublicKey::parse(&to) {
                     Ok(key) => peers.connect_known(&key)?,
+                    Err(_) if WebAddress::is_meant(&to) => {
+                        peers.connect_web(to.parse().map_err(Failure::refused)?)?
+                    }
                     Err(_) => {
                         let to: Contact = to.parse().map_err(Failure::refused)?;
                         peers.connect(&to)?
@@ -300,6 +304,9 @@ fn respond_internal(
         }
         InternalRequest::Successors(request) => {
             InternalAnswer::Successors(super::successors::handle(api, request)?)
+        }
+        InternalRequest::Transfer(request) => {
+            InternalAnswer::Transfer(super::transfer::handle(api, request)?)
         }
         InternalRequest::Tree(request) => InternalAnswer::Tree(super::tree::handle(api, request)?),
         InternalRequest::RootNames(root, agrees) => {

@@ -32,6 +32,7 @@ use crate::{
         tls,
     },
     runtime,
+    sync::introduction::Way,
     time::Tick,
     util::mutex::lock,
 };
@@ -249,7 +250,7 @@ impl Shared {
     pub(in crate::network) fn begin_relaying(self: &Arc<Shared>, live: &Arc<Live>) {
         let (connection, Peer { key, outbound, .. }) = (live.connection.clone(), live.peer.clone());
         if !live.peer.is_relayed() {
-            return self.relaying.switch.attach(key, connection);
+            return self.relaying.switch.attach(&live.peer, connection);
         }
         runtime::spawn(Network(self.clone()).supervise(
             connection,
@@ -270,6 +271,7 @@ impl Shared {
         let address = crate::network::canonical(live.connection.remote_address());
         match live.peer.is_relayed() {
             true => self.relaying.switch.path(address).map_or(live.peer.address, |at| at.shown()),
+            false if Way::of(live.peer.address) == Way::Stream => live.peer.address,
             false => address,
         }
     }

@@ -29,7 +29,9 @@ use super::{
 use crate::{
     key::{PublicKey, RawKey},
     limits::{RELAY_CHECKED_EVERY, RELAY_INBOX_PACKETS},
+    network::Peer,
     runtime,
+    sync::introduction::Way,
     time::{Clock, Tick},
     util::{mutex::lock, sort::Order as _},
 };
@@ -54,6 +56,8 @@ struct State {
 
 /// A direct connection with a peer that accepts datagrams. Released nodes accept none, and so get nothing.
 struct Carrier {
+    /// The other end of its stream, if it has one (N17).
+    stream_ip: Option<IpAddr>,
     key: PublicKey,
     connection: Connection,
     is_own: bool,
@@ -82,7 +86,7 @@ impl Carrier {
     }
 
     fn ip(&self) -> IpAddr {
-        self.connection.remote_address().ip().to_canonical()
+        self.stream_ip.unwrap_or_else(|| self.connection.remote_address().ip().to_canonical())
     }
 }
 
@@ -101,7 +105,9 @@ impl Switch {
     }
 
     /// Handles the datagrams of a direct connection until it ends.
-    pub(super) fn attach(self: &Arc<Switch>, key: PublicKey, connection: Connection) {
+    pub(super) fn attach(self: &Arc<Switch>, peer: &Peer, connection: Connection) {
+        let key = peer.key;
+        let stream_ip = (Way::of(peer.address) == Way::Stream).then_some(peer.address.ip());
         let mut state = self.state();
         // A connection that has been replaced already must not displace its successor.
         if connection.close_reason().is_some() {
@@ -110,7 +116,7 @@ impl Switch {
         state.detach(&key);
         if connection.max_datagram_size().is_some() {
             let (is_own, connection) = ((state.own)(&key), connection.clone());
-            let carrier = Carrier { key, connection, is_own, sent: 0, failed_at: None };
+            let carrier = Carrier { key, connection, stream_ip, is_own, sent: 0, failed_at: None };
             state.carriers.insert(*key.as_bytes(), carrier);
         }
         let switch = self.clone();

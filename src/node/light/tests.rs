@@ -19,6 +19,7 @@ use crate::{
 
 mod answers;
 mod lab;
+mod small_pages;
 
 /// A name of `hosts` whose bucket the node does not have.
 fn unfetched(lab: &Lab) -> (String, String) {

@@ -38,6 +38,7 @@ files! {
     REQUESTS = "requests" Choice Framed(*b"djdnsrq1"), Always, "the requests from light copies";
     DHT = "dht" Choice Framed(*b"djdnsdh1"), Always, "the consent to join the DHT";
     PEERS = "peers" Cache Framed(*b"djdnspe1"), Always, "the known peers";
+    WEB_ADDRESSES = "web-addresses" Cache Framed(*b"djdnswa1"), Always, "the web addresses of other nodes";
     LINK_HOSTS = "link-hosts" Cache Framed(*b"djdnslh1"), Always, "the hosts of linked pages";
     PARENTS = "parents" Cache Framed(*b"djdnspr1"), Always, "the parents that other members have reported";
     MET = "met" Cache Framed(*b"djdnsme1"), Always, "whether this node has had a peer";

@@ -40,6 +40,7 @@ const CONSEQUENCES: Consequences = &[
     (&["requests"], "These requests are no longer sent or listed. Hosts that have them still decide them"),
     (&["dht"], "The node stays out of the public DHT until the next `found`, `page invite`, `join`, `connect` or `host`"),
     (&["peers"], "Peers are discovered again"),
+    (&["web-addresses"], "They are learned again from peers. Where UDP is blocked, run `djdns connect URL`"),
     (&["link-hosts"], "They are learned again when they connect, or found in the DHT"),
     (&["parents"], "They are reported again at the next connection"),
     (&["met"], "The node assumes that it has had a peer"),

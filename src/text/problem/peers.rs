@@ -14,6 +14,22 @@ const OWN_KEY: &str = "remove `node.key` from its data directory while it is sto
 
 display_advice!(PeerProblem, &People::unnamed());
 
+fn cut_off(has_resolver: bool, web_failure: Option<&str>) -> Advice {
+    let cause = if has_resolver {
+        "This network probably blocks UDP, or it blocks the DHT and the other machines are off"
+    } else {
+        "Names do not resolve either. The machine is offline, or its network passes neither UDP nor DNS"
+    };
+    let web = match web_failure {
+        Some(failure) => format!("The way over https has failed too: {failure}"),
+        None => "Pages also sync over https, with a gateway of your club: `djdns connect https://DOMAIN`".to_owned(),
+    };
+    advice!(
+        "no peer and no node of the DHT responds, so changes stay on this machine";
+        "{cause}\n{web}\nIf the network has a proxy, set `proxy` in [peers]"
+    )
+}
+
 impl PeerProblem {
     pub(crate) fn advice(&self, people: &People) -> Advice {
         use PeerProblem::*;
@@ -32,6 +48,11 @@ impl PeerProblem {
                 "this node's router gives it another port for each peer ({ip}, ports {})", joined(seen_ports, ", ");
                 "Nodes behind other routers therefore often connect through a relay, which is slower\n\
                  For direct connections turn on UPnP in the router, forward UDP port {port} to this machine, or use IPv6"
+            ),
+            CutOff { has_resolver, web_failure } => cut_off(*has_resolver, web_failure.as_deref()),
+            WebListenerUnbound { address, cause } => advice!(
+                "this node's web address does not work: cannot listen on {address}";
+                "{cause}. Choose another `web-listen` in [peers]"
             ),
             NodeOff { ip } => advice!("the node at {ip} does not respond, and may be off"),
             NodeUnreached { ip, is_own_router_symmetric, port } => advice!(

@@ -32,6 +32,7 @@ use crate::{
     http::Serving,
     id::Id,
     key::PublicKey,
+    network::Network,
     node::Node,
     page::name::Name,
 };
@@ -109,6 +110,10 @@ impl PublicBackend for Backend {
 
     fn node_key(&self) -> PublicKey {
         self.node.key()
+    }
+
+    fn network(&self) -> Option<&Network> {
+        self.passes.daemon.peers()?.accepting_streams()
     }
 
     fn look_up(&self, settings: &PublicSettings, name: &Name) -> Option<WebName> {

@@ -34,6 +34,7 @@ use super::{
     visitor::{Holder, Via, Visitor},
 };
 use crate::{
+    beacon::web_address,
     features::{
         gateway::{
             pass::PassRefusal,
@@ -46,7 +47,7 @@ use crate::{
     },
     id::Id,
     key::PublicKey,
-    network::connection_limits::neighbourhood,
+    network::{Network, connection_limits::neighbourhood},
     page::name::Name,
 };
 
@@ -57,6 +58,9 @@ pub(crate) trait PublicBackend: Send + Sync + 'static {
     fn settings(&self) -> Option<Arc<PublicSettings>>;
 
     fn node_key(&self) -> PublicKey;
+
+    /// The network that takes the streams of other nodes (N17).
+    fn network(&self) -> Option<&Network>;
 
     /// The site or service of a name, if it is served.
     fn look_up(&self, settings: &PublicSettings, name: &Name) -> Option<WebName>;
@@ -101,6 +105,12 @@ impl PublicRouter {
         match settings.read_host(&host) {
             Some(PublicHost::Domain) if request.uri().path() == NODE_PATH => {
                 plain(StatusCode::OK, self.backend.node_key().to_string())
+            }
+            Some(PublicHost::Domain)
+                if request.uri().path() == web_address::DEFAULT_PATH
+                    && let Some(network) = self.backend.network() =>
+            {
+                network.accept_stream(request, client).map(full)
             }
             Some(PublicHost::Domain) => {
                 let arrival = Arrival::new(&request, proxy);
@@ -223,11 +233,9 @@ impl PublicRouter {
     }
 }
 
-/// The visitor's IPv4 address or IPv6 /64. The proxy writes the last entry of the header.
+/// The visitor's IPv4 address or IPv6 /64.
 fn client_address(headers: &HeaderMap, peer: IpAddr) -> IpAddr {
-    let last = headers.get_all("x-forwarded-for").into_iter().next_back();
-    let forwarded = last.and_then(|all| all.to_str().ok()?.rsplit(',').next()?.trim().parse().ok());
-    neighbourhood(forwarded.unwrap_or(peer)).unwrap_or(peer)
+    neighbourhood(crate::http::proxy::forwarded_for(headers).unwrap_or(peer)).unwrap_or(peer)
 }
 
 /// If a request has a pass, its other cookies as one header, or `Some(None)` without other cookies.

@@ -28,6 +28,7 @@ use crate::{
     },
     page::name::Name,
     runtime,
+    sync::introduction::Way,
     util::mutex::lock,
 };
 
@@ -153,7 +154,11 @@ impl Network {
                 let (endpoint, address) = self.relayed_way(&key)?;
                 (endpoint.clone(), address, true)
             }
-            None if peer.is_relayed() => return None,
+            Some(live) if Way::of(live.peer.address) == Way::Stream => {
+                let (endpoint, address) = self.stream_way(&key)?;
+                (endpoint.clone(), address, false)
+            }
+            None if Way::of(peer.address) != Way::Udp => return None,
             // A node that has enough peers may have closed the N1 connection already.
             live => {
                 let address = live.map_or(peer.address, |live| shared.address_of(&live));

@@ -92,6 +92,9 @@ pub struct Lab {
     pub engine: SyncEngine,
     pub events: Vec<Event>,
     pub exchanges: Vec<Exchange>,
+    /// Whether small pages are requested, and how the first response is changed.
+    pub has_small_pages: bool,
+    pub forge: Option<fn(&mut sync::small_page::SmallPage)>,
     rounds: usize,
 }
 
@@ -129,7 +132,20 @@ impl Lab {
         }
         let (faults, engine) = (peers.iter().map(|_| None).collect(), engine(&node));
         let (events, exchanges) = Default::default();
-        Lab { clock, page, peers, faults, disk, node, engine, events, exchanges, rounds: 0 }
+        Lab {
+            clock,
+            page,
+            peers,
+            faults,
+            disk,
+            node,
+            engine,
+            events,
+            exchanges,
+            has_small_pages: false,
+            forge: None,
+            rounds: 0,
+        }
     }
 
     /// [`Lab::new`], where the first peer has sealed the page and the node has a light copy from it.
@@ -239,6 +255,28 @@ impl Lab {
                 let peer = self.peers.iter().position(|node| node.key() == peer).unwrap();
                 let (from, request) =
                     (SocketAddr::from(([10, 9, 0, 1], 1)), Request::decode(&bytes).unwrap());
+                if self.has_small_pages
+                    && let Some(page) = self.engine.small_page_of(ask, &*self.node)
+                {
+                    let whole = sync::small_page::request(page);
+                    let response =
+                        sync::small_page::respond(&self.node.key(), &whole, &*self.peers[peer])
+                            .unwrap();
+                    let mut small = crate::page::codec::decode(&response, response.len()).unwrap();
+                    self.forge.take().inspect(|forge| forge(&mut small));
+                    self.engine.on_small_page(
+                        ask,
+                        &crate::page::codec::encode(&small),
+                        &*self.node,
+                    );
+                    self.exchanges.push(Exchange {
+                        round: self.rounds,
+                        peer,
+                        request,
+                        bytes: response.len(),
+                    });
+                    return Some(Input::Wake);
+                }
                 let handed = Handed::default();
                 let answer =
                     sync::answer(&self.node.key(), from, &bytes, &*self.peers[peer], &handed);

@@ -1,0 +1,135 @@
+//! A whole hierarchy in one file (N14): the bundles of its pages, parents first, and a last bundle with their attestations.
+//!
+//! The file needs no trust. Each bundle is verified, and a page after the first is taken only if a taken page links to it.
+
+use std::{
+    collections::{HashSet, VecDeque},
+    io::Write,
+};
+
+use serde::Serialize;
+
+use super::{Client, ClientError, Result, report_fields};
+use crate::{
+    api::report::{Carried, states::CarryOutcome},
+    client::{ExportOptions, pages::export::Output},
+    control::calls::transfer,
+    id::{Id, Kind},
+    limits::{CONTROL_PART_BYTES, TREE_LINKS_MAX},
+    page::{bundle, codec, genesis::Genesis},
+    text::tree::left_out,
+    util::plural::counted,
+};
+
+/// The kind of a record with a page id and that page's attestations.
+const ATTESTATIONS: u8 = 0x30;
+/// The problems that an import lists (choice: half a screen).
+const PROBLEMS_MAX: usize = 10;
+
+/// The result of an import.
+#[derive(Default, Serialize)]
+pub(crate) struct CarriedTree {
+    pub pages: Vec<Carried>,
+    /// The pages that no taken page links to. The file may be older than their parents here.
+    pub unlinked: usize,
+    /// Why parts of the file were not taken.
+    pub problems: Vec<String>,
+}
+
+/// Writes a page and the stored pages below it.
+pub(crate) fn export(
+    client: &mut Client,
+    top: &str,
+    options: &ExportOptions,
+    out: &mut dyn Write,
+) -> Result<()> {
+    let top = client.page_report(top)?.summary;
+    let mut queue = VecDeque::from([report_fields::id(&top.page_id)?]);
+    let mut attestations = Vec::new();
+    let mut missing = 0;
+
+    // Each link adds a label to the name, so no page comes twice.
+    while let Some(page) = queue.pop_front() {
+        client.export_page(&page.to_string(), options, out)?;
+        let (links, signed) = client.call(transfer::branch(page))?;
+        attestations.push(codec::encode(&(page, signed)));
+        for (link, is_stored) in links {
+            queue.extend(is_stored.then_some(link));
+            missing += usize::from(!is_stored);
+        }
+    }
+
+    let last = bundle::write(attestations.iter().map(|record| (ATTESTATIONS, &record[..])));
+    Output(out).write(&last.map_err(ClientError::refused)?)?;
+    client.note(format!("the file has {}", counted(attestations.len(), "page")));
+    if missing > 0 {
+        client.warn(left_out("file", missing, &report_fields::name(&top.name)?));
+    }
+    Ok(())
+}
+
+pub(crate) fn is_tree(file: &[u8]) -> bool {
+    bundle::split_first(file).is_some_and(|(_, rest)| bundle::is_bundle(rest))
+}
+
+/// Takes all of a file that is intact.
+///
+/// # Errors
+/// Only if the daemon cannot be asked.
+pub(crate) fn carry(client: &mut Client, file: &[u8]) -> Result<CarriedTree> {
+    let mut tree = CarriedTree::default();
+    let mut linked = HashSet::new();
+    let mut rest = file;
+
+    while let Some((part, after)) = bundle::split_first(rest) {
+        let offset = file.len() - rest.len();
+        rest = after;
+        match carry_part(client, part, offset == 0, &mut linked, &mut tree) {
+            Ok(true) if rest.is_empty() => return Ok(tree),
+            Ok(_) => {}
+            Err(error) if !error.is_refusal() => return Err(error),
+            Err(_) if tree.problems.len() == PROBLEMS_MAX => {}
+            Err(error) => tree.problems.push(format!("at byte {offset}: {error}")),
+        }
+    }
+
+    tree.problems.push(format!("it is cut off or damaged after byte {}", file.len() - rest.len()));
+    Ok(tree)
+}
+
+/// Returns whether this was the bundle with the attestations.
+fn carry_part(
+    client: &mut Client,
+    part: &[u8],
+    is_top: bool,
+    linked: &mut HashSet<Id>,
+    tree: &mut CarriedTree,
+) -> Result<bool> {
+    let mut records = bundle::records(part).map_err(ClientError::refused)?.peekable();
+    if records.peek().is_some_and(|(kind, _)| *kind == ATTESTATIONS) {
+        for (_, record) in records.take(TREE_LINKS_MAX as usize) {
+            let (page, signed) =
+                codec::decode(record, CONTROL_PART_BYTES).map_err(ClientError::refused)?;
+            client.call(transfer::add_attestations(page, signed))?;
+        }
+        return Ok(true);
+    }
+
+    let genesis = records.find(|(kind, _)| *kind == Kind::Genesis as u8).unwrap_or_default().1;
+    let page = Genesis::decode(genesis).map_err(ClientError::refused)?.id();
+    if !linked.remove(&page) && !is_top {
+        tree.unlinked += 1;
+        return Ok(false);
+    }
+
+    let carried = client.import_report(part, None)?;
+    linked.extend(client.call(transfer::branch(page))?.0.into_iter().map(|(link, _)| link));
+    if CarryOutcome::parse(&carried.outcome) == Some(CarryOutcome::Fork) {
+        let name = &carried.page.name;
+        return Err(ClientError::refused(format!(
+            "{name} has another history on this machine. See `djdns status`"
+        )));
+    }
+    tree.pages.push(carried);
+    Ok(false)
+}

@@ -1,0 +1,24 @@
+//! The calls about the ways on which pages leave a machine.
+
+use crate::{
+    api::{
+        internal::{InternalAnswer, InternalRequest},
+        problem::PeerProblem,
+        transfer::{TransferAnswer, TransferRequest},
+    },
+    control::calls::declare_calls,
+    id::Id,
+    page::entry::Rdata,
+};
+
+declare_calls! {
+    internal;
+    cut_off() -> Option<PeerProblem>
+        = InternalRequest::Transfer(TransferRequest::CutOff), InternalAnswer::Transfer(TransferAnswer::CutOff(problem)) => problem;
+    is_unsent(page: Id) -> bool
+        = InternalRequest::Transfer(TransferRequest::IsUnsent(page)), InternalAnswer::Transfer(TransferAnswer::IsUnsent(is_unsent)) => is_unsent;
+    branch(page: Id) -> (Vec<(Id, bool)>, Vec<Rdata>)
+        = InternalRequest::Transfer(TransferRequest::Branch(page)), InternalAnswer::Transfer(TransferAnswer::Branch(links, signed)) => (links, signed);
+    add_attestations(page: Id, signed: Vec<Rdata>) -> ()
+        = InternalRequest::Transfer(TransferRequest::AddAttestations(page, signed)), InternalAnswer::Transfer(TransferAnswer::Added) => ();
+}

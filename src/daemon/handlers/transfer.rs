@@ -1,0 +1,49 @@
+//! Reports whether statements can leave this machine, and serves the export and import of trees.
+
+use crate::{
+    api::{
+        request::Failure,
+        transfer::{TransferAnswer, TransferRequest},
+        tree::Storage,
+    },
+    daemon::handlers::Api,
+    node::links::all_links,
+    page::entry::Rdata,
+    peers::Peers,
+    sync::Replica as _,
+};
+
+/// The attestations of one page in a file (choice: they fit in one message).
+const ATTESTATIONS_MAX: usize = 1024;
+
+pub(super) fn handle(api: Api<'_>, request: TransferRequest) -> Result<TransferAnswer, Failure> {
+    let node = api.node;
+    Ok(match request {
+        TransferRequest::CutOff => TransferAnswer::CutOff(api.peers().and_then(Peers::cut_off)),
+        TransferRequest::IsUnsent(id) => {
+            let page = node.select(&id.to_string())?;
+            let has_others =
+                !page.page().is_demonstration() && page.seats().any(|(_, seat)| seat != node.key());
+            TransferAnswer::IsUnsent(
+                has_others && !api.peers().is_some_and(|peers| peers.has_responding_peer(id)),
+            )
+        }
+        TransferRequest::Branch(id) => {
+            let mut links = Vec::new();
+            for link in all_links(&node.select(&id.to_string())?) {
+                links.push((link.page, node.storage(&link) == Storage::Whole));
+            }
+
+            let mut attestations = Vec::new();
+            for statement in node.field(&id).statements().keys().take(ATTESTATIONS_MAX) {
+                attestations.extend(node.stored(&id, statement).map(|bytes| Rdata(bytes.into())));
+            }
+            TransferAnswer::Branch(links, attestations)
+        }
+        TransferRequest::AddAttestations(id, signed) => {
+            // They are verified like a peer's attestations. Without them the page is only stale.
+            node.admit(&id, &node.key(), signed.into_iter().map(|bytes| bytes.0.into()).collect());
+            TransferAnswer::Added
+        }
+    })
+}

@@ -1,0 +1,70 @@
+//! Tests of small pages in one response (N16).
+
+use super::*;
+use crate::sync::small_page::SmallPage;
+
+/// Two peers, of which the first has sealed the page.
+fn lab(names: u32) -> Lab {
+    let mut lab = Lab::new(2, hosts(names));
+    lab.has_small_pages = true;
+    lab.host(0, 1);
+    lab.connect(0);
+    lab
+}
+
+fn height(lab: &Lab) -> Option<u64> {
+    lab.node.page(&lab.page).map(|page| page.page().height())
+}
+
+#[test]
+fn a_small_page_takes_one_request_and_a_large_page_still_arrives() {
+    for (names, is_small) in [(300, true), (3000, false)] {
+        let mut lab = lab(names);
+        lab.want(Want::Resolve);
+
+        lab.exchanges.retain(|it| !matches!(it.request, Request::Standings(_) | Request::Peers(_)));
+        assert_eq!((height(&lab), lab.exchanges.len() == 1), (Some(1), is_small));
+        assert!(!lab.engine.is_arriving(&lab.page));
+    }
+}
+
+#[test]
+fn after_a_false_page_the_next_peer_is_asked() {
+    fn spoil(items: &mut [Rdata]) {
+        items[0].0[items[0].0.len() / 2] ^= 1;
+    }
+    let forgeries: [fn(&mut SmallPage); 6] = [
+        |small| spoil(&mut small.genesis),
+        |small| spoil(&mut small.chain),
+        |small| spoil(&mut small.state),
+        |small| small.window = small.genesis.clone(),
+        |small| small.standing.page = Id::ZERO,
+        |small| small.state.push(Rdata(vec![0; 1 << 20].into())),
+    ];
+
+    for (n, forge) in forgeries.into_iter().enumerate() {
+        let mut lab = lab(50);
+        lab.forge = Some(forge);
+        lab.want(Want::Anchor);
+        assert!(height(&lab).is_none() && lab.engine.refuses(&lab.peers[0].key()).is_some(), "{n}");
+
+        lab.host(1, 1);
+        lab.connect(1);
+        lab.wait(20);
+        assert_eq!(height(&lab), Some(1), "{n}");
+    }
+}
+
+#[test]
+fn a_strangers_old_page_answers_no_query_before_a_host_can_connect() {
+    let mut lab = Lab::new(2, hosts(50));
+    lab.has_small_pages = true;
+    lab.host(0, 1);
+    lab.want(Want::Resolve);
+    lab.engine.set_parent(&lab.page, Some(Id::ZERO));
+
+    lab.connect(1);
+    assert!(height(&lab) == Some(0) && lab.engine.is_arriving(&lab.page));
+    lab.wait(1);
+    assert!(!lab.engine.is_arriving(&lab.page));
+}

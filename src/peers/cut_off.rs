@@ -1,0 +1,66 @@
+//! Decides whether this machine is cut off, and whether a new statement can leave it.
+
+use std::time::Duration;
+
+use futures_util::future::select_ok;
+
+use super::{Peers, Shared, reachability::is_global};
+use crate::{
+    api::{peers::DhtState, problem::PeerProblem},
+    discovery,
+    id::Id,
+    limits::*,
+    sync::{How, message::Request},
+};
+
+/// How long a command waits for a sign of a peer (choice: several round trips of a slow line).
+const PEER_TIMEOUT: Duration = Duration::from_secs(3);
+
+/// The verdict if neither the DHT nor any peer responds.
+fn verdict(shared: &Shared) -> Option<PeerProblem> {
+    let has_resolver = matches!(shared.dht.silence()?, DhtState::Silent);
+    let is_cut_off = shared.is_alone() && !shared.has_only_ipv6();
+    is_cut_off.then(|| PeerProblem::CutOff { has_resolver, web_failure: shared.web.failure() })
+}
+
+/// [`verdict`] if the user needs a node on the internet. A person alone and a club on one LAN have no problem.
+pub(super) fn problem(shared: &Shared) -> Option<PeerProblem> {
+    let verdict = verdict(shared)?;
+    let is_own = shared.node.own_nodes();
+    let has_remote_node = shared.query_engine(PEERS_LOOK_PATIENCE, move |engine| {
+        let mut needed = engine
+            .book()
+            .nodes()
+            .filter(|(key, known)| is_own(key) || known.hows.contains(&How::Told));
+        needed.any(|(_, known)| known.addresses().iter().any(is_global))
+    });
+    (has_remote_node == Some(true) || shared.web.failure().is_some()).then_some(verdict)
+}
+
+impl Peers {
+    /// The verdict for an invitation. A machine without a way to the internet is used on its LAN.
+    pub(crate) fn cut_off(&self) -> Option<PeerProblem> {
+        verdict(&self.shared).filter(|_| discovery::default_routes().iter().any(Option::is_some))
+    }
+
+    /// Whether a peer with this page responds now. Must not be called on a thread of a runtime.
+    pub(crate) fn has_responding_peer(&self, page: Id) -> bool {
+        // A busy sync engine is no sign of a lost network.
+        let Some((progress, network)) = self.progress(&page).zip(self.shared.network()) else {
+            return !self.shared.is_alone();
+        };
+
+        let request = Request::Standings(vec![page]);
+        let mut requests = Vec::new();
+        for peer in progress.peers.iter().take(STANDINGS_ASKED_MAX) {
+            requests.push(Box::pin(network.ask(
+                &peer.key,
+                request.encode(),
+                request.answer_bytes_max(),
+                PEER_TIMEOUT,
+            )));
+        }
+        !requests.is_empty()
+            && self.shared.runtime.block_on(async { select_ok(requests).await.is_ok() })
+    }
+}
