@@ -60,6 +60,7 @@ impl Network {
         html! {
             @match (&route.relay, &self.connections) {
                 (Some(relay), Some(all)) => { "Relayed by " (plain(&all.name(relay))) }
+                _ if route.stream.is_some() => { "Connected over https" }
                 _ => { "Direct connection" }
             }
         }

@@ -56,6 +56,8 @@ pub(super) struct Doorbell {
     calls_to_introducers: Mutex<Limits>,
     /// The calls back of the last hour that have not led to a connection, with their ticks.
     unanswered: Mutex<VecDeque<(SocketAddrV4, Tick)>>,
+    /// The callers whose ring was seen while they were connected, and when.
+    served: Mutex<Vec<(SocketAddrV4, Tick)>>,
 }
 
 /// Times are ticks.
@@ -137,6 +139,7 @@ impl Doorbell {
     }
 
     pub fn forget_failures(&self) {
+        lock(&self.served).clear();
         lock(&self.meetings).retain(|_, meeting| meeting.is_running);
     }
 
@@ -156,6 +159,11 @@ impl Doorbell {
     ///
     /// Addresses that keep ringing without answering are called less often, and leave half of the limit to new callers.
     fn take_call_back(&self, caller: SocketAddrV4, own: &PublicKey, now: Tick) -> Option<bool> {
+        // A ring stays in the DHT for minutes. If its caller leaves meanwhile, this node rings, and the caller calls back.
+        if lock(&self.served).iter().any(|(to, at)| *to == caller && now < *at + MEETING_TIME) {
+            return None;
+        }
+
         let mut calls = lock(&self.unanswered);
         calls.retain(|(_, at)| now < *at + MEETING_BACKOFF_AFTER);
         let earlier: Vec<Tick> =
@@ -168,6 +176,12 @@ impl Doorbell {
             calls.push_back((caller, now));
             earlier.is_empty()
         })
+    }
+
+    fn note_served(&self, caller: SocketAddrV4, now: Tick) {
+        let mut served = lock(&self.served);
+        served.retain(|(to, at)| *to != caller && now < *at + MEETING_TIME);
+        served.push((caller, now));
     }
 
     /// Forgets the calls back to a caller that is connected now.
@@ -370,8 +384,11 @@ impl Shared {
     fn call_back(self: &Arc<Self>, address: SocketAddr, own: SocketAddrV4) {
         let Some(network) = self.network().cloned() else { return };
         let Some(caller) = public_v4(address) else { return };
-        if caller.port() < INTRODUCTION_PORT_MIN || caller == own || self.has_peer_at(&address) {
+        if caller.port() < INTRODUCTION_PORT_MIN || caller == own {
             return;
+        }
+        if self.has_peer_at(&address) {
+            return self.doorbell.note_served(caller, clock::tick());
         }
         let taken = self.doorbell.take_call_back(caller, &self.node.key(), clock::tick());
         let Some(is_first) = taken else { return };
@@ -385,6 +402,7 @@ impl Shared {
             let call = async {
                 if network.connect(&[address], None).await.is_ok() {
                     shared.doorbell.note_answer(caller);
+                    shared.doorbell.note_served(caller, clock::tick());
                 }
             };
             // A symmetric router on either side keeps the call out (D10).

@@ -138,6 +138,8 @@ class RandomStory(lab.Test):
 
             could_seal = self.can_seal(name, "node", lambda node: node not in self.dead_nodes)
             outcome = self.attempt(name, *words, *["--yes"] * (words[:2] == ["page", "switch"]))
+            if outcome.returncode and words[0] == "host" and "If the old machine is permanently lost, add --old-node-lost" in status:
+                outcome = self.attempt(name, *words, "--old-node-lost")
             self.check(outcome.returncode == 0, f"a suggestion is refused:\n{status}\n{outcome.stderr}")
             can_seal = self.can_seal(name, "node", lambda node: node not in self.dead_nodes)
             self.check(can_seal or not could_seal, f"a suggestion has locked the page:\n{status}")

@@ -70,7 +70,7 @@ class Blocked(lab.Test):
         lab.wait_for(lambda: self.dan.resolves(f"www.shop.{CLUB}") == "192.0.2.7", "the linked page", 15)
         (self.ann.folder / "site").mkdir()
         (self.ann.folder / "site/index.html").write_text("our shop")
-        self.ann.run("publish", "site", "--at", f"site.shop.{CLUB}")
+        self.ann.run("site", "publish", "site", f"site.shop.{CLUB}")
         self.ann.spawn("python3", "-m", "http.server", "9000", "-d", "site", stderr=subprocess.DEVNULL)
         self.ann.run("share", "9000", "--at", f"app.shop.{CLUB}", "--public")
         for name in ["site", "app"]:
@@ -114,7 +114,7 @@ class Blocked(lab.Test):
     def test_a_member_who_is_cut_off_is_told(self):
         self.cleo.allow("tcp dport 1")
         self.assertIn("no other machine has this yet", self.cleo.says("propose", CLUB, "set", "third", "A", "192.0.2.83"))
-        lab.wait_for(lambda: "this machine is cut off" in self.cleo.says("status"), "the verdict")
+        lab.wait_for(lambda: "so changes stay on this machine" in self.cleo.says("status"), "the verdict")
         self.assertIn("works only on this network", self.cleo.says("invite", CLUB))
 
     def test_no_password_is_shown(self):
