@@ -44,6 +44,7 @@ pub(crate) mod review;
 pub(crate) mod seats;
 pub(crate) mod sentence;
 pub(crate) mod shares;
+pub(crate) mod space;
 pub mod status;
 mod subject;
 pub(crate) mod successors;

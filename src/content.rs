@@ -4,6 +4,7 @@
 //! checked by itself. This module decides; `crate::store::content` keeps the bytes, and
 //! `crate::peers` moves them.
 
+pub(crate) mod budget;
 pub(crate) mod digest;
 pub mod fetch;
 pub mod message;

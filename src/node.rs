@@ -112,6 +112,7 @@ mod seal_clock;
 pub(crate) mod seal_delay;
 mod seal_time;
 pub(crate) mod select;
+mod space;
 pub(crate) mod state;
 pub(crate) mod stored_files;
 pub(crate) mod submit;

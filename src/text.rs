@@ -40,6 +40,7 @@ pub mod secondaries;
 pub mod sentence;
 pub(crate) mod shell_word;
 pub mod simulation;
+mod space;
 pub(crate) mod spelling;
 pub(crate) mod successors;
 pub mod trace;

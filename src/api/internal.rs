@@ -19,6 +19,7 @@ use super::{
 };
 use crate::{
     api::transfer::{TransferAnswer, TransferRequest},
+    features::agents::api::internal::{InternalAgentAnswer, InternalAgentRequest},
     id::Id,
     key::RawKey,
     page::entry::Rdata,
@@ -30,6 +31,7 @@ pub enum InternalRequest {
     Hello {
         version: String,
     },
+    Agents(InternalAgentRequest),
     /// The batch of additions that a newcomer approves (G4).
     BatchToApprove(PageSelector, crate::key::PublicKey),
     /// Moves this machine's settings to a page's successor.
@@ -58,8 +60,11 @@ pub enum InternalRequest {
     Seats(super::seats::SeatRequest),
     /// A request about the successors of a page (G16).
     Successors(SuccessorRequest),
-    /// Lists the hierarchy of pages, or follows a tree (N14).
+    /// What uses the disk. Without the flag, only a small disk is measured.
+    Space(bool),
+    /// How pages leave this machine.
     Transfer(TransferRequest),
+    /// Lists the hierarchy of pages, or follows a tree (N14).
     Tree(TreeRequest),
     /// The unserved entries of a root page, after the user's answer about its reverse names is stored.
     RootNames(Id, Option<bool>),
@@ -80,7 +85,11 @@ impl InternalRequest {
     pub(crate) fn is_new(&self) -> bool {
         matches!(
             self,
-            InternalRequest::Plan(_)
+            InternalRequest::Agents(_)
+                | InternalRequest::Plan(_)
+                | InternalRequest::Space(_)
+                | InternalRequest::Transfer(_)
+                | InternalRequest::RootNames(..)
                 | InternalRequest::Successors(
                     SuccessorRequest::LastHeard { .. } | SuccessorRequest::Equal { .. }
                 )
@@ -94,6 +103,7 @@ pub enum InternalAnswer {
     Hello {
         version: String,
     },
+    Agents(InternalAgentAnswer),
     BatchToApprove(Option<Id>),
     CarryOver(super::carry_over::CarryAnswer),
     /// `None` without a daemon, or if peers are off.
@@ -108,6 +118,7 @@ pub enum InternalAnswer {
     Portal(Option<super::public_names::PortalMode>),
     Seats(super::seats::SeatAnswer),
     Successors(SuccessorAnswer),
+    Space(super::space::SpaceReport),
     Transfer(TransferAnswer),
     Tree(Hierarchy),
     RootNames(RootNames),

@@ -112,10 +112,18 @@ impl Status {
         text += &super::people::lending::status_lines(&status.standings, &keys, &known);
 
         text += "\n";
+
+        let details = context.details;
+        let space = context.space_report(details);
+        for note in space.notes() {
+            text += &format!("note: {}\n", output::clean(&note));
+        }
+
         if context.details {
             let connections = status.connections.take().unwrap_or_default();
             let connections = connections.named(|key| known.name(key).map(str::to_owned));
             let mut rows = Features::status_rows(&status);
+            rows.extend(space.disk.map(|disk| ("disk", disk.line())));
             if context.validates()? {
                 rows.push(("DNSSEC", "validation is on".to_owned()));
             }

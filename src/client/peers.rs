@@ -13,6 +13,7 @@ use crate::{
     api::{
         peers::PeerList,
         report::{connections::Connections, peers as report},
+        space::SpaceReport,
     },
     beacon::{Code, web_address::WebAddress},
     clock,
@@ -116,10 +117,15 @@ impl Client {
         })
     }
 
+    /// What uses the disk, and which files have too few copies among the peers. An older daemon reports nothing.
+    pub(crate) fn space_report(&mut self, always_measures: bool) -> SpaceReport {
+        self.call_if_possible(calls::space::report(always_measures)).unwrap_or_default()
+    }
+
     /// Says when no other machine gets the statements that were just signed. An action with many submissions says it once.
     pub(crate) fn note_if_unsent(&mut self, page: Id) {
         let is_checked = clock::tick() < self.unsent_checked_until;
-        if !is_checked && self.call(calls::transfer::is_unsent(page)).unwrap_or(false) {
+        if !is_checked && self.call_if_possible(calls::transfer::is_unsent(page)).unwrap_or(false) {
             self.warn(
                 "no other machine has this yet. It is sent when djdns runs here and reaches a peer",
             );

@@ -273,6 +273,14 @@ impl Client {
         call.send(|request| self.ask(request))
     }
 
+    /// Sends a call for a remark. It is not worth an error, or the restart of an older daemon.
+    pub(crate) fn call_if_possible<T>(&mut self, call: Call<T>) -> Option<T> {
+        let offer = self.restart_offer.take();
+        let result = self.call(call).ok();
+        self.restart_offer = offer;
+        result
+    }
+
     fn ask(&mut self, request: Request) -> Result<Answer> {
         self.connect_or_restart(
             matches!(&request, Request::Internal(request) if request.is_new()),

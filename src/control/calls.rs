@@ -14,6 +14,7 @@ pub(crate) mod people;
 pub(crate) mod plan;
 pub(crate) mod portal;
 pub(crate) mod seats;
+pub(crate) mod space;
 pub(crate) mod successors;
 pub(crate) mod transfer;
 pub(crate) mod tree;

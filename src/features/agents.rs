@@ -225,6 +225,19 @@ impl Agents {
         }
     }
 
+    /// Stores the new settings of an agent, and signs a card with them.
+    pub(crate) fn replace(
+        &mut self,
+        mut agent: OwnAgent,
+        now: Timestamp,
+    ) -> Result<(), AgentRefusal> {
+        agent.capabilities.iter().try_for_each(Capability::check)?;
+        agent.issue(now)?;
+        self.own.insert(agent.public(), Arc::new(agent));
+        self.changes.push(Change::Own);
+        Ok(())
+    }
+
     /// Renews the keys and cards of all agents. `nodes`: this node, and the nodes that the page names.
     ///
     /// # Errors

@@ -20,6 +20,7 @@ pub(crate) mod cli;
 #[warn(missing_docs)]
 pub mod client;
 pub(crate) mod console;
+pub(crate) mod correction;
 pub(crate) mod daemon;
 pub(crate) mod details;
 pub(crate) mod discs;
@@ -28,6 +29,7 @@ pub(crate) mod formats;
 pub(crate) mod grouping;
 pub(crate) mod handlers;
 pub(crate) mod http;
+pub(crate) mod identity;
 pub(crate) mod index;
 pub(crate) mod layout;
 pub mod library;

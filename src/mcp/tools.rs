@@ -133,6 +133,7 @@ impl Toolbox {
         may_wait: &dyn Fn() -> bool,
     ) -> Option<std::result::Result<Value, String>> {
         let tool = self.tools().find(|tool| tool.name == name)?;
+        let arguments = &tool.normalize(arguments.clone());
         let notes: Arc<Mutex<Vec<String>>> = Arc::default();
         // Without a daemon a client locks the data directory, so it lives for one call.
         let client = Client::new(self.options.clone()).with_ui(Notes(notes.clone()));
@@ -178,6 +179,26 @@ impl Tool {
                 "openWorldHint": true,
             },
         })
+    }
+
+    /// Reads arguments as assistants write them: `""` for an omitted argument, and `0.0` or `"0"` for an integer.
+    fn normalize(&self, mut arguments: Map<String, Value>) -> Map<String, Value> {
+        for Parameter { name, kind, is_required, .. } in self.parameters {
+            let Some(value) = arguments.get_mut(*name) else { continue };
+            let text = value.as_str().map_or_else(|| value.to_string(), str::to_owned);
+            let meant = match kind {
+                _ if text.is_empty() && !is_required => Some(Value::Null),
+                Kind::Number(_) => {
+                    text.strip_suffix(".0").unwrap_or(&text).parse::<u64>().ok().map(Value::from)
+                }
+                Kind::Flag => text.parse::<bool>().ok().map(Value::from),
+                Kind::Text | Kind::OneOf(_) => None,
+            };
+            if let Some(meant) = meant {
+                *value = meant;
+            }
+        }
+        arguments
     }
 
     /// Checks arguments against the schema of [`Tool::describe`]. `null` counts as left out.

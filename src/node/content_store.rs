@@ -14,6 +14,8 @@ pub(super) struct LazyContentStore {
     store: OnceLock<ContentStore>,
     /// Bytes that it may have; 0 before that is known.
     max: AtomicU64,
+    /// Held while a download of any kind takes space on a small disk. Lock it before the node's state.
+    pub allocation: std::sync::Mutex<()>,
 }
 
 impl Node {

@@ -2,7 +2,9 @@
 
 use super::Node;
 use crate::{
+    api::space::CopyNote,
     config::{Config, ConfigError, SettingRow},
+    content::budget::StoredItem,
     governance::Governance,
     hooks::{Extensions, Features},
     id::Id,
@@ -23,6 +25,18 @@ pub(crate) trait NodeHooks {
 
     /// Notifies the features that a page was installed from a peer, or that the choice to hold it has changed. The node may be locked.
     fn page_touched(node: &Node, id: Id);
+
+    /// The disk space that features use outside the content store.
+    fn stored_bytes(node: &Node) -> u64;
+
+    /// The items in that space.
+    fn stored_items(node: &Node) -> Vec<StoredItem>;
+
+    /// Removes one of these items.
+    fn evict(node: &Node, id: &Id);
+
+    /// The pages whose files have too few copies.
+    fn copy_notes(node: &Node) -> Vec<CopyNote>;
 
     /// Notifies the features that the node's beacon has changed.
     fn beacon_changed(node: &Node);

@@ -375,10 +375,12 @@ impl Node {
             bytes += record.bytes.len();
             part.push(record);
             if bytes >= STASH_FRAME_BYTES {
+                self.make_space_for_page(id, bytes)?;
                 self.store.append(id, &take(&mut part)).map_err(sentence)?;
                 bytes = 0;
             }
         }
+        self.make_space_for_page(id, bytes)?;
         self.store.append(id, &part).map_err(sentence)
     }
 

@@ -38,7 +38,12 @@ impl Node {
         serde_json::from_slice(&self.store.load(files::OLD_MACHINE)).ok()
     }
 
-    /// Stores a change that closes access. The caller applies the change even if this fails.
+    /// Repeats a failed [`Node::save_closing`], after its change has freed space.
+    pub(crate) fn retry_saving(&self, saved: Result<(), Failure>) -> Result<(), Failure> {
+        if saved.is_err() && self.store.save_pending().is_empty() { Ok(()) } else { saved }
+    }
+
+    /// Stores a change that closes access or frees space. The caller applies the change even if this fails.
     ///
     /// # Errors
     /// The change is not stored yet. It is written when the disk allows.

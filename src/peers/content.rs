@@ -3,6 +3,8 @@
 //! [`crate::content::fetch`] decides which peer sends which piece. Each content has a task of its own, which asks, checks
 //! and stores. Unfinished contents are served as well, as far as they are here.
 
+pub(crate) mod download;
+
 use std::{
     collections::BTreeMap,
     sync::{
@@ -25,6 +27,7 @@ use crate::{
     api::error::peer::PeerError,
     clock,
     content::{
+        budget::Priority,
         fetch::{Ask, Fetch, Outcome},
         message::{Holding, HoldingOf, Inventory, InventoryOf, PieceAnswer, PieceOf, Request},
         pieces::Pieces,
@@ -78,6 +81,7 @@ pub struct Transfer {
     /// Wakes the task when a reader has moved.
     moved: Notify,
     cancelled: Notify,
+    activity: Mutex<download::Activity>,
 }
 
 /// How far a content is.
@@ -190,7 +194,10 @@ impl Peers {
 
     /// Begins to fetch a content, unless that is running already.
     pub fn fetch_content(&self, track: &Track, pin: Pin) -> Arc<Transfer> {
-        self.shared.fetch_content(track, pin)
+        let download = self.download(track, pin);
+        let transfer = download.transfer.clone();
+        self.shared.runtime.spawn(async move { download.wait(Duration::MAX).await });
+        transfer
     }
 
     /// The fetch of a content, if one is running.
@@ -207,53 +214,18 @@ impl Peers {
 }
 
 impl Shared {
-    pub(crate) fn fetch_content(&self, track: &Track, pin: Pin) -> Arc<Transfer> {
-        let mut running = lock(&self.transfers.running);
-        if let Some(transfer) = running.get(&track.content) {
-            return transfer.clone();
-        }
-        let waiting = Progress::Waiting("the download is next in line".to_owned());
-        let transfer = Arc::new(Transfer {
-            track: track.clone(),
-            pin,
-            partial: OnceLock::new(),
-            plan: Mutex::default(),
-            state: watch::Sender::new(waiting),
-            liars: Mutex::default(),
-            moved: Notify::new(),
-            cancelled: Notify::new(),
-        });
-        running.insert(track.content, transfer.clone());
-        let (Some(shared), fetching) = (self.me.upgrade(), transfer.clone()) else {
-            return transfer;
-        };
-        self.runtime.spawn(async move {
-            let place = shared.transfers.places.clone().acquire_owned().await;
-            let ended = tokio::select! {
-                ended = shared.run(&fetching) => ended,
-                never = shared.seek_holders(fetching.track.content, || fetching.held()) => match never {},
-                () = fetching.cancelled.notified() => Err("the fetch was stopped".to_owned()),
-            };
-            drop(place);
-            lock(&shared.transfers.running).remove(&fetching.track.content);
-            fetching.set(match ended {
-                Ok(()) => Progress::Done,
-                Err(why) => {
-                    tracing::info!(content = %fetching.track.content.short(), "content not fetched: {why}");
-                    Progress::Failed(why)
-                }
-            });
-        });
-        transfer
-    }
-
     /// Fetches a content.
     async fn run(self: &Arc<Self>, transfer: &Arc<Transfer>) -> Result<(), String> {
         let begun = clock::tick();
         let tree = self.find_tree(transfer).await?;
+        transfer.note_source();
         let (shared, fetching) = (self.clone(), transfer.clone());
         let opened = spawn_blocking(move || {
             let store = shared.node.content().map_err(|failure| failure.message)?;
+            let is_resumed = store.unfinished(&fetching.track.content).is_some();
+            let space =
+                (!is_resumed).then(|| shared.node.make_space(tree.size(), Priority::Unlisted));
+            let _space = space.transpose().map_err(|error| error.to_string())?;
             store.fetch(&fetching.track.content, tree).map_err(|error| error.to_string())
         });
         let partial = opened.await.map_err(|error| error.to_string())??;
@@ -262,6 +234,8 @@ impl Shared {
         transfer.set(Progress::Fetching(partial.pieces().held()));
         let (mut asked_at, mut saved_at) = (None, begun);
         let mut tasks: JoinSet<()> = JoinSet::new();
+        let mut requests: JoinSet<()> = JoinSet::new();
+        let mut place = None;
         while !partial.pieces().is_whole() {
             let now = clock::tick();
             if asked_at.is_none_or(|at| now >= at + CONTENT_ASKED_EVERY) {
@@ -275,20 +249,26 @@ impl Shared {
                     let _ = spawn_blocking(move || fetching.partial.get().map(Partial::save)).await;
                 });
             }
-            let asks =
-                lock(&transfer.plan).as_mut().map(|plan| plan.next(now.0)).unwrap_or_default();
-            for ask in asks {
+
+            place = place.or_else(|| self.transfers.places.try_acquire().ok());
+            for ask in transfer.next_requests(place.is_some(), now) {
                 let (shared, fetching) = (self.clone(), transfer.clone());
-                tasks.spawn(async move { shared.fetch_piece(&fetching, ask, begun).await });
+                requests.spawn(async move { shared.fetch_piece(&fetching, ask, begun).await });
             }
+            // A download without a source must not delay other downloads.
+            place = place.filter(|_| !requests.is_empty());
+
             // A reader, the end of a request or a new peer change what is requested next.
             tokio::select! {
                 _ = tasks.join_next(), if !tasks.is_empty() => {}
+                _ = requests.join_next(), if !requests.is_empty() => {}
                 () = transfer.moved.notified() => {}
                 () = sleep(Duration::from_millis(200)) => {}
             }
         }
         tasks.shutdown().await;
+        requests.shutdown().await;
+        drop(place);
         let (shared, fetching) = (self.clone(), transfer.clone());
         let finished = spawn_blocking(move || {
             let store = shared.node.content().map_err(|failure| failure.message)?;
@@ -348,6 +328,7 @@ impl Shared {
             transfer.set(Progress::Waiting(
                 PeerError::NoPeerHasContent { connected: peers.len() }.to_string(),
             ));
+            lock(&transfer.activity).is_absent = true;
             // A new peer may have it.
             sleep(CONTENT_FAST).await;
             let _ = timeout(CONTENT_ASKED_EVERY, self.introductions.next_joined()).await;
@@ -436,6 +417,9 @@ impl Shared {
             plan.have().held()
         });
         if let Outcome::Stored(stored) | Outcome::False(stored) = outcome {
+            if stored > 0 {
+                lock(&transfer.activity).advanced_at = now;
+            }
             if held == Some(stored) {
                 self.transfers.counts.retrieval.store(millis(now.since(begun)), Ordering::Relaxed);
             }

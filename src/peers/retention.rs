@@ -6,7 +6,8 @@ use std::{collections::BTreeSet, sync::Arc};
 
 use super::Shared;
 use crate::{
-    clock, limits::EVICTION_LOOKED_EVERY, node::retention::policy::Bounds, runtime::spawn_blocking,
+    clock, content::budget::Priority, limits::EVICTION_LOOKED_EVERY,
+    node::retention::policy::Bounds, runtime::spawn_blocking,
 };
 
 impl Shared {
@@ -22,6 +23,8 @@ impl Shared {
     }
 
     fn evict(&self, bounds: Bounds) {
+        self.node.restore_reserve(Priority::Unlisted);
+
         let mut searching = BTreeSet::new();
         searching.extend(self.node.wanted_successors().into_iter().map(|(_, successor)| successor));
 

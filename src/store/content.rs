@@ -14,11 +14,12 @@ use std::{
     fs::{self, File, FileTimes},
     io::{self, Read, Seek, SeekFrom, Write},
     path::{Path, PathBuf},
-    sync::{Arc, Mutex, MutexGuard},
+    sync::{Arc, Mutex, MutexGuard, Weak},
     time::{Duration, UNIX_EPOCH},
 };
 
 mod batch;
+mod eviction;
 mod mend;
 mod pinned;
 
@@ -29,6 +30,7 @@ pub use pinned::{PinnedContent, pinned};
 use super::disk::sync_dir;
 use crate::{
     content::{
+        budget::Priority,
         digest::Running,
         pieces::Pieces,
         tree::{Digested, Digester, Tree, count, length},
@@ -90,6 +92,10 @@ struct Contents {
     by_root: HashMap<Id, Id>,
     /// Contents that a person wants here, and whose files are missing or have changed.
     lost: BTreeSet<Id>,
+    /// The copies that this node no longer has to keep.
+    released: BTreeMap<Id, Priority>,
+    /// The size of each unfinished download, and whether a [`Partial`] uses it.
+    unfinished: BTreeMap<Id, (u64, Weak<()>)>,
     bytes: u64,
     /// Bytes that all content may take.
     max: u64,
@@ -105,6 +111,8 @@ impl Contents {
 
     fn remove(&mut self, content: &Id) -> Option<StoredContent> {
         self.lost.remove(content);
+        self.released.remove(content);
+        self.unfinished.remove(content);
         let held = self.by_hash.remove(content)?;
         self.by_root.remove(&held.tree.root());
         self.bytes -= held.tree.size();
@@ -136,6 +144,11 @@ impl ContentStore {
             for part in called("part").filter(|part| is_given_up(part, now)) {
                 let _ = fs::remove_file(part.with_extension("have"));
                 let _ = fs::remove_file(part);
+            }
+            for part in called("part") {
+                let content = part.file_stem().and_then(|name| Id::from_hex(name.to_str()?));
+                let size = fs::metadata(part).ok().map(|meta| (meta.len(), Weak::new()));
+                contents.unfinished.extend(content.zip(size));
             }
             let rebuilt = mend::rebuild_lost_trees(&files);
             for file in called("tree").chain(&rebuilt) {
@@ -329,45 +342,6 @@ impl ContentStore {
         file_system::remove_file(&path.with_extension("have")).map_err(failed(&path))
     }
 
-    /// Removes what was not used for the longest time, until this many bytes fit. Returns what was removed.
-    ///
-    /// # Errors
-    /// [`ContentError::NoRoom`], and nothing is removed.
-    pub fn make_room(&self, wanted: u64) -> Result<Vec<Id>, ContentError> {
-        let leaving = {
-            let contents = self.lock();
-            if contents.bytes.saturating_add(wanted) <= contents.max {
-                return Ok(Vec::new());
-            }
-            let loose = contents
-                .by_hash
-                .iter()
-                .filter(|(_, held)| matches!(held.pin, Pin::None | Pin::Task));
-            let mut loose: Vec<(u64, Id, u64)> =
-                loose.map(|(content, held)| (held.used, *content, held.tree.size())).collect();
-            loose.sort_unstable();
-            let mut over = (contents.bytes + wanted).saturating_sub(contents.max);
-            let mut leaving = Vec::new();
-            for (_, content, size) in loose {
-                if over == 0 {
-                    break;
-                }
-                over = over.saturating_sub(size);
-                leaving.push(content);
-            }
-            if over > 0 {
-                return Err(ContentError::NoRoom {
-                    wanted,
-                    held: contents.bytes,
-                    max: contents.max,
-                });
-            }
-            leaving
-        };
-        leaving.iter().try_for_each(|content| self.forget(content))?;
-        Ok(leaving)
-    }
-
     /// Says why a content is kept.
     ///
     /// # Errors
@@ -429,6 +403,8 @@ impl ContentStore {
         let path = self.path(content);
         make_dir(&self.dir)?;
         make_dir(path.parent().unwrap_or(&self.dir))?;
+        let in_use = Arc::new(());
+        self.lock().unfinished.entry(*content).and_modify(|row| row.1 = Arc::downgrade(&in_use));
         self.make_room(tree.size())?;
         let (part, have) = (path.with_extension("part"), path.with_extension("have"));
         let noted = read_tree_file(&have).ok().and_then(|bytes| read_have(&bytes, &tree));
@@ -436,6 +412,7 @@ impl ContentStore {
         options.read(true).write(true).create(true).truncate(false);
         let file = file_system::retry_while_busy(&part, || options.open(&part));
         let file = file.map_err(failed(&part))?;
+        self.lock().unfinished.insert(*content, (tree.size(), Arc::downgrade(&in_use)));
         file_system::allocate(&file, tree.size()).map_err(failed(&part))?;
         let (mut pieces, mut whole) = (Pieces::none(count(tree.size())), Whole::default());
         let noted =
@@ -458,6 +435,7 @@ impl ContentStore {
             pieces: Mutex::new(pieces),
             whole: Mutex::new(whole),
             saved: Mutex::new(Some(saved)),
+            _in_use: in_use,
         })
     }
 
@@ -479,6 +457,7 @@ impl ContentStore {
         now: u64,
     ) -> Result<bool, ContentError> {
         if partial.digest()? != partial.content {
+            self.lock().unfinished.remove(&partial.content);
             let _ = fs::remove_file(&partial.part);
             let _ = fs::remove_file(&partial.have);
             return Ok(false);
@@ -532,6 +511,8 @@ pub struct Partial {
     whole: Mutex<Whole>,
     /// How many pieces the file [`Partial::have`] lists. None: the content is whole, and the file has another purpose.
     saved: Mutex<Option<u32>>,
+    /// Protects the file from eviction.
+    _in_use: Arc<()>,
 }
 
 impl Partial {

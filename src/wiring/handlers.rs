@@ -4,6 +4,7 @@ use crate::{
     api::{
         carry_over::{Binding, Replacement},
         change::{Change, EntryChange, Operations},
+        internal::{InternalAnswer, InternalRequest},
         problem::{Problem, Remedy, RestoreStep},
         proposal::Proposal,
         report::running::ContentStats,
@@ -39,7 +40,16 @@ impl HandlerHooks for Features {
         Ok(match request {
             Request::Agent(request) => {
                 agents::handlers::fetch_page(api, &request)?;
-                Answer::Agent(agents::handlers::handle(api.node, session.user, request)?)
+                let mut answer = agents::handlers::handle(api.node, session.user, request)?;
+                agents::handlers::add_descriptions(api, &mut answer);
+                Answer::Agent(answer)
+            }
+            Request::Internal(InternalRequest::Agents(request)) => {
+                Answer::Internal(InternalAnswer::Agents(agents::handlers::settings::handle(
+                    api.node,
+                    session.user,
+                    request,
+                )?))
             }
             Request::Content(request) => Answer::Content(music::handlers::handle(
                 api,
@@ -131,7 +141,7 @@ impl CarryHooks for Features {
         let mut found = node.services().bindings(&old.id);
         found.extend(node.agent_bindings(&old.id));
         found.extend(node.has_own_sites(&old.id).then_some(Binding::Sites));
-        found.extend(node.keeps_music(&old.id).then_some(Binding::MusicCopies));
+        found.extend(node.chosen_keep(&old.id).map(|_| Binding::MusicCopies));
         if pages.is_renaming()
             && node.public_settings().is_some_and(|it| it.pages.contains(&old.name))
         {

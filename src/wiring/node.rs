@@ -1,6 +1,8 @@
 //! The events of a node that features follow.
 
 use crate::{
+    api::space::CopyNote,
+    content::budget::StoredItem,
     features::{services, sites::node::SiteHooks},
     governance::Governance,
     hooks::{Extensions, Features},
@@ -21,6 +23,7 @@ impl NodeHooks for Features {
 
     fn page_stored(node: &Node, state: &State, id: &Id, page: Option<&Governance>) {
         node.note_site_change(*id);
+        node.copy_state().page_changed.notify_one();
         node.services().note_page(id, page);
         node.services().note_successors(node, &|other| {
             if other == id { page } else { state.page(other) }.cloned()
@@ -32,6 +35,23 @@ impl NodeHooks for Features {
 
     fn page_touched(node: &Node, id: Id) {
         node.note_site_change(id);
+        node.copy_state().page_changed.notify_one();
+    }
+
+    fn stored_bytes(node: &Node) -> u64 {
+        node.site_store().bytes()
+    }
+
+    fn stored_items(node: &Node) -> Vec<StoredItem> {
+        node.site_store().items()
+    }
+
+    fn evict(node: &Node, id: &Id) {
+        node.site_store().evict(id);
+    }
+
+    fn copy_notes(node: &Node) -> Vec<CopyNote> {
+        node.music_copy_notes()
     }
 
     fn beacon_changed(node: &Node) {

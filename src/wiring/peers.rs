@@ -75,6 +75,6 @@ impl PeerHooks for Features {
     }
 
     fn keeps_content(node: &Node, page: &Id) -> bool {
-        node.keeps().is_ok_and(|keeps| keeps.contains_key(page))
+        node.takes_copies(page)
     }
 }

@@ -71,7 +71,7 @@ class Limits(lab.Test):
         self.ends("for _ in range(30000): os.mkdir('d'); os.chdir('d')" + WAIT, "nested folders too deeply")
 
     def test_the_error_file_cannot_block_or_leak(self):
-        self.ends("os.unlink('errors'); os.mkfifo('errors'); exit(3)", "exit status 3")
+        self.ends("os.unlink('.djdns-errors'); os.mkfifo('.djdns-errors'); exit(3)", "exit status 3")
         note = self.ann.write("note", "private words")
         self.ends(f"os.unlink('errors'); os.symlink('{note}', 'errors'); exit(3)", "exit status 3")
         self.assertNotIn("private words", self.ann.run("agent", "tasks", "--json"))

@@ -15,6 +15,7 @@ const TOP: [&str; 2] = ["wiring", "compat"];
 /// The files that may name the plain data of features, because released types contain that data.
 pub const DATA_USERS: &[&str] = &[
     "api/change",
+    "api/internal",
     "api/problem",
     "api/problem/internal",
     "api/request",

@@ -65,7 +65,7 @@ pub fn invitation(client: &mut Client, page: &PageSummary) -> Result<Invitation>
     let (name, id) = (field::name(&page.name)?, field::id(&page.page_id)?);
     dht_entry::permit(client, Some(id), true);
     let (line, has_address) = client.invitation_line(&page.page_id)?;
-    if let Ok(Some(problem)) = client.call(calls::transfer::cut_off()) {
+    if let Some(Some(problem)) = client.call_if_possible(calls::transfer::cut_off()) {
         client.warn(format!("for now this invitation works only on this network\n{problem}"));
     }
     if !has_address {

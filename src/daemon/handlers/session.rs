@@ -248,7 +248,9 @@ impl NodeSession {
                 let (report, freshness) = attestations::report(api, &node.select(&page)?);
                 PageAnswer::Attestations(Box::new(report), freshness).into()
             }
-            Request::Internal(request) => respond_internal(api, request, progress)?,
+            Request::Internal(request) => {
+                respond_internal(api, &mut self.features, request, progress)?
+            }
             request => Features::handle(api, &mut self.features, request, progress)?,
         })
     }
@@ -260,11 +262,15 @@ fn hello() -> Answer {
 
 fn respond_internal(
     api: Api<'_>,
+    features: &mut FeatureSession,
     request: InternalRequest,
     progress: Progress,
 ) -> Result<Answer, Failure> {
     Ok(Answer::Internal(match request {
         InternalRequest::Hello { .. } => return Ok(hello()),
+        InternalRequest::Agents(_) => {
+            return Features::handle(api, features, Request::Internal(request), progress);
+        }
         InternalRequest::Review(request) => return super::review::respond(api, request),
         InternalRequest::MembershipNews(keys) => {
             return Ok(Answer::News(super::membership_news::collect(api.node, &keys)));
@@ -305,6 +311,7 @@ fn respond_internal(
         InternalRequest::Successors(request) => {
             InternalAnswer::Successors(super::successors::handle(api, request)?)
         }
+        InternalRequest::Space(always) => InternalAnswer::Space(api.node.space_report(always)),
         InternalRequest::Transfer(request) => {
             InternalAnswer::Transfer(super::transfer::handle(api, request)?)
         }

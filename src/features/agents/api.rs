@@ -1,5 +1,7 @@
 //! Requests about agents, and their answers: plain data with stable field names.
 
+pub(crate) mod internal;
+
 use serde::{Deserialize, Serialize};
 
 use super::{Attachment, policy::Policy};

@@ -2,8 +2,12 @@
 
 use super::{api::*, policy::Policy};
 use crate::{
-    api::request::{Answer, Request},
+    api::{
+        internal::{InternalAnswer, InternalRequest},
+        request::{Answer, Request},
+    },
     control::calls::declare_calls,
+    features::agents::api::internal::{InternalAgentAnswer, InternalAgentRequest},
     id::Id,
     key::RawKey,
     util::plural::texts,
@@ -39,4 +43,13 @@ declare_calls! {
 declare_calls! {
     policy(name: String, new: Option<Policy>) -> PolicyReport = Request::Agent(AgentRequest::Policy { name, new }),
         Answer::Agent(AgentAnswer::PolicyWithGaps(policy, gaps)) => PolicyReport { policy, warnings: texts(gaps) };
+}
+
+declare_calls! {
+    internal;
+    settings(name: String, new: Option<Box<NewAgent>>) -> Box<NewAgent> = InternalRequest::Agents(InternalAgentRequest::Settings { name, new }),
+        InternalAnswer::Agents(InternalAgentAnswer::Settings(settings)) => settings;
+    messages_within(agent: Option<String>, all: bool, bytes_max: usize) -> AgentInbox
+        = InternalRequest::Agents(InternalAgentRequest::Inbox { agent, all, bytes_max }),
+        InternalAnswer::Agents(InternalAgentAnswer::Inbox(inbox)) => inbox;
 }

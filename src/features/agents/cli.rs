@@ -45,6 +45,7 @@ use crate::{
 };
 
 pub mod confine;
+mod edit;
 mod json;
 mod permissions;
 
@@ -108,6 +109,7 @@ enum Action {
         #[command(flatten)]
         casting: Casting,
     },
+    Edit(edit::Edit),
     /// Show what the tasks of an agent may do, and who may give them.
     #[command(after_help = "EXAMPLE\n  djdns agent show modeller")]
     Show {
@@ -272,6 +274,7 @@ impl Agent {
                 let permissions = context.restrict_agent(&name, &permissions.into())?;
                 permissions::print(context, &permissions)
             }
+            Action::Edit(edit) => edit.run(context),
             Action::List => list(context),
             Action::Remove { name, yes } => remove(context, &name, yes),
             Action::Find { capability } => find(context, capability.as_deref()),
@@ -389,7 +392,7 @@ fn create(context: &mut Context, name: &str, new: &AgentOptions, casting: &Casti
                 propose::tally(&operation, &People::unnamed())
             ));
         }
-        None if agent.program.is_some() => context.note(
+        None if agent.program.is_some() && new.page.is_none() => context.note(
             "no page lists the agent, so it can be reached only by this key\n\
                  To propose a name for it, repeat the command with --page",
         ),
@@ -623,6 +626,11 @@ fn plain(line: &str) -> String {
     clean(&line.replace('\t', "    "))
 }
 
+/// A reason in one line. A program says in its last line why it has failed.
+fn short_reason(reason: &str) -> String {
+    shortened(clean(reason.trim_end().lines().last().unwrap_or_default()), WORDS_SHOWN)
+}
+
 fn tasks(context: &mut Context) -> Result<()> {
     let tasks = context.tasks()?;
     if context.json {
@@ -650,7 +658,7 @@ fn tasks(context: &mut Context) -> Result<()> {
             text(from),
             text(to),
             text(task.state_word()),
-            text(shortened(clean(&task.reason), WORDS_SHOWN)),
+            text(short_reason(&task.reason)),
         ]);
     }
     let rendered = table.render(context.style);

@@ -17,6 +17,7 @@ use crate::{
 };
 
 mod attachment;
+pub(crate) mod edit;
 mod listing;
 pub(crate) mod messages;
 pub(crate) mod permissions;

@@ -29,7 +29,7 @@ use crate::{
     node::Node,
     os::{confinement, permissions},
     page::entry::Rdata,
-    peers::handle::PeersHandle,
+    peers::{content::download::DownloadError, handle::PeersHandle},
     runtime::spawn_blocking,
     store::content::Pin,
     text::plain_text::clean,
@@ -43,7 +43,7 @@ pub(crate) mod launch;
 pub(crate) mod secrets;
 
 use confine::{ERRORS, INPUT, OUTPUT};
-use fetch::{FetchError, fetch};
+use fetch::fetch;
 pub(crate) use launch::Launcher;
 use launch::remove_folder;
 
@@ -132,9 +132,9 @@ fn fetch_results(node: &Arc<Node>, peers: &Arc<PeersHandle>, busy: &Arc<Busy>) {
             let fetched = match fetch(&node, &peers, &content, from.as_ref(), None, &is_wanted)
             {
                 Ok(()) => Some(Ok(())),
-                Err(FetchError::Never(why)) => Some(Err(why)),
+                Err(DownloadError::Failed(why)) => Some(Err(why)),
                 // The other node may be off. It is tried again.
-                Err(FetchError::Now(why)) => {
+                Err(DownloadError::Stalled(why)) => {
                     tracing::info!("cannot fetch the result of a task yet: {why}");
                     None
                 }
@@ -205,14 +205,14 @@ fn work_in(
             let deadline = Some(Timestamp(job.order.deadline));
             match fetch(node, peers, content, from.as_ref(), deadline, &is_wanted) {
                 Ok(()) => decrypt(node, content, &input)?,
-                Err(FetchError::Now(why) | FetchError::Never(why)) => {
+                Err(DownloadError::Stalled(why) | DownloadError::Failed(why)) => {
                     return failed(&format!("the input cannot be fetched: {why}"));
                 }
             }
         }
     }
     let said = launcher.run(node, assignment, folder, &is_wanted)?;
-    let output = folder.join(OUTPUT);
+    let output = result_file(folder);
     let errors = excerpt(&folder.join(ERRORS), true);
     let note = |words: &str| match errors.trim() {
         "" => words.to_owned(),
@@ -244,6 +244,17 @@ fn work_in(
             };
             Ok(Outcome { state: TaskState::Failed, note: note(&words), words, result: None })
         }
+    }
+}
+
+/// The file with the program's standard output. Up to 0.5 that was `output`, which a silent program may still write.
+fn result_file(folder: &Path) -> PathBuf {
+    let (stdout, older) = (folder.join(OUTPUT), folder.join("output"));
+    let is_silent = fs::symlink_metadata(&stdout).is_ok_and(|file| file.len() == 0);
+    if is_silent && fs::symlink_metadata(&older).is_ok_and(|file| file.is_file()) {
+        older
+    } else {
+        stdout
     }
 }
 

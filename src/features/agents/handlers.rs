@@ -27,10 +27,12 @@ use crate::{
     page::name::{Name, Owner, to_ascii},
     store::content::Pin,
     time::Timestamp,
+    util::collect::CollectTree as _,
 };
 
 pub(crate) mod grants;
 pub(crate) mod policy;
+pub(crate) mod settings;
 
 /// The name of the agent that is made for a user without one.
 const DEFAULT_NAME: &str = "me";
@@ -110,7 +112,7 @@ pub fn handle(node: &Node, user: u32, request: AgentRequest) -> Result<AgentAnsw
         }
         AgentRequest::Delivery { id } => AgentAnswer::Delivery(delivery(node, &id)?),
         AgentRequest::Inbox { agent, all } => {
-            AgentAnswer::Inbox(inbox(node, user, agent.as_deref(), all)?)
+            AgentAnswer::Inbox(inbox(node, user, agent.as_deref(), all, usize::MAX)?)
         }
         AgentRequest::Clear { agent } => {
             let own = chosen(node, user, agent.as_deref())?;
@@ -147,6 +149,24 @@ fn owned<'a>(agents: &'a Agents, user: User, name: &str) -> Result<&'a OwnAgent,
     match user.owns(agent) {
         true => Ok(agent),
         false => Err(Failure::refused(format!("the agent `{name}` belongs to another user"))),
+    }
+}
+
+/// Asks the nodes of the found agents for their descriptions. A page lists none, and a stored card may be old.
+pub(crate) fn add_descriptions(api: Api<'_>, answer: &mut AgentAnswer) {
+    let (AgentAnswer::Offers(offers), Some(peers)) = (answer, api.peers()) else { return };
+    let found: std::collections::BTreeSet<String> =
+        offers.iter().filter(|offer| !offer.is_own).map(|offer| offer.agent.clone()).collect_tree();
+    let listed = api.node.agents_in_pages();
+    let wanted = listed.iter().filter(|agent| found.contains(&agent.entry.agent.to_string()));
+
+    for card in peers.fetch_cards(&mut wanted.map(|agent| api.node.recipient(agent))) {
+        let key = card.agent().to_string();
+        let mut texts = card.body().capabilities.iter().map(|capability| &capability.words);
+        let description = texts.find(|text| !text.is_empty()).cloned().unwrap_or_default();
+        for offer in offers.iter_mut().filter(|offer| offer.agent == key) {
+            offer.words.clone_from(&description);
+        }
     }
 }
 
@@ -451,7 +471,13 @@ fn delivery(node: &Node, id: &Id) -> Result<Delivery, Failure> {
     Ok(row.unwrap_or(Delivery { id, to, state: DELIVERED.to_owned(), kept_by: 0, words }))
 }
 
-fn inbox(node: &Node, user: User, agent: Option<&str>, all: bool) -> Result<AgentInbox, Failure> {
+fn inbox(
+    node: &Node,
+    user: User,
+    agent: Option<&str>,
+    all: bool,
+    bytes_max: usize,
+) -> Result<AgentInbox, Failure> {
     let own = chosen(node, user, agent)?;
     let names = names(&node.agents_in_pages());
     let letter = |agents: &Agents, row: &Received| Letter {
@@ -473,8 +499,16 @@ fn inbox(node: &Node, user: User, agent: Option<&str>, all: bool) -> Result<Agen
             own.iter().flat_map(|agent| agents.inbox(agent, all)).collect();
         rows.sort_by_key(|row| row.order());
         // The oldest that were not read, or the newest of all.
-        let from = if all { rows.len().saturating_sub(LETTERS_SHOWN) } else { 0 };
-        let rows = &rows[from..rows.len().min(from + LETTERS_SHOWN)];
+        let mut sizes: Vec<usize> =
+            rows.iter().map(|row| row.text.len() + LETTER_OVERHEAD).collect();
+        if all {
+            sizes.reverse();
+        }
+        let fitting = sizes
+            .iter()
+            .scan(bytes_max, |left, size| left.checked_sub(*size).inspect(|rest| *left = *rest));
+        let count = fitting.count().clamp(1, LETTERS_SHOWN).min(rows.len());
+        let rows = if all { &rows[rows.len() - count..] } else { &rows[..count] };
         agents.note_read(rows);
         let undelivered = own.iter().flat_map(|agent| agents.undelivered(agent));
         AgentInbox {
@@ -495,6 +529,8 @@ fn own_name(agents: &Agents, agent: &RawKey) -> String {
 
 /// Texts in one response (choice: with the longest texts a quarter of the largest message).
 const LETTERS_SHOWN: usize = 200;
+/// The bytes of the names and the date of a message in a report (estimate).
+const LETTER_OVERHEAD: usize = 250;
 
 fn ask(node: &Node, user: User, new: NewTask) -> Result<TaskReport, Failure> {
     let NewTask { from, to, capability, input, within } = new;

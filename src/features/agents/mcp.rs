@@ -60,7 +60,7 @@ pub const TOOLS: &[Tool] = &[
     },
     Tool {
         name: "read_messages",
-        description: "Read the user's unread messages from other agents, and mark them as read.",
+        description: "Read the user's unread messages from other agents, and mark them as read. Call again while `unread` is above 0.",
         effect: Effect::Acts,
         parameters: &[optional(
             "include_read",
@@ -154,9 +154,19 @@ fn send(call: &mut Call) -> Result<Value> {
     Ok(json!({ "to": delivery.to, "state": state, "untrusted": { "refusal": delivery.refusal } }))
 }
 
+/// The messages in one result (choice: a result is sent twice, and clients refuse more than 25,000 tokens).
+const MESSAGES_BYTES_MAX: usize = 20_000;
+
 fn read_messages(call: &mut Call) -> Result<Value> {
     let (agent, include_read) = (call.toolbox.agent.as_deref(), call.flag("include_read"));
-    let mailbox = call.client.messages(agent, include_read)?;
+    let mailbox = call.client.messages_within(agent, include_read, MESSAGES_BYTES_MAX)?;
+    let own = call.client.agents()?;
+    let unread: usize = own
+        .iter()
+        .filter(|own| agent.is_none_or(|name| name == own.name))
+        .map(|own| own.unread)
+        .sum();
+
     let messages = mailbox.messages.iter().map(|message| {
         json!({
             "from": message.from_name.clone().unwrap_or_else(|| message.from.to_string()),
@@ -167,7 +177,7 @@ fn read_messages(call: &mut Call) -> Result<Value> {
         })
     });
     Ok(
-        json!({ "messages": messages.collect::<Vec<_>>(), "undelivered": mailbox.undelivered.len() }),
+        json!({ "messages": messages.collect::<Vec<_>>(), "undelivered": mailbox.undelivered.len(), "unread": unread }),
     )
 }
 

@@ -154,7 +154,7 @@ impl OwnAgent {
     }
 
     /// Signs a new card, if it would differ from the last one.
-    fn issue(&mut self, now: Timestamp) -> Result<bool, CardRefusal> {
+    pub(super) fn issue(&mut self, now: Timestamp) -> Result<bool, CardRefusal> {
         self.issue_with(self.card.as_ref().and_then(home_proof::signature_in), now)
     }
 

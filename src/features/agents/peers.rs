@@ -2,9 +2,9 @@
 //!
 //! [`crate::features::agents`] decides what is due, and what an answer means. This module connects to the nodes and sends the requests.
 
-use std::{collections::BTreeMap, sync::Arc};
+use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
-use tokio::time::timeout;
+use tokio::{task::JoinSet, time::timeout};
 
 use super::{
     NodeContact,
@@ -12,7 +12,9 @@ use super::{
     outgoing::Errand,
 };
 use crate::{
-    key::PublicKey,
+    features::agents::{card::Card, exchange::Request, rows::Recipient},
+    key::{PublicKey, RawKey},
+    page::{codec, entry::Rdata},
     peers::{Peers, Shared, ability::Family, petition_delivery::HostTasks},
     runtime::spawn_blocking,
     sync::Input,
@@ -23,6 +25,33 @@ impl Peers {
     pub fn reach(&self, place: &NodeContact) {
         let Some(shared) = self.shared.me.upgrade() else { return };
         self.shared.runtime.block_on(shared.can_connect(place.key, place.beacon.clone()));
+    }
+
+    /// The cards of agents that their nodes send in time, oldest first. Must not be called on a thread of a runtime.
+    pub(crate) fn fetch_cards(&self, agents: &mut dyn Iterator<Item = Recipient>) -> Vec<Card> {
+        /// The agents that one search asks for (choice: two screens).
+        const CARDS_MAX: usize = 64;
+        /// How long a search waits (choice: a handshake and a request).
+        const PATIENCE: Duration = Duration::from_secs(2);
+
+        let connected = self.shared.able_peers(Family::Agents);
+        let mut requests = JoinSet::new();
+        for Recipient { agent, mut hints, .. } in agents.take(CARDS_MAX) {
+            hints.retain(|place| place.key != self.shared.node.key());
+            if hints.iter().any(|place| connected.contains(&place.key)) {
+                hints.retain(|place| connected.contains(&place.key));
+            }
+            for place in hints.into_iter().take(3) {
+                let card = self.shared.clone().fetch_card(place, agent);
+                requests
+                    .spawn_on(async { timeout(PATIENCE, card).await.ok()? }, &self.shared.runtime);
+            }
+        }
+
+        let mut cards: Vec<Card> =
+            self.shared.runtime.block_on(requests.join_all()).into_iter().flatten().collect();
+        cards.sort_by_key(|card| card.body().issued);
+        cards
     }
 
     /// As [`Peers::reach`], without waiting for the result.
@@ -58,6 +87,26 @@ impl Shared {
                 () = tasks.ended() => {}
             }
         }
+    }
+
+    async fn fetch_card(self: Arc<Self>, place: NodeContact, agent: RawKey) -> Option<Card> {
+        if !self.clone().can_connect(place.key, place.beacon).await {
+            return None;
+        }
+
+        let request = Request::CardOf(agent);
+        let bytes_max = request.answer_bytes_max();
+        let response = self
+            .ask_newer(
+                &place.key,
+                Family::Agents,
+                request.encode(),
+                bytes_max,
+                MAIL_ANSWER_PATIENCE,
+            )
+            .await?;
+        let cards: Vec<Rdata> = codec::decode(&response, bytes_max).ok()?;
+        Card::admit(&cards.first()?.0).ok().filter(|card| card.agent().raw() == agent)
     }
 
     /// The requests that are due.

@@ -99,6 +99,13 @@ pub(super) fn read<'e, 's>(
         }
     }
     albums.extend(long.into_values().filter_map(join));
+
+    for album in &mut albums {
+        let mut tags = album.items.iter().filter_map(|item| item.details.as_ref());
+        if let Some(title) = tags.find_map(|tags| tags.id_title.strip_prefix('=')) {
+            title.clone_into(&mut album.id_title);
+        }
+    }
     albums
 }
 

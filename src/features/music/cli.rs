@@ -22,6 +22,7 @@ use crate::{
     },
     client::{Client, ClientError, Result},
     daemon::certificate::machine_addresses,
+    features::music::correction::Correction,
     hooks::Features,
     util::plural::agree,
 };
@@ -114,7 +115,30 @@ enum Action {
         #[arg(long)]
         off: bool,
     },
-    /// Propose to remove an album from its page.
+    /// Propose to correct an album: withdraw tracks, renumber, or change the title.
+    ///
+    /// All changes are one proposal. Stars and playlists keep their songs. Name a track by its number or its title.
+    #[command(after_help = "EXAMPLE\n  djdns track edit Album --remove 2 --renumber --as alice")]
+    #[command(group(clap::ArgGroup::new("correction").required(true).multiple(true)))]
+    Edit {
+        /// The album's title, or the first digits of its id
+        album: String,
+        /// The new title
+        #[arg(long, group = "correction")]
+        title: Option<String>,
+        /// Withdraw this track; may be repeated
+        #[arg(long, value_name = "TRACK", group = "correction")]
+        remove: Vec<String>,
+        /// Put these tracks first on their discs, such as 3,1,2, and renumber
+        #[arg(long, value_name = "TRACKS", value_delimiter = ',', group = "correction")]
+        order: Vec<String>,
+        /// Number the tracks of each disc from 1, without gaps
+        #[arg(long, group = "correction")]
+        renumber: bool,
+        #[command(flatten)]
+        casting: Casting,
+    },
+    /// Propose to remove an album or a track from its page.
     ///
     /// The files stay on this machine until `djdns track forget`.
     #[command(after_help = "EXAMPLE\n  djdns track unlist Album --as alice")]
@@ -126,7 +150,8 @@ enum Action {
     },
     /// Help to keep copies of all the music that a page lists.
     ///
-    /// While this node runs, it downloads the tracks that have too few copies among the connected nodes.
+    /// While this node runs, it downloads the tracks that have too few copies among the connected nodes. A host of a page
+    /// does that by default, with 3 copies and 2G.
     #[command(after_help = "EXAMPLE\n  djdns track keep music.ct --copies 3 --max-size 50G")]
     Keep {
         /// The page: its name, or the first digits of its id
@@ -188,8 +213,13 @@ impl Track {
                     },
                 )
             }
+            Action::Edit { album, title, remove, order, renumber, casting } => {
+                let correction = Correction { title, remove, order, renumber };
+                let proposed = context.correct_album(&album, &correction, &casting.options())?;
+                batch::show(context, &proposed, false)
+            }
             Action::Unlist { which, casting } => {
-                let proposed = context.unlist_album(&which.name, &casting.options())?;
+                let proposed = context.unlist_music(&which.name, &casting.options())?;
                 batch::show(context, &proposed, false)
             }
             Action::Keep { page, copies, max_size } => keep(context, page, copies, max_size),

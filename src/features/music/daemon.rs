@@ -4,6 +4,7 @@ use std::{
     io,
     net::{IpAddr, SocketAddr},
     sync::{Arc, Mutex, OnceLock},
+    time::Duration,
 };
 
 use arc_swap::ArcSwap;
@@ -27,15 +28,18 @@ use crate::{
     http::{Http, Serving},
     id::Id,
     key::PublicKey,
-    limits::CONTENT_PIECE_BYTES,
+    limits::{CONTENT_PIECE_BYTES, CONTENT_SOURCE_PATIENCE},
     node::Node,
     page::rdata::Track,
-    peers::content::Transfer,
+    peers::content::download::Download,
     random,
     runtime::{run_limited, spawn_blocking},
     store::content::Pin,
     util::mutex::lock,
 };
+
+/// How long a player waits for a machine that has a song (choice: enough to call a machine that is not connected).
+const SONG_PATIENCE: Duration = Duration::from_secs(8);
 
 /// The content of a node, for players.
 struct NodeLibrary {
@@ -56,7 +60,7 @@ struct NodeSource {
     /// The piece that was read last: players read it in parts.
     piece: Mutex<(u32, Bytes)>,
     /// The fetch, if the content is not here, or if the disk has changed it.
-    arriving: OnceLock<Arc<Transfer>>,
+    arriving: OnceLock<Download>,
 }
 
 impl NodeSource {
@@ -88,8 +92,14 @@ impl Source for NodeSource {
                 }
             }
             let peers = self.daemon.peers().ok_or("peers are off")?;
-            let begin = || peers.fetch_content(&self.track, Pin::None);
-            self.arriving.get_or_init(begin).read(at, most).await
+            let patience = match self.arriving.get() {
+                Some(_) => CONTENT_SOURCE_PATIENCE,
+                None if is_audio(&self.track.media_type) => SONG_PATIENCE,
+                // A browser has six connections, and absent covers must not occupy them.
+                None => Duration::ZERO,
+            };
+            let download = self.arriving.get_or_init(|| peers.download(&self.track, Pin::None));
+            download.read(at, most, patience).await
         })
     }
 }

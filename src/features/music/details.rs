@@ -69,6 +69,10 @@ pub(crate) struct Details {
     pub is_compilation: bool,
     /// The MusicBrainz id of the release.
     pub release: String,
+    /// What the song's id is made of: see [`identity`](super::identity).
+    pub song: String,
+    /// After a change of the album's title: `=` and the title that the album's id is made of.
+    pub id_title: String,
 }
 
 /// The values of each key.
@@ -99,6 +103,8 @@ impl Details {
             date: one("date"),
             is_compilation: one("compilation") == "1",
             release: one("release"),
+            song: one("song"),
+            id_title: one("idtitle"),
         }
     }
 
@@ -119,6 +125,8 @@ impl Details {
             ("date", text(&self.date)),
             ("compilation", number(self.is_compilation.into())),
             ("release", text(&self.release)),
+            ("song", text(&self.song)),
+            ("idtitle", text(&self.id_title)),
         ];
         let cut = |(key, mut values): (&str, Vec<String>)| {
             values.retain(|value| !value.is_empty());

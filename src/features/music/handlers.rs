@@ -1,6 +1,6 @@
 //! Answers requests about content: what there is, and what is added, fetched and removed.
 
-use std::{collections::BTreeSet, time::Duration};
+use std::collections::BTreeSet;
 
 use super::{
     api::{
@@ -16,14 +16,13 @@ use crate::{
         report::peers::ARE_OFF,
         request::Failure,
     },
-    clock,
-    content::replicas::Keep,
+    content::{budget::Priority, replicas::Keep},
     daemon::{handle::DaemonHandle, handlers::Api},
     id::Id,
-    limits::{CONTENT_PIECE_BYTES, CONTENT_SILENCE, CONTENT_SOURCE_PATIENCE},
+    limits::{CONTENT_PIECE_BYTES, CONTENT_SOURCE_PATIENCE},
     node::{Node, Progress},
     page::{entry::Rdata, rdata::Track},
-    peers::{Peers, content::Progress as Fetching},
+    peers::{Peers, content::download::DownloadError},
     store::content::Pin,
     util::collect::CollectTree as _,
 };
@@ -33,9 +32,6 @@ pub(crate) mod albums;
 pub(crate) mod grants;
 pub(crate) mod import;
 pub(crate) mod review;
-
-/// Interval at which the progress of a fetch is looked at (choice: a bar that moves).
-const LOOK: Duration = Duration::from_millis(100);
 
 /// Answers a request. `importing` has the files that the client is adding.
 ///
@@ -78,7 +74,10 @@ pub fn handle(
             let (size, root) = (stored.tree.size(), stored.tree.root());
             ContentAnswer::Stored(Stored { content: stored.content, size, root })
         }
-        ContentRequest::Import(request) => importing.handle(node, request)?,
+        ContentRequest::Import(request) => {
+            node.restore_reserve(Priority::Unlisted);
+            importing.handle(node, request)?
+        }
         ContentRequest::Fetch { content, pin } => {
             let pin = if pin { Pin::Person } else { Pin::None };
             if let Some(held) = store.get(&content) {
@@ -90,7 +89,12 @@ pub fn handle(
             }
             let track = listed(node, &content)?.track;
             let peers = peers(api)?;
-            ContentAnswer::Fetched(fetch(peers, &track, pin, progress)?)
+            let fetched = fetch(peers, &track, pin, progress)?;
+            // A player may have begun the download.
+            if pin == Pin::Person {
+                store.pin(&content, pin).map_err(Failure::refused)?;
+            }
+            ContentAnswer::Fetched(fetched)
         }
         ContentRequest::Read { content, at } => {
             let piece = u32::try_from(at / CONTENT_PIECE_BYTES as u64).unwrap_or(u32::MAX);
@@ -122,7 +126,7 @@ pub fn handle(
         }
         ContentRequest::Keep { page, copies, bytes_max } => {
             let page = api.select(&page)?.page().id();
-            node.set_keep(&page, (copies > 0).then_some(Keep { copies, bytes_max }))?;
+            node.set_keep(&page, Some(Keep { copies, bytes_max }))?;
             let peers = api.peers();
             peers.inspect(|peers| peers.transfers().copies.notify_one());
             ContentAnswer::Done
@@ -159,11 +163,10 @@ fn list(api: Api<'_>, page: Option<String>) -> Result<(Albums, Vec<AlbumDetails>
 
 /// Keeps copies of a successor's content in place of the old page's content.
 pub(crate) fn carry_keep(api: Api<'_>, old: &Id, new: &Id) -> Result<(), Failure> {
-    let keeps = api.node.keeps()?;
-    let Some(keep) = keeps.get(old) else { return Ok(()) };
+    let Some(keep) = api.node.chosen_keep(old) else { return Ok(()) };
 
-    if !keeps.contains_key(new) {
-        api.node.set_keep(new, Some(*keep))?;
+    if api.node.chosen_keep(new).is_none() {
+        api.node.set_keep(new, Some(keep))?;
     }
     api.node.set_keep(old, None)?;
 
@@ -194,44 +197,23 @@ fn listed(node: &Node, content: &Id) -> Result<Listed, Failure> {
 
 /// Fetches a content, and returns when it is here.
 fn fetch(peers: &Peers, track: &Track, pin: Pin, progress: Progress) -> Result<Fetched, Failure> {
-    let transfer = peers.fetch_content(track, pin);
-    let state = transfer.progress();
-    let mut changed = clock::tick();
-    let mut last = None;
-    loop {
-        let now = state.borrow().clone();
-        let idle = clock::tick().since(changed);
-        match &now {
-            Fetching::Done => break,
-            Fetching::Failed(why) => return Err(Failure::refused(why)),
-            Fetching::Waiting(why) if idle > CONTENT_SOURCE_PATIENCE => {
-                peers.cancel_content(&track.content);
-                return Err(Failure::unreachable(format!(
-                    "`{}` cannot be fetched now: {why}\nTry again when a node that has the content is connected",
-                    track.title
-                )));
-            }
-            Fetching::Fetching(_) if idle > CONTENT_SILENCE => {
-                peers.cancel_content(&track.content);
-                return Err(Failure::unreachable(format!(
-                    "no peer has sent anything for {} s\n\
-                     The data received so far is kept. Run the command again to resume",
-                    CONTENT_SILENCE.as_secs()
-                )));
-            }
-            Fetching::Fetching(pieces) => {
-                let done = u64::from(*pieces) * CONTENT_PIECE_BYTES as u64;
-                progress("fetching", done.min(track.size), track.size);
-            }
-            Fetching::Waiting(_) => {}
+    let download = peers.download(track, pin);
+    let ended = download.wait_blocking(CONTENT_SOURCE_PATIENCE, &mut |bytes, _| {
+        if bytes > 0 {
+            progress("fetching", bytes, track.size);
         }
-        if last.as_ref() != Some(&now) {
-            changed = clock::tick();
-            last = Some(now);
-        }
-        clock::pause(LOOK);
-    }
-    let liars = transfer.liars().into_iter().map(|(peer, count)| (peer.to_string(), count));
+        true
+    });
+    ended.map_err(|error| match error {
+        DownloadError::Failed(why) => Failure::refused(why),
+        DownloadError::Stalled(why) => Failure::unreachable(format!(
+            "`{}` cannot be fetched now: {why}\nTry again when a node that has the content is connected. The download then resumes",
+            track.title
+        )),
+    })?;
+
+    let liars =
+        download.transfer.liars().into_iter().map(|(peer, count)| (peer.to_string(), count));
     Ok(Fetched { size: track.size, liars: liars.collect() })
 }
 

@@ -190,7 +190,10 @@ fn positions(releases: &[Release]) -> HashMap<Id, (usize, usize)> {
     let mut positions = HashMap::new();
     for (at, release) in releases.iter().enumerate() {
         for (position, song) in release.songs.iter().enumerate() {
-            for key in [song.id, song.id_without_place(), song.track.content] {
+            positions.insert(song.id, (at, position));
+            for key in
+                [song.id_without_place(), song.track.content].into_iter().chain(song.older_id)
+            {
                 positions.entry(key).or_insert((at, position));
             }
         }

@@ -1,5 +1,7 @@
 //! The content that pages list, and the part of it that this node has (C1, C2).
 
+pub(crate) mod copies;
+
 use std::{
     collections::{BTreeMap, BTreeSet},
     io::{self, Write},
@@ -9,18 +11,15 @@ use std::{
 use data_encoding::BASE32_NOPAD;
 
 use super::{
-    api::MusicError,
     library::{Listed, Shelf},
     listening::PlayerFile,
-    store::KEEPS,
 };
 use crate::{
     api::request::Failure,
-    content::replicas::Keep,
+    features::music::{album, library::is_audio},
     governance::{Governance, operation::Register},
     id::Id,
-    limits::WISHES_MAX,
-    node::{Node, sentence},
+    node::Node,
     os::permissions,
     page::{
         Page,
@@ -38,12 +37,11 @@ use crate::{
 const LISTED: [RecordType; 4] =
     [RecordType::TRACK, RecordType::ALBUM, RecordType::TAGS, RecordType::AGENT];
 
-/// The music of a node: the records that pages list, and the pages whose files are kept for other nodes.
+/// The music of a node: the records that pages list.
 #[derive(Default)]
 pub struct Library {
     /// Lock it before the node's state.
     listings: Mutex<Listings>,
-    keeps: Mutex<Option<BTreeMap<Id, Keep>>>,
 }
 
 /// The records that the pages list, and the shelf made of these records.
@@ -242,61 +240,38 @@ impl Node {
         self.store.save(declared(file), content)
     }
 
-    /// The pages of whose content this node keeps copies.
-    ///
-    /// # Errors
-    /// When the file with them cannot be read.
-    pub fn keeps(&self) -> Result<BTreeMap<Id, Keep>, Failure> {
-        let mut keeps = lock(&self.music_state().keeps);
-        if let Some(keeps) = &*keeps {
-            return Ok(keeps.clone());
+    /// The hosted pages that list files.
+    pub(crate) fn hosted_with_music(&self) -> Vec<Id> {
+        let mut pages = Vec::new();
+        for (page, listing) in &self.music_listings().pages {
+            let has_files =
+                listing.entries().any(|(_, _, sets)| sets.get(RecordType::TRACK).is_some());
+            if has_files && self.hosts_page(page) {
+                pages.push(*page);
+            }
         }
-        let read = read_keeps(&self.store.load(KEEPS));
-        Ok(keeps.insert(read).clone())
+        pages
     }
 
-    /// Whether this node keeps copies of a page's content.
-    pub(crate) fn keeps_music(&self, page: &Id) -> bool {
-        self.keeps().is_ok_and(|keeps| keeps.contains_key(page))
-    }
-
-    /// Keeps copies of a page's content, or no longer.
-    ///
-    /// # Errors
-    /// When the file with these settings cannot be written, or has [`WISHES_MAX`] rows.
-    pub(crate) fn set_keep(&self, page: &Id, keep: Option<Keep>) -> Result<(), Failure> {
-        let mut changed = self.keeps()?;
-        match keep {
-            Some(keep) => changed.insert(*page, keep),
-            None => changed.remove(page),
-        };
-        if changed.len() > WISHES_MAX {
-            return Err(MusicError::TooManyKeptPages.into());
+    /// The ratified files of each page that lists any, with the covers first.
+    fn files_by_page(&self) -> BTreeMap<Id, Vec<Track>> {
+        let mut pages = BTreeMap::new();
+        for (page, listing) in &self.music_listings().pages {
+            let mut files: Vec<Track> =
+                listing.entries().flat_map(|(_, _, sets)| album::tracks(sets.as_slice())).collect();
+            let mut seen = BTreeSet::new();
+            files.retain(|file| seen.insert(file.content));
+            files.sort_by_key(|file| is_audio(&file.media_type));
+            if !files.is_empty() {
+                pages.insert(*page, files);
+            }
         }
-        self.store.save(KEEPS, &write_keeps(&changed)).map_err(sentence)?;
-        *lock(&self.music_state().keeps) = Some(changed);
-        Ok(())
+        pages
     }
 }
 
 fn declared(file: PlayerFile) -> &'static Declared {
     Declared::of(file.name()).expect("the table has every file of players")
-}
-
-/// Lines of page id, copies and bytes.
-fn write_keeps(keeps: &BTreeMap<Id, Keep>) -> Vec<u8> {
-    let line = |(page, keep): (&Id, &Keep)| format!("{page} {} {}\n", keep.copies, keep.bytes_max);
-    keeps.iter().map(line).collect::<String>().into_bytes()
-}
-
-fn read_keeps(text: &[u8]) -> BTreeMap<Id, Keep> {
-    let line = |line: &str| {
-        let mut words = line.split(' ');
-        let page = Id::from_hex(words.next()?)?;
-        let (copies, bytes_max) = (words.next()?.parse().ok()?, words.next()?.parse().ok()?);
-        Some((page, Keep { copies, bytes_max }))
-    };
-    String::from_utf8_lossy(text).lines().filter_map(line).collect_tree()
 }
 
 impl Node {

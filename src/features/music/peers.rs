@@ -1,9 +1,13 @@
 //! Keeps enough copies of the content of chosen pages (C2).
 
+mod share;
+
 use std::{
     collections::{BTreeMap, BTreeSet},
+    mem,
     net::SocketAddr,
     sync::Arc,
+    time::Duration,
 };
 
 use tokio::{
@@ -16,26 +20,35 @@ use crate::{
     content::{
         message::{Inventory, InventoryOf, Request},
         pieces::Pieces,
-        replicas::{self, Item, Keep},
     },
+    features::music::{library::Shelf, node::copies::KeptMusic},
     id::Id,
     key::PublicKey,
     limits::*,
     network::PeerLook,
     page::{codec, entry::Rdata, rdata::Track},
-    peers::{Peers, Shared, ability::Family},
+    peers::{Peers, Shared, ability::Family, content::download::Download},
     runtime::spawn_blocking,
     store::content::Pin,
     time::Tick,
-    util::{collect::CollectTree as _, sort::Order as _},
+    util::{backoff::Backoff, collect::CollectTree as _, mutex::lock, sort::Order as _},
 };
+
+/// The files that are fetched before the peers are asked again (choice: a few albums).
+const COPIES_PER_CHECK: usize = 64;
 
 /// The content of a page that the peers had when they were asked last.
 #[derive(Default)]
 struct Known {
     peers: BTreeMap<PublicKey, Had>,
+    /// The files whose download has failed.
+    failed: BTreeSet<Id>,
+    /// The number of all copies at the last check, and the pause since then.
+    copies: usize,
+    pause: Duration,
 }
 
+#[derive(Clone)]
 struct Had {
     at: Tick,
     keeps: bool,
@@ -69,62 +82,110 @@ impl Peers {
 }
 
 impl Shared {
-    /// Looks at intervals whether enough copies exist, and fetches those that this node should have.
+    /// Checks at intervals whether enough copies exist, and fetches this node's share.
     pub(crate) async fn keep_copies(self: Arc<Self>) {
         let mut known: BTreeMap<Id, Known> = BTreeMap::new();
         loop {
-            let keeps = self.node.keeps();
-            let is_idle = keeps.as_ref().is_ok_and(BTreeMap::is_empty);
-            let keeps = keeps.unwrap_or_default();
-            known.retain(|page, _| keeps.contains_key(page));
-            for (page, keep) in keeps {
-                self.keep_page(page, keep, known.entry(page).or_default()).await;
+            let node = self.node.clone();
+            let Ok((shelf, plan)) =
+                spawn_blocking(move || (node.shelf(), node.plan_copies())).await
+            else {
+                return;
+            };
+            known.retain(|page, _| plan.iter().any(|music| music.page == *page));
+            lock(&self.node.copy_state().coverage).retain(|page, _| known.contains_key(page));
+
+            let mut pause = IDLE_LOOK_INTERVAL;
+            for music in plan {
+                let known = known.entry(music.page).or_default();
+                pause = pause.min(self.keep_page(music, known).await);
             }
-            // A new peer may have copies, or need some.
-            let pause = if is_idle { IDLE_LOOK_INTERVAL } else { CONTENT_COPIES_EVERY };
-            let _ = timeout(pause, self.transfers.copies.notified()).await;
-            sleep(CONTENT_COPIES_REST).await;
+
+            tokio::select! {
+                () = sleep(pause) => {}
+                // A new peer may have copies, or need some.
+                () = self.transfers.copies.notified() => sleep(CONTENT_COPIES_REST).await,
+                () = self.next_music_change(&shelf, &known) => {}
+            }
         }
     }
 
-    async fn keep_page(self: &Arc<Self>, page: Id, keep: Keep, known: &mut Known) {
-        let shared = self.clone();
-        let listed = spawn_blocking(move || {
-            let name = shared.node.page(&page)?.page().name().clone();
-            // The first call reads the folder of the store.
-            let _ = shared.node.content();
-            let shelf = shared.node.shelf();
-            let of_page = shelf.all().iter().filter(|listed| listed.page == name);
-            Some(of_page.map(|listed| listed.track.clone()).collect::<Vec<Track>>())
-        });
-        let Ok(Some(tracks)) = listed.await else { return };
+    /// Waits until the pages list other music, or this node hosts another page with music.
+    async fn next_music_change(&self, before: &Arc<Shelf>, known: &BTreeMap<Id, Known>) {
+        loop {
+            self.node.copy_state().page_changed.notified().await;
+            sleep(CONTENT_COPIES_REST).await;
+
+            let node = self.node.clone();
+            let Ok((shelf, hosted)) =
+                spawn_blocking(move || (node.shelf(), node.hosted_with_music())).await
+            else {
+                return;
+            };
+            if !Arc::ptr_eq(before, &shelf) || hosted.iter().any(|page| !known.contains_key(page)) {
+                return;
+            }
+        }
+    }
+
+    /// Returns the time until the page needs another check.
+    async fn keep_page(self: &Arc<Self>, music: KeptMusic, known: &mut Known) -> Duration {
+        let begun = clock::tick();
         for peer in self.able_peers(Family::Content) {
-            if let Some(had) = self.ask_inventory(&peer, page, &tracks).await {
+            if let Some(had) = self.ask_inventory(&peer, music.page, &music.files).await {
                 known.peers.insert(peer, had);
             }
         }
-        let now = clock::tick();
-        known.peers.retain(|_, had| now < had.at + CONTENT_GONE);
-        let keepers =
-            known.peers.iter().filter(|(_, had)| had.keeps).map(|(key, _)| *key).collect_tree();
-        let Ok(store) = self.node.content() else { return };
-        let items = tracks.iter().map(|track| Item {
-            root: track.root,
-            size: track.size,
-            holders: known
-                .peers
-                .iter()
-                .filter(|(_, had)| had.roots.contains(&track.root))
-                .map(|(key, _)| *key)
-                .collect_tree(),
-            is_here: store.get(&track.content).is_some(),
+        known.peers.retain(|_, had| begun < had.at + CONTENT_GONE);
+
+        let (node, peers) = (self.node.clone(), known.peers.clone());
+        let Ok(Some(share)) = spawn_blocking(move || share::compute(&node, &music, &peers)).await
+        else {
+            return CONTENT_COPIES_EVERY;
+        };
+
+        let mut missing = share.missing;
+        missing.retain(|file| {
+            known.peers.values().any(|had| had.at >= begun && had.roots.contains(&file.root))
         });
-        let items: Vec<Item> = items.collect();
-        let missing = replicas::missing(&self.node.key(), keep, &items, &keepers);
-        let missing: BTreeSet<Id> = missing.iter().map(|item| item.root).collect_tree();
-        for track in tracks.iter().filter(|track| missing.contains(&track.root)) {
-            self.fetch_content(track, Pin::Copy);
+        if self.fetch_copies(missing, &mut known.failed).await {
+            return CONTENT_COPIES_REST;
         }
+
+        // The checks become rare while nothing changes, and stay frequent while a peer is away.
+        if mem::replace(&mut known.copies, share.copies) != share.copies {
+            known.pause = Duration::ZERO;
+        }
+        let has_all_peers = known.peers.values().all(|had| had.at >= begun);
+        let pause_max = if has_all_peers { CONTENT_GONE / 2 } else { CONTENT_COPIES_EVERY };
+        known.pause = Backoff::new(CONTENT_ASKED_EVERY, pause_max).after(known.pause);
+        known.pause
+    }
+
+    /// Fetches some of the files, and returns whether any has arrived. The files that failed before come last.
+    async fn fetch_copies(
+        self: &Arc<Self>,
+        mut files: Vec<Track>,
+        failed: &mut BTreeSet<Id>,
+    ) -> bool {
+        let wanted: BTreeSet<Id> = files.iter().map(|file| file.content).collect_tree();
+        failed.retain(|content| wanted.contains(content));
+        files.sort_by_key(|file| failed.contains(&file.content));
+        files.truncate(COPIES_PER_CHECK);
+
+        let mut has_fetched = false;
+        // The other places stay free for players.
+        for batch in files.chunks(CONTENT_FETCHES_MAX / 2) {
+            let downloads: Vec<Download> =
+                batch.iter().map(|file| self.download(file, Pin::Copy)).collect();
+            for download in downloads {
+                match download.wait(CONTENT_ASKED_EVERY).await {
+                    Ok(()) => has_fetched = true,
+                    Err(_) => _ = failed.insert(download.transfer.track.content),
+                }
+            }
+        }
+        has_fetched
     }
 
     /// Asks a peer which of these contents it has.

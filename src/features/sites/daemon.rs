@@ -258,7 +258,9 @@ impl Parts {
         };
 
         let (node, copy) = (self.node.clone(), bytes.clone());
-        if let Ok(Err(error)) = spawn_blocking(move || node.write_site_part(part, &copy)).await {
+        if let Ok(Err(error)) =
+            spawn_blocking(move || node.write_fetched_site_part(part, &copy)).await
+        {
             tracing::debug!("a part of a site is served without being stored: {error}");
         }
         Ok(bytes)

@@ -11,11 +11,12 @@ use tokio::sync::Notify;
 use super::{
     Manifest, Part, built_in,
     config::SiteSettings,
-    retention::{self, Listed, Priority, Version},
+    retention::{self, Listed, Version},
     store::{PartStore, SITE_VERSIONS, SiteStoreError, decode_versions},
 };
 use crate::{
     api::request::Failure,
+    content::budget::Priority,
     demo,
     features::music::node::Listing,
     governance::{Governance, State, operation::Register},
@@ -121,8 +122,18 @@ impl Node {
         bytes
     }
 
+    /// Stores the verified bytes of a downloaded part.
+    pub(crate) fn write_fetched_site_part(
+        &self,
+        part: Part,
+        bytes: &[u8],
+    ) -> Result<(), SiteStoreError> {
+        let _space = self.make_space(bytes.len() as u64, Priority::Unlisted)?;
+        self.write_site_part(part, bytes)
+    }
+
     /// Stores the verified bytes of a part.
-    pub(crate) fn write_site_part(&self, part: Part, bytes: &[u8]) -> Result<(), SiteStoreError> {
+    fn write_site_part(&self, part: Part, bytes: &[u8]) -> Result<(), SiteStoreError> {
         self.site_store().write(part, bytes, self.site_settings().bytes_max())
     }
 
@@ -245,8 +256,15 @@ impl Node {
             {
                 tracing::warn!("{error}");
             }
+            let priority = |version: &Version| {
+                if self.is_damaged(&version.page) {
+                    Priority::Needed
+                } else {
+                    version.priority(&hosted, now)
+                }
+            };
             let priorities: Vec<_> =
-                versions.iter().map(|one| (one.record, one.priority(&hosted, now))).collect();
+                versions.iter().map(|version| (version.record, priority(version))).collect();
             if kept.priorities.as_ref() != Some(&priorities) {
                 self.site_store().keep(&priorities, keeps_all);
             }
@@ -300,6 +318,7 @@ impl Node {
     pub(crate) fn add_site_part(&self, bytes: &[u8]) -> Result<(), Failure> {
         let part = Part::of(bytes).filter(|part| self.site_store().is_kept(&part.root));
         let part = part.ok_or_else(|| Failure::refused("the data is no part of a known site"))?;
+        self.restore_reserve(Priority::Unlisted);
         self.write_site_part(part, bytes).map_err(Failure::refused)
     }
 }

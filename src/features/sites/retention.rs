@@ -9,6 +9,7 @@ use super::limits::{
     SITE_UNUSED_KEPT, SITE_VERSIONS_MAX,
 };
 use crate::{
+    content::budget::Priority,
     id::Id,
     page::{name::Owner, rdata::SiteRecord},
     time::Timestamp,
@@ -45,18 +46,6 @@ pub(crate) struct Version {
 
 /// The stored value of [`Version::unused_since`] while a page lists the version.
 const LISTED: Timestamp = Timestamp(0);
-
-/// The order of eviction when the disk space for sites is used up: the lowest priority first.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Priority {
-    /// It was fetched for a visitor.
-    #[default]
-    Cached,
-    /// It is unused, but `revert` or a new proposal may need it.
-    Previous,
-    /// Other nodes rely on this copy. It never gives way.
-    Needed,
-}
 
 impl Version {
     /// Since when no page lists it.

@@ -19,9 +19,10 @@ use std::{
 use super::{
     Manifest, Part,
     limits::{SITE_MANIFEST_BYTES_MAX, SITE_PART_DISK_BYTES_MIN},
-    retention::{Priority, Version},
+    retention::Version,
 };
 use crate::{
+    content::budget::{self, ItemKind, NoSpace, Priority, StoredItem},
     id::Id,
     limits::NOTE_BYTES_MAX,
     os::{file_system, permissions},
@@ -32,7 +33,7 @@ use crate::{
         disk::{RealDisk, sync_dir},
         files::{files, ledger::Found},
     },
-    util::{mutex::lock, plural::size, sort::Order as _},
+    util::{mutex::lock, plural::size},
 };
 
 files! {
@@ -52,6 +53,8 @@ pub(crate) enum SiteStoreError {
     Full(u64),
     #[error("the files of a site cannot be written: {0}")]
     Io(#[from] io::Error),
+    #[error(transparent)]
+    NoSpace(#[from] NoSpace),
 }
 
 /// The parts of sites in one data directory.
@@ -67,6 +70,8 @@ struct State {
     parts: HashMap<Id, Stored>,
     /// The parts of the versions that are kept, also the missing parts.
     kept: HashMap<Id, Priority>,
+    /// Whether `kept` was computed from the pages.
+    is_planned: bool,
     /// The disk space of all parts.
     bytes: u64,
     /// Counts reads and writes.
@@ -100,26 +105,15 @@ impl State {
         self.kept.get(root).copied().unwrap_or_default()
     }
 
-    /// The parts to remove so that a new part fits. `None` if it does not fit.
-    fn evictions(&self, part: Part, max: u64) -> Option<Vec<Id>> {
-        let mut bytes = self.bytes + disk_bytes(part.size);
-        if bytes <= max {
-            return Some(Vec::new());
-        }
-        let highest = self.priority(&part.root).min(Priority::Previous);
-        let all = self.parts.iter().map(|(root, one)| (self.priority(root), one.used, *root));
-        let mut candidates: Vec<_> = all.filter(|(priority, ..)| *priority <= highest).collect();
-        candidates.order();
-        let mut evicted = Vec::new();
-        for (priority, _, root) in candidates {
-            // A sixteenth more of the cache is removed, so that not every new part needs this search.
-            if bytes <= if priority == Priority::Cached { max - max / 16 } else { max } {
-                break;
-            }
-            bytes -= disk_bytes(self.parts[&root].size);
-            evicted.push(root);
-        }
-        (bytes <= max).then_some(evicted)
+    fn items(&self) -> Vec<StoredItem> {
+        let item = |(root, stored): (&Id, &Stored)| StoredItem {
+            priority: self.priority(root),
+            kind: ItemKind::SitePart,
+            used: stored.used,
+            id: *root,
+            bytes: disk_bytes(stored.size),
+        };
+        self.parts.iter().map(item).collect()
     }
 }
 
@@ -142,6 +136,20 @@ impl PartStore {
     /// The disk space of all parts.
     pub(crate) fn bytes(&self) -> u64 {
         lock(&self.state).bytes
+    }
+
+    /// All parts with their priorities, once these are known.
+    pub(crate) fn items(&self) -> Vec<StoredItem> {
+        let state = lock(&self.state);
+        if state.is_planned { state.items() } else { Vec::new() }
+    }
+
+    /// Removes a part, unless it has become needed since it was selected.
+    pub(crate) fn evict(&self, root: &Id) {
+        let mut state = lock(&self.state);
+        if state.priority(root) != Priority::Needed {
+            self.remove(&mut state, root);
+        }
     }
 
     /// The stored part with this root.
@@ -193,8 +201,16 @@ impl PartStore {
             if stored == part.size || stored > part.size && part.size == 64 {
                 return Ok(());
             }
-            for root in state.evictions(part, max).ok_or(SiteStoreError::Full(max))? {
-                self.remove(&mut state, &root);
+            let lacking = (state.bytes + disk_bytes(part.size)).saturating_sub(max);
+            if lacking > 0 {
+                let eviction =
+                    budget::evict(state.items(), state.priority(&part.root), lacking, max / 16);
+                if !eviction.is_enough {
+                    return Err(SiteStoreError::Full(max));
+                }
+                for item in eviction.items {
+                    self.remove(&mut state, &item.id);
+                }
             }
             state.priority(&part.root) == Priority::Needed
         };
@@ -265,6 +281,7 @@ impl PartStore {
             }
         }
         state.kept = kept;
+        state.is_planned = true;
     }
 
     fn remove(&self, state: &mut State, root: &Id) {

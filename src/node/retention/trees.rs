@@ -14,6 +14,7 @@ use crate::{
         request::Failure,
         tree::{Storage, TreeSummary},
     },
+    content::budget::Priority,
     dns::Lacking,
     id::Id,
     limits::TREES_MAX,
@@ -22,7 +23,6 @@ use crate::{
         entry_index::EntryIndex,
         links::{links_of, missing_link, pages_above},
         name_path::link_in,
-        sentence,
     },
     page::{codec, name::Name},
     store::files,
@@ -91,9 +91,17 @@ impl Node {
         }
 
         let rows: Vec<(&Name, &u64)> = limits.iter().collect();
-        self.store.save(files::TREES, &codec::encode(&rows)).map_err(sentence)?;
+        let saved = self.save_closing(files::TREES, &codec::encode(&rows));
         *stored = Some(limits);
-        Ok(())
+        drop(stored);
+
+        self.select_trees();
+        self.restore_reserve(if bytes_max.is_none() {
+            Priority::Queried
+        } else {
+            Priority::Unlisted
+        });
+        self.retry_saving(saved)
     }
 
     /// Whether a followed tree keeps or wants a page.

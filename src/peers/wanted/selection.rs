@@ -10,6 +10,7 @@ use tokio::{
 use super::{Demand, Reason};
 use crate::{
     clock,
+    content::budget::Priority,
     dns::Lacking,
     id::Id,
     limits::*,
@@ -63,6 +64,9 @@ fn select_trees(shared: &Shared) -> bool {
     }
 
     let is_missing = !demands.is_empty();
+    if is_missing && shared.node.make_space(0, Priority::Unlisted).is_err() {
+        demands.clear();
+    }
     shared.change_wanted(|wanted| wanted.select(Reason::Tree, demands, clock::tick()));
     is_missing
 }

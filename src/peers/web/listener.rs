@@ -15,7 +15,7 @@ use tokio::time::timeout;
 use crate::{
     beacon::scope::is_global,
     http::{
-        self, Serving,
+        Serving,
         accept::{Client, Connections, Server},
         proxy::forwarded_for,
     },

@@ -17,6 +17,7 @@ use crate::{
     },
 };
 
+const SINCE_0_6: &str = "since 0.6";
 const MAGIC: Magic = *b"djdnsin1";
 const LOSSES: [(&str, Loss); 3] =
     [("damaged", Loss::Damaged), ("missing", Loss::Missing), ("changed", Loss::Changed)];
@@ -26,6 +27,8 @@ pub(in crate::store) struct Inventory {
     /// The files that exist, with their fingerprints.
     pub has: BTreeMap<&'static str, Option<Id>>,
     pub lost: BTreeMap<&'static str, LostFile>,
+    /// Whether version 0.6 or later has created the data directory.
+    pub is_since_0_6: bool,
 }
 
 impl Inventory {
@@ -34,6 +37,7 @@ impl Inventory {
         let text = atomic_file::read(disk, &dir.join(INVENTORY.name), &MAGIC).ok()??;
         let mut inventory = Inventory::default();
         for line in String::from_utf8_lossy(&text).lines() {
+            inventory.is_since_0_6 |= line == SINCE_0_6;
             let words: Vec<&str> = line.split(' ').collect();
             let Some(file) = words.get(1).and_then(|name| Declared::of(name)) else { continue };
             match words[..] {
@@ -57,7 +61,8 @@ impl Inventory {
             let word = LOSSES.iter().find(|(_, loss)| *loss == lost.loss).map(|(word, _)| *word);
             format!("lost {name} {} {}\n", word.unwrap_or("damaged"), hash(&lost.fingerprint))
         });
-        let text: String = has.chain(lost).collect();
+        let origin = self.is_since_0_6.then(|| format!("{SINCE_0_6}\n"));
+        let text: String = has.chain(lost).chain(origin).collect();
         atomic_file::write(disk, dir, INVENTORY.name, &MAGIC, text.as_bytes())
     }
 

@@ -165,6 +165,8 @@ impl Store {
     /// Checks all small files, and handles each loss by its class. Returns a notice for each file that was mended or
     /// dropped. [`Store::lost_files`] has the other losses.
     pub(crate) fn check_files(&self) -> Vec<FileNotice> {
+        let is_empty =
+            self.ledger().written.is_none() && self.pages().is_ok_and(|pages| pages.is_empty());
         let (mut ledger, mut messages) = (self.ledger(), Vec::new());
         if ledger.written.is_none() {
             let read = Inventory::read(&*self.disk, &self.dir);
@@ -172,6 +174,7 @@ impl Store {
                 messages.push(FileNotice::Dropped(INVENTORY.name.to_owned(), Loss::Damaged));
             }
             ledger.inventory = read.unwrap_or_default();
+            ledger.inventory.is_since_0_6 |= is_empty;
             ledger.written = Some(ledger.inventory.clone());
             for file in Declared::checked() {
                 if let Err(error) = self.take_repaired(&mut ledger, file) {
@@ -327,6 +330,11 @@ impl Store {
         let Ledger { inventory, blocked, dropped, .. } = &*self.ledger();
         let name = file.name;
         blocked.contains_key(name) || inventory.lost.contains_key(name) || dropped.contains(name)
+    }
+
+    /// Whether version 0.6 or later has created the data directory.
+    pub(crate) fn is_since_0_6(&self) -> bool {
+        self.ledger().inventory.is_since_0_6
     }
 
     /// Whether a file exists, by the last check.

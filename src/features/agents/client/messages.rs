@@ -7,7 +7,7 @@ use crate::{
     client::{Client, ClientError, Result, report_fields as field},
     clock,
     features::agents::{
-        api::{self, DELIVERED, KEPT, Letter},
+        api::{self, AgentInbox, DELIVERED, KEPT, Letter},
         calls,
     },
     id::Id,
@@ -112,6 +112,22 @@ impl Client {
     /// If there is no such agent.
     pub fn messages(&mut self, agent: Option<&str>, include_read: bool) -> Result<Mailbox> {
         let report = self.call(calls::messages(agent, include_read))?;
+        self.mailbox(report)
+    }
+
+    /// [`Client::messages`] up to about `bytes_max`. The other messages stay unread.
+    pub(crate) fn messages_within(
+        &mut self,
+        agent: Option<&str>,
+        include_read: bool,
+        bytes_max: usize,
+    ) -> Result<Mailbox> {
+        let report =
+            self.call(calls::messages_within(agent.map(str::to_owned), include_read, bytes_max))?;
+        self.mailbox(report)
+    }
+
+    fn mailbox(&mut self, report: AgentInbox) -> Result<Mailbox> {
         let mut messages = report.messages.into_iter().map(message).collect::<Result<Vec<_>>>()?;
         let unnamed: Vec<&mut AgentMessage> =
             messages.iter_mut().filter(|message| message.from_name.is_none()).collect();

@@ -9,6 +9,7 @@ use std::{
     io,
     path::{Path, PathBuf},
     process::Command,
+    thread,
     time::Duration,
 };
 
@@ -25,8 +26,8 @@ use crate::{
 
 /// Files in the folder of a task.
 pub const INPUT: &str = "input";
-pub const OUTPUT: &str = "output";
-pub const ERRORS: &str = "errors";
+pub const OUTPUT: &str = ".djdns-output";
+pub const ERRORS: &str = ".djdns-errors";
 
 /// The resources that one task may use.
 #[derive(Clone, Copy, Debug)]
@@ -96,6 +97,12 @@ pub fn run(
     let path = std::env::var_os("PATH").unwrap_or_else(|| "/usr/local/bin:/usr/bin:/bin".into());
     let input = File::open(INPUT)?;
     let meter = Meter { folder: &folder, limits, input_bytes: input.metadata()?.len() };
+
+    // A program that opens /dev/stdout would truncate a file.
+    let (output, output_writer) = io::pipe()?;
+    let (errors, errors_writer) = io::pipe()?;
+    let pipes = [(output, File::create(OUTPUT)?), (errors, File::create(ERRORS)?)];
+
     let mut command = Command::new(program);
     command
         .env_clear()
@@ -105,8 +112,8 @@ pub fn run(
         .env("TMPDIR", &folder)
         .envs(environment.iter().map(|(name, value)| (name, value)))
         .stdin(input)
-        .stdout(File::create(OUTPUT)?)
-        .stderr(File::create(ERRORS)?);
+        .stdout(output_writer)
+        .stderr(errors_writer);
     let Reach { read, write, hidden, has_network, open_ports } = reach;
     let paths = Paths { folder: &folder, program, read: &read, write: &write, hidden: &hidden };
     // The kernel's limits are above the measured limits, so that a measurement can name the limit.
@@ -118,8 +125,23 @@ pub fn run(
         threads: 2 * JOB_THREADS_MAX as u64,
     };
     let mut processes = confinement::start(&mut command, rules)?;
+    drop(command);
+
+    let mut copiers = Vec::new();
+    for (pipe, mut file) in pipes {
+        let mut pipe = io::Read::take(pipe, limits.files.saturating_add(1));
+        copiers.push(thread::Builder::new().spawn(move || io::copy(&mut pipe, &mut file))?);
+    }
+
     let end = meter.watch(&mut processes);
     drop(processes);
+    for copier in copiers {
+        let bytes = copier.join().map_err(|_| io::Error::other("the output was lost"))??;
+        if bytes > limits.files {
+            return Ok(Err(Stop::Output(limits.files)));
+        }
+    }
+
     // A program that ended by itself may have written too much all the same.
     Ok(match (end, meter.check_files(0)) {
         (Ok(_) | Err(Stop::Signal(_)), Err(limit)) => Err(limit),

@@ -7,7 +7,7 @@ use crate::{
     features::agents::{NodeContact, attachment::SealedContent, limits::TASK_FILE_PATIENCE},
     node::Node,
     page::rdata::Track,
-    peers::{Peers, content::Progress, handle::PeersHandle},
+    peers::{content::download::DownloadError, handle::PeersHandle},
     store::content::Pin,
     time::{Tick, Timestamp},
 };
@@ -20,14 +20,6 @@ const TASK_NODE_TRIED_EVERY: Duration = Duration::from_secs(10);
 /// The time before a task's deadline at which a stalled download fails, so that the reason arrives in time (choice).
 const REPORT_MARGIN: Duration = Duration::from_secs(5);
 
-/// Why content could not be fetched.
-#[derive(Debug)]
-pub(super) enum FetchError {
-    /// A later attempt may succeed.
-    Now(String),
-    Never(String),
-}
-
 /// Fetches encrypted content from the node of the agent that named it, or from any other node that has it.
 ///
 /// `deadline` is the task's, if the download has one.
@@ -38,8 +30,8 @@ pub(super) fn fetch(
     from: Option<&NodeContact>,
     deadline: Option<Timestamp>,
     is_wanted: &dyn Fn() -> bool,
-) -> Result<(), FetchError> {
-    let store = node.content().map_err(|failure| FetchError::Now(failure.message))?;
+) -> Result<(), DownloadError> {
+    let store = node.content().map_err(|failure| DownloadError::Stalled(failure.message))?;
     if store.get(&content.content).is_some() {
         return Ok(());
     }
@@ -48,48 +40,28 @@ pub(super) fn fetch(
         clock::pause(LOOK);
     }
     let peers = peers.get();
-    let peers = peers.ok_or_else(|| FetchError::Now("this node has no peers".to_owned()))?;
-    let transfer = peers.fetch_content(&as_track(content), Pin::Task);
-    let state = transfer.progress();
-    let (mut pieces, mut advanced, mut dialed) = (0, clock::tick(), None::<Tick>);
-    loop {
-        let (progress, ticks) = (state.borrow().clone(), clock::tick());
-        let why = match &progress {
-            Progress::Done => return Ok(()),
-            Progress::Failed(why) => return Err(FetchError::Never(why.clone())),
-            Progress::Waiting(why) => why.as_str(),
-            Progress::Fetching(held) => {
-                if *held > pieces {
-                    (pieces, advanced) = (*held, ticks);
-                }
-                "no peer is sending the task's file"
+    let peers = peers.ok_or_else(|| DownloadError::Stalled("this node has no peers".to_owned()))?;
+
+    let mut dialed_at: Option<Tick> = None;
+    peers.download(&as_track(content), Pin::Task).wait_blocking(
+        TASK_FILE_PATIENCE,
+        &mut |_, idle| {
+            let now = clock::tick();
+            let is_due = dialed_at.is_none_or(|at| now.since(at).min(idle) > TASK_NODE_TRIED_EVERY);
+            if let Some(from) = from.filter(|_| is_due) {
+                dialed_at = Some(now);
+                peers.dial_for_file(from);
             }
-        };
-        let idle = ticks.since(advanced);
-        if !is_wanted() {
-            return stop(peers, content, "the task's file is no longer needed");
-        }
-        let left = deadline.map_or(Duration::MAX, |deadline| deadline.since(node.timestamp()));
-        if has_stalled(idle, left) {
-            return stop(peers, content, why);
-        }
-        let is_due = dialed.is_none_or(|at| ticks > at.max(advanced) + TASK_NODE_TRIED_EVERY);
-        if let Some(from) = from.filter(|_| is_due) {
-            dialed = Some(ticks);
-            peers.dial_for_file(from);
-        }
-        clock::pause(LOOK);
-    }
+
+            let left = deadline.map_or(Duration::MAX, |deadline| deadline.since(node.timestamp()));
+            is_wanted() && !has_stalled(idle, left)
+        },
+    )
 }
 
 /// Whether a download fails that has received nothing for `idle`, with `left` until the task's deadline.
 fn has_stalled(idle: Duration, left: Duration) -> bool {
     idle > TASK_FILE_PATIENCE || left <= REPORT_MARGIN && idle.as_secs() > left.as_secs()
-}
-
-fn stop(peers: &Peers, content: &SealedContent, why: &str) -> Result<(), FetchError> {
-    peers.cancel_content(&content.content);
-    Err(FetchError::Now(why.to_owned()))
 }
 
 fn as_track(content: &SealedContent) -> Track {

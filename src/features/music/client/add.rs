@@ -85,12 +85,12 @@ impl Client {
         let titles = listed.iter().map(|album| title_key(&album.title)).collect_tree();
         let mut found = folders::group(self, paths, files, &titles, now);
         storing::recognize(self, &mut found, &listed);
-        forecast(self, &plan, &listing, listed, &found)?;
+        forecast(self, &plan, &listing, &listed, &found)?;
         storing::store_files(self, &mut found, dry_run)?;
 
         // Storing can take hours, and the page may have changed.
         let listing = Listing::read(self, page, &user)?;
-        let mut albums = merge(entries::albums(&listing.entries), &found.groups);
+        let mut albums = listing.merge(&found.groups);
         let mut own = storing::store_covers(self, &found, &mut albums, dry_run, now)?;
         own.extend(added(&found.groups).map(|file| file.track.content));
         let changes = listing.changes(&albums, &found.groups, &own);
@@ -140,12 +140,12 @@ fn forecast(
     client: &mut Client,
     plan: &Plan,
     listing: &Listing,
-    listed: Vec<ListedAlbum>,
+    listed: &[ListedAlbum],
     found: &Found,
 ) -> Result<()> {
     let known: BTreeSet<Id> =
         listed.iter().flat_map(|album| &album.items).map(|item| item.track.content).collect_tree();
-    let albums = merge(listed, &found.groups);
+    let albums = listing.merge(&found.groups);
     let changed = listing.changes(&albums, &found.groups, &BTreeSet::new()).albums;
     let slots = free_slots(client, plan, changed.iter().map(Vec::len).sum())?;
     let fitting = fitting_count(changed.iter().map(|album| album.len() as u64), slots.fits as u64);

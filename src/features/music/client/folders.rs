@@ -200,6 +200,7 @@ fn describe(path: &Path, tags: Tags, location: &Location, now: u64) -> (Track, D
         date: tags.date,
         is_compilation: tags.is_compilation,
         release: tags.release_id,
+        ..Details::default()
     };
     let track = Track {
         album: discs::album_title(&tags.album).to_owned(),

@@ -12,8 +12,8 @@ use crate::{
         api::ProposedEntry,
         entries::{self, Entries},
         grouping::File,
-        layout,
-        merge::Merged,
+        identity, layout,
+        merge::{Merged, merge},
     },
     id::Id,
     key::PublicKey,
@@ -23,7 +23,7 @@ use crate::{
         rdata::Track,
         record::RecordType,
     },
-    util::sort::Order as _,
+    util::{collect::CollectTree as _, sort::Order as _},
 };
 
 /// A page as it will be when its open proposals of music are accepted.
@@ -70,6 +70,22 @@ impl Listing {
                 return Ok(listing);
             }
         }
+    }
+
+    /// Merges groups of files into the listed albums, whose songs keep their ids.
+    pub fn merge(&self, groups: &[Vec<File>]) -> Vec<Merged> {
+        let listed = entries::albums(&self.entries);
+        let mut albums = merge(listed.clone(), groups);
+
+        let by_entry: BTreeMap<_, _> = listed
+            .iter()
+            .map(|album| (album.owners.first().cloned(), &album.items[..]))
+            .collect_tree();
+        for Merged { album, .. } in &mut albums {
+            let old = by_entry.get(&album.owners.first().cloned()).copied().unwrap_or_default();
+            identity::carry(old, album);
+        }
+        albums
     }
 
     /// Compares the page with the albums that `groups` of files were merged into. `own` has the contents of the user's

@@ -1,15 +1,75 @@
-//! Proposes to remove the records of an album from its page.
+//! Proposes to correct an album, or to remove its records from its page.
+
+use std::collections::BTreeSet;
 
 use crate::{
     client::{
         Client, ClientError, ProposeOptions, ProposedBatch, Result,
         propose::plan::{NameEdit, Plan},
     },
-    features::music::layout,
+    features::music::{
+        album::ListedAlbum, client::listing::Listing, correction::Correction, entries, layout,
+        merge::Merged,
+    },
     page::name::{Name, Owner},
 };
 
 impl Client {
+    /// Proposes to remove an album, or one track of it.
+    pub(crate) fn unlist_music(
+        &mut self,
+        name: &str,
+        options: &ProposeOptions,
+    ) -> Result<ProposedBatch> {
+        let selection = self.find_music(name)?;
+        if selection.is_album || selection.album.id.is_empty() {
+            return self.unlist_album(name, options);
+        }
+
+        let remove = selection.album.tracks.iter().map(|track| track.content.clone()).collect();
+        self.correct_album(
+            &selection.album.id,
+            &Correction { remove, ..Correction::default() },
+            options,
+        )
+    }
+
+    /// Proposes all changes of an album together.
+    pub(crate) fn correct_album(
+        &mut self,
+        name: &str,
+        correction: &Correction,
+        options: &ProposeOptions,
+    ) -> Result<ProposedBatch> {
+        let selection = self.find_music(name)?;
+        if !selection.is_album {
+            return Err(ClientError::refused(format!("`{name}` is a track. Name its album")));
+        }
+
+        let row = selection.album;
+        let plan = Plan::on_page(self, &row.page, options)?;
+        let user = plan.author().ok_or(ClientError::UnexpectedResponse)?;
+        let listing = Listing::read(self, &row.page, &user)?;
+        let is_meant = |album: &ListedAlbum| {
+            album.owners.first().is_some_and(|owner| row.names.contains(&owner.to_string()))
+        };
+        let Some(old) = entries::albums(&listing.entries).into_iter().find(is_meant) else {
+            return Err(ClientError::refused(format!(
+                "`{}` cannot be corrected, because its records were written by hand, or its removal is proposed",
+                row.title
+            )));
+        };
+
+        let album = correction.apply(&old).map_err(ClientError::refused)?;
+        if album.items.is_empty() {
+            return self.unlist_album(&row.id, options);
+        }
+
+        let changes =
+            listing.changes(&[Merged { album, ..Merged::default() }], &[], &BTreeSet::new());
+        plan.change_all(self, &listing.edits(changes))
+    }
+
     /// Proposes to delete the TRACK, ALBUM and TAGS records of an album. Other records at its names stay, and so do the
     /// files.
     ///

@@ -124,6 +124,7 @@
     showLine('Cannot be played');
     showState();
     djdns.tell(`“${queue[at].title}” cannot be played. The machines that have it may be off, or this browser may not support its format.`);
+    next();
   });
 
   // A cover that no machine can deliver leaves its placeholder.

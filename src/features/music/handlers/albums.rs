@@ -15,7 +15,7 @@ use crate::{
     key::RawKey,
     limits::CONTROL_PART_BYTES,
     page::{name::Owner, record::RecordType},
-    store::content::{ContentStore, Pin},
+    store::content::ContentStore,
     util::sort::Order as _,
 };
 
@@ -63,10 +63,7 @@ pub(crate) fn proposed(
         bytes += data.map(|data| data.0.len()).sum::<usize>();
         entries.push(entry);
     }
-    let kept =
-        store.all().into_iter().filter(|(_, held)| !matches!(held.pin, Pin::None | Pin::Task));
-    let kept_bytes: u64 = kept.map(|(_, held)| held.tree.size()).sum();
-    let free_bytes = store.room().1.saturating_sub(kept_bytes);
+    let free_bytes = store.available_bytes();
     ProposedMusic { entries, has_more: chains.next().is_some(), free_bytes }
 }
 

@@ -177,6 +177,27 @@ pub fn send(listed: &Listed, headers: &HeaderMap, library: &dyn Library, is_head
     cacheable(with(answer, header::ACCEPT_RANGES, "bytes"), &tag, IMMUTABLE)
 }
 
+/// Waits for the first bytes of a content, so that an absent file gets an error instead of a response that never ends.
+pub(super) async fn with_first_bytes(mut answer: Answer) -> Answer {
+    let Content::Stream(stream) = answer.body_mut() else { return answer };
+    let most = (stream.end - stream.at).min(PART_BYTES as u64) as usize;
+    let read = stream.source.read(stream.at, most).await;
+    match read {
+        Ok(bytes) => {
+            stream.next = Some(Box::pin(async { Ok(bytes) }));
+            answer
+        }
+        Err(why) => {
+            let text = format!("The file is not available now: {why}\n");
+            let mut refusal = respond(StatusCode::SERVICE_UNAVAILABLE, TEXT, text.into());
+            if let Some(origin) = answer.headers_mut().remove(header::ACCESS_CONTROL_ALLOW_ORIGIN) {
+                refusal.headers_mut().insert(header::ACCESS_CONTROL_ALLOW_ORIGIN, origin);
+            }
+            refusal
+        }
+    }
+}
+
 /// `Cache-Control` of a content: the bytes of a hash never change.
 const IMMUTABLE: &str = "private, max-age=31536000, immutable";
 pub(super) fn cacheable(mut answer: Answer, tag: &EntityTag, control: &str) -> Answer {

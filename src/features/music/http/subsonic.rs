@@ -80,10 +80,11 @@ impl Server {
             let _permit = permit;
             job()
         });
-        work.await.unwrap_or_else(|_| {
+        let answer = work.await.unwrap_or_else(|_| {
             let words = Bytes::from_static(b"The request failed. See the log of djdns.\n");
             respond(StatusCode::INTERNAL_SERVER_ERROR, "text/plain; charset=utf-8", words)
-        })
+        });
+        super::gateway::with_first_bytes(answer).await
     }
 
     /// Responds to a request below `/rest/`.

@@ -1,12 +1,11 @@
 //! Albums and songs as players, the console and commands show them (C4).
 
-use std::collections::HashMap;
-
 use super::is_audio;
 use crate::{
     features::music::{
         album::{Item, ListedAlbum},
         details::{self, Place, VARIOUS_ARTISTS},
+        identity::{self, SongKey},
     },
     id::Id,
     page::{
@@ -51,9 +50,11 @@ pub(crate) struct Release {
 /// A file at a place in an album. One file can be several songs.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Song {
-    /// Made of the album's id and the place, so it stays when the file is replaced. A song that was listed without TAGS
+    /// Made of the album's id and its [`SongKey`], so it survives corrections. A song that was listed without TAGS
     /// records gets another id when it gains them, and [`Shelf::song`](super::Shelf::song) finds it by both.
     pub id: Id,
+    /// The id that players got from a node before 0.6, if it differs.
+    pub older_id: Option<Id>,
     /// The id of its [`Release`].
     pub album: Id,
     /// Title, artists as one text, duration, content hash, size, media type, and when it was added.
@@ -125,12 +126,8 @@ impl Release {
 impl Song {
     /// The id that the song has if it is listed without TAGS records.
     pub(crate) fn id_without_place(&self) -> Id {
-        song_id(self.album, &self.track.content.to_string(), 1)
+        SongKey { key: self.track.content.to_string(), occurrence: 1 }.id(self.album)
     }
-}
-
-fn song_id(album: Id, key: &str, occurrence: u32) -> Id {
-    Id::hash(&[album.as_bytes(), &occurrence.to_be_bytes(), key.as_bytes()])
 }
 
 /// The names in `several`, or else the one name in `text`.
@@ -143,22 +140,18 @@ fn each(several: Option<&Vec<String>>, text: &str) -> Vec<String> {
 
 fn songs(album: Id, items: Vec<Item>) -> Vec<Song> {
     let mut songs: Vec<Song> = Vec::with_capacity(items.len());
-    let mut seen: HashMap<String, u32> = HashMap::with_capacity(items.len());
-    for Item { track, details } in items {
+    for (key, item) in identity::keys(&items).into_iter().zip(items) {
+        let older_id = identity::older_key(&item).map(|key| key.id(album));
+        let Item { track, details } = item;
         let (last_disc, last_number) = songs.last().map_or((1, 0), |last| (last.disc, last.number));
         let place = details
             .as_ref()
             .map_or(Place { disc: last_disc, ..Place::default() }, |tags| tags.place.normal());
         let next = if place.disc == last_disc { last_number.saturating_add(1) } else { 1 };
-        let key = match &details {
-            Some(tags) => format!("{} {} {} {}", place.disc, place.side, place.number, tags.file),
-            None => track.content.to_string(),
-        };
-        let repeats = seen.entry(key.clone()).or_default();
-        *repeats += 1;
         let details = details.unwrap_or_default();
         songs.push(Song {
-            id: song_id(album, &key, *repeats),
+            id: key.id(album),
+            older_id,
             album,
             artists: each(Some(&details.artists), &track.artist),
             genres: details.genres,

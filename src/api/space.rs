@@ -1,0 +1,35 @@
+//! What uses the disk, and which files have too few copies.
+
+use serde::{Deserialize, Serialize};
+
+use crate::page::name::Name;
+
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct SpaceReport {
+    /// Measured on request, or if the disk is small.
+    pub(crate) disk: Option<DiskUse>,
+    pub(crate) copies: Vec<CopyNote>,
+}
+
+/// Bytes on the disk of the data directory.
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+pub(crate) struct DiskUse {
+    pub pages: u64,
+    /// With the files of tasks.
+    pub music: u64,
+    pub sites: u64,
+    pub free: u64,
+    /// The free space that downloads leave.
+    pub reserve: u64,
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) enum CopyNote {
+    /// Tracks of which at most one running machine is known to have a copy.
+    SingleCopies { page: Name, tracks: usize },
+    /// This machine has no space for its share.
+    Full { page: Name },
+    /// This machine hosts the page, and its user has not agreed to keep music.
+    NotAgreed { page: Name },
+}

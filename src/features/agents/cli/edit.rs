@@ -1,0 +1,72 @@
+//! `djdns agent edit`.
+
+use std::{path::PathBuf, time::Duration};
+
+use clap::{ArgGroup, Args};
+
+use super::{Created, People, json};
+use crate::{
+    cli::{
+        args,
+        context::Context,
+        output,
+        propose::{self, Casting},
+    },
+    client::Result,
+    features::agents::client::edit::AgentEdit,
+};
+
+/// Change the program, limits, capabilities or description of an agent.
+///
+/// The agent keeps its key, messages and other settings. Only new capabilities need a vote in its page.
+#[derive(Args)]
+#[command(after_help = "EXAMPLE\n  djdns agent edit modeller --time 30m", group(ArgGroup::new("setting").required(true).multiple(true)))]
+pub(super) struct Edit {
+    /// Its name on this node
+    name: String,
+    /// Its capabilities from now on; may be repeated
+    #[arg(long = "capability", value_name = "C", group = "setting")]
+    capabilities: Vec<String>,
+    /// A description for people
+    #[arg(long, value_name = "TEXT", group = "setting")]
+    words: Option<String>,
+    /// The program that handles its tasks
+    #[arg(long, value_name = "PROGRAM", group = "setting")]
+    run: Option<PathBuf>,
+    /// Time limit for one task
+    #[arg(long, value_name = "T", value_parser = args::span, group = "setting")]
+    time: Option<Duration>,
+    /// Memory limit for one task
+    #[arg(long, value_name = "S", value_parser = args::size, group = "setting")]
+    memory: Option<u64>,
+    /// Size limit for the input, and for what a task writes
+    #[arg(long, value_name = "S", value_parser = args::size, group = "setting")]
+    max_size: Option<u64>,
+    #[command(flatten)]
+    casting: Casting,
+}
+
+impl Edit {
+    pub(super) fn run(self, context: &mut Context) -> Result<()> {
+        let Edit { name, capabilities, words, run, time, memory, max_size, casting } = self;
+        let edit =
+            AgentEdit { capabilities, description: words, program: run, time, memory, max_size };
+        let (agent, proposal) = context.edit_agent(&name, edit, &casting.options())?;
+        if context.json {
+            return output::print_json(&Created {
+                agent: json::agent(agent),
+                operation: proposal.as_ref().map(Into::into),
+            });
+        }
+
+        context.note(format!("{} is changed, and keeps its key", agent.name));
+        if let Some(proposal) = proposal {
+            context.note(format!(
+                "{} {}",
+                proposal.id.short(),
+                propose::tally(&proposal, &People::unnamed())
+            ));
+        }
+        Ok(())
+    }
+}

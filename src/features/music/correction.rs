@@ -1,0 +1,116 @@
+//! Corrects a listed album without its files, so that its songs keep their ids (C4).
+
+use std::collections::BTreeSet;
+
+use super::{
+    album::{Item, ListedAlbum},
+    details::{Details, Place},
+    identity,
+};
+use crate::{
+    client::parse::PREFIX_DIGITS_MIN,
+    util::{collect::CollectTree as _, folding::fold},
+};
+
+/// The changes of one album. A track is named by its number as lists show it, its title, or the first digits of its hash.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Correction {
+    pub title: Option<String>,
+    pub remove: Vec<String>,
+    /// The tracks that come first. The other tracks follow in their present order.
+    pub order: Vec<String>,
+    /// Whether each disc is numbered from 1, without gaps.
+    pub renumber: bool,
+}
+
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum CorrectionError {
+    #[error("the album has no track `{0}`. Give its number or its whole title")]
+    UnknownTrack(String),
+    #[error("`{0}` matches several tracks of the album. Give the track's number")]
+    AmbiguousTrack(String),
+    #[error("the title of an album has 1 to 255 bytes, and no control characters")]
+    Title,
+}
+
+impl Correction {
+    pub(crate) fn apply(&self, old: &ListedAlbum) -> Result<ListedAlbum, CorrectionError> {
+        let find_all = |names: &[String]| -> Result<Vec<usize>, CorrectionError> {
+            names.iter().map(|name| find(&old.items, name)).collect()
+        };
+        let mut skipped: BTreeSet<usize> = find_all(&self.remove)?.into_iter().collect_tree();
+        let mut positions = find_all(&self.order)?;
+        positions.extend(0..old.items.len());
+        positions.retain(|at| skipped.insert(*at));
+        // A track stays on its disc and side.
+        positions.sort_by_key(|at| Place { number: 0, ..place(&old.items[*at]) });
+
+        let mut album = old.clone();
+        album.items = positions.iter().map(|at| old.items[*at].clone()).collect();
+        if self.renumber || !self.order.is_empty() {
+            renumber(&mut album.items);
+        }
+        if let Some(title) =
+            self.title.as_deref().map(str::trim).filter(|title| *title != old.title)
+        {
+            retitle(&mut album, title)?;
+        }
+
+        let keys = identity::keys(&old.items);
+        let earlier: Vec<_> = positions.iter().map(|at| Some(keys[*at].clone())).collect();
+        identity::preserve(&mut album.items, &earlier);
+        Ok(album)
+    }
+}
+
+fn place(item: &Item) -> Place {
+    item.details.as_ref().map(|details| details.place).unwrap_or_default().normal()
+}
+
+fn find(items: &[Item], name: &str) -> Result<usize, CorrectionError> {
+    let has_discs = items.iter().any(|item| place(item).disc > 1);
+    let rules: [&dyn Fn(usize) -> bool; 3] = [
+        &|at| {
+            place(&items[at])
+                .label(has_discs, at as u32 + 1)
+                .eq_ignore_ascii_case(name.trim().trim_start_matches('0'))
+        },
+        &|at| fold(&items[at].track.title) == fold(name),
+        &|at| {
+            name.len() >= PREFIX_DIGITS_MIN && items[at].track.content.to_string().starts_with(name)
+        },
+    ];
+    for rule in rules {
+        let found: Vec<usize> = (0..items.len()).filter(|at| rule(*at)).collect();
+        match found[..] {
+            [] => {}
+            [at] => return Ok(at),
+            _ => return Err(CorrectionError::AmbiguousTrack(name.to_owned())),
+        }
+    }
+    Err(CorrectionError::UnknownTrack(name.to_owned()))
+}
+
+fn renumber(items: &mut [Item]) {
+    let mut last = Place::default();
+    for item in items {
+        let is_same_side = (place(item).disc, place(item).side) == (last.disc, last.side);
+        let details = item.details.get_or_insert_with(Details::default);
+        details.place.number = if is_same_side { last.number + 1 } else { 1 };
+        details.file.clear();
+        last = details.place.normal();
+    }
+}
+
+fn retitle(album: &mut ListedAlbum, title: &str) -> Result<(), CorrectionError> {
+    if title.is_empty() || title.len() > usize::from(u8::MAX) || title.contains(char::is_control) {
+        return Err(CorrectionError::Title);
+    }
+
+    title.clone_into(&mut album.title);
+    for item in &mut album.items {
+        title.clone_into(&mut item.track.album);
+        item.details.get_or_insert_with(Details::default).id_title = format!("={}", album.id_title);
+    }
+    Ok(())
+}

@@ -1,0 +1,111 @@
+//! Applies the rule of [`budget`] to the disk of the data directory (C2).
+
+use std::sync::MutexGuard;
+
+use super::{Node, hooks::NodeHooks};
+use crate::{
+    api::space::{DiskUse, SpaceReport},
+    content::budget::{self, ItemKind, NoSpace, Priority, RESERVE_MAX, StoredItem},
+    hooks::Features,
+    os::file_system,
+    store::content::ContentStore,
+    util::mutex::lock,
+};
+
+impl Node {
+    /// A disk that reports no free space sets no limit.
+    fn free_bytes(&self) -> u64 {
+        file_system::free_bytes(&self.data_dir).unwrap_or(u64::MAX)
+    }
+
+    /// Whether this many bytes fit, whatever the reserve is.
+    fn has_ample_space(&self, bytes: u64) -> bool {
+        self.free_bytes().saturating_sub(bytes) >= 2 * RESERVE_MAX
+    }
+
+    pub(crate) fn space_report(&self, always_measures: bool) -> SpaceReport {
+        let disk = (always_measures || !self.has_ample_space(0)).then(|| self.disk_use());
+        SpaceReport { disk, copies: Features::copy_notes(self) }
+    }
+
+    fn disk_use(&self) -> DiskUse {
+        let pages: u64 = self.state().pages.keys().filter_map(|id| self.store.bytes(id)).sum();
+        let music = self.content().map_or(0, ContentStore::disk_bytes);
+        let sites = Features::stored_bytes(self);
+        let free = self.free_bytes();
+        DiskUse { pages, music, sites, free, reserve: budget::reserve(free, pages + music + sites) }
+    }
+
+    /// Makes space for a download. Items up to the priority `highest` give way, but only if that is enough.
+    ///
+    /// Hold the result until the space is taken, so that no other download counts on the same space.
+    pub(crate) fn make_space(
+        &self,
+        bytes: u64,
+        highest: Priority,
+    ) -> Result<Option<MutexGuard<'_, ()>>, NoSpace> {
+        if self.has_ample_space(bytes) {
+            return Ok(None);
+        }
+
+        let guard = lock(&self.content_store.allocation);
+        let DiskUse { free, reserve, .. } = self.disk_use();
+        let lacking = reserve.saturating_add(bytes).saturating_sub(free);
+        if lacking > 0 {
+            let eviction =
+                budget::evict(self.stored_items(highest), highest, lacking, reserve / 16);
+            if !eviction.is_enough {
+                return Err(NoSpace);
+            }
+            self.remove_items(&eviction.items);
+        }
+        Ok(Some(guard))
+    }
+
+    /// Frees as much of the reserve as items up to the priority `highest` can, after the user or another program has used it.
+    pub(crate) fn restore_reserve(&self, highest: Priority) {
+        if self.has_ample_space(0) || self.store.is_read_only() {
+            return;
+        }
+
+        let _guard = lock(&self.content_store.allocation);
+        let DiskUse { free, reserve, .. } = self.disk_use();
+        if free < reserve {
+            let eviction =
+                budget::evict(self.stored_items(highest), highest, reserve - free, reserve / 16);
+            self.remove_items(&eviction.items);
+        }
+    }
+
+    /// The space for further copies. They never give way, so they leave a second reserve for songs, sites and pages in use.
+    pub(crate) fn space_for_copies(&self) -> u64 {
+        let DiskUse { free, reserve, .. } = self.disk_use();
+        let eviction =
+            budget::evict(self.stored_items(Priority::Unlisted), Priority::Unlisted, u64::MAX, 0);
+        let evictable = eviction.items.iter().map(|item| item.bytes).sum();
+        free.saturating_add(evictable).saturating_sub(2 * reserve)
+    }
+
+    fn stored_items(&self, highest: Priority) -> Vec<StoredItem> {
+        let mut items = self.content().map(ContentStore::items).unwrap_or_default();
+        items.extend(Features::stored_items(self));
+        if highest >= Priority::Queried {
+            items.extend(self.queried_pages());
+        }
+        items
+    }
+
+    fn remove_items(&self, items: &[StoredItem]) {
+        for item in items {
+            match item.kind {
+                ItemKind::Page => _ = self.remove_unless_used(&item.id),
+                ItemKind::SitePart => Features::evict(self, &item.id),
+                ItemKind::Content => {
+                    if let Ok(Err(error)) = self.content().map(|store| store.evict(&item.id)) {
+                        tracing::warn!(%error, "a downloaded file could not be removed");
+                    }
+                }
+            }
+        }
+    }
+}

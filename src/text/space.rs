@@ -1,0 +1,51 @@
+//! Describes what uses the disk, and which files have too few copies.
+
+use crate::{
+    api::space::{CopyNote, DiskUse, SpaceReport},
+    text::{bare, shell_word::typed_page},
+    util::plural::{agree, counted, size},
+};
+
+impl DiskUse {
+    pub(crate) fn line(&self) -> String {
+        let [pages, music, sites] = [self.pages, self.music, self.sites].map(size);
+        format!("pages {pages}, music {music}, sites {sites}")
+    }
+}
+
+impl SpaceReport {
+    /// What every user should see.
+    pub(crate) fn notes(&self) -> Vec<String> {
+        let mut notes = Vec::new();
+        if let Some(disk) = self.disk.filter(|disk| disk.free < 2 * disk.reserve) {
+            notes.push(format!(
+                "the disk has {} free, and downloads leave {} for votes and seals. In use: {}\n  \
+                 To free space: `djdns track forget ALBUM`, `djdns track keep PAGE --copies 0` or `djdns page follow PAGE --no-tree`",
+                size(disk.free), size(disk.reserve), disk.line()
+            ));
+        }
+        notes.extend(self.copies.iter().map(copy_note));
+        notes
+    }
+}
+
+fn copy_note(note: &CopyNote) -> String {
+    match note {
+        CopyNote::SingleCopies { page, tracks } => format!(
+            "{} of {} {} only one known copy. Another machine can help with `djdns track keep {}`",
+            counted(*tracks, "track"),
+            bare(page),
+            agree(*tracks, "has", "have"),
+            typed_page(page)
+        ),
+        CopyNote::Full { page } => format!(
+            "this machine has no space for more music of {}, and leaves it to the other hosts",
+            bare(page)
+        ),
+        CopyNote::NotAgreed { page } => format!(
+            "this machine hosts {}, but keeps none of its music. If it should: `djdns track keep {}`. To decline, add --copies 0",
+            bare(page),
+            typed_page(page)
+        ),
+    }
+}
