@@ -7,6 +7,8 @@
     benches/homes.py late         the same after one daemon was off for WAIT seconds [600]
     benches/homes.py idle         bytes a day of idle nodes with four peers and the DHT, over WAIT seconds [900]
                                   that begin SETTLE seconds [700] after they have met
+    benches/homes.py absent       bytes of a member whose two friends are off, beside a member whose friends are on, over
+                                  WAIT seconds [1800] that begin SETTLE seconds [300] after they have met
 
 TRIES [10] is the number of tries for each figure, and ALONE that without a third djdns [2 in the table, else TRIES].
 KINDS chooses the routers, as in KINDS=open,symmetric, and WITH=symmetric only the pairs with that router.
@@ -190,12 +192,43 @@ def measure_idle(world):
         print(f"| {KINDS[home.kind]} | {len(home.peers()['peers'])} | {peers:.0f} | {dht:.0f} | {peers + dht:.0f} |")
 
 
+def start_club(world):
+    homes = [Home(world, "filter") for _ in range(3)]
+    keys = [json.loads(home.run("key", "new", "member", "--json"))["key"] for home in homes]
+    page = homes[0].run("page", "create", "ourclub", *(f"--participant={key}" for key in keys), "-q")
+    homes[0].run("page", "join", "ourclub", page)
+    homes[0].run("host", "ourclub")
+    for home in homes[1:]:
+        home.run("join", homes[0].run("page", "invite", "ourclub"), "--only-follow")
+        if not poll(lambda home=home: page in home.run("page", "show", "ourclub"), PATIENCE):
+            sys.exit("the page does not arrive")
+        home.run("host", "ourclub")
+    return homes
+
+
+def measure_absence(world):
+    (present, *_), (alone, *friends) = start_club(world), start_club(world)
+    time.sleep(setting("SETTLE", 300))
+    for home in friends:
+        home.stop()
+    for home in (present, alone):
+        home.count_traffic()
+    time.sleep(setting("WAIT", 1800))
+
+    rows = [[home.traffic(counter) / 1e3 for counter in ("peers", "dht")] for home in (present, alone)]
+    print("| friends | kB with peers | with the DHT | compared with present friends |\n|---|---|---|---|")
+    for name, (peers, dht) in zip(("present", "absent"), rows):
+        print(f"| {name} | {peers:.0f} | {dht:.0f} | {(peers + dht) / sum(rows[0]):.2f} |")
+
+
 def serve_world(mode):
     """Runs inside the namespaces of one world: reads tries as lines of JSON, and prints their results."""
     world = World(sys.argv[3])
     world.third = None
     if mode == "idle":
         return measure_idle(world)
+    if mode == "absent":
+        return measure_absence(world)
     for line in sys.stdin:
         job = json.loads(line)
         if job["third"] and not world.third:
@@ -274,7 +307,7 @@ def compare(mode, scratch):
 def main():
     if sys.argv[1:2] == ["--world"]:
         return serve_world(sys.argv[2])
-    if len(sys.argv) != 2 or sys.argv[1] not in ("table", "addresses", "sleep", "late", "idle"):
+    if len(sys.argv) != 2 or sys.argv[1] not in ("table", "addresses", "sleep", "late", "idle", "absent"):
         sys.exit(__doc__)
     if not os.access(DJDNS, os.X_OK):
         sys.exit(f"{DJDNS} is missing: cargo build --release")
@@ -282,9 +315,9 @@ def main():
         os.makedirs(LOGS, exist_ok=True)
     begun = time.monotonic()
     with tempfile.TemporaryDirectory() as scratch:
-        if sys.argv[1] != "idle":
+        if sys.argv[1] not in ("idle", "absent"):
             compare(sys.argv[1], scratch)
-        elif start_world("idle", scratch).wait():
+        elif start_world(sys.argv[1], scratch).wait():
             sys.exit(1)
     print(f"\nThis took {time.monotonic() - begun:.0f} s.")
 

@@ -4,7 +4,7 @@
 //! failed, with the reason on standard error; 2 usage; 3 not found; 4 not reachable. Each command has
 //! a file of its name. A command parses its arguments, calls [`crate::client`], and prints the result.
 
-use std::{ffi::OsString, io::Write, path::PathBuf, process::ExitCode};
+use std::{ffi::OsString, io::Write, ops::Add, path::PathBuf, process::ExitCode};
 
 use clap::{ArgAction, Args, CommandFactory, FromArgMatches, Parser};
 use clap_complete::CompleteEnv;
@@ -30,6 +30,7 @@ mod complete;
 mod config;
 mod connect;
 pub(crate) mod context;
+mod default_club;
 mod explain;
 mod found;
 mod guesses;
@@ -46,6 +47,7 @@ mod mcp;
 mod members;
 mod menu;
 mod name;
+mod names;
 mod open;
 pub(crate) mod out;
 pub(crate) mod output;
@@ -66,6 +68,7 @@ mod retry;
 mod seats;
 mod sentences;
 mod serve;
+mod set;
 mod shell;
 mod simulate;
 mod stats;
@@ -134,6 +137,11 @@ commands! {
         Admit(admit::Admit),
         Invite(people::Invite),
         People(people::People),
+        Names(names::Names),
+        Set(set::Set),
+        Add(set::Add),
+        Delete(set::Delete),
+        Commands(help::Commands),
         Retry(retry::Retry),
         Serve(serve::Serve),
         Resolve(resolve::Resolve),
@@ -275,12 +283,23 @@ fn run(arguments: Vec<OsString>) -> ExitCode {
 
 /// Returns the arguments, and the command's name for the lock of the data directory, which other commands report.
 fn parse(arguments: Vec<OsString>) -> Result<(Cli, String), clap::Error> {
-    let mut command = help::grouped(args::expand_paths(Cli::command()));
+    let strict = || help::first_screen(args::expand_paths(Cli::command()));
+    let mut command = default_club::apply(strict(), ".");
     let arguments = args::mark_data(arguments.into_iter());
     let mut matches = command
         .try_get_matches_from_mut(&arguments)
         .map_err(|error| guesses::add_tips(error, Cli::command(), &arguments))
         .map_err(|error| request::tips::add_tip(error, &arguments))?;
+
+    if default_club::is_needed(&matches) {
+        let global = Global { quiet: true, ..Global::from_arg_matches(&matches)? };
+        command = match Context::new(&global, "djdns", LogBuffer::default()).club(None) {
+            Ok(club) => default_club::apply(strict(), club.leak()),
+            Err(_) => strict(),
+        };
+        matches = command.try_get_matches_from_mut(&arguments)?;
+    }
+
     let name = format!("djdns {}", matches.subcommand_name().unwrap_or_default());
     let cli =
         Cli::from_arg_matches_mut(&mut matches).map_err(|error| error.format(&mut command))?;

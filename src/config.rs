@@ -22,6 +22,7 @@ pub mod dht;
 pub(crate) mod directories;
 pub(crate) mod dnssec;
 pub mod door;
+pub(crate) mod edit;
 pub mod errors;
 pub(crate) mod fallback;
 pub mod file;
@@ -381,7 +382,7 @@ impl Config {
 }
 
 /// The file that [`Config::load`] reads. A default file that exists counts even if it cannot be read.
-fn find_file(named: Option<&Path>, env: Environment<'_>) -> Option<PathBuf> {
+pub(crate) fn find_file(named: Option<&Path>, env: Environment<'_>) -> Option<PathBuf> {
     if let Some(file) = named {
         return Some(file.to_owned());
     }

@@ -37,7 +37,6 @@ mod peers;
 mod portal;
 pub(crate) mod proposals;
 mod reader_news;
-pub(crate) mod records;
 pub(crate) mod recovery;
 mod requests;
 pub(crate) mod response;

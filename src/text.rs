@@ -30,6 +30,7 @@ pub mod proposal;
 pub(crate) mod public_names;
 pub mod quorum;
 pub(crate) mod reader_news;
+pub(crate) mod record_kinds;
 pub mod recovery;
 pub mod report;
 pub mod request;

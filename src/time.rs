@@ -65,17 +65,18 @@ pub fn past(text: &str, now: u64) -> Result<u64, String> {
     span(text).map_or_else(|| when(text, now), |span| Ok(now.saturating_sub(span)))
 }
 
-/// Seconds of a span as `14d`, `36h`, `90m` or `5s`.
+/// Seconds of a span as `14d`, `36h`, `90m`, `5s` or `2 weeks`.
 pub fn span(text: &str) -> Option<u64> {
-    let (unit_at, unit) = text.char_indices().next_back()?;
-    let seconds = match unit {
-        'd' => 86_400,
-        'h' => 3600,
-        'm' => 60,
-        's' => 1,
+    let (number, unit) = text.split_at(text.find(|letter: char| !letter.is_ascii_digit())?);
+    let seconds = match unit.trim_start() {
+        "w" | "week" | "weeks" => 7 * 86_400,
+        "d" | "day" | "days" => 86_400,
+        "h" | "hour" | "hours" => 3600,
+        "m" | "min" | "mins" | "minute" | "minutes" => 60,
+        "s" | "sec" | "second" | "seconds" => 1,
         _ => return None,
     };
-    whole(&text[..unit_at])?.checked_mul(seconds)
+    whole(number)?.checked_mul(seconds)
 }
 
 fn point(text: &str) -> Option<u64> {

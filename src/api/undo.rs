@@ -5,6 +5,9 @@ use serde::{Deserialize, Serialize};
 use super::change::Change;
 use crate::{id::Id, key::RawKey};
 
+/// The reason in the ballot with which `undo` reverts a change. Logs have these bytes since 0.4, so they must not change.
+pub(crate) const UNDO_MARK: &str = "This undoes my earlier proposal";
+
 /// A member's latest proposal or batch, and the step that undoes it.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Undo {

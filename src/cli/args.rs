@@ -59,11 +59,15 @@ pub fn key_with_power(text: &str) -> Result<(String, u32), String> {
 /// an option. The mark is an octet that no argument can have; [`data_word`] removes it.
 pub fn mark_data(arguments: impl Iterator<Item = OsString>) -> Vec<OsString> {
     let mut arguments: Vec<OsString> = arguments.collect();
-    let is = |words: [&str; 2], argument: &OsString| words.iter().any(|word| argument == word);
-    let Some(command) = arguments.iter().position(|one| is(["propose", "request"], one)) else {
-        return arguments;
-    };
-    let Some(change) = arguments[command..].iter().position(|one| is(["set", "add"], one)) else {
+    let is = |words: &[&str], argument: &OsString| words.iter().any(|word| argument == word);
+    let is_everyday = arguments.get(1).is_some_and(|word| is(&["set", "add", "delete"], word));
+    let command =
+        arguments.iter().position(|word| is_everyday || is(&["propose", "request"], word));
+    let Some(command) = command else { return arguments };
+    let Some(change) = arguments[command..]
+        .iter()
+        .position(|word| is(&["set", "add"], word) || is_everyday && word == "delete")
+    else {
         return arguments;
     };
     // The name and the type stand before the data.

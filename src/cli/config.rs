@@ -2,6 +2,8 @@
 //!
 //! Only `reload` needs a daemon.
 
+mod edit;
+
 use std::{
     env,
     path::{Path, PathBuf},
@@ -16,10 +18,7 @@ use crate::{
     os::platform::Platform,
 };
 
-/// Check and show the configuration.
-///
-/// To choose upstream resolvers, validate DNSSEC or block a name, edit the configuration file, and run `djdns config reload`.
-/// `djdns config example --help` shows how to create that file.
+/// Show and change settings, such as upstreams and blocked names.
 ///
 /// Each setting also has a variable, which overrides the file: DJDNS_, then the section and the name in capitals, with `_` for
 /// `-`. Text needs no quotes, and a list no brackets, as in DJDNS_PEERS_CONTACT=192.0.2.7,node.example. Options override both.
@@ -32,6 +31,32 @@ pub struct Config {
 
 #[derive(Subcommand)]
 enum Action {
+    /// Print the value of a setting.
+    #[command(after_help = "EXAMPLE\n  djdns config get upstreams")]
+    Get {
+        /// Its name, as `djdns config show` lists it
+        setting: String,
+    },
+    /// Check a value, save it, and apply it to the running daemon.
+    ///
+    /// The file keeps its comments. Write settings that need each other as several SETTING=VALUE. `overrides.NAME` answers
+    /// a name on this machine only, and the address 0.0.0.0 blocks it.
+    #[command(
+        override_usage = "djdns config set [OPTIONS] <SETTING> <VALUE>...",
+        after_help = "EXAMPLE\n  djdns config set upstreams 192.0.2.53 198.51.100.53\n  djdns config set dnssec true\n  djdns config set overrides.ads.example 0.0.0.0"
+    )]
+    Set {
+        /// The setting and its values
+        #[arg(required = true, value_name = "SETTING")]
+        words: Vec<String>,
+    },
+    /// Give settings their defaults again.
+    #[command(after_help = "EXAMPLE\n  djdns config unset upstreams")]
+    Unset {
+        /// Their names
+        #[arg(required = true, value_name = "SETTING")]
+        settings: Vec<String>,
+    },
     /// Check a configuration file and the variables, and report the first error.
     ///
     /// Settings that would have no effect are errors here, although the daemon starts with them.
@@ -69,6 +94,9 @@ impl Config {
     pub fn run(self, context: &mut Context) -> Result<()> {
         match self.what {
             Action::Check { file } => check(context, file.as_deref()),
+            Action::Get { setting } => edit::get(context, &setting),
+            Action::Set { words } => edit::set(context, &words),
+            Action::Unset { settings } => edit::unset(context, &settings),
             Action::Show => show(context),
             Action::Example => output::print(config::EXAMPLE),
             Action::Reload => reload(context),

@@ -3,28 +3,35 @@
 use clap::Args;
 
 use super::{
-    args,
     context::Context,
     json,
     output::{Paint, clean},
     proposals, resolve,
 };
 use crate::{
-    api::lookup::{Explained, Reason},
+    api::{
+        excerpt::{ExcerptOf, Subject},
+        lookup::{Explained, Lookup, Reason},
+        problem::ProblemKind,
+        sentence::Review,
+    },
+    cli::{
+        proposals::cards::{self, Cards},
+        table::{Table, text},
+    },
     client::{
-        AnswerStatus, ClientError, ResponseCode, Result, hooks::ClientHooks, review::Reviews,
-        signing::Acquaintances,
+        AnswerStatus, ClientError, ProposalState, ResponseCode, Result, hooks::ClientHooks,
+        review::Reviews, signing::Acquaintances,
     },
     hooks::Features,
     page::{name::Name, record::RecordType},
-    text::{answer_source, plain_text::list_item, shell_word::typed},
+    text::{answer_source, bare, plain_text::list_item, record_kinds, shell_word::typed},
 };
 
 /// Explain why a name is answered as it is.
 ///
-/// Shows whether the answer is final, who voted for it, how many votes are missing, and which page the
-/// name comes from. An answer that is not final yet has enough votes, but another change of the same
-/// name can still replace it. Contested means that several such changes compete.
+/// Shows the answer, who decided it, and what is wrong. --details adds the proofs. An answer that is not final yet has
+/// enough votes, but another change of the same name can still replace it. Contested means that several such changes compete.
 ///
 /// For a name outside the pages, it queries the address, and shows whether an upstream resolver, the
 /// network's resolver, the cache, an override or the hosts file answers or blocks it, and whether DNS64
@@ -32,18 +39,17 @@ use crate::{
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns explain brickwindows.ff.ct")]
 pub struct Explain {
-    /// The domain name
-    #[arg(value_parser = args::name)]
+    /// The domain name, or a URL
+    #[arg(value_parser = crate::client::parse::name_or_url)]
     name: Name,
 }
 
 impl Explain {
     pub fn run(self, context: &mut Context) -> Result<()> {
         let name = &self.name;
-        let mut explained = context.explained(name)?;
+        let (lookup, mut explained) = context.answer_with_reasons(name, RecordType::A, false)?;
         // Only a query shows which upstream resolver answers.
         if explained.status == AnswerStatus::OutsidePages && explained.code.is_none() {
-            let lookup = context.look_up(name, RecordType::A, false)?;
             explained.reasons.push(Reason::Extended(answer_source::query_result(&lookup)));
         }
 
@@ -53,18 +59,14 @@ impl Explain {
             if let Some(web) = context.web_of(name)? {
                 context.note(web.lines(&name.to_host()));
             }
-            Explain::show(context, &explained)?;
-            if let Explained {
-                page: Some(page),
-                owner: Some(owner),
-                code: Some(ResponseCode::NxDomain),
-                ..
-            } = &explained
+            Explain::show(context, &explained, &lookup)?;
+            if explained.owner.is_some()
+                && explained.code == Some(ResponseCode::NxDomain)
+                && lookup.records.is_empty()
             {
                 context.note(format!(
-                    "to request this name from the participants of {0}: `djdns request {0} set {1} A ADDRESS`",
-                    page.name,
-                    typed(owner)
+                    "to propose or request this name: `djdns set {} ADDRESS`",
+                    typed(&name.to_host())
                 ));
             }
         }
@@ -72,6 +74,11 @@ impl Explain {
             Features::machine_obstacle(&context.data_dir()?, name, explained.page.is_some())
         {
             context.warn(obstacle);
+        } else if !context.json
+            && !lookup.records.is_empty()
+            && is_unseen_by_programs(context, &explained)?
+        {
+            context.note("other programs on this machine do not ask djdns for this name. To change that: `djdns system enable`");
         }
 
         match explained.code {
@@ -83,7 +90,7 @@ impl Explain {
         }
     }
 
-    fn show(context: &mut Context, explanation: &Explained) -> Result<()> {
+    fn show(context: &mut Context, explanation: &Explained, lookup: &Lookup) -> Result<()> {
         // Such as `localhost`.
         let is_built_in =
             explanation.page.is_none() && explanation.code == Some(ResponseCode::NoError);
@@ -99,6 +106,13 @@ impl Explain {
         let style = context.style;
         let status = style.paint(paint, status);
         let mut out = format!("{}: {status}\n", clean(&explanation.name.to_string()));
+        out += &answer(context, explanation, lookup);
+        if !context.details {
+            out += &decision(context, explanation)?;
+            out += &faults(context, explanation);
+            return context.print_paged(&out);
+        }
+
         let known = Acquaintances::of(context);
         for sentence in explanation.sentences(known.people()) {
             out += &list_item(&sentence);
@@ -111,4 +125,108 @@ impl Explain {
         }
         context.print_paged(&out)
     }
+}
+
+/// The records of the name, and the end of its aliases.
+fn answer(context: &mut Context, explained: &Explained, lookup: &Lookup) -> String {
+    let sets = context.entry_records(explained);
+    let mut table = Table::new(["", "", ""]);
+    // A site or a service has a note of its own.
+    for set in
+        sets.iter().filter(|set| !matches!(set.rtype, RecordType::SITE | RecordType::SERVICE))
+    {
+        for record in set.rdata.iter().filter_map(|data| record_kinds::describe(set.rtype, &data.0))
+        {
+            table.row([text(""), text(record.label.to_lowercase()), text(clean(&record.value))]);
+        }
+    }
+    for record in lookup.records.iter().filter(|record| {
+        sets.iter().all(|set| set.rtype != record.rtype) || record.name != lookup.name
+    }) {
+        let kind = if record.rtype == RecordType::A { "address" } else { "alias" };
+        table.row([text(""), text(kind), text(clean(record.data.trim_end_matches('.')))]);
+    }
+
+    let fault = lookup
+        .missing_target()
+        .map(|target| list_item(&format!("the alias leads nowhere: {target} does not exist")));
+    table.render(context.style) + &fault.unwrap_or_default()
+}
+
+/// The change that is served, and the proposals that may replace it.
+fn decision(context: &mut Context, explained: &Explained) -> Result<String> {
+    let Some(step) = &explained.page else { return Ok(String::new()) };
+    let page = step.page.to_string();
+    let served = explained.set_by().or(step.operation);
+
+    let mut waiting = explained.operations.clone();
+    waiting.retain(|proposal| {
+        let is_replaced = proposal.state == ProposalState::Ratified
+            && served.is_some()
+            && explained.status != AnswerStatus::Contested;
+        proposal.changes_records()
+            && Some(proposal.id) != served
+            && !is_replaced
+            && proposal.state != ProposalState::Withdrawn
+    });
+
+    // A light copy has no reviews.
+    let reviews = &context
+        .reviews(&page, waiting.iter().map(|proposal| proposal.id).chain(served))
+        .unwrap_or_default();
+    let cards = Cards { known: &context.people(), reviews, style: context.style };
+    let mut out = match served.map(|id| (id, reviews.get(id))) {
+        Some((_, Some(review))) => cards.change(review) + &loans(review, cards.known),
+        Some((id, None)) => format!("set by the proposal {}\n", id.short()),
+        None if explained.status == AnswerStatus::Final => {
+            format!("unchanged since {} was founded\n", bare(&step.name))
+        }
+        None => String::new(),
+    };
+    out.extend(waiting.iter().filter_map(|proposal| cards.operation(proposal)));
+
+    let seal = cards::next_seal(context, &page, &[], &explained.operations)?;
+    out.extend(seal.and_then(|seal| cards::delay(&seal, cards.known)).map(|why| list_item(&why)));
+    Ok(out)
+}
+
+/// Whose votes count with lent power.
+fn loans(review: &Review, known: &Acquaintances) -> String {
+    let voters =
+        review.votes.iter().flat_map(|votes| votes.agreed.named.iter().chain(&votes.against.named));
+    let names: Vec<String> =
+        voters.filter(|voter| voter.has_lent_power).map(|voter| known.short(&voter.key)).collect();
+    if names.is_empty() {
+        String::new()
+    } else {
+        clean(&format!("  Lent votes count with {}.\n", names.join(" and ")))
+    }
+}
+
+/// The reasons that the first line and the decision do not give.
+fn faults(context: &mut Context, explained: &Explained) -> String {
+    let mut rest = explained.clone();
+    rest.reasons.retain(|reason| match reason {
+        Reason::Final { .. }
+        | Reason::NotFinal { .. }
+        | Reason::NoEntry { .. }
+        | Reason::Operation { .. } => false,
+        Reason::Problem(problem) => {
+            !matches!(problem.kind, ProblemKind::SealBlocked(_) | ProblemKind::SealPending(_))
+        }
+        _ => true,
+    });
+    rest.sentences(context.people().people()).iter().map(|sentence| list_item(sentence)).collect()
+}
+
+/// Whether the name is in a real page, and the system's resolver cannot be using this node.
+fn is_unseen_by_programs(context: &mut Context, explained: &Explained) -> Result<bool> {
+    let Some(step) = &explained.page else { return Ok(false) };
+    if Features::is_nameserver(&context.data_dir()?)
+        || context.node_status()?.dns.iter().any(|address| address.port() == 53)
+    {
+        return Ok(false);
+    }
+    let excerpt = context.excerpt(ExcerptOf::only(&step.page.to_string(), Subject::Overview));
+    Ok(!excerpt.is_ok_and(|excerpt| excerpt.page.is_some_and(|page| page.summary.demonstration)))
 }

@@ -21,24 +21,22 @@ const FOUND: Tip = ("to found a club", "djdns found CLUB --friends 4");
 const JOIN: Tip = ("to join a club", "djdns join INVITATION");
 const RECOVER: Tip =
     ("to use your recovery code on a new machine", "djdns join INVITATION --recover");
-const SET_RECORD: Tip =
-    ("to propose an address for a name", "djdns propose PAGE set NAME A ADDRESS");
+const SET_RECORD: Tip = ("to propose an address for a name", "djdns set NAME ADDRESS");
 const PUBLISH: Tip = ("to publish a folder as a site", "djdns site publish FOLDER NAME");
 const INBOX: Tip = ("to see what waits for your vote", "djdns inbox");
 const CONSOLE: Tip = ("to open the console in a browser", "djdns open");
 const AUTOSTART: Tip = ("to start djdns now and at each login", "djdns autostart");
-const SETTINGS: Tip =
-    ("to see how to write that in the configuration file", "djdns config example");
+const SETTINGS: Tip = ("to see how to change that setting", "djdns config set --help");
 const RELOAD: Tip = ("to make the daemon read its configuration again", "djdns config reload");
 const MACHINES: Tip = ("to list your machines", "djdns machines");
-const RECORDS: Tip = ("to list the records of a page", "djdns page export PAGE");
+const RECORDS: Tip = ("to list your names", "djdns names");
 const UPGRADE: Tip =
     ("to upgrade, install the new program over the old program, and run", "djdns serve --restart");
 
 /// The guessed words, with their tips. The most likely meaning comes first.
 const GUESSES: &[(&[&str], &[Tip])] = &[
     // People.
-    (&["leave"], &[LEAVE, ("to leave one of several pages", "djdns page leave PAGE")]),
+    (&["leave"], &[LEAVE, ("to leave one of several pages", "djdns people PAGE leave")]),
     (
         &["members", "member", "users", "participants"],
         &[PEOPLE, ("to list the participants of any page", "djdns page participants PAGE")],
@@ -56,6 +54,7 @@ const GUESSES: &[(&[&str], &[Tip])] = &[
     (
         &["rename"],
         &[
+            ("to rename a name", "djdns names rename OLD NEW"),
             (
                 "to rename yourself, on the machine that signs for you",
                 "djdns host PAGE --name NAME",
@@ -76,10 +75,9 @@ const GUESSES: &[(&[&str], &[Tip])] = &[
         &[("to lend your vote while you are away", "djdns delegate PAGE --to NAME")],
     ),
     // Names and votes.
-    (
-        &["names"],
-        &[RECORDS, ("to list the names that this machine has claimed", "djdns name list")],
-    ),
+    (&["records", "hosts"], &[RECORDS]),
+    (&["import"], &[("to import a hosts file or a zone file", "djdns names import FILE")]),
+    (&["export"], &[("to print a zone file", "djdns page export")]),
     (&["history"], &[("to show the history of a page", "djdns page history PAGE")]),
     (&["trust"], &[("to trust a page for a name", "djdns page join NAME PAGE-ID")]),
     (
@@ -93,16 +91,12 @@ const GUESSES: &[(&[&str], &[Tip])] = &[
             INVITE,
         ],
     ),
-    (
-        &["add"],
-        &[("to propose a record", "djdns propose PAGE add NAME A ADDRESS"), INVITE, PUBLISH],
-    ),
-    (&["set", "edit"], &[SET_RECORD]),
+    (&["edit", "alias"], &[SET_RECORD]),
     (&["publish", "deploy", "upload"], &[PUBLISH]),
     (
-        &["remove", "delete", "rm"],
+        &["remove", "rm"],
         &[
-            ("to remove a name", "djdns propose PAGE delete NAME"),
+            ("to remove a name", "djdns delete NAME"),
             ("to remove a site", "djdns site unpublish NAME"),
             REMOVE_MEMBER,
             ("to delete a page from this machine", "djdns page forget PAGE"),
@@ -147,7 +141,7 @@ const GUESSES: &[(&[&str], &[Tip])] = &[
     ),
     (&["restart"], &[("to restart the daemon or its service", "djdns serve --restart")]),
     (&["reload"], &[RELOAD]),
-    (&["block", "upstream", "dnssec"], &[SETTINGS, RELOAD]),
+    (&["block", "upstream", "dnssec"], &[SETTINGS]),
     (&["devices"], &[MACHINES]),
     (&["ip"], &[("to look up the address of a name", "djdns resolve NAME"), MACHINES]),
     (&["upgrade"], &[UPGRADE]),

@@ -1,21 +1,23 @@
-//! The list of commands in `djdns --help`, in groups.
+//! The list of commands in `djdns --help`, and the list of all commands.
 
 use std::fmt::Write;
 
 use clap::{Command, builder::StyledStr};
 
 use super::hooks::FeatureCommand;
+use crate::{cli::context::Context, client::Result};
 
 /// Stands for the commands that [`FeatureCommand`] puts into the group.
 const FEATURES: &str = "";
 
-/// The groups in order, with their commands. The first two fill the first screen.
+/// The groups in order, with their commands.
 const GROUPS: [(&str, &[&str]); 8] = [
     ("Start here", &["found", "join", "invite", "admit", "open", "serve"]),
-    ("Every day", &["status", "inbox", "propose", "vote", "undo", "people"]),
+    ("Every day", &["status", "names", "set", "add", "delete", "inbox", "vote", "undo", "people"]),
     (
         "Pages and people",
         &[
+            "propose",
             "proposals",
             "retry",
             "watch",
@@ -55,7 +57,7 @@ const GROUPS: [(&str, &[&str]); 8] = [
             "uninstall",
         ],
     ),
-    ("Tools", &["completions", "man", "simulate"]),
+    ("Tools", &["commands", "completions", "man", "simulate"]),
 ];
 
 /// The commands of a group, in order.
@@ -78,18 +80,49 @@ fn members<'a>(command: &'a Command, (title, names): &(&str, &[&str])) -> Vec<&'
     all.into_iter().filter_map(find).collect()
 }
 
+/// The commands of `djdns --help`. With the other lines they fill a terminal of 24 lines.
+const FIRST_SCREEN: [&str; 19] = [
+    "serve", "system", "found", "invite", "join", "status", "open", "names", "set", "delete",
+    "resolve", "site", "share", "inbox", "vote", "delegate", "people", "machines", "config",
+];
+
+/// List all commands, the global options and the exit codes.
+#[derive(clap::Args)]
+#[command(after_help = "EXAMPLE\n  djdns commands")]
+pub struct Commands {}
+
+impl Commands {
+    #[expect(clippy::unused_self, reason = "all commands run in the same way")]
+    pub fn run(self, context: &mut Context) -> Result<()> {
+        let command = <super::Cli as clap::CommandFactory>::command();
+        context.print_paged(&grouped(command).render_help().to_string())
+    }
+}
+
+/// Reduces the top-level help to [`FIRST_SCREEN`].
+pub fn first_screen(command: Command) -> Command {
+    let literal = command.get_styles().get_literal();
+    let mut template = StyledStr::from("{about}\n{usage-heading} {usage}\n\n");
+    for found in FIRST_SCREEN.iter().filter_map(|name| command.find_subcommand(name)) {
+        let about = found.get_about().cloned().unwrap_or_default();
+        // Writing to a string cannot fail.
+        let _ = writeln!(template, "  {literal}{:8}{literal:#}  {about}", found.get_name());
+    }
+    template.push_str(
+        "More: `djdns COMMAND --help`, and `djdns commands` for all commands and options",
+    );
+    command.long_about(None).help_template(template)
+}
+
 /// Replaces the flat list of commands in the top-level help with [`GROUPS`].
-pub fn grouped(command: Command) -> Command {
+fn grouped(command: Command) -> Command {
     let styles = command.get_styles();
     let (header, literal) = (styles.get_header(), styles.get_literal());
     let width = command.get_subcommands().map(|found| found.get_name().len()).max().unwrap_or(0);
     let mut template = StyledStr::new();
     // Writing to a string cannot fail.
     let _ = write!(template, "{{about-with-newline}}\n{{usage-heading}} {{usage}}\n");
-    for (number, group @ (title, _)) in GROUPS.iter().enumerate() {
-        if number == 2 {
-            let _ = writeln!(template, "\nRun `djdns COMMAND --help` for details and an example.");
-        }
+    for group @ (title, _) in &GROUPS {
         let _ = writeln!(template, "\n{header}{title}:{header:#}");
         for found in members(&command, group) {
             let (name, about) = (found.get_name(), found.get_about().cloned().unwrap_or_default());
@@ -123,13 +156,15 @@ mod tests {
     }
 
     #[test]
-    fn the_first_screen_has_twelve_commands() {
-        let help = grouped(Cli::command()).term_width(80).render_long_help().to_string();
-        // A terminal of 24 lines shows 23 and the prompt of the pager.
-        let screen: Vec<&str> = help.lines().take(23).collect();
-        assert_eq!(screen.iter().find(|line| line.ends_with(':')), Some(&"Start here:"), "{help}");
-        assert_eq!(screen.iter().filter(|line| line.starts_with("  ")).count(), 12, "{help}");
-        assert!(screen.iter().all(|line| line.chars().count() <= 80), "{help}");
-        assert!(help.contains("--data-dir") && help.contains("Exit codes"), "{help}");
+    fn the_help_fits_on_one_screen() {
+        let help = first_screen(Cli::command()).term_width(80).render_long_help().to_string();
+        // A terminal of 24 lines shows 23 and the prompt.
+        assert!(help.lines().count() <= 23, "{help}");
+        assert_eq!(
+            help.lines().filter(|line| line.starts_with("  ")).count(),
+            FIRST_SCREEN.len(),
+            "{help}"
+        );
+        assert!(help.lines().all(|line| line.chars().count() <= 80), "{help}");
     }
 }

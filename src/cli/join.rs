@@ -112,6 +112,11 @@ impl Join {
         if !context.json {
             anchor::report(context, &trusted)?;
         }
+        if let Some(loan) = loan.as_ref().filter(|_| trusted.is_here())
+            && let Err(error) = context.member_called(&page.to_string(), &loan.delegate)
+        {
+            context.warn(format!("{error}\nYour vote is lent only if that person is a member when you are admitted. To choose another person, run this command again"));
+        }
         let mut request = self.returning.join(context, &trusted, &options, code.as_ref())?;
         super::seats::plan(context, &trusted, request.as_ref(), loan.as_ref());
         if !context.json {

@@ -12,9 +12,13 @@ use super::{
     output, terminal,
 };
 use crate::{
+    cli::table::Table,
     client::{
         AddMachineOptions, ClientError, MemberMachine, MemberMachines, RemoveMachineOptions,
-        Result, keys::retired::review::TheftAnswers,
+        Result,
+        keys::retired::review::TheftAnswers,
+        machine_states::{MEMBERS_LISTED_MAX, MachineStatus},
+        parse::as_typed,
     },
     clock,
     governance::machines::is_same_name,
@@ -22,7 +26,7 @@ use crate::{
     time::Timestamp,
 };
 
-/// List, add and remove your machines.
+/// Show which machines are on and where; add or remove your machines.
 ///
 /// Each of your machines votes and opens the club's services. One machine makes changes final for you, and `djdns host`
 /// chooses it. To set up another machine, run `djdns join INVITATION --recover` there.
@@ -89,6 +93,8 @@ struct ClubJson<'a> {
     page_id: String,
     participant: String,
     machines: Vec<MachineJson<'a>>,
+    /// The machines of all members.
+    club_machines: Vec<serde_json::Value>,
 }
 
 #[derive(Serialize)]
@@ -132,7 +138,10 @@ impl Machines {
             Some(Action::Add { club, .. } | Action::Remove { club, .. }) => club.clone(),
             None => None,
         };
-        let (club, key) = (club.or(self.club), self.author.key);
+        // `list` is no subcommand, because a club may have that name.
+        let club =
+            club.or(self.club).filter(|club| club != "list" || context.page_name(club).is_ok());
+        let key = self.author.key;
         // The other actions merge when they sign.
         if self.action.is_none()
             && let Err(error) = context.merge_machines(true)
@@ -148,19 +157,32 @@ impl Machines {
         }
         let lists = match self.action {
             None if context.json => lists,
-            None => return output::print(&listing(&lists, context.details, clock::timestamp())),
+            None => return output::print(&listing(context, &lists, clock::timestamp())?),
             Some(Action::Add { name, .. }) => add(context, &lists, name.as_deref())?,
             Some(Action::Remove { name, lost, .. }) => remove(context, &lists, &name, lost)?,
         };
         if context.json {
-            output::print_json(&lists.iter().map(ClubJson::of).collect::<Vec<_>>())?;
+            let mut clubs = Vec::new();
+            for list in &lists {
+                clubs.push(ClubJson::of(list, &club_machines(context, list)?.0));
+            }
+            output::print_json(&clubs)?;
         }
         Ok(())
     }
 }
 
 impl<'a> ClubJson<'a> {
-    fn of(list: &'a MemberMachines) -> ClubJson<'a> {
+    fn of(list: &'a MemberMachines, all: &[(String, MachineStatus)]) -> ClubJson<'a> {
+        let report = |(_, status): &(String, MachineStatus)| {
+            serde_json::json!({
+                "participant": status.member.to_string(),
+                "name": status.machine.name,
+                "node": status.machine.node.to_string(),
+                "online": status.is_on,
+                "address": status.address,
+            })
+        };
         let machine = |machine: &'a MemberMachine| MachineJson {
             name: &machine.name,
             node: machine.node.to_string(),
@@ -173,13 +195,32 @@ impl<'a> ClubJson<'a> {
             page_id: list.page_id.to_string(),
             participant: list.member.to_string(),
             machines: list.machines.iter().map(machine).collect(),
+            club_machines: all.iter().map(report).collect(),
         }
     }
 }
 
-fn listing(lists: &[MemberMachines], details: bool, now: Timestamp) -> String {
+/// The machines of a club with their members' names, the user's machines first, and the number of members that are left out.
+fn club_machines(
+    context: &mut Context,
+    list: &MemberMachines,
+) -> Result<(Vec<(String, MachineStatus)>, usize)> {
+    let page = list.page_id.to_string();
+    let members: Vec<_> =
+        context.page_attendance(&page)?.participants.iter().map(|member| member.key).collect();
+    let known = context.people();
+    let machines = context
+        .machine_states(&page, &members)
+        .into_iter()
+        .map(|status| (known.short(&status.member.to_string()), status));
+    Ok((machines.collect(), members.len().saturating_sub(MEMBERS_LISTED_MAX)))
+}
+
+fn listing(context: &mut Context, lists: &[MemberMachines], now: Timestamp) -> Result<String> {
+    let details = context.details;
     let mut lines = Vec::new();
     for list in lists {
+        let (all, more) = club_machines(context, list)?;
         let club = typed_page(&list.page);
         let has_several_keys =
             lists.iter().filter(|other| other.page_id == list.page_id).count() > 1;
@@ -195,17 +236,40 @@ fn listing(lists: &[MemberMachines], details: bool, now: Timestamp) -> String {
         let width =
             list.machines.iter().map(|machine| label(machine).chars().count()).max().unwrap_or(0);
         for machine in &list.machines {
-            lines.push(format!("  {:width$}  {}", label(machine), text::about(machine, now)));
+            let state = all
+                .iter()
+                .find(|(_, status)| status.machine.node == machine.node)
+                .and_then(|(_, status)| status.state());
+            let state = state.map(|state| format!("; {state}")).unwrap_or_default();
+            lines.push(format!(
+                "  {:width$}  {}{state}",
+                label(machine),
+                text::about(machine, now)
+            ));
             lines.extend(details.then(|| format!("    {}", machine.node)));
         }
         if list.this_machine().is_none() {
             lines.push(format!("this machine is not listed. To open the club's services here, run `djdns machines add {club}`"));
         }
+
+        let mut table = Table::new(["", "", "", ""]);
+        for (member, status) in
+            all.iter().filter(|(_, status)| lists.iter().all(|own| own.member != status.member))
+        {
+            table.row(
+                ["", member, &status.machine.name, &status.state().unwrap_or_default()]
+                    .map(super::table::text),
+            );
+        }
+        let (_, rows) = table.lines(context.style);
+        lines.extend((!rows.is_empty()).then(|| "the other members' machines:".to_owned()));
+        lines.extend(rows.iter().map(|row| row.trim_end().to_owned()));
+        lines.extend((more > 0).then(|| format!("  and the machines of {more} more members")));
     }
     if lists.is_empty() {
         lines.push("no key on this machine is a member of any club".to_owned());
     }
-    lines.join("\n") + "\n"
+    Ok(lines.join("\n") + "\n")
 }
 
 fn add(
@@ -231,7 +295,7 @@ fn remove(
     is_lost: bool,
 ) -> Result<Vec<MemberMachines>> {
     let all = || lists.iter().flat_map(|list| &list.machines);
-    let mut named = all().filter(|machine| is_same_name(&machine.name, name.trim()));
+    let mut named = all().filter(|machine| is_same_name(&machine.name, &as_typed(name)));
     let Some(node) = named.next().map(|machine| machine.node) else {
         return Err(ClientError::not_found(format!(
             "you have no machine called `{}`\n`djdns machines` lists your machines",

@@ -13,7 +13,10 @@ use super::{
 };
 use crate::{
     client::{
-        ClientError, Id, KeyRef, Result, input::Limit, parse, propose::members::ProposedMembers,
+        ClientError, Id, KeyRef, Result,
+        input::Limit,
+        parse::{self, as_typed},
+        propose::members::ProposedMembers,
     },
     governance::operation::NewParticipant,
     key::Signature,
@@ -42,7 +45,12 @@ struct Report {
 /// The names of the command line, followed by the lines of a file.
 pub fn with_file(mut names: Vec<String>, file: Option<&Path>) -> Result<Vec<String>> {
     if let Some(file) = file {
-        names.extend(read_lines(file)?.into_iter().map(|(_, line)| line));
+        let lines = read_lines(file)?;
+        let is_header = |text: &str| {
+            ["name", "names", "member", "members", "key"].contains(&text.to_lowercase().as_str())
+        };
+        let has_header = lines.len() > 1 && is_header(&as_typed(&lines[0].1));
+        names.extend(lines.iter().skip(has_header.into()).map(|(_, line)| as_typed(line)));
     }
     Ok(names)
 }

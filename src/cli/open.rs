@@ -33,7 +33,7 @@ use crate::{
 #[command(after_help = "EXAMPLE\n  djdns open --print")]
 pub struct Open {
     /// The name of a site or a service, such as www.ourclub
-    #[arg(value_parser = parse::name)]
+    #[arg(value_parser = parse::name_or_url)]
     name: Option<Name>,
     /// Print the address instead of starting a browser. The console's address works only once
     #[arg(long)]

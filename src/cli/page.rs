@@ -37,6 +37,7 @@ pub struct Page {
     command: PageCommand,
 }
 
+// The hidden commands are twins of `names import`, `page carry`, `invite` and `people leave`.
 #[derive(Subcommand)]
 enum PageCommand {
     Create(create::Create),
@@ -45,9 +46,11 @@ enum PageCommand {
     Participants(inspect::Participants),
     History(history::History),
     Verify(inspect::Verify),
+    #[command(hide = true)]
     Import(import::Import),
     Export(export::Export),
     Join(inspect::Join),
+    #[command(hide = true)]
     Invite(invite::Invite),
     Choose(choose::Choose),
     Confirm(confirm::Confirm),
@@ -56,6 +59,7 @@ enum PageCommand {
     Carry(carry::Carry),
     CarryOver(carry_over::CarryOver),
     Accept(accept::Accept),
+    #[command(hide = true)]
     Leave(leave::Leave),
     Renew(renew::Renew),
     AskParent(ask_parent::AskParent),

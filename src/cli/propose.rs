@@ -42,9 +42,11 @@ use crate::{
 };
 
 pub mod batch;
-mod removal;
+pub(super) mod removal;
 
-/// Propose a change of a page.
+/// Propose a link, a revert, or a change of participants or parameters.
+///
+/// To change names, see `djdns set`, `add`, `delete` and `names import`.
 ///
 /// Prints the proposal with its id. Scripts get only the whole id on standard output. Your own vote for it is cast at
 /// the same time, unless you give --no-vote. The other participants find it with `djdns inbox`.
@@ -52,15 +54,12 @@ mod removal;
 /// A change of a name includes your open changes of that name, and takes their place. A name that this machine has
 /// claimed changes at once.
 ///
-/// A change of names (set, add, delete, link, apply, revert) needs a little over 30 % of the votes. A change of
+/// A change of names needs a little over 30 % of the votes. A change of
 /// participants, parameters or a subpage's owner needs 70 %. A page can set other thresholds. Each vote is weighted
 /// by the participant's power.
 #[derive(Args)]
-#[command(
-    after_help = "EXAMPLE\n  djdns propose ff.ct set brickwindows A 203.0.113.5 --as alice\n  \
-                  djdns propose ff.ct participant remove bob --as alice\n  \
-                  djdns propose ff.ct --from-request 4c5d6e --as alice"
-)]
+#[command(after_help = "EXAMPLE\n  djdns propose ff.ct participant remove bob --as alice\n  \
+                  djdns propose ff.ct --from-request 4c5d6e --as alice")]
 pub struct Propose {
     /// The page: its name, or the first digits of its id
     #[arg(value_name = "PAGE", value_parser = args::page)]
@@ -115,7 +114,10 @@ enum Action {
     /// differences, how many of them fit, and how to get more slots.
     ///
     /// On a terminal the command asks before it deletes names.
-    #[command(after_help = "EXAMPLE\n  djdns propose ff.ct apply ff.ct.zone --dry-run --as alice")]
+    #[command(
+        hide = true,
+        after_help = "EXAMPLE\n  djdns propose ff.ct apply ff.ct.zone --dry-run --as alice"
+    )]
     Apply {
         /// The zone file (RFC 1035) or hosts file; `-` is standard input
         file: PathBuf,
@@ -135,7 +137,7 @@ enum Action {
     /// batch is undone as one batch. For a change of participants, parameters or a subpage's owner the
     /// command that undoes it is shown.
     ///
-    /// To go back to an earlier state of the whole page, use `djdns page export PAGE --height N` and `apply`.
+    /// To go back to an earlier state of the whole page, use `djdns page export PAGE --height N` and `djdns names import`.
     #[command(after_help = "EXAMPLE\n  djdns propose ff.ct revert f578aa93 --as alice")]
     Revert {
         /// The operation or batch, as `djdns page history` shows it: its id, or its first six or more digits
@@ -151,6 +153,7 @@ enum One {
     ///
     /// Records of other types stay. Write the data as in a zone file. On a terminal, a target with a dot is a whole name.
     #[command(
+        hide = true,
         after_help = "EXAMPLE\n  djdns propose ff.ct set brickwindows MX 10 mail.ct. --as alice"
     )]
     Set(RecordArgs),
@@ -158,6 +161,7 @@ enum One {
     ///
     /// Records of the same type share one TTL.
     #[command(
+        hide = true,
         after_help = "EXAMPLE\n  djdns propose ff.ct add brickwindows A 203.0.113.6 --as alice"
     )]
     Add(RecordArgs),
@@ -166,6 +170,7 @@ enum One {
     /// Names below it stay, unless you give --below. On a terminal the command offers to delete them too. To remove the
     /// link to a subpage use `unlink`, which needs more votes.
     #[command(
+        hide = true,
         after_help = "EXAMPLE\n  djdns propose ff.ct delete shop.brickwindows CNAME --as alice"
     )]
     Delete {
@@ -437,7 +442,7 @@ fn is_option(word: &str) -> bool {
 ///
 /// # Errors
 /// A sentence.
-fn ttl(text: &str) -> Result<u32, String> {
+pub(super) fn ttl(text: &str) -> Result<u32, String> {
     rdata::seconds(text.as_bytes())
         .ok_or_else(|| format!("`{text}` is not a time: expected seconds, or units as in 1h30m"))
 }

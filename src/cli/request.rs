@@ -30,7 +30,7 @@ use crate::{
 
 pub(super) mod tips;
 
-/// Request a name in another group's page, or refuse such a request.
+/// Request a name in another group's page.
 ///
 /// The author of a request needs a key but no vote; participants of the page propose
 /// instead. They see the request in `djdns inbox`, and approve it with `djdns requests PAGE ID --approve`,
@@ -55,8 +55,7 @@ pub(super) mod tips;
                       djdns request <PAGE> hand-over [OPTIONS] <NAME> <KEY>\n       \
                       djdns request <PAGE> give-up [OPTIONS] <NAME>\n       \
                       djdns request status [ID]\n       \
-                      djdns request withdraw <ID>\n       \
-                      djdns request refuse --reason <TEXT> <ID>",
+                      djdns request withdraw <ID>",
     after_help = "EXAMPLE\n  djdns request ff.ct set friend A 192.0.2.7 --words 'for our club' \
                   --as zoe\n  \
                   djdns request status 4c5d6e"
@@ -219,6 +218,7 @@ enum Action {
     },
     /// Refuse a request, as a participant of its page.
     #[command(
+        hide = true,
         override_usage = "djdns request refuse [OPTIONS] --reason <TEXT> <ID>",
         after_help = "EXAMPLE\n  djdns request refuse 4c5d6e --reason 'that is our name' --as alice"
     )]
@@ -374,7 +374,7 @@ fn send(
     show_sent(context, &report)
 }
 
-fn show_sent(context: &mut Context, report: &Petition) -> Result<()> {
+pub(super) fn show_sent(context: &mut Context, report: &Petition) -> Result<()> {
     if context.json {
         return output::print_json(&PetitionReport::from(report));
     }

@@ -110,7 +110,7 @@ impl Restore {
         let (own, others): (Vec<&Hosting>, Vec<&Hosting>) =
             report.host.iter().partition(|row| row.own);
         if !own.is_empty() {
-            text += "\nThis node has a new key, and signs nothing until you choose it:\n";
+            text += "\nThis machine signs for you once djdns runs here, and you have run:\n";
             text.extend(own.iter().map(|row| format!("  {}\n", row.command)));
         }
         if !others.is_empty() {

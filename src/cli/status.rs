@@ -276,8 +276,7 @@ fn pages(
             (page.not_final > 0)
                 .then(|| format!("{} not final yet", counted(page.not_final, "change"))),
         );
-        // A change that is not final yet still counts as a proposal.
-        let open = page.open_proposals.saturating_sub(page.not_final);
+        let open = page.undecided;
         facts.extend((open > 0).then(|| counted(open, "open proposal")));
         facts.extend(
             (!page.is_linked)

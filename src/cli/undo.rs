@@ -21,7 +21,7 @@ use crate::{
 /// vote becomes no. If the proposal has passed, the opposite is proposed, which needs votes like any change. A site or a batch
 /// of names is undone as a whole.
 ///
-/// Proposals that you have taken back are skipped, so the next `djdns undo` is about the proposal before.
+/// Proposals that you have taken back or undone are skipped, so the next `djdns undo` is about the proposal before.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns undo --dry-run")]
 pub struct Undo {

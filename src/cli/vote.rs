@@ -69,7 +69,15 @@ pub struct Vote {
 }
 
 impl Vote {
-    pub fn run(self, context: &mut Context) -> Result<()> {
+    pub fn run(mut self, context: &mut Context) -> Result<()> {
+        // An id that names no page is a proposal of the only club.
+        if args::prefix(&self.page).is_ok()
+            && context.page_name(&self.page).is_err_and(|error| error.kind() == ErrorKind::NotFound)
+            && let Ok(club) = context.club(None)
+        {
+            self.operations.push(std::mem::replace(&mut self.page, club));
+        }
+
         let choice = match (self.reject, self.withdraw) {
             (true, _) => Choice::Reject,
             (_, true) => Choice::Withdraw,

@@ -42,6 +42,8 @@ pub struct PageAttendance {
     pub entries: usize,
     /// The number of names with a change that is not final yet.
     pub(crate) not_final: usize,
+    /// The number of proposals that wait for votes.
+    pub(crate) undecided: usize,
     /// The number of open proposals.
     pub open_proposals: usize,
     /// The participants: first the user, then by name.
@@ -170,6 +172,7 @@ impl Observer {
             is_linked: page.linked,
             entries: page.entries,
             not_final: page.soft_entries,
+            undecided: client.undecided_count(page),
             open_proposals: page.open_operations,
             participants,
         })

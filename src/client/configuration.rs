@@ -126,6 +126,16 @@ impl Client {
         Ok(report)
     }
 
+    /// The file that this client's node reads. It may be missing, or have errors.
+    pub(crate) fn config_path(&self) -> Result<PathBuf> {
+        let named = self.options().config_file.as_deref();
+        if named.is_none() && self.location().is_ok_and(|location| location.is_foreign_service()) {
+            return Ok(config::SYSTEM_FILE.into());
+        }
+        config::find_file(named, &environment)
+            .map_or_else(|| config::own_file(&environment).map_err(ClientError::refused), Ok)
+    }
+
     /// Says that the user's own file has no effect, if this client means the system's service.
     fn ignored_file(&self, in_force: &config::Config) -> Option<String> {
         let own = config::own_file(&environment).ok().filter(|file| file.is_file())?;

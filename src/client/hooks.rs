@@ -24,6 +24,9 @@ pub(crate) trait ClientHooks {
     /// The problems of a node that only a command can find, because the search may take seconds.
     fn machine_problems(data_dir: &Path) -> Option<Problem>;
 
+    /// Whether `djdns system enable` has set up the node of this directory, on whichever port.
+    fn is_nameserver(data_dir: &Path) -> bool;
+
     /// Why programs on this machine do not ask the node for a name.
     fn machine_obstacle(data_dir: &Path, name: &Name, is_page: bool) -> Option<Problem>;
 

@@ -125,6 +125,30 @@ impl Client {
         })
     }
 
+    /// The answer that `resolve` gets, with its reasons. The reasons come first, since the query fills the cache.
+    pub(crate) fn answer_with_reasons(
+        &mut self,
+        name: &Name,
+        rtype: RecordType,
+        offline: bool,
+    ) -> Result<(Lookup, Explained)> {
+        let explained = self.explained(name)?;
+        Ok((self.look_up(name, rtype, offline)?, explained))
+    }
+
+    /// The served records of the entry that answers for a name. Empty for a light copy.
+    pub(crate) fn entry_records(
+        &mut self,
+        explained: &Explained,
+    ) -> Vec<crate::page::entry::RecordSet> {
+        let (Some(step), Some(owner)) = (&explained.page, &explained.owner) else {
+            return Vec::new();
+        };
+        let drafts =
+            self.call_if_possible(calls::plan::entries(step.page, None, vec![owner.clone()]));
+        drafts.into_iter().flatten().flat_map(|draft| draft.ratified).collect()
+    }
+
     /// [`Client::explain`] as data.
     pub(crate) fn explained(&mut self, name: &Name) -> Result<Explained> {
         self.call(calls::explain(name.clone()))

@@ -81,6 +81,7 @@ impl Client {
         options: &AddMachineOptions,
     ) -> Result<MemberMachines> {
         let name = options.name.as_deref().map(machine_name).transpose()?;
+        let name = name.as_deref();
         let key = participant::signer(self, page, options.key.as_deref())?;
         self.add_this_machine_with(page, name, &key)
     }
@@ -206,8 +207,8 @@ fn rename(presence: &mut Presence, node: &RawKey, name: &str) -> Result<()> {
     Ok(())
 }
 
-fn machine_name(text: &str) -> Result<&str> {
-    Some(text.trim()).filter(|name| is_name(name)).ok_or_else(|| {
+fn machine_name(text: &str) -> Result<String> {
+    Some(super::parse::as_typed(text)).filter(|name| is_name(name)).ok_or_else(|| {
         ClientError::invalid(format!(
             "`{}` cannot be a machine's name\nUse up to {PERSON_NAME_CHARS_MAX} letters, digits, spaces and . _ - '",
             shortened(clean(text), PERSON_NAME_CHARS_MAX)

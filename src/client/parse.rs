@@ -21,6 +21,20 @@ pub fn name(text: &str) -> Result<Name, NameRefusal> {
     Name::parse(&to_ascii(text)?)
 }
 
+/// [`name`], also from a URL in a browser's address bar.
+pub(crate) fn name_or_url(text: &str) -> Result<Name, NameRefusal> {
+    let Some((_, rest)) = text.split_once("://") else { return name(text) };
+    let host = rest.split(['/', ':', '?', '#']).next().unwrap_or(rest);
+    name(host.strip_suffix(".localhost").unwrap_or(host))
+}
+
+/// The name of a person or a machine, without what keyboards and spreadsheets add: quotes, other spaces and apostrophes, NFD.
+pub(crate) fn as_typed(text: &str) -> String {
+    let text = text.trim().trim_end_matches([',', ';']).trim_matches(['"', '“', '”', '„']);
+    let plain = text.trim().replace(['’', '‘'], "'").replace(['\u{a0}', '\u{202f}'], " ");
+    unicode_normalization::UnicodeNormalization::nfc(plain.as_str()).collect()
+}
+
 /// Reads a page selector: a name, or digits of a page id. The node decides whether the page exists.
 ///
 /// # Errors
@@ -81,7 +95,7 @@ pub fn key_and_power(text: &str) -> Result<(String, u32), String> {
 /// # Errors
 /// A message for the user.
 pub fn share(text: &str) -> Result<u16, String> {
-    let digits = text.strip_suffix('%').unwrap_or(text);
+    let digits = text.strip_suffix('%').map_or(text, str::trim_end);
     let (whole, decimals) = digits.split_once('.').unwrap_or((digits, ""));
     let points = format!("{whole}{decimals:0<2}");
     let is_number = !whole.is_empty()

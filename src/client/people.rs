@@ -24,6 +24,13 @@ struct Member {
 }
 
 impl Client {
+    /// The ids of the pages that the user chose, and whose names resolve here.
+    pub(crate) fn own_page_ids(&mut self) -> Result<Vec<String>> {
+        let mut pages = super::pages::lookup::current(self)?;
+        pages.retain(|page| is_users_page(page) && page.damaged.is_none() && page.linked);
+        Ok(pages.into_iter().map(|page| page.page_id).collect())
+    }
+
     /// The club that the user has named, or else the user's only club. Pages in which a key of the user takes part come
     /// before pages that are only stored for the user.
     pub(crate) fn club(&mut self, named: Option<String>) -> Result<String> {

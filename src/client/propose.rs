@@ -6,6 +6,7 @@ pub(crate) mod batch;
 pub(super) mod change;
 pub(crate) mod diff;
 pub(crate) mod entry;
+pub(crate) mod everyday;
 pub(crate) mod from_petition;
 pub(crate) mod hosts;
 pub(crate) mod members;

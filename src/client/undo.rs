@@ -8,7 +8,7 @@ use super::{
 use crate::{
     api::{
         review::Votes,
-        undo::{Undo, UndoStep},
+        undo::{UNDO_MARK, Undo, UndoStep},
     },
     control::calls,
     id::Id,
@@ -17,9 +17,8 @@ use crate::{
     util::plural::counted,
 };
 
-/// The reasons that the other members read.
+/// The reason that the other members read.
 const TAKEN_BACK: &str = "I take this proposal back";
-const REVERTS: &str = "This undoes my earlier proposal";
 
 /// The result of [`Client::undo`].
 pub(crate) struct Undone {
@@ -89,7 +88,7 @@ impl Client {
         key: Option<String>,
         author: &PublicKey,
     ) -> Result<Undone> {
-        let options = ProposeOptions { key, ..ProposeOptions::default() }.reason(REVERTS);
+        let options = ProposeOptions { key, ..ProposeOptions::default() }.reason(UNDO_MARK);
         let (proposals, left_out) = match revert::without_notes(self, page, id, &options)? {
             Reverted::Proposal(proposal) => (vec![proposal.id], 0),
             Reverted::Batch(batch) => (batch.vote_on, batch.left_out),

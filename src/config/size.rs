@@ -18,7 +18,7 @@ impl TryFrom<String> for Size {
     }
 }
 
-/// Reads a number of bytes: `500000`, `500K`, `20M`, `1G`; 0 for `none`.
+/// Reads a number of bytes: `500000`, `500K`, `20M`, `1.5 GB`; 0 for `none`.
 ///
 /// # Errors
 /// A sentence.
@@ -26,15 +26,28 @@ pub fn size(text: &str) -> Result<u64, String> {
     if text == "none" {
         return Ok(0);
     }
-    let unit = SIZES.iter().find_map(|(word, unit)| Some((text.strip_suffix(word)?, *unit)));
-    let (digits, unit) = unit.unwrap_or((text, 1));
-    let is_whole = digits.bytes().all(|byte| byte.is_ascii_digit());
-    let bytes = digits.parse::<u64>().ok().filter(|_| is_whole).and_then(|n| n.checked_mul(unit));
-    bytes.filter(|bytes| *bytes > 0).ok_or_else(|| {
+    bytes(text).filter(|bytes| *bytes > 0).ok_or_else(|| {
         format!(
             "`{text}` is not a size: expected bytes, such as 500000, 500K, 20M or 1G, or `none`"
         )
     })
+}
+
+fn bytes(text: &str) -> Option<u64> {
+    let end =
+        text.find(|letter: char| !letter.is_ascii_digit() && letter != '.').unwrap_or(text.len());
+    let (number, word) = text.split_at(end);
+    let word = word.trim_start().to_ascii_uppercase();
+    if ["", "B", "BYTES"].contains(&word.as_str()) {
+        return number.parse().ok();
+    }
+
+    let (_, unit) = SIZES
+        .iter()
+        .find(|(letter, _)| matches!(word.strip_prefix(letter), Some("" | "B" | "IB")))?;
+    let (whole, decimals) = number.split_once('.').unwrap_or((number, ""));
+    let scaled: u64 = format!("{whole}{decimals}").parse().ok()?;
+    Some(scaled.checked_mul(*unit)? / 10u64.checked_pow(decimals.len() as u32)?)
 }
 
 /// Writes a number of bytes in the largest unit that needs no fraction.

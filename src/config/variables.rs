@@ -32,7 +32,7 @@ const LISTS: [&str; 16] = [
 ];
 
 /// The sections whose keys are domain names. One variable replaces the whole section.
-const TABLES: [&str; 3] = ["public", "rules", "overrides"];
+pub(super) const TABLES: [&str; 3] = ["public", "rules", "overrides"];
 
 /// A variable that is set.
 pub(super) struct Variable {
@@ -43,7 +43,7 @@ pub(super) struct Variable {
 }
 
 /// The settings that come from variables. `data-dir` is left out: the client reads `$DJDNS_DATA_DIR` before any configuration.
-fn settings() -> impl Iterator<Item = String> {
+pub(super) fn settings() -> impl Iterator<Item = String> {
     let top = errors::SETTINGS.into_iter().filter(|name| *name != "data-dir").chain(TABLES);
     let in_sections = errors::section_settings().into_iter().flat_map(|(section, names)| {
         names.into_iter().map(move |name| format!("{section}.{name}"))
@@ -102,7 +102,7 @@ pub(super) fn error(name: &str, message: String) -> ConfigError {
     ConfigError::Wrong { file: format!("${name}").into(), line: 0, message }
 }
 
-fn parse(setting: &str, text: &str) -> Result<Value, String> {
+pub(super) fn parse(setting: &str, text: &str) -> Result<Value, String> {
     let as_toml = text.parse::<Value>();
 
     if TABLES.contains(&setting) {

@@ -4,9 +4,9 @@ use maud::{Markup, html};
 
 use super::{
     Console, OwnKey,
-    markup::{bare, link, number, plain},
+    markup::{bare, number, plain},
     proposals::{hidden, signature},
-    ui::{card, command, fold},
+    ui::{card, command},
 };
 use crate::{
     api::{
@@ -17,20 +17,6 @@ use crate::{
     key::PublicKey,
     text::grants::held,
 };
-
-/// The links to each member's list.
-pub(super) fn chooser(console: &Console<'_>, page: &PageReport) -> Markup {
-    let id = page.summary.page_id.as_str();
-    let links = html! {
-        ul {
-            @for one in &page.roster {
-                @let target = link("page", &[("id", id), ("show", "people"), ("holder", &one.key)]);
-                li { a href=(target) { "What " (plain(&console.people.name(&one.key))) " holds" } }
-            }
-        }
-    };
-    card("Machines, names and services", html! {}, fold("What each person holds", links))
-}
 
 /// The list of `holder` if one is chosen, and what removed members have kept. Only the user sees this machine's settings.
 pub(super) fn shown(

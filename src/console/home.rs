@@ -138,7 +138,7 @@ fn people(console: &mut Console<'_>, page: &PageReport, seats: &[OwnKey]) -> Mar
         (!is_user(seat), seat.there != Some(true), console.people.name(&seat.key))
     });
     html! {
-        ul .rows { @for seat in roster.iter().take(PEOPLE_SHOWN) { (network.person(console, seat, html! {})) } }
+        ul .rows { @for seat in roster.iter().take(PEOPLE_SHOWN) { (network.person(console, seat)) } }
         @if roster.len() > PEOPLE_SHOWN { p .dim { "And " (roster.len() - PEOPLE_SHOWN) " more." } }
     }
 }

@@ -91,8 +91,14 @@ pub fn notices(console: &mut Console<'_>) -> Markup {
     html! { @for notice in notices { (notice) } }
 }
 
-/// The parts of a page's view of its people: the warning of absences, and the cards about lent votes.
-pub fn parts(console: &mut Console<'_>, page: &PageReport, seats: &[OwnKey]) -> (Markup, Markup) {
+/// The parts of a page's view of its people.
+pub struct Parts {
+    pub absences: Markup,
+    pub own_vote: Markup,
+    pub chart: Markup,
+}
+
+pub fn parts(console: &mut Console<'_>, page: &PageReport, seats: &[OwnKey]) -> Parts {
     let page_id = &page.summary.page_id;
     let standing = standings(console).into_iter().find(|one| one.page_id.to_string() == *page_id);
     let carriers = console.load(|client| client.carriers(page_id));
@@ -107,11 +113,11 @@ pub fn parts(console: &mut Console<'_>, page: &PageReport, seats: &[OwnKey]) -> 
         (chart(Voice::of(console), &carriers))
         (command(&["people", bare(&page.summary.name), "lending"]))
     };
-    let cards = html! {
-        @if !seats.is_empty() && page.roster.len() > 1 { (own_vote(console, page, seats, standing.as_ref())) }
-        @if carriers.lenders > 0 { (card("Who carries the votes", html! {}, carried)) }
-    };
-    (warning.unwrap_or_default(), cards)
+    Parts {
+        absences: warning.unwrap_or_default(),
+        own_vote: html! { @if !seats.is_empty() && page.roster.len() > 1 { (own_vote(console, page, seats, standing.as_ref())) } },
+        chart: html! { @if carriers.lenders > 0 { (card("Who carries the votes", html! {}, carried)) } },
+    }
 }
 
 fn faults(console: &Console<'_>, faults: &[LoanFault]) -> Markup {
@@ -145,8 +151,7 @@ fn own_vote(
             || page.roster.iter().any(|one| one.key == own.key && !one.away.is_empty())
     };
 
-    let body = html! {
-        p .dim { "While you are away, a friend's vote can count for you. If you vote yourself, your own vote counts." }
+    html! {
         @for summary in standing.iter().flat_map(|standing| standing.summaries()) { p { (voice.text(&summary)) } }
         @if standing.is_some_and(|standing| !standing.loans.is_empty()) { p { a href="inbox#voted" { "See how it was cast" } } }
         @for own in seats.iter().filter(is_lender) {
@@ -159,8 +164,7 @@ fn own_vote(
             }
         }
         (LoanForm { console, page, seats, form: console.form("lend") }.fold())
-    };
-    card("Your vote", html! {}, body)
+    }
 }
 
 struct LoanForm<'f, 's> {
@@ -197,6 +201,7 @@ impl LoanForm<'_, '_> {
             details .fold #lend open[form.is_refused()] {
                 summary { "Lend your vote" }
                 div {
+                    p .dim { "While you are away, a friend's vote can count for you. If you vote yourself, your own vote counts." }
                     (self.warning())
                     form method="post" action="do" {
                         (hidden("page", &self.page.summary.page_id)) (form.marker())

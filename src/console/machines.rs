@@ -66,38 +66,19 @@ impl Network {
         }
     }
 
-    /// A list of participants: the user, and then by power and name. `more` follows the state of each machine.
-    pub fn people(
-        &self,
-        console: &Console<'_>,
-        roster: &[Participant],
-        more: &dyn Fn(&Participant) -> Markup,
-    ) -> Markup {
-        let is_user = |one: &Participant| {
-            console.keys.unwrap_or_default().iter().any(|own| own.key == one.key)
-        };
-        let mut roster: Vec<&Participant> = roster.iter().collect();
-        roster.order_by_key(|one| {
-            (!is_user(one), Reverse(one.power), console.people.name(&one.key).to_lowercase())
-        });
-        html! { ul .rows .people { @for one in roster { (self.person(console, one, more(one))) } } }
+    /// A list of participants.
+    pub fn people(&self, console: &Console<'_>, roster: &[Participant]) -> Markup {
+        html! { ul .rows .people { @for member in in_order(console, roster) { (self.person(console, member)) } } }
     }
 
-    /// A participant as an item of a `ul.rows`. `more` follows the state of the machine.
-    pub fn person(&self, console: &Console<'_>, one: &Participant, more: Markup) -> Markup {
-        let name = console.people.name(&one.key);
-        let is_user = console.keys.unwrap_or_default().iter().any(|own| own.key == one.key);
-        let (state, about) = self.machine(one, console.now);
-        let title = html! {
-            (plain(&name))
-            @if is_user { " " (badge(Tone::Dim, "you")) }
-            @if one.contradiction.is_some() { " " (badge(Tone::Bad, "signed conflicting statements")) }
-        };
-        row(avatar(&name), title, html! { (about) (more) }, state)
+    /// A participant as an item of a `ul.rows`.
+    pub fn person(&self, console: &Console<'_>, member: &Participant) -> Markup {
+        let (state, about) = self.machine(member, console.now);
+        row(avatar(&console.people.name(&member.key)), title(console, member), about, state)
     }
 
     /// Whether a participant's machine is on, and how it is connected or when it was last seen.
-    fn machine(&self, one: &Participant, now: Timestamp) -> (Markup, Markup) {
+    pub fn machine(&self, one: &Participant, now: Timestamp) -> (Markup, Markup) {
         let Some(node) = one.node.as_ref().or(one.voting_node.as_ref()) else {
             return (
                 status(Tone::Dim, "No machine"),
@@ -130,6 +111,31 @@ impl Network {
                 (status(Tone::Dim, "Not seen"), html! { "Not seen from this machine yet" })
             }
         }
+    }
+}
+
+fn is_user(console: &Console<'_>, member: &Participant) -> bool {
+    console.keys.unwrap_or_default().iter().any(|own| own.key == member.key)
+}
+
+/// The user, and then the other participants by power and name.
+pub fn in_order<'r>(console: &Console<'_>, roster: &'r [Participant]) -> Vec<&'r Participant> {
+    let mut roster: Vec<&Participant> = roster.iter().collect();
+    roster.order_by_key(|member| {
+        (
+            !is_user(console, member),
+            Reverse(member.power),
+            console.people.name(&member.key).to_lowercase(),
+        )
+    });
+    roster
+}
+
+pub fn title(console: &Console<'_>, member: &Participant) -> Markup {
+    html! {
+        (plain(&console.people.name(&member.key)))
+        @if is_user(console, member) { " " (badge(Tone::Dim, "you")) }
+        @if member.contradiction.is_some() { " " (badge(Tone::Bad, "signed conflicting statements")) }
     }
 }
 

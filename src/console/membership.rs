@@ -5,79 +5,76 @@ use maud::{Markup, html};
 use super::{
     Console, OwnKey,
     form::Input,
-    markup::{bare, clean, domain, plain},
+    markup::{bare, domain, plain},
     proposals::hidden,
-    ui::{card, command, field},
+    ui::{command, field},
 };
-use crate::api::report::PageReport;
+use crate::api::report::{PageReport, Participant};
+
+const REASON_HINT: &str = "Optional. The members can read it.";
+
+pub fn remove(
+    console: &Console<'_>,
+    page: &PageReport,
+    member: &Participant,
+    seats: &[OwnKey],
+) -> Markup {
+    let form = console.form(&format!("remove-member-{}", member.key));
+    html! {
+        details .fold open[form.is_refused()] {
+            summary { span { "Remove " (plain(&console.people.name(&member.key))) } }
+            div {
+                form method="post" action="do" {
+                    (hidden("page", &page.summary.page_id)) (hidden("member", &member.key)) (form.marker())
+                    @if let Some(error) = form.error("member") { p role="alert" { (plain(error)) } }
+                    (form.input(Input::new("reason", "Reason").hint(REASON_HINT)))
+                    label .check {
+                        input type="checkbox" name="end-grants" checked[form.has("end-grants", "on")];
+                        " Afterwards, propose to end their names, services and agents"
+                    }
+                    (super::seats::departure_step(&form))
+                    (form.signature(seats))
+                    button .danger name="act" value="remove-member" { "Propose the removal" }
+                }
+                (command(&["people", bare(&page.summary.name), "remove", "NAME"]))
+            }
+        }
+    }
+}
 
 /// Empty unless the user is one of several members.
-pub fn forms(console: &Console<'_>, page: &PageReport, seats: &[OwnKey]) -> Markup {
+pub fn leave(console: &Console<'_>, page: &PageReport, seats: &[OwnKey]) -> Markup {
     if seats.is_empty() || page.summary.participants < 2 {
         return html! {};
     }
-    let (id, club) = (&page.summary.page_id, bare(&page.summary.name));
-    let (remove, leave) = (console.form("remove-member"), console.form("leave"));
-    let reason = Input::new("reason", "Reason").hint("Optional. The members can read it.");
-    let others = page.roster.iter().filter(|one| !matches!(seats, [only] if only.key == one.key));
-    let choice = html! {
-        select name="member" required {
-            option value="" { "Choose a member" }
-            @for one in others {
-                option value=(one.key) selected[one.key == remove.value("member", "")] { (clean(&console.people.name(&one.key))) }
-            }
-        }
-    };
-    let body = html! {
-        p .dim { "These are proposals. They take effect when enough members have voted yes." }
-        details .fold #remove-member open[remove.is_refused()] {
-            summary { "Remove a member" }
-            div {
-                form method="post" action="do" {
-                    (hidden("page", id)) (remove.marker())
-                    div .fields {
-                        // A large page lists only some members, so the name is typed.
-                        @if page.summary.participants > page.roster.len() {
-                            (remove.input(Input::new("member", "Member")))
-                        } @else {
-                            (field("Member", choice, "", remove.error("member").unwrap_or_default()))
-                        }
-                        (remove.input(reason))
-                    }
-                    label .check {
-                        input type="checkbox" name="end-grants" checked[remove.value("end-grants", "") == "on"];
-                        " Afterwards, propose to end their names, services and agents"
-                    }
-                    (super::seats::departure_step(&remove))
-                    (remove.signature(seats))
-                    button .danger name="act" value="remove-member" { "Propose the removal" }
-                }
-                (command(&["people", club, "remove", "NAME"]))
-            }
-        }
-        @if page.summary.participants > 3 { (remove_several(console, page, seats)) }
-        details .fold #leave open[leave.is_refused()] {
+
+    let (form, club) = (console.form("leave"), bare(&page.summary.name));
+    html! {
+        details .fold #leave open[form.is_refused()] {
             summary { "Leave the club" }
             div {
                 p { "You remain a member of " (domain(club)) " until this is final. Keep this machine running until then." }
                 form method="post" action="do" {
-                    (hidden("page", id)) (leave.marker())
-                    div .fields { (leave.input(reason)) }
-                    (super::seats::departure_step(&leave))
-                    (leave.signature(seats))
+                    (hidden("page", &page.summary.page_id)) (form.marker())
+                    (form.input(Input::new("reason", "Reason").hint(REASON_HINT)))
+                    (super::seats::departure_step(&form))
+                    (form.signature(seats))
                     button .danger name="act" value="leave" { "Propose to leave" }
                 }
                 (command(&["people", club, "leave"]))
             }
         }
-    };
-    card("Remove or leave", html! {}, body)
+    }
 }
 
 /// The form that removes many members with one vote.
-fn remove_several(console: &Console<'_>, page: &PageReport, seats: &[OwnKey]) -> Markup {
+pub fn remove_several(console: &Console<'_>, page: &PageReport, seats: &[OwnKey]) -> Markup {
+    if seats.is_empty() || page.summary.participants <= 3 {
+        return html! {};
+    }
+
     let form = console.form("remove-members");
-    let reason = Input::new("reason", "Reason").hint("Optional. The members can read it.");
+    let reason = Input::new("reason", "Reason").hint(REASON_HINT);
     let others = page.roster.iter().filter(|one| !matches!(seats, [only] if only.key == one.key));
     let names =
         html! { textarea name="names" rows="5" spellcheck="false" { (form.value("names", "")) } };

@@ -7,7 +7,7 @@ use super::{
     form::Input,
     markup::{Tone, badge, bare, plain},
     proposals::hidden,
-    ui::{Icon, card, command, notice, row, tile},
+    ui::{Icon, command, notice, row, tile},
 };
 use crate::{
     api::{
@@ -18,9 +18,9 @@ use crate::{
     text::{capitalized, machines as text},
 };
 
-/// A card for each of the user's keys that is a member.
-pub fn cards(console: &mut Console<'_>, page: &PageSummary, seats: &[OwnKey]) -> Markup {
-    let mut cards = Vec::new();
+/// A fold for each of the user's keys that is a member.
+pub fn folds(console: &mut Console<'_>, page: &PageSummary, seats: &[OwnKey]) -> Markup {
+    let mut folds = Vec::new();
     for own in seats.iter().filter(|_| !page.demonstration) {
         let member = own.public;
         let Ok(draft) = drafted(console.client, &page.page_id, &member, Vec::new(), 0) else {
@@ -31,9 +31,15 @@ pub fn cards(console: &mut Console<'_>, page: &PageSummary, seats: &[OwnKey]) ->
         } else {
             format!("Machines of {}", own.name)
         };
-        cards.push(card(&title, html! {}, body(console, &MemberMachines::of(&draft, member), own)));
+        let list = MemberMachines::of(&draft, member);
+        let needs_attention =
+            list.this_machine().is_none() || console.unmerged.contains(&list.page);
+        let has_refusal = console.report.as_ref().is_some_and(|report| report.refused.is_some());
+        folds.push(html! {
+            details .fold open[needs_attention || has_refusal] { summary { (title) } div { (body(console, &list, own)) } }
+        });
     }
-    html! { @for card in cards { (card) } }
+    html! { @for fold in folds { (fold) } }
 }
 
 fn body(console: &Console<'_>, list: &MemberMachines, own: &OwnKey) -> Markup {

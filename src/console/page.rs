@@ -58,7 +58,7 @@ impl OpenPage {
     }
 
     fn noun(&self) -> &'static str {
-        pages::noun(&self.report.summary)
+        if self.is_claimed { "name" } else { pages::noun(&self.report.summary) }
     }
 
     /// The address of one of the page's views.
@@ -150,7 +150,7 @@ pub fn view(console: &mut Console<'_>, query: &Fields) -> Result<View> {
         },
         _ => html! {
             (founding::dismissible_notice(console, report))
-            (next_steps::missing(report, console, seats))
+            @if !page.is_claimed { (next_steps::missing(report, console, seats)) }
             (table::section(console, &page, &names, more, query))
             @if query.get("find").is_empty() && query.get("after").is_empty() {
                 (proposals::section(console, summary, seats)?)

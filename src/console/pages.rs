@@ -171,7 +171,8 @@ fn group(console: &mut Console<'_>, title: &str, pages: &[&PageSummary]) -> Mark
             @for (n, page) in pages.iter().take(ROWS_SHOWN).enumerate() {
                 @let report = (n < ROSTERS_READ && is_own(page)).then(|| founding::small_page(console, page)).flatten();
                 @let names = if n < ROSTERS_READ { names_in_use(console, page) } else { page.entries };
-                (row(page, names, report.and_then(|report| founding::state(&report, console.people))))
+                @let open = if n < ROSTERS_READ { console.client.undecided_count(page) } else { page.open_operations.saturating_sub(page.soft_entries) };
+                (row(page, names, open, report.and_then(|report| founding::state(&report, console.people))))
             }
         }
         @if pages.len() > ROWS_SHOWN { p .dim { "The first " (ROWS_SHOWN) " of " (number(pages.len())) ". Search for the other pages." } }
@@ -203,7 +204,7 @@ fn light_group(copies: &[&LightReport]) -> Markup {
     ui::card("Light copies", html! {}, body)
 }
 
-fn row(page: &PageSummary, names: usize, founding: Option<String>) -> Markup {
+fn row(page: &PageSummary, names: usize, open: usize, founding: Option<String>) -> Markup {
     let tile = match page {
         _ if page.damaged.is_some() || page.forked.is_some() => ui::tile(Icon::Error, Tone::Bad),
         _ if is_own(page) => ui::tile(Icon::People, Tone::Good),
@@ -218,7 +219,7 @@ fn row(page: &PageSummary, names: usize, founding: Option<String>) -> Markup {
         @if let Some(founding) = founding { br; "Being founded: " (plain(&founding)) }
     };
     let open = html! {
-        @if page.open_operations > 0 { (badge(Tone::Dim, &counted(page.open_operations, "open proposal"))) }
+        @if open > 0 { (badge(Tone::Dim, &counted(open, "open proposal"))) }
     };
     ui::row(tile, name, details, open)
 }

@@ -1,28 +1,35 @@
-//! The participants of a page with their machines, and the form that names a person.
+//! The table of a page's members, with their machines and the actions at each person.
 
 use maud::{Markup, html};
 
 use super::{
     Console, OwnKey, founding, lending,
     machines::{self, Network},
-    markup::{bare, clean, counted, link, number, plain},
+    markup::{bare, counted, link, number, plain},
     proposals::hidden,
-    ui::{Icon, card, command, copy_box, field, fold, icon},
+    ui::{Icon, card, command, copy_box, icon},
 };
 use crate::{
     api::{
         admissions,
         report::{PageReport, Participant, machines::MachinesOf},
     },
+    client::machine_states::MachineStatus,
+    console::{form::Input, membership, ui::avatar},
+    key::PublicKey,
     util::plural::percent,
 };
 
 pub fn section(console: &mut Console<'_>, page: &PageReport, seats: &[OwnKey]) -> Markup {
     let PageReport { summary, roster, .. } = page;
     let network = Network::ask(console, MachinesOf::Page(summary.page_id.clone()));
-    let own_machines = super::own_machines::cards(console, summary, seats);
-    let lent_seats = super::seats::page_card(console, &summary.page_id, seats);
-    let (absences, lent_votes) = lending::parts(console, page, seats);
+    let members = machines::in_order(console, roster);
+    let keys: Vec<PublicKey> =
+        members.iter().filter_map(|member| PublicKey::parse(&member.key).ok()).collect();
+    let states = console.client.machine_states(&summary.page_id, &keys);
+    let own_machines = super::own_machines::folds(console, summary, seats);
+    let (concentration, own_seat) = super::seats::parts(console, &summary.page_id, seats);
+    let lending::Parts { absences, own_vote, chart } = lending::parts(console, page, seats);
     let console = &*console;
     // A founder's large power is only a means of the founding, which has its own notice.
     let is_equal = roster.iter().all(|one| one.power == roster[0].power)
@@ -33,8 +40,35 @@ pub fn section(console: &mut Console<'_>, page: &PageReport, seats: &[OwnKey]) -
             a .button .secondary .small href=(link("page", &[("id", &summary.page_id), ("show", "invite")])) { (icon(Icon::Invite)) "Invite a friend" }
         }
     };
+
+    let own_actions =
+        html! { (own_vote) (own_seat) (own_machines) (membership::leave(console, page, seats)) };
+    let is_own = |member: &Participant| seats.iter().any(|own| own.key == member.key);
     let people = html! {
-        (network.people(console, roster, &|one| vote(console, one, is_equal)))
+        // A large page may not list the user.
+        @if !roster.iter().any(is_own) { div .member-actions { (own_actions) } }
+        table .members {
+            thead { tr { th { "Member" } th { "Machine" } th { span .visually-hidden { "State" } } } }
+            @for (n, member) in members.iter().enumerate() {
+                @let (state, about) = network.machine(member, console.now);
+                tbody id={ "member-" (member.key) } {
+                    tr {
+                        th scope="rowgroup" { (avatar(&console.people.name(&member.key))) " " (machines::title(console, member)) }
+                        td .dim { (about) (vote(console, member, is_equal)) }
+                        td .actions { (state) }
+                    }
+                    tr { td colspan="3" {
+                        (machine_line(&states, member))
+                        div .member-actions {
+                            @if n == 0 && is_own(member) { (own_actions) }
+                            (actions(console, page, member, seats))
+                        }
+                    } }
+                }
+            }
+        }
+        (membership::remove_several(console, page, seats))
+        @for machines in &network.machines.pages { (machines::seal(console, &machines.seal)) }
         @if summary.participants > roster.len() {
             p .dim .small { "The " (roster.len()) " with the most votes, of " (number(summary.participants)) "." }
         }
@@ -43,16 +77,19 @@ pub fn section(console: &mut Console<'_>, page: &PageReport, seats: &[OwnKey]) -
     html! {
         (founding::dismissible_notice(console, page))
         (absences)
-        // A long list of members would hide them.
-        @if is_long { (lent_votes) }
+        (concentration)
+        // A long table would hide the chart.
+        @if is_long { (chart) }
         (card(&counted(summary.participants, "member"), invite, people))
-        (own_machines)
-        (lent_seats)
-        @for one in &network.machines.pages { (card("Final changes", html! {}, machines::seal(console, &one.seal))) }
-        @if !is_long { (lent_votes) }
-        @if console.keys.is_some() { (naming(console, page)) }
-        @if console.keys.is_some() && !summary.demonstration { (super::grants::chooser(console, page)) }
-        (super::membership::forms(console, page, seats))
+        @if !is_long { (chart) }
+    }
+}
+
+fn machine_line(states: &[MachineStatus], member: &Participant) -> Markup {
+    html! {
+        @for status in states.iter().filter(|status| status.member.to_string() == member.key) {
+            p .dim .small { (plain(&status.machine.name)) @if let Some(state) = status.state() { ": " (state) } }
+        }
     }
 }
 
@@ -71,43 +108,43 @@ fn vote(console: &Console<'_>, one: &Participant, is_equal: bool) -> Markup {
     }
 }
 
-/// The participants as options of a list, without the user's key if the user has only one here.
-fn options(console: &Console<'_>, page: &PageReport, own: &[OwnKey], chosen: &str) -> Markup {
-    let others = page.roster.iter().filter(|one| !matches!(own, [only] if only.key == one.key));
+/// What the user can do about a member.
+fn actions(
+    console: &Console<'_>,
+    page: &PageReport,
+    member: &Participant,
+    seats: &[OwnKey],
+) -> Markup {
+    let Some(keys) = console.keys else { return html! {} };
+    let name = console.people.name(&member.key);
+    let holdings =
+        link("page", &[("id", &page.summary.page_id), ("show", "people"), ("holder", &member.key)]);
     html! {
-        @for one in others { option value=(one.key) selected[one.key == chosen] { (clean(&console.people.name(&one.key))) } }
+        @if keys.iter().all(|own| own.key != member.key) { (naming(console, page, member)) }
+        @if seats.iter().any(|own| own.key != member.key) { (membership::remove(console, page, member, seats)) }
+        @if !page.summary.demonstration { a .small href=(holdings) { "What " (plain(&name)) " holds" } }
     }
 }
 
-/// The form that gives a participant a name, and the keys to compare.
-fn naming(console: &Console<'_>, page: &PageReport) -> Markup {
-    let (keys, form) = (console.keys.unwrap_or_default(), console.form("name-key"));
-    let error = form.error("name").unwrap_or_default();
-    let person =
-        html! { select name="key" { (options(console, page, keys, form.value("key", ""))) } };
-    let name = html! {
-        input name="name" required maxlength="63" autocomplete="off" value=(form.value("name", "")) aria-invalid=[(!error.is_empty()).then_some("true")];
-    };
-    let compared = html! {
-        @for one in &page.roster {
-            @let name = console.people.name(&one.key);
-            p { strong { (plain(&name)) } } (copy_box(&format!("the key of {name}"), &one.key))
-        }
-    };
-    let body = html! {
-        p .dim { "People can call themselves anything. A name that you give stays with the person's key, and only you see it." }
-        details .fold #name-key open[form.is_refused()] {
-            summary { "Name a member" }
+/// The form that gives a member a name, and the key to compare.
+fn naming(console: &Console<'_>, page: &PageReport, member: &Participant) -> Markup {
+    let form = console.form(&format!("name-key-{}", member.key));
+    let name = console.people.name(&member.key);
+    let input = Input::new("name", "Name").hint(
+        "People can call themselves anything. Your name for this key stays, and only you see it.",
+    );
+    html! {
+        details .fold open[form.is_refused()] {
+            summary { span { "Rename " (plain(&name)) } }
             div {
                 form method="post" action="do" {
-                    (hidden("page", &page.summary.page_id)) (form.marker())
-                    div .fields { (field("Member", person, "", "")) (field("Name", name, "", error)) }
+                    (hidden("page", &page.summary.page_id)) (hidden("key", &member.key)) (form.marker())
+                    (form.input(input))
                     button name="act" value="name-key" { "Save the name" }
                 }
-                (command(&["key", "name", "NAME", "KEY"]))
+                (copy_box(&format!("the key of {name}"), &member.key))
+                (command(&["key", "name", "NAME", &member.key]))
             }
         }
-        (fold("Their keys", compared))
-    };
-    html! { @if page.roster.iter().any(|one| keys.iter().all(|own| own.key != one.key)) { (card("Names of people", html! {}, body)) } }
+    }
 }

@@ -112,7 +112,7 @@ fn people(console: &Console<'_>, page: &PageMachines, network: &Network) -> Mark
     let all = html! { a href=(link("page", &[("id", &page.page_id), ("show", "people")])) { "People and lending" } };
     let more = page.participants.saturating_sub(page.roster.len());
     let body = html! {
-        (network.people(console, &page.roster, &|_| html! {}))
+        (network.people(console, &page.roster))
         @if more > 0 { p .dim .small { "and " (number(more)) " more" } }
         (machines::seal(console, &page.seal))
     };

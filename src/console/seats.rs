@@ -1,4 +1,4 @@
-//! Lent seats: the card of a page, a newcomer's choice, and the step before a delegate's departure.
+//! Lent seats: their part of the People view, a newcomer's choice, and the step before a delegate's departure.
 
 use maud::{Markup, html};
 
@@ -7,7 +7,7 @@ use super::{
     form::{Form, Input},
     markup::{Tone, sentence},
     proposals::{advice, hidden, signature},
-    ui::{card, command, notice},
+    ui::{command, notice},
 };
 use crate::{
     api::seats::{Departure, LoanTrouble},
@@ -18,10 +18,10 @@ use crate::{
 pub(super) const DEPARTURE: &str = "departure";
 pub(super) const VANISHED: &str = "vanished";
 
-/// The user's lent and borrowed seats, and the powerful nodes. Empty if there are none.
-pub fn page_card(console: &mut Console<'_>, page: &str, keys: &[OwnKey]) -> Markup {
+/// The warnings about powerful nodes, and the actions for the user's lent and borrowed seats.
+pub fn parts(console: &mut Console<'_>, page: &str, keys: &[OwnKey]) -> (Markup, Markup) {
     let Some(overview) = console.load(|client| client.seat_overview(page).map(Some)) else {
-        return html! {};
+        return Default::default();
     };
     let mut departures: Vec<Departure> = Vec::new();
     for own in keys {
@@ -32,12 +32,14 @@ pub fn page_card(console: &mut Console<'_>, page: &str, keys: &[OwnKey]) -> Mark
     let people = console.people;
     let club = bare(&overview.page);
     let line = |tone, line: String| advice(tone, &Advice::from(line));
-    let body = html! {
+    let warnings = html! {
         @for node in &overview.concentrated { (line(Tone::Notice, text::powerful(node, &overview.page, people))) }
         @for node in &overview.powerful { (line(Tone::Dim, text::powerful(node, &overview.page, people))) }
-        @if let Some(borrowed) = text::borrowed_here(&overview) { (line(Tone::Dim, borrowed)) }
+    };
+    let actions = html! {
+        @if let Some(borrowed) = text::borrowed_here(&overview) { (lines(&borrowed)) }
         @for loan in &overview.own {
-            (line(Tone::Dim, text::own_loan(loan, &overview, people)))
+            (lines(&text::own_loan(loan, &overview, people)))
             @if let Some(own) = keys.iter().find(|own| own.public == loan.lender) {
                 form .cluster method="post" action="do" {
                     (hidden("page", page)) (signature(std::slice::from_ref(own)))
@@ -52,17 +54,18 @@ pub fn page_card(console: &mut Console<'_>, page: &str, keys: &[OwnKey]) -> Mark
             }
         }
         @for departure in &departures {
-            h3 { "Before you leave or lend in turn" }
-            (lines(&text::departure(departure, people).to_string()))
-            p { "If you lend in turn, the lent votes pass on, but the lent seats stay on your machine." }
-            @if !departure.vanished.is_empty() {
-                form .cluster method="post" action="do" { (hidden("page", page)) (signature(keys)) (vanished_button()) }
-                (command(&["people", &club, "prune"]))
-            }
+            (super::ui::fold("Before you leave or lend in turn", html! {
+                (lines(&text::departure(departure, people).to_string()))
+                p { "If you lend in turn, the lent votes pass on, but the lent seats stay on your machine." }
+                @if !departure.vanished.is_empty() {
+                    form .cluster method="post" action="do" { (hidden("page", page)) (signature(keys)) (vanished_button()) }
+                    (command(&["people", &club, "prune"]))
+                }
+            }))
         }
     };
 
-    html! { @if !body.0.is_empty() { (card("Seats", html! {}, html! { div .stack { (body) } })) } }
+    (warnings, actions)
 }
 
 fn lines(text: &str) -> Markup {
@@ -96,7 +99,7 @@ pub fn newcomer_fields(form: &Form) -> Markup {
             summary { "Lend my vote and seat" }
             div {
                 (form.input(delegate))
-                p .dim { (text::SEAT_EXPLANATION) " " (text::OLD_NODES_IGNORE_MARK) }
+                p .dim { (text::SEAT_EXPLANATION) }
                 label .check {
                     input type="checkbox" name="allow-concentration" checked[form.value("allow-concentration", "") == "on"];
                     " Also if one machine then signs for over 30 %"

@@ -27,7 +27,7 @@ pub fn view(console: &mut Console<'_>, query: &Fields) -> Result<View> {
     let chosen = query.get("type").to_uppercase();
     let chosen = if chosen.is_empty() { "A" } else { &chosen };
     let (mut name_error, mut type_error) = (String::new(), "");
-    let found = match (Name::parse(host(typed)), chosen.parse::<RecordType>()) {
+    let found = match (crate::client::parse::name_or_url(typed), chosen.parse::<RecordType>()) {
         _ if typed.is_empty() => {
             let text = "Enter a name to see its answer, which page it comes from, and who set it.";
             empty(Icon::Search, "Look up any name", text, html! {})
@@ -65,19 +65,10 @@ pub fn view(console: &mut Console<'_>, query: &Fields) -> Result<View> {
     Ok(View::new("Why?", main))
 }
 
-/// The name in what was typed, which may be a whole URL from the browser's address bar.
-fn host(typed: &str) -> &str {
-    typed
-        .split_once("://")
-        .and_then(|(_, rest)| rest.split(['/', ':', '?', '#']).next())
-        .unwrap_or(typed)
-}
-
 fn explained(console: &mut Console<'_>, name: Name, rtype: RecordType) -> Result<Markup> {
     // Other resolvers are not asked on behalf of a page that only shows: its visitors may be others.
     let offline = console.keys.is_none();
-    let resolved = console.client.look_up(&name, rtype, offline)?;
-    let explanation = console.client.explained(&name)?;
+    let (resolved, explanation) = console.client.answer_with_reasons(&name, rtype, offline)?;
     let (destination, remarks) = Features::explain(console, &name);
     // A site or a service opens without an address.
     let is_answered =
@@ -120,6 +111,9 @@ fn answers(resolved: &Lookup, explanation: &Explained) -> Markup {
         AnswerStatus::Unknown => (Tone::Dim, "unknown", ""),
     };
     let body = html! {
+        @if let Some(target) = resolved.missing_target() {
+            (notice(Tone::Notice, "This alias leads nowhere", html! { p { (plain(&target)) " does not exist." } }))
+        }
         @if is_found {
             @if !meaning.is_empty() { p .dim { (meaning) } }
             div .wide {

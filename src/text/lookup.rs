@@ -9,6 +9,7 @@ use crate::{
         problem::InternalProblem,
         proposal::Proposal,
     },
+    page::record::RecordType,
     text::people::{Describe, People},
 };
 
@@ -41,6 +42,12 @@ impl AnswerStatus {
 }
 
 impl Lookup {
+    /// The name at the end of the aliases, if it does not exist.
+    pub(crate) fn missing_target(&self) -> Option<String> {
+        let last = self.records.last().filter(|record| record.rtype == RecordType::CNAME)?;
+        (self.code == ResponseCode::NxDomain).then(|| super::bare(&last.data))
+    }
+
     /// [`AnswerStatus::word`] for a query, which upstream resolvers have answered already.
     pub fn status_word(&self) -> &'static str {
         if self.status == AnswerStatus::OutsidePages { "forwarded" } else { self.status.word() }

@@ -725,7 +725,7 @@ impl Display for Remedy {
             Unshare { service } => write!(f, "djdns unshare {}", typed_page(service)),
             RepairFromBackup => write!(f, "djdns repair --from BACKUP"),
             EnableNameserver => write!(f, "djdns system enable"),
-            EnableHttps => write!(f, "djdns system https LABEL"),
+            EnableHttps => write!(f, "djdns system https CLUB"),
             ShowAttestations { page } => write!(f, "djdns attestations {}", typed_page(page)),
             ShowPeers => write!(f, "djdns peers"),
             ShowProposals { selector } => write!(f, "djdns proposals {}", typed(selector)),

@@ -31,6 +31,10 @@ impl ClientHooks for Features {
         system::client::restart_service(client, program)
     }
 
+    fn is_nameserver(data_dir: &Path) -> bool {
+        system::client::problem::is_set_up(data_dir)
+    }
+
     fn machine_obstacle(data_dir: &Path, name: &Name, is_page: bool) -> Option<Problem> {
         system::client::problem::for_name(data_dir, name, is_page)
     }

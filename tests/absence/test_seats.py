@@ -165,8 +165,7 @@ class Seats(lab.Test):
     def test_a_removed_delegate_keeps_only_the_seat(self):
         ann = Person(self.ann.home, width=390)
         ann.go("page?id=ourclub&show=people")
-        ann.click("Remove a member")
-        ann.choose("Member", "ben", near="Remove a member")
+        ann.click("Remove ben")
         ann.click("Propose the removal")
         ann.sees("of the seats would remain")
         self.assertEqual(ann.faults(), [])

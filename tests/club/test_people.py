@@ -22,8 +22,7 @@ class People(lab.Test):
     def test_a_dropped_proposal_is_made_again_with_a_button(self):
         ben = Person(self.ben, width=390)
         ben.go("page?id=ourclub&show=people")
-        ben.click("Remove a member")
-        ben.choose("Member", "cleo")
+        ben.click("Remove cleo")
         self.assertEqual(ben.faults(), [])
         ben.click("Afterwards, propose to end")
         ben.click("Propose the removal")

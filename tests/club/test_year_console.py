@@ -171,6 +171,7 @@ class Console:
 
     def seal_on(self, home, node):
         with visit(home, club("people")) as person:
+            person.click("Your machines")
             person.click("Use an always-on machine")
             person.type("Key of the always-on machine", node)
             person.click("Let it make changes final")

@@ -11,7 +11,7 @@ HERE = pathlib.Path(__file__).resolve().parent
 
 # A test of the library keeps this table equal to the declarations.
 # The files beside the keys are not in the data directory. The unit tests of client::user_files damage them.
-MANUAL = re.sub(r"(?ms)^#+ Files beside the keys$.*?(?=^#|\Z)", "", (HERE.parents[1] / "docs/reference/data.md").read_text())
+MANUAL = (HERE.parents[1] / "docs/internals/files.md").read_text()
 CLASSES = dict(re.findall(r"^\| `(\S+)` \| (\w+) \|", MANUAL, re.M))
 SERVE = ("--dot", "127.0.0.1:8853")
 # Only a large page, a fault, a long wait, a hierarchy or a special network makes these files.

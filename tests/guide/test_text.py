@@ -18,7 +18,7 @@ def unknown_words(command):
     """The subcommands and options in `djdns COMMAND` that the help does not list."""
     path, unknown = [], []
     for previous, word in itertools.pairwise(["", *command.split()]):
-        text = help_of(*path)
+        text = help_of(*path) if path else subprocess.check_output(["djdns", "commands"], text=True)
         subcommands = re.findall(r"(?m)^  ([a-z][a-z-]*)  ", text)
         if previous.startswith("--") and f"{previous} <" in text:
             continue

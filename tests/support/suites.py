@@ -36,7 +36,7 @@ MORE_INPUTS = {
     "blocked": "docs/reference/without-udp.md",
     "club": "src/api/grants.rs",
     "domain": "docs/reference/*",
-    "files": "docs/reference/data.md",
+    "files": "docs/internals/files.md",
     "guide": "docs/* README.md",
     "hierarchy": "docs/guide/*",
     "homes": "benches/homes.py",

@@ -24,7 +24,7 @@ use crate::{
     util::plural::{agree, counted},
 };
 
-/// Found a page with its first participants.
+/// Found a page with chosen keys, powers or parameters. Otherwise use `djdns found`.
 ///
 /// From then on the participants decide everything by vote, including who is a participant. Prints
 /// the page id, by which other machines trust the page.

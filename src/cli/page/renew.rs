@@ -111,10 +111,14 @@ impl Renew {
             "runs `djdns join` with this line, and a participant then `djdns host {}`",
             typed_page(name)
         );
+        let older = if context.has_peer_before_0_5() {
+            format!("\nA user of djdns 0.4 {by_invitation}")
+        } else {
+            String::new()
+        };
         context.note(match succession.chosen().is_some_and(|successor| successor.endorsers.count > 0) {
             true => format!(
-                "each remaining member now finds the new page in `djdns inbox`, and approves it there\n\
-                 A user of djdns 0.4 {by_invitation}"
+                "each remaining member now finds the new page in `djdns inbox`, and approves it there{older}"
             ),
             false => format!("every user of {name} {by_invitation}"),
         });

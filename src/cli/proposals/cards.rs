@@ -96,7 +96,7 @@ impl Cards<'_> {
     }
 
     /// The sentence with its notes, the files of a site, and the votes.
-    fn change(&self, review: &Review) -> String {
+    pub fn change(&self, review: &Review) -> String {
         let mut out = sentences::paragraph(review, self.known, self.style);
         for line in review.diffs.iter().flat_map(|diff| &diff.site).flat_map(diff::site_files) {
             let line = self.style.paint(diff_paint(&line), &clean(line.to_string().trim_start()));

@@ -12,7 +12,7 @@ use crate::{
     util::plural::{agree, counted, texts},
 };
 
-pub(super) fn run(
+pub(in crate::cli) fn run(
     context: &mut Context,
     page: &str,
     name: String,

@@ -252,7 +252,9 @@ impl Client {
     pub(super) fn note_seat_loan(&mut self, loan: &SeatLoan, has_end: bool) {
         let known = Acquaintances::of(self);
         self.note(text::lent(&loan.target, has_end, known.people()));
-        self.note(text::OLD_NODES_IGNORE_MARK);
+        if self.has_peer_before_0_5() {
+            self.note(text::OLD_NODES_IGNORE_MARK);
+        }
     }
 }
 

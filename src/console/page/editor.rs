@@ -11,13 +11,15 @@ use crate::{
         hooks::ViewHooks,
         markup::{Tone, clean, counted, domain, link, plain},
         proposals::hidden,
-        records::{self, Kind},
         ui::{self, Icon, command, icon},
     },
     demo,
     hooks::Features,
     page::{entry::RecordSet, name::Owner, record::RecordType, zonefile::TTL_DEFAULT},
-    text::change::{diff::data_text, full_name},
+    text::{
+        change::{diff::data_text, full_name},
+        record_kinds::{self, Kind},
+    },
     time::lasted,
     util::{plural::texts, sort::Order as _},
 };
@@ -224,7 +226,7 @@ pub(super) fn name_view(
     let has = |rtype| sets.iter().any(|set| set.rtype == rtype);
     let all = sets.iter().flat_map(|set| set.rdata.iter().map(move |data| (set, &*data.0)));
     let described: Vec<_> = all
-        .filter_map(|(set, data)| Some((set, data, records::describe(set.rtype, data)?)))
+        .filter_map(|(set, data)| Some((set, data, record_kinds::describe(set.rtype, data)?)))
         .collect();
     let can_edit = !page.signers.is_empty() && !has(RecordType::PAGE);
     let add = link("page", &[("id", page.id()), ("show", "add"), ("to", &word)]);
@@ -238,7 +240,7 @@ pub(super) fn name_view(
         (ui::page_header(&title, html! {}, actions))
         @if sets.is_empty() { (ui::empty(Icon::Name, "This name does not exist", "It was removed, or it still waits for votes.", html! {})) }
         @for (set, data, description) in described.iter().take(RECORDS_SHOWN) {
-            @let (kind, values) = records::fields(set.rtype, data);
+            @let (kind, values) = record_kinds::fields(set.rtype, data);
             @let old = data_text(set.rtype, data);
             @let form = console.form(&format!("{} {old}", set.rtype));
             @let is_editable = can_edit && !set.rtype.is_private();

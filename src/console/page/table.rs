@@ -1,25 +1,21 @@
 //! The table of a page's names, with its search.
 
-use std::collections::BTreeSet;
-
 use maud::{Markup, html};
 
 use super::OpenPage;
 use crate::{
     api::excerpt::NameRow,
-    client::ProposalState,
+    client::name_list::ListedName,
     console::{
         Console, Fields,
         hooks::{NameButtons, ViewHooks},
         markup::{Tone, badge, clean, counted, domain, link, number, plain},
         proposals::hidden,
-        records::{self, Description},
         ui::{self, Icon, command, icon},
     },
     hooks::Features,
-    page::{name::Name, rdata, record::RecordType},
+    page::record::RecordType,
     text::change::full_name,
-    util::collect::CollectTree as _,
 };
 
 /// Records of one name that the table lists (choice: a name's own view has all of them).
@@ -36,11 +32,9 @@ pub(super) fn section(
     query: &Fields,
 ) -> Markup {
     let (find, is_first) = (query.get("find"), query.get("after").is_empty());
-    let proposed = proposed_names(console, page);
     let is_whole = find.is_empty() && is_first && more == 0;
-    let is_new =
-        |owner: &&String| is_whole && names.iter().all(|row| row.owner.to_string() != **owner);
-    let new: Vec<&String> = proposed.iter().filter(is_new).take(PROPOSED_SHOWN).collect();
+    let listed = console.client.describe_names(&page.report.summary, names, is_whole);
+    let (new, names) = listed.split_at(listed.partition_point(|name| name.records.is_empty()));
     let buttons = Features::name_buttons(console);
     let can_edit = console.keys.is_some();
     let proposals = format!("{}#proposals", page.link(""));
@@ -71,15 +65,15 @@ pub(super) fn section(
                     table {
                         thead { tr { th { "Name" } th { "Leads to" } th { span .visually-hidden { "Actions" } } } }
                         tbody {
-                            @for owner in new {
+                            @for row in new.iter().take(PROPOSED_SHOWN) {
                                 tr .proposed {
-                                    th scope="row" { (name_cell(page, owner)) }
+                                    th scope="row" { (name_cell(page, &row.owner.to_string())) }
                                     td { (badge(Tone::Dim, "Proposed, waits for votes")) }
                                     td .actions { a .button .quiet .small href=(proposals) { "See the votes" } }
                                 }
                             }
                             @for row in names {
-                                (table_row(page, row, proposed.contains(&row.owner.to_string()), &*buttons, can_edit))
+                                (table_row(page, row, &*buttons, can_edit))
                             }
                         }
                     }
@@ -97,7 +91,7 @@ pub(super) fn section(
                         }
                     }
                 }
-                (command(&["page", "export", page.title()]))
+                (command(&["names", page.title()]))
             }
         }
     }
@@ -113,19 +107,18 @@ fn no_names(console: &Console<'_>, page: &OpenPage) -> Markup {
     ui::empty(Icon::Name, "No names yet", &text, next)
 }
 
-/// The owners that open proposals change.
-fn proposed_names(console: &mut Console<'_>, page: &OpenPage) -> BTreeSet<String> {
-    if page.report.summary.open_operations == 0 {
-        return BTreeSet::new();
+pub(super) fn record_icon(rtype: RecordType) -> Icon {
+    match rtype {
+        RecordType::A | RecordType::AAAA => Icon::Machine,
+        RecordType::CNAME => Icon::Forward,
+        RecordType::TXT | RecordType::PAGE => Icon::Page,
+        RecordType::MX => Icon::Invite,
+        RecordType::SRV | RecordType::BEACON => Icon::Network,
+        RecordType::SITE => Icon::Globe,
+        RecordType::ALBUM | RecordType::TRACK => Icon::Music,
+        RecordType::SERVICE | RecordType::AGENT => Icon::Service,
+        _ => Icon::Name,
     }
-    let Ok(list) = console.client.proposals_after(page.id(), false, 0) else {
-        return BTreeSet::new();
-    };
-    let open = list
-        .proposals
-        .into_iter()
-        .filter(|one| one.changes_records() && one.state == ProposalState::Open);
-    open.filter_map(|one| one.name).collect_tree()
 }
 
 /// A full name, with the page's part dimmed. A name in another script also has its readable form.
@@ -141,39 +134,25 @@ fn name_cell(page: &OpenPage, owner: &str) -> Markup {
 
 fn table_row(
     page: &OpenPage,
-    row: &NameRow,
-    is_proposed: bool,
+    row: &ListedName,
     buttons: &dyn NameButtons,
     can_edit: bool,
 ) -> Markup {
     let owner = row.owner.to_string();
-    let parsed: Vec<(RecordType, Vec<u8>)> = row
-        .records
-        .iter()
-        .filter_map(|record| {
-            let rtype = record.rtype.parse().ok()?;
-            Some((rtype, rdata::parse_text(rtype, &record.data, &Name::root()).ok()?))
-        })
-        .collect();
-    let described: Vec<Description> =
-        parsed.iter().filter_map(|(rtype, data)| records::describe(*rtype, data)).collect();
-    let has = |wanted| parsed.iter().any(|(rtype, _)| *rtype == wanted);
-    let unlisted = described.len().saturating_sub(RECORDS_SHOWN);
-    let unlisted = unlisted + if has(RecordType::TRACK) { 0 } else { row.more };
+    let has = |wanted| row.records.iter().any(|record| record.rtype == wanted);
+    let unlisted = row.records.len().saturating_sub(RECORDS_SHOWN) + row.more;
     let details = link("page", &[("id", page.id()), ("show", "name"), ("name", &owner)]);
     html! {
         tr id={ "name-" (owner) } {
             th scope="row" { (name_cell(page, &owner)) }
             td {
-                @for one in described.iter().take(RECORDS_SHOWN) {
-                    div .record { span .kind { (icon(one.icon)) (one.label) } " " (plain(&one.value)) }
+                @for one in row.records.iter().take(RECORDS_SHOWN) {
+                    div .record { span .kind { (icon(record_icon(one.rtype))) (one.label) } " " (plain(&one.value)) }
                 }
-                @if described.is_empty() {
-                    div .record { span .kind { (icon(Icon::Music)) "Music" } " " span { "Songs without an album" } }
-                }
+                @if let Some(fault) = &row.fault { div .small { (badge(Tone::Notice, "Leads nowhere")) " " (plain(fault)) } }
                 @if unlisted > 0 { div .dim .small { "and " (number(unlisted)) " more" } }
-                @if is_proposed { (badge(Tone::Dim, "Change proposed")) " " }
-                @if row.soft { (badge(Tone::Dim, "In use, not final yet")) }
+                @if !row.proposals.is_empty() { (badge(Tone::Dim, "Change proposed")) " " }
+                @if !row.is_final { (badge(Tone::Dim, "In use, not final yet")) }
             }
             td .actions {
                 @if let Ok(name) = row.owner.at(&page.name) { (buttons.main(&name, &has)) }

@@ -75,7 +75,8 @@ fn next_seal(api: Api<'_>, page: &Governance, seats: &Seats<'_>) -> NextSeal {
         shares: Shares::of(page.page().roster().iter().map(|(_, power)| power)),
         quorum: seats.quorum,
         delay: operations::unsealed(api.node, page).filter(|_| waiting > 0),
-        obstacle: (!is_possible).then(|| seats.obstacle(page)),
+        // The demonstration has no machines, and its reader need not change that.
+        obstacle: (!is_possible && !page.page().is_demonstration()).then(|| seats.obstacle(page)),
     };
     NextSeal {
         waiting,

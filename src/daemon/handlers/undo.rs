@@ -8,7 +8,7 @@ use crate::{
         report::effect::{ChangedEntry, undo},
         request::Failure,
         review::{ReviewAnswer, ReviewRequest},
-        undo::{Hindrance, Undo, UndoStep},
+        undo::{Hindrance, UNDO_MARK, Undo, UndoStep},
     },
     governance::{
         Governance, Proposal, State,
@@ -72,6 +72,9 @@ fn newest(
     let id = page.page().id();
     let floor = node.statements_start(&id)?;
     let mut end = Cursor::at(node.store.bytes(&id).unwrap_or(0));
+    // Each undo cancels the proposal before it.
+    let mut undos: HashSet<Id> = HashSet::new();
+    let mut undone: usize = 0;
     for _ in 0..READS_MAX {
         if end <= floor {
             break;
@@ -81,6 +84,8 @@ fn newest(
         let read = node.store.read_before(&id, end, bytes, &mut |record| {
             if record.kind == replay::NOTE {
                 time = Note::read(&record.bytes).map_or(time, |note| note.time);
+            } else if Kind::from_tag(record.kind) == Some(Kind::Ballot) {
+                undos.extend(marked_undos(&record.bytes, members));
             } else if matches!(Kind::from_tag(record.kind), Some(Kind::Operation | Kind::Batch)) {
                 let statement = Statement::reopen(&record.bytes).ok();
                 own.extend(
@@ -94,11 +99,32 @@ fn newest(
         let batched: HashSet<Id> =
             batches.filter_map(Statement::as_batch).flat_map(|it| it.operations.clone()).collect();
         let is_meant = |it: &Statement| !batched.contains(&it.id()) && !is_taken_back(page, it);
-        if let Some(found) = own.into_iter().rev().find(|(_, statement)| is_meant(statement)) {
-            return Ok(Some(found));
+        for (time, statement) in own.into_iter().rev().filter(|(_, statement)| is_meant(statement))
+        {
+            let has_failed = |id: &Id| {
+                page.outcome(id).is_some_and(|outcome| !matches!(outcome, Outcome::Sealed(_)))
+            };
+            if undos.contains(&statement.id()) {
+                undone += usize::from(!operations(&statement).iter().all(has_failed));
+            } else if undone > 0 {
+                undone -= 1;
+            } else {
+                return Ok(Some((time, statement)));
+            }
         }
     }
     Ok(None)
+}
+
+/// The proposals that a stored ballot of these members marks as undos.
+fn marked_undos(bytes: &[u8], members: &[PublicKey]) -> Vec<Id> {
+    let statement =
+        Statement::reopen(bytes).ok().filter(|statement| members.contains(&statement.author()));
+    let ballot = statement
+        .as_ref()
+        .and_then(Statement::as_ballot)
+        .filter(|ballot| ballot.reason == UNDO_MARK);
+    ballot.iter().flat_map(|ballot| &ballot.rows).map(|(id, _)| *id).collect()
 }
 
 /// The operations of a batch, or the operation itself.

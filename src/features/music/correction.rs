@@ -114,3 +114,50 @@ fn retitle(album: &mut ListedAlbum, title: &str) -> Result<(), CorrectionError> 
     }
     Ok(())
 }
+
+#[cfg(test)]
+mod tests {
+    use proptest::{collection::vec, prelude::*};
+
+    use super::*;
+    use crate::{id::Id, page::rdata::Track};
+
+    /// Six songs with three titles. Without a tag they are listed as by 0.5, and without details as by 0.2.
+    fn album(tag: Option<&str>) -> ListedAlbum {
+        let item = |number: u8| Item {
+            track: Track {
+                title: format!("Song {}", number % 3),
+                content: Id::hash(&[&[number]]),
+                ..Track::default()
+            },
+            details: tag.map(|tag| Details {
+                place: Place { number: number.into(), ..Place::default() },
+                song: tag.to_owned(),
+                ..Details::default()
+            }),
+        };
+        ListedAlbum { items: (1..=6).map(item).collect(), ..ListedAlbum::default() }
+    }
+
+    fn songs(album: &ListedAlbum) -> Vec<(Id, identity::SongKey)> {
+        album
+            .items
+            .iter()
+            .map(|item| item.track.content)
+            .zip(identity::keys(&album.items))
+            .collect()
+    }
+
+    proptest! {
+        #[test]
+        fn songs_of_every_version_keep_their_keys(version in 0..3usize, steps in vec(("[1-3]", vec("[1-3]", 0..3)), 1..4)) {
+            let mut album = album([None, Some(""), Some("title")][version]);
+            let before = songs(&album);
+            for (removed, order) in steps {
+                let count = album.items.len();
+                album = Correction { title: Some(removed.clone()), remove: vec![removed], order, renumber: true }.apply(&album).unwrap();
+                prop_assert_eq!(songs(&album).iter().filter(|song| before.contains(song)).count(), count - 1);
+            }
+        }
+    }
+}

@@ -89,6 +89,10 @@ enum Place {
 }
 
 fn place(text: &str) -> std::result::Result<Place, String> {
+    let text = ["localhost:", "127.0.0.1:", ":"]
+        .iter()
+        .find_map(|host| text.strip_prefix(host))
+        .unwrap_or(text);
     if text.contains([':', '.', '/']) {
         return text.parse::<ServiceUrl>().map(Place::Url).map_err(|error| error.to_string());
     }
@@ -178,7 +182,15 @@ impl Share {
     pub fn run(self, context: &mut Context) -> Result<()> {
         let share = match (&self.action, &self.place, &self.at) {
             (Some(Action::List), None, None) => return list(context),
-            (None, Some(place), Some(name)) => self.share(place, name.clone())?,
+            (None, Some(place), Some(name)) => {
+                // Only a key of the demonstration can change its root.
+                let name = if self.casting.author.key.is_some() {
+                    name.clone()
+                } else {
+                    context.name_in_club(name)
+                };
+                self.share(place, name)?
+            }
             _ => return Err(ClientError::invalid("give either a port and --at NAME, or `list`")),
         };
         refuse_own_port(&share).map_err(ClientError::refused)?;

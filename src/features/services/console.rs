@@ -3,19 +3,17 @@
 use super::client::ShareOptions;
 use crate::{
     client::Client,
-    console::{
-        records::Kind,
-        server::{
-            actions::{
-                record_fields,
-                records::{Target, action_on_name},
-            },
-            outcome,
-            submission::{AtField, Parsed, Refusal, Submission},
+    console::server::{
+        actions::{
+            record_fields,
+            records::{Target, action_on_name},
         },
+        outcome,
+        submission::{AtField, Parsed, Refusal, Submission},
     },
     features::sites::console::server::check_web_name,
     page::{name::Name, record::RecordType},
+    text::record_kinds::Kind,
 };
 
 /// Parses the form that adds a name for an app.

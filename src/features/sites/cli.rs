@@ -27,7 +27,7 @@ use crate::{
     util::plural::{counted, size},
 };
 
-/// Publish a folder as a web site, get its files back, list sites, or remove a site.
+/// Publish a folder as a web site, or list, get and remove sites.
 ///
 /// A site needs no web server. The participants of its page vote on each version, and every node that follows the
 /// page serves it to its own browser.

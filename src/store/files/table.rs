@@ -1,6 +1,6 @@
 //! Declares the core's files in a data directory. Each feature declares its files in its module `store`.
 //!
-//! Checks, backups, restores, messages and `docs/reference/data.md` follow from these tables. `text::error::files`, or the
+//! Checks, backups, restores, messages and `docs/internals/files.md` follow from these tables. `text::error::files`, or the
 //! feature's `text`, says for each row what happens when the file is lost.
 
 /// Declares a constant for each file that has a name, and the list `FILES`.

@@ -164,12 +164,12 @@ mod tests {
             };
             writeln!(table, "| `{name}` | {class} | {saved} | {holds} | {lost} |").unwrap();
         }
-        let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("docs/reference/data.md");
+        let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("docs/internals/files.md");
         let docs = std::fs::read_to_string(&path).unwrap();
         let expect = docs.split(HEAD).next().unwrap().to_owned() + &table;
         if std::env::var_os("DJDNS_BLESS").is_some() {
             return std::fs::write(path, expect).unwrap();
         }
-        assert!(docs == expect, "data.md differs from the table: run this with DJDNS_BLESS=1");
+        assert!(docs == expect, "files.md differs from the table: run this with DJDNS_BLESS=1");
     }
 }

@@ -7,15 +7,13 @@ use crate::{
         Name, RecordType,
         propose::typed::{Typist, explain, host_text, target, with_whole_targets},
     },
-    console::{
-        records::{self, Kind},
-        server::submission::{AtField, Refusal, Submission},
-    },
+    console::server::submission::{AtField, Refusal, Submission},
     page::{
         entry::{Rdata, RecordSet},
         name::Owner,
         rdata,
     },
+    text::record_kinds::{self, Kind},
 };
 
 /// The name in the field `owner`, with the service of an SRV record. An empty field means the page itself.
@@ -69,7 +67,7 @@ pub fn record(
         }
         Kind::Alias => (RecordType::CNAME, target()?.wire().to_vec(), "target"),
         Kind::Text => {
-            (RecordType::TXT, records::text_data(&filled("text", "enter the text")?), "text")
+            (RecordType::TXT, record_kinds::text_data(&filled("text", "enter the text")?), "text")
         }
         Kind::Mail => {
             let target = target()?;

@@ -12,13 +12,10 @@ use crate::{
             typed::{self, Typist},
         },
     },
-    console::{
-        records::Kind,
-        server::{
-            hooks::ServerHooks,
-            outcome,
-            submission::{AtField, Parsed, Refusal, Submission, action},
-        },
+    console::server::{
+        hooks::ServerHooks,
+        outcome,
+        submission::{AtField, Parsed, Refusal, Submission, action},
     },
     hooks::Features,
     page::{
@@ -26,7 +23,10 @@ use crate::{
         name::Owner,
         rdata,
     },
-    text::change::{diff::data_text, full_name},
+    text::{
+        change::{diff::data_text, full_name},
+        record_kinds::Kind,
+    },
     util::plural::counted,
 };
 

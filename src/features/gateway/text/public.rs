@@ -51,8 +51,7 @@ impl Display for SetupError {
         f.write_str(match self {
             SetupError::NotConfigured => {
                 "this machine is not a public gateway\n\
-                 Add these lines to the end of its configuration file, with your own domain and club, and restart the daemon:\n\
-                 [gateway]\ndomain = \"club.example\"\npages = [\"ourclub\"]"
+                 With your own domain and club, run `djdns config set gateway.domain=club.example gateway.pages=ourclub`, and restart the daemon"
             }
             SetupError::Incomplete => {
                 "the gateway does not work yet\nMend the first step that failed, then run `djdns gateway` again"

@@ -1,6 +1,6 @@
 //! The Subsonic API 1.16.1 with its OpenSubsonic additions, which most players for phones and desktops speak.
 //!
-//! This file takes a request to its handler. `docs/reference/music.md` lists the calls.
+//! This file takes a request to its handler. `docs/reference/music.md` says which calls work.
 //!
 //! | module | job |
 //! |---|---|

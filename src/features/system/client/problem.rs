@@ -34,6 +34,10 @@ pub(crate) fn find(data_dir: &Path) -> Option<Problem> {
     Some(InternalProblem::Nameserver(problem).into())
 }
 
+pub(crate) fn is_set_up(data_dir: &Path) -> bool {
+    systemd::record_for(data_dir).is_some()
+}
+
 /// Why programs on this machine do not get the answer of the service for a name.
 pub(crate) fn for_name(data_dir: &Path, name: &Name, is_page: bool) -> Option<Problem> {
     let root = Root::new(Path::new("/"));

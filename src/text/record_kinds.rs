@@ -1,8 +1,8 @@
 //! Records in everyday words: their kinds, the fields of their forms, and their descriptions.
 
-use super::ui::Icon;
 use crate::{
     page::{
+        name::Name,
         rdata::{Album, SiteRecord},
         record::RecordType,
     },
@@ -103,14 +103,14 @@ fn readable_text(data: &[u8]) -> Option<String> {
     let strings = data.chunks(1 + STRING_BYTES_MAX).flat_map(|string| &string[1..]);
     let text = String::from_utf8(strings.copied().collect()).ok()?;
     let is_plain =
-        text.trim() == text && !text.contains('\n') && super::markup::clean(&text) == text;
+        text.trim() == text && !text.contains('\n') && super::plain_text::clean(&text) == text;
     (is_plain && text_data(&text) == data).then_some(text)
 }
 
 /// A record as people describe it.
 #[derive(Clone, Debug)]
 pub struct Description {
-    pub icon: Icon,
+    pub rtype: RecordType,
     pub label: String,
     pub value: String,
 }
@@ -122,37 +122,42 @@ pub fn describe(rtype: RecordType, data: &[u8]) -> Option<Description> {
         let found = fields.iter().find(|(field, _)| *field == name);
         found.map_or("", |(_, value)| value.as_str())
     };
-    let target = super::markup::bare(field("target"));
-    let (icon, label, value) = match (kind, rtype) {
-        (Kind::Address, _) => (Icon::Machine, "Address", field("address").to_owned()),
-        (Kind::Alias, _) => (Icon::Forward, "Alias", target.to_owned()),
-        (Kind::Text, _) => (Icon::Page, "Text", field("text").to_owned()),
-        (Kind::Mail, _) if target == "." => (Icon::Invite, "Mail", "Accepts no mail".to_owned()),
-        (Kind::Mail, _) => {
-            (Icon::Invite, "Mail", format!("{target}, priority {}", field("priority")))
-        }
-        (Kind::Server, _) => (Icon::Network, "Server", format!("{target}, port {}", field("port"))),
+    let target = field("target");
+    let target = target.strip_suffix('.').filter(|bare| !bare.is_empty()).unwrap_or(target);
+    let (label, value) = match (kind, rtype) {
+        (Kind::Address, _) => ("Address", field("address").to_owned()),
+        (Kind::Alias, _) => ("Alias", target.to_owned()),
+        (Kind::Text, _) => ("Text", field("text").to_owned()),
+        (Kind::Mail, _) if target == "." => ("Mail", "Accepts no mail".to_owned()),
+        (Kind::Mail, _) => ("Mail", format!("{target}, priority {}", field("priority"))),
+        (Kind::Server, _) => ("Server", format!("{target}, port {}", field("port"))),
         (_, RecordType::SITE) => {
             let files =
                 |site: SiteRecord| format!("{}, {}", counted(site.files, "file"), size(site.bytes));
-            (Icon::Globe, "Site", SiteRecord::read(data).map_or("Unreadable".to_owned(), files))
+            ("Site", SiteRecord::read(data).map_or("Unreadable".to_owned(), files))
         }
         (_, RecordType::ALBUM) => {
-            (Icon::Music, "Album", Album::from_rdata(data).map_or("Unreadable".to_owned(), album))
+            ("Album", Album::from_rdata(data).map_or("Unreadable".to_owned(), album))
         }
         (_, RecordType::TRACK | RecordType::TAGS) => return None,
-        (_, RecordType::SERVICE) => (Icon::Service, "Service", "Shared from a machine".to_owned()),
-        (_, RecordType::PAGE) => (Icon::Page, "Subpage", "Has its own members".to_owned()),
-        (_, RecordType::AGENT) => (Icon::Service, "Agent", "A program that takes tasks".to_owned()),
-        (_, RecordType::BEACON) => {
-            (Icon::Network, "Beacon", "Leads to a member's machine".to_owned())
-        }
+        (_, RecordType::SERVICE) => ("Service", "Shared from a machine".to_owned()),
+        (_, RecordType::PAGE) => ("Subpage", "Has its own members".to_owned()),
+        (_, RecordType::AGENT) => ("Agent", "A program that takes tasks".to_owned()),
+        (_, RecordType::BEACON) => ("Beacon", "Leads to a member's machine".to_owned()),
         _ => {
             let (label, value) = (rtype.to_string(), field("data").to_owned());
-            return Some(Description { icon: Icon::Name, label, value });
+            return Some(Description { rtype, label, value });
         }
     };
-    Some(Description { icon, label: label.to_owned(), value })
+    Some(Description { rtype, label: label.to_owned(), value })
+}
+
+/// Why a name cannot be changed.
+pub(crate) fn in_no_page(name: &Name) -> String {
+    format!(
+        "{} is in none of your pages\nA name ends in the name of its page, which `djdns names` shows. For a page of your own: `djdns found mylab --alone`",
+        super::bare(name)
+    )
 }
 
 fn album(album: Album) -> String {

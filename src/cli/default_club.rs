@@ -1,0 +1,59 @@
+//! Makes the user's only club the default page of commands.
+//!
+//! Finding that club needs the global options, so a command line without a page is parsed twice.
+
+use clap::{Arg, ArgMatches, Command, parser::ValueSource};
+
+const ARGUMENT: &str = "page";
+
+/// The commands that remove or replace a page are left out.
+const COMMANDS: &[&[&str]] = &[
+    &["admit"],
+    &["attestations"],
+    &["audit"],
+    &["delegate"],
+    &["host"],
+    &["unhost"],
+    &["proposals"],
+    &["propose"],
+    &["requests"],
+    &["vote"],
+    &["page", "export"],
+    &["page", "history"],
+    &["page", "invite"],
+    &["page", "participants"],
+    &["page", "show"],
+    &["page", "successors"],
+    &["track", "keep"],
+];
+
+pub(super) fn apply(command: Command, club: &'static str) -> Command {
+    COMMANDS.iter().fold(command, |command, path| apply_at(command, path, club))
+}
+
+fn apply_at(command: Command, path: &[&str], club: &'static str) -> Command {
+    // `mut_subcommand` and `mut_arg` would change the order.
+    if let Some((name, rest)) = path.split_first() {
+        return command.mut_subcommands(|found| {
+            if found.get_name() == *name { apply_at(found, rest, club) } else { found }
+        });
+    }
+
+    command.mut_args(|argument: Arg| {
+        if argument.get_id() != ARGUMENT {
+            return argument;
+        }
+        let help = format!(
+            "{} [default: your only club]",
+            argument.get_help().cloned().unwrap_or_default()
+        );
+        argument.required(false).default_value(club).hide_default_value(true).help(help)
+    })
+}
+
+/// Whether the command line has left out the page.
+pub(super) fn is_needed(matches: &ArgMatches) -> bool {
+    let is_default = matches.ids().any(|id| id == ARGUMENT)
+        && matches.value_source(ARGUMENT) == Some(ValueSource::DefaultValue);
+    is_default || matches.subcommand().is_some_and(|(_, below)| is_needed(below))
+}

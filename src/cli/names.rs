@@ -1,0 +1,208 @@
+//! `djdns names`: lists, renames and imports names.
+
+use std::path::PathBuf;
+
+use clap::{Args, Subcommand};
+use serde_json::{Value, json};
+
+use super::{
+    args,
+    context::Context,
+    output,
+    propose::{self, Casting, batch},
+    sentences,
+    table::{Table, text},
+    zone,
+};
+use crate::{
+    api::excerpt::{ExcerptOf, Subject},
+    client::{
+        ApplyOptions, ClientError, ProposeOptions, Result, name_list::ListedName,
+        propose::apply::Import,
+    },
+    page::name::Name,
+    text::bare,
+};
+
+/// The names of one page in a list (choice: a search finds the other names).
+const NAMES_SHOWN: usize = 2000;
+
+/// List your names and what they lead to; rename or import names.
+///
+/// The list also shows what waits for votes, and which names lead nowhere. `djdns page export` prints a zone file.
+#[derive(Args)]
+#[command(after_help = "EXAMPLE\n  djdns names ff.ct --find brick")]
+pub struct Names {
+    /// Only this page: its name, or the first digits of its id [default: all your pages]
+    #[arg(value_name = "PAGE", value_parser = args::page)]
+    page: Option<String>,
+    /// Only names or values with this text
+    #[arg(long, value_name = "TEXT")]
+    find: Option<String>,
+    #[command(subcommand)]
+    action: Option<Action>,
+}
+
+#[derive(Subcommand)]
+enum Action {
+    /// List the names. This is the default.
+    #[command(hide = true, alias = "ls", after_help = "EXAMPLE\n  djdns names list")]
+    List,
+    /// Move the records of a name to another name, with one vote.
+    ///
+    /// Aliases of the old name, and names below it, stay as they are.
+    #[command(
+        after_help = "EXAMPLE\n  djdns names rename shop.brickwindows.ff.ct store.ff.ct --as alice"
+    )]
+    Rename {
+        /// The whole name
+        #[arg(value_parser = args::name)]
+        old: Name,
+        /// The new name, in the same page
+        new: String,
+        #[command(flatten)]
+        casting: Casting,
+    },
+    /// Add the names of a hosts file, or make a page match a zone file, with one vote.
+    ///
+    /// With a zone file, the names that the file lacks are deleted. Sites, services, music and links stay.
+    #[command(after_help = "EXAMPLE\n  djdns names ff.ct import ff.ct.zone --dry-run --as alice")]
+    Import {
+        /// The file; `-` is standard input
+        file: PathBuf,
+        /// Show the differences and propose nothing
+        #[arg(long)]
+        dry_run: bool,
+        /// Do not ask before deleting names
+        #[arg(long)]
+        yes: bool,
+        /// Also delete the sites, services, music, agents, beacons and granted names that a zone file lacks
+        #[arg(long)]
+        prune: bool,
+        #[command(flatten)]
+        casting: Casting,
+    },
+}
+
+impl Names {
+    pub fn run(self, context: &mut Context) -> Result<()> {
+        let list_changes = !context.json;
+        match self.action {
+            None | Some(Action::List) => list(context, self.page, &self.find.unwrap_or_default()),
+            Some(Action::Rename { old, new, casting }) => {
+                let proposed = context.rename_name(
+                    &old,
+                    &new,
+                    &ProposeOptions { list_changes, ..casting.options() },
+                )?;
+                batch::show(context, &proposed, false)
+            }
+            Some(Action::Import { file, dry_run, yes, prune, casting }) => {
+                let page = context.club(self.page)?;
+                let options = ApplyOptions {
+                    propose: ProposeOptions { list_changes, ..casting.options() },
+                    dry_run,
+                    yes,
+                };
+                propose::apply(
+                    context,
+                    &page,
+                    &Import { file: &file, text: &zone::read(&file)?, prune },
+                    &options,
+                )
+            }
+        }
+    }
+}
+
+fn list(context: &mut Context, page: Option<String>, find: &str) -> Result<()> {
+    let pages = page.map_or_else(|| context.own_page_ids(), |page| Ok(vec![page]))?;
+    if pages.is_empty() {
+        context.note("you have no names of your own yet. To begin: `djdns found mylab --alone`. For the demonstration: `djdns names ff.ct`");
+    }
+
+    let mut out = String::new();
+    let mut reports = Vec::new();
+    for page in pages {
+        let of = ExcerptOf {
+            find: find.to_owned(),
+            names: NAMES_SHOWN,
+            ..ExcerptOf::only(&page, Subject::Overview)
+        };
+        let excerpt = context.excerpt(of)?;
+        let summary = excerpt.page.ok_or(ClientError::UnexpectedResponse)?.summary;
+        let origin = Name::parse(&summary.name).map_err(ClientError::refused)?;
+        let names =
+            context.describe_names(&summary, &excerpt.names, find.is_empty() && excerpt.more == 0);
+
+        if context.json {
+            let names: Vec<Value> = names.iter().map(|name| report(&origin, name)).collect();
+            reports.push(json!({ "page": summary.name, "page_id": summary.page_id, "names": names, "more": excerpt.more }));
+        } else if names.is_empty() && find.is_empty() {
+            context.note(format!(
+                "{0} has no names yet. To add a name: `djdns set NAME.{0} ADDRESS`",
+                bare(&origin)
+            ));
+        } else if names.is_empty() {
+            context.note(format!("no name of {} has `{find}`", bare(&origin)));
+        } else {
+            out += &table(context, &page, &origin, &names)?;
+            if excerpt.more > 0 {
+                out += &format!("and {} more, which --find searches too\n", excerpt.more);
+            }
+        }
+    }
+    if context.json { output::print_json(&reports) } else { context.print_paged(&out) }
+}
+
+fn whole(origin: &Name, name: &ListedName) -> Name {
+    name.owner.at(origin).unwrap_or_else(|_| origin.clone())
+}
+
+fn report(origin: &Name, name: &ListedName) -> Value {
+    let records: Vec<Value> = name
+        .records
+        .iter()
+        .map(|record| json!({ "type": record.rtype.to_string(), "leads_to": record.value }))
+        .collect();
+    json!({
+        "name": whole(origin, name).to_string(),
+        "records": records,
+        "more": name.more,
+        "final": name.is_final,
+        "proposals": name.proposals.iter().map(ToString::to_string).collect::<Vec<_>>(),
+        "fault": name.fault,
+    })
+}
+
+fn table(context: &mut Context, page: &str, origin: &Name, names: &[ListedName]) -> Result<String> {
+    let reviews = context.reviews(page, names.iter().flat_map(|name| name.proposals.clone()))?;
+    let known = context.people();
+
+    let mut table = Table::new(["NAME", "KIND", "LEADS TO"]);
+    for name in names {
+        let state = if name.is_final { "" } else { " (not final yet)" };
+        let mut lines: Vec<(String, String)> = name
+            .records
+            .iter()
+            .map(|record| (record.label.to_lowercase(), format!("{}{state}", record.value)))
+            .collect();
+        if name.more > 0 {
+            lines.push((String::new(), format!("and {} more", name.more)));
+        }
+        lines.extend(name.fault.clone().map(|fault| ("dead".to_owned(), fault)));
+        for id in &name.proposals {
+            let aim =
+                reviews.get(*id).map(|review| sentences::line(&review.description.aim(), &known));
+            lines.push((
+                "proposed".to_owned(),
+                format!("{} waits for votes {}", id.short(), aim.unwrap_or_default()),
+            ));
+        }
+
+        for (kind, value) in lines {
+            table.row([text(bare(&whole(origin, name))), text(kind), text(output::clean(&value))]);
+        }
+    }
+    Ok(table.render(context.style))
+}

@@ -1,0 +1,86 @@
+//! The machines of a club's members, as the terminal and the console list them: which are on, and at which address.
+
+use std::net::IpAddr;
+
+use super::{Client, MemberMachine, MemberMachines, Peers, signing};
+use crate::{daemon::certificate::machine_addresses, key::PublicKey};
+
+/// The members whose machines are listed (choice: each member costs a call).
+pub(crate) const MEMBERS_LISTED_MAX: usize = 64;
+
+pub(crate) struct MachineStatus {
+    pub member: PublicKey,
+    pub machine: MemberMachine,
+    /// `None` without peer connections.
+    pub is_on: Option<bool>,
+    /// The address at which this machine reaches it directly.
+    pub address: Option<IpAddr>,
+}
+
+impl MachineStatus {
+    fn new(member: PublicKey, machine: MemberMachine, peers: Option<&Peers>) -> MachineStatus {
+        let peer =
+            peers.and_then(|peers| peers.connected.iter().find(|peer| peer.key == machine.node));
+        let address = match peers
+            .and_then(|peers| peers.listening.first())
+            .filter(|_| machine.is_this)
+        {
+            Some(listener) if listener.ip().is_unspecified() => {
+                machine_addresses(listener.ip()).into_iter().min()
+            }
+            Some(listener) => Some(listener.ip()),
+            None => peer.and_then(|peer| peer.address).map(|address| address.ip().to_canonical()),
+        };
+        MachineStatus {
+            member,
+            is_on: peers.map(|_| machine.is_this || peer.is_some()),
+            machine,
+            address,
+        }
+    }
+
+    /// Such as "on at 192.0.2.7".
+    pub(crate) fn state(&self) -> Option<String> {
+        Some(match (self.is_on?, self.address) {
+            (true, Some(address)) => format!("on at {address}"),
+            (true, None) => "on".to_owned(),
+            (false, _) => "not connected".to_owned(),
+        })
+    }
+}
+
+impl Client {
+    pub(crate) fn machine_states(
+        &mut self,
+        page: &str,
+        members: &[PublicKey],
+    ) -> Vec<MachineStatus> {
+        let peers = self.peers().ok().filter(|peers| !peers.listening.is_empty());
+
+        let mut states = Vec::new();
+        for member in members.iter().take(MEMBERS_LISTED_MAX) {
+            let Ok(draft) = signing::drafted(self, page, member, Vec::new(), 0) else { continue };
+            let machines = MemberMachines::of(&draft, *member).machines;
+            states.extend(
+                machines
+                    .into_iter()
+                    .map(|machine| MachineStatus::new(*member, machine, peers.as_ref())),
+            );
+        }
+        states
+    }
+
+    /// Whether a connected peer runs a version that knows neither lent seats nor endorsed successors.
+    pub(crate) fn has_peer_before_0_5(&mut self) -> bool {
+        let minor_version = |program: &str| {
+            program.strip_prefix("djdns/0.")?.split('.').next()?.parse::<u32>().ok()
+        };
+        self.peers().is_ok_and(|peers| {
+            peers
+                .connected
+                .iter()
+                .filter_map(|peer| minor_version(&peer.program))
+                .any(|minor| minor < 5)
+        })
+    }
+}

@@ -1,0 +1,226 @@
+//! Changes whole names as a hosts file has them: the page follows from the name, and the type from the value.
+
+use std::net::IpAddr;
+
+use super::{
+    entry,
+    plan::{NameEdit, Plan, Submitted},
+    typed::{self, Typist},
+};
+use crate::{
+    api::plan::Place,
+    client::{Client, ClientError, ProposeOptions, ProposedBatch, Result},
+    control::calls,
+    demo,
+    page::{
+        entry::{Rdata, RecordSet},
+        name::{Name, Owner},
+        record::RecordType,
+    },
+    text::{bare, change::diff::data_text},
+};
+
+type Record = (RecordType, Rdata);
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Verb {
+    Set,
+    Add,
+    Delete,
+}
+
+impl Client {
+    /// The name that the user means. A single label that only the demonstration's root could have is in the user's only club.
+    pub(crate) fn name_in_club(&mut self, name: &Name) -> Name {
+        let mut in_club = || {
+            if name.labels().count() != 1
+                || self
+                    .call(calls::plan::page_of(name.clone()))
+                    .is_ok_and(|page| !demo::is_root(&page.id))
+            {
+                return None;
+            }
+            let club = self.club(None).ok()?;
+            name.relative_to(&Name::root()).ok()?.at(&self.page_name(&club).ok()?).ok()
+        };
+        in_club().unwrap_or_else(|| name.clone())
+    }
+
+    /// The page that answers for a name, and the name within that page.
+    pub(crate) fn place_of(
+        &mut self,
+        name: &Name,
+        options: &ProposeOptions,
+    ) -> Result<(Place, Owner)> {
+        let name = self.name_in_club(name);
+        let page = self.call(calls::plan::page_of(name.clone()))?;
+        if demo::is_root(&page.id) && options.key.is_none() {
+            return Err(ClientError::not_found(crate::text::record_kinds::in_no_page(&name)));
+        }
+
+        let owner = name.relative_to(&page.name).map_err(ClientError::refused)?;
+        Ok((page, owner))
+    }
+
+    /// Changes a name by the plan. `words` are addresses, or a name, or a type with its data.
+    pub(crate) fn change_name(
+        &mut self,
+        (page, owner): (&Place, &Owner),
+        verb: Verb,
+        words: &[String],
+        ttl: Option<u32>,
+        options: &ProposeOptions,
+    ) -> Result<Submitted> {
+        let only_type =
+            words.first().filter(|_| words.len() == 1).and_then(|word| word.parse().ok());
+        if verb == Verb::Delete && (words.is_empty() || only_type.is_some()) {
+            return Plan::on_page(self, &page.selector, options)?
+                .submit(self, owner, &|sets| entry::delete(sets, only_type));
+        }
+
+        let records = parse(words, &page.name)?;
+        let plan = Plan::on_page(self, &page.selector, options)?;
+        for (rtype, data) in records.iter().filter(|_| verb != Verb::Delete) {
+            typed::check(self, &plan, owner, *rtype, data, Typist::Person)?;
+        }
+        plan.submit(self, owner, &|sets| apply(sets, verb, &records, ttl))
+    }
+
+    /// Moves the records of a name to a free name of the same page, in one batch.
+    pub(crate) fn rename_name(
+        &mut self,
+        old: &Name,
+        new: &str,
+        options: &ProposeOptions,
+    ) -> Result<ProposedBatch> {
+        let (page, old) = self.place_of(old, options)?;
+        let (owner, is_whole) = entry::parse_owner(&page.name, new)?;
+        if !is_whole && new.contains('.') {
+            return Err(ClientError::invalid(format!(
+                "the new name has to end in {}",
+                bare(&page.name)
+            )));
+        }
+
+        let plan = Plan::on_page(self, &page.selector, options)?;
+        let moved = plan.records(self, std::slice::from_ref(&old))?.concat();
+        if moved.is_empty() {
+            return Err(ClientError::not_found(format!(
+                "{} has no name `{old}`",
+                bare(&page.name)
+            )));
+        }
+        if old == owner {
+            return Err(ClientError::Unchanged { name: old.to_string() });
+        }
+        for set in &moved {
+            if set.rtype.is_private() {
+                return Err(ClientError::refused(format!(
+                    "`{old}` has a {} record, which belongs to this name\nSet it up again under the new name, or make the new name an alias",
+                    set.rtype
+                )));
+            }
+            typed::check(self, &plan, &owner, set.rtype, &set.rdata[0], Typist::Person)?;
+        }
+
+        let take = NameEdit::new(owner, |sets| {
+            if !sets.is_empty() {
+                return Err(ClientError::refused(format!(
+                    "`{new}` exists already. Delete it first"
+                )));
+            }
+            sets.clone_from(&moved);
+            Ok(())
+        });
+        let leave = NameEdit::new(old, |sets| entry::delete(sets, None));
+        plan.change_all(self, &[take, leave].map(|edit| NameEdit { group: Some(0), ..edit }))
+    }
+}
+
+fn parse(words: &[String], page: &Name) -> Result<Vec<Record>> {
+    let record = |rtype: RecordType, data: &[String]| -> Result<Record> {
+        let data = typed::with_whole_targets(rtype, data, page, Typist::Person)
+            .map_err(ClientError::invalid)?;
+        Ok((rtype, entry::data(rtype, &data, page)?))
+    };
+
+    if let [first, data @ ..] = words
+        && let Ok(rtype) = first.parse::<RecordType>()
+        && (!data.is_empty() || *first == first.to_uppercase())
+    {
+        if rtype.is_private() {
+            return Err(ClientError::invalid(format!("a {rtype} record has its own command")));
+        }
+        return Ok(vec![record(rtype, data)?]);
+    }
+
+    let values: Vec<&str> = words
+        .iter()
+        .flat_map(|word| word.split([',', ' ']))
+        .filter(|value| !value.is_empty())
+        .collect();
+    if values.is_empty() {
+        return Err(ClientError::invalid("the value is empty. Give an address or a name"));
+    }
+
+    let mut records = Vec::new();
+    for value in &values {
+        let is_like_address = value.contains([':', '/'])
+            || value
+                .rsplit('.')
+                .next()
+                .is_some_and(|last| last.starts_with(|first: char| first.is_ascii_digit()));
+        let rtype = match value.parse() {
+            Ok(IpAddr::V4(_)) => RecordType::A,
+            Ok(IpAddr::V6(_)) => RecordType::AAAA,
+            Err(_) if values.len() == 1 && !is_like_address => RecordType::CNAME,
+            Err(_) => {
+                return Err(ClientError::invalid(format!(
+                    "`{value}` is not an IP address\nGive addresses without a port, or one name, or a type with its data, such as TXT \"some text\""
+                )));
+            }
+        };
+        records.push(record(rtype, &[(*value).to_owned()])?);
+    }
+    Ok(records)
+}
+
+fn apply(
+    sets: &mut Vec<RecordSet>,
+    verb: Verb,
+    records: &[Record],
+    ttl: Option<u32>,
+) -> Result<()> {
+    if verb == Verb::Set {
+        for set in
+            sets.iter_mut().filter(|set| records.iter().any(|(new, _)| replaces(*new, set.rtype)))
+        {
+            set.rdata.clear();
+        }
+    }
+
+    for (rtype, data) in records {
+        if verb != Verb::Delete {
+            entry::add(sets, *rtype, ttl, data.clone())?;
+        } else if let Some(set) =
+            sets.iter_mut().find(|set| set.rtype == *rtype && set.rdata.contains(data))
+        {
+            set.rdata.retain(|other| other != data);
+        } else {
+            return Err(ClientError::not_found(format!(
+                "this name has no record {rtype} {}",
+                data_text(*rtype, &data.0)
+            )));
+        }
+    }
+    sets.retain(|set| !set.rdata.is_empty());
+    Ok(())
+}
+
+/// An alias takes the place of addresses, and an address takes the place of an alias.
+fn replaces(new: RecordType, old: RecordType) -> bool {
+    let is_address = |rtype| matches!(rtype, RecordType::A | RecordType::AAAA);
+    new == old
+        || new == RecordType::CNAME && is_address(old)
+        || old == RecordType::CNAME && is_address(new)
+}

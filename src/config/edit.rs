@@ -1,0 +1,143 @@
+//! Changes one setting in the text of a configuration file. The other lines and all comments stay.
+
+use std::fmt::{self, Display, Formatter};
+
+use toml_edit::{Document, DocumentMut, Item, TableLike, Value};
+
+use super::{
+    errors,
+    variables::{self, TABLES},
+};
+
+/// A setting such as `dnssec` or `peers.lan`, or an entry such as `overrides.ads.example`.
+#[derive(Clone, Debug)]
+pub(crate) struct SettingName {
+    section: Option<String>,
+    key: String,
+}
+
+impl SettingName {
+    pub(crate) fn parse(text: &str) -> Result<SettingName, String> {
+        let text = text.trim().to_lowercase();
+        if let Some((section, key)) =
+            text.split_once('.').filter(|(section, _)| TABLES.contains(section))
+        {
+            return Ok(SettingName {
+                section: Some(section.to_owned()),
+                key: key.trim_matches('"').to_owned(),
+            });
+        }
+
+        let text = text.replace('_', "-");
+        let known = variables::settings().chain(["data-dir".to_owned()]);
+        let distance = |name: &str| {
+            errors::distance(&text, name)
+                .min(1 + errors::distance(&text, name.rsplit('.').next().unwrap_or(name)))
+        };
+        match known.map(|name| (distance(&name), name)).min() {
+            Some((0, _)) => {}
+            Some((1..=3, meant)) => {
+                return Err(format!("`{text}` is not a setting. Did you mean `{meant}`?"));
+            }
+            _ => return Err(format!("`{text}` is not a setting")),
+        }
+
+        let (section, key) = text
+            .split_once('.')
+            .map_or((None, text.as_str()), |(section, key)| (Some(section.to_owned()), key));
+        Ok(SettingName { section, key: key.to_owned() })
+    }
+
+    /// Whether this names a whole section with domain names as its keys.
+    pub(crate) fn is_table(&self) -> bool {
+        self.section.is_none() && TABLES.contains(&self.key.as_str())
+    }
+
+    /// Whether a row of `config show` belongs to this setting.
+    pub(crate) fn covers(&self, row: &str) -> bool {
+        is_same_key(&row.replace('"', ""), &self.to_string())
+            || self.is_table() && row.split('.').next() == Some(&self.key)
+    }
+
+    /// The text with this value, which is written as in a variable.
+    pub(crate) fn set(&self, text: &str, value: &str) -> Result<String, String> {
+        self.require_entry()?;
+        let is_entry = self.section.as_deref().is_some_and(|section| TABLES.contains(&section));
+        // An entry is a list, as the upstreams are.
+        let kind = if is_entry { "upstreams".to_owned() } else { self.to_string() };
+        let mut value: Value =
+            variables::parse(&kind, value)?.to_string().parse().map_err(syntax_error)?;
+
+        let mut document: DocumentMut = text.parse().map_err(syntax_error)?;
+        let table = match &self.section {
+            Some(section) => document.entry(section).or_insert_with(toml_edit::table),
+            None => document.as_item_mut(),
+        };
+        let table = table.as_table_like_mut().ok_or("its section is not a table")?;
+        let key = self.key_in(table);
+        let item = table.entry(&key).or_insert(Item::None);
+        if let Some(old) = item.as_value() {
+            *value.decor_mut() = old.decor().clone();
+        }
+        *item = Item::Value(value);
+        Ok(document.to_string())
+    }
+
+    /// The text without this setting.
+    pub(crate) fn unset(&self, text: &str) -> Result<String, String> {
+        self.require_entry()?;
+        let document = Document::parse(text).map_err(syntax_error)?;
+        let section =
+            self.section.as_ref().map_or(Some(document.as_item()), |section| document.get(section));
+        let found =
+            section.and_then(Item::as_table_like).and_then(|table| table.get(&self.key_in(table)));
+        let Some(span) = found.and_then(Item::span) else { return Ok(text.to_owned()) };
+        if section.is_some_and(Item::is_inline_table) || found.is_some_and(Item::is_table) {
+            return Err(
+                "it shares its place with other values, so remove it with an editor".to_owned()
+            );
+        }
+
+        // Removing the key from the document would also remove the comments above it.
+        let start = text[..span.start].rfind('\n').map_or(0, |at| at + 1);
+        let rest = text[span.end..].trim_start_matches([' ', '\t', '\r']);
+        Ok([&text[..start], rest.strip_prefix('\n').unwrap_or(rest)].concat())
+    }
+
+    fn require_entry(&self) -> Result<(), String> {
+        if self.is_table() {
+            Err(format!("name one entry, as in `{self}.example.org`"))
+        } else {
+            Ok(())
+        }
+    }
+
+    /// The key as a table spells it.
+    fn key_in(&self, table: &dyn TableLike) -> String {
+        table
+            .iter()
+            .map(|(key, _)| key)
+            .find(|key| is_same_key(key, &self.key))
+            .unwrap_or(&self.key)
+            .to_owned()
+    }
+}
+
+impl Display for SettingName {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        match &self.section {
+            Some(section) => write!(f, "{section}.{}", self.key),
+            None => f.write_str(&self.key),
+        }
+    }
+}
+
+fn is_same_key(left: &str, right: &str) -> bool {
+    left.trim_end_matches('.').eq_ignore_ascii_case(right.trim_end_matches('.'))
+}
+
+/// The whole error would quote a line, which may have a password.
+#[expect(clippy::needless_pass_by_value, reason = "it is passed to `map_err`")]
+fn syntax_error(error: toml_edit::TomlError) -> String {
+    format!("the file is not valid TOML: {}", error.message())
+}
