@@ -4,7 +4,7 @@
 //! failed, with the reason on standard error; 2 usage; 3 not found; 4 not reachable. Each command has
 //! a file of its name. A command parses its arguments, calls [`crate::client`], and prints the result.
 
-use std::{ffi::OsString, io::Write, ops::Add, path::PathBuf, process::ExitCode};
+use std::{ffi::OsString, io::Write, path::PathBuf, process::ExitCode};
 
 use clap::{ArgAction, Args, CommandFactory, FromArgMatches, Parser};
 use clap_complete::CompleteEnv;

@@ -278,7 +278,6 @@ fn request_form(console: &Console<'_>, explanation: &Explained, seats: &[OwnKey]
 
 #[cfg(test)]
 mod tests {
-    use super::*;
 
     #[test]
     fn a_pasted_url_is_read_as_its_host() {

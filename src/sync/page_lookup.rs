@@ -169,10 +169,7 @@ pub fn read_genesis(page: &Id, bytes: &[u8]) -> Result<Genesis, String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{
-        key::SecretKey,
-        sync::{Pace, Wish, book::Book, context::PageContext},
-    };
+    use crate::sync::{Pace, Wish, context::PageContext};
 
     #[test]
     fn pages_wanted_by_queries_have_a_size_limit() {

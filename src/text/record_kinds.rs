@@ -171,7 +171,7 @@ mod tests {
     use crate::page::rdata;
 
     fn data(rtype: RecordType, text: &str) -> Vec<u8> {
-        rdata::parse_text(rtype, text, &crate::page::name::Name::root()).unwrap()
+        rdata::parse_text(rtype, text, &Name::root()).unwrap()
     }
 
     #[test]

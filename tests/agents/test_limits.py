@@ -73,7 +73,7 @@ class Limits(lab.Test):
     def test_the_error_file_cannot_block_or_leak(self):
         self.ends("os.unlink('.djdns-errors'); os.mkfifo('.djdns-errors'); exit(3)", "exit status 3")
         note = self.ann.write("note", "private words")
-        self.ends(f"os.unlink('errors'); os.symlink('{note}', 'errors'); exit(3)", "exit status 3")
+        self.ends(f"os.unlink('.djdns-errors'); os.symlink('{note}', '.djdns-errors'); exit(3)", "exit status 3")
         self.assertNotIn("private words", self.ann.run("agent", "tasks", "--json"))
 
     def test_a_signal_to_its_group_ends_only_the_task(self):

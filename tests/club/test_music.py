@@ -93,7 +93,7 @@ class Band(lab.Test):
         self.assertGreater(disk.f_bavail * disk.f_frsize, 256 << 10)
 
     def test_a_full_disk_can_be_freed_and_keeps_the_users_file(self):
-        self.assertRegex(self.cleo.run("status", "--details"), r"disk +pages .*, music [0-9.]+ M")
+        self.assertRegex(self.cleo.run("status", "--details"), r"disk +pages .*, music [0-9]+ KiB")
         self.cleo.run("track", "keep", "ourband", "--copies", "0")
         self.cleo.run("set", "nas.ourband", "192.0.2.1")
         self.assertEqual(sum(file["pinned"] for file in self.cleo.json("track", "list")["unlisted"]), 1)
