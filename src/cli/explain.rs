@@ -150,6 +150,8 @@ fn answer(context: &mut Context, explained: &Explained, lookup: &Lookup) -> Stri
     let fault = lookup
         .missing_target()
         .map(|target| list_item(&format!("the alias leads nowhere: {target} does not exist")));
+    let fault =
+        fault.or_else(|| lookup.has_alias_loop().then(|| list_item("the aliases form a loop")));
     table.render(context.style) + &fault.unwrap_or_default()
 }
 

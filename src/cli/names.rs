@@ -95,7 +95,8 @@ impl Names {
                     &new,
                     &ProposeOptions { list_changes, ..casting.options() },
                 )?;
-                batch::show(context, &proposed, false)
+                batch::show(context, &proposed, false)?;
+                warn_of_references(context, &proposed.page, &old)
             }
             Some(Action::Import { file, dry_run, yes, prune, casting }) => {
                 let page = context.club(self.page)?;
@@ -113,6 +114,28 @@ impl Names {
             }
         }
     }
+}
+
+/// Names the aliases and mail records that point to a name which is gone.
+fn warn_of_references(context: &mut Context, page: &Name, old: &Name) -> Result<()> {
+    let target = context.name_in_club(old).to_string();
+    let of = ExcerptOf {
+        find: target.clone(),
+        names: NAMES_SHOWN,
+        ..ExcerptOf::only(&page.to_string(), Subject::Overview)
+    };
+    for row in context.excerpt(of)?.names {
+        if row.records.iter().any(|record| record.data.rsplit(' ').next() == Some(&target))
+            && let Ok(name) = row.owner.at(page)
+        {
+            context.warn(format!(
+                "{} still points to {}. Change it with `djdns set`",
+                bare(&name),
+                bare(&target)
+            ));
+        }
+    }
+    Ok(())
 }
 
 fn list(context: &mut Context, page: Option<String>, find: &str) -> Result<()> {

@@ -636,6 +636,7 @@ mod tests {
             is_linked: true,
             entries: 1,
             not_final: 1,
+            undecided: 1,
             open_proposals: 2,
             participants: contacts.iter().map(attendee).collect(),
         };

@@ -26,7 +26,7 @@ impl MachineStatus {
             .filter(|_| machine.is_this)
         {
             Some(listener) if listener.ip().is_unspecified() => {
-                machine_addresses(listener.ip()).into_iter().min()
+                [IpAddr::from([0; 4]), listener.ip()].into_iter().flat_map(machine_addresses).next()
             }
             Some(listener) => Some(listener.ip()),
             None => peer.and_then(|peer| peer.address).map(|address| address.ip().to_canonical()),

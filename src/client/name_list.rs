@@ -106,6 +106,7 @@ impl Client {
             .ok()
             .filter(|lookup| !lookup.pages.is_empty())?;
         match lookup.code {
+            _ if lookup.has_alias_loop() => Some("the aliases form a loop".to_owned()),
             ResponseCode::NxDomain => Some(format!(
                 "{} does not exist",
                 lookup.missing_target().unwrap_or_else(|| bare(&target))

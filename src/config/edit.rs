@@ -80,7 +80,12 @@ impl SettingName {
             *value.decor_mut() = old.decor().clone();
         }
         *item = Item::Value(value);
-        Ok(document.to_string())
+        let changed = document.to_string();
+        Ok(if text.contains("\r\n") {
+            changed.replace("\r\n", "\n").replace('\n', "\r\n")
+        } else {
+            changed
+        })
     }
 
     /// The text without this setting.

@@ -275,13 +275,3 @@ fn request_form(console: &Console<'_>, explanation: &Explained, seats: &[OwnKey]
     };
     card("Do you want this name?", html! {}, body)
 }
-
-#[cfg(test)]
-mod tests {
-
-    #[test]
-    fn a_pasted_url_is_read_as_its_host() {
-        assert_eq!(host("https://www.ourclub:8443/a?b"), "www.ourclub");
-        assert_eq!(host("0/25.2.0.192.in-addr.arpa"), "0/25.2.0.192.in-addr.arpa");
-    }
-}

@@ -42,6 +42,14 @@ impl AnswerStatus {
 }
 
 impl Lookup {
+    /// Whether the last alias leads back to a name of the answer.
+    pub(crate) fn has_alias_loop(&self) -> bool {
+        let last = self.records.last().filter(|record| record.rtype == RecordType::CNAME);
+        last.is_some_and(|last| {
+            self.records.iter().any(|record| record.name.to_string() == last.data)
+        })
+    }
+
     /// The name at the end of the aliases, if it does not exist.
     pub(crate) fn missing_target(&self) -> Option<String> {
         let last = self.records.last().filter(|record| record.rtype == RecordType::CNAME)?;

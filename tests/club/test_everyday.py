@@ -28,6 +28,8 @@ class Alone(lab.Test):
         for value in ["192.0.2.9", "nas.mylab"]:
             self.ann.run("set", "photos.mylab", value)
             self.assertEqual(self.values("photos"), [value])
+        self.ann.run("set", "mail", "TXT", "v=spf1", "mx", "-all")
+        self.assertEqual(self.values("mail"), ["v=spf1 mx -all"])
         self.assertNotIn("open proposal", self.ann.run("status"))
 
     def test_a_typo_changes_nothing(self):

@@ -129,7 +129,10 @@ fn save(path: &Path, text: &str) -> Result<()> {
     let checked = written.map_err(failed).and_then(|()| {
         check(&draft).map_err(|why| {
             let why = why.replace(&*draft.to_string_lossy(), &path.to_string_lossy());
-            ClientError::invalid(format!("nothing was changed: {why}"))
+            ClientError::invalid(format!(
+                "nothing was changed, because {} would have an error: {why}",
+                path.display()
+            ))
         })
     });
     let _ = fs::remove_file(&draft);
@@ -172,7 +175,7 @@ fn apply(context: &mut Context) -> Result<()> {
         matches!(problem.kind, ProblemKind::Setting(SettingProblem::RestartNeeded { .. }))
     }) {
         Some(restart) => context.warn(restart),
-        None => context.note("the daemon has read its configuration again"),
+        None => context.note("the daemon has read its configuration again. Its own options and variables override the file"),
     }
     Ok(())
 }

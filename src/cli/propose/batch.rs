@@ -120,6 +120,13 @@ pub fn show(context: &Context, applied: &ProposedBatch, dry_run: bool) -> Result
     }
     output::print(&(texts(&applied.vote_on).join("\n") + "\n"))?;
     let count = applied.proposals.len();
+    let page = applied.page.to_string();
+    if applied.has_voted && context.machines_of(&page).is_ok_and(|page| page.participants == 1) {
+        context
+            .note(format!("{count} {} taken effect", agree(count, "change has", "changes have")));
+        return Ok(());
+    }
+
     let (are, all) = (agree(count, "change is", "changes are"), agree(count, "it", "all of them"));
     context.note(format!(
         "{} {are} proposed{}\nThe other members vote on {all} with `djdns vote {} {}`",

@@ -151,6 +151,13 @@ fn parse(words: &[String], page: &Name) -> Result<Vec<Record>> {
         if rtype.is_private() {
             return Err(ClientError::invalid(format!("a {rtype} record has its own command")));
         }
+        // Readers join the strings of a text without spaces.
+        if rtype == RecordType::TXT && data.len() > 1 && !data.concat().contains('"') {
+            return Ok(vec![(
+                rtype,
+                Rdata(crate::text::record_kinds::text_data(&data.join(" ")).into()),
+            )]);
+        }
         return Ok(vec![record(rtype, data)?]);
     }
 

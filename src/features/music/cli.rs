@@ -160,7 +160,7 @@ enum Action {
         /// The number of copies on all nodes together; 0 stops keeping copies
         #[arg(long, value_name = "N", default_value_t = 3)]
         copies: usize,
-        /// The most disk space that this node uses for the copies, such as 50G
+        /// The most disk space that this node uses for the copies, such as 50G [default: 20G]
         #[arg(long, value_name = "S", value_parser = args::size)]
         max_size: Option<u64>,
     },

@@ -279,18 +279,3 @@ impl Node {
         self.features.get()
     }
 }
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn keeps_are_read_as_written() {
-        let keeps = BTreeMap::from([
-            (Id::hash(&[b"a"]), Keep { copies: 3, bytes_max: 50 << 30 }),
-            (Id::hash(&[b"b"]), Keep { copies: 1, bytes_max: 0 }),
-        ]);
-        assert_eq!(read_keeps(&write_keeps(&keeps)), keeps);
-        assert_eq!(read_keeps(b"x\n\n1 2 3\n"), BTreeMap::new());
-    }
-}

@@ -114,6 +114,8 @@ impl SiteCommand {
                     context.hint("the folder comes first: `djdns site publish FOLDER NAME`");
                 }
 
+                let name =
+                    if casting.author.key.is_some() { name } else { context.name_in_club(&name) };
                 let options = PublishOptions { propose: casting.options(), dry_run };
                 let published = context.publish_site(&folder, &name, &options)?;
                 match context.json {

@@ -87,9 +87,12 @@ impl ContentStore {
         Ok(leaving)
     }
 
-    /// Removes a content, unless the user has pinned it since it was selected.
+    /// Removes a content, unless it was pinned since it was selected.
     pub(crate) fn evict(&self, content: &Id) -> Result<(), ContentError> {
-        if self.get(content).is_some_and(|stored| stored.pin == Pin::Person) {
+        let pin = self.get(content).map(|stored| stored.pin);
+        if pin == Some(Pin::Person)
+            || pin == Some(Pin::Copy) && !self.lock().released.contains_key(content)
+        {
             return Ok(());
         }
         match self.forget(content) {

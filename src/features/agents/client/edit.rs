@@ -46,7 +46,13 @@ impl Client {
 
         let mut plan = None;
         if !edit.capabilities.is_empty() {
-            let is_new = settings.capabilities != edit.capabilities;
+            // An earlier proposal may have failed, so the page decides what is new.
+            let key =
+                self.agents()?.into_iter().find(|agent| agent.name == name).map(|agent| agent.key);
+            let is_new = !self
+                .find_agents(None)?
+                .iter()
+                .any(|offer| Some(offer.key) == key && offer.capabilities == edit.capabilities);
             let page = settings.page.as_deref().filter(|_| is_new);
             plan = page.map(|page| Plan::on_page(self, page, options)).transpose()?;
             settings.capabilities = edit.capabilities;

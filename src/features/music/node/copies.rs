@@ -216,7 +216,7 @@ impl Node {
                 }
             } else if shelf.track(&content).is_some() {
                 released.insert(content, Priority::Cached);
-            } else if idle <= UNLISTED_KEPT + TOUCH_INTERVAL || store.evict(&content).is_err() {
+            } else if idle <= UNLISTED_KEPT + TOUCH_INTERVAL || store.forget(&content).is_err() {
                 released.insert(content, Priority::Unlisted);
             }
         }
@@ -237,5 +237,19 @@ impl Node {
             }
         }
         notes
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn choices_are_read_as_written() {
+        let pages = BTreeMap::from([(Id::hash(&[b"a"]), Keep { copies: 3, bytes_max: 50 << 30 })]);
+        let text = KeepChoices { pages: pages.clone(), keeps_hosted: true }.encode();
+        let read = KeepChoices::parse(str::from_utf8(&text).unwrap());
+        assert_eq!((read.pages, read.keeps_hosted), (pages, true));
+        assert_eq!(KeepChoices::parse("x\n\n1 2 3\n").pages, BTreeMap::new());
     }
 }
