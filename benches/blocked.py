@@ -15,8 +15,8 @@ import time
 TESTS = pathlib.Path(__file__).resolve().parents[1] / "tests"
 sys.path[:0] = [str(TESTS / "support"), str(TESTS / "blocked")]
 
-import campus
-import lab
+import campus  # noqa: E402
+import lab  # noqa: E402
 
 
 def main() -> None:
@@ -32,7 +32,7 @@ def main() -> None:
     for turn in range(int(os.environ.get("ROUNDS", 5))):
         content = os.urandom(10_000_000)
         (server.folder / "site/film").write_bytes(content)
-        server.run("publish", "site", "--at", f"n{turn}.ourclub")
+        server.run("site", "publish", "site", f"n{turn}.ourclub")
         time.sleep(3)
 
         for name, url in [("djdns", f"http://n{turn}.ourclub.localhost:8055/film"), ("curl", "https://files.example/film")]:

@@ -5,9 +5,8 @@
 
 use std::collections::BTreeMap;
 
-use super::{Beacon, Short, Verified};
+use super::{Beacon, Short, Verified, web_address::WebAddress};
 use crate::{
-    beacon::web_address::WebAddress,
     governance::{Governance, statement::Statement},
     key::PublicKey,
     limits::{

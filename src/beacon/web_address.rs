@@ -114,6 +114,7 @@ impl From<WebAddress> for String {
 mod tests {
     use super::*;
 
+    /// N17 accepts: a web address in an invitation.
     #[test]
     fn an_address_survives_an_invitation() {
         for text in
@@ -129,6 +130,7 @@ mod tests {
         }
     }
 
+    /// N17 refuses: other URLs.
     #[test]
     fn only_plain_https_is_an_address() {
         for text in [

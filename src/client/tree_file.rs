@@ -126,9 +126,7 @@ fn carry_part(
     linked.extend(client.call(transfer::branch(page))?.0.into_iter().map(|(link, _)| link));
     if CarryOutcome::parse(&carried.outcome) == Some(CarryOutcome::Fork) {
         let name = &carried.page.name;
-        return Err(ClientError::refused(format!(
-            "{name} has another history on this machine. See `djdns status`"
-        )));
+        return Err(ClientError::refused(format!("{name} has another history on this machine")));
     }
     tree.pages.push(carried);
     Ok(false)

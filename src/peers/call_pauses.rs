@@ -61,7 +61,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_address_in_another_home_is_called_once_unless_it_has_worked() {
+    fn an_address_in_another_home_is_called_once() {
         let address = "192.168.7.2:31415".parse().unwrap();
         let in_half_an_hour = |pauses: &mut CallPauses| {
             (0..1800).filter(|second| pauses.take(address, false, Tick(second * 1000))).count()

@@ -230,11 +230,17 @@ impl Shared {
             self.runtime.spawn(async move { timeout(MEETING_TIME, offer).await });
         }
         let Some(first_at) = first_at else { return };
+        // A node that was not reached before is probably off, and each lookup costs several kB.
+        let lookup_pause = match (is_urgent, first_at == now) {
+            (true, _) => DOORBELL_POLL,
+            (false, true) => MEETING_CALL_AFTER,
+            (false, false) => MEETING_TIME,
+        };
         let may_call = is_urgent || now >= first_at + MEETING_CALL_UNREACHED;
         self.runtime.spawn(async move {
             let has_met = tokio::select! {
                 () = shared.keep_calling(&callee, is_urgent) => true,
-                () = shared.ring_and_ask_around(&callee, address, may_call) => false,
+                () = shared.ring_and_ask_around(&callee, address, may_call, lookup_pause) => false,
             };
             tracing::debug!(%address, has_met, "a meeting has ended");
             shared.doorbell.end(address, has_met);
@@ -268,7 +274,13 @@ impl Shared {
     }
 
     /// Returns when the time for the meeting is over. `may_call`: ordinary packets are sent if no call comes back.
-    async fn ring_and_ask_around(&self, callee: &Callee, address: SocketAddrV4, may_call: bool) {
+    async fn ring_and_ask_around(
+        &self,
+        callee: &Callee,
+        address: SocketAddrV4,
+        may_call: bool,
+        lookup_pause: Duration,
+    ) {
         let ring = async {
             // The keys that were rung, and this node's address at that time.
             let mut rung = Vec::new();
@@ -299,7 +311,7 @@ impl Shared {
                 let signer = callee.key.unwrap_or_else(|| signer_at(address).public());
                 let item = dht.get(&signer, INTRODUCERS_SALT).await.unwrap_or_default();
                 self.meet_through(&Hints::decode(&item).introducers, callee).await;
-                sleep(DOORBELL_POLL).await;
+                sleep(lookup_pause).await;
             }
         };
         // The callee's clock may be wrong, or the low TTL too low.

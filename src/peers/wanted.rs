@@ -1,5 +1,7 @@
 //! The table of wanted pages: for each page its reasons, their limits, and the next try (N2).
 //!
+//! The reasons include followed trees (N14), successors (G16), and pages that are compared before they are trusted (T2).
+//!
 //! Queries, commands and [`selection`] add reasons and end them. [`WantedPages::step`] turns the running reasons of a page into
 //! the terms of one lookup, so that no reason can narrow or cancel the lookup of another reason. Times are arguments.
 

@@ -117,7 +117,7 @@ class RandomStory(lab.Test):
             return left_out <= self.vanished
         if "--old-node-lost" in words:
             return any(seat["name"] == name and seat["voting_node"] in self.dead_nodes for seat in self.club.page(name)["roster"])
-        if "A lender can" in condition:
+        if "a lender can" in condition.lower():
             return any(seat["name"] == name and seat["away"] for seat in self.club.page(name)["roster"])
         if " to run " in condition:
             return re.search(rf"\b({name}|[Yy]ou)\b", condition)

@@ -88,7 +88,7 @@ class Blocked(lab.Test):
         streams = list(filter(None, (open_stream(1) for _ in range(30))))
         self.assertEqual(len(streams), 16)
         # An oversized message, a message that never ends, and a flood of junk.
-        for stream, data in zip(streams, [b"\x82\xfe\xff\xff\0\0\0\0", b"\x82\xf0\0", b"\x82\x81\0\0\0\0x" * 5000]):
+        for stream, data in zip(streams, [b"\x82\xfe\xff\xff\0\0\0\0", b"\x82\xf0\0", b"\x82\x81\0\0\0\0x" * 5000], strict=False):
             stream.sendall(data)
         streams += filter(None, (open_stream(2 + n % 12) for n in range(200)))
 

@@ -56,7 +56,10 @@ class Band(lab.Test):
 
     def wait_for_copies(self):
         listed = {track["content"] for track in tracks(self.ann)}
-        copied = lambda: {track["content"] for host in self.hosts for track in tracks(host) if track["state"] == "copy"}
+
+        def copied():
+            return {track["content"] for host in self.hosts for track in tracks(host) if track["state"] == "copy"}
+
         lab.wait_for(lambda: copied() == listed, "a copy of each song", pause=1)
 
     def playlist(self):

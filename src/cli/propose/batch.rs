@@ -91,7 +91,7 @@ fn show_left_out(context: &Context, applied: &ProposedBatch, dry_run: bool) {
 }
 
 /// Prints the ids to vote on, and notes about what was proposed.
-pub fn show(context: &Context, applied: &ProposedBatch, dry_run: bool) -> Result<()> {
+pub fn show(context: &mut Context, applied: &ProposedBatch, dry_run: bool) -> Result<()> {
     if !dry_run {
         show_left_out(context, applied, dry_run);
     }

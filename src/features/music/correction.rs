@@ -7,10 +7,10 @@ use super::{
     details::{Details, Place},
     identity,
 };
-use crate::{
-    client::parse::PREFIX_DIGITS_MIN,
-    util::{collect::CollectTree as _, folding::fold},
-};
+use crate::util::{collect::CollectTree as _, folding::fold};
+
+/// The fewest digits of a hash that name a track.
+const HASH_DIGITS_MIN: usize = 6;
 
 /// The changes of one album. A track is named by its number as lists show it, its title, or the first digits of its hash.
 #[derive(Clone, Debug, Default)]
@@ -77,7 +77,7 @@ fn find(items: &[Item], name: &str) -> Result<usize, CorrectionError> {
         },
         &|at| fold(&items[at].track.title) == fold(name),
         &|at| {
-            name.len() >= PREFIX_DIGITS_MIN && items[at].track.content.to_string().starts_with(name)
+            name.len() >= HASH_DIGITS_MIN && items[at].track.content.to_string().starts_with(name)
         },
     ];
     for rule in rules {

@@ -42,7 +42,7 @@ fn a_page_with_two_reasons_survives_the_end_of_one() {
 }
 
 #[test]
-fn a_failure_within_a_small_limit_does_not_fail_a_later_query() {
+fn a_small_limit_does_not_fail_a_later_query() {
     let mut wanted = WantedPages::default();
     wanted.select(Reason::Subpage, vec![demand(Reason::Subpage, 1, "ct")], NOW);
     step(&mut wanted, NOW);
@@ -76,7 +76,7 @@ fn queries_share_a_search_and_its_growing_pauses() {
 }
 
 #[test]
-fn waiting_queries_and_remembered_failures_are_limited() {
+fn waiting_queries_and_failures_are_limited() {
     let mut wanted = WantedPages::default();
     assert_eq!((0..999).filter(|_| wanted.enter(page(0))).count(), MISS_WAITING_PER_PAGE_MAX);
     wanted.leave(&page(0));

@@ -16,8 +16,9 @@ fn height(lab: &Lab) -> Option<u64> {
     lab.node.page(&lab.page).map(|page| page.page().height())
 }
 
+/// N16 accepts: a small page in one response.
 #[test]
-fn a_small_page_takes_one_request_and_a_large_page_still_arrives() {
+fn only_a_small_page_takes_one_request() {
     for (names, is_small) in [(300, true), (3000, false)] {
         let mut lab = lab(names);
         lab.want(Want::Resolve);
@@ -28,6 +29,7 @@ fn a_small_page_takes_one_request_and_a_large_page_still_arrives() {
     }
 }
 
+/// N16 refuses: a changed page.
 #[test]
 fn after_a_false_page_the_next_peer_is_asked() {
     fn spoil(items: &mut [Rdata]) {
@@ -56,7 +58,7 @@ fn after_a_false_page_the_next_peer_is_asked() {
 }
 
 #[test]
-fn a_strangers_old_page_answers_no_query_before_a_host_can_connect() {
+fn a_strangers_old_page_waits_for_a_host() {
     let mut lab = Lab::new(2, hosts(50));
     lab.has_small_pages = true;
     lab.host(0, 1);
