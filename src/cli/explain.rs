@@ -66,7 +66,7 @@ impl Explain {
             {
                 context.note(format!(
                     "to propose or request this name: `djdns set {} ADDRESS`",
-                    typed(&name.to_host())
+                    typed(name.to_host())
                 ));
             }
         }

@@ -224,7 +224,7 @@ fn table(context: &mut Context, page: &str, origin: &Name, names: &[ListedName])
         }
 
         for (kind, value) in lines {
-            table.row([text(bare(&whole(origin, name))), text(kind), text(output::clean(&value))]);
+            table.row([text(bare(whole(origin, name))), text(kind), text(output::clean(&value))]);
         }
     }
     Ok(table.render(context.style))

@@ -243,7 +243,7 @@ fn report(
     let listen = peers.listen.clone().unwrap_or_default();
     row("peers.listen", vec![listen.to_string()], &origin(peers.listen.is_some()));
     let streams = StreamSettings::load(config).unwrap_or_default();
-    let contacts = [texts(&peers.contact), texts(&streams.contacts())].concat();
+    let contacts = [texts(&peers.contact), texts(streams.contacts())].concat();
     row("peers.contact", contacts.clone(), &origin(!contacts.is_empty()));
     row("peers.lan", vec![peers.lan.unwrap_or_default().to_string()], &origin(peers.lan.is_some()));
     let port_mapping = vec![peers.port_mapping.unwrap_or(true).to_string()];

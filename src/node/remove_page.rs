@@ -55,7 +55,7 @@ impl Node {
     /// Takes a page out of the view, and ends the admission of its participants to services.
     pub(crate) fn hide_page(&self, state: &State, id: &Id) {
         self.watchlists.add(*id);
-        Features::page_stored(self, &state, id, None);
+        Features::page_stored(self, state, id, None);
         if state.is_shown {
             self.view.store(Arc::new(self.view.load().without_page(id)));
         }

@@ -21,7 +21,7 @@ use self::addresses::{Addresses, Source};
 use super::{Peers, Shared, hooks::PeerHooks as _, reachability::is_global};
 use crate::{
     api::{problem::PeerProblem, report::peers::Connected, request::Failure},
-    beacon::{pages::web_addresses_of, web_address::WebAddress},
+    beacon::{web_address::WebAddress, web_addresses_of},
     clock,
     config::streams::{OwnAddress, StreamSettings},
     governance::Governance,

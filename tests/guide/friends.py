@@ -34,6 +34,7 @@ ANSWERS = {
     r"Admit .*\? \[y/N\]": "y",
     r"Approve, reject, skip or quit\? \[a/r/S/q\]": "a",
     r"(?:Approve|Refuse) \d+ requests?\? \[y/N\]": "y",
+    r"--reject`\s+Continue\? \[y/N\]": "y",
     r"Request the link\? \[Y/n\]": "y",
     r"Remove djdns now\? \[y/N\]": "y",
     r"by https\? .*\[y/N\]": "n",

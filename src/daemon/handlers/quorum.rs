@@ -37,7 +37,7 @@ const RECENT: Duration = Duration::from_secs(60);
 /// This node's view of the other nodes that vote on seals.
 #[derive(Clone)]
 pub struct Attendance<'n> {
-    own: PublicKey,
+    pub(super) own: PublicKey,
     now: Timestamp,
     /// When each other node was last connected. `None` without a daemon or without peers: then nothing is known.
     met: Option<BTreeMap<PublicKey, Timestamp>>,

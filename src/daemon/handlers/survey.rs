@@ -71,7 +71,9 @@ pub fn unsealed_page(page: &Governance, attendance: &Attendance) -> Option<Strin
 pub(super) fn obstacle(page: &Governance, attendance: &Attendance) -> Option<Obstacle> {
     let waits = !page.page().is_demonstration() && waits_for_a_seal(page);
     let seats = Seats::of(page, attendance);
-    let is_wanted = seats.own > 0 || waits;
+    // A seat that moves to this node waits for a seal too.
+    let is_wanted =
+        seats.own > 0 || waits || !page.page().is_demonstration() && page.is_named(&attendance.own);
     (!seats.are_enough() && is_wanted).then(|| seats.obstacle(page))
 }
 
