@@ -71,14 +71,13 @@ mod seals;
 mod seat_calls;
 mod seat_schedule;
 mod serve;
-pub(crate) mod small_page;
+mod small_page;
 mod snapshot;
 mod timers;
 mod turnover;
 mod want_list;
 
 pub(crate) use book::Group;
-#[expect(deprecated, reason = "the name in version 0.2")]
 pub use book::Heard;
 pub use book::{BeaconOutcome, Book, BookRefusal, Candidate, Known, Lie, Link, Source};
 pub use engine::SyncEngine;
@@ -86,6 +85,9 @@ pub(crate) use link_hosts::{LinkHosts, LostPage, SealSigners};
 pub(crate) use page_lookup::Terms;
 pub use reconcile::{open_set, open_set_with};
 pub use serve::{Handed, answer};
+#[expect(deprecated, reason = "the name in version 0.2")]
+#[cfg(test)]
+pub(crate) use small_page::SmallPage;
 
 #[doc(hidden)]
 pub use crate::page::trie_codec;

@@ -70,6 +70,9 @@ pub enum NotVotable {
 /// The votes on the targets of a [`TallyRequest`].
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct TallyReport {
+    /// Whether no other machine gets the ballots now.
+    #[serde(default)]
+    pub(crate) is_unsent: bool,
     pub list: ProposalList,
     pub overview: Option<Overview>,
 }

@@ -128,7 +128,11 @@ mod tests {
             assert_eq!(span_words(span(text).unwrap().as_secs()), text);
         }
         assert_eq!(span_words(60), "1m");
-        for text in ["", "5", "0s", "-1s", "1w", "1 h", "99999999999d"] {
+        assert_eq!(
+            (span("2 weeks"), span("5 min"), size("1.5 GB")),
+            (span("14d"), span("5m"), size("1536M"))
+        );
+        for text in ["", "5", "0s", "-1s", "1y", "1 month", "99999999999d"] {
             assert!(span(text).is_err(), "{text}");
         }
         for text in ["1K", "500M", "3G", "7T"] {
@@ -136,7 +140,7 @@ mod tests {
         }
         assert_eq!((size("1000"), size_words(1000)), (Ok(1000), "1000 bytes".to_owned()));
         assert_eq!((size("1024"), size("none")), (Ok(1024), Ok(0)));
-        for text in ["", "0", "K", "-1", "+1", "1.5G", "1k", "99999999T"] {
+        for text in ["", "0", "K", "-1", "+1", "1.5", "1.2.3G", "99999999T"] {
             assert!(size(text).is_err(), "{text}");
         }
     }

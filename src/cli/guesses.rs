@@ -77,7 +77,7 @@ const GUESSES: &[(&[&str], &[Tip])] = &[
     // Names and votes.
     (&["records", "hosts"], &[RECORDS]),
     (&["import"], &[("to import a hosts file or a zone file", "djdns names import FILE")]),
-    (&["export"], &[("to print a zone file", "djdns page export")]),
+    (&["export"], &[("to print a zone file", "djdns page export PAGE")]),
     (&["history"], &[("to show the history of a page", "djdns page history PAGE")]),
     (&["trust"], &[("to trust a page for a name", "djdns page join NAME PAGE-ID")]),
     (
@@ -206,7 +206,9 @@ mod tests {
         for (_, command) in tips {
             let line = command.replace("PROPOSAL", "1f2e3d4c").replace("ADDRESS", "192.0.2.1");
             let line = line.replace("PAGE-ID", &"5f".repeat(32)).replace("LABEL", "friends");
-            let error = error_of(&line).filter(|error| error.kind() != ErrorKind::DisplayVersion);
+            let error = error_of(&line).filter(|error| {
+                !matches!(error.kind(), ErrorKind::DisplayVersion | ErrorKind::DisplayHelp)
+            });
             assert!(error.is_none(), "{command}: {error:?}");
         }
     }

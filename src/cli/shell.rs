@@ -108,7 +108,7 @@ mod tests {
         check("djdns.1", "djdns [", "<subcommands>");
         check("djdns-page-show.1", "djdns page show [", "<PAGE>");
         check("djdns-propose.1", "djdns propose [", "<PAGE> [subcommands]");
-        check("djdns-propose-set.1", "djdns propose <PAGE> set [", "<OWNER> <TYPE> <RDATA>");
+        check("djdns-set.1", "djdns set [", "<NAME> <VALUE>");
         check("djdns-propose-link.1", "djdns propose <PAGE> link [", "<LABEL> <PAGE\\-ID>");
         check(
             "djdns-propose-participant-power.1",

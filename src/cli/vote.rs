@@ -70,8 +70,8 @@ pub struct Vote {
 
 impl Vote {
     pub fn run(mut self, context: &mut Context) -> Result<()> {
-        // An id that names no page is a proposal of the only club.
-        if args::prefix(&self.page).is_ok()
+        // An id that names no page is a proposal of the only club. A whole id before further ids is a page.
+        if args::prefix(&self.page).is_ok_and(|id| id.len() < 64 || self.operations.is_empty())
             && context.page_name(&self.page).is_err_and(|error| error.kind() == ErrorKind::NotFound)
             && let Ok(club) = context.club(None)
         {

@@ -122,13 +122,17 @@ impl Client {
         self.call_if_possible(calls::space::report(always_measures)).unwrap_or_default()
     }
 
+    pub(super) fn warn_of_unsent(&self) {
+        self.warn(
+            "no other machine has this yet. It is sent when djdns runs here and reaches a peer",
+        );
+    }
+
     /// Says when no other machine gets the statements that were just signed. An action with many submissions says it once.
     pub(crate) fn note_if_unsent(&mut self, page: Id) {
         let is_checked = clock::tick() < self.unsent_checked_until;
         if !is_checked && self.call_if_possible(calls::transfer::is_unsent(page)).unwrap_or(false) {
-            self.warn(
-                "no other machine has this yet. It is sent when djdns runs here and reaches a peer",
-            );
+            self.warn_of_unsent();
         }
         self.unsent_checked_until = clock::tick() + Duration::from_secs(5);
     }

@@ -194,8 +194,8 @@ impl Client {
             let ballots = signing::ballots(&draft, key, targets.clone(), choice, reason)?;
             let result = self.call(calls::vote::cast(signing::encode(&ballots), report.clone()))?;
             let cast = result.map_err(|error| signing::explain_refusal(self, &error))?;
-            if let Some(ballot) = ballots.first() {
-                self.note_if_unsent(ballot.page());
+            if cast.is_unsent {
+                self.warn_of_unsent();
             }
             Ok(cast)
         })

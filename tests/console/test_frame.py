@@ -94,9 +94,10 @@ class Frame(lab.Test):
         ann.browser.command("Network.enable")
         ann.browser.command("Network.setBlockedURLs", urls=["*/content/*"])
         ann.click("Play Early Train")
-        ann.sees("“Early Train” cannot be played")
+        ann.until("the end of the queue", AUDIO + "return audio.error && document.querySelector('[data-part=next]').disabled")
+        ann.sees("” cannot be played")
         ann.browser.command("Network.setBlockedURLs", urls=[])
-        ann.click("Play", selector="#player button")
+        ann.click("Play Early Train")
         self.plays("Early Train")
 
     def test_music_is_found_as_people_type_it(self):

@@ -267,7 +267,7 @@ fn a_failed_connection_is_explained() {
     check(&one.reached_at, "is this node itself");
     check("127.0.0.1:9", "127.0.0.1:9");
     check("DMCT:0.5428:31415", "the beacon is cut off");
-    check("https://node.example", "does not name a node");
+    check("https://127.0.0.1:9", "cannot connect to https://127.0.0.1:9");
     check("DMCT:0.5428:31415:a3f2c8b9", "Discovery on this network is off");
     let two = Node::start(&[]);
     let beacon = two.types(&["beacon", "--long"]);

@@ -7,6 +7,7 @@ use crate::{
         tree::Storage,
     },
     daemon::handlers::Api,
+    id::Id,
     node::links::all_links,
     page::entry::Rdata,
     peers::Peers,
@@ -20,14 +21,7 @@ pub(super) fn handle(api: Api<'_>, request: TransferRequest) -> Result<TransferA
     let node = api.node;
     Ok(match request {
         TransferRequest::CutOff => TransferAnswer::CutOff(api.peers().and_then(Peers::cut_off)),
-        TransferRequest::IsUnsent(id) => {
-            let page = node.select(&id.to_string())?;
-            let has_others =
-                !page.page().is_demonstration() && page.seats().any(|(_, seat)| seat != node.key());
-            TransferAnswer::IsUnsent(
-                has_others && !api.peers().is_some_and(|peers| peers.has_responding_peer(id)),
-            )
-        }
+        TransferRequest::IsUnsent(id) => TransferAnswer::IsUnsent(is_unsent(api, id)),
         TransferRequest::Branch(id) => {
             let mut links = Vec::new();
             for link in all_links(&node.select(&id.to_string())?) {
@@ -46,4 +40,11 @@ pub(super) fn handle(api: Api<'_>, request: TransferRequest) -> Result<TransferA
             TransferAnswer::Added
         }
     })
+}
+
+/// Whether the new statements of a page wait on this machine, although it has other machines.
+pub(super) fn is_unsent(api: Api<'_>, id: Id) -> bool {
+    let page = api.node.page(&id).filter(|page| !page.page().is_demonstration());
+    let has_others = page.is_some_and(|page| page.seats().any(|(_, seat)| seat != api.node.key()));
+    has_others && !api.peers().is_some_and(|peers| peers.has_responding_peer(id))
 }

@@ -28,7 +28,13 @@ pub(super) fn handle(api: Api<'_>, request: VoteRequest) -> Result<VoteAnswer, F
         VoteRequest::Cast { ballots, report } => {
             let ballots = statements::verify(api.node, &ballots)?;
             match api.node.try_submit(&ballots)? {
-                Ok(()) => VoteAnswer::Cast(Ok(tally(api, report)?)),
+                Ok(()) => {
+                    let mut tally = tally(api, report)?;
+                    tally.is_unsent = ballots
+                        .first()
+                        .is_some_and(|ballot| super::transfer::is_unsent(api, ballot.page()));
+                    VoteAnswer::Cast(Ok(tally))
+                }
                 Err(error) => VoteAnswer::Cast(Err(Box::new(error))),
             }
         }
@@ -127,7 +133,7 @@ fn tally(api: Api<'_>, request: TallyRequest) -> Result<Box<TallyReport>, Failur
     let list = proposals::with_changes(api, &page, list)?;
 
     let overview = request.names.map(|scope| overview(api, &page, &list, scope)).transpose()?;
-    Ok(Box::new(TallyReport { list, overview }))
+    Ok(Box::new(TallyReport { is_unsent: false, list, overview }))
 }
 
 fn overview(

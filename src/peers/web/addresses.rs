@@ -56,10 +56,7 @@ pub(super) struct Addresses {
 
 impl Addresses {
     pub fn decode(bytes: &[u8]) -> Addresses {
-        Addresses {
-            all: codec::decode(bytes, bytes.len()).unwrap_or_default(),
-            blocked_since: None,
-        }
+        Addresses { all: codec::reader::from_slice(bytes).unwrap_or_default(), blocked_since: None }
     }
 
     pub fn encode(&self) -> Vec<u8> {

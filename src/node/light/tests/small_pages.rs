@@ -1,7 +1,7 @@
 //! Tests of small pages in one response (N16).
 
 use super::*;
-use crate::sync::small_page::SmallPage;
+use crate::sync::SmallPage;
 
 /// Two peers, of which the first has sealed the page.
 fn lab(names: u32) -> Lab {
