@@ -63,8 +63,8 @@ fn a_program_has_its_input_and_a_folder() {
     assert_eq!(&lines[..2], ["<b>$(id)"; 2]);
     assert!(lines[2].ends_with("shown ") && !lines[2].contains("(id)"), "{said}");
     assert_eq!(lines[3], "$(id);x");
-    assert_eq!(lines[4], "DJDNS_CAPABILITY HOME LANG PATH PWD TMPDIR errors", "{said}");
-    assert_eq!(&lines[5..], ["input", "output"]);
+    assert_eq!(lines[4], "DJDNS_CAPABILITY HOME LANG PATH PWD TMPDIR .djdns-errors", "{said}");
+    assert_eq!(&lines[5..], [".djdns-output", "input"]);
     let left = fs::read_dir(node.home.data_dir().join("tasks")).expect("there was a task");
     assert_eq!(left.count(), 0, "its folder is removed");
 }
