@@ -78,6 +78,7 @@ mod turnover;
 mod want_list;
 
 pub(crate) use book::Group;
+#[expect(deprecated, reason = "the name in version 0.2")]
 pub use book::Heard;
 pub use book::{BeaconOutcome, Book, BookRefusal, Candidate, Known, Lie, Link, Source};
 pub use engine::SyncEngine;
@@ -85,9 +86,12 @@ pub(crate) use link_hosts::{LinkHosts, LostPage, SealSigners};
 pub(crate) use page_lookup::Terms;
 pub use reconcile::{open_set, open_set_with};
 pub use serve::{Handed, answer};
-#[expect(deprecated, reason = "the name in version 0.2")]
 #[cfg(test)]
 pub(crate) use small_page::SmallPage;
+pub(crate) use small_page::{
+    RESPONSE_BYTES_MAX as SMALL_PAGE_RESPONSE_BYTES_MAX, request as small_page_request,
+    respond as small_page_response,
+};
 
 #[doc(hidden)]
 pub use crate::page::trie_codec;

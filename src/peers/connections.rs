@@ -109,7 +109,7 @@ impl ConnectionHandler for PeerConnections {
             RequestKind::Membership => shared.serve_membership(&peer.key, &request),
             RequestKind::Agents => Features::answer_peer(&shared.node, peer, &request),
             RequestKind::Probe => shared.serve_probe(&peer.key, &request),
-            RequestKind::SmallPage => sync::small_page::respond(&peer.key, &request, &*shared.node),
+            RequestKind::SmallPage => sync::small_page_response(&peer.key, &request, &*shared.node),
             RequestKind::WebAddresses => super::web::exchange::respond(shared, &peer.key, &request),
             RequestKind::Relay => None,
             RequestKind::LastHeard => shared.node.serve_heard(&request),

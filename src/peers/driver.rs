@@ -27,7 +27,10 @@ use crate::{
     },
     network::AskError,
     runtime::panic_message,
-    sync::{AskFailed, AskId, Book, Event, Input, Output, SyncEngine, Terms, small_page},
+    sync::{
+        AskFailed, AskId, Book, Event, Input, Output, SMALL_PAGE_RESPONSE_BYTES_MAX, SyncEngine,
+        Terms, small_page_request,
+    },
     time::Tick,
 };
 
@@ -279,9 +282,9 @@ impl Shared {
     /// Requests a whole page in place of its genesis (N16). `None` if the peer has to be asked for the genesis.
     async fn request_small_page(&self, ask: AskId, peer: &PublicKey, page: Id) -> Option<Job> {
         let family = Family::SmallPages;
-        let request = small_page::request(page);
+        let request = small_page_request(page);
         let response = self
-            .ask_newer(peer, family, request, small_page::RESPONSE_BYTES_MAX, ASK_PATIENCE)
+            .ask_newer(peer, family, request, SMALL_PAGE_RESPONSE_BYTES_MAX, ASK_PATIENCE)
             .await?;
 
         tracing::debug!(%peer, page = %page.short(), bytes = response.len(), "received a page in one response");

@@ -94,7 +94,7 @@ pub struct Lab {
     pub exchanges: Vec<Exchange>,
     /// Whether small pages are requested, and how the first response is changed.
     pub has_small_pages: bool,
-    pub forge: Option<fn(&mut sync::small_page::SmallPage)>,
+    pub forge: Option<fn(&mut sync::SmallPage)>,
     rounds: usize,
 }
 
@@ -258,9 +258,9 @@ impl Lab {
                 if self.has_small_pages
                     && let Some(page) = self.engine.small_page_of(ask, &*self.node)
                 {
-                    let whole = sync::small_page::request(page);
+                    let whole = sync::small_page_request(page);
                     let response =
-                        sync::small_page::respond(&self.node.key(), &whole, &*self.peers[peer])
+                        sync::small_page_response(&self.node.key(), &whole, &*self.peers[peer])
                             .unwrap();
                     let mut small = crate::page::codec::decode(&response, response.len()).unwrap();
                     self.forge.take().inspect(|forge| forge(&mut small));
