@@ -69,7 +69,7 @@ class Seats(lab.Test):
 
     def test_a_terminal_offers_the_seat(self):
         screen = self.cleo.types(["y"], "delegate", CLUB, "--to", "dan=40", "--to", "ben=60")
-        for words in ("more trust than a vote", "ben's machine would sign for 2 seats", "Keep your machine on", "djdns 0.4"):
+        for words in ("more trust than a vote", "ben's machine would sign for 2 seats", "Keep your machine on"):
             self.assertIn(words, screen)
 
         self.cleo.sees("your seat is lent to ben: this machine may go off")

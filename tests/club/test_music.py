@@ -117,7 +117,8 @@ class Band(lab.Test):
 
         zoe = Person(self.zoe)
         zoe.go("music")
-        zoe.click("Play Second")
+        zoe.click("Second")
+        zoe.click("Play Away")
         zoe.sees("“Away” cannot be played")
         zoe.until("the next song", "return document.querySelector('#player audio').currentTime > 1")
 

@@ -71,8 +71,8 @@ class Names(lab.Test):
         self.assertIn("Its members are Bob, ann", done.stderr)
 
     def test_a_missing_page_gets_the_command(self):
-        for command, word in (("vote", "1f2e3d4c"), ("admit", "dan")):
-            self.assertIn(f"djdns {command} PAGE", self.ann.execute("djdns", command, word, check=False).stderr)
+        self.assertIn("djdns admit PAGE", self.ann.execute("djdns", "admit", "dan", check=False).stderr)
+        self.assertIn("no operation of chess", self.ann.execute("djdns", "vote", "1f2e3d4c", check=False).stderr)
 
     def test_a_mistake_gets_the_right_form(self):
         for words, status, advice in (
