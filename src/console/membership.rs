@@ -48,7 +48,8 @@ pub fn leave(console: &Console<'_>, page: &PageReport, seats: &[OwnKey]) -> Mark
         return html! {};
     }
 
-    let (form, club) = (console.form("leave"), bare(&page.summary.name));
+    let form = console.form("leave");
+    let club = bare(&page.summary.name);
     html! {
         details .fold #leave open[form.is_refused()] {
             summary { "Leave the club" }

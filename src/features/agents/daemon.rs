@@ -249,7 +249,8 @@ fn work_in(
 
 /// The file with the program's standard output. Up to 0.5 that was `output`, which a silent program may still write.
 fn result_file(folder: &Path) -> PathBuf {
-    let (stdout, older) = (folder.join(OUTPUT), folder.join("output"));
+    let stdout = folder.join(OUTPUT);
+    let older = folder.join("output");
     let is_silent = fs::symlink_metadata(&stdout).is_ok_and(|file| file.len() == 0);
     if is_silent && fs::symlink_metadata(&older).is_ok_and(|file| file.is_file()) {
         older

@@ -138,7 +138,8 @@ impl Shared {
         }
         known.peers.retain(|_, had| begun < had.at + CONTENT_GONE);
 
-        let (node, peers) = (self.node.clone(), known.peers.clone());
+        let node = self.node.clone();
+        let peers = known.peers.clone();
         let Ok(Some(share)) = spawn_blocking(move || share::compute(&node, &music, &peers)).await
         else {
             return CONTENT_COPIES_EVERY;

@@ -203,7 +203,8 @@ impl Node {
         let kept = plan.iter().filter(|music| music.keep.copies > 0);
         let needed: BTreeSet<Id> =
             kept.flat_map(|music| &music.files).map(|file| file.content).collect_tree();
-        let (shelf, now) = (self.shelf(), self.expiry_time());
+        let shelf = self.shelf();
+        let now = self.expiry_time();
 
         let mut released = BTreeMap::new();
         for (content, stored) in

@@ -33,7 +33,9 @@ pub(super) fn compute(
     let keepers: BTreeSet<PublicKey> =
         peers.iter().filter(|(_, had)| had.keeps).map(|(key, _)| *key).collect_tree();
 
-    let (mut copies, mut single_copies, mut kept_bytes) = (0, 0, 0u64);
+    let mut copies = 0;
+    let mut single_copies = 0;
+    let mut kept_bytes = 0u64;
     let mut absent = Vec::new();
     for file in &music.files {
         let holders = peers.iter().filter(|(_, had)| had.roots.contains(&file.root));
