@@ -20,6 +20,7 @@ mod pages;
 pub(crate) mod proxy;
 mod public;
 mod public_site;
+mod read_ahead;
 mod rewritten_page;
 mod router;
 mod send_file;

@@ -36,10 +36,10 @@ pub(crate) const SITE_COPY_FAILURES_MAX: usize = 3;
 pub(crate) const SITE_VERSIONS_MAX: usize = 4096;
 /// Parts of one site that are fetched at a time (choice: fills 100 Mbit/s at a round trip of 80 ms).
 pub(crate) const SITE_FETCHES_PER_SITE: usize = 4;
-/// Parts that are fetched at a time for all sites (choice: browsers open six connections to a site).
-pub(crate) const SITE_FETCHES_MAX: usize = 16;
-/// Fetches that belong to one version (choice: an absent site leaves most fetches to other sites).
-pub(crate) const SITE_FETCHES_OF_ONE_MAX: usize = 6;
+/// Parts that are fetched at a time for all sites (choice: three sites at full speed).
+pub(crate) const SITE_FETCHES_MAX: usize = 24;
+/// Fetches that belong to one version (choice: they fill a connection's window, and leave most fetches to other sites).
+pub(crate) const SITE_FETCHES_OF_ONE_MAX: usize = 8;
 /// How long a fetch continues without a caller (choice: on a slow line it outlasts the reload of the gateway's error page).
 pub(crate) const SITE_FETCH_LINGER: Duration = Duration::from_secs(20);
 /// How long a visitor waits for a peer that has a part (choice: two rounds of calls to hosts).
@@ -50,7 +50,7 @@ pub(crate) const SITE_SOURCE_FRESH: Duration = Duration::from_millis(500);
 pub(crate) const SITE_SOURCE_RETRY: Duration = Duration::from_secs(1);
 /// Peers that are asked for a part at a time (choice: a few may be silent).
 pub(crate) const SITE_SOURCES_ASKED: usize = 8;
-/// Versions that a host fetches at a time (choice: half of [`SITE_FETCHES_MAX`] stays free for visitors).
+/// Versions that a host fetches at a time (choice: most of [`SITE_FETCHES_MAX`] stays free for visitors).
 pub(crate) const SITE_VERSIONS_FETCHED: usize = 2;
 /// How long a report about proposals waits for missing indexes (choice: a list of proposals stays quick).
 pub(crate) const SITE_REVIEW_PATIENCE: Duration = Duration::from_secs(2);

@@ -18,6 +18,7 @@ use super::{
     media_types,
     pages::error_page,
     public_site::PublicSite,
+    read_ahead::{self, ReadAhead},
     rewritten_page::RewrittenPage,
     send_file::FileQueue,
 };
@@ -117,7 +118,8 @@ pub(super) async fn serve(
             .get::<FileQueue>()
             .filter(|_| end - from > WEB_COPIED_BYTES_MAX && rewritten.is_none())
             .cloned();
-        let reader = Reader { site, cache: cache.clone(), queue, file, from, end };
+        let ahead = ReadAhead::new(&*site);
+        let reader = Reader { site, cache: cache.clone(), queue, file, from, end, ahead };
         let body = reader.into_body().await?;
         *response.body_mut() = match rewritten {
             Some(page) => page.rewrite(body),
@@ -137,6 +139,7 @@ struct Reader {
     file: File,
     from: u64,
     end: u64,
+    ahead: ReadAhead,
 }
 
 /// The bytes of a response that one part has.
@@ -174,6 +177,20 @@ impl Reader {
     }
 
     async fn next_part(&mut self) -> Result<Chunk, SiteFailure> {
+        if !self.file.is_large() {
+            return self.read_part().await;
+        }
+
+        let bytes =
+            self.site.index().locate(&self.file, self.from).map_or(0, |(part, _)| part.size);
+        let (chunk, is_quick) = read_ahead::with_speed(Box::pin(self.read_part()), bytes).await;
+        if is_quick && chunk.is_ok() {
+            self.ahead.advance(&self.site, self.file, self.from..self.end);
+        }
+        chunk
+    }
+
+    async fn read_part(&mut self) -> Result<Chunk, SiteFailure> {
         if let Some(queue) = &self.queue
             && let Some((part, rest)) = self.site.index().locate(&self.file, self.from)
             && let Some(stored) = self.site.stored_part(part).await
