@@ -364,13 +364,17 @@ impl Shared {
                 continue;
             };
             if self.dht.must_restart.swap(false, Ordering::Relaxed) {
-                agenda.restart();
+                agenda.restart(moment());
                 self.call_again();
             }
-            // A peer that has just left may have moved.
-            let has_lost = |page: &&Id| counts.get(*page) < counts_before.get(*page);
-            let hurried = std::mem::take(&mut *lock(&self.dht.hurried));
-            counts.keys().filter(has_lost).chain(&hurried).for_each(|page| agenda.hurry(page));
+            for page in &facts.pages {
+                if counts.get(&page.page) < counts_before.get(&page.page) {
+                    agenda.note_lost_peer(page, moment());
+                }
+            }
+            for page in std::mem::take(&mut *lock(&self.dht.hurried)) {
+                agenda.hurry(&page);
+            }
             counts_before = counts;
             // A reachable node publishes no introducers.
             let is_reachable = self.reachability().is_reachable == Some(true);

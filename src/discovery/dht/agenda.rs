@@ -16,6 +16,9 @@ use crate::{
     util::{backoff::Backoff, collect::CollectTree as _},
 };
 
+/// The quick rounds that are left out of a search for a peer that has left (choice: the first pause is 48 s).
+const SKIPPED_ROUNDS: u32 = 4;
+
 /// The facts on which an [`Agenda`] decides.
 #[derive(Clone, Debug, Default)]
 pub struct Facts {
@@ -68,6 +71,8 @@ pub struct Agenda {
     is_reachable: bool,
     /// Announcements that failed, and when each is repeated.
     retries: Vec<(Task, Tick)>,
+    /// When this node last started, woke up or moved.
+    moved_at: Tick,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -94,7 +99,17 @@ impl Agenda {
         // Nodes that start together do not all announce themselves at once.
         let appears_at = now.tick() + Duration::from_millis(phase * 1000 / DHT_START_SHARE);
         let (id, is_reachable, retries) = (short.id(), true, Vec::new());
-        Agenda { id, phase, appears_at, announced, published, searches, is_reachable, retries }
+        Agenda {
+            id,
+            phase,
+            appears_at,
+            announced,
+            published,
+            searches,
+            is_reachable,
+            retries,
+            moved_at: now.tick(),
+        }
     }
 
     /// The work that is due now: about `capacity` tasks at most. They count as done.
@@ -139,7 +154,8 @@ impl Agenda {
     }
 
     /// Repeats all announcements and searches now, because this node has moved or was offline.
-    pub(crate) fn restart(&mut self) {
+    pub(crate) fn restart(&mut self, now: Moment) {
+        self.moved_at = now.tick();
         self.announced.clear();
         self.searches.clear();
         self.republish();
@@ -168,6 +184,15 @@ impl Agenda {
     /// Lets the next search for a page begin at once, because a person wants it now.
     pub fn hurry(&mut self, page: &Id) {
         self.searches.remove(&Sought::Page(*page));
+    }
+
+    /// Searches for a page at once, because a peer has left and may have moved.
+    ///
+    /// A peer that returns finds an announced node by itself. So only a node that is hidden, or has just moved, retries quickly.
+    pub(crate) fn note_lost_peer(&mut self, page: &PageFacts, now: Moment) {
+        let is_findable = page.is_announced && now.tick() >= self.moved_at + DOORBELL_EAGER_TIME;
+        let rounds = if is_findable { SKIPPED_ROUNDS } else { 0 };
+        self.searches.insert(Sought::Page(page.page), Search { rounds, ..Search::default() });
     }
 
     /// The number of the last phase of this node. It changes once in each slot.
@@ -323,8 +348,29 @@ mod tests {
         assert_eq!(agenda.wait(at(begin)), DHT_RETRY);
         assert_eq!(agenda.next(at(begin + 1), &facts, 100), []);
         assert_eq!(agenda.next(at(begin + DHT_RETRY.as_secs()), &facts, 100), all[1..]);
-        agenda.restart();
+        agenda.restart(at(begin + 60));
         assert_eq!(agenda.next(at(begin + 60), &facts, 100), all);
+    }
+
+    #[test]
+    fn only_a_node_that_has_moved_retries_quickly() {
+        let page = PageFacts {
+            page: Id::hash(&[]),
+            is_announced: true,
+            lacks_peers: true,
+            nodes: Vec::new(),
+        };
+        let search = Task::Find(Topic::Page(page.page));
+        let facts = Facts { pages: vec![page], ..Facts::default() };
+
+        for (moved_at, expected) in [(0, &[0, 48][..]), (990, &[0, 3, 9, 21, 45])] {
+            let mut agenda = agenda(1);
+            agenda.restart(at(moved_at));
+            agenda.note_lost_peer(&facts.pages[0], at(1000));
+            let times =
+                (0..60).filter(|time| agenda.next(at(1000 + time), &facts, 100).contains(&search));
+            assert_eq!(times.collect::<Vec<u64>>(), expected);
+        }
     }
 
     #[test]
