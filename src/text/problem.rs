@@ -289,6 +289,10 @@ fn internal_sentence(problem: &InternalProblem, command: &str, people: &People) 
         OldKey(problem) => problem.advice(),
         AdmissionsHeld(held) => super::newcomers::held_back(held, people),
         Absences { page, warning } => warning.advice(page, people),
+        AwaitingNews { page } => advice!(
+            "this machine has no recent news of some members of {}", bare(page);
+            "It has just started or woken up, and is asking the other machines. Look again in a few minutes"
+        ),
         ContestedKey { page, member } => super::contested_key::contested_key(page, member, people),
         LoanFault { page, fault } => fault.advice(page, people),
         LinkedPageMissing { page, name, progress } => {

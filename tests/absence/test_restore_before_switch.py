@@ -28,7 +28,8 @@ class RestoreBeforeSwitch(lab.Test):
         ben.run("backup", "--keys", "backup")
 
         ben.run("page", "renew", CLUB, "--without", "cleo", "--yes")
-        lab.wait_for(lambda: ann.json("inbox").get("renewals"), "the renewal")
+        # The card arrives before the new page, of which Ben has the only copy until then.
+        wait_until_says(ann, ["page", "successors", CLUB], "cleo")
         ben.stop()
         ben.execute("rm", "-r", data_dir)
         ben.run("restore", "backup", "--same-node")

@@ -57,6 +57,8 @@ pub(crate) enum InternalProblem {
     TreeIncomplete(TreeSummary),
     /// The configuration file is refused, so the service runs with its copy of the last good file.
     LastGoodSettings { cause: ConfigFault },
+    /// Members seem to be away, but this node has not yet listened for them since it started or woke up.
+    AwaitingNews { page: Name },
     /// Different keys are proposed in place of this member's key.
     ContestedKey { page: Name, member: PublicKey },
     /// Programs of this machine cannot use djdns, or depend on it too much.

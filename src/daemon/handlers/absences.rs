@@ -8,7 +8,11 @@ use std::{
     time::Duration,
 };
 
-use super::{Api, quorum::Attendance, survey::Survey};
+use super::{
+    Api,
+    quorum::{Attendance, Seats},
+    survey::Survey,
+};
 use crate::{
     api::{
         absence::{LockRisk, LockStep, LockWarning},
@@ -403,7 +407,19 @@ pub(super) fn problems(survey: &Survey<'_>) -> Vec<Problem> {
 
     let pages = survey.voting().filter(|page| page.seating().includes(&own_node));
     let problems = pages.filter_map(|page| {
-        Some(problem(page, Absences::find(page, &survey.attendance, now).warning(page)?))
+        let Some(presumed) = survey.attendance.presumed(page) else {
+            return Some(problem(
+                page,
+                Absences::find(page, &survey.attendance, now).warning(page)?,
+            ));
+        };
+
+        // It is too early to blame a member, and also too early for "all is well".
+        let absences = Absences::find(page, &presumed, now);
+        let is_doubtful = !absences.is_empty()
+            && (absences.warning(page).is_some() || !Seats::of(page, &presumed).are_enough());
+        is_doubtful
+            .then(|| InternalProblem::AwaitingNews { page: page.page().name().clone() }.into())
     });
     problems.collect()
 }

@@ -213,6 +213,16 @@ impl Attendance<'_> {
         self.with_heard(page, |heard| Some(heard.since()))
     }
 
+    /// The view that results if no peer has news. `None` once this node has listened, or if it does not listen.
+    pub(super) fn presumed(&self, page: &Governance) -> Option<Self> {
+        let node = self.node.filter(|_| self.listening_since(page).is_none())?;
+        let id = page.page().id();
+
+        let presumed = self.clone();
+        presumed.heard.borrow_mut().insert(id, node.last_heard(&id));
+        Some(presumed)
+    }
+
     fn silence(
         &self,
         page: &Governance,
