@@ -1,13 +1,11 @@
 """Three hosts with unequal small disks keep a band's music, while the band corrects an album and then leaves."""
 
-import array
 import hashlib
 import os
-import random
 import time
-import wave
 
 import lab
+from albums import album, tracks
 from people import Person
 
 SONGS = ["Harbour", "Lantern", "Meadow", "Orchard", "Quarry", "River"]
@@ -19,20 +17,6 @@ def with_disk(name, size):
     home.execute("sh", "-c", f"mkdir -p .local/share && mount -t tmpfs -o size={size} none .local/share")
     home.start()
     return home
-
-
-def album(home, title, songs, take=1):
-    """Writes songs of 1.4 MB."""
-    (home.folder / title).mkdir(exist_ok=True)
-    for number, song in enumerate(songs, 1):
-        with wave.open(str(home.folder / title / f"{number:02} - {song}.wav"), "wb") as file:
-            file.setparams((1, 2, 44100, 0, "NONE", ""))
-            file.writeframes(array.array("h", random.Random(f"{song} {take}").randbytes(1_400_000)))
-    return title
-
-
-def tracks(home):
-    return [track for album in home.json("track", "list")["albums"] for track in album["tracks"]]
 
 
 def subsonic(home, call):
@@ -66,7 +50,7 @@ class Band(lab.Test):
         return [(song["title"], song["track"], song["album"]) for song in subsonic(self.zoe, f"getPlaylist?id={self.best}")["playlist"]["entry"]]
 
     def test_hosts_keep_an_album_by_default(self):
-        self.decide("add", album(self.ann, "First", SONGS), "--page", "ourband")
+        self.decide("add", album(self.ann, "First", SONGS))
         self.wait_for_copies()
 
     def test_a_playlist_and_a_star_survive_a_replacement_and_a_correction(self):

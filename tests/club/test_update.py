@@ -5,6 +5,7 @@ import pathlib
 import unittest
 
 import lab
+from albums import album, tracks
 
 RELEASED = os.environ.get("DJDNS_RELEASED")
 
@@ -48,6 +49,14 @@ class Update(lab.Test):
         self.assertIn("djdns serve --restart", self.old.execute("djdns", *change, check=False).stderr)
         self.old.run("serve", "--restart")
         lab.wait_for(lambda: self.old.execute("djdns", *change, check=False).returncode == 0, "the proposal")
+
+    def test_the_updated_host_keeps_music_only_with_consent(self):
+        self.club.approve(self.ann.run("track", "add", album(self.ann, "First", ["Harbour"]), "-q"))
+        lab.wait_for(lambda: "keeps none of its music" in self.old.run("status", check=False), "the question")
+        self.assertNotEqual(tracks(self.old)[0]["state"], "copy")
+
+        self.old.run("track", "keep", "ourclub")
+        lab.wait_for(lambda: tracks(self.old)[0]["state"] == "copy", "the copy")
 
 
 lab.main()
