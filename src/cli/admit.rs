@@ -77,12 +77,27 @@ struct Person {
 }
 
 impl Admit {
-    pub fn run(self, context: &mut Context) -> Result<()> {
+    /// In `admit ben`, the first word is a person who waits for the user's only club.
+    fn default_to_club(&mut self, context: &mut Context) {
+        if context.page_name(&self.page).is_err()
+            && let Ok(club) = context.club(None)
+            && let Ok(applicants) = context.applicants_and_returning(&club)
+            && select(&applicants, std::slice::from_ref(&self.page)).is_ok()
+            && !self.all
+        {
+            self.names.insert(0, std::mem::replace(&mut self.page, club));
+        }
+    }
+
+    pub fn run(mut self, context: &mut Context) -> Result<()> {
+        self.default_to_club(context);
         let names = members::with_file(self.names, self.file.as_deref())?;
         let options = AdmitOptions { key: self.author.key, done: self.done };
         let applicants = context.applicants_and_returning(&self.page);
         if applicants.as_ref().is_err_and(|error| error.kind() == ErrorKind::NotFound) {
-            context.hint("the page's name comes first: `djdns admit PAGE NAME`");
+            context.hint(
+                "`djdns admit PAGE` lists who waits, and `djdns admit PAGE NAME` admits a person",
+            );
         }
         let applicants = applicants?;
         let asks = !self.all

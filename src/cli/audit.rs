@@ -26,7 +26,7 @@ use crate::{
 ///
 /// The rows are proposals, ballots and other signed statements, seals (the records that make changes
 /// final), and actions of this node. Each has the time at which this node wrote it. DNS queries are
-/// never recorded. Oldest rows come first.
+/// never recorded. Oldest rows come first. `djdns page history` shows the changes as sentences.
 ///
 /// Every row has a hash of itself and of the row before. --check compares an exported file with the
 /// log and names the first row that was removed or altered. The file may be a part of the log.

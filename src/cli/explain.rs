@@ -39,15 +39,15 @@ use crate::{
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns explain brickwindows.ff.ct")]
 pub struct Explain {
-    /// The domain name, or a URL
+    /// The domain name, a URL, or an IP address
     #[arg(value_parser = crate::client::parse::name_or_url)]
     name: Name,
 }
 
 impl Explain {
     pub fn run(self, context: &mut Context) -> Result<()> {
-        let name = &self.name;
-        let (lookup, mut explained) = context.answer_with_reasons(name, RecordType::A, false)?;
+        let (name, rtype) = &resolve::question(context, self.name, RecordType::A);
+        let (lookup, mut explained) = context.answer_with_reasons(name, *rtype, false)?;
         // Only a query shows which upstream resolver answers.
         if explained.status == AnswerStatus::OutsidePages && explained.code.is_none() {
             explained.reasons.push(Reason::Extended(answer_source::query_result(&lookup)));
@@ -60,7 +60,9 @@ impl Explain {
                 context.note(web.lines(&name.to_host()));
             }
             Explain::show(context, &explained, &lookup)?;
-            if explained.owner.is_some()
+            if !resolve::suggest_whole_name(context, name, &lookup)
+                && *rtype == RecordType::A
+                && explained.owner.is_some()
                 && explained.code == Some(ResponseCode::NxDomain)
                 && lookup.records.is_empty()
             {

@@ -126,7 +126,7 @@ impl FoundCommand {
         } else if !has_daemon {
             context.note(format!(
                 "warning: the daemon is not running, so your friends cannot reach this machine\n\
-                 Start it with `djdns serve`. Then `djdns page invite {page}` prints a line with this machine's address"
+                 Start it with `djdns serve`. Then `djdns invite {page}` prints a line with this machine's address"
             ));
         }
         if !context.json {

@@ -26,7 +26,7 @@ mod returning;
 
 /// Join a page with the line that a friend sent you.
 ///
-/// LINE is the invitation from `djdns found` or `djdns page invite`. This machine then trusts that page for its name, fetches
+/// LINE is the invitation from `djdns found` or `djdns invite`. This machine then trusts that page for its name, fetches
 /// it, and sends your request to become a participant. If you have no key yet, the command creates one.
 ///
 /// Once you are admitted, this machine seals changes for you. On a terminal the command waits for that during a founding.
@@ -196,7 +196,7 @@ fn explain_missing_page(context: &mut Context, trusted: &TrustedPage, is_inviter
     if !is_inviter_reachable && context.refused_sends().is_none() {
         context.note(format!(
             "this invitation does not lead to a machine that is online\n\
-             If the page does not arrive, ask your friend for a new line from `djdns page invite {}`",
+             If the page does not arrive, ask your friend for a new line from `djdns invite {}`",
             typed_page(&trusted.name)
         ));
     }

@@ -353,7 +353,7 @@ pub fn warn_of_rivals(context: &Context, page: &str, operation: &Proposal, known
     let both = match operation.subject {
         Subject::Entry { .. } => format!(
             "propose your change again when the other change is served, or propose a zone file with all changes: \
-             `djdns propose {} apply FILE`",
+             `djdns names {} import FILE`",
             typed(page)
         ),
         _ => "propose your change again when the other change is final".to_owned(),

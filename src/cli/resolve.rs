@@ -1,5 +1,7 @@
 //! `djdns resolve`: looks a name up and shows where the answer comes from.
 
+use std::net::IpAddr;
+
 use clap::Args;
 
 use super::{
@@ -31,7 +33,7 @@ use crate::{
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns resolve brickwindows.ff.ct AAAA --trace")]
 pub struct Resolve {
-    /// The domain name
+    /// The domain name, or an IP address for its reverse name
     #[arg(value_parser = args::name)]
     name: Name,
     /// The record type, such as A, MX or TYPE65280
@@ -48,6 +50,7 @@ pub struct Resolve {
 impl Resolve {
     pub fn run(self, context: &mut Context) -> Result<()> {
         let Resolve { name, rtype, trace, offline } = self;
+        let (name, rtype) = question(context, name, rtype);
         let resolution = context.look_up(&name, rtype, offline)?;
         if context.json {
             json::lookup(&resolution)?;
@@ -67,8 +70,43 @@ impl Resolve {
             ));
             return Ok(());
         }
+        suggest_whole_name(context, &name, &resolution);
         judge(context, &resolution)
     }
+}
+
+/// The name and the type to look up. An IP address means the PTR record of its reverse name.
+pub(super) fn question(context: &Context, name: Name, rtype: RecordType) -> (Name, RecordType) {
+    let reverse = name.to_host().parse().ok().and_then(|address: IpAddr| {
+        Name::parse(&hickory_proto::rr::Name::from(address).to_ascii()).ok()
+    });
+    let Some(reverse) = reverse else { return (name, rtype) };
+
+    context.note(format!(
+        "this looks up the reverse name. For your names that lead to the address: `djdns names --find {}`",
+        name.to_host()
+    ));
+    (reverse, RecordType::PTR)
+}
+
+/// Names the club's name that a single label may mean. Programs get no answer for that label, so the lookup still fails.
+pub(super) fn suggest_whole_name(context: &mut Context, name: &Name, lookup: &Lookup) -> bool {
+    if lookup.code == ResponseCode::NoError {
+        return false;
+    }
+
+    let whole = context.name_in_club(name);
+    let exists = whole != *name
+        && context
+            .look_up(&whole, RecordType::A, true)
+            .is_ok_and(|found| found.code == ResponseCode::NoError);
+    if exists {
+        context.note(format!(
+            "a name ends in the name of its club. Did you mean {}?",
+            whole.to_host()
+        ));
+    }
+    exists
 }
 
 fn render(lookup: &Lookup, trace: bool, style: Style) -> String {

@@ -270,7 +270,8 @@ fn pages(
         facts.extend(match (page.entries, page.not_final) {
             (0, 0) => Some("no names yet".to_owned()),
             (0, _) => None,
-            (names, _) => Some(counted(names, "name")),
+            (names, 0) => Some(counted(names, "name")),
+            (names, _) => Some(counted(names, "final name")),
         });
         facts.extend(
             (page.not_final > 0)

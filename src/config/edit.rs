@@ -2,7 +2,7 @@
 
 use std::fmt::{self, Display, Formatter};
 
-use toml_edit::{Document, DocumentMut, Item, TableLike, Value};
+use toml_edit::{Array, Document, DocumentMut, Item, TableLike, Value};
 
 use super::{
     errors,
@@ -42,10 +42,13 @@ impl SettingName {
             _ => return Err(format!("`{text}` is not a setting")),
         }
 
-        let (section, key) = text
-            .split_once('.')
-            .map_or((None, text.as_str()), |(section, key)| (Some(section.to_owned()), key));
-        Ok(SettingName { section, key: key.to_owned() })
+        Ok(SettingName::unchecked(&text))
+    }
+
+    /// A key as a file may have it, also if it is no setting.
+    pub(crate) fn unchecked(text: &str) -> SettingName {
+        let (section, key) = text.split_once('.').unzip();
+        SettingName { section: section.map(str::to_owned), key: key.unwrap_or(text).to_owned() }
     }
 
     /// Whether this names a whole section with domain names as its keys.
@@ -78,6 +81,9 @@ impl SettingName {
         let item = table.entry(&key).or_insert(Item::None);
         if let Some(old) = item.as_value() {
             *value.decor_mut() = old.decor().clone();
+            if let (Some(old), Some(new)) = (old.as_array(), value.as_array_mut()) {
+                new.set_trailing(inner_comments(old));
+            }
         }
         *item = Item::Value(value);
         let changed = document.to_string();
@@ -135,6 +141,23 @@ impl Display for SettingName {
             None => f.write_str(&self.key),
         }
     }
+}
+
+/// The comments between the values of a list, each on a line of its own.
+fn inner_comments(list: &Array) -> String {
+    let mut gaps = Vec::new();
+    for value in list {
+        gaps.extend([value.decor().prefix(), value.decor().suffix()]);
+    }
+    gaps.push(Some(list.trailing()));
+
+    let mut comments = String::new();
+    for line in gaps.into_iter().filter_map(|gap| gap?.as_str()).flat_map(str::lines) {
+        if line.contains('#') {
+            comments += &format!("\n  {}", line.trim());
+        }
+    }
+    if comments.is_empty() { comments } else { comments + "\n" }
 }
 
 fn is_same_key(left: &str, right: &str) -> bool {

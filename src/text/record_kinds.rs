@@ -6,7 +6,7 @@ use crate::{
         rdata::{Album, SiteRecord},
         record::RecordType,
     },
-    text::change::diff::data_text,
+    text::{change::diff::data_text, shell_word::typed_page},
     util::plural::{counted, size},
 };
 
@@ -154,8 +154,16 @@ pub fn describe(rtype: RecordType, data: &[u8]) -> Option<Description> {
 
 /// Why a name cannot be changed.
 pub(crate) fn in_no_page(name: &Name) -> String {
+    if let Some(zone) = name.parent().filter(|zone| zone.to_host().ends_with(".arpa")) {
+        return format!(
+            "{} is in none of your pages\nIts zone needs a page of its own: `djdns found {} --alone`",
+            super::bare(name),
+            typed_page(zone)
+        );
+    }
+
     format!(
-        "{} is in none of your pages\nA name ends in the name of its page, which `djdns names` shows. For a page of your own: `djdns found mylab --alone`",
+        "{} is in none of your pages\nA name ends in the name of its page, which `djdns names` shows. For a new page: `djdns found NAME --alone`",
         super::bare(name)
     )
 }

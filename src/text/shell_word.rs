@@ -50,6 +50,16 @@ pub(crate) fn typed_page(name: impl std::fmt::Display) -> String {
     typed(bare(name))
 }
 
+/// The whole name of an entry of a page, as people type it in a command.
+pub(crate) fn typed_name(owner: impl ToString, page: impl std::fmt::Display) -> String {
+    let page = bare(page);
+    match owner.to_string() {
+        owner if owner == "@" => typed(page),
+        owner if page == "." => typed(owner),
+        owner => typed(format!("{owner}.{page}")),
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

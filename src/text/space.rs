@@ -43,7 +43,7 @@ fn copy_note(note: &CopyNote) -> String {
             bare(page)
         ),
         CopyNote::NotAgreed { page } => format!(
-            "this machine hosts {}, but keeps none of its music. If it should: `djdns track keep {}`. To decline, add --copies 0",
+            "this machine hosts {}, but keeps none of its music. If it should: `djdns track keep {}`. That takes up to 20G, or --max-size. To decline, add --copies 0",
             bare(page),
             typed_page(page)
         ),

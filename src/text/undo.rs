@@ -69,7 +69,7 @@ impl Undo {
             Hindrance::NeverPassed | Hindrance::AlreadyUndone => return None,
             Hindrance::ChangedSince | Hindrance::HistoryMissing => {
                 format!(
-                    "`djdns page history {club}` shows the changes, and `djdns propose {club} set` makes a new change"
+                    "`djdns page history {club}` shows the changes, and `djdns set` makes a new change"
                 )
             }
             Hindrance::Admitted(_) => format!("`djdns people {club} remove NAME` proposes that"),

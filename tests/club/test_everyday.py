@@ -60,6 +60,12 @@ class Alone(lab.Test):
     def test_a_hosts_file_is_imported(self):
         self.ann.run("names", "import", "-", input="192.0.2.5 printer\n")
         self.assertEqual(self.values("printer"), ["192.0.2.5"])
+        mistyped = self.ann.execute("djdns", "names", "import", "-", input="192.0.2 tv\n192.0.2.6 radio\n", check=False)
+        self.assertIn("line 1: expected an IP address", mistyped.stderr)
+
+    def test_a_lookup_of_a_label_names_the_whole_name(self):
+        for command in ["resolve", "explain"]:
+            self.assertIn("Did you mean printer.mylab?", self.ann.execute("djdns", command, "printer", check=False).stderr)
 
     def test_settings_are_checked_and_applied_and_comments_stay(self):
         self.ann.run("config", "set", "overrides.tv.example", "192.0.2.8")
@@ -74,9 +80,23 @@ class Alone(lab.Test):
         self.ann.run("config", "unset", "hosts")
         self.assertEqual(file.read_text(), "# why\n# beside\n")
 
+        file.write_text('hots = true\nallow-tld = [\n  "lab.example", # for work\n]\n')
+        self.ann.run("config", "unset", "hots")
+        self.ann.run("config", "set", "allow-tld", "home.example")
+        self.assertEqual(file.read_text(), 'allow-tld = ["home.example"\n  # for work\n]\n')
+
         self.ann.run("config", "set", "content.max-size", "1.5 GB")
         self.assertEqual(self.ann.run("config", "get", "content.max-size"), "1536M")
         self.assertIn("restart", says(self.ann, "config", "set", "peers.lan", "false"))
+
+    def test_an_address_stands_for_its_reverse_name(self):
+        record = ["set", "5.9.168.192.in-addr.arpa", "PTR", "printer.mylab"]
+        gus = lab.Home("gus")
+        self.assertIn("djdns found 9.168.192.in-addr.arpa --alone", says(gus, *record, code=3))
+        gus.run("found", "9.168.192.in-addr.arpa", "--alone", "--name", "gus")
+        gus.run(*record)
+        for command in ["resolve", "explain"]:
+            self.assertIn("printer.mylab", gus.run(command, "192.168.9.5"))
 
     def test_a_share_lands_in_the_club(self):
         self.assertIn("films.mylab", says(self.ann, "share", "localhost:8000", "--at", "films"))
@@ -97,6 +117,15 @@ class Friends(lab.Test):
         self.assertRegex(says(self.cleo, "explain", "nas.ourclub"), "address 192.0.2.1 ben made")
         self.dan.run("delegate", "--to", "ben=60 %", "--until", "2 weeks")
 
+    def test_a_withdrawn_proposal_needs_no_lent_vote(self):
+        proposal = self.eve.run("set", "mistake.ourclub", "192.0.2.3")[:8]
+        lab.wait_for(lambda: proposal in says(self.cleo, "proposals"), "the proposal")
+        self.cleo.run("vote", proposal, "--reject", "--reason", "a typo")
+        lab.wait_for(lambda: "a typo" in says(self.eve, "proposals"), "the rejection")
+        self.eve.run("undo", "--yes")
+        self.eve.run("delegate", "--to", "cleo")
+        self.assertNotIn("mistake", says(self.eve, "people", "lending"))
+
     def test_both_faces_show_who_is_on(self):
         self.cleo.run("machines", "add", "--name", "Cleo’s MacBook Pro")
         row = f"cleo Cleo's MacBook Pro on at ({self.cleo.ipv4}|{self.cleo.ipv6})"
@@ -110,6 +139,11 @@ class Friends(lab.Test):
             self.assertEqual(ben.faults(), [])
             ben.screenshot(f"people-{width}")
             ben.leave()
+
+    def test_a_newcomer_is_admitted_by_her_name(self):
+        lab.Home("fay").run("join", self.ben.run("invite"), "--name", "fay")
+        lab.wait_for(lambda: "fay" in says(self.ben, "admit"), "the request")
+        self.assertEqual([person["name"] for person in self.ben.json("admit", "fay")["admitted"]], ["fay"])
 
     def test_a_list_of_people_may_come_from_a_spreadsheet(self):
         self.ben.run("people", "remove", "--file", "-", input='Name\r\n"eve"\u00a0\r\n')

@@ -22,7 +22,7 @@ const RELOAD_TIME: Duration = Duration::from_millis(300);
 
 fn setting(text: &str) -> Result<SettingName> {
     SettingName::parse(text).map_err(|why| {
-        ClientError::invalid(format!("{why}\n`djdns config show` lists the settings"))
+        ClientError::invalid(format!("{why}\n`djdns config show` lists the settings. `overrides.NAME 0.0.0.0` blocks a name, and `rules.DOMAIN SERVER` forwards a domain"))
     })
 }
 
@@ -78,8 +78,17 @@ pub(super) fn set(context: &mut Context, words: &[String]) -> Result<()> {
 }
 
 pub(super) fn unset(context: &mut Context, names: &[String]) -> Result<()> {
-    let changes: Result<Vec<_>> = names.iter().map(|name| Ok((setting(name)?, None))).collect();
-    change(context, &changes?)
+    // `change` reports a file that cannot be read.
+    let text = config::file::read_text(&context.config_path()?).unwrap_or_default();
+
+    let mut changes = Vec::new();
+    for name in names {
+        // A misspelt setting has to be removable too.
+        let spelt = SettingName::unchecked(name);
+        let is_in_file = spelt.unset(&text).is_ok_and(|changed| changed != text);
+        changes.push((if is_in_file { spelt } else { setting(name)? }, None));
+    }
+    change(context, &changes)
 }
 
 fn change(context: &mut Context, changes: &[(SettingName, Option<&str>)]) -> Result<()> {

@@ -17,7 +17,7 @@ use crate::{
 /// bundle without the history, which every version of djdns imports.
 ///
 /// --height writes the records as an earlier seal made them final. `djdns page history` shows the heights.
-/// To restore these records, propose the file with `djdns propose PAGE apply FILE`.
+/// To restore these records, propose the file with `djdns names PAGE import FILE`.
 #[derive(Args)]
 #[command(
     after_help = "EXAMPLE\n  djdns page export ff.ct > ff.ct.zone\n  djdns page export ff.ct \

@@ -20,7 +20,7 @@ use crate::{
 /// Import a zone file or a hosts file as proposals, or a bundle as a page.
 ///
 /// A zone file (RFC 1035) is compared with the page. All differences are proposed as one batch, with
-/// your vote, as by `djdns propose PAGE apply FILE`. Links, sites, services and granted names stay. A hosts file
+/// your vote, as by `djdns names PAGE import FILE`. Links, sites, services and granted names stay. A hosts file
 /// or a Pi-hole's list of names only adds records. A bundle from `djdns page
 /// export` is checked and added, as by `djdns page carry`.
 #[derive(Args)]

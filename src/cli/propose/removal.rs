@@ -8,7 +8,7 @@ use crate::{
         propose::{batch::first_names, entry},
     },
     page::name::Owner,
-    text::shell_word::typed,
+    text::shell_word::typed_name,
     util::plural::{agree, counted, texts},
 };
 
@@ -41,10 +41,9 @@ pub(in crate::cli) fn run(
     let proposal = context.propose(page, &Change::Delete { name, rtype: None }, options)?;
     show(context, page, &proposal)?;
     if let Some(below) = below.filter(|_| !can_ask && !context.json) {
-        let (page, name) = (typed(page), owner.to_string());
+        let name = typed_name(&owner, context.page_name(page)?);
         context.note(format!(
-            "{below}\nTo delete everything below it too: `djdns propose {page} delete {} --below`",
-            typed(&name)
+            "{below}\nTo delete everything below it too: `djdns delete {name} --below`"
         ));
     }
     Ok(())

@@ -58,18 +58,27 @@ fn lines_of_hosts(bytes: &[u8], page: &Name) -> Option<String> {
 
     let bytes = text_file::decode(bytes).ok()?;
     let text = String::from_utf8_lossy(&bytes);
-    let mut words =
-        text.lines().map(without_comment).find(|line| !line.is_empty())?.split_whitespace();
-    let first = words.next()?;
+    let lines: Vec<&str> =
+        text.lines().map(without_comment).filter(|line| !line.is_empty()).collect();
+    let first = lines.first()?;
     if first.starts_with('[') {
         return lines_of_pihole(&text);
     }
 
+    // The first line may have a typo.
+    let hosts = lines.iter().filter(|line| is_host_line(line)).count();
+    (is_host_line(first) || 2 * hosts >= lines.len()).then(|| text.into_owned())
+}
+
+fn is_host_line(line: &str) -> bool {
+    let mut words = line.split_whitespace();
+    let has_address = words.next().and_then(address).is_some();
+
     // In a zone file, a TTL, a class or a type follows the name.
-    let is_record = words.next().is_some_and(|word| {
-        word.parse::<u32>().is_ok() || ["IN", "A", "PTR", "TXT", "CNAME"].contains(&word)
+    let has_name = words.next().is_some_and(|word| {
+        word.parse::<u32>().is_err() && !["IN", "A", "PTR", "TXT", "CNAME", ")"].contains(&word)
     });
-    (first.starts_with(ALIAS) || address(first).is_some() && !is_record).then(|| text.into_owned())
+    line.starts_with(ALIAS) || has_address && has_name
 }
 
 fn lines_of_pihole(text: &str) -> Option<String> {

@@ -60,8 +60,8 @@ enum Action {
         /// Folders, which are searched for music, or single files
         #[arg(required = true, value_name = "ALBUM")]
         paths: Vec<PathBuf>,
-        /// The page that will list the music: its name, or the first digits of its id
-        #[arg(long, value_name = "PAGE", value_parser = args::page, required_unless_present = "no_propose")]
+        /// The page that will list the music: its name, or the first digits of its id [default: your only club]
+        #[arg(long, value_name = "PAGE", value_parser = args::page)]
         page: Option<PageSelector>,
         /// Store and serve the files, and print their records instead
         #[arg(long)]
@@ -184,15 +184,19 @@ impl Track {
                 if no_propose && (page.is_some() || casting.is_given()) {
                     context.note("note: --page, --as, --no-vote and --reason have no effect with --no-propose");
                 }
-                match page.filter(|_| !no_propose) {
-                    Some(page) => add(
-                        context,
-                        &page,
-                        &paths,
-                        &AddOptions { propose: casting.options(), dry_run, yes },
-                    ),
-                    None => store(context, &paths),
+                if no_propose {
+                    return store(context, &paths);
                 }
+
+                let page = context.club(page).map_err(|_| {
+                    ClientError::invalid("the page is missing\nName it with --page, or only store the files with --no-propose")
+                })?;
+                add(
+                    context,
+                    &page,
+                    &paths,
+                    &AddOptions { propose: casting.options(), dry_run, yes },
+                )
             }
             Action::List { page } => list::run(context, page.as_deref()),
             Action::Get { which, output } => get::run(context, &which.name, output),
@@ -216,6 +220,10 @@ impl Track {
             Action::Edit { album, title, remove, order, renumber, casting } => {
                 let correction = Correction { title, remove, order, renumber };
                 let proposed = context.correct_album(&album, &correction, &casting.options())?;
+                if proposed.changes.is_empty() && !context.json {
+                    context.note("the album is like that already. Nothing to propose");
+                    return Ok(());
+                }
                 batch::show(context, &proposed, false)
             }
             Action::Unlist { which, casting } => {
@@ -360,11 +368,10 @@ fn player(context: &mut Context) -> Result<()> {
     }
     output::print(&(lines.join("\n") + "\n"))?;
     if servers.is_empty() && gateway.is_none() {
-        context.note(
-            "only this machine can use this address\n\
-             For devices on your network, list them in `allow` in the configuration, and start the daemon with `--content 0.0.0.0:8054`\n\
-             If your club has a gateway, a phone can use it: see `djdns gateway pass --help`",
-        );
+        let port = address.map_or(0, |address| address.port());
+        context.note(format!("only this machine can use this address\n\
+             For devices on your network, list them in `allow` in the configuration, and start the daemon with `--content 0.0.0.0:{port}`\n\
+             If your club has a gateway, a phone can use it: see `djdns gateway pass --help`"));
     }
     Ok(())
 }

@@ -36,7 +36,7 @@ files! {
     SUCCESSORS = "successors" Choice Framed(*b"djdnssu1"), Always, "the successors that you switched to or declined";
     JOINS = "joins" Choice Framed(*b"djdnsjo1"), Always, "the requests to join";
     REQUESTS = "requests" Choice Framed(*b"djdnsrq1"), Always, "the requests from light copies";
-    DHT = "dht" Choice Framed(*b"djdnsdh1"), Always, "the consent to join the DHT";
+    DHT = "dht" Choice Framed(*b"djdnsdh1"), Always, "the choices for the DHT";
     PEERS = "peers" Cache Framed(*b"djdnspe1"), Always, "the known peers";
     WEB_ADDRESSES = "web-addresses" Cache Framed(*b"djdnswa1"), Always, "the web addresses of other nodes";
     LINK_HOSTS = "link-hosts" Cache Framed(*b"djdnslh1"), Always, "the hosts of linked pages";

@@ -14,7 +14,7 @@ use crate::{
     page::{entry::EntryRefusal, name::Name},
     text::{
         self,
-        shell_word::{typed, typed_page},
+        shell_word::{typed, typed_name, typed_page},
     },
     util::plural::{counted, percent},
 };
@@ -251,9 +251,7 @@ impl Display for ActionError {
 
             InvalidEntry { name, owner, cause: cause @ EntryRefusal::CnameNotAlone } => format!(
                 "invalid entry at `{owner}`: {cause}\n\
-                 First delete the other records: `djdns propose {} delete {}`",
-                typed_page(name),
-                typed(owner)
+                 First delete the other records: `djdns delete {}`", typed_name(owner, name)
             ),
             InvalidEntry { owner, cause, .. } => format!("invalid entry at `{owner}`: {cause}"),
             ZoneFileRelinks { owner } => format!(

@@ -5,7 +5,7 @@ use std::fmt::{self, Display, Formatter};
 use crate::{
     api::error::claim::ClaimError,
     limits::NAME_KEYS_MAX,
-    text::shell_word::{typed, typed_page},
+    text::shell_word::{typed, typed_name, typed_page},
 };
 
 impl Display for ClaimError {
@@ -57,9 +57,8 @@ impl Display for ClaimError {
             RecordsCannotMove { name, parent, owner, cause } => write!(
                 f,
                 "the records of {name} cannot move into a page of their own\n{cause}\n\
-                 Delete them first: `djdns propose {} delete {}`",
-                typed_page(parent),
-                typed(owner)
+                 Delete them first: `djdns delete {}`",
+                typed_name(owner, parent)
             ),
         }
     }

@@ -44,7 +44,7 @@ fn an_old_invitation_is_to_be_replaced() {
     let line = ann.invites("org");
     ann.end();
     let said = remarks(&Node::start(&[]), &["join", &line, "--replace"]);
-    assert!(said.contains("a new line from `djdns page invite org`"), "{said}");
+    assert!(said.contains("a new line from `djdns invite org`"), "{said}");
     assert!(said.contains("org. also exists in the public DNS"), "{said}");
 }
 

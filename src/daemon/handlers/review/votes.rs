@@ -57,10 +57,12 @@ pub(super) fn of(
             .iter()
             .all(|one| matches!(page.state(one), State::Ratified | State::Passed)),
         own: own.collect(),
-        lent: lent::cast_for(page, viewers, &|key| Some(weakest.cast_of(key)?.choice), None),
         is_uneven: open.iter().any(|one| one.tally() != tally),
         ..Votes::default()
     };
+    if !page.is_abandoned(weakest) {
+        votes.lent = lent::cast_for(page, viewers, &|key| Some(weakest.cast_of(key)?.choice), None);
+    }
     if needs_votes(weakest) {
         let missing = missing(page, weakest);
         let named: Vec<Voter> =

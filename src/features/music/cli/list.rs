@@ -110,7 +110,7 @@ pub(super) fn run(context: &mut Context, page: Option<&str>) -> Result<()> {
                 text(artist),
                 number(minutes(track.duration)),
                 text(&track.content[..12]),
-                text(&track.state),
+                text(if track.state == "away" { "not downloaded" } else { &track.state }),
             ]);
         }
         let (_, rows) = table.lines(context.style);

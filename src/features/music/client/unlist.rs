@@ -61,6 +61,11 @@ impl Client {
         };
 
         let album = correction.apply(&old).map_err(ClientError::refused)?;
+        for track in old.items.iter().map(|item| &item.track) {
+            if album.items.iter().all(|kept| kept.track.content != track.content) {
+                self.note(format!("this change withdraws the track `{}`", track.title));
+            }
+        }
         if album.items.is_empty() {
             return self.unlist_album(&row.id, options);
         }
