@@ -61,6 +61,8 @@ pub struct Page {
     arriving_until: Tick,
     /// Until when queries wait for a host, after a stranger has sent the page (N16).
     awaits_host_until: Tick,
+    /// The peers whose open set has changed while the page arrived. They may have sealed it, so their standing is requested.
+    unconfirmed: Vec<PublicKey>,
 }
 
 impl Page {
@@ -83,6 +85,7 @@ impl Page {
             parent: None,
             arriving_until: Tick::START,
             awaits_host_until: Tick::START,
+            unconfirmed: Vec::new(),
         }
     }
 
@@ -106,8 +109,10 @@ impl Page {
 
         let seal = page.standing().map(|ours| ours.seal);
         let mut hosts = page.peers.iter().filter(|(key, _)| manager.named.has_seat(&page.id, key));
-        let matches_host = hosts.any(|(_, state)| {
-            Some(state.standing.seal) == seal && page.is_matched(state, manager.now.unix)
+        let matches_host = hosts.any(|(key, state)| {
+            !self.unconfirmed.contains(key)
+                && Some(state.standing.seal) == seal
+                && page.is_matched(state, manager.now.unix)
         });
         !matches_host || !self.want_list.is_empty()
     }
@@ -404,6 +409,7 @@ impl Page {
         live: bool,
         manager: &mut PeerManager,
     ) {
+        self.unconfirmed.retain(|other| other != peer);
         if self.awaits_host_until > manager.now.tick() {
             self.arriving_until = manager.now.tick() + ARRIVAL_TIMEOUT;
         }
@@ -453,6 +459,7 @@ impl Page {
         if self.context.peers.remove(peer).is_some() {
             self.meetings = 0;
         }
+        self.unconfirmed.retain(|other| other != peer);
         self.light.on_left(peer);
         self.reconciliation.on_left(peer);
         self.catch_up.on_left(peer);
@@ -548,8 +555,10 @@ impl Page {
             replica.note_in_step(&page.id);
             manager.event(Event::InStep { page: page.id });
         }
-        if is_in_step {
+        if is_in_step && self.unconfirmed.is_empty() {
             self.arriving_until = Tick::START;
+        }
+        if is_in_step {
             replica.note_peers_in_step(&page.id, &mut page.peers.keys());
         }
         self.is_in_step = is_in_step;
@@ -601,7 +610,18 @@ impl Page {
         if self.light.claims(peer, &Request::Open(asked.clone())) {
             return self.light.on_open(peer, asked, answer, page, manager);
         }
+
+        let open_set = |page: &PageContext| page.peers.get(peer).map(|state| state.standing.open);
+        let before = open_set(page);
         let found = self.reconciliation.on_open(peer, asked, answer, page, manager);
+        if open_set(page) != before
+            && self.arriving_until > manager.now.tick()
+            && !self.unconfirmed.contains(peer)
+            && page.ask(peer, Request::Standings(vec![page.id]), manager)
+        {
+            self.unconfirmed.push(*peer);
+        }
+
         if !self.want_list.on_found(peer, found, page, replica) {
             self.reconciliation.on_full(peer);
         }

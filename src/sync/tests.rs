@@ -1,5 +1,6 @@
 //! Tests of the synchronisation of several nodes, over a simulated network that delays and loses messages.
 
+mod arrival;
 mod bounds;
 mod early;
 mod liars;
