@@ -19,6 +19,7 @@ use crate::{
         ZoneFile, founding::Founding, links::LinkRequest, participant, presence::person_name,
     },
     clock,
+    page::outside_use::OutsideUse,
     text::{
         bare,
         links::{link_command, parent_of},
@@ -200,6 +201,9 @@ fn print_invitation(context: &Context, founded: &FoundedPage, with_qr: bool) -> 
             counted(friends, "friend")
         ),
     };
+    if OutsideUse::of(&founded.invitation.name).is_some() {
+        context.note("whoever joins has to agree that the page replaces these names. A terminal asks, and a script adds --replace");
+    }
     context.note(format!("{name} is {already}founded. {usage}:"));
 
     let line = &founded.invitation.line;

@@ -19,7 +19,7 @@ use super::{
 };
 use crate::{
     api::{
-        change::Tense,
+        change::{Subject, Tense},
         report::{BatchReport, OperationReport},
         request::PageSelector,
     },
@@ -210,7 +210,7 @@ fn list(context: &mut Context, club: &str) -> Result<()> {
     let page = context.page_attendance(club)?;
     let list = context.proposals(club, false)?;
     let mut batches = list.batches;
-    batches.retain(|batch| batch.first.iter().any(|one| one.name.is_none()));
+    batches.retain(|batch| batch.first.iter().any(|one| matches!(one.subject, Subject::Roster(_))));
     let open = list.proposals.into_iter().filter(|one| {
         one.name.is_none() && matches!(one.state, ProposalState::Open | ProposalState::Passed)
     });

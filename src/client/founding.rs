@@ -255,7 +255,7 @@ impl Client {
         if friends.is_some() {
             new.parameters = founding::parameters();
         }
-        let page = self.create_page_with_slots(&new, &founding::slots_for_zone)?.page.id;
+        let page = self.create_page_with_slots(&new, &founding::slots_for_zone, true)?.page.id;
 
         if let Err(refusal) = self.trust_page(&new.name, page, replace) {
             if let Err(error) = self.forget_page_unchecked(&page.to_string(), true) {

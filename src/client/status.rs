@@ -204,6 +204,13 @@ impl Client {
         super::vote_flow::apply_to_status(&standings, &mut node);
         let setbacks =
             self.setbacks_of(keys.iter().map(|key| key.file.public().raw()).collect())?;
+        node.problems.retain(|problem| match &problem.kind {
+            ProblemKind::VotesAwaited { selector, .. }
+            | ProblemKind::RequestsWaiting { selector, .. } => {
+                removed.iter().all(|removal: &Removed| removal.page != *selector)
+            }
+            _ => true,
+        });
         let news = removed
             .iter()
             .map(|one: &Removed| ProblemKind::KeyRemoved { selector: one.page.clone() });

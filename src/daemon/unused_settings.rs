@@ -22,6 +22,8 @@ pub(super) struct Start {
     /// Whether other machines can reach a listener for clients.
     is_reachable: bool,
     is_encrypted: bool,
+    /// Whether `--upstream` replaces the setting.
+    has_upstream_option: bool,
     /// The addresses of DNS, with and without encryption.
     dns: Vec<SocketAddr>,
     /// Options that have no effect.
@@ -49,6 +51,7 @@ impl Start {
             features: hooks::Settings::load(&options.config).unwrap_or_default(),
             is_reachable: listeners.any(|address| !address.ip().to_canonical().is_loopback()),
             is_encrypted: !options.encrypted.is_empty(),
+            has_upstream_option: !options.upstreams.is_empty(),
             dns,
             problems: peers.map(|name| SettingProblem::PeerArgument { name }).collect(),
         }
@@ -63,8 +66,12 @@ impl Start {
     pub fn check(&self, config: &Config, pending: &[&str]) -> UnusedSettings {
         let env = |name: &str| env::var_os(name);
         let mut problems = [self.problems.clone(), config.problems(&env)].concat();
-        if !pending.is_empty() {
-            let settings = pending.iter().map(ToString::to_string).collect();
+        let mut settings: Vec<String> = pending.iter().map(ToString::to_string).collect();
+        if self.has_upstream_option && config.upstreams != self.config.upstreams {
+            settings
+                .push("upstreams (without the option --upstream, which overrides it)".to_owned());
+        }
+        if !settings.is_empty() {
             problems.push(SettingProblem::RestartNeeded { settings });
         }
         if !config.allow.is_empty() && !self.is_reachable {

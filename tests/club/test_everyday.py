@@ -98,6 +98,11 @@ class Alone(lab.Test):
         for command in ["resolve", "explain"]:
             self.assertIn("printer.mylab", gus.run(command, "192.168.9.5"))
 
+    def test_an_option_that_overrides_a_new_setting_is_named(self):
+        hal = lab.Home("hal", serve=None)
+        hal.start("--upstream", "192.0.2.53")
+        self.assertIn("without the option --upstream", says(hal, "config", "set", "upstreams", "192.0.2.54"))
+
     def test_a_share_lands_in_the_club(self):
         self.assertIn("films.mylab", says(self.ann, "share", "localhost:8000", "--at", "films"))
 
@@ -125,6 +130,10 @@ class Friends(lab.Test):
         self.eve.run("undo", "--yes")
         self.eve.run("delegate", "--to", "cleo")
         self.assertNotIn("mistake", says(self.eve, "people", "lending"))
+
+    def test_people_leaves_out_a_batch_of_names(self):
+        self.ben.run("names", "import", "-", input="192.0.2.5 printer tv\n")
+        self.assertNotIn("want", says(self.ben, "people"))
 
     def test_both_faces_show_who_is_on(self):
         self.cleo.run("machines", "add", "--name", "Cleo’s MacBook Pro")

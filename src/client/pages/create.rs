@@ -74,7 +74,7 @@ impl Client {
     /// # Errors
     /// If the participants, the parameters or the zone file are invalid.
     pub fn create_page(&mut self, new: &NewPage) -> Result<CreatedPage> {
-        self.create_page_with_slots(new, &|_| new.parameters.open_operations_max)
+        self.create_page_with_slots(new, &|_| new.parameters.open_operations_max, false)
     }
 
     /// [`Client::create_page`], where `slots` gives the slots of each participant for the number of names.
@@ -82,6 +82,7 @@ impl Client {
         &mut self,
         new: &NewPage,
         slots: &dyn Fn(usize) -> u32,
+        will_trust: bool,
     ) -> Result<CreatedPage> {
         self.allow_creating();
         let NewPage { name, participants, parameters, zone } = new;
@@ -100,7 +101,10 @@ impl Client {
         let is_founding = founding::founder(participants.iter().copied()).is_some();
         let warning = survival::warning(&powers, parameters).filter(|_| !is_founding);
         warn_of_others(self, name)?;
-        if let Some(taken) = taken(name) {
+        // Trusting the page gives its own warning.
+        let is_due =
+            |note: &ActionNote| !(will_trust && matches!(note, ActionNote::NameInPublicDns { .. }));
+        if let Some(taken) = taken(name).filter(is_due) {
             self.show(&taken);
         }
         let page = stage::found(self, Rdata(genesis.encode().into()), entries)?;

@@ -231,7 +231,7 @@ impl Node {
             if coverage.single_copies > 0 {
                 notes.push(CopyNote::SingleCopies { page: page(), tracks: coverage.single_copies });
             }
-            if self.effective_keep(id).is_none() {
+            if self.effective_keep(id).is_none() && self.hosts_page(id) {
                 notes.push(CopyNote::NotAgreed { page: page() });
             } else if coverage.is_full {
                 notes.push(CopyNote::Full { page: page() });
