@@ -54,7 +54,7 @@ class Guests(lab.Test):
         return self.phone.curl(url("www", path), "-H", f"Host: {name}")
 
     def test_the_check_leads_through_the_setup(self):
-        self.assertIn("[gateway]", self.ann.execute("djdns", "gateway", check=False).stderr)
+        self.assertIn("djdns config set gateway.domain=", self.ann.execute("djdns", "gateway", check=False).stderr)
         self.assert_fails("DNS", f"{DOMAIN} has no address")
         records = self.gateway.check()["records"]
         self.assertEqual(records, [f"{DOMAIN}. A {self.server.ipv4}", f"*.{DOMAIN}. A {self.server.ipv4}"])
