@@ -202,7 +202,7 @@ fn print_invitation(context: &Context, founded: &FoundedPage, with_qr: bool) -> 
         ),
     };
     if OutsideUse::of(&founded.invitation.name).is_some() {
-        context.note("whoever joins has to agree that the page replaces these names. A terminal asks, and a script adds --replace");
+        context.note("each person who joins has to agree that the page replaces these names. A terminal asks, and a script adds --replace");
     }
     context.note(format!("{name} is {already}founded. {usage}:"));
 

@@ -650,7 +650,7 @@ mod tests {
         let club =
             club(&[("ann", ThisNode), ("ben", Online), ("cleo", LastHeard(0)), ("dan", NoNode)]);
         let expect = "\
-ourclub  4 members, 1 name, 1 change not final yet, 1 open proposal
+ourclub  4 members, 1 final name, 1 change not final yet, 1 open proposal
   ann (you)  on this machine
   ben        online
   cleo       last seen 3 days ago

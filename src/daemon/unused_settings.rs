@@ -8,6 +8,7 @@ use super::ServeOptions;
 use crate::{
     api::problem::SettingProblem,
     config::{Config, door::HttpListen, unused},
+    dns::Upstream,
     node::{
         Node,
         hooks::{self, FeatureSettings},
@@ -22,8 +23,8 @@ pub(super) struct Start {
     /// Whether other machines can reach a listener for clients.
     is_reachable: bool,
     is_encrypted: bool,
-    /// Whether `--upstream` replaces the setting.
-    has_upstream_option: bool,
+    /// The resolvers of `--upstream`, which replace the setting.
+    upstreams: Vec<Upstream>,
     /// The addresses of DNS, with and without encryption.
     dns: Vec<SocketAddr>,
     /// Options that have no effect.
@@ -51,7 +52,7 @@ impl Start {
             features: hooks::Settings::load(&options.config).unwrap_or_default(),
             is_reachable: listeners.any(|address| !address.ip().to_canonical().is_loopback()),
             is_encrypted: !options.encrypted.is_empty(),
-            has_upstream_option: !options.upstreams.is_empty(),
+            upstreams: options.upstreams.clone(),
             dns,
             problems: peers.map(|name| SettingProblem::PeerArgument { name }).collect(),
         }
@@ -67,7 +68,8 @@ impl Start {
         let env = |name: &str| env::var_os(name);
         let mut problems = [self.problems.clone(), config.problems(&env)].concat();
         let mut settings: Vec<String> = pending.iter().map(ToString::to_string).collect();
-        if self.has_upstream_option && config.upstreams != self.config.upstreams {
+        let is_overridden = !self.upstreams.is_empty() && self.upstreams != config.upstreams;
+        if is_overridden && config.upstreams != self.config.upstreams {
             settings
                 .push("upstreams (without the option --upstream, which overrides it)".to_owned());
         }

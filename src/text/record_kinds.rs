@@ -152,9 +152,19 @@ pub fn describe(rtype: RecordType, data: &[u8]) -> Option<Description> {
     Some(Description { rtype, label: label.to_owned(), value })
 }
 
+/// The zone of the /24 or /64 network, if this is the reverse name of one address.
+fn reverse_zone(name: &Name) -> Option<Name> {
+    let host_labels = match name.labels().count() {
+        6 if name.to_host().ends_with(".in-addr.arpa") => 1,
+        34 if name.to_host().ends_with(".ip6.arpa") => 16,
+        _ => return None,
+    };
+    std::iter::successors(Some(name.clone()), Name::parent).nth(host_labels)
+}
+
 /// Why a name cannot be changed.
 pub(crate) fn in_no_page(name: &Name) -> String {
-    if let Some(zone) = name.parent().filter(|zone| zone.to_host().ends_with(".arpa")) {
+    if let Some(zone) = reverse_zone(name) {
         return format!(
             "{} is in none of your pages\nIts zone needs a page of its own: `djdns found {} --alone`",
             super::bare(name),

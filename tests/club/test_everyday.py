@@ -93,6 +93,7 @@ class Alone(lab.Test):
         record = ["set", "5.9.168.192.in-addr.arpa", "PTR", "printer.mylab"]
         gus = lab.Home("gus")
         self.assertIn("djdns found 9.168.192.in-addr.arpa --alone", says(gus, *record, code=3))
+        self.assertNotIn("found in-addr.arpa", says(gus, "set", "10.in-addr.arpa", "TXT", "x", code=3))
         gus.run("found", "9.168.192.in-addr.arpa", "--alone", "--name", "gus")
         gus.run(*record)
         for command in ["resolve", "explain"]:
