@@ -89,6 +89,7 @@ const BEFORE: &[(&[&str], &str)] = &[
         &["track", "music"],
         "mkdir Album && { printf 'RIFF\\044\\020\\0\\0WAVEfmt \\020\\0\\0\\0\\001\\0\\001\\0\\100\\037\\0\\0\\100\\037\\0\\0\\001\\0\\010\\0data\\0\\020\\0\\0'; \
          head -c 4096 /dev/zero; } > 'Album/Blue Train.wav' \
+         && { head -c -1 Album/*; printf x; } > second && mv second Album/Harbour.wav \
          && djdns -q vote ct $(djdns -q track add Album --page ct --as alice) --as bob",
     ),
     (
@@ -119,7 +120,9 @@ fn text(bytes: &[u8]) -> String {
 }
 
 fn help(home: &Home, command: &str) -> String {
-    text(&typed(home, &format!("djdns help {command}")).stdout)
+    // The first screen leaves most commands out.
+    let list = if command.is_empty() { "commands" } else { "help" };
+    text(&typed(home, &format!("djdns {list} {command}")).stdout)
 }
 
 /// This command and all its subcommands.
