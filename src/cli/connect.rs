@@ -9,7 +9,7 @@ use crate::client::Result;
 ///
 /// Identify the node by the beacon that `djdns beacon` prints there, by an address, or by the name of its
 /// machine or of a BEACON record. A known node can also be identified by its key or a key prefix.
-/// Where UDP is blocked, give a web address, such as https://club.example for a public gateway.
+/// Where UDP is blocked, give a web address, such as `https://club.example` for a public gateway.
 ///
 /// A long beacon works from anywhere and proves the node's key. A short beacon works on the local network,
 /// and elsewhere if both nodes have joined the DHT. If the connection fails, the exit code is 4.
