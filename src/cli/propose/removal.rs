@@ -8,7 +8,7 @@ use crate::{
         propose::{batch::first_names, entry},
     },
     page::name::Owner,
-    text::shell_word::typed_name,
+    text::shell_word::typed,
     util::plural::{agree, counted, texts},
 };
 
@@ -41,9 +41,10 @@ pub(in crate::cli) fn run(
     let proposal = context.propose(page, &Change::Delete { name, rtype: None }, options)?;
     show(context, page, &proposal)?;
     if let Some(below) = below.filter(|_| !can_ask && !context.json) {
-        let name = typed_name(&owner, context.page_name(page)?);
+        let (page, name) = (typed(page), owner.to_string());
         context.note(format!(
-            "{below}\nTo delete everything below it too: `djdns delete {name} --below`"
+            "{below}\nTo delete everything below it too: `djdns propose {page} delete {} --below`",
+            typed(&name)
         ));
     }
     Ok(())

@@ -19,6 +19,8 @@ use crate::{
 const LOCAL_ENDINGS: [&str; 7] =
     ["home.arpa", "fritz.box", "lan", "local", "home", "internal", "localdomain"];
 const ALIAS: &str = "cname=";
+/// The lines that show the format of a file (choice: a zone file may have millions).
+const SAMPLE_LINES: usize = 20;
 
 /// The text of a zone file with the same names. `None` if the file is no list of hosts.
 pub(crate) fn to_zone(
@@ -58,8 +60,12 @@ fn lines_of_hosts(bytes: &[u8], page: &Name) -> Option<String> {
 
     let bytes = text_file::decode(bytes).ok()?;
     let text = String::from_utf8_lossy(&bytes);
-    let lines: Vec<&str> =
-        text.lines().map(without_comment).filter(|line| !line.is_empty()).collect();
+    let lines: Vec<&str> = text
+        .lines()
+        .map(without_comment)
+        .filter(|line| !line.is_empty())
+        .take(SAMPLE_LINES)
+        .collect();
     let first = lines.first()?;
     if first.starts_with('[') {
         return lines_of_pihole(&text);
