@@ -129,7 +129,8 @@ class Home(Machine):
 
 def meet_again(mode, ann, ben):
     """Separates two homes, and returns the seconds until a change of Ann's page reaches Ben."""
-    time.sleep(10)
+    # In its first two minutes a node searches and listens more eagerly.
+    time.sleep(150)
     if mode == "addresses":
         for home in (ann, ben):
             home.world.assign(home.namespaces[0], 4)
