@@ -81,19 +81,19 @@ pub enum InternalRequest {
 }
 
 impl InternalRequest {
-    /// Whether a daemon of version 0.5 lacks this request. Such a daemon gets all other requests.
-    pub(crate) fn is_new(&self) -> bool {
-        matches!(
-            self,
+    /// The version that introduced this request. An older daemon cannot decode it, so each new request needs an arm here.
+    pub(crate) fn since(&self) -> &'static str {
+        match self {
             InternalRequest::Agents(_)
-                | InternalRequest::Plan(_)
-                | InternalRequest::Space(_)
-                | InternalRequest::Transfer(_)
-                | InternalRequest::RootNames(..)
-                | InternalRequest::Successors(
-                    SuccessorRequest::LastHeard { .. } | SuccessorRequest::Equal { .. }
-                )
-        )
+            | InternalRequest::Plan(_)
+            | InternalRequest::Space(_)
+            | InternalRequest::Transfer(_)
+            | InternalRequest::RootNames(..)
+            | InternalRequest::Successors(
+                SuccessorRequest::LastHeard { .. } | SuccessorRequest::Equal { .. },
+            ) => "0.6.0",
+            _ => "0.5.0",
+        }
     }
 }
 

@@ -123,7 +123,7 @@ enum Link {
     /// The daemon of the data directory.
     Daemon(Connection),
     /// A daemon of an earlier version, which has not been restarted since an update.
-    Older(Connection),
+    Older { connection: Connection, version: String },
     /// This process, which opened the data directory itself or is the daemon.
     Direct(Box<dyn Session>),
 }
@@ -282,14 +282,16 @@ impl Client {
     }
 
     fn ask(&mut self, request: Request) -> Result<Answer> {
-        self.connect_or_restart(
-            matches!(&request, Request::Internal(request) if request.is_new()),
-        )?;
+        let since = match &request {
+            Request::Internal(request) => Some(request.since()),
+            _ => None,
+        };
+        self.connect_or_restart(since)?;
 
         let mut progress = self.progress();
         let on_progress = &mut |label: &str, done, total| progress.update(label, done, total);
         match &mut *lock(&self.link) {
-            Some(Link::Daemon(connection) | Link::Older(connection)) => {
+            Some(Link::Daemon(connection) | Link::Older { connection, .. }) => {
                 Ok(connection.ask(&request, on_progress)?)
             }
             Some(Link::Direct(session)) => Ok(session.handle(request, on_progress)?),
@@ -297,9 +299,12 @@ impl Client {
         }
     }
 
-    /// Connects to the node. If an older daemon lacks the call, it offers the restart.
-    fn connect_or_restart(&mut self, is_new_call: bool) -> Result<()> {
-        let result = if is_new_call { self.connect_to_current() } else { self.connect_to_node() };
+    /// Connects to the node. If the daemon is older than the version that introduced a call, it offers the restart.
+    fn connect_or_restart(&mut self, since: Option<&str>) -> Result<()> {
+        let result = match since {
+            Some(version) => self.connect_to_at_least(version),
+            None => self.connect_to_node(),
+        };
         if !matches!(result, Err(ClientError::OlderDaemon)) || !self.ui.can_confirm() {
             return result;
         }
@@ -314,10 +319,19 @@ impl Client {
 
     /// Connects to the node, and fails if it is an older daemon.
     pub(crate) fn connect_to_current(&self) -> Result<()> {
+        self.connect_to_at_least(env!("CARGO_PKG_VERSION"))
+    }
+
+    /// Connects to the node, and fails if it is a daemon from before the version `needed`.
+    fn connect_to_at_least(&self, needed: &str) -> Result<()> {
         self.connect_to_node()?;
 
+        let is_too_old = |link: &mut Link| match link {
+            Link::Older { version, .. } => is_older(version, needed),
+            _ => false,
+        };
         // The connection is closed, because the user restarts that daemon next.
-        match lock(&self.link).take_if(|link| matches!(link, Link::Older(_))) {
+        match lock(&self.link).take_if(is_too_old) {
             Some(_) => Err(ClientError::OlderDaemon),
             None => Ok(()),
         }
@@ -346,7 +360,7 @@ impl Client {
             Some(version) if !is_older(&version, env!("CARGO_PKG_VERSION")) => {
                 Ok(Link::Daemon(connection))
             }
-            Some(_) => Ok(Link::Older(connection)),
+            Some(version) => Ok(Link::Older { connection, version }),
             // A daemon that is ending closes the connection too, but does not report its status afterwards.
             None => self.status_of_any_version().and(Err(ClientError::OlderDaemon)),
         }
@@ -391,7 +405,7 @@ impl Client {
         if !self.is_in_daemon
             && !matches!(
                 *lock(&self.link),
-                Some(Link::Unchecked(_) | Link::Daemon(_) | Link::Older(_))
+                Some(Link::Unchecked(_) | Link::Daemon(_) | Link::Older { .. })
             )
         {
             let Some(client) = self.connect_to_daemon()? else { return Ok(false) };
@@ -492,9 +506,9 @@ impl Client {
     /// Takes the connection to the daemon out of this client. The next request connects again.
     pub(crate) fn take_daemon_connection(&mut self) -> Option<Connection> {
         match lock(&self.link).take()? {
-            Link::Unchecked(connection) | Link::Daemon(connection) | Link::Older(connection) => {
-                Some(connection)
-            }
+            Link::Unchecked(connection)
+            | Link::Daemon(connection)
+            | Link::Older { connection, .. } => Some(connection),
             Link::Direct(_) => None,
         }
     }
@@ -547,6 +561,10 @@ pub(crate) fn environment(name: &str) -> Option<OsString> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::{
+        api::internal::{InternalAnswer, InternalRequest},
+        control::server,
+    };
 
     struct Flushing;
 
@@ -557,6 +575,45 @@ mod tests {
             _: &mut dyn FnMut(&str, u64, u64),
         ) -> Result<Answer, Failure> {
             Ok(Answer::CacheFlushed { removed: 3 })
+        }
+    }
+
+    /// A daemon that responds to every request with its version.
+    struct Versioned(&'static str);
+
+    impl Session for Versioned {
+        fn handle(
+            &mut self,
+            _: Request,
+            _: &mut dyn FnMut(&str, u64, u64),
+        ) -> Result<Answer, Failure> {
+            Ok(Answer::Internal(InternalAnswer::Hello { version: self.0.to_owned() }))
+        }
+    }
+
+    /// Whether a client sends the request to a daemon of this version.
+    fn is_sent(request: InternalRequest, version: &'static str) -> bool {
+        let dir = tempfile::tempdir().unwrap();
+        let listener = server::bind(dir.path()).unwrap();
+        std::thread::spawn(move || {
+            server::serve(&listener, &mut || Box::new(Versioned(version)) as Box<dyn Session>);
+        });
+
+        let mut client = Client::in_daemon(Box::new(Flushing));
+        *lock(&client.link) = Connection::connect(dir.path()).unwrap().map(Link::Unchecked);
+        match client.ask(Request::Internal(request)) {
+            Ok(_) => true,
+            Err(ClientError::OlderDaemon) => false,
+            Err(error) => panic!("{error}"),
+        }
+    }
+
+    #[test]
+    fn an_older_daemon_gets_the_calls_that_it_knows() {
+        assert!(is_sent(InternalRequest::Validates, "0.5.0"));
+        assert!(!is_sent(InternalRequest::Space(false), "0.5.0"));
+        for version in ["0.6.0", "0.6.1", env!("CARGO_PKG_VERSION")] {
+            assert!(is_sent(InternalRequest::Space(false), version), "{version}");
         }
     }
 
