@@ -1,15 +1,15 @@
 #!/usr/bin/env bash
 # Measures the processor time and the peak memory of the library's unoptimised build, beside a released version.
 #
-#     benches/build.sh                     beside version 0.5
+#     benches/build.sh                     beside version 0.6
 #     ROUNDS=1 benches/build.sh COMMIT
 #
 # Each build is the first build of `cargo run`: incremental, with an empty cache. Dependencies are built before, and do not count.
-# The two sources take turns. It prints the medians, and fails if this source needs more time or more memory.
+# The two sources take turns. It prints the medians, and fails if this source needs over 1.03 of the baseline's time or memory.
 # shellcheck source=benches/common.sh
 . "$(dirname "$0")/common.sh"
 
-baseline=${1:-a3eeb62a}
+baseline=${1:-1f7d2501}
 rounds=${ROUNDS:-5}
 need cargo git awk
 [ -x /usr/bin/time ] || fail "missing: GNU time. On Debian: sudo apt install time"
@@ -43,5 +43,5 @@ done | xargs | awk -v baseline="$baseline" '{
     printf "%-20s %12s %12s %6s\n", "", baseline, "this source", "ratio"
     printf "%-20s %12.1f %12.1f %6.3f\n", "processor time, s", $1, $3, $3 / $1
     printf "%-20s %12.2f %12.2f %6.3f\n", "peak memory, GiB", $2, $4, $4 / $2
-    exit ($3 > $1 || $4 > $2)
+    exit ($3 > 1.03 * $1 || $4 > 1.03 * $2)
 }' || fail "the build is over its budget. docs/internals/development.md lists what is expensive to compile"

@@ -1,4 +1,7 @@
-"""A club in which one machine still runs the released version, whose program DJDNS_RELEASED names. Then that machine is updated."""
+"""A club in which one machine still runs the released version, whose program DJDNS_RELEASED names. Then that machine is updated.
+
+With DJDNS_0_5=PROGRAM, a machine of version 0.5 is updated too.
+"""
 
 import os
 import pathlib
@@ -8,6 +11,15 @@ import lab
 from albums import album, tracks
 
 RELEASED = os.environ.get("DJDNS_RELEASED")
+VERSION_0_5 = os.environ.get("DJDNS_0_5")
+
+
+def released_home(name, program):
+    home = lab.Home(name, serve=None)
+    (home.folder / "djdns").symlink_to(pathlib.Path(program).resolve())
+    home.environment["PATH"] = f"{home.folder}:{home.environment['PATH']}"
+    home.start()
+    return home
 
 
 @unittest.skipUnless(RELEASED, "DJDNS_RELEASED names no program")
@@ -15,10 +27,7 @@ class Update(lab.Test):
     @classmethod
     def setUpClass(cls):
         cls.ann = lab.Home("ann")
-        cls.old = lab.Home("old", serve=None)
-        (cls.old.folder / "djdns").symlink_to(pathlib.Path(RELEASED).resolve())
-        cls.old.environment["PATH"] = f"{cls.old.folder}:{cls.old.environment['PATH']}"
-        cls.old.start()
+        cls.old = released_home("old", RELEASED)
         cls.club = lab.Club("ourclub", cls.ann, cls.old)
 
     def test_the_released_node_seals_a_correction_in_reused_slots(self):
@@ -44,18 +53,37 @@ class Update(lab.Test):
         self.old.run("inbox")
         self.assertIn("djdns serve --restart", self.old.run("status", check=False))
 
+    def test_the_released_daemon_serves_a_proposal(self):
+        self.club.approve(self.old.run("propose", "ourclub", "set", "nas", "A", "192.0.2.2", "-q"), self.old)
+        self.assertIn("192.0.2.2", self.ann.run("resolve", "nas.ourclub"))
+
+    def test_the_restart_updates_the_daemon(self):
+        self.old.run("serve", "--restart")
+        self.assertNotIn("djdns serve --restart", self.old.run("status", check=False))
+        self.old.run("page", "verify", "ourclub", "--full")
+
+
+@unittest.skipUnless(VERSION_0_5, "DJDNS_0_5 names no program")
+class UpdateFromVersion05(lab.Test):
+    @classmethod
+    def setUpClass(cls):
+        cls.new = lab.Home("new")
+        cls.old = released_home("older", VERSION_0_5)
+        cls.club = lab.Club("mixed", cls.new, cls.old)
+        (cls.old.folder / "djdns").unlink()
+
     def test_a_newer_call_needs_the_restart(self):
-        change = ("propose", "ourclub", "set", "nas", "A", "192.0.2.2")
+        change = ("propose", "mixed", "set", "nas", "A", "192.0.2.2")
         self.assertIn("djdns serve --restart", self.old.execute("djdns", *change, check=False).stderr)
         self.old.run("serve", "--restart")
         lab.wait_for(lambda: self.old.execute("djdns", *change, check=False).returncode == 0, "the proposal")
 
     def test_the_updated_host_keeps_music_only_with_consent(self):
-        self.club.approve(self.ann.run("track", "add", album(self.ann, "First", ["Harbour"]), "-q"))
+        self.club.approve(self.new.run("track", "add", album(self.new, "First", ["Harbour"]), "-q"))
         lab.wait_for(lambda: "keeps none of its music" in self.old.run("status", check=False), "the question")
         self.assertNotEqual(tracks(self.old)[0]["state"], "copy")
 
-        self.old.run("track", "keep", "ourclub")
+        self.old.run("track", "keep", "mixed")
         lab.wait_for(lambda: tracks(self.old)[0]["state"] == "copy", "the copy")
 
 
