@@ -521,6 +521,7 @@ proptest! {
 mod certificates;
 mod edges;
 mod evidence;
+mod false_snapshots;
 mod heights;
 mod histories;
 mod invariants;
@@ -529,6 +530,7 @@ mod lineage;
 mod newcomers;
 mod orders;
 mod presence;
+mod round_messages;
 mod sealing;
 mod slots;
 mod successors;

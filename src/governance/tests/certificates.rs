@@ -256,3 +256,20 @@ fn certificates_are_judged_as_by_released_nodes() {
     }
     assert_eq!(verdicts.len(), 8, "acceptance, and seven kinds of refusal");
 }
+
+/// S2 refuses: an enclosed presence from another membership of its author.
+#[test]
+fn a_presence_of_another_membership_gives_no_seat() {
+    let (page, proposal) = ready();
+    let check = |joined_by: Vec<Id>| {
+        let enclosed = presence(&page, 0, |presence| {
+            presence.node = vec![other().public().raw()];
+            presence.joined_by = joined_by;
+        });
+        let seal = &proposal.seal;
+        let commits = vec![commit(seal, &node(), &[1, 2, 3]), commit(seal, &other(), &[0])];
+        refusal(&page, &proposal, certificate(commits, &[enclosed]))
+    };
+    assert_eq!(check(vec![]), None);
+    assert_eq!(check(vec![Id::hash(&[b"admission"])]), Some(BeforeJoining(key(0).public())));
+}

@@ -13,12 +13,12 @@ use crate::governance::{
 };
 
 /// The own node of a participant.
-fn own(who: u8) -> SecretKey {
+pub(super) fn own(who: u8) -> SecretKey {
     SecretKey::from_seed(&[200 + who; 32])
 }
 
 /// A page of equal participants, each of whom names their own node.
-fn friends(participants: u8) -> Governance {
+pub(super) fn friends(participants: u8) -> Governance {
     let mut page = page(participants);
     for who in 0..participants {
         name(&mut page, who, &own(who), false);

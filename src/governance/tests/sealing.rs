@@ -311,3 +311,14 @@ fn orphans_end_at_any_depth() {
     assert!(deep.iter().all(|id| page.outcome(id) == over));
     assert_eq!(page.proposals().count(), 0);
 }
+
+/// S1 refuses: a stored seal whose statements lead to another state root.
+#[test]
+fn a_reopened_seal_needs_its_state_root() {
+    let page = hosted(5, 4);
+    let (_, mut record) = sealed(&page, 100);
+    let found = std::mem::replace(&mut record.seal.state_root, Id::ZERO);
+    let said = page.said();
+    let refusal = page.reopen_seal(&record, &|id| said.get(id).cloned()).err();
+    assert_eq!(refusal, Some(SealRefusal::StateRoot { named: Id::ZERO, found }));
+}
