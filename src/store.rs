@@ -735,3 +735,6 @@ const LOCK: &str = "lock";
 const NEW_PREFIX: &str = ".new-";
 /// Prefix of a page that is being removed.
 const OLD_PREFIX: &str = ".old-";
+
+#[cfg(test)]
+mod tests;
