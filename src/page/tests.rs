@@ -157,3 +157,17 @@ fn only_demonstration_pages_are_marked_as_such() {
     let shown = RawGenesis { demonstration: true, ..genesis() };
     assert!(Page::found(shown, []).unwrap().0.is_demonstration());
 }
+
+/// N5 refuses: a state in which a seat has two presences.
+#[test]
+fn a_seat_has_at_most_one_presence() {
+    let (page, _) = founded();
+    let key = SecretKey::from_seed(&[1; 32]).public();
+    let check = |presences: usize| {
+        let presence = vec![Rdata([7].into()); presences];
+        let seat = codec::encode(&RawFounder { key: key.raw(), power: 1, presence });
+        Page::check_leaf(page.genesis(), &participant_key(&key), &leaf(Leaf::Founder, &seat))
+    };
+    assert_eq!(check(1), Ok(()));
+    assert_eq!(check(2), Err(LeafRefusal::Foreign));
+}

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use proptest::prelude::*;
 
 use super::*;
-use crate::page::codec;
+use crate::page::{codec, entry::Rdata};
 
 type Map = BTreeMap<Id, Vec<u8>>;
 
@@ -160,4 +160,36 @@ fn forged_proofs_are_refused() {
     let mut short = proof;
     short.steps[0].siblings.pop();
     assert_eq!(short.check(&root, &key, Some(b"v")), Err(ProofRefusal::Siblings));
+}
+
+/// A leaf whose key begins with the nibble 0, and its hash.
+fn first_leaf() -> (Part, Id) {
+    let hash = leaf_hash(&Id::ZERO, &Id::hash(&[&[7]]));
+    (Part::Leaf((Id::ZERO, Rdata([7].into()))), hash)
+}
+
+/// P9 refuses: a piece with nodes that its hash does not cover.
+#[test]
+fn a_piece_ends_with_its_subtree() {
+    let (leaf, root) = first_leaf();
+    let refusal = |parts| Piece::of_parts(parts).read(&Path::ROOT, &root).err();
+    assert_eq!(refusal(vec![leaf.clone()]), None);
+    assert_eq!(refusal(vec![leaf.clone(), leaf]), Some(ProofRefusal::Siblings));
+}
+
+/// P9 refuses: a piece with a branch above a single leaf.
+#[test]
+fn a_piece_has_no_branch_with_a_single_leaf() {
+    let (leaf, hash) = first_leaf();
+    let piece = Piece::of_parts(vec![Part::Branch(1), leaf]);
+    for root in [hash, node_hash(1, [hash])] {
+        assert_eq!(piece.read(&Path::ROOT, &root), Err(ProofRefusal::NotCompact));
+    }
+}
+
+/// P9 refuses: a proof of absence that ends in a branch without children.
+#[test]
+fn a_proof_has_no_branch_without_children() {
+    let proof = Proof::new(vec![proof::Step { others: 0, siblings: Vec::new() }], None);
+    assert_eq!(proof.check(&node_hash(0, []), &Id::ZERO, None), Err(ProofRefusal::NotCompact));
 }

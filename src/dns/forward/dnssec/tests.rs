@@ -519,3 +519,19 @@ fn all_sets_of_a_question_share_one_budget() {
     assert_eq!(zone.verify(&set, &[], question).err().unwrap().fault, Fault::TooLarge);
     assert!(zone.verify(&set, &[], context()).is_ok());
 }
+
+#[test]
+fn a_zone_cannot_sign_a_wildcard_above_its_apex() {
+    let signing = Signing::new("sub.w", 2);
+    let zone = signing.open(&[signing.digest(ED25519)], &signing.keys()).unwrap().unwrap();
+    let gap = signing.gap("*.sub.w", "z.sub.w", &[RecordType::A]);
+    let expand = |wildcard: &str| {
+        let mut records = signing.sign(wildcard, RecordType::A, &[192, 0, 2, 1]);
+        for record in &mut records {
+            record.owner = path("a.sub.w").wire().into();
+        }
+        verify(&zone, &records, &gap)
+    };
+    assert_eq!(expand("*.sub.w"), Ok(Presence::Absent));
+    assert_eq!(expand("*.w"), Err(Fault::WrongSignature));
+}
