@@ -294,4 +294,14 @@ mod tests {
         drop(client);
         node.join().unwrap().unwrap();
     }
+
+    #[test]
+    #[cfg(unix)]
+    fn a_client_without_permission_is_rejected() {
+        let refusal = |stream| admit(stream, &Arc::default()).err().map(|error| error.to_string());
+        let (_client, own) = control_socket::pair();
+        assert_eq!(refusal(own), None);
+        let unknown = control_socket::of_unknown_user();
+        assert_eq!(refusal(unknown).as_deref(), Some(control_socket::OTHER_USER));
+    }
 }

@@ -256,6 +256,13 @@ fn if_present<T>(result: io::Result<T>) -> io::Result<Option<T>> {
     }
 }
 
+/// A socket without a file, whose other end is neither this user nor root. It is unconnected, because only root could connect as
+/// another user.
+#[cfg(test)]
+pub(crate) fn of_unknown_user() -> Stream {
+    Stream(OwnedFd::from(Socket::new(Domain::UNIX, Type::STREAM, None).unwrap()).into())
+}
+
 #[cfg(test)]
 mod tests {
     use std::{os::unix::fs::FileTypeExt, path::PathBuf};
