@@ -430,12 +430,13 @@ class History:
     def snapshot(self):
         """A bundle with the newest state and its proof, and without the votes (N5)."""
         window = [[[seal, contents] for seal, contents, _ in reversed(self.seals)], self.roster_changes[::-1]]
-        passage = pack([[self.proof()], window]) if self.seals else b""
+        proofs, newest = ([self.proof()], self.head) if self.seals else ([], ZERO)
+        passage = pack([proofs, window])
 
         records = [self.records[0], (LEAVES, pack(sorted(self.leaves.items())))]
         for offset in range(0, len(passage), 2**18):
             records.append((PASSAGE, offset.to_bytes(8, "big") + passage[offset : offset + 2**18]))
 
         gone = sorted(self.first_leaves.keys() - self.leaves.keys())
-        records.append((SNAPSHOT_END, pack([self.height, self.head, digest(passage), gone])))
+        records.append((SNAPSHOT_END, pack([self.height, newest, digest(passage), gone])))
         return write_bundle(records)
