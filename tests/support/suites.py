@@ -43,6 +43,7 @@ MORE_INPUTS = {
     "package": "docs/* README.md CHANGELOG.md LICENSE",
     "phones": "docs/* src/protocol.md",
     "registry": "docs/guide/*",
+    "verifier": "examples/verify_history.py",
     "web": "docs/* README.md",
 }
 
