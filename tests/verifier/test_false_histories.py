@@ -351,4 +351,23 @@ class Seals(FalseHistory):
             self.both_refuse(self.page, rule, words)
 
 
+class SmuggledStatements(FalseHistory):
+    def test_an_operation_among_the_presences(self):
+        for change in (self.change, self.page.set_power(ann, ann, 100)):
+            with self.subTest():
+                self.refuse_seal([change], "S4", "list of another kind", lists=[[change], [], [], []])
+
+    def test_a_presence_among_the_batches(self):
+        loan = self.page.presence(cleo, {ann: 10000})
+        self.page.add(loan)
+
+        removal = self.page.remove(ann, dan)
+        ballots = sorted(self.approvals(removal, voters=[ann, ben]), key=lambda ballot: ballot.id)
+        self.refuse_seal([removal, *ballots], "S4", "list of another kind", lists=[[], [removal], [loan], ballots])
+
+    def test_a_rival_of_the_sealed_presence(self):
+        self.page.seal(self.page.presence(ann, sequence=2**50))
+        self.refuse_seal([self.page.presence(ann, sequence=2**50, node=[])], "G6", "not newer", enclosed=[])
+
+
 lab.main()
