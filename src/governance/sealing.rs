@@ -50,7 +50,7 @@ pub enum SealRefusal {
     Previous { found: Id, newest: Id },
     #[error("the seal's list of statements does not match the hash in the seal")]
     Contents,
-    #[error("the seal's list of statements is not sorted or has duplicates")]
+    #[error("the seal's list of statements is not sorted by kind and id, or has duplicates")]
     NotSorted,
     #[error("statement {0}, which the seal lists, is not here")]
     Missing(Id),
@@ -439,13 +439,19 @@ impl Governance {
         if bytes > SEAL_STATEMENTS_BYTES_MAX {
             return Err(SealRefusal::TooLarge(bytes));
         }
+
+        // An operation among the presences would be applied without a vote.
+        if !statements.iter().chain(&support).map(Statement::kind).eq(contents.kinds()) {
+            return Err(SealRefusal::NotSorted);
+        }
+
         let mut bare = self.bare();
         let cover = LazyCell::new(|| Cover::new(contents, &support));
         for statement in statements.iter().chain(&support) {
             if statement.is_covered() && !cover.proves(statement) {
                 return Err(SealRefusal::Statement(statement.id(), Refusal::NotCovered));
             }
-            let taken = bare.take(statement);
+            let taken = bare.check_sequence(statement).and_then(|()| bare.take(statement));
             taken.map_err(|refusal| SealRefusal::Statement(statement.id(), refusal))?;
         }
         let eligible: Vec<Id> =
@@ -456,6 +462,16 @@ impl Governance {
             return Err(out.map_or(SealRefusal::Order, SealRefusal::NotEligible));
         }
         self.apply(&statements).map_err(|(id, why)| SealRefusal::Statement(id, why))
+    }
+
+    /// Refuses a presence that is not newer than its author's last presence. `take` may accept it, as evidence.
+    fn check_sequence(&self, statement: &Statement) -> Result<(), Refusal> {
+        let Some(new) = statement.as_presence() else { return Ok(()) };
+
+        match self.presence(&statement.author()).and_then(Statement::as_presence) {
+            Some(last) if last.sequence >= new.sequence => Err(Refusal::OldPresence),
+            _ => Ok(()),
+        }
     }
 
     /// The presences and operations of a list, in the order in which they apply.
@@ -574,6 +590,17 @@ impl Contents {
             ids.sort_unstable();
             ids.dedup();
         }
+    }
+
+    /// The kind that each listed statement must have.
+    fn kinds(&self) -> impl Iterator<Item = Kind> {
+        let lists = [
+            (Kind::Presence, &self.presences),
+            (Kind::Operation, &self.operations),
+            (Kind::Batch, &self.batches),
+            (Kind::Ballot, &self.ballots),
+        ];
+        lists.into_iter().flat_map(|(kind, ids)| ids.iter().map(move |_| kind))
     }
 
     fn is_tidy(&self) -> bool {

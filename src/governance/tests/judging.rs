@@ -95,6 +95,38 @@ fn a_proposal_lists_only_what_the_page_admits() {
     assert_eq!(refused, Some(SealRefusal::NotEligible(past.id())));
 }
 
+/// S4 refuses: an operation among the presences, and a presence among the batches.
+#[test]
+fn each_list_has_only_its_own_kind() {
+    let (page, _) = two_changes();
+    let unvoted = set(&page, 4, 0, "x", origin_version(&page.page().id(), &owner("x")), a(1));
+    let refused = judged(&page, std::slice::from_ref(&unvoted), None, |_, contents| {
+        contents.presences.push(unvoted.id());
+        contents.presences.sort_unstable();
+    });
+    assert_eq!(refused, Some(R::NotSorted));
+
+    let unsealed = presence(&page, 4, |_| {});
+    let refused = judged(&page, std::slice::from_ref(&unsealed), None, |_, contents| {
+        contents.batches.push(unsealed.id());
+    });
+    assert_eq!(refused, Some(R::NotSorted));
+}
+
+/// S4 refuses: a presence with the sequence of the sealed presence.
+#[test]
+fn a_listed_presence_has_to_be_newer() {
+    let (mut page, _) = sealed(&hosted(5, 4), 100);
+    let twin = presence(&page, 0, |presence| presence.sequence -= 1);
+    page.admit(&presence(&page, 4, |_| {})).unwrap();
+
+    let proposal = page.propose(200).unwrap();
+    let contents = Contents { presences: vec![twin.id()], ..proposal.contents };
+    let seal = Seal { contents: contents.root(), ..proposal.seal };
+    let refused = page.judge(&seal, &contents, &|_| Some(twin.clone()), None).err();
+    assert_eq!(refused, Some(R::Statement(twin.id(), Refusal::OldPresence)));
+}
+
 /// S4 accepts: a new proposal up to ten minutes ahead of the clock; any when repeated.
 /// S4 refuses: a new one further ahead.
 #[test]
