@@ -89,6 +89,9 @@ impl Store {
             scan.rely_on(&Verified::read(&*self.disk, &self.page_dir(page)));
         }
         read_records(&mut scan, |_, record| visit(record))?;
-        Ok(Mark(scan.place()))
+
+        // A scan learns the sequence number only from a frame.
+        let end = scan.place();
+        Ok(Mark(after.map(|mark| mark.0).filter(|it| it.offset == end.offset).unwrap_or(end)))
     }
 }
