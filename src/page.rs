@@ -512,6 +512,17 @@ impl Page {
 }
 
 impl Roll {
+    /// The founders of a page.
+    pub(crate) fn of_genesis(genesis: &Genesis) -> Roll {
+        let mut seats = BTreeMap::new();
+        for (key, power) in genesis.roster().iter() {
+            seats.insert(*key, Seat { power, joined_by: None, presence: None });
+        }
+
+        let parameters = genesis.raw().parameters.clone();
+        Roll { seats, parameters, total: genesis.roster().total(), version: Id::ZERO }
+    }
+
     /// Reads participants and parameters from an excerpt, under the state root of a seal (P9).
     ///
     /// # Errors

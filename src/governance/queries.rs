@@ -317,6 +317,11 @@ impl Governance {
         self.past.head(seal)
     }
 
+    /// The seal at a height, if it is one of these seals.
+    pub(crate) fn seal_at(&self, height: u64) -> Option<crate::page::Head> {
+        self.past.heads().find(|head| head.height == height)
+    }
+
     /// All of these seals.
     pub fn known_seals(&self) -> impl Iterator<Item = crate::page::Head> {
         self.past.heads()

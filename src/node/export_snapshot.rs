@@ -43,7 +43,7 @@ impl Node {
     ) -> Result<Records, Failure> {
         let snapshot = Snapshot {
             genesis: page.page().genesis().encode(),
-            proofs: certificates.above(0),
+            proofs: certificates.with_all_milestones(),
             state: page.page().state().clone(),
             window,
         };

@@ -6,6 +6,8 @@
 //! The participants at every height in between decide that, not those of the two ends: otherwise a
 //! peer that stopped in the middle of a change of participants could not go on.
 
+mod milestones;
+
 use std::{
     collections::{BTreeMap, BTreeSet},
     sync::{Arc, OnceLock},
@@ -13,6 +15,7 @@ use std::{
 
 use imbl::{OrdMap, Vector};
 
+use self::milestones::{Milestones, have_seats_changed};
 use super::{ChainProof, ChainRefusal, Genesis, Known, Standing, presence, quorum};
 use crate::{
     governance::seal::{Certificate, Seal, SealRecord},
@@ -40,6 +43,7 @@ pub struct CertificateChain {
     here: Steady,
     /// The newest seal; none at the genesis.
     newest: Option<Seal>,
+    milestones: Milestones,
 }
 
 #[doc(hidden)]
@@ -89,7 +93,12 @@ pub enum Standpoint<'a> {
 impl CertificateChain {
     /// The chain that ends at this page: for the genesis, or when no proof from below is known.
     pub fn new(page: &Page) -> CertificateChain {
-        CertificateChain { rungs: Vector::new(), here: Steady::of(page), newest: None }
+        CertificateChain {
+            rungs: Vector::new(),
+            here: Steady::of(page),
+            newest: None,
+            milestones: Milestones::default(),
+        }
     }
 
     /// The chain one seal higher. `below` is the page under the newest seal so far, `page` the one
@@ -115,10 +124,23 @@ impl CertificateChain {
         let is_next = foot.height == below.height();
         let under = self.newest.clone().filter(|_| !is_next);
         let (seal, certificate) = (record.seal.clone(), record.certificate.clone());
-        let below = under.map(|seal| (seal, below.clone()));
+        let before = below;
+        let below = under.map(|seal| (seal, before.clone()));
         let between = Some(between);
         push(&mut rungs, Rung { seal, certificate, foot, below, between, proof: OnceLock::new() });
-        CertificateChain { rungs, here: self.here.at(page), newest: Some(record.seal.clone()) }
+
+        let mut chain = CertificateChain {
+            rungs,
+            here: self.here.at(page),
+            newest: Some(record.seal.clone()),
+            milestones: self.milestones.clone(),
+        };
+        let may_differ =
+            !record.contents.presences.is_empty() || self.here.version != chain.here.version;
+        if may_differ && have_seats_changed(before, page) {
+            chain.add_milestone(page);
+        }
+        chain
     }
 
     /// The chain of `own` after it took over the snapshot `page`, which these proofs show from
@@ -132,7 +154,7 @@ impl CertificateChain {
         proofs: &[ChainProof],
         page: &Page,
     ) -> Result<CertificateChain, ChainRefusal> {
-        let (_, first) = climb_at(Standpoint::Page(own), proofs)?;
+        let first = first_kept(own, proofs)?;
         let mut rungs = self.rungs.clone();
         for (n, proof) in proofs.iter().enumerate().skip(first) {
             let mut proof = proof.clone();
@@ -155,11 +177,17 @@ impl CertificateChain {
             push(&mut rungs, Rung::shown(proof, below, between));
         }
         let newest = proofs.last().map(|proof| proof.seal.clone());
-        Ok(CertificateChain {
+        let mut chain = CertificateChain {
             rungs,
             here: Steady::of(page),
             newest: newest.or_else(|| self.newest.clone()),
-        })
+            milestones: self.milestones.clone(),
+        };
+
+        if have_seats_changed(own, page) {
+            chain.note_snapshot(&proofs[first..], page);
+        }
+        Ok(chain)
     }
 
     /// The chain of a page that starts from a snapshot: its genesis and these proofs, each of which
@@ -173,7 +201,11 @@ impl CertificateChain {
             let below = if n == 0 { 0 } else { proofs[n - 1].seal.height };
             push(&mut rungs, Rung::shown(proof.clone(), below, steady));
         }
-        CertificateChain { rungs, here, newest: proofs.last().map(|proof| proof.seal.clone()) }
+
+        let newest = proofs.last().map(|proof| proof.seal.clone());
+        let mut chain = CertificateChain { rungs, here, newest, milestones: Milestones::default() };
+        chain.note_snapshot(proofs, page);
+        chain
     }
 
     /// The proofs of the newest seal for a peer at this height: the rungs above it.
@@ -228,6 +260,7 @@ impl CertificateChain {
                 between.iter().for_each(|steady| steady.write(to));
             }
         }
+        self.milestones.write(to);
     }
 
     /// Reads the rungs that [`CertificateChain::write`] wrote for this page and its newest seal.
@@ -257,7 +290,8 @@ impl CertificateChain {
                 proof,
             }));
         }
-        Some(CertificateChain { rungs, here: Steady::of(page), newest: Some(newest) })
+        let milestones = Milestones::read(from)?;
+        Some(CertificateChain { rungs, here: Steady::of(page), newest: Some(newest), milestones })
     }
 }
 
@@ -419,6 +453,18 @@ impl Steady {
 /// [`ChainRefusal::TooFewKnown`] when none of them starts from this standpoint.
 pub fn climb(from: Standpoint, proofs: &[ChainProof]) -> Result<Known, ChainRefusal> {
     climb_at(from, proofs).map(|(known, _)| known)
+}
+
+/// The index of the first proof that a page keeps as a rung. It keeps all that it can verify, since any may be a known seal (T9).
+fn first_kept(own: &Page, proofs: &[ChainProof]) -> Result<usize, ChainRefusal> {
+    let from = Standpoint::Page(own);
+    if let Some(lowest) = proofs.iter().position(|proof| proof.seal.height > own.height())
+        && let Ok(known) = judge_at(from, proofs, lowest)
+        && proofs[lowest + 1..].iter().try_fold(known, |known, proof| proof.check(&known)).is_ok()
+    {
+        return Ok(lowest);
+    }
+    Ok(climb_at(from, proofs)?.1)
 }
 
 /// [`climb`], and the index of the first proof used.

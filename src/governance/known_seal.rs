@@ -1,0 +1,181 @@
+//! The known seal, from which a new node proves all later seals of a page (T9).
+//!
+//! The genesis gives the founders their power for ever. So a node that knows only the genesis cannot tell the page's history
+//! from a history that a removed founder has signed.
+
+use std::{fmt, str::FromStr};
+
+use serde::{Deserialize, Serialize};
+
+use super::{
+    Governance,
+    chain::{ChainProof, Known},
+    seal::{Seal, quorum},
+    statement::Statement,
+};
+use crate::{
+    id::Id,
+    limits::PAGE_BEACONS_MAX,
+    page::{Roll, record::PageLink},
+    util::pasted,
+};
+
+/// Marks a known seal in an invitation or a link.
+const PREFIX: &str = "SEAL:";
+/// The longest height, a colon and an id.
+const TEXT_BYTES_MAX: usize = 20 + 1 + 64;
+
+/// The height and the id of a seal. Its text is `HEIGHT:SEAL`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct KnownSeal {
+    pub height: u64,
+    pub id: Id,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("a known seal is HEIGHT:SEAL, with a height from 1 and all 64 digits of the seal's id")]
+pub struct ParseKnownSealError;
+
+/// How a stored copy of a page relates to a known seal.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Agreement {
+    /// The copy's newest seal is proved from the known seal.
+    Agrees,
+    /// A peer has proved the known seal, and the copy has not reached its height.
+    Behind,
+    /// A peer has proved the known seal, and the copy has another history.
+    Contradicts,
+    /// No source has proved the known seal.
+    Unproved,
+}
+
+impl KnownSeal {
+    pub fn of(seal: &Seal) -> KnownSeal {
+        KnownSeal { height: seal.height, id: seal.id() }
+    }
+
+    /// The word in an invitation or a link. Capitals take less space in a QR code.
+    pub fn word(self) -> String {
+        format!("{PREFIX}{self}").to_ascii_uppercase()
+    }
+
+    pub fn from_word(word: &str) -> Option<KnownSeal> {
+        word.strip_prefix(PREFIX)?.parse().ok()
+    }
+
+    /// Finds the known seal in a pasted invitation.
+    ///
+    /// # Errors
+    /// If the word is cut off. To ignore it would remove the protection in silence.
+    pub fn find(text: &str) -> Result<Option<KnownSeal>, ParseKnownSealError> {
+        let mut result = Ok(None);
+        for candidate in pasted::candidates(text, PREFIX, TEXT_BYTES_MAX) {
+            if let Ok(known) = candidate.parse() {
+                return Ok(Some(known));
+            }
+            if candidate.starts_with(|letter: char| letter.is_ascii_digit()) {
+                result = Err(ParseKnownSealError);
+            }
+        }
+        result
+    }
+
+    /// The first known seal among the texts of a link.
+    pub fn in_link(texts: &[String]) -> Option<KnownSeal> {
+        texts.iter().find_map(|text| KnownSeal::from_word(text))
+    }
+
+    /// Makes this the known seal of a link. In a full link it replaces the last beacon.
+    pub fn write_to(self, link: &mut PageLink) {
+        link.beacons.retain(|text| KnownSeal::from_word(text).is_none());
+        link.beacons.truncate(PAGE_BEACONS_MAX - 1);
+        link.beacons.push(self.word());
+    }
+
+    /// The position of this seal among the rungs of a ladder.
+    pub fn position_in(self, ladder: &[ChainProof]) -> Option<usize> {
+        ladder.iter().position(|proof| KnownSeal::of(&proof.seal) == self)
+    }
+
+    /// Whether this seal is a rung of the ladder, and each later rung is proved from the rung before it.
+    ///
+    /// To find the seal among the ancestors would not be enough, because any key can sign a seal on top of it.
+    pub fn proves(self, ladder: &[ChainProof]) -> bool {
+        let Some(position) = self.position_in(ladder) else { return false };
+        let start = Known::seal(&ladder[position].seal);
+
+        ladder[position + 1..].iter().try_fold(start, |known, proof| proof.check(&known)).is_ok()
+    }
+}
+
+/// Whether power that has been lost since an earlier seal is enough to sign a history from that seal. `roll` has its seats.
+pub(crate) fn has_former_quorum(roll: &Roll, page: &Governance) -> bool {
+    let mut lost = 0;
+    for (key, then) in &roll.seats {
+        let now = page.page().seat(key).filter(|now| now.joined_by == then.joined_by);
+
+        // A machine that has left the page may still have its node key.
+        let presence = then.presence.as_deref().and_then(|bytes| Statement::reopen(bytes).ok());
+        let node = presence.and_then(|presence| presence.as_presence()?.node());
+        let has_left = node.is_some_and(|node| !page.seating().includes(&node));
+
+        let kept = now.filter(|_| !has_left).map_or(0, |now| now.power);
+        lost += u64::from(then.power.saturating_sub(kept));
+    }
+    lost >= quorum(roll.parameters.track2_bp, roll.total)
+}
+
+impl fmt::Display for KnownSeal {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}:{}", self.height, self.id)
+    }
+}
+
+impl FromStr for KnownSeal {
+    type Err = ParseKnownSealError;
+
+    fn from_str(text: &str) -> Result<KnownSeal, ParseKnownSealError> {
+        let (height, id) = text.split_once(':').ok_or(ParseKnownSealError)?;
+        let height = height.parse().ok().filter(|height| *height > 0).ok_or(ParseKnownSealError)?;
+        let id = Id::from_hex(&id.to_ascii_lowercase()).ok_or(ParseKnownSealError)?;
+
+        Ok(KnownSeal { height, id })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn example(height: u64) -> KnownSeal {
+        KnownSeal { height, id: Id::hash(&[b"seal"]) }
+    }
+
+    #[test]
+    fn the_word_survives_mail_and_chat() {
+        for text in pasted::tests::forms(&example(12).word()) {
+            let line = format!("DJDNS:OURCLUB/AAAA {text} see you");
+            assert_eq!(KnownSeal::find(&line), Ok(Some(example(12))), "{line}");
+        }
+        assert_eq!(KnownSeal::find("the seal: none. DJDNS:OURCLUB/AAAA"), Ok(None));
+    }
+
+    #[test]
+    fn a_cut_word_is_refused() {
+        let word = example(12).word();
+        for end in PREFIX.len() + 1..word.len() {
+            assert_eq!(KnownSeal::find(&word[..end]), Err(ParseKnownSealError), "{end}");
+        }
+        assert!(KnownSeal::find(&example(0).word()).is_err());
+    }
+
+    #[test]
+    fn a_link_has_one_known_seal() {
+        let mut link = PageLink { page: Id::ZERO, beacons: vec!["x".to_owned(); PAGE_BEACONS_MAX] };
+        example(1).write_to(&mut link);
+        example(2).write_to(&mut link);
+
+        assert_eq!(KnownSeal::in_link(&link.beacons), Some(example(2)));
+        assert!(link.to_rdata().is_some());
+    }
+}
