@@ -3,17 +3,52 @@
 //! A valid seal is evidence of a fork when another seal is held at its height. It stops the page
 //! until the operator says which of the two is the page's. That decision is kept: from then on no
 //! other seal of that height stops the page. Callers check a seal before they pass it in.
+//!
+//! Keys that have lost their power can sign a rival of an old seal at any time. Such a rival is
+//! kept apart, and stops nothing.
 
-use std::collections::{BTreeMap, HashSet};
+use std::{
+    collections::{BTreeMap, HashSet},
+    time::Duration,
+};
 
 use serde::{Deserialize, Serialize};
 
-use super::seal::SealRecord;
+use super::{
+    Governance,
+    seal::{SealRecord, quorum},
+};
 use crate::{
     id::Id,
+    key::PublicKey,
     limits::{DECISION_BYTES_MAX, FORKS_KEPT_MAX},
     page::codec::{self, CodecRefusal},
+    time::Timestamp,
 };
+
+/// How long any rival of a seal stops its page (choice: the time in which most machines meet).
+const RECENT: Duration = Duration::from_secs(7 * 24 * 3600);
+
+/// Whether a seal with this date is so new that any rival counts.
+pub(super) fn is_recent(sealed: u64, now: Timestamp) -> bool {
+    now < Timestamp(sealed) + RECENT
+}
+
+/// Whether a rival seal stops a page: the held seal of its height is recent, or its signers can block seals anyway.
+pub(crate) fn freezes(page: &Governance, rival: &SealRecord, now: Timestamp) -> bool {
+    if page.seal_at(rival.seal.height).is_some_and(|own| is_recent(own.time, now)) {
+        return true;
+    }
+
+    let commits = &rival.certificate.commits;
+    let has_signed =
+        |node: &PublicKey| commits.binary_search_by_key(&node.raw(), |it| it.node).is_ok();
+    let seats = page.seat_nodes().filter(|(_, nodes)| nodes.iter().flatten().any(has_signed));
+    let signed: u64 = seats.map(|(power, _)| power).sum();
+
+    let total = page.page().roster().total();
+    total - signed < quorum(page.page().parameters().track2_bp, total)
+}
 
 /// The operator's choice of one among several seals of a height. It stays on this machine.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -35,6 +70,8 @@ pub struct Forks {
     records: Vec<SealRecord>,
     /// The operator's decisions, by height.
     decided: BTreeMap<u64, Decision>,
+    /// Rivals that do not stop the page, each with whether the user has dismissed it.
+    ignored: Vec<(SealRecord, bool)>,
 }
 
 impl Decision {
@@ -69,6 +106,36 @@ impl Forks {
         true
     }
 
+    /// Keeps a rival that does not stop the page. Returns whether it is new.
+    pub(crate) fn ignore(&mut self, record: SealRecord, is_dismissed: bool) -> bool {
+        let is_new = self.can_ignore_more() && self.record(&record.seal.id()).is_none();
+        if is_new {
+            self.ignored.push((record, is_dismissed));
+        }
+        is_new
+    }
+
+    pub(crate) fn can_ignore_more(&self) -> bool {
+        self.ignored.len() < FORKS_KEPT_MAX
+    }
+
+    /// The rivals that do not stop the page, each with whether the user has dismissed it.
+    pub(crate) fn ignored(&self) -> &[(SealRecord, bool)] {
+        &self.ignored
+    }
+
+    /// Notes that the user has confirmed the held history up to a height.
+    pub(crate) fn dismiss_up_to(&mut self, height: u64) {
+        for (record, is_dismissed) in &mut self.ignored {
+            *is_dismissed |= record.seal.height <= height;
+        }
+    }
+
+    /// [`Forks::records`] and the ignored rivals.
+    pub(crate) fn all(&self) -> impl Iterator<Item = &SealRecord> {
+        self.records.iter().chain(self.ignored.iter().map(|(record, _)| record))
+    }
+
     /// Restores a record that was kept before.
     pub fn restore(&mut self, record: SealRecord) {
         if self.record(&record.seal.id()).is_none() {
@@ -88,14 +155,14 @@ impl Forks {
 
     /// The record of a seal, if it is kept.
     pub fn record(&self, seal: &Id) -> Option<&SealRecord> {
-        self.records.iter().find(|record| record.seal.id() == *seal)
+        self.all().find(|record| record.seal.id() == *seal)
     }
 
     /// All evidence, including that about heights with a decision.
     pub fn evidence(&self) -> impl Iterator<Item = &SealRecord> {
         let is_other =
             |record: &&SealRecord| self.decided(record.seal.height) != Some(&record.seal.id());
-        self.records.iter().filter(is_other)
+        self.all().filter(is_other)
     }
 
     /// The undecided evidence: it stops the page, and is sent to peers.

@@ -15,6 +15,8 @@ use serde::{Deserialize, Serialize};
 use super::{
     attest::Attestation,
     chain::{ChainProof, ChainRefusal, Known},
+    forks::is_recent,
+    known_seal::KnownSeal,
     seal::{Seal, quorum},
     statement::Statement,
 };
@@ -100,6 +102,8 @@ pub enum LightRefusal {
         "a peer's seal at height {height} has too few known signers: they hold {signed} power, and {needed} is needed"
     )]
     TooFewKnown { height: u64, signed: u64, needed: u64 },
+    #[error("a peer's seal at height {0} is not proved from the known seal")]
+    NotFromKnownSeal(u64),
 }
 
 impl From<ChainRefusal> for LightRefusal {
@@ -203,6 +207,36 @@ impl LightSeal {
         self.genesis.id
     }
 
+    pub(crate) fn known_genesis(&self) -> Known {
+        self.genesis.known(self.page())
+    }
+
+    /// Whether the newest seal is this seal, or was proved directly from it.
+    pub(crate) fn is_proved_from(&self, known: KnownSeal) -> bool {
+        [self.newest, self.foot].iter().any(|it| (it.height, it.id) == (known.height, known.id))
+    }
+
+    /// Whether the proof of the newest seal spans this height.
+    pub(crate) fn skips(&self, height: u64) -> bool {
+        (self.foot.height..self.newest.height).contains(&height)
+    }
+
+    /// Whether the signers of the newest seal can still block seals (T4). `None` until their seats are fetched.
+    fn can_signers_block(&self) -> Option<bool> {
+        let now = self.fetched.first()?;
+        let has_signed = |seat: &&KnownSeat| {
+            self.signers.seat(&seat.key).is_some_and(|then| then.joined_by == seat.joined_by)
+        };
+
+        let kept: u64 = now.seats.iter().filter(has_signed).map(|it| u64::from(it.power)).sum();
+        Some(now.total.saturating_sub(kept) < now.quorum)
+    }
+
+    /// Whether the signers of the newest seal have a quorum among the seats of an earlier seal.
+    pub(crate) fn has_quorum_in(&self, roll: &Roll) -> bool {
+        KnownRoster::of(roll).check(&self.signers, self.newest.height).is_ok()
+    }
+
     /// The power that signed, and the total power.
     pub fn signed(&self) -> (u64, u64) {
         (self.signers.power(), self.signers.total)
@@ -280,6 +314,35 @@ impl LightSeal {
         match proofs.len() - 1 {
             last if last == next => Ok(Some(seal)),
             last => Ok(Some(seal.at(&proofs[last], &way[last])?)),
+        }
+    }
+
+    /// [`LightSeal::follow`] that guards against keys without power (T4, T9).
+    ///
+    /// The signers of the known seal may have lost their power by that very seal. So they cannot vouch for the next seal, which
+    /// has to be proved from the known seal itself.
+    pub(crate) fn follow_from(
+        &self,
+        known: Option<KnownSeal>,
+        proofs: &[ChainProof],
+        now: Timestamp,
+    ) -> Result<Option<LightSeal>, LightRefusal> {
+        let held = self.newest;
+        let is_at_known = known.is_some_and(|known| known.id == held.id);
+        let freezes = is_recent(held.time, now) || self.can_signers_block().unwrap_or(!is_at_known);
+
+        let is_proved = |next: &ChainProof| {
+            next.seal.previous == held.id || next.check(&held.known(self.page())).is_ok()
+        };
+        let next = proofs.iter().find(|proof| proof.seal.height > held.height);
+        match self.follow(proofs) {
+            Ok(Some(seal)) if is_at_known && !next.is_some_and(is_proved) => {
+                Err(LightRefusal::NotFromKnownSeal(seal.newest.height))
+            }
+            Err(LightRefusal::Forked(height)) if !freezes => {
+                Err(LightRefusal::OtherHistory(height))
+            }
+            followed => followed,
         }
     }
 
