@@ -19,6 +19,7 @@ use crate::{
         chain::certificate_chain::CertificateChain,
         forks::Forks,
         height::{News, OpenRounds},
+        known_seal::KnownSeal,
         rounds::messages::RoundMessages,
         seal::SealRecord,
         snapshot::{Snapshot, Window},
@@ -63,6 +64,8 @@ mod peer_exchange;
 mod peer_manager;
 pub(crate) mod peer_rates;
 mod peer_state;
+mod proof_request;
+pub(crate) mod proofs;
 mod reconcile;
 pub(crate) mod request_kind;
 mod rounds;
@@ -84,6 +87,7 @@ pub use book::{BeaconOutcome, Book, BookRefusal, Candidate, Known, Lie, Link, So
 pub use engine::SyncEngine;
 pub(crate) use link_hosts::{LinkHosts, LostPage, SealSigners};
 pub(crate) use page_lookup::Terms;
+pub(crate) use peer_state::is_due;
 pub use reconcile::{open_set, open_set_with};
 pub use serve::{Handed, answer};
 #[cfg(test)]
@@ -549,6 +553,16 @@ pub trait Replica {
     fn light_store(&self) -> Option<&dyn light_copy::LightStore> {
         None
     }
+
+    /// The seal from which a missing page or a light copy has to be proved (T9).
+    #[doc(hidden)]
+    fn known_seal(&self, _page: &Id, _name: &Name) -> Option<KnownSeal> {
+        None
+    }
+
+    /// Notes that a peer has a missing page, and has not proved that seal.
+    #[doc(hidden)]
+    fn note_unproved(&self, _page: &Id, _name: &Name, _known: KnownSeal) {}
 
     /// Notes that no peer has anything more for a page.
     #[doc(hidden)]

@@ -2,7 +2,7 @@
 
 use super::{
     AskId, Replica, engine::SyncEngine, light_copy::CopyPolicy, message::Request,
-    page_lookup::PageLookup, small_page::SmallPage,
+    page_lookup::PageLookup, proof_request::ProofRequest, small_page::SmallPage,
 };
 use crate::id::Id;
 
@@ -31,6 +31,23 @@ impl SyncEngine {
     pub(crate) fn small_page_of(&self, ask: AskId, replica: &dyn Replica) -> Option<Id> {
         let Request::Genesis(id) = self.manager.request(ask)? else { return None };
         Some(*id).filter(|id| self.takes_small_page(id, replica))
+    }
+
+    /// The request that the driver sends first, so that the ladder in the response passes through the known seal (T9).
+    ///
+    /// Its response has the format of the original request, or of [`SyncEngine::small_page_of`].
+    pub(crate) fn proof_request_of(&self, ask: AskId, replica: &dyn Replica) -> Option<Vec<u8>> {
+        let request = self.manager.request(ask)?;
+        let page = &self.pages.get(&request.page()?)?.context;
+        let height = page.known_seal.filter(|_| page.local.is_none())?.height;
+
+        let request = match request {
+            Request::Chain(above) if above.height == 0 => {
+                ProofRequest::Ladder((page.id, vec![height]))
+            }
+            _ => ProofRequest::SmallPage((self.small_page_of(ask, replica)?, height)),
+        };
+        Some(request.encode())
     }
 
     /// Light copies and the user's limits decide between the steps of a download.

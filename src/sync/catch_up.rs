@@ -224,6 +224,14 @@ impl CatchUp {
             let late = manager.late();
             peers.retain(|peer| !late.contains_key(peer) && !self.overtaken.contains(peer));
         }
+
+        // A snapshot skips the votes, so every peer is asked for the seals first (N18).
+        let may_have_seals = |peer: &PublicKey| {
+            page.peers.get(peer).is_some_and(|it| it.no_seals != Some(ours.height))
+        };
+        if peers.iter().any(may_have_seals) {
+            peers.retain(may_have_seals);
+        }
         let Some(peer) = manager.best(peers) else { return Step::Wait };
         let Some(state) = page.peers.get(&peer) else { return Step::Wait };
 

@@ -14,7 +14,10 @@ use super::{
     peer_manager::{Asked, PeerManager},
     peer_state::{FutureSeal, LocalState, PeerState, is_due},
 };
-use crate::{id::Id, key::PublicKey, limits::*, time::Tick, util::sort::Order as _};
+use crate::{
+    governance::known_seal::KnownSeal, id::Id, key::PublicKey, limits::*, time::Tick,
+    util::sort::Order as _,
+};
 
 /// The shared state of one page.
 pub struct PageContext {
@@ -26,6 +29,8 @@ pub struct PageContext {
     pub local: Option<LocalState>,
     /// Why the page is wanted, while it is not held.
     pub lookup: Option<PageLookup>,
+    /// The seal from which the page has to be proved, while it is not held whole (T9).
+    pub known_seal: Option<KnownSeal>,
     /// Connected peers that hold the page.
     pub peers: BTreeMap<PublicKey, PeerState>,
     /// When the page is looked at again without any event.
@@ -42,6 +47,7 @@ impl PageContext {
             is_sealed_here: false,
             local: None,
             lookup: None,
+            known_seal: None,
             peers: BTreeMap::new(),
             look_at: Tick::START,
             rate_limiter: None,
@@ -166,6 +172,30 @@ impl PageContext {
         }
         self.wake(next);
         available
+    }
+
+    /// Leaves a peer alone that has not proved the known seal. It may be behind or lack the proof, so that is no fault (T9).
+    pub fn on_unproved(
+        &mut self,
+        peer: &PublicKey,
+        manager: &mut PeerManager,
+        replica: &dyn Replica,
+    ) {
+        if let Some((lookup, known)) = self.lookup.as_ref().zip(self.known_seal) {
+            replica.note_unproved(&self.id, &lookup.terms.name, known);
+        }
+        if let Some(state) = self.peers.get_mut(peer) {
+            state.lacks_proof = true;
+        }
+        self.back_off(peer, manager);
+        self.wake(manager.now.tick());
+    }
+
+    /// The peers from which the page can come. Peers with another history must not end the search for more peers.
+    pub fn sources(&self) -> impl Iterator<Item = PublicKey> {
+        let useful =
+            self.peers.iter().filter(|(_, state)| !state.lacks_proof || self.lookup.is_none());
+        useful.map(|(peer, _)| *peer)
     }
 
     /// Handles the refusal of something that a peer gave.

@@ -684,7 +684,7 @@ impl SyncEngine {
     pub fn sources(&self) -> Vec<(Id, Option<Want>, usize)> {
         let pages = self.pages.iter().map(|(id, page)| (id, &page.context));
         let why = |page: &PageContext| page.lookup.as_ref().map(|lookup| lookup.terms.why());
-        pages.map(|(id, page)| (*id, why(page), page.peers.len())).collect()
+        pages.map(|(id, page)| (*id, why(page), page.sources().count())).collect()
     }
 
     /// The sync state of a page.

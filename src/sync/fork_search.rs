@@ -67,7 +67,7 @@ fn is_behind(held: &LocalPage, height: u64, seal: &Id, replica: &dyn Replica) ->
 
 /// The seal of the local history at a height below the newest, if it is remembered or a seal here names it.
 fn own_seal_at(held: &LocalPage, height: u64, replica: &dyn Replica) -> Option<Id> {
-    if let Some(head) = held.governance.known_seals().find(|head| head.height == height) {
+    if let Some(head) = held.governance.seal_at(height) {
         return Some(head.seal);
     }
 

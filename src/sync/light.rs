@@ -662,7 +662,11 @@ impl LightSync {
         };
         let now = manager.now;
         self.from_genesis.remove(peer);
-        let followed = if copy.forked.is_some() { Ok(None) } else { copy.seal.follow(&proofs) };
+        let followed = if copy.forked.is_some() {
+            Ok(None)
+        } else {
+            copy.seal.follow_from(page.known_seal, &proofs, now.timestamp())
+        };
         let trouble = match followed {
             Err(LightRefusal::Forked(height)) => {
                 copy.forked = Some(height);

@@ -139,6 +139,9 @@ impl Page {
         }
 
         let pulls = self.pulls(manager);
+        if held.is_none() {
+            self.update_known_seal(replica);
+        }
         if let Some(store) =
             light_store(manager, replica).filter(|_| held.is_none() || self.light.is_held())
         {
@@ -164,6 +167,20 @@ impl Page {
 
         self.want_list.fetch(&mut self.context, manager);
         self.note_step(manager, replica);
+    }
+
+    fn update_known_seal(&mut self, replica: &dyn Replica) {
+        let page = &mut self.context;
+        let wanted = page.lookup.as_ref().map(|lookup| lookup.terms.name.clone());
+        let name = wanted.or_else(|| Some(replica.light_store()?.light_copy(&page.id)?.name));
+        let Some(name) = name else { return };
+
+        // The download's target and the peers' failures were judged by the previous seal.
+        let known = replica.known_seal(&page.id, &name);
+        if std::mem::replace(&mut page.known_seal, known) != known {
+            self.snapshot.stop();
+            page.peers.values_mut().for_each(PeerState::reset);
+        }
     }
 
     /// Whether changes are to be fetched now (N8).
@@ -237,6 +254,7 @@ impl Page {
     fn look_up(&mut self, manager: &mut PeerManager, replica: &dyn Replica) {
         let now = manager.now.tick();
         let page = &mut self.context;
+        let has_source = page.sources().next().is_some();
         let Some(lookup) = &mut page.lookup else { return };
         if lookup.is_over(now) && !self.snapshot.has_genesis() {
             let why = if page.peers.is_empty() { SyncError::NoSource } else { SyncError::Withheld };
@@ -244,7 +262,7 @@ impl Page {
             return page.give_up(why.to_string(), manager);
         }
 
-        let asks_now = page.peers.is_empty() && lookup.asks_now(manager);
+        let asks_now = !has_source && lookup.asks_now(manager);
         let wake_at = lookup.wake_at(now);
         let rests_until = lookup.rests_until(now);
         if asks_now {

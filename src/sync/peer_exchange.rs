@@ -267,7 +267,7 @@ impl SyncEngine {
             page.meetings += 1;
             page.meet_at = self.manager.after(span);
             self.timers.set(id, Some(page.wake_at()));
-            let peers: Vec<PublicKey> = page.context.peers.keys().copied().collect();
+            let peers: Vec<PublicKey> = page.context.sources().collect();
             let is_linked = page.parent.is_some();
             let is_missing = page.context.lookup.is_some();
             if is_linked && peers.len() < PAGE_SOURCES_WANTED && self.lacks_host(&id) {

@@ -25,6 +25,8 @@ pub struct PeerState {
     pub compare_at: Tick,
     /// The root of its open set that was last compared in full.
     pub compared: Option<Id>,
+    /// Whether it has failed to prove the known seal of a missing page (T9).
+    pub lacks_proof: bool,
     /// The height above which it had no seals to give.
     pub no_seals: Option<u64>,
     /// Its seal for which it was asked for evidence of a fork (T4).

@@ -134,7 +134,7 @@ fn standings(pages: &[Id], replica: &dyn Replica) -> Vec<u8> {
 }
 
 fn chain(held: Option<LocalPage>, above: &CertificatesRequest) -> Vec<u8> {
-    let proofs = held.map(|held| held.ladder.above(above.height)).unwrap_or_default();
+    let proofs = held.map(|held| held.ladder.for_peer(above.height, &[])).unwrap_or_default();
     write_items(proofs.iter().map(ChainProof::encode), CHAIN_PROOF_BYTES_MAX)
 }
 

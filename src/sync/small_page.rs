@@ -50,28 +50,34 @@ pub(crate) fn request(page: Id) -> Vec<u8> {
 /// `None` if the request is malformed. An empty response tells the peer to request the genesis.
 pub(crate) fn respond(peer: &PublicKey, request: &[u8], replica: &dyn Replica) -> Option<Vec<u8>> {
     let RawRequest::SmallPage(id) = codec::decode(request, REQUEST_BYTES_MAX).ok()?;
+    Some(write(peer, id, &[], replica))
+}
+
+/// The response with a ladder through the known seals at these heights (T9).
+pub(super) fn write(peer: &PublicKey, id: Id, heights: &[u64], replica: &dyn Replica) -> Vec<u8> {
     replica.note_fetched_by(&id, peer);
-    let Some(held) = replica.held(&id) else { return Some(Vec::new()) };
+    let Some(held) = replica.held(&id) else { return Vec::new() };
 
     let page = held.governance.page();
     if page.genesis().roster().len() > LEAVES_MAX {
-        return Some(Vec::new());
+        return Vec::new();
     }
     let genesis = vec![Rdata(page.genesis().encode().into())];
     let mut small = SmallPage { standing: Standing::of(&held), genesis, ..SmallPage::default() };
     let beginning = codec::encode(&small);
 
-    if page.entry_count() + page.roster().len() > LEAVES_MAX || small.fill(&held, replica).is_none()
+    if page.entry_count() + page.roster().len() > LEAVES_MAX
+        || small.fill(&held, heights, replica).is_none()
     {
-        return Some(beginning);
+        return beginning;
     }
     let whole = codec::encode(&small);
-    Some(if whole.len() <= RESPONSE_BYTES_MAX { whole } else { beginning })
+    if whole.len() <= RESPONSE_BYTES_MAX { whole } else { beginning }
 }
 
 impl SmallPage {
     /// `None` if the page has been sealed again meanwhile.
-    fn fill(&mut self, held: &LocalPage, replica: &dyn Replica) -> Option<()> {
+    fn fill(&mut self, held: &LocalPage, heights: &[u64], replica: &dyn Replica) -> Option<()> {
         let page = held.governance.page();
         let state =
             trie_codec::write_state_piece(page, &Path::default(), STATE_BYTES_MAX as usize)?;
@@ -81,7 +87,7 @@ impl SmallPage {
             let window = replica.window(&page.id())?;
             window.seals.first().filter(|(seal, _)| seal.id() == page.seal())?;
             self.window.push(Rdata(window.encode().into()));
-            for proof in held.ladder.above(0) {
+            for proof in held.ladder.for_peer(0, heights) {
                 self.chain.push(Rdata(proof.encode().into()));
             }
         }

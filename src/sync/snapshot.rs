@@ -185,7 +185,7 @@ impl SnapshotSync {
             return None;
         }
         if download.target.is_none() {
-            self.ask_target(held.is_some(), page, manager);
+            self.ask_target(held.is_some(), page, manager, replica);
             return None;
         }
         if !self.continues_history(held, page, manager) {
@@ -241,7 +241,13 @@ impl SnapshotSync {
     }
 
     /// Requests the certificates that lead to the newest seal, from one of the peers that are furthest ahead.
-    fn ask_target(&mut self, is_held: bool, page: &mut PageContext, manager: &mut PeerManager) {
+    fn ask_target(
+        &mut self,
+        is_held: bool,
+        page: &mut PageContext,
+        manager: &mut PeerManager,
+        replica: &dyn Replica,
+    ) {
         let Some(download) = &mut self.download else { return };
         let from = download.from;
         let hedged = download.target_asked;
@@ -275,7 +281,7 @@ impl SnapshotSync {
         };
 
         if height(&peer) == 0 {
-            return download.target_genesis(&peer, page, manager);
+            return download.target_genesis(&peer, page, manager, replica);
         }
 
         let above = CertificatesRequest { page: page.id, height: from };
@@ -327,6 +333,12 @@ impl SnapshotSync {
             None => Standpoint::Genesis(&genesis),
         };
         match climb(from, &proofs) {
+            Ok(_)
+                if held.is_none()
+                    && page.known_seal.is_some_and(|known| !known.proves(&proofs)) =>
+            {
+                page.on_unproved(peer, manager, replica);
+            }
             // The seal is held back until it is due (T7). Peers at lower seals may be useful until then.
             Ok(known)
                 if known.head.height > height && !is_due(known.head.time, manager.now.unix) =>
@@ -598,8 +610,13 @@ impl Download {
         &mut self,
         source: &PublicKey,
         page: &mut PageContext,
-        manager: &PeerManager,
+        manager: &mut PeerManager,
+        replica: &dyn Replica,
     ) {
+        if page.known_seal.is_some() {
+            return page.on_unproved(source, manager, replica);
+        }
+
         let Some(genesis) = &self.genesis else { return };
         let known = Known::genesis(genesis);
         self.target = Some(Target { known, proofs: Vec::new(), source: *source });

@@ -34,7 +34,7 @@ impl SnapshotSync {
         }
 
         if height == 0 {
-            download.target_genesis(peer, page, manager);
+            download.target_genesis(peer, page, manager, replica);
         } else {
             let above = CertificatesRequest { page: page.id, height: 0 };
             self.on_chain(peer, above, Some(small.chain), page, manager, replica);

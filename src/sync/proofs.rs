@@ -1,0 +1,84 @@
+//! Exchanges the proof of a known seal (T9), and the history that a snapshot has skipped (N18).
+//!
+//! The engine does not wait for these exchanges. They run beside it, one request after another, through a [`Source`].
+
+pub(crate) mod history;
+pub(crate) mod known_seal;
+
+use super::{
+    Replica,
+    delta_codec::{self, Common},
+    message::{Request, write_items},
+    proof_request::ProofRequest,
+    small_page,
+};
+use crate::{
+    governance::{chain::ChainProof, seal::SealRecord},
+    id::Id,
+    key::PublicKey,
+    limits::{CHAIN_PROOF_BYTES_MAX, REQUEST_BYTES_MAX},
+    page::{codec, entry::Rdata},
+};
+
+/// The seals through which one ladder is requested: the old and the new known seal of a link.
+const HEIGHTS_MAX: usize = 2;
+/// The seals in one response (choice).
+const SEALS_MAX: usize = 1024;
+/// The bytes after which a response gets no further seal (choice: some seconds on a slow line).
+const SEALS_BYTES: usize = 256 * 1024;
+
+/// Founding entries, and the position of the next entries. The position is 0 at the end.
+pub(crate) type FoundingPart = (Vec<Rdata>, u64);
+
+/// Sends a request to one peer, and returns a response of at most so many bytes. `None` if there is no response.
+pub(crate) type Source<'a> = &'a mut dyn FnMut(Vec<u8>, usize) -> Option<Vec<u8>>;
+
+/// `None` if the request is malformed. `founding` reads the founding entries of a page from a position.
+pub(crate) fn respond(
+    peer: &PublicKey,
+    request: &[u8],
+    replica: &dyn Replica,
+    founding: &dyn Fn(&Id, u64) -> FoundingPart,
+) -> Option<Vec<u8>> {
+    Some(match codec::decode(request, REQUEST_BYTES_MAX).ok()? {
+        ProofRequest::Ladder((_, heights)) if heights.len() > HEIGHTS_MAX => return None,
+        ProofRequest::Ladder((page, heights)) => {
+            let ladder = replica.held(&page).map(|held| held.ladder.for_peer(0, &heights));
+            write_items(ladder.iter().flatten().map(ChainProof::encode), CHAIN_PROOF_BYTES_MAX)
+        }
+        ProofRequest::SmallPage((page, height)) => {
+            small_page::write(peer, page, &[height], replica)
+        }
+        ProofRequest::Roll((page, height)) => {
+            let held = replica.held(&page);
+            let milestone = held.as_ref().and_then(|held| held.ladder.milestone(height));
+            milestone.map(|(_, roll)| codec::encode(roll)).unwrap_or_default()
+        }
+        ProofRequest::Seals((page, seal, above)) => seals(&page, seal, above, replica),
+        ProofRequest::Founding((page, position)) => {
+            let part = replica.held(&page).map(|_| founding(&page, position));
+            codec::encode(&part.unwrap_or_default())
+        }
+    })
+}
+
+fn seals(page: &Id, mut next: Id, above: u64, replica: &dyn Replica) -> Vec<u8> {
+    let mut records = Vec::new();
+    let mut total = 0;
+    while records.len() < SEALS_MAX
+        && total < SEALS_BYTES
+        && let Some(bytes) = replica.stored(page, &next)
+        && let Ok(record) = SealRecord::decode(&bytes)
+        && record.seal.height > above
+    {
+        next = record.seal.previous;
+        total += bytes.len();
+        records.push(bytes);
+    }
+    delta_codec::pack(records.iter().map(Vec::as_slice), Common::page(page))
+}
+
+/// Sends a request that all versions understand.
+fn send(request: &Request, source: Source) -> Option<Vec<u8>> {
+    source(request.encode(), request.answer_bytes_max())
+}

@@ -1,0 +1,235 @@
+//! Collects the seals and statements that a snapshot has skipped (N18).
+//!
+//! The seals are fetched downwards from a seal that is already proved. Each seal names the seal below it and its statements by
+//! their hashes, so a peer can withhold the history, but can neither change it nor extend it.
+
+use std::collections::{BTreeMap, HashMap};
+
+use super::{FoundingPart, ProofRequest, SEALS_BYTES, SEALS_MAX, Source, send};
+use crate::{
+    governance::{covered::Cover, known_seal::KnownSeal, seal::SealRecord, statement::Statement},
+    id::Id,
+    key::KnownKeys,
+    limits::{PIECE_SHOWN_BYTES_MAX, SEAL_BYTES_MAX, STATEMENTS_IDS_MAX},
+    page::{
+        Page, RawPage, codec, entry::Entry, entry_key, genesis::Genesis, trie::Trie, trie_codec,
+    },
+    sync::{
+        delta_codec::{self, Common, statement_id},
+        message::{Request, StatementsRequest},
+        small_page::{self, SmallPage},
+    },
+    util::sort::Order as _,
+};
+
+/// Why a history was not collected.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum CollectError {
+    /// The source lacks a part, withholds it, or has sent an invalid part.
+    Missing,
+    TooLarge,
+}
+
+/// Consecutive seals, lowest first, and their statements. The statements' signatures are verified, but no certificate is.
+pub(crate) struct Segment {
+    pub seals: Vec<SealRecord>,
+    pub statements: HashMap<Id, Statement>,
+}
+
+/// Collects history from this machine and from one peer.
+pub(crate) struct Collector<'a> {
+    pub genesis: &'a Genesis,
+    /// Finds a seal or a statement that need not be requested.
+    pub local: &'a dyn Fn(&Id) -> Option<Vec<u8>>,
+    pub source: Source<'a>,
+    /// The ids of seals by height, as far as windows show them. Peers before 0.7 send only the seals whose ids they get.
+    pub seal_ids: &'a BTreeMap<u64, Id>,
+    /// The bytes that may still be received.
+    pub free_bytes: u64,
+}
+
+/// The entry in a leaf, if it is unchanged since the founding.
+pub(crate) fn founding_entry(leaf: &[u8]) -> Option<&[u8]> {
+    Page::entry_of(leaf).filter(|entry| Entry::is_origin(entry))
+}
+
+impl Collector<'_> {
+    /// The history above a height, up to the seal `top`.
+    pub fn segment(&mut self, above: u64, top: KnownSeal) -> Result<Segment, CollectError> {
+        let seals = self.seals(above, top)?;
+        let statements = self.statements(&seals)?;
+
+        // A peer that has removed a signature must not make an honest seal look false.
+        for record in &seals {
+            let listed = || record.contents.ids().filter_map(|id| statements.get(id));
+            let cover = Cover::new(&record.contents, listed());
+            if listed().any(|statement| statement.is_covered() && !cover.proves(statement)) {
+                return Err(CollectError::Missing);
+            }
+        }
+        Ok(Segment { seals, statements })
+    }
+
+    fn seals(&mut self, above: u64, top: KnownSeal) -> Result<Vec<SealRecord>, CollectError> {
+        let mut seals = Vec::new();
+        let mut received: Vec<SealRecord> = Vec::new();
+        let mut next = top;
+
+        while next.height > above {
+            if received.is_empty() {
+                received = self.next_seals(above, next)?;
+            }
+            let record = received.pop().ok_or(CollectError::Missing)?;
+            if KnownSeal::of(&record.seal) != next || record.contents.root() != record.seal.contents
+            {
+                return Err(CollectError::Missing);
+            }
+
+            next = KnownSeal { height: next.height - 1, id: record.seal.previous };
+            seals.push(record);
+        }
+
+        seals.reverse();
+        Ok(seals)
+    }
+
+    /// The seal `next` and some seals below it, lowest first.
+    fn next_seals(&mut self, above: u64, next: KnownSeal) -> Result<Vec<SealRecord>, CollectError> {
+        let items = match (self.local)(&next.id) {
+            Some(record) => vec![record],
+            None => self.request_seals(above, next)?,
+        };
+
+        let mut records: Vec<SealRecord> =
+            items.iter().filter_map(|item| SealRecord::decode(item).ok()).collect();
+        records.order_by_key(|record| record.seal.height);
+
+        // A response by ids has gaps if it was full.
+        let gap = records.windows(2).rposition(|pair| pair[1].seal.previous != pair[0].seal.id());
+        Ok(records.split_off(gap.map_or(0, |gap| gap + 1)))
+    }
+
+    fn request_seals(&mut self, above: u64, next: KnownSeal) -> Result<Vec<Vec<u8>>, CollectError> {
+        let page = self.genesis.id();
+        let bytes_max = SEAL_BYTES_MAX + 2 * SEALS_BYTES;
+        let request = ProofRequest::Seals((page, next.id, above));
+        if let Some(response) = (self.source)(request.encode(), bytes_max) {
+            let items = delta_codec::unpack(&response, Common::page(&page), bytes_max, SEALS_MAX);
+            return self.count(items.map_err(|_| CollectError::Missing)?);
+        }
+
+        let below = self.seal_ids.range(above + 1..next.height).rev().take(SEALS_MAX / 8);
+        let ids = below.map(|(_, id)| *id).chain([next.id]).collect();
+        self.request_by_ids(ids)
+    }
+
+    fn statements(&mut self, seals: &[SealRecord]) -> Result<HashMap<Id, Statement>, CollectError> {
+        let page = self.genesis.id();
+        let mut keys = KnownKeys::default();
+        let mut verify = |bytes: &[u8]| {
+            let statement = Statement::admit_listed(&keys, bytes).ok();
+            let statement =
+                statement.filter(|it| it.page() == page).ok_or(CollectError::Missing)?;
+            keys.learn(statement.author());
+            Ok(statement)
+        };
+
+        let mut found = HashMap::new();
+        let mut missing = Vec::new();
+        for id in seals.iter().flat_map(|record| record.contents.ids()) {
+            match (self.local)(id) {
+                Some(bytes) => _ = found.insert(*id, verify(&bytes)?),
+                None => missing.push(*id),
+            }
+        }
+
+        // One place of a request is for the id that allows covered operations (N4).
+        for chunk in missing.chunks(STATEMENTS_IDS_MAX - 1) {
+            let mut wanted = chunk.to_vec();
+            while !wanted.is_empty() {
+                for bytes in self.request_by_ids([&[Id::ZERO], &wanted[..]].concat())? {
+                    if let Some(id) = statement_id(&bytes).filter(|id| !found.contains_key(id)) {
+                        found.insert(id, verify(&bytes)?);
+                    }
+                }
+
+                let before = wanted.len();
+                wanted.retain(|id| !found.contains_key(id));
+                if wanted.len() == before {
+                    return Err(CollectError::Missing);
+                }
+            }
+        }
+        Ok(found)
+    }
+
+    fn request_by_ids(&mut self, mut ids: Vec<Id>) -> Result<Vec<Vec<u8>>, CollectError> {
+        let page = self.genesis.id();
+        ids.order();
+        ids.dedup();
+
+        let request = Request::Statements(StatementsRequest { page, ids });
+        let response = send(&request, self.source).ok_or(CollectError::Missing)?;
+        let items = request.read_packed(&response, |_| Some(Common::page(&page)));
+        let items = items.map_err(|_| CollectError::Missing)?;
+        self.count(items.into_iter().map(|item| item.0.into_vec()).collect())
+    }
+
+    /// Takes received items from the size limit.
+    fn count(&mut self, items: Vec<Vec<u8>>) -> Result<Vec<Vec<u8>>, CollectError> {
+        let bytes: usize = items.iter().map(Vec::len).sum();
+        self.free_bytes =
+            self.free_bytes.checked_sub(bytes as u64).ok_or(CollectError::TooLarge)?;
+        Ok(items)
+    }
+
+    /// The page as it was founded. Nothing is requested if a later `state` still has all founding entries.
+    pub fn founding(&mut self, state: &Trie) -> Result<RawPage, CollectError> {
+        let mut entries: BTreeMap<Id, Box<[u8]>> = BTreeMap::new();
+        for (key, value) in state.iter() {
+            entries.extend(founding_entry(value).map(|entry| (*key, entry.into())));
+        }
+        if let Some(raw) = self.founded_with(&entries) {
+            return Ok(raw);
+        }
+
+        let mut position = 0;
+        loop {
+            let (part, next) = self.request_founding(position).ok_or(CollectError::Missing)?;
+            for bytes in self.count(part)? {
+                let entry = Entry::decode(&bytes, &self.genesis.raw().name);
+                let owner = entry.map_err(|_| CollectError::Missing)?.owner;
+                entries.insert(entry_key(&owner), bytes.into());
+            }
+
+            if next <= position {
+                return self.founded_with(&entries).ok_or(CollectError::Missing);
+            }
+            position = next;
+        }
+    }
+
+    fn request_founding(&mut self, position: u64) -> Option<(Vec<Vec<u8>>, u64)> {
+        let page = self.genesis.id();
+        let request = ProofRequest::Founding((page, position));
+        if let Some(response) = (self.source)(request.encode(), SEAL_BYTES_MAX) {
+            let (entries, next): FoundingPart = codec::decode(&response, SEAL_BYTES_MAX).ok()?;
+            let next = if entries.is_empty() { 0 } else { next };
+            return Some((entries.into_iter().map(|entry| entry.0.into_vec()).collect(), next));
+        }
+
+        // A peer of 0.6 sends only its present state.
+        let response = (self.source)(small_page::request(page), small_page::RESPONSE_BYTES_MAX)?;
+        let state = SmallPage::decode(&page, &response)?.state.pop()?;
+        let leaves = trie_codec::read_leaves(&state.0, PIECE_SHOWN_BYTES_MAX).ok()?;
+        let entries = leaves.iter().filter_map(|(_, value)| founding_entry(&value.0));
+        Some((entries.map(<[u8]>::to_vec).collect(), 0))
+    }
+
+    /// `None` unless these entries give the state root of the genesis.
+    fn founded_with(&self, entries: &BTreeMap<Id, Box<[u8]>>) -> Option<RawPage> {
+        let entries = entries.values().cloned().collect();
+        let raw = RawPage { genesis: self.genesis.encode(), entries };
+        Page::admit(&raw, &mut |_| {}).is_ok().then_some(raw)
+    }
+}

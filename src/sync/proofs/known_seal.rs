@@ -1,0 +1,100 @@
+//! Gets the proof of a known seal from a peer, and compares a stored copy with it (T9).
+
+use super::{ProofRequest, Source};
+use crate::{
+    governance::{
+        chain::{
+            ChainProof, Known,
+            certificate_chain::{Standpoint, climb},
+        },
+        known_seal::{Agreement, KnownSeal},
+        light_seal::LightSeal,
+        seal::Seal,
+    },
+    limits::CHAIN_PROOF_BYTES_MAX,
+    page::{Roll, codec, trie::Excerpt},
+    sync::{
+        LocalPage,
+        message::{CertificatesRequest, Request},
+    },
+};
+
+/// A verified ladder from the genesis that has all of these seals as rungs.
+pub(crate) fn fetch_ladder(
+    genesis: Known,
+    seals: &[KnownSeal],
+    source: Source,
+) -> Option<Vec<ChainProof>> {
+    let heights = seals.iter().map(|seal| seal.height).collect();
+    let request = ProofRequest::Ladder((genesis.page, heights));
+    let format = Request::Chain(CertificatesRequest { page: genesis.page, height: 0 });
+    let response = source(request.encode(), format.answer_bytes_max())?;
+
+    let mut ladder = Vec::new();
+    let mut known = genesis;
+    for item in format.read_items(&response).ok()? {
+        let proof = ChainProof::decode(&item.0).ok()?;
+        known = proof.check(&known).ok()?;
+        ladder.push(proof);
+    }
+    seals.iter().all(|seal| seal.position_in(&ladder).is_some()).then_some(ladder)
+}
+
+/// All seats under a seal. With some seats left out, a true history would seem to contradict the seal.
+fn fetch_roll(seal: &Seal, source: Source) -> Option<(Excerpt, Roll)> {
+    let request = ProofRequest::Roll((seal.page, seal.height));
+    let response = source(request.encode(), CHAIN_PROOF_BYTES_MAX)?;
+    let excerpt: Excerpt = codec::decode(&response, CHAIN_PROOF_BYTES_MAX).ok()?;
+
+    let roll = Roll::read(&excerpt, &seal.state_root).ok()?;
+    let shown: u64 = roll.seats.values().map(|seat| u64::from(seat.power)).sum();
+    (shown == roll.total).then_some((excerpt, roll))
+}
+
+/// Compares a whole copy with a known seal. `None` if this peer's proofs do not decide it.
+pub(crate) fn compare(held: &LocalPage, known: KnownSeal, source: Source) -> Option<Agreement> {
+    let page = held.governance.page();
+    let ladder = fetch_ladder(Known::genesis(page.genesis()), &[known], source)?;
+    let position = known.position_in(&ladder)?;
+
+    if ladder[position..].iter().any(|proof| proof.seal.id() == page.seal()) {
+        return Some(Agreement::Agrees);
+    }
+    if page.height() < known.height {
+        let leads_there = climb(Standpoint::Page(page), &ladder[..=position]).is_ok();
+        return Some(if leads_there { Agreement::Behind } else { Agreement::Contradicts });
+    }
+    if held.governance.seal_at(known.height).is_some_and(|own| own.seal != known.id) {
+        return Some(Agreement::Contradicts);
+    }
+
+    let seal = &ladder[position].seal;
+    let (roll, _) = fetch_roll(seal, source)?;
+    let follows = held.ladder.follows_from(seal, &roll);
+    Some(if follows { Agreement::Agrees } else { Agreement::Contradicts })
+}
+
+/// [`compare`] for a light copy, which knows only the signers of its newest seal.
+pub(crate) fn compare_light(
+    held: &LightSeal,
+    known: KnownSeal,
+    source: Source,
+) -> Option<Agreement> {
+    let ladder = fetch_ladder(held.known_genesis(), &[known], source)?;
+    let later = &ladder[known.position_in(&ladder)?..];
+
+    if later.iter().any(|proof| held.is_proved_from(KnownSeal::of(&proof.seal))) {
+        return Some(Agreement::Agrees);
+    }
+    if held.newest.height < known.height {
+        return Some(Agreement::Behind);
+    }
+    if held.contradicts(known.height, &known.id) {
+        return Some(Agreement::Contradicts);
+    }
+
+    // A true seal can be proved from every height that its proof skips (T1). Its signers may have joined after lower seals.
+    let skipped = later.iter().find(|proof| held.skips(proof.seal.height))?;
+    let (_, roll) = fetch_roll(&skipped.seal, source)?;
+    Some(if held.has_quorum_in(&roll) { Agreement::Agrees } else { Agreement::Contradicts })
+}
