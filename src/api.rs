@@ -52,6 +52,7 @@ pub(crate) mod totals;
 pub mod trace;
 pub(crate) mod transfer;
 pub mod tree;
+pub(crate) mod trust;
 pub mod undo;
 pub mod uninstall;
 pub mod upstream;

@@ -86,6 +86,7 @@
 //! | T6 | `governance::attest`, `governance::attestations`, `governance::attestations::picture`, `node::freshness` | built |
 //! | T7 | `governance::attestations`, `node::import`, `node::install_snapshot` | built |
 //! | T8 | `dns::view::authentic`, `dns::lookup`, `dns::fast_path` | built |
+//! | T9 | `governance::known_seal`, `governance::chain::certificate_chain::milestones`, `sync::proofs::known_seal`, `node::known_seals`, `daemon::handlers::link_seals` | built |
 //! | N1 | `network`, `network::tls` | built |
 //! | N2 | `sync`, `sync::page_lookup`, `sync::page`, `dns::fetch`, `peers::wanted`, `node::retention` | built |
 //! | N3 | `sync`, `sync::reconcile`, `sync::catch_up` | built |
@@ -103,6 +104,7 @@
 //! | N15 | `sync::parent_report`, `node::reported_parents`, `peers::parents` | built |
 //! | N16 | `sync::small_page`, `sync::snapshot::small_page` | built |
 //! | N17 | `network::stream`, `peers::web`, `beacon::web_address` | built |
+//! | N18 | `sync::proofs::history`, `node::history::backfill`, `node::history::rebuild`, `peers::proofs` | built |
 //! | D1 | `beacon`, `beacon::code` | built |
 //! | D2 | `discovery`, `discovery::broadcast`, `discovery::lan` | built |
 //! | D3 | `discovery::dht`, `discovery::dht::topic`, `peers::dht`, `node::announced`, `node::dht_memory` | built |

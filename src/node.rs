@@ -79,6 +79,7 @@ pub(crate) mod hooks;
 pub(crate) mod import;
 pub mod install_snapshot;
 pub(crate) mod key;
+pub(crate) mod known_seals;
 mod last_heard;
 mod late;
 pub(crate) mod light;
@@ -354,6 +355,7 @@ impl Node {
             anchors,
             notices,
             history: history::settings::Settings::open(&store),
+            known_seals: known_seals::table::KnownSeals::open(&store),
             ..State::default()
         };
         images.into_iter().for_each(|(id, image)| state.of(&id).image = Some(image));

@@ -69,6 +69,7 @@ pub(crate) mod petition_delivery;
 mod petition_polls;
 mod port_mapping;
 mod port_search;
+mod proofs;
 mod public_address;
 mod queue;
 mod reachability;
@@ -159,6 +160,7 @@ pub(crate) struct Shared {
     peer_joined: Notify,
     changed_pages: petition_delivery::ChangedPages,
     parent_reports: parents::ParentReports,
+    proof_tasks: proofs::ProofTasks,
     /// Wakes the selection of wanted pages.
     selection_due: Notify,
     web: Opaque<web::Web>,
@@ -236,6 +238,7 @@ impl Peers {
             peer_joined: Notify::new(),
             changed_pages: petition_delivery::ChangedPages::default(),
             parent_reports: parents::ParentReports::default(),
+            proof_tasks: proofs::ProofTasks::default(),
             selection_due: Notify::new(),
             web: Opaque::new(web::Web::load(node)),
             call_pauses: Mutex::default(),
@@ -319,6 +322,7 @@ impl Shared {
         Features::start_peer_tasks(&self);
         runtime.spawn(self.clone().maintain_relaying());
         runtime.spawn(web::run(self.clone()));
+        runtime.spawn(proofs::run(self.clone()));
         runtime.spawn(wanted::selection::run(self.clone()));
         runtime.spawn(last_heard::keep_asking(self.me.clone()));
         runtime.spawn(self.clone().poll_petitions());

@@ -46,6 +46,7 @@ pub(crate) mod spelling;
 pub(crate) mod successors;
 pub mod trace;
 pub mod tree;
+pub(crate) mod trust;
 pub mod undo;
 pub mod uninstall;
 pub mod user_files;

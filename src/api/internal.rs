@@ -64,6 +64,8 @@ pub enum InternalRequest {
     Space(bool),
     /// How pages leave this machine.
     Transfer(TransferRequest),
+    /// Known seals, and holes in a history.
+    Trust(super::trust::TrustRequest),
     /// Lists the hierarchy of pages, or follows a tree (N14).
     Tree(TreeRequest),
     /// The unserved entries of a root page, after the user's answer about its reverse names is stored.
@@ -92,6 +94,7 @@ impl InternalRequest {
             | InternalRequest::Successors(
                 SuccessorRequest::LastHeard { .. } | SuccessorRequest::Equal { .. },
             ) => "0.6.0",
+            InternalRequest::Trust(_) => "0.7.0",
             _ => "0.5.0",
         }
     }
@@ -121,6 +124,7 @@ pub enum InternalAnswer {
     Space(super::space::SpaceReport),
     Transfer(TransferAnswer),
     Tree(Hierarchy),
+    Trust(super::trust::TrustAnswer),
     RootNames(RootNames),
     Vote(VoteAnswer),
     VoteFlow(super::vote_flow::FlowAnswer),

@@ -58,6 +58,26 @@ pub struct CheckedLink {
     pub check: LinkCheck,
     /// For voters: the page that is linked now, with its endorsements.
     pub replaces: Option<Box<super::reader_news::ReplacedPage>>,
+    /// For voters: what a link to the same page does with the known seal.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub seal: Option<SealChange>,
+}
+
+/// A change of the known seal in a link (T9).
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum SealChange {
+    /// The new seal is proved from the previous seal.
+    Proved,
+    /// The link had no seal, and the stored copy of the page has the new seal.
+    First,
+    Unproved,
+    Removed,
+}
+
+impl SealChange {
+    pub fn is_risky(self) -> bool {
+        matches!(self, SealChange::Unproved | SealChange::Removed)
+    }
 }
 
 /// The result of comparing a link with the genesis of its page (P6).

@@ -477,6 +477,9 @@ impl ProblemKind {
             | UpstreamsDropped
             | RootKeysRejected { .. }
             | UpstreamsDown { .. } => Severity::Error,
+            Other(OtherProblem(InternalProblem::Trust(problem))) if problem.is_alarm() => {
+                Severity::Error
+            }
             Other(OtherProblem(InternalProblem::Nameserver(problem))) if problem.is_outage() => {
                 Severity::Error
             }

@@ -6,7 +6,7 @@ use crate::{
         light::LightAnswer,
         lookup::Reason,
         page::{PageAnswer, PageRow},
-        problem::{Problem, ProblemKind, Remedy},
+        problem::{InternalProblem, Problem, ProblemKind, Remedy},
         report::machines::{NextSeal, SealNeeds},
         request::{Answer, Failure, UnexpectedAnswer},
     },
@@ -68,6 +68,18 @@ pub fn downgrade(mut answer: Answer) -> Answer {
     answer
 }
 
+/// Replaces the problems that came with version 0.7 by their sentences.
+pub(super) fn without_trust_problems(mut answer: Answer) -> Answer {
+    if let Answer::Problems(status) = &mut answer {
+        for problem in &mut status.problems {
+            if matches!(problem.internal(), Some(InternalProblem::Trust(_))) {
+                downgrade_problem(problem);
+            }
+        }
+    }
+    answer
+}
+
 fn downgrade_problem(problem: &mut Problem) {
     let has_new_remedy = matches!(problem.remedy, Some(Remedy::Other(_)));
     if problem.internal().is_some() || has_new_remedy {
@@ -101,10 +113,7 @@ fn fill_in(seal: &mut NextSeal) {
 mod tests {
     use super::*;
     use crate::{
-        api::{
-            lookup::{AnswerStatus, Explained},
-            problem::InternalProblem,
-        },
+        api::lookup::{AnswerStatus, Explained},
         id::Id,
         page::name::Name,
     };

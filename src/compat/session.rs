@@ -1,6 +1,7 @@
 //! Serves released clients, by translating their requests and the answers.
 //!
-//! A connection that begins with [`InternalRequest::Hello`] has a client of version 0.5 or later, and passes unchanged.
+//! A connection that begins with [`InternalRequest::Hello`] has a client of version 0.5 or later. It passes unchanged, except for
+//! problems that its version does not know.
 
 use std::sync::Arc;
 
@@ -24,12 +25,13 @@ pub fn session(node: &Arc<Node>) -> Box<dyn Session> {
 
 /// Lets a session that responds with data serve released clients too.
 pub(crate) fn with_released_requests(inner: Box<dyn Session>) -> Box<dyn Session> {
-    Box::new(CompatSession { inner, is_released: true })
+    Box::new(CompatSession { inner, is_released: true, is_before_0_7: false })
 }
 
 struct CompatSession {
     inner: Box<dyn Session>,
     is_released: bool,
+    is_before_0_7: bool,
 }
 
 impl Session for CompatSession {
@@ -42,11 +44,15 @@ impl Session for CompatSession {
     }
 
     fn handle(&mut self, request: Request, progress: Progress) -> Result<Answer, Failure> {
-        if matches!(request, Request::Internal(InternalRequest::Hello { .. })) {
+        if let Request::Internal(InternalRequest::Hello { version }) = &request {
+            self.is_before_0_7 = version.starts_with("0.5.") || version.starts_with("0.6.");
             self.is_released = false;
         }
 
         match request {
+            request if self.is_before_0_7 => {
+                self.inner.handle(request, progress).map(answers::without_trust_problems)
+            }
             request if !self.is_released => self.inner.handle(request, progress),
             Request::AsData(request) => self.translate(*request, progress),
             request => answers::with_sentences(self.translate(request, progress)?),

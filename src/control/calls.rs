@@ -18,6 +18,7 @@ pub(crate) mod space;
 pub(crate) mod successors;
 pub(crate) mod transfer;
 pub(crate) mod tree;
+pub(crate) mod trust;
 pub(crate) mod vote;
 pub(crate) mod vote_flow;
 

@@ -3,15 +3,19 @@
 use std::sync::Arc;
 
 use super::{
-    Node, Progress, anchors,
-    log::replay::{self, Cause, Check, Note, PageLog, Reopened, checking},
+    Node, Progress, anchors, known_seals,
+    log::replay::{self, Cause, Check, Note, PageLog, Reopened, Step, checking},
     memory,
     publish::{built, with_page},
     sentence,
 };
 use crate::{
-    api::{error::page::PageError, request::Failure},
-    governance::{Governance, chain::certificate_chain::CertificateChain},
+    api::{
+        error::page::PageError,
+        request::Failure,
+        trust::{TrustFault, TrustProblem},
+    },
+    governance::{Governance, chain::certificate_chain::CertificateChain, known_seal::KnownSeal},
     id::Id,
     page::{Page, PageRefusal, genesis::Genesis, name::Name},
 };
@@ -68,9 +72,28 @@ impl Node {
         cause: Cause,
         progress: Progress,
     ) -> Result<Governance, Failure> {
-        let reopened = replay::reopen_watched(&page_log, Check::Full, progress, &mut |_| Ok(()));
+        let genesis = Genesis::decode(&page_log.raw.genesis).ok();
+        let known = genesis.and_then(|it| {
+            known_seals::required_of_bundle(&self.state(), &it.id(), &it.raw().name)
+        });
+
+        let mut has_replayed_known = false;
+        let reopened = replay::reopen_watched(&page_log, Check::Full, progress, &mut |step| {
+            let (Step::Sealed(.., page) | Step::Jumped(.., page)) = step;
+            let head = KnownSeal { height: page.page().height(), id: page.page().seal() };
+            has_replayed_known |= Some(head) == known;
+            Ok(())
+        });
         let reopened = reopened
             .map_err(|refusal| Failure::refused(format!("the page is refused: {refusal}")))?;
+
+        if let Some(known) =
+            known.filter(|it| !has_replayed_known && !reopened.ladder.has_seal(*it))
+        {
+            let page = reopened.page.page();
+            let fault = TrustFault::NotInBundle(known);
+            return Err(TrustProblem { page: page.id(), name: page.name().clone(), fault }.into());
+        }
         self.store_and_show(reopened, page_log, cause, progress)
     }
 
@@ -96,7 +119,10 @@ impl Node {
         progress("writing", 0, total);
         let note = Note::new(self.now(), cause);
         self.found_log(&id, page_log.records(note)).map_err(sentence)?;
-        self.state().update(&id, |page| (page.is_fetched, page.is_used) = (false, false));
+        let mut state = self.state();
+        state.of(&id).is_fetched = cause == Cause::Fetched;
+        state.of(&id).is_used = false;
+        drop(state);
         progress("showing", 0, total);
         self.show_reopened(reopened);
         Ok(page)

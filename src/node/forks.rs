@@ -11,20 +11,22 @@ use crate::{
     api::{
         problem::{Problem, ProblemKind, Remedy},
         request::Failure,
+        trust::TrustFault,
     },
     dns::Trouble,
     governance::{
         Governance,
-        forks::{Decision, Forks},
+        forks::{Decision, Forks, freezes},
+        known_seal::KnownSeal,
         seal::SealRecord,
     },
     id::Id,
-    page::name::Name,
-    store::Record,
+    page::{codec, name::Name},
+    store::{Record, page_files::PageFile},
 };
 
-/// Keeps a seal as evidence of a fork. Returns whether it is new. Unless the operator has decided
-/// on its height, the page is neither sealed nor followed any further.
+/// Keeps a seal as evidence of a fork. Returns whether it is new. The page is neither sealed nor followed any further,
+/// unless the operator has decided on that height, or keys without power have signed a rival of an old seal.
 pub fn keep_evidence(
     node: &Node,
     state: &mut State,
@@ -32,6 +34,15 @@ pub fn keep_evidence(
     fork: &SealRecord,
 ) -> Result<bool, Failure> {
     let mut forks = state.forks_of(id);
+    if is_ignored(node, state, id, fork) {
+        let is_new = Arc::make_mut(&mut forks).ignore(fork.clone(), false);
+        if is_new {
+            tracing::warn!(page = %id, height = fork.seal.height, "keys without power have signed another history");
+            save_ignored(node, state, id, forks)?;
+        }
+        return Ok(is_new);
+    }
+
     if !Arc::make_mut(&mut forks).keep(fork) {
         return Ok(false);
     }
@@ -46,6 +57,59 @@ pub fn keep_evidence(
     node.show_trouble(state, id);
     node.notify_change(id);
     Ok(true)
+}
+
+/// Whether a rival seal would be kept apart, if it is valid.
+pub(super) fn is_ignored(node: &Node, state: &State, id: &Id, rival: &SealRecord) -> bool {
+    state.forks_of(id).decided(rival.seal.height).is_none()
+        && state.page(id).is_some_and(|page| !freezes(page, rival, node.timestamp()))
+}
+
+/// Ignored rivals are not in the log, where every rival stops the page.
+fn save_ignored(node: &Node, state: &mut State, id: &Id, forks: Arc<Forks>) -> Result<(), Failure> {
+    let encoded = codec::encode(&forks.ignored());
+    node.store.set_page_file(id, PageFile::Rivals, Some(&encoded)).map_err(sentence)?;
+
+    state.of(id).forks = Some(forks);
+    node.notify_change(id);
+    Ok(())
+}
+
+pub(super) fn restore_ignored(node: &Node, id: &Id, forks: &mut Forks) {
+    let Some(bytes) = node.store.page_file(id, PageFile::Rivals) else { return };
+    let rivals: Vec<(SealRecord, bool)> = codec::decode(&bytes, bytes.len()).unwrap_or_default();
+
+    for (record, is_dismissed) in rivals {
+        forks.ignore(record, is_dismissed);
+    }
+}
+
+/// The lowest ignored rival on which the user has not decided.
+pub(crate) fn other_history(node: &Node, id: &Id) -> Option<TrustFault> {
+    let forks = node.state().forks_of(id);
+    let is_open = |(record, is_dismissed): &&(SealRecord, bool)| {
+        !is_dismissed && forks.decided(record.seal.height).is_none()
+    };
+    let (rival, _) = forks.ignored().iter().filter(is_open).min_by_key(|(it, _)| it.seal.height)?;
+
+    let signers = rival.certificate.seats();
+    Some(TrustFault::OtherHistory { rival: KnownSeal::of(&rival.seal), signers })
+}
+
+/// Ends the notices about the ignored rivals that a seal of the held history rules out.
+pub(crate) fn dismiss_other_histories(
+    node: &Node,
+    id: &Id,
+    known: KnownSeal,
+) -> Result<(), Failure> {
+    let mut state = node.state();
+    let mut forks = state.forks_of(id);
+    if forks.ignored().is_empty() {
+        return Ok(());
+    }
+
+    Arc::make_mut(&mut forks).dismiss_up_to(known.height);
+    save_ignored(node, &mut state, id, forks)
 }
 
 /// The message about a forked page, with the commands that resolve the fork.

@@ -1,5 +1,8 @@
 //! Decides which pages keep their whole history, and when the logs of the others are shortened (N13).
 
+pub(crate) mod backfill;
+pub(crate) mod holes;
+mod rebuild;
 pub(super) mod settings;
 mod shorten;
 
@@ -58,7 +61,19 @@ impl Node {
         self.set_history(&to.to_string(), setting).map(|_| true)
     }
 
-    fn keeps_whole_history(&self, id: &Id) -> bool {
+    /// Whether this machine fetches the seals that snapshots have skipped (N18): for a member, or at the user's command.
+    pub(crate) fn counts_all_votes(&self, id: &Id) -> bool {
+        let state = self.state();
+        let Some(page) = state.page(id) else { return false };
+        let is_wanted = state.history.has(id)
+            || page.seating().includes(&self.key())
+            || state.light.own_keys.iter().any(|key| page.page().roster().power(key).is_some());
+        drop(state);
+
+        is_wanted && self.page_choice(id) == Choice::User && self.keeps_whole_history(id)
+    }
+
+    pub(crate) fn keeps_whole_history(&self, id: &Id) -> bool {
         if !self.are_choices_known() {
             return true;
         }

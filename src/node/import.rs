@@ -12,6 +12,7 @@ use std::{
 use super::{
     Node, Progress, Reopening, State, check_no_demonstration,
     forks::{fork_message, keep_evidence},
+    history::backfill::Backfill,
     log::{
         append::PendingAppend,
         replay::{self, Cause, Check, Note, PageLog, Step},
@@ -32,7 +33,7 @@ use crate::{
     },
     id::{Id, Kind},
     limits::SEAL_AHEAD,
-    page::{genesis::Genesis, name::Name},
+    page::{genesis::Genesis, name::Name, trie::Trie},
     store::{Cursor, Record},
     time::date,
 };
@@ -44,6 +45,8 @@ struct Bundle {
     seals: Vec<SealRecord>,
     /// The snapshots at which it jumps over seals, in order.
     jumps: Vec<Snapshot>,
+    /// The state with which it begins.
+    first: Trie,
 }
 
 /// Result of importing a bundle.
@@ -99,6 +102,10 @@ pub(crate) fn import_bundle(
     };
     let ours = held.ids(state.pages.get(&id).and_then(|page| page.window.as_ref()));
     let outcome = match contradiction(&ours, &bundle.seals) {
+        // Only seats of the common history can sign evidence. A later seal would pass for a recent fork (T4).
+        Some(SealRecord { seal, .. }) if ours.get(&(seal.height - 1)) != Some(&seal.previous) => {
+            return Err(other_history(&bundle, seal));
+        }
         Some(fork) => {
             keep_evidence(node, &mut state, &id, fork)?;
             check_decided(&state.forks_of(&id), page.page().name(), [&fork.seal])?;
@@ -112,16 +119,28 @@ pub(crate) fn import_bundle(
     node.note_imported(&mut state, &id)?;
     drop(state);
     node.note_compared(&id);
+    // Counts the seal of a snapshot too.
+    let more_seals = fill_holes(node, &id, &bundle)?.max(usize::from(is_installed));
     let page = node.page(&id).unwrap_or(bundle.page.clone());
-    let (outcome, statements, seals) = match (outcome, is_installed) {
-        // Counts the seal of the snapshot too.
-        ((CarryOutcome::Nothing | CarryOutcome::Newer, statements, seals), true) => {
-            (CarryOutcome::Newer, statements, seals + 1)
+    let (outcome, statements, seals) = match (outcome, more_seals) {
+        ((CarryOutcome::Nothing | CarryOutcome::Newer, statements, seals), 1..) => {
+            (CarryOutcome::Newer, statements, seals + more_seals)
         }
         (outcome, _) => outcome,
     };
     let bundle_height = bundle.page.page().height();
     Ok(Imported { page, outcome, statements, seals, bundle_height })
+}
+
+/// Replaces snapshots of the held page by the bundle's seals (N18). Returns the number of these seals.
+fn fill_holes(node: &Node, id: &Id, bundle: &Bundle) -> Result<usize, Failure> {
+    let Some(page) = node.page(id).filter(|_| node.keeps_whole_history(id)) else { return Ok(0) };
+
+    let mut backfill = Backfill::new(node, page)?;
+    if backfill.needs_source() {
+        backfill.fill_from_bundle(&bundle.page_log, &bundle.first);
+    }
+    Ok(backfill.seals)
 }
 
 /// Refuses seals dated in the future (T7): they would expire open operations, and outrank every
@@ -172,7 +191,8 @@ fn check(page_log: PageLog, progress: Progress) -> Result<Bundle, Failure> {
     let start =
         page_log.start(Check::Trusted, &mut |_, _, _| {}).map_err(|refusal| refused(&refusal))?;
     jumps.splice(..0, start.snapshot);
-    Ok(Bundle { page: replayed.page, page_log, seals, jumps })
+    let first = start.page.page().state().clone();
+    Ok(Bundle { page: replayed.page, page_log, seals, jumps, first })
 }
 
 /// Installs the bundle's snapshots that lie above the held page, where the bundle lacks the seals
@@ -199,7 +219,9 @@ impl HeldLog {
     fn ids(&self, window: Option<&Arc<Window>>) -> HashMap<u64, Id> {
         let window = window.iter().flat_map(|window| &window.seals).map(|(seal, _)| seal);
         let logged = self.seals.iter().map(|record| &record.seal);
-        logged.chain(window).map(|seal| (seal.height, seal.id())).collect()
+        let with_previous =
+            |seal: &Seal| [(seal.height - 1, seal.previous), (seal.height, seal.id())];
+        logged.chain(window).flat_map(with_previous).collect()
     }
 
     /// Reads the log on from `end`.
@@ -238,17 +260,18 @@ fn is_other(held: &HashMap<u64, Id>, seal: &Seal) -> bool {
 fn check_same_history(held: &HashMap<u64, Id>, bundle: &Bundle) -> Result<(), Failure> {
     let shown = bundle.jumps.iter().flat_map(|jump| jump.window.shown(&jump.proofs));
     let lowest = shown.filter(|seal| is_other(held, seal)).min_by_key(|seal| seal.height);
-    match lowest {
-        None => Ok(()),
-        Some(other) => Err(Failure::refused(format!(
-            "nothing of the bundle is imported\n\
-             The bundle contains another history of {}, with the seal {} at height {}, and does not show where \
-             the two diverge",
-            bundle.page.page().name(),
-            other.id().short(),
-            other.height
-        ))),
-    }
+    lowest.map_or(Ok(()), |other| Err(other_history(bundle, other)))
+}
+
+fn other_history(bundle: &Bundle, other: &Seal) -> Failure {
+    Failure::refused(format!(
+        "nothing of the bundle is imported\n\
+         The bundle contains another history of {}, with the seal {} at height {}, and does not show where \
+         the two diverge",
+        bundle.page.page().name(),
+        other.id().short(),
+        other.height
+    ))
 }
 
 /// Adds the new statements and seals of a bundle to a held page. Returns the outcome, and how many

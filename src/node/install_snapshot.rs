@@ -9,6 +9,7 @@ use std::{collections::HashMap, mem::take, sync::Arc};
 use super::{
     Node, State,
     forks::fork_message,
+    known_seals,
     log::{
         replay::{Cause, Note},
         snapshot,
@@ -98,6 +99,13 @@ impl Node {
         self.check_snapshot_due(snapshot)?;
         let id = genesis.id();
         let own = self.page(&id);
+        let known = known_seals::required(&self.state(), &id, &genesis.raw().name);
+        if let Some(known) = known.filter(|known| own.is_none() && !known.proves(&snapshot.proofs))
+        {
+            let decision =
+                Decision { height: known.height, seal: known.id, against: Id::ZERO, stood: 0 };
+            return Err(AdoptRefusal::Decided(decision));
+        }
         if own.is_none() && snapshot.proofs.is_empty() {
             return self.adopt_founded(genesis, snapshot);
         }

@@ -13,6 +13,7 @@ use tokio::sync::Notify;
 use super::{
     Node, State,
     damage::is_prefix,
+    known_seals,
     name_path::{first_label, link_in},
     pages_towards, sentence,
 };
@@ -24,7 +25,7 @@ use crate::{
     },
     beacon::{Beacon, beacons_of, beacons_of_link},
     dns::{PageMeta, PageView, Trouble, View},
-    governance::Governance,
+    governance::{Governance, known_seal::Agreement},
     id::Id,
     key::{PublicKey, RawKey},
     limits::{LIGHT_BUCKETS_MAX, LIGHT_BYTES_MAX, LIGHT_OWN_KEYS_MAX, WISHES_MAX},
@@ -238,6 +239,7 @@ impl Node {
     pub(crate) fn remove_light_copy(&self, id: &Id) -> bool {
         let mut state = self.state();
         let Some(copy) = state.light.copies.remove(id) else { return false };
+        state.known_seals.compared.remove(id);
         if state.is_shown && self.view.load().page(id).is_some_and(PageView::is_light) {
             self.view.store(Arc::new(self.view.load().without_page(id)));
         } else if state.is_shown && copy.forked.is_some() {
@@ -405,7 +407,15 @@ impl LightStore for Node {
     }
 
     fn add_light_copy(&self, copy: LightCopy) -> bool {
-        self.add_light_copy(copy)
+        let id = copy.id();
+        let known = known_seals::required(&self.state(), &id, &copy.name);
+        let is_added = self.add_light_copy(copy);
+
+        // The engine has proved the copy from this seal.
+        if let Some(known) = known.filter(|_| is_added) {
+            known_seals::note_agreement(&mut self.state(), &id, known, Agreement::Agrees);
+        }
+        is_added
     }
 
     fn replace_light_copy(&self, copy: LightCopy) {

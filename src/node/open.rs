@@ -4,6 +4,7 @@ use std::{collections::BTreeMap, sync::Arc};
 
 use super::{
     Node, Progress,
+    forks::restore_ignored,
     log::{
         checkpoint::Checkpoint,
         repair::Repair,
@@ -144,7 +145,8 @@ impl Node {
             (page.repair, page.gaps) = (defects.repair, defects.gaps.into_gaps());
         }
         match found {
-            LogContents::Page { forks, reopened, partial, attestations, origin } => {
+            LogContents::Page { mut forks, reopened, partial, attestations, origin } => {
+                restore_ignored(self, id, Arc::make_mut(&mut forks));
                 let mut state = self.state();
                 let page = state.of(id);
                 page.forks = (*forks != Forks::default()).then_some(forks);
@@ -230,6 +232,7 @@ impl Node {
                 (Some(at), Some(checkpoint.replayed), checkpoint.last_seal);
         }
         let (mut needed, mut fault) = (0, None);
+        let mut has_state = false;
         let end = self.store.read_after(id, mark.as_ref(), &mut |record| {
             if budget.is_some() && needed <= free {
                 needed += memory::for_record(&record);
@@ -238,6 +241,7 @@ impl Node {
                 return;
             }
             defects.take(&record);
+            has_state |= matches!(record.kind, bundle::ENTRIES | bundle::JUMP);
             if [replay::FORK, replay::DECISION].contains(&record.kind) {
                 fork_records.push(record.clone());
             }
@@ -254,6 +258,10 @@ impl Node {
         let leaves = std::mem::take(&mut page_log.download).into_trie();
         let replayed = match earlier {
             Some(earlier) => earlier.resume(&page_log, progress),
+            // The genesis of a page without entries is a valid state, but its founders may have lost their power (T9).
+            None if page_log.origin.is_fetched() && !has_state && page_log.said.is_empty() => {
+                Err(WholeRefusal::Unfinished)
+            }
             None => replay::replay_taking(&mut page_log, progress),
         };
         let replayed = match replayed {

@@ -9,10 +9,11 @@ use super::{
     Node, State,
     append_seal::{AppendError, SealOrigin},
     flow,
-    forks::keep_evidence,
+    forks::{is_ignored, keep_evidence},
     hooks::NodeHooks,
     import::not_due,
     install_snapshot::AdoptRefusal,
+    known_seals,
     log::{
         append::PendingAppend,
         replay::{self, Check, Note, Step, WholeRefusal},
@@ -29,6 +30,7 @@ use crate::{
         attest::{Attestation, AttestationRefusal},
         attestations::Attestations,
         height::{News, OpenRounds},
+        known_seal::KnownSeal,
         rounds::messages::RoundMessages,
         seal::SealRecord,
         sealing::SealRefusal,
@@ -38,7 +40,7 @@ use crate::{
     hooks::Features,
     id::{Id, Kind},
     key::PublicKey,
-    page::{genesis::Genesis, trie::Trie},
+    page::{genesis::Genesis, name::Name, trie::Trie},
     store::Record,
     sync::{
         FetchedParts, LocalPage, Refused, Replica, Sealed, Stashed, Verdict,
@@ -248,6 +250,19 @@ impl Replica for Node {
 
     fn disk_bytes(&self, page: &Id) -> u64 {
         self.store.disk_bytes(page)
+    }
+
+    fn known_seal(&self, page: &Id, name: &Name) -> Option<KnownSeal> {
+        known_seals::required(&self.state(), page, name)
+    }
+
+    fn note_unproved(&self, page: &Id, name: &Name, known: KnownSeal) {
+        let mut state = self.state();
+        let unproved = Some((name.clone(), known));
+        if let Some(held) = state.pages.get_mut(page).filter(|held| held.unproved != unproved) {
+            held.unproved = unproved;
+            self.notify_change(page);
+        }
     }
 
     fn note_in_step(&self, page: &Id) {
@@ -508,6 +523,13 @@ impl Node {
                 page.page().height()
             ));
         }
+
+        // Former keys can sign any number of rivals, and each check replays the log.
+        let state = self.state();
+        if !state.forks_of(id).can_ignore_more() && is_ignored(self, &state, id, record) {
+            return Verdict::NotNow("its signers have lost their power".to_owned());
+        }
+        drop(state);
 
         match self.contradicts(id, record) {
             Ok(record) => match keep_evidence(self, &mut self.state(), id, &record) {

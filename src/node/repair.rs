@@ -16,6 +16,7 @@ use super::{
         append::PendingAppend,
         repair::Repair,
         replay::{Cause, Note, REPAIR},
+        rewrite::height_of,
     },
 };
 use crate::{
@@ -45,7 +46,10 @@ impl Node {
         }
         let begun = self.store.salvage(id).and_then(|salvaged| {
             let SplitLog { whole, local, repair } = split(id, salvaged, &fault_of(error));
-            if whole.is_empty() {
+
+            // Below its known seal, a page would follow keys that have lost their power (T9).
+            let known = self.state().known_seals.row(id).for_repair().map(|known| known.height);
+            if whole.is_empty() || whole.iter().rev().find_map(height_of) < known {
                 return Ok(false);
             }
             let records = whole.into_iter().chain(local).chain(repair.records());

@@ -11,7 +11,7 @@ use std::{
 };
 
 use super::{
-    Node, State,
+    Node, State, known_seals,
     log::{
         append::PendingAppend,
         replay::{self, Cause, Note, Reopened, WholeRefusal},
@@ -37,7 +37,7 @@ use crate::{
     },
     id::{Id, Kind},
     page::bundle,
-    store::{Cursor, Record},
+    store::{Cursor, Record, page_files::PageFile},
     util::{collect::CollectTree as _, plural::joined},
 };
 
@@ -79,6 +79,9 @@ pub(crate) fn resolve_fork(
     } else {
         let rewritten = RewrittenLog::of(&log, &forks, note, decision)
             .map_err(|refusal| cannot_put_back(&governance, decision.height, &refusal))?;
+        known_seals::roll_back(node, &mut state, &id, decision.height)?;
+        node.store.set_page_file(&id, PageFile::Rivals, None).map_err(sentence)?;
+        node.store.set_page_file(&id, PageFile::FalseSeal, None).map_err(sentence)?;
         node.put_back_fork(&mut state, &id, rewritten)?;
     }
     drop(state);
@@ -125,7 +128,7 @@ fn find_seal(
     digits: &str,
 ) -> Result<(Decision, bool), Failure> {
     let name = page.page().name();
-    let evidence = forks.records().iter().map(|fork| (fork.seal.height, fork.seal.id()));
+    let evidence = forks.all().map(|fork| (fork.seal.height, fork.seal.id()));
     let left = forks
         .decisions()
         .flat_map(|earlier| [earlier.seal, earlier.against].map(|seal| (earlier.height, seal)));

@@ -10,7 +10,10 @@ use super::{
     log::repair::Repair, page_peers::PagePeers, partial_state::PartialState, recall::Recall,
 };
 use crate::{
-    api::problem::Problem,
+    api::{
+        problem::Problem,
+        trust::{FalseSeal, Hole, HoleCause},
+    },
     dns::PageView,
     governance::{
         Governance,
@@ -18,6 +21,7 @@ use crate::{
         chain::certificate_chain::CertificateChain,
         forks::Forks,
         height::{Clocks, OpenHeight, OpenRounds, carried::Revision},
+        known_seal::KnownSeal,
         rounds::waiting::Online,
         sealing::Unready,
         snapshot::Window,
@@ -36,6 +40,7 @@ pub(crate) struct State {
     /// Indexes over the held pages.
     pub directory: Directory,
     pub anchors: Anchors,
+    pub known_seals: super::known_seals::table::KnownSeals,
     pub light: LightState,
     pub notices: Vec<NodeNotice>,
     /// When the freshness of all pages was checked last.
@@ -112,6 +117,14 @@ pub(crate) struct PageState {
     pub certificates: Option<CertificateChain>,
     /// Seals from before its log begins, as the snapshot had them (N5).
     pub window: Option<Arc<Window>>,
+    /// The holes that peers did not fill at the last attempt, and why (N18).
+    pub holes: Option<(Vec<Hole>, HoleCause)>,
+    /// A skipped seal that was found false since the start (N18).
+    pub false_seal: Option<FalseSeal>,
+    /// The name of a missing page, and the known seal that a peer has failed to prove (T9).
+    pub unproved: Option<(Name, KnownSeal)>,
+    /// Its own known seal when the floor for repairs was last checked (T9).
+    pub floor_checked: Option<KnownSeal>,
     /// Whether it came from peers, and no bundle brought it by hand.
     pub is_fetched: bool,
     /// Whether a participant or petitioner of this machine uses it.
@@ -182,6 +195,7 @@ impl State {
     /// Removes a page from memory, and returns its state.
     pub fn remove(&mut self, id: &Id) -> Option<PageState> {
         self.directory.remove(id);
+        self.known_seals.compared.remove(id);
         self.pages.remove(id)
     }
 

@@ -34,6 +34,7 @@ impl Watchlist {
 pub(super) struct Watchlists {
     pub own_nodes: Watchlist,
     pub petitions: Watchlist,
+    pub proofs: Watchlist,
     pub subpages: Watchlist,
     pub successors: Watchlist,
 }
@@ -41,7 +42,7 @@ pub(super) struct Watchlists {
 impl Watchlists {
     /// Notes that a page was added, changed or removed, or that the user's choice of it has changed.
     pub fn add(&self, page: Id) {
-        let Watchlists { own_nodes, petitions, subpages, successors } = self;
-        [own_nodes, petitions, subpages, successors].iter().for_each(|list| list.add(page));
+        let Watchlists { own_nodes, petitions, proofs, subpages, successors } = self;
+        [own_nodes, petitions, proofs, subpages, successors].iter().for_each(|list| list.add(page));
     }
 }

@@ -37,6 +37,8 @@ pub enum Family {
     SmallPages,
     /// Requests for web addresses (N17).
     WebAddresses,
+    /// Requests for the proof of a known seal, and for skipped history (T9, N18).
+    Proofs,
 }
 
 /// Whether a peer understands a family; `None` before its first answer, for which all other requests wait.

@@ -13,6 +13,7 @@ use crate::{
     network::{CloseReason, ConnectionHandler, Misbehaviour, Peer},
     node::{
         flow,
+        history::backfill::founding_part,
         petitions::{outbox, polls},
     },
     sync::{self, Input, parent_report::ParentReport, request_kind::RequestKind},
@@ -42,6 +43,7 @@ impl ConnectionHandler for PeerConnections {
         let elapsed = clock::ticks().saturating_sub(self.0.node.opened_at.0).max(1);
         self.0.transfers.copies.notify_one();
         self.0.peer_joined.notify_one();
+        self.0.proof_tasks.on_peer_joined();
         self.0.introductions.note_joined();
         self.0.web.on_joined(&self.0, peer, address);
         lock(&self.0.call_pauses).on_connected(address);
@@ -111,6 +113,10 @@ impl ConnectionHandler for PeerConnections {
             RequestKind::Probe => shared.serve_probe(&peer.key, &request),
             RequestKind::SmallPage => sync::small_page_response(&peer.key, &request, &*shared.node),
             RequestKind::WebAddresses => super::web::exchange::respond(shared, &peer.key, &request),
+            RequestKind::Proofs => {
+                let founding = |page: &_, position| founding_part(&shared.node, page, position);
+                sync::proofs::respond(&peer.key, &request, &*shared.node, &founding)
+            }
             RequestKind::Relay => None,
             RequestKind::LastHeard => shared.node.serve_heard(&request),
             RequestKind::Endorsements => shared.node.serve_endorsements(&request),

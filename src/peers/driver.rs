@@ -117,6 +117,7 @@ impl Driver {
                     self.shared.changed_pages.note(page);
                 }
                 self.shared.selection_due.notify_one();
+                self.shared.proof_tasks.on_page_changed();
                 self.handle(Input::Changed { page });
                 self.find_parent(&page);
             }
@@ -280,12 +281,23 @@ impl Driver {
 
 impl Shared {
     /// Requests a whole page in place of its genesis (N16). `None` if the peer has to be asked for the genesis.
-    async fn request_small_page(&self, ask: AskId, peer: &PublicKey, page: Id) -> Option<Job> {
-        let family = Family::SmallPages;
-        let request = small_page_request(page);
-        let response = self
-            .ask_newer(peer, family, request, SMALL_PAGE_RESPONSE_BYTES_MAX, ASK_PATIENCE)
-            .await?;
+    async fn request_small_page(
+        &self,
+        ask: AskId,
+        peer: &PublicKey,
+        page: Id,
+        with_proof: Option<Vec<u8>>,
+    ) -> Option<Job> {
+        let send = |family, request| {
+            self.ask_newer(peer, family, request, SMALL_PAGE_RESPONSE_BYTES_MAX, ASK_PATIENCE)
+        };
+        let response = if let Some(request) = with_proof
+            && let Some(response) = send(Family::Proofs, request).await
+        {
+            response
+        } else {
+            send(Family::SmallPages, small_page_request(page)).await?
+        };
 
         tracing::debug!(%peer, page = %page.short(), bytes = response.len(), "received a page in one response");
         (!response.is_empty()).then_some(Job::SmallPage(ask, response))
@@ -304,9 +316,11 @@ impl Shared {
             }
             Output::Ask { ask, peer, request, answer_bytes_max, patience: timeout } => {
                 let small = engine.small_page_of(ask, &*self.node);
+                let mut with_proof = engine.proof_request_of(ask, &*self.node);
                 self.runtime.clone().spawn(async move {
                     if let Some(page) = small
-                        && let Some(job) = self.request_small_page(ask, &peer, page).await
+                        && let Some(job) =
+                            self.request_small_page(ask, &peer, page, with_proof.take()).await
                     {
                         return self.queue.add(job);
                     }
@@ -315,7 +329,15 @@ impl Shared {
                     let sent = request.len();
                     let asked = clock::ticks();
 
-                    let answer = network.ask(&peer, request, answer_bytes_max, timeout).await;
+                    let answer = if let Some(first) = with_proof
+                        && let Some(response) = self
+                            .ask_newer(&peer, Family::Proofs, first, answer_bytes_max, timeout)
+                            .await
+                    {
+                        Ok(response)
+                    } else {
+                        network.ask(&peer, request, answer_bytes_max, timeout).await
+                    };
                     if let Ok(response) = &answer {
                         // benches/light.py counts round trips by this line.
                         let received = response.len();

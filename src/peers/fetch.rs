@@ -17,7 +17,7 @@ use crate::{
         ASKED_PAGE_BYTES_MAX, JOIN_LOOKED_EVERY, JOIN_PATIENCE, MISS_PAGES_ON_THE_WAY_MAX,
         MISS_PATIENCE, PEERS_LOOK_PATIENCE,
     },
-    node::{Progress, successors::size_limit},
+    node::{Progress, known_seals, successors::size_limit},
     page::Page,
     sync::{self, Input},
     time::Tick,
@@ -215,12 +215,16 @@ impl Peers {
 
     /// How far a page is whose fetch has not failed.
     fn arrival(&self, page: &Id) -> FetchProgress {
+        let unproved = known_seals::unproved_problem(&self.shared.node.state(), page);
         match self.progress(page) {
             Some(sync::Progress {
                 fetched_bytes: bytes @ 1..,
                 fetched_thousandths: thousandths,
                 ..
             }) => FetchProgress::Running { bytes, thousandths },
+            _ if let Some(problem) = unproved => {
+                FetchProgress::Failed { cause: problem.to_string(), is_retried: false }
+            }
             _ if self.shared.refused_sends(|_| true).is_some() => FetchProgress::SendsRefused,
             _ if self.lacks_ipv4() => FetchProgress::NoIpv4,
             _ => FetchProgress::NoSource {

@@ -26,6 +26,10 @@ pub(crate) enum PageFile {
     Listened,
     /// When failed proposals were first reported to their authors.
     Reported,
+    /// Rival seals that do not stop the page (T4).
+    Rivals,
+    /// A skipped seal that does not follow from its votes (N18).
+    FalseSeal,
 }
 
 impl PageFile {
@@ -36,6 +40,8 @@ impl PageFile {
             PageFile::Late => ("late", *b"djdnsla1"),
             PageFile::Listened => ("listened", *b"djdnsli1"),
             PageFile::Reported => ("reported", *b"djdnsrp1"),
+            PageFile::Rivals => ("rivals", *b"djdnsrv1"),
+            PageFile::FalseSeal => ("false-seal", *b"djdnsfs1"),
         }
     }
 }

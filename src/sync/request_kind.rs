@@ -33,6 +33,8 @@ pub(crate) enum RequestKind {
     SmallPage,
     /// `peers::web::exchange` (N17).
     WebAddresses,
+    /// `sync::proofs` (T9, N18).
+    Proofs,
 }
 
 /// MessagePack's header of an array with two elements.
@@ -58,6 +60,7 @@ impl RequestKind {
             34 => RequestKind::Endorsements,
             35 => RequestKind::SmallPage,
             36 => RequestKind::WebAddresses,
+            37..=41 => RequestKind::Proofs,
             _ => return None,
         })
     }

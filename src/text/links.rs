@@ -8,7 +8,7 @@ use super::{
 };
 use crate::{
     api::{
-        links::{CheckedLink, LinkCheck, LinkDefect},
+        links::{CheckedLink, LinkCheck, LinkDefect, SealChange},
         news::{ClubNews, NameEvent},
         reader_news::OutdatedLink,
         sentence::{Note, Word},
@@ -22,7 +22,36 @@ pub(crate) fn notes(link: &CheckedLink) -> impl Iterator<Item = Note> {
     let replaced = link.replaces.as_deref();
     let endorsements = replaced.map(|replaced| super::reader_news::link_note(replaced, link.page));
 
-    [check_note(link)].into_iter().chain(endorsements)
+    let check = link.seal.map_or_else(|| check_note(link), |change| seal_note(link, change));
+    [check].into_iter().chain(endorsements)
+}
+
+fn seal_note(link: &CheckedLink, change: SealChange) -> Note {
+    let name = Word::Name(bare_ascii(&link.name));
+    let text = match change {
+        SealChange::Proved => words![
+            "This machine has proved the new known seal of ",
+            name,
+            " from the previous known seal."
+        ],
+        SealChange::First => words![
+            "The link gets its first known seal, which is in this machine's copy of ",
+            name,
+            "."
+        ],
+        SealChange::Unproved => words![
+            "This machine cannot prove the new known seal of ",
+            name,
+            " from the present link. A false seal blocks or misleads new readers, so ask that page's members."
+        ],
+        SealChange::Removed => words![
+            "This removes the known seal of ",
+            name,
+            ". Its former members could then mislead new readers."
+        ],
+    };
+
+    Note { text, is_warning: change.is_risky() }
 }
 
 fn check_note(link: &CheckedLink) -> Note {

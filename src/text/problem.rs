@@ -86,6 +86,9 @@ pub(crate) fn headline(problem: &Problem) -> Headline<'_> {
         Other(OtherProblem(InternalProblem::KeyMissing(_))) => {
             (14, "one of your keys is missing", BELOW)
         }
+        Other(OtherProblem(InternalProblem::Trust(problem))) if problem.is_alarm() => {
+            (4, "a page has a false seal, and its names may be forged", NOTICES)
+        }
         NoRoot => (5, NO_ROOT, ""),
         PageTooLarge { .. } => {
             (6, "a page is too large for a 32-bit machine: names below it do not resolve", NOTICES)
@@ -300,6 +303,7 @@ fn internal_sentence(problem: &InternalProblem, command: &str, people: &People) 
         }
         Grants(problem) => problem.advice(command, people),
         Seats(problem) => problem.advice(people),
+        Trust(problem) => problem.advice(people),
         NotCarriedOver(problem) => {
             super::carry_over::left(&problem.pages, &problem.left, Some(command))
         }

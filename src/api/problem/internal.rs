@@ -73,6 +73,8 @@ pub(crate) enum InternalProblem {
     Notices(super::notices::NoticeProblem),
     /// A successor of a member's page needs her attention (G16).
     Renewal(super::renewal::RenewalProblem),
+    /// Something weakens the proof of a page (T4, T9, N18).
+    Trust(Box<crate::api::trust::TrustProblem>),
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -8,7 +8,7 @@ use crate::{
         request::{Failure, PageSelector},
     },
     id::Id,
-    node::sentence,
+    node::{known_seals, sentence},
     page::name::Name,
     store::StoreError,
 };
@@ -40,6 +40,7 @@ pub fn forget(api: Api<'_>, selector: &PageSelector, untrust: bool) -> Result<Fo
     }
     let linked = page.as_ref().is_some_and(|page| node.is_linked(page.page()))
         || light.as_ref().is_some_and(|copy| node.is_linked_by_light_copy(copy));
+    known_seals::start_again(node, &id)?;
     let damaged = match node.remove_page(&id) {
         // The download was given up in the meantime.
         Err(StoreError::NoSuchPage(_)) if unfinished => None,
@@ -53,6 +54,7 @@ pub fn forget(api: Api<'_>, selector: &PageSelector, untrust: bool) -> Result<Fo
     // A page that stays trusted is fetched again as the user chose.
     if trusted.is_none() {
         node.choose_light(&id, None)?;
+        known_seals::set_required(node, &id, None)?;
     }
     if let Some(peers) = peers.filter(|_| unfinished || trusted.is_some()) {
         peers.fetch_anchors();
@@ -90,6 +92,7 @@ fn remove_anchors(
         node.stop_announcing(&page)?;
         if stored.is_none() {
             node.choose_light(&page, None)?;
+            known_seals::set_required(node, &page, None)?;
         }
         if let Some(peers) = api.peers() {
             peers.cancel_fetch(&page);

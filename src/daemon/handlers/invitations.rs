@@ -6,7 +6,7 @@ use crate::{
     beacon::{Invitation, hints::Hints, web_address::WebAddress},
     id::Id,
     limits::{PEERS_PORT, PRESENCE_BEACON_BYTES_MAX},
-    node::dht_memory::Permission,
+    node::{dht_memory::Permission, known_seals},
 };
 
 /// Notes that the user has done something that concerns other machines. Demonstration pages concern none.
@@ -47,6 +47,9 @@ pub fn invite(api: Api<'_>, page: &PageSelector) -> Result<Answer, Failure> {
         Invitation { name: held.page().name().clone(), page: held.page().id(), beacon };
     let mut line =
         if hints.is_empty() { invitation.to_string() } else { format!("{invitation} {hints}") };
+    if let Some(known) = known_seals::own(api.node, &invitation.page) {
+        line = format!("{line} {}", known.word());
+    }
     if let Some(address) = api.peers().and_then(|peers| peers.web_address_for(&held)) {
         line = format!("{line} {}", address.word());
     }

@@ -1,17 +1,20 @@
 //! Finds the new links to subpages in proposals and requests, and checks them (P6).
 
-use super::{Api, link_endorsements, petition_changes};
+use super::{Api, link_endorsements, link_seals, petition_changes};
 use crate::{
     api::{
         links::{CheckedLink, LinkCheck, LinkDefect, NewLink},
         petition::{Petition, PetitionState},
     },
     demo,
-    governance::{Governance, Proposal, State, operation::Change},
+    governance::{Governance, Proposal, State, known_seal::KnownSeal, operation::Change},
     node::select,
     page::{entry::RecordSet, name::Owner, record::PageLink},
     peers::genesis_lookup::LookupPurpose,
 };
+
+/// The links of one proposal about whose known seals peers are asked (choice: a zone file may have thousands).
+const SEAL_LOOKUPS_MAX: usize = 2;
 
 /// The new link that a proposal makes, while it needs votes.
 pub(super) fn proposed_link(parent: &Governance, proposal: &Proposal) -> Option<NewLink> {
@@ -32,7 +35,11 @@ fn new_link(parent: &Governance, owner: &Owner, sets: &[RecordSet]) -> Option<Ne
     let link = NewLink::in_records(parent.page().name(), owner, sets)?;
     let present = parent.ratified(owner).0.page_link();
 
-    present.is_none_or(|present| present.page != link.page).then_some(link)
+    let is_same = |present: PageLink| {
+        present.page == link.page
+            && KnownSeal::in_link(&present.beacons) == KnownSeal::in_link(&link.beacons)
+    };
+    (!present.is_some_and(is_same)).then_some(link)
 }
 
 /// Adds the checks of their links to the requests that wait for this node's participants.
@@ -73,7 +80,12 @@ pub(super) fn check(
     links: Vec<NewLink>,
 ) -> Vec<CheckedLink> {
     let is_parent_real = parent.is_none_or(|parent| !parent.page().is_demonstration());
-    let checked = |NewLink { name, page, .. }| {
+    let checked = |(position, link): (usize, NewLink)| {
+        let asks_peers = position < SEAL_LOOKUPS_MAX;
+        let seal =
+            parent.and_then(|parent| link_seals::check_change(api, parent, &link, asks_peers));
+
+        let NewLink { name, page, .. } = link;
         let stored = select::stored_name(api.node, &page);
         let check = match stored.or_else(|| api.peers()?.looked_up_name(&page)) {
             Some(actual) if actual != name => LinkCheck::Failed(LinkDefect::OtherName(actual)),
@@ -83,8 +95,8 @@ pub(super) fn check(
             Some(_) => LinkCheck::Passed,
             None => LinkCheck::Unchecked,
         };
-        CheckedLink { name, page, check, replaces: None }
+        CheckedLink { name, page, check, replaces: None, seal }
     };
 
-    links.into_iter().map(checked).collect()
+    links.into_iter().enumerate().map(checked).collect()
 }

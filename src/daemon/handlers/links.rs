@@ -16,12 +16,12 @@ use crate::{
     beacon::{Invitation, beacons_among, hints::Hints, link_strings},
     clock,
     dns::query_name::QueryName,
-    governance::{Governance, statement::Statement},
+    governance::{Governance, known_seal::KnownSeal, statement::Statement},
     id::Id,
     limits::{
         BEACON_RECORD_LETTERS, BEACON_TEXTS_READ_MAX, JOIN_LOOKED_EVERY, JOIN_PATIENCE, PEERS_PORT,
     },
-    node::{Progress, select},
+    node::{Progress, known_seals, select},
     page::{name::Name, record::RecordType},
     peers::genesis_lookup::LookupPurpose,
 };
@@ -44,6 +44,7 @@ pub(super) fn handle(
             let fresh = beacons(api, page, invitation.as_deref())?;
             let parent = api.node.select(&parent).ok();
             let proposed = parent.and_then(|parent| proposed_beacons(&parent, page));
+            let proposed = proposed.filter(|texts| !has_foreign_seal(api, page, texts, &fresh));
             LinksAnswer::Beacons(proposed.unwrap_or(fresh))
         }
         LinksRequest::News { keys } => LinksAnswer::News(name_news::collect(api.node, &keys)?),
@@ -70,16 +71,18 @@ fn fetch_parent(api: Api<'_>, name: &Name, progress: Progress) -> Parent {
     }
 }
 
-/// The beacons of the inviting node, and of the page's hosts.
+/// The beacons of the inviting node, and of the page's hosts, followed by the page's known seal (T9).
 fn beacons(api: Api<'_>, page: Id, line: Option<&str>) -> Result<Vec<String>, Failure> {
     let stored = api.node.page(&page);
     let mut texts = Vec::new();
+    let mut known = known_seals::own(api.node, &page);
 
     if let Some(line) = line {
         let invitation: Invitation = line.parse().map_err(Failure::refused)?;
         if let Some(peers) = api.peers().filter(|_| stored.is_none()) {
             peers.accept_invitation(&invitation, Hints::find(line));
         }
+        known = KnownSeal::find(line).map_err(Failure::refused)?.or(known);
         texts.extend(invitation.beacon.map(|beacon| beacon.to_string()));
     }
 
@@ -93,7 +96,16 @@ fn beacons(api: Api<'_>, page: Id, line: Option<&str>) -> Result<Vec<String>, Fa
     }
 
     let beacons = beacons_among(texts, &mut api.node.verified());
-    Ok(beacons.iter().take(LINK_HOSTS_MAX).flat_map(link_strings).collect())
+    let strings = beacons.iter().take(LINK_HOSTS_MAX).flat_map(link_strings);
+    Ok(strings.chain(known.map(KnownSeal::word)).collect())
+}
+
+/// Whether a proposed link has another known seal than the user's, which this machine cannot prove.
+fn has_foreign_seal(api: Api<'_>, page: Id, proposed: &[String], own: &[String]) -> bool {
+    let seals = KnownSeal::in_link(proposed).zip(KnownSeal::in_link(own));
+    seals.is_some_and(|(proposed, own)| {
+        proposed != own && !known_seals::is_proved_here(api.node, &page, proposed)
+    })
 }
 
 /// The beacons of an open proposal of the same link. Other beacons would make a rival proposal, and split the votes.

@@ -46,6 +46,7 @@ const SOURCES: &[fn(&Survey<'_>) -> Vec<Problem>] = &[
     super::reader_news::problems,
     |survey| survey.node.voting_problems(),
     |survey| survey.node.fork_problems(),
+    super::proofs::problems,
     unchosen::only_sealed,
     |survey| Features::problems(survey.api),
     waiting,

@@ -31,7 +31,7 @@ use super::{
 use crate::{
     api::{
         change::{Change, Content, Diff, EntryChange, Remark, Tense},
-        links::{CheckedLink, LinkCheck, NewLink},
+        links::{CheckedLink, LinkCheck, NewLink, SealChange},
         request::{Answer, Changes, Failure},
         review::{ReviewAnswer, ReviewRequest},
         sentence::Review,
@@ -282,6 +282,7 @@ impl<'a> Reviewer<'a> {
     fn checked_links(&self, operations: &[Id]) -> Vec<CheckedLink> {
         let mut checked = link_checks::check(self.api, Some(self.page), self.new_links(operations));
         checked.order_by_key(|link| match link.check {
+            _ if link.seal.is_some_and(SealChange::is_risky) => 0,
             LinkCheck::Failed(_) => 0,
             LinkCheck::Unchecked => 1,
             LinkCheck::Passed => 2,

@@ -148,6 +148,7 @@ impl NodeSession {
             Request::Audit { page, after } => history::audit(&node, &node.select(&page)?, after)?,
             Request::Verify { page, full } => {
                 let page = node.select(&page)?;
+                super::proofs::check_history(api, &page, full)?;
                 let report = Box::new(verify::verify(&node, &page, full, progress)?);
                 let id = page.page().id();
                 let (cut, fork) = (node.torn_end(&id), node.fork_problem(&id).map(Box::new));
@@ -314,6 +315,9 @@ fn respond_internal(
         InternalRequest::Space(always) => InternalAnswer::Space(api.node.space_report(always)),
         InternalRequest::Transfer(request) => {
             InternalAnswer::Transfer(super::transfer::handle(api, request)?)
+        }
+        InternalRequest::Trust(request) => {
+            InternalAnswer::Trust(super::proofs::handle(api, request, progress)?)
         }
         InternalRequest::Tree(request) => InternalAnswer::Tree(super::tree::handle(api, request)?),
         InternalRequest::RootNames(root, agrees) => {

@@ -26,6 +26,7 @@ files! {
     NAME_KEYS = "name-keys" Secret Framed(*b"djdnsnk1"), WithKeys, "the keys of claimed names";
     DNS_KEY = "dns-key.pem" Secret PrivateKey, WithKeys, "the key for encrypted DNS";
     ANCHORS = "anchors" Choice Framed(*b"djdnsan1"), Always, "the trusted pages";
+    KNOWN_SEALS = "known-seals" Choice Framed(*b"djdnsks1"), Always, "the known seals of pages";
     FOLLOW_POLICIES = "wishes" Choice Framed(*b"djdnswi1"), Always, "the follow settings";
     HISTORY = "history" Choice Framed(*b"djdnshi1"), Always, "the settings for history";
     COPIES = "copies" Choice Framed(*b"djdnsco1"), Always, "the choices of light copies";
@@ -69,6 +70,8 @@ files! {
     "pages/*/late" Cache Own, Never, "proposals that arrived after they had ended";
     "pages/*/listened" Cache Own, Never, "the last days on which this node listened for the page's nodes";
     "pages/*/reported" Cache Own, Never, "when your failed proposals were first shown";
+    "pages/*/rivals" Cache Own, Never, "seals of other histories that are ignored";
+    "pages/*/false-seal" Cache Own, Never, "the alarm about a seal that does not follow from its votes";
     "pages/*/log" Data Own, Always, "a page";
     "pages/*/inbox/*" Data Own, Always, "requests to a page";
     "pages/*/outbox/*" Data Own, Always, "this machine's requests";

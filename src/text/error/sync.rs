@@ -36,9 +36,8 @@ impl Display for SyncError<'_> {
             OtherHistory { cause } => write!(
                 f,
                 "a peer follows another history of this page, which is ignored: {cause}\n\
-                 If that history is correct, select its seal with `djdns page choose`. `djdns page history` lists the \
-                 known seals\n\
-                 If the seal is not listed, run `djdns page forget`, then fetch or import the page again"
+                 If that history may be correct, ask a member for the known seal in her `djdns page show PAGE`\n\
+                 `djdns page choose PAGE HEIGHT:SEAL` keeps or fetches the history with that seal"
             ),
             DecidedAgainst { height } => {
                 write!(f, "this node's operator decided against the peer's seal at height {height}")

@@ -1,0 +1,142 @@
+//! Known seals (T9), other histories (T4) and holes in a history (N18), as requests, problems and errors.
+
+use std::ops::RangeInclusive;
+
+use serde::{Deserialize, Serialize};
+
+use super::{draft::PageSelector, failure::Failure, links::NewLink};
+use crate::{
+    governance::known_seal::{Agreement, KnownSeal},
+    id::Id,
+    key::PublicKey,
+    page::name::Name,
+};
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub enum TrustRequest {
+    /// The known seal that this machine names for a page.
+    KnownSeal(PageSelector),
+    /// Sets the known seal of a missing page, or compares a stored copy with the seal. It changes no stored copy.
+    Offer(PageSelector, KnownSeal),
+    /// Replaces the stored copy by the history of a seal that a peer has proved.
+    Switch(Id, KnownSeal),
+    Holes(PageSelector),
+    /// The parent's link to a page with the page's present known seal, if the link has another seal.
+    NewerLink(PageSelector),
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub enum TrustAnswer {
+    KnownSeal(Option<KnownSeal>),
+    /// `None` if the page is not stored.
+    Offered(Option<Compared>),
+    Switched,
+    Holes(Vec<Hole>),
+    /// With the id of the parent.
+    NewerLink(Option<(Id, NewLink)>),
+}
+
+/// A stored copy that was compared with a known seal.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Compared {
+    pub page: Id,
+    pub name: Name,
+    pub agreement: Agreement,
+    /// Whether the copy's names resolve on this machine.
+    pub is_in_use: bool,
+}
+
+/// Seals that a snapshot has skipped, so that this machine has not counted their votes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Hole {
+    /// The height below the first skipped seal.
+    pub above: u64,
+    /// The last skipped seal, which is the seal of the snapshot.
+    pub top: KnownSeal,
+    /// Whether the log has replayed seals before the hole.
+    pub follows_replay: bool,
+}
+
+impl Hole {
+    pub fn heights(&self) -> RangeInclusive<u64> {
+        self.above + 1..=self.top.height
+    }
+}
+
+/// Why a hole was not filled.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum HoleCause {
+    NoSource,
+    TooLarge,
+    NoSpace,
+}
+
+/// A seal with a valid certificate that does not follow from the statements that it lists.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct FalseSeal {
+    pub seal: KnownSeal,
+    pub signers: Vec<PublicKey>,
+    /// The refusal of the replay.
+    pub cause: String,
+}
+
+/// Why the link to a page needs a newer known seal.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum LinkWeakness {
+    /// Keys that have lost their power hold a quorum of the link's seal, or of the genesis.
+    FormerQuorum,
+    /// A change of the linked page has left the link without a seal.
+    Relinked,
+    /// This machine has the whole history, and no proof of the link's seal.
+    Unprovable,
+}
+
+/// Something that weakens the proof of a page.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct TrustProblem {
+    pub page: Id,
+    pub name: Name,
+    pub fault: TrustFault,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum TrustFault {
+    /// The page is missing, because no peer proves its known seal.
+    Unproved {
+        known: KnownSeal,
+        is_from_link: bool,
+    },
+    /// The bundle of a missing page does not prove its known seal.
+    NotInBundle(KnownSeal),
+    /// No peer proves a seal that the user has given for a stored copy.
+    Unconfirmed(KnownSeal),
+    /// The stored copy is not proved from a seal that a peer has proved.
+    Contradicted {
+        known: KnownSeal,
+        is_from_link: bool,
+    },
+    /// Keys without power have signed a rival of an old seal.
+    OtherHistory {
+        rival: KnownSeal,
+        signers: Vec<PublicKey>,
+    },
+    Holes {
+        holes: Vec<Hole>,
+        cause: HoleCause,
+    },
+    FalseSeal(FalseSeal),
+    WeakLink(LinkWeakness),
+}
+
+impl TrustProblem {
+    /// Whether the served names may be forged.
+    pub(crate) fn is_alarm(&self) -> bool {
+        matches!(self.fault, TrustFault::FalseSeal(_))
+    }
+}
+
+impl From<TrustProblem> for Failure {
+    fn from(problem: TrustProblem) -> Failure {
+        Failure::refused(problem)
+    }
+}

@@ -1,0 +1,118 @@
+//! The known seals in links (T9): tells a subpage's members when the link needs a newer seal, and checks that seal for voters.
+
+use std::time::Duration;
+
+use super::Api;
+use crate::{
+    api::{
+        links::{NewLink, Parent, SealChange},
+        trust::LinkWeakness,
+    },
+    dns::Lacking,
+    governance::{
+        Governance,
+        known_seal::{Agreement, KnownSeal, has_former_quorum},
+    },
+    id::Id,
+    node::{Node, history::holes::last_snapshot, known_seals},
+    page::{Roll, record::PageLink},
+};
+
+/// How long a list of proposals waits for one peer (choice: a few round trips).
+const TIMEOUT: Duration = Duration::from_secs(1);
+
+/// The parent that links a page, and its link.
+fn present_link(node: &Node, page: &Governance) -> Option<(Id, PageLink)> {
+    let Parent::Stored { page: parent, .. } = node.watched_parent(page.page()) else { return None };
+    Some((parent, known_seals::link(&node.state(), &parent, &page.page().id())?))
+}
+
+/// The link keeps its beacons, so that all members ask for the same change.
+pub(super) fn newer_link(node: &Node, page: &Governance) -> Option<(Id, NewLink)> {
+    let (parent, mut link) = present_link(node, page)?;
+    let own = known_seals::own(node, &link.page)?;
+    if KnownSeal::in_link(&link.beacons) == Some(own) {
+        return None;
+    }
+
+    own.write_to(&mut link);
+    Some((
+        parent,
+        NewLink { name: page.page().name().clone(), page: link.page, beacons: link.beacons },
+    ))
+}
+
+/// Why the link to a hosted page needs a newer known seal.
+pub(super) fn weakness(node: &Node, page: &Governance) -> Option<LinkWeakness> {
+    let id = page.page().id();
+    // The page of a claimed name has one key for good.
+    if !node.is_hosted(page) || node.name_key(&id).is_some() {
+        return None;
+    }
+    let (_, link) = present_link(node, page)?;
+    let ladder = node.ladder(&id)?;
+    let own = ladder.known_seal()?;
+
+    let Some(linked) = KnownSeal::in_link(&link.beacons) else {
+        if has_former_quorum(&Roll::of_genesis(page.page().genesis()), page) {
+            return Some(LinkWeakness::FormerQuorum);
+        }
+        return node.carried_predecessor(&id).map(|_| LinkWeakness::Relinked);
+    };
+    if linked == own {
+        return None;
+    }
+
+    if let Some((seal, excerpt)) = ladder.milestone(linked.height)
+        && seal.id() == linked.id
+    {
+        let roll = Roll::read(excerpt, &seal.state_root).ok()?;
+        return has_former_quorum(&roll, page).then_some(LinkWeakness::FormerQuorum);
+    }
+
+    // This machine may only be behind, or lack the history.
+    let would_know = linked.height <= page.page().height() && last_snapshot(node, &id).is_none();
+    let by_peers = known_seals::agreement(node, &id, linked);
+    let is_unprovable = matches!(by_peers, Some(Agreement::Unproved | Agreement::Contradicts));
+    (would_know || is_unprovable).then_some(LinkWeakness::Unprovable)
+}
+
+/// Checks a link that keeps its page and changes its known seal. Only with `asks_peers` does it wait for the network.
+pub(super) fn check_change(
+    api: Api<'_>,
+    parent: &Governance,
+    link: &NewLink,
+    asks_peers: bool,
+) -> Option<SealChange> {
+    let label = link.name.relative_to(parent.page().name()).ok()?;
+    let present = parent.ratified(&label).0.page_link().filter(|it| it.page == link.page)?;
+    let old = KnownSeal::in_link(&present.beacons);
+
+    let new = match KnownSeal::in_link(&link.beacons) {
+        same if same == old => return None,
+        None => return Some(SealChange::Removed),
+        Some(new) if old.is_some_and(|old| old.height >= new.height) => {
+            return Some(SealChange::Unproved);
+        }
+        Some(new) => new,
+    };
+
+    let peers = api.peers().filter(|_| asks_peers);
+    if let Some(peers) = peers {
+        peers.fetch_for_review(&Lacking { page: link.page, name: link.name.clone() });
+    }
+    let seals: Vec<KnownSeal> = old.into_iter().chain([new]).collect();
+    let is_proved_here =
+        |seal: &KnownSeal| known_seals::is_proved_here(api.node, &link.page, *seal);
+
+    // Without an earlier seal, a peer's proof would start at the founders. Only the stored copy says more than that.
+    let is_proved = seals.iter().all(is_proved_here)
+        || (old.is_some()
+            && peers.is_some_and(|peers| peers.of_page(link.page, TIMEOUT).prove(&seals)));
+
+    Some(match (is_proved, old) {
+        (true, Some(_)) => SealChange::Proved,
+        (true, None) => SealChange::First,
+        (false, _) => SealChange::Unproved,
+    })
+}

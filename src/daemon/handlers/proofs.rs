@@ -1,0 +1,243 @@
+//! Handles the requests about known seals (T9) and holes in a history (N18), and reports their problems.
+
+use std::time::Duration;
+
+use super::{Api, link_seals, survey::Survey};
+use crate::{
+    api::{
+        error::claim::ClaimError,
+        problem::{InternalProblem, Problem},
+        request::{Failure, PageSelector},
+        trust::{Compared, HoleCause, TrustAnswer, TrustFault, TrustProblem, TrustRequest},
+    },
+    clock,
+    dns::Lacking,
+    governance::{
+        Governance,
+        known_seal::{Agreement, KnownSeal},
+    },
+    id::Id,
+    limits::{ASK_PATIENCE, JOIN_PATIENCE},
+    node::{
+        Node, Progress, forks,
+        history::{backfill, holes::Holes},
+        known_seals,
+        resolve_fork::resolve_fork,
+        retention::choice::Choice,
+        select::stored_name,
+        sentence,
+    },
+    page::name::Name,
+};
+
+/// The pause between two comparisons while a person waits (choice: the inviting node may still be connecting).
+const COMPARISON_PAUSE: Duration = Duration::from_millis(500);
+
+pub(super) fn handle(
+    api: Api<'_>,
+    request: TrustRequest,
+    progress: Progress,
+) -> Result<TrustAnswer, Failure> {
+    let node = api.node;
+    Ok(match request {
+        TrustRequest::KnownSeal(page) => {
+            TrustAnswer::KnownSeal(known_seals::own(node, &node.select(&page)?.page().id()))
+        }
+        TrustRequest::Offer(page, known) => {
+            TrustAnswer::Offered(offer(api, &page, known, progress)?)
+        }
+        TrustRequest::Switch(page, known) => {
+            switch(api, page, known, progress)?;
+            TrustAnswer::Switched
+        }
+        TrustRequest::Holes(page) => {
+            TrustAnswer::Holes(Holes::read(node, &node.select(&page)?.page().id())?.list)
+        }
+        TrustRequest::NewerLink(page) => {
+            TrustAnswer::NewerLink(link_seals::newer_link(node, &node.select(&page)?))
+        }
+    })
+}
+
+fn offer(
+    api: Api<'_>,
+    selector: &PageSelector,
+    known: KnownSeal,
+    progress: Progress,
+) -> Result<Option<Compared>, Failure> {
+    let node = api.node;
+    let trusted = || node.anchors().get(&Name::parse(selector).ok()?).copied();
+    let page = Id::from_hex(selector).or_else(trusted);
+    let page = page.map_or_else(|| node.select_stored(selector), Ok)?;
+
+    if stored_name(node, &page).is_none() {
+        // A false seal must not keep a damaged page from being fetched again.
+        if node.is_damaged(&page) {
+            return known_seals::set_offered(node, &page, known).map(|()| None);
+        }
+        known_seals::set_required(node, &page, Some(known))?;
+    }
+    // A download that began without the seal may just have ended.
+    let Some(name) = stored_name(node, &page) else { return Ok(None) };
+
+    let agreement = compare(api, page, known, progress);
+    match agreement {
+        Agreement::Agrees => known_seals::confirm(node, &page, known)?,
+        Agreement::Behind | Agreement::Unproved => known_seals::set_offered(node, &page, known)?,
+        Agreement::Contradicts => {}
+    }
+    Ok(Some(Compared { page, name, agreement, is_in_use: node.is_in_use(&page) }))
+}
+
+/// Waits some seconds for a peer with the proof, and for a copy that is catching up.
+fn compare(api: Api<'_>, page: Id, known: KnownSeal, progress: Progress) -> Agreement {
+    let Some(peers) = api.peers() else {
+        return known_seals::agreement(api.node, &page, known).unwrap_or(Agreement::Unproved);
+    };
+
+    let deadline = clock::tick() + JOIN_PATIENCE;
+    loop {
+        let agreement = peers.of_page(page, ASK_PATIENCE).compare(known);
+        if matches!(agreement, Agreement::Agrees | Agreement::Contradicts)
+            || clock::tick() >= deadline
+        {
+            return agreement;
+        }
+
+        progress("comparing", 0, 0);
+        clock::pause(COMPARISON_PAUSE);
+    }
+}
+
+fn switch(api: Api<'_>, page: Id, known: KnownSeal, progress: Progress) -> Result<(), Failure> {
+    let node = api.node;
+    let Some(name) = stored_name(node, &page) else {
+        return known_seals::set_required(node, &page, Some(known));
+    };
+
+    let is_hosted = node.page(&page).is_some_and(|page| node.is_hosted(&page));
+    let peers = match (known_seals::agreement(node, &page, known), api.peers()) {
+        (Some(Agreement::Agrees), _) => return keep_history(node, &page, known),
+        (Some(Agreement::Contradicts), Some(peers)) => peers,
+        // A host that is only slow would lose its requests and its unsent votes.
+        (Some(Agreement::Behind), Some(peers)) if !is_hosted => peers,
+        _ => return Err(TrustProblem { page, name, fault: TrustFault::Unconfirmed(known) }.into()),
+    };
+    if node.name_key(&page).is_some() {
+        return Err(ClaimError::StillClaimed { name }.into());
+    }
+
+    // The seal comes first, so that a crash cannot let the old history return.
+    known_seals::set_required(node, &page, Some(known))?;
+    node.remove_page(&page).map_err(sentence)?;
+    peers.join(&Lacking { page, name }, progress).map(drop).map_err(Failure::refused)
+}
+
+/// Decides against the rivals that a seal of the stored history rules out. Fails if the page stays forked.
+fn keep_history(node: &Node, id: &Id, known: KnownSeal) -> Result<(), Failure> {
+    let Some(page) = node.page(id) else { return Ok(()) };
+    forks::dismiss_other_histories(node, id, known)?;
+
+    let rivals = node.state().forks_of(id);
+    for rival in rivals.open().filter(|rival| rival.seal.height <= known.height) {
+        if let Some(own) = page.seal_at(rival.seal.height) {
+            resolve_fork(node, &id.to_string(), &own.seal.to_string())?;
+        }
+    }
+
+    let left = node.state().forks_of(id);
+    let message = forks::fork_message(page.page().name(), id, &left);
+    message.map_or(Ok(()), |message| Err(Failure::refused(message)))
+}
+
+/// Fails if a page has a false seal. A full check first asks peers for the holes that a chosen page must not have.
+pub(super) fn check_history(api: Api<'_>, page: &Governance, is_full: bool) -> Result<(), Failure> {
+    let node = api.node;
+    let id = page.page().id();
+    let fails =
+        |fault| Err(TrustProblem { page: id, name: page.page().name().clone(), fault }.into());
+    let needs_votes =
+        is_full && node.page_choice(&id) == Choice::User && node.keeps_whole_history(&id);
+
+    let mut holes = if needs_votes { Holes::read(node, &id)?.list } else { Vec::new() };
+    if holes.iter().any(|hole| hole.follows_replay || node.counts_all_votes(&id)) {
+        match api.peers() {
+            Some(peers) => peers.of_page(id, ASK_PATIENCE).fill_holes(),
+            None => backfill::Backfill::new(node, page.clone())?.fill_from_snapshots(),
+        }
+        holes = Holes::read(node, &id)?.list;
+    }
+
+    if let Some(found) = backfill::false_seal(node, &id) {
+        return fails(TrustFault::FalseSeal(found));
+    }
+    if holes.iter().any(|hole| hole.follows_replay) {
+        let noted = node.state().pages.get(&id).and_then(|held| Some(held.holes.as_ref()?.1));
+        return fails(TrustFault::Holes { holes, cause: noted.unwrap_or(HoleCause::NoSource) });
+    }
+    Ok(())
+}
+
+pub(super) fn problems(survey: &Survey<'_>) -> Vec<Problem> {
+    let node = survey.node;
+    let mut problems = Vec::new();
+
+    for page in survey.voting() {
+        let id = page.page().id();
+        let weakness = link_seals::weakness(node, page).map(TrustFault::WeakLink);
+        let faults = [
+            history_fault(node, &id),
+            forks::other_history(node, &id),
+            disagreement(node, &id),
+            weakness,
+        ];
+        for fault in faults.into_iter().flatten() {
+            problems.push(TrustProblem { page: id, name: page.page().name().clone(), fault });
+        }
+    }
+    for copy in node.light_copies() {
+        let page = copy.id();
+        problems.extend(disagreement(node, &page).map(|fault| TrustProblem {
+            page,
+            name: copy.name,
+            fault,
+        }));
+    }
+
+    // A trusted page that is missing has a problem already.
+    let state = node.state();
+    let unproved =
+        state.pages.keys().filter_map(|page| known_seals::unproved_problem(&state, page));
+    problems
+        .extend(unproved.filter(|problem| state.anchors.get(&problem.name) != Some(&problem.page)));
+
+    problems.into_iter().map(|problem| InternalProblem::Trust(Box::new(problem)).into()).collect()
+}
+
+fn history_fault(node: &Node, page: &Id) -> Option<TrustFault> {
+    if let Some(found) = backfill::false_seal(node, page) {
+        return Some(TrustFault::FalseSeal(found));
+    }
+
+    let (holes, cause) = node.state().pages.get(page)?.holes.clone()?;
+    (!holes.is_empty() && node.counts_all_votes(page)).then_some(TrustFault::Holes { holes, cause })
+}
+
+/// What keeps a stored copy from agreeing with the known seals of the user and of its link.
+fn disagreement(node: &Node, page: &Id) -> Option<TrustFault> {
+    let linked = known_seals::of_sealed_link(&node.state(), page);
+
+    known_seals::to_compare(node, page).into_iter().find_map(|known| {
+        let is_from_link = linked == Some(known);
+        let contradicted = TrustFault::Contradicted { known, is_from_link };
+
+        match known_seals::agreement(node, page, known) {
+            Some(Agreement::Agrees) => None,
+            Some(Agreement::Contradicts) => Some(contradicted),
+            _ if is_from_link => {
+                known_seals::has_other_seal(node, page, known).then_some(contradicted)
+            }
+            _ => Some(TrustFault::Unconfirmed(known)),
+        }
+    })
+}

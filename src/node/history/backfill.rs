@@ -1,0 +1,301 @@
+//! Fills the holes of a log from a peer or a bundle, and counts the votes of the skipped seals (N18).
+//!
+//! The node is locked only while the last records are read and the new log is written.
+
+use std::{collections::BTreeMap, sync::Arc};
+
+use anyhow::{Context, anyhow};
+
+use super::{
+    holes::{Holes, last_snapshot},
+    rebuild::{Rebuild, RebuildError},
+};
+use crate::{
+    api::{
+        request::Failure,
+        trust::{FalseSeal, HoleCause},
+    },
+    content::budget::{NoSpace, Priority},
+    governance::{Governance, known_seal::KnownSeal},
+    id::{Id, Kind},
+    limits::{BACKFILL_BYTES_MAX, LIGHT_ABOVE_BYTES},
+    node::{
+        Node,
+        log::{
+            replay::{self, Cause, Check, Note, PageLog},
+            snapshot::leaves_of,
+        },
+        memory,
+    },
+    page::{RawPage, bundle, codec, entry::Rdata, genesis::Genesis, trie::Trie},
+    store::{Cursor, Record, page_files::PageFile},
+    sync::{
+        is_due,
+        proofs::{
+            FoundingPart, Source,
+            history::{CollectError, Collector, Segment, founding_entry},
+        },
+    },
+};
+
+/// The holes of one page, while sources are tried.
+pub(crate) struct Backfill<'n> {
+    node: &'n Node,
+    page: Governance,
+    holes: Holes,
+    /// Why the holes are still there.
+    cause: HoleCause,
+    /// The seals that were added to the log.
+    pub seals: usize,
+}
+
+impl<'n> Backfill<'n> {
+    pub(crate) fn new(node: &'n Node, page: Governance) -> Result<Backfill<'n>, Failure> {
+        let holes = Holes::read(node, &page.page().id())?;
+        Ok(Backfill { node, page, holes, cause: HoleCause::NoSource, seals: 0 })
+    }
+
+    /// Whether another source could help.
+    pub(crate) fn needs_source(&self) -> bool {
+        !self.holes.list.is_empty() && false_seal(self.node, &self.page.page().id()).is_none()
+    }
+
+    pub(crate) fn fill_from_peer(&mut self, source: Source) {
+        self.fill(&|_| None, &self.page.page().state().clone(), source);
+    }
+
+    /// A snapshot may itself have all that a short hole needs.
+    pub(crate) fn fill_from_snapshots(&mut self) {
+        self.fill_from_peer(&mut |_, _| None);
+    }
+
+    /// `first` is the first state in the bundle, which has to be verified.
+    pub(crate) fn fill_from_bundle(&mut self, bundle: &PageLog, first: &Trie) {
+        let mut records = BTreeMap::new();
+        for (kind, bytes) in &bundle.said {
+            records.insert(replay::record(*kind, bytes.clone()).id, bytes);
+        }
+        self.fill(&|id| records.get(id).copied().cloned(), first, &mut |_, _| None);
+    }
+
+    /// Notes the remaining holes for `status`. A first snapshot is no fault until a peer has been asked.
+    pub(crate) fn report(self, has_asked: bool) {
+        if !has_asked && !self.holes.list.iter().any(|hole| hole.follows_replay) {
+            return;
+        }
+
+        let left = (self.holes.list, self.cause);
+        self.node.state().update(&self.page.page().id(), |held| held.holes = Some(left));
+    }
+
+    fn fill(&mut self, given: &dyn Fn(&Id) -> Option<Vec<u8>>, state: &Trie, source: Source) {
+        let node = self.node;
+        let id = self.page.page().id();
+        let logged = |wanted: &Id| Some(node.store.find_in(&id, wanted).ok()??.bytes);
+        let in_snapshot = |wanted: &Id| self.holes.records.get(wanted).cloned();
+        let mut collector = Collector {
+            genesis: self.page.page().genesis(),
+            local: &|wanted| {
+                given(wanted).or_else(|| in_snapshot(wanted)).or_else(|| logged(wanted))
+            },
+            source,
+            seal_ids: &self.holes.seal_ids,
+            free_bytes: bytes_max(node, &id),
+        };
+
+        let mut founding = None;
+        let mut segments = Vec::new();
+        let mut left = Vec::new();
+        // The newest holes matter most if the size limit does not allow all.
+        for hole in self.holes.list.iter().rev() {
+            let mut collect = || {
+                let needs_founding = hole.above == 0 && !has_founding(node, &id);
+                let raw = needs_founding.then(|| collector.founding(state)).transpose()?;
+                segments.push(collector.segment(hole.above, hole.top)?);
+                founding = raw;
+                Ok::<(), CollectError>(())
+            };
+            if let Err(error) = collect() {
+                left.insert(0, *hole);
+                if error == CollectError::TooLarge {
+                    self.cause = HoleCause::TooLarge;
+                }
+            }
+        }
+        if segments.is_empty() {
+            return;
+        }
+
+        let seals: usize = segments.iter().map(|segment| segment.seals.len()).sum();
+        match rewrite(node, &id, founding, segments) {
+            Ok(()) => {
+                tracing::info!(page = %id.short(), seals, "counted the votes of skipped seals");
+                self.holes.list = left;
+                self.seals += seals;
+            }
+            Err(RebuildError::FalseSeal(found)) => raise_alarm(node, &id, *found),
+            Err(RebuildError::Other(error)) => {
+                tracing::warn!(page = %id.short(), "the skipped seals were not stored: {error:#}");
+                if error.is::<NoSpace>() || node.store.is_full() {
+                    self.cause = HoleCause::NoSpace;
+                }
+            }
+        }
+    }
+}
+
+/// The bytes of history that may be fetched for a page. The history is held in memory until it is replayed.
+fn bytes_max(node: &Node, page: &Id) -> u64 {
+    let stored = node.store.disk_bytes(page);
+    let by_user = node.wishes.of(page).bytes_max.map(|max| max.saturating_sub(stored) / 2);
+    let budget = node.memory_budget(&node.state(), None);
+    let by_memory = budget.map(|budget| budget.free() / (2 * memory::for_log(1).max(1)));
+
+    by_user.into_iter().chain(by_memory).fold(BACKFILL_BYTES_MAX, u64::min)
+}
+
+/// Whether the log of a page begins with the state of its genesis.
+fn has_founding(node: &Node, page: &Id) -> bool {
+    node.read_whole(page).is_ok_and(|log| !log.raw.entries.is_empty())
+}
+
+fn rewrite(
+    node: &Node,
+    id: &Id,
+    founding: Option<RawPage>,
+    segments: Vec<Segment>,
+) -> Result<(), RebuildError> {
+    let mut records = Vec::new();
+    let mark = node.store.read_after(id, None, &mut |record| records.push(record))?;
+    // Another thread may have filled the holes meanwhile.
+    if let Some(raw) = founding.filter(|_| records.iter().all(|it| it.kind != bundle::ENTRIES)) {
+        let founded = PageLog { raw, ..PageLog::default() }.records(Note::new(0, Cause::Fetched));
+        let position =
+            records.iter().position(|it| bundle::is_of_jump(it.kind) || it.kind == bundle::PART);
+        let position = position.unwrap_or(records.len());
+        records.splice(position..position, founded.filter(|it| it.kind == bundle::ENTRIES));
+    }
+
+    let mut old = PageLog::default();
+    for record in &records {
+        old.take(record.kind, record.bytes.clone())?;
+    }
+    let mut rebuild = Rebuild::new(old.start(Check::Trusted, &mut |_, _, _| {})?, segments);
+    drop(old);
+    rebuild.extend(records)?;
+
+    let bytes: usize = rebuild.log.records.iter().map(|record| record.bytes.len()).sum();
+    let _space = node.make_space(bytes as u64, Priority::Unlisted)?;
+
+    let mut state = node.state();
+    let served = state.page(id).filter(|_| !state.is_in_repair(id)).context("the page is busy")?;
+    let mut later = Vec::new();
+    let end = node.store.read_after(id, Some(&mark), &mut |record| later.push(record))?;
+    rebuild.extend(later)?;
+
+    // The parts of a download are appended without the node's lock.
+    let Rebuild { log, window, parts, .. } = rebuild;
+    if log.page.page().head() != served.page().head() || node.store.mark(id)? != end {
+        return Err(anyhow!("the page has changed meanwhile").into());
+    }
+    let changed: Vec<_> = served.soft_owners().chain(log.page.soft_owners()).cloned().collect();
+    node.store.replace(id, node.nonce(), log.records.into_iter().chain(parts))?;
+
+    let held = state.of(id);
+    held.certificates = Some(log.certificates);
+    held.window = window.map(Arc::new);
+    held.below = None;
+    held.former_members = None;
+    held.holes = None;
+    node.replace(&mut state, log.page, &changed);
+    node.restore_late(&mut state, id);
+    Ok(())
+}
+
+fn raise_alarm(node: &Node, page: &Id, found: FalseSeal) {
+    let height = found.seal.height;
+    tracing::error!(page = %page, height, "a seal does not follow from its votes: {}", found.cause);
+
+    // The signers may withhold the statements after a restart.
+    let encoded = codec::encode(&found);
+    if let Err(error) = node.store.set_page_file(page, PageFile::FalseSeal, Some(&encoded)) {
+        tracing::warn!(page = %page, %error, "the alarm could not be saved");
+    }
+    node.state().update(page, |held| held.false_seal = Some(found));
+    node.change_counter.raise();
+}
+
+/// The skipped seal of a page that does not follow from its votes.
+pub(crate) fn false_seal(node: &Node, page: &Id) -> Option<FalseSeal> {
+    last_snapshot(node, page)?;
+    let found = node.state().pages.get(page)?.false_seal.clone();
+
+    found.or_else(|| {
+        let bytes = node.store.page_file(page, PageFile::FalseSeal)?;
+        codec::decode(&bytes, bytes.len()).ok()
+    })
+}
+
+/// The history of a missing page up to its known seal, from a source that has no ladder through that seal (T9).
+pub(crate) fn fetch_up_to(
+    node: &Node,
+    page: &Id,
+    known: KnownSeal,
+    source: Source,
+) -> Option<(replay::Reopened, PageLog)> {
+    let genesis = node.state().download(page)?.genesis.clone()?;
+    let limit = if node.page_choice(page).is_chosen() { u64::MAX } else { LIGHT_ABOVE_BYTES };
+    let mut collector = Collector {
+        genesis: &Genesis::decode(&genesis).ok()?,
+        local: &|_| None,
+        source,
+        seal_ids: &BTreeMap::new(),
+        free_bytes: bytes_max(node, page).min(limit),
+    };
+    let segment = collector.segment(0, known).ok()?;
+    let mut log = PageLog { raw: collector.founding(&Trie::default()).ok()?, ..PageLog::default() };
+
+    let mut rebuild = Rebuild::new(log.start(Check::Trusted, &mut |_, _, _| {}).ok()?, Vec::new());
+    rebuild.replay(&segment).ok()?;
+    let mut bytes = log.raw.entries.iter().map(|entry| entry.len()).sum();
+    for record in rebuild.log.records {
+        bytes += record.bytes.len();
+        log.take(record.kind, record.bytes).ok()?;
+    }
+
+    let top = &segment.seals.last()?.seal;
+    if is_due(top.time, node.now())
+        && memory::check_new(node, &log).is_ok()
+        && node.make_space_for_page(page, bytes).is_ok()
+    {
+        let ladder = rebuild.log.certificates;
+        return Some((replay::Reopened { page: rebuild.log.page, ladder, window: None }, log));
+    }
+    None
+}
+
+/// The next founding entries in a log, for a peer. A log that begins with a snapshot may have only some of them.
+pub(crate) fn founding_part(node: &Node, page: &Id, position: u64) -> FoundingPart {
+    let mut entries = Vec::new();
+    let mut cursor = Cursor::at(position);
+
+    while entries.is_empty() {
+        let Ok(Some((records, next))) = node.store.read_change(page, cursor) else { break };
+        cursor = next;
+
+        for Record { kind, bytes, .. } in records {
+            if kind == bundle::JUMP || Kind::from_tag(kind).is_some_and(replay::is_said) {
+                return (entries, 0);
+            }
+            if kind == bundle::ENTRIES {
+                entries.extend(bundle::read_entries(&bytes).unwrap_or_default());
+            }
+            for (_, value) in leaves_of(kind, &bytes) {
+                entries.extend(founding_entry(&value.0).map(|entry| Rdata(entry.into())));
+            }
+        }
+    }
+
+    let next = if entries.is_empty() { 0 } else { cursor.offset() };
+    (entries, next)
+}

@@ -1,0 +1,83 @@
+//! Finds the holes that snapshots have left in a log (N18).
+
+use std::collections::{BTreeMap, HashMap};
+
+use crate::{
+    api::{request::Failure, trust::Hole},
+    governance::{known_seal::KnownSeal, seal::SealRecord, snapshot::Snapshot},
+    id::Id,
+    node::{
+        Node,
+        log::{rewrite::height_of, snapshot::Download},
+        sentence,
+    },
+    page::{bundle, trie::Trie},
+    store::Cursor,
+};
+
+/// The holes of a log, and what its snapshots show of the skipped seals.
+#[derive(Default)]
+pub(crate) struct Holes {
+    /// Lowest first.
+    pub list: Vec<Hole>,
+    /// The ids of the seals in the snapshots' windows.
+    pub(super) seal_ids: BTreeMap<u64, Id>,
+    /// The records of the seals of which a snapshot has both the contents and the certificate.
+    pub(super) records: HashMap<Id, Vec<u8>>,
+}
+
+/// The newest seal that a page has from a snapshot. `None` if its log has no hole.
+pub(crate) fn last_snapshot(node: &Node, page: &Id) -> Option<Id> {
+    let state = node.state();
+    let (seal, _) = state.pages.get(page)?.window.as_ref()?.seals.first()?;
+    Some(seal.id())
+}
+
+impl Holes {
+    pub(crate) fn read(node: &Node, page: &Id) -> Result<Holes, Failure> {
+        let mut holes = Holes::default();
+        if last_snapshot(node, page).is_none() {
+            return Ok(holes);
+        }
+
+        let mut height = 0;
+        let mut has_replayed = false;
+        let mut download = Download::default();
+        let read = node.store.read(page, Cursor::START, &mut |record| {
+            if record.kind == bundle::PASSAGE {
+                // The log was replayed when the page was loaded, so its passages are valid.
+                let _ = download.take_passage(&record.bytes);
+            }
+            let Some(next) = height_of(&record) else { return };
+
+            if record.kind != bundle::JUMP {
+                has_replayed = true;
+                height = next;
+            } else if let Some(top) = holes.add_passage(&download.passage) {
+                holes.list.push(Hole { above: height, top, follows_replay: has_replayed });
+                height = top.height;
+            }
+        });
+        read.map_err(sentence)?;
+        Ok(holes)
+    }
+
+    /// Returns the seal of the snapshot.
+    fn add_passage(&mut self, passage: &[u8]) -> Option<KnownSeal> {
+        let Snapshot { proofs, window, .. } =
+            Snapshot::from_passage(Vec::new(), passage, Trie::default()).ok()?;
+
+        for (seal, contents) in window.seals {
+            let id = seal.id();
+            self.seal_ids.insert(seal.height, id);
+
+            if let Some(proof) = proofs.iter().find(|proof| proof.seal.height == seal.height)
+                && proof.seal == seal
+            {
+                let certificate = proof.certificate.clone();
+                self.records.insert(id, SealRecord { seal, contents, certificate }.encode());
+            }
+        }
+        Some(KnownSeal::of(&proofs.last()?.seal))
+    }
+}

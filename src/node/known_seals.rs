@@ -1,0 +1,265 @@
+//! The known seals that the user and the links give for pages, and how the stored copies relate to them (T9).
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::{
+    Node, State,
+    history::holes::last_snapshot,
+    links::pages_above,
+    name_path::{first_label, link_in},
+    retention::choice::Choice,
+    sentence,
+};
+use crate::{
+    api::{
+        request::Failure,
+        trust::{TrustFault, TrustProblem},
+    },
+    governance::{
+        known_seal::{Agreement, KnownSeal, has_former_quorum},
+        seal::SealRecord,
+    },
+    id::Id,
+    limits::WISHES_MAX,
+    page::{Roll, name::Name, record::PageLink},
+    store::files,
+};
+
+pub(super) mod table;
+
+use table::Row;
+
+/// The comparisons that are remembered for a page (choice: the seals of its link and of a few invitations).
+const COMPARISONS_MAX: usize = 4;
+
+/// The seal that this machine names for a page in invitations and links.
+pub(crate) fn own(node: &Node, page: &Id) -> Option<KnownSeal> {
+    node.page(page).filter(|page| !page.page().is_demonstration())?;
+    node.ladder(page)?.known_seal()
+}
+
+/// The seal from which a page has to be proved before it is stored. The user's seal overrides the link's, as an anchor does (T2).
+pub(crate) fn required(state: &State, page: &Id, name: &Name) -> Option<KnownSeal> {
+    let row = state.known_seals.row(page);
+    let stored = state.pages.get(page);
+    let is_damaged = stored.is_some_and(|it| it.damage.is_some() || it.repair.is_some());
+    let given = if is_damaged { row.for_repair() } else { row.required };
+    if given.is_some() || state.anchors.get(name) == Some(page) {
+        return given;
+    }
+
+    let link = pages_above(state, name).pop().and_then(|parent| link_in(state, &parent, name));
+    match link.filter(|link| link.page == *page) {
+        Some(link) => KnownSeal::in_link(&link.beacons),
+        // The parent may have been removed during the search.
+        None => stored?.unproved.as_ref().map(|(_, known)| *known),
+    }
+}
+
+/// [`required`] for a bundle. The parents in a tree's file arrive before the user trusts the top page, so they count too.
+pub(super) fn required_of_bundle(state: &State, page: &Id, name: &Name) -> Option<KnownSeal> {
+    let required = required(state, page, name);
+    if required.is_some() || state.anchors.get(name) == Some(page) {
+        return required;
+    }
+
+    let above = name.parent()?;
+    let parents = state.named(&above).map(|parent| parent.page().id());
+    let mut imported = parents.filter(|id| state.pages.get(id).is_some_and(|it| !it.is_fetched));
+    imported.find_map(|parent| seal_in(link_in(state, &parent, name)?, page))
+}
+
+/// The known seal in the sealed link to a stored page. A text that is not final replaces no copy.
+pub(crate) fn of_sealed_link(state: &State, page: &Id) -> Option<KnownSeal> {
+    let name = state.name_of(page)?;
+    let parent = pages_above(state, name).pop()?;
+
+    let link = match state.page(&parent) {
+        Some(whole) => {
+            whole.page().entry(&first_label(whole.page().name(), name)?)?.sets.page_link()
+        }
+        None => link_in(state, &parent, name),
+    };
+    seal_in(link?, page)
+}
+
+/// The served link of a parent to a stored page.
+pub(crate) fn link(state: &State, parent: &Id, page: &Id) -> Option<PageLink> {
+    link_in(state, parent, state.name_of(page)?).filter(|link| link.page == *page)
+}
+
+fn seal_in(link: PageLink, page: &Id) -> Option<KnownSeal> {
+    KnownSeal::in_link(&link.beacons).filter(|_| link.page == *page)
+}
+
+/// The known seals with which a stored copy has to be compared.
+pub(crate) fn to_compare(node: &Node, page: &Id) -> Vec<KnownSeal> {
+    let state = node.state();
+    let offered = state.known_seals.row(page).offered.filter(|_| state.name_of(page).is_some());
+    let linked = of_sealed_link(&state, page).filter(|linked| Some(*linked) != offered);
+    offered.into_iter().chain(linked).collect()
+}
+
+/// Whether the stored copy itself shows that its newest seal is proved from a seal.
+pub(crate) fn is_proved_here(node: &Node, page: &Id, known: KnownSeal) -> bool {
+    if let Some(copy) = node.light_copy(page) {
+        return copy.seal.is_proved_from(known);
+    }
+    let Some(ladder) = node.ladder(page) else { return false };
+
+    // A log has the record of a seal only if the page was at that seal, and went on from there.
+    let logged = || SealRecord::decode(&node.store.find_in(page, &known.id).ok()??.bytes).ok();
+    ladder.has_seal(known) || logged().is_some_and(|record| record.seal.height == known.height)
+}
+
+/// Whether the stored history has another seal at that height. Without a peer's proof, either may be false.
+pub(crate) fn has_other_seal(node: &Node, id: &Id, known: KnownSeal) -> bool {
+    let Some(page) = node.page(id).filter(|it| it.page().height() >= known.height) else {
+        return false;
+    };
+
+    match page.seal_at(known.height) {
+        Some(own) => own.seal != known.id,
+        None => last_snapshot(node, id).is_none() && !is_proved_here(node, id, known),
+    }
+}
+
+/// How the stored copy relates to a seal. `None` if peers have to be asked.
+pub(crate) fn agreement(node: &Node, page: &Id, known: KnownSeal) -> Option<Agreement> {
+    if is_proved_here(node, page, known) {
+        return Some(Agreement::Agrees);
+    }
+
+    let state = node.state();
+    let mut compared = state.known_seals.compared.get(page)?.iter();
+    compared.find(|(seal, _)| *seal == known).map(|(_, agreement)| *agreement)
+}
+
+/// Remembers the result of a comparison until the copy is removed or the node stops.
+pub(crate) fn note_agreement(state: &mut State, page: &Id, known: KnownSeal, agreement: Agreement) {
+    if state.name_of(page).is_none() {
+        return;
+    }
+
+    let compared = state.known_seals.compared.entry(*page).or_default();
+    compared.retain(|(seal, _)| *seal != known);
+    compared.insert(0, (known, agreement));
+    compared.truncate(COMPARISONS_MAX);
+}
+
+/// Sets or removes the user's known seal of a page, durably.
+pub(crate) fn set_required(
+    node: &Node,
+    page: &Id,
+    known: Option<KnownSeal>,
+) -> Result<(), Failure> {
+    save(node, &mut node.state(), page, Row { required: known, ..Row::default() })
+}
+
+/// Stores a seal from which the stored copy is proved, unless a later seal is stored.
+pub(crate) fn confirm(node: &Node, page: &Id, known: KnownSeal) -> Result<(), Failure> {
+    let mut state = node.state();
+    let row = state.known_seals.row(page);
+    let required = row.required.filter(|it| it.height > known.height).or(Some(known));
+    save(node, &mut state, page, Row { required, offered: None, ..row })
+}
+
+/// Makes a page that is being forgotten start again from the last seal that the user has given.
+pub(crate) fn start_again(node: &Node, page: &Id) -> Result<(), Failure> {
+    let row = node.state().known_seals.row(page);
+    set_required(node, page, row.offered.or(row.required))
+}
+
+/// Stores the known seal of a chosen page for repairs, once former keys have a quorum under an earlier seal.
+pub(crate) fn raise_floor(node: &Node, id: &Id) -> Result<(), Failure> {
+    let Some((page, ladder)) = node.page(id).zip(node.ladder(id)) else { return Ok(()) };
+    let own = ladder.known_seal();
+    let checked = node.state().pages.get(id).and_then(|held| held.floor_checked);
+    if own == checked || node.page_choice(id) != Choice::User {
+        return Ok(());
+    }
+
+    let floor = node.state().known_seals.row(id).for_repair().map_or(0, |known| known.height);
+    let founders = (floor == 0).then(|| Roll::of_genesis(page.page().genesis()));
+    let mut rolls = founders.into_iter().chain(ladder.earlier_rolls(floor));
+    let is_too_low = rolls.any(|roll| has_former_quorum(&roll, &page));
+
+    // The history may have been replaced meanwhile.
+    let mut state = node.state();
+    if state.page(id).is_none_or(|now| now.page().seal() != page.page().seal()) {
+        return Ok(());
+    }
+    if is_too_low {
+        let row = Row { floor: own, ..state.known_seals.row(id) };
+        save(node, &mut state, id, row)?;
+    }
+    state.of(id).floor_checked = own;
+    Ok(())
+}
+
+/// Stores a seal with which the stored copy is compared once a peer proves it. Until then it has no effect.
+pub(crate) fn set_offered(node: &Node, page: &Id, known: KnownSeal) -> Result<(), Failure> {
+    let mut state = node.state();
+    let row = Row { offered: Some(known), ..state.known_seals.row(page) };
+    save(node, &mut state, page, row)
+}
+
+/// Drops what is known about a page's seals from a height on, because the user leaves that history (T4).
+pub(super) fn roll_back(
+    node: &Node,
+    state: &mut State,
+    page: &Id,
+    height: u64,
+) -> Result<(), Failure> {
+    let mut row = state.known_seals.row(page);
+    row.required = row.required.filter(|known| known.height < height);
+    row.floor = row.floor.filter(|known| known.height < height);
+    state.known_seals.compared.remove(page);
+    save(node, state, page, row)
+}
+
+fn save(node: &Node, state: &mut State, page: &Id, row: Row) -> Result<(), Failure> {
+    if state.known_seals.row(page) == row {
+        return Ok(());
+    }
+
+    let mut rows: BTreeMap<Id, Row> = state.known_seals.rows.clone();
+    if rows.len() >= WISHES_MAX {
+        // Invitations that the user has not accepted in the end leave rows behind.
+        let mut in_use: BTreeSet<Id> = BTreeSet::new();
+        in_use.extend(state.anchors.values().chain(state.pages.keys()));
+        rows.retain(|page, _| in_use.contains(page));
+    }
+    rows.insert(*page, row);
+    rows.retain(|_, row| *row != Row::default());
+
+    node.store.save(files::KNOWN_SEALS, table::encode(&rows).as_bytes()).map_err(sentence)?;
+    state.known_seals.rows = rows;
+    state.update(page, |held| held.unproved = None);
+    node.notify_change(page);
+    Ok(())
+}
+
+/// The known seal of a missing page, if a peer with the page has failed to prove that seal.
+pub(crate) fn unproved(state: &State, page: &Id) -> Option<(Name, KnownSeal)> {
+    let (name, known) = state.pages.get(page)?.unproved.clone()?;
+    let is_current = state.name_of(page).is_none() && required(state, page, &name) == Some(known);
+    is_current.then_some((name, known))
+}
+
+/// [`unproved`] for the user.
+pub(crate) fn unproved_problem(state: &State, page: &Id) -> Option<TrustProblem> {
+    let (name, known) = unproved(state, page)?;
+    let is_from_link = state.known_seals.row(page).for_repair().is_none();
+    Some(TrustProblem { page: *page, name, fault: TrustFault::Unproved { known, is_from_link } })
+}
+
+/// The pages that have changed since the last call, or all pages with the light copies and downloads.
+pub(crate) fn take_changed(node: &Node, takes_all: bool) -> BTreeSet<Id> {
+    let state = node.state();
+    let mut pages = node.watchlists.proofs.take(&state);
+    if takes_all {
+        pages.extend(state.pages.keys().chain(state.light.copies.keys()));
+    }
+    pages
+}

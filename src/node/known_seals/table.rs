@@ -1,0 +1,65 @@
+//! The table of known seals in a node's state, and the file `known-seals` (T9).
+
+use std::collections::BTreeMap;
+
+use crate::{
+    governance::known_seal::{Agreement, KnownSeal},
+    id::Id,
+    store::{Store, files},
+};
+
+/// The known seals of one page.
+#[derive(Clone, Copy, Default, PartialEq, Eq)]
+pub(crate) struct Row {
+    /// The user's seal. No copy is stored unless it is proved from this seal.
+    pub required: Option<KnownSeal>,
+    /// The user gave this seal when a copy was already stored.
+    pub offered: Option<KnownSeal>,
+    /// A seal of the stored copy, below which former keys have a quorum.
+    pub floor: Option<KnownSeal>,
+}
+
+impl Row {
+    /// The seal below which a repair must not go.
+    pub fn for_repair(self) -> Option<KnownSeal> {
+        self.required.into_iter().chain(self.floor).max_by_key(|known| known.height)
+    }
+}
+
+#[derive(Default)]
+pub(crate) struct KnownSeals {
+    pub(super) rows: BTreeMap<Id, Row>,
+    /// What peers' proofs have shown about the stored copies, newest first.
+    pub compared: BTreeMap<Id, Vec<(KnownSeal, Agreement)>>,
+}
+
+impl KnownSeals {
+    pub fn open(store: &Store) -> KnownSeals {
+        let mut rows = BTreeMap::new();
+        for line in String::from_utf8_lossy(&store.load(files::KNOWN_SEALS)).lines() {
+            let mut words = line.split(' ');
+            let Some(page) = words.next().and_then(Id::from_hex) else { continue };
+            let required = words.next().and_then(|word| word.parse().ok());
+            let offered = words.next().and_then(|word| word.parse().ok());
+            let floor = words.next().and_then(|word| word.parse().ok());
+            rows.insert(page, Row { required, offered, floor });
+        }
+        KnownSeals { rows, compared: BTreeMap::new() }
+    }
+
+    pub fn row(&self, page: &Id) -> Row {
+        self.rows.get(page).copied().unwrap_or_default()
+    }
+}
+
+/// One line for each page: its id, the required seal, the offered seal and the floor.
+pub(super) fn encode(rows: &BTreeMap<Id, Row>) -> String {
+    let word = |known: Option<KnownSeal>| known.map_or_else(|| "-".to_owned(), |it| it.to_string());
+
+    let mut text = String::new();
+    for (page, row) in rows {
+        text +=
+            &format!("{page} {} {} {}\n", word(row.required), word(row.offered), word(row.floor));
+    }
+    text
+}

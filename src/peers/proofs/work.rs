@@ -1,0 +1,309 @@
+//! Asks the peers of a page, one after another, for the proof of a known seal (T9) or for skipped history (N18).
+//!
+//! All functions block, and must not run on a thread of a runtime.
+
+use std::{
+    cmp::Reverse,
+    sync::{Arc, mpsc},
+    time::Duration,
+};
+
+use crate::{
+    clock,
+    dns::Lacking,
+    governance::{
+        chain::Known,
+        known_seal::{Agreement, KnownSeal},
+    },
+    id::Id,
+    key::PublicKey,
+    limits::PEERS_LOOK_PATIENCE,
+    node::{
+        Node,
+        history::{
+            backfill::{self, Backfill},
+            holes,
+        },
+        known_seals,
+        log::replay::Cause,
+        retention::choice::Choice,
+    },
+    peers::{Peers, Shared, ability::Family, wanted::Reason},
+    sync::{
+        Pace, Replica,
+        proofs::{Source, known_seal},
+        request_kind::RequestKind,
+    },
+    time::Tick,
+    util::sort::Order as _,
+};
+
+/// The peers that one attempt asks (choice). Nodes with seats come first, and the other peers in random order.
+const PEERS_MAX: usize = 8;
+/// The time that a peer gets in the background before it has sent anything (choice).
+const BACKGROUND_TIMEOUT: Duration = Duration::from_secs(30);
+/// A peer gets a further second for so many bytes (choice: a peer of 0.6 sends one old seal in a round trip).
+const BYTES_PER_SECOND_MIN: u64 = 1000;
+/// The longest time of one peer, as a multiple of its first timeout (choice: half an hour in the background).
+const TURN_FACTOR: u32 = 60;
+
+/// What a page needs from its peers.
+#[derive(PartialEq, Eq)]
+pub(super) struct Work {
+    pub is_chosen: bool,
+    /// The known seal of a missing page, which no peer's ladder has proved.
+    unproved: Option<KnownSeal>,
+    /// The known seals with which the stored copy is not known to agree.
+    to_compare: Vec<KnownSeal>,
+    /// The seal of the last snapshot, if the page is to have its whole history.
+    hole: Option<Id>,
+}
+
+impl Work {
+    pub fn of(node: &Node, page: &Id) -> Option<Work> {
+        let unproved = known_seals::unproved(&node.state(), page).map(|(_, known)| known);
+        let unproved = unproved.filter(|_| node.light_choice(page) != Some(true));
+
+        let mut to_compare = known_seals::to_compare(node, page);
+        to_compare.retain(|it| known_seals::agreement(node, page, *it) != Some(Agreement::Agrees));
+
+        let hole = holes::last_snapshot(node, page)
+            .filter(|_| node.counts_all_votes(page) && backfill::false_seal(node, page).is_none());
+
+        if unproved.is_none() && to_compare.is_empty() && hole.is_none() {
+            return None;
+        }
+        Some(Work { is_chosen: node.page_choice(page) == Choice::User, unproved, to_compare, hole })
+    }
+}
+
+/// Returns whether the page needs nothing more.
+pub(super) fn attempt(shared: &Arc<Shared>, page: &Id) -> bool {
+    let node = &shared.node;
+    let Some(work) = Work::of(node, page) else { return true };
+    if node.wishes.of(page).pace == Pace::Paused {
+        return false;
+    }
+
+    let peers = PagePeers { shared, page: *page, timeout: BACKGROUND_TIMEOUT };
+    if let Some(known) = work.unproved {
+        peers.replay_up_to(known);
+    }
+    if work.hole.is_some() {
+        peers.fill_holes();
+    }
+    for known in work.to_compare {
+        let before = known_seals::agreement(node, page, known);
+        let is_other = match peers.compare(known) {
+            Agreement::Contradicts => true,
+            // A copy of the same history would have caught up since the last attempt.
+            Agreement::Behind => before == Some(Agreement::Behind) && !peers.is_downloading(),
+            Agreement::Agrees | Agreement::Unproved => false,
+        };
+        if is_other {
+            fetch_again_if_unchosen(shared, page, known);
+        }
+    }
+    Work::of(node, page).is_none()
+}
+
+/// Replaces a copy that contradicts its link, unless the user has chosen it.
+fn fetch_again_if_unchosen(shared: &Shared, page: &Id, known: KnownSeal) {
+    let node = &shared.node;
+    let state = node.state();
+    let Some(name) = state.name_of(page).cloned() else { return };
+    if node.page_choice_in(&state, page) == Choice::User
+        || state.page(page).is_some_and(|page| node.is_hosted_in(&state, page))
+        || known_seals::required(&state, page, &name) != Some(known)
+    {
+        return;
+    }
+
+    tracing::warn!(page = %name, %known, "the stored copy contradicts its link, and is fetched again");
+    match node.remove_page_locked(state, page) {
+        Ok(_) => {
+            shared.forget_failure(page);
+            shared.urge(Reason::Query, Lacking { page: *page, name });
+        }
+        Err(error) => tracing::warn!(page = %name, %error, "the copy could not be removed"),
+    }
+}
+
+/// The connected peers that have a page.
+pub(crate) struct PagePeers<'s> {
+    shared: &'s Arc<Shared>,
+    page: Id,
+    /// The time that each peer gets before it has sent anything.
+    timeout: Duration,
+}
+
+impl Peers {
+    pub(crate) fn of_page(&self, page: Id, timeout: Duration) -> PagePeers<'_> {
+        PagePeers { shared: &self.shared, page, timeout }
+    }
+}
+
+impl PagePeers<'_> {
+    /// Compares the stored copy with a known seal, and remembers the result.
+    pub fn compare(&self, known: KnownSeal) -> Agreement {
+        let node = &*self.shared.node;
+        let before = known_seals::agreement(node, &self.page, known);
+        if before == Some(Agreement::Agrees) {
+            return Agreement::Agrees;
+        }
+
+        let mut result = None;
+        self.ask_in_turn(&mut |source| {
+            let found = match (Replica::held(node, &self.page), node.light_copy(&self.page)) {
+                (Some(held), _) => known_seal::compare(&held, known, source),
+                (_, Some(copy)) => known_seal::compare_light(&copy.seal, known, source),
+                _ => None,
+            };
+            // A contradiction stays proved when its source has gone.
+            let proved = before.filter(|before| *before == Agreement::Contradicts);
+            result = found.or(proved).or(Some(Agreement::Unproved));
+            found.is_some()
+        });
+
+        if let Some(agreement) = result {
+            known_seals::note_agreement(&mut node.state(), &self.page, known, agreement);
+        }
+        result.or(before).unwrap_or(Agreement::Unproved)
+    }
+
+    /// Whether a peer proves these seals of a stored page in one ladder.
+    pub fn prove(&self, seals: &[KnownSeal]) -> bool {
+        let node = &self.shared.node;
+        let whole = node.page(&self.page).map(|page| Known::genesis(page.page().genesis()));
+        let light = || Some(node.light_copy(&self.page)?.seal.known_genesis());
+        let Some(genesis) = whole.or_else(light) else { return false };
+
+        self.ask_in_turn(&mut |source| known_seal::fetch_ladder(genesis, seals, source).is_some())
+    }
+
+    pub fn fill_holes(&self) {
+        let node = &self.shared.node;
+        let Some(page) = node.page(&self.page) else { return };
+        let mut backfill = match Backfill::new(node, page) {
+            Ok(backfill) => backfill,
+            Err(failure) => return tracing::debug!(%failure, "cannot read the page's holes"),
+        };
+
+        let mut has_asked = false;
+        self.ask_in_turn(&mut |source| {
+            has_asked = true;
+            backfill.fill_from_peer(source);
+            !backfill.needs_source()
+        });
+        if !has_asked {
+            backfill.fill_from_snapshots();
+        }
+        backfill.report(has_asked);
+    }
+
+    /// Fetches a missing page by its history. The sync engine continues from the known seal.
+    fn replay_up_to(&self, known: KnownSeal) {
+        let page = self.page;
+        if self.is_downloading() {
+            return;
+        }
+
+        self.ask_in_turn(&mut |source| {
+            let node = self.shared.node.clone();
+            let Some((replayed, log)) = backfill::fetch_up_to(&node, &page, known, source) else {
+                return false;
+            };
+
+            // The engine's thread writes the downloads of this page, so it also writes this log.
+            self.shared.query_engine(BACKGROUND_TIMEOUT, move |_| {
+                let awaited = known_seals::unproved(&node.state(), &page);
+                if awaited.is_some_and(|(_, awaited)| awaited == known)
+                    && let Err(failure) =
+                        node.store_and_show(replayed, log, Cause::Fetched, &mut |_, _, _| {})
+                {
+                    tracing::warn!(%page, %failure, "the replayed page was not stored");
+                }
+            });
+            true
+        });
+    }
+
+    fn is_downloading(&self) -> bool {
+        let page = self.page;
+        let bytes =
+            self.shared.query_engine(PEERS_LOOK_PATIENCE, move |it| it.fetched_bytes(&page));
+        bytes.is_none_or(|bytes| bytes > Some(0))
+    }
+
+    /// Runs `exchange` with each peer until it returns true.
+    fn ask_in_turn(&self, exchange: &mut dyn FnMut(Source) -> bool) -> bool {
+        let rate = self.shared.node.wishes.of(&self.page).bytes_per_second_max;
+
+        for peer in self.best_peers() {
+            let mut deadline = clock::tick() + self.timeout;
+            let mut latest = clock::tick() + self.timeout * TURN_FACTOR;
+            let mut source = |request: Vec<u8>, bytes_max: usize| {
+                let response = self.ask(peer, request, bytes_max, deadline.min(latest))?;
+                let millis_at = |rate: u64| response.len() as u64 * 1000 / rate.max(1);
+
+                // The user's bandwidth limit (N8) does not count against the peer.
+                let pause = Duration::from_millis(rate.map_or(0, millis_at));
+                clock::pause(pause);
+                latest += pause;
+                deadline =
+                    deadline + pause + Duration::from_millis(millis_at(BYTES_PER_SECOND_MIN));
+                Some(response)
+            };
+
+            if exchange(&mut source) {
+                return true;
+            }
+        }
+        false
+    }
+
+    fn best_peers(&self) -> Vec<PublicKey> {
+        let page = self.page;
+        let progress = self.shared.query_engine(PEERS_LOOK_PATIENCE, move |it| it.progress(&page));
+        let peers = progress.flatten().map(|progress| progress.peers).unwrap_or_default();
+        let mut peers: Vec<PublicKey> = peers.iter().map(|peer| peer.key).collect();
+
+        let stored = self.shared.node.page(&page);
+        let has_seat = |peer: &PublicKey| stored.as_ref().is_some_and(|it| it.is_named(peer));
+        let salt = self.shared.node.random();
+        peers.order_by_key(|peer| (Reverse(has_seat(peer)), Id::hash(&[&salt, peer.as_bytes()])));
+
+        // Some places are left for readers, who may have what the seats withhold.
+        let seats = peers.iter().filter(|peer| has_seat(peer)).count();
+        peers.drain(seats.min(PEERS_MAX - 2)..seats);
+        peers.truncate(PEERS_MAX);
+        peers
+    }
+
+    fn ask(
+        &self,
+        peer: PublicKey,
+        request: Vec<u8>,
+        bytes_max: usize,
+        deadline: Tick,
+    ) -> Option<Vec<u8>> {
+        let timeout = deadline.since(clock::tick()).min(self.timeout * 4);
+        if timeout.is_zero() {
+            return None;
+        }
+
+        let shared = self.shared.clone();
+        let asking = async move {
+            let family = match RequestKind::from_request(&request)? {
+                RequestKind::Proofs => Family::Proofs,
+                RequestKind::SmallPage => Family::SmallPages,
+                _ => return shared.network()?.ask(&peer, request, bytes_max, timeout).await.ok(),
+            };
+            shared.ask_newer(&peer, family, request, bytes_max, timeout).await
+        };
+
+        let (sender, response) = mpsc::sync_channel(1);
+        self.shared.runtime.spawn(async move { sender.send(asking.await) });
+        response.recv_timeout(timeout).ok()?
+    }
+}
