@@ -13,10 +13,13 @@ use clap::{
     builder::{PathBufValueParser, TypedValueParser},
 };
 
-use crate::config::paths;
 pub use crate::{
     client::parse::{key_and_power, name, page, prefix, span, span_words},
     config::size::{size, size_words},
+};
+use crate::{
+    config::paths,
+    governance::known_seal::{KnownSeal, ParseKnownSealError},
 };
 
 /// The identity that signs.
@@ -98,6 +101,11 @@ fn awaits_value(argument: &[u8]) -> bool {
 /// A word of a record's data.
 pub fn data_word(text: &str) -> Result<String, Infallible> {
     Ok(text.strip_prefix('\0').unwrap_or(text).to_owned())
+}
+
+/// Reads `HEIGHT:SEAL`, or the word of an invitation.
+pub fn known_seal(text: &str) -> Result<KnownSeal, ParseKnownSealError> {
+    KnownSeal::find(text)?.map_or_else(|| crate::util::pasted::code(text).parse(), Ok)
 }
 
 #[cfg(test)]

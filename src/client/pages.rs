@@ -12,6 +12,7 @@ pub mod history;
 pub mod integrity;
 pub mod invite;
 pub mod join;
+pub(crate) mod known_seal;
 pub mod light;
 pub mod lookup;
 mod parent_link;

@@ -1,4 +1,4 @@
-//! `djdns page ask-parent`: asks the parent page to link a successor.
+//! `djdns page ask-parent`: asks the parent page to link a successor, or to name a newer known seal.
 
 use clap::Args;
 use serde::Serialize;
@@ -13,9 +13,12 @@ use crate::{
     client::{Result, links::LinkRequest},
 };
 
-/// Ask the parent page to link the new page that you have switched to.
+/// Ask the parent page to bring its link up to date.
 ///
-/// `djdns page renew` asks by itself. Use this command if that has failed, or if the request has expired. A participant of the
+/// A link names a known seal, from which new readers prove the page. After members have left, this command asks for a newer
+/// seal. `djdns status` says when that is needed.
+///
+/// After a renewal it asks for a link to the new page, if the request of `djdns page renew` has failed or expired. A participant of the
 /// parent page proposes the link, and any other member sends a request. The parent's voters see who endorses the new page.
 ///
 /// For the first link of a page, use `djdns request PAGE link LABEL PAGE-ID` instead.

@@ -5,11 +5,15 @@ use clap::Args;
 use crate::{
     api::{report::Chosen, request::PageSelector},
     cli::{args, context::Context, output},
-    client::Result,
+    client::{Result, pages::known_seal},
+    governance::known_seal::{Agreement, KnownSeal},
     text::shell_word::typed,
 };
 
-/// Decide between two histories of a forked page.
+/// Decide between two histories of a page.
+///
+/// With HEIGHT:SEAL, the known seal from a member's `djdns page show`, this machine keeps its history if that is proved from
+/// the seal. Otherwise it deletes its copy and fetches the page again, but only if a connected peer proves the seal.
 ///
 /// A seal is the signed record that makes changes final; its height is its number. A page is forked
 /// when its nodes made two different seals of the same height, for example because a data directory was
@@ -38,14 +42,56 @@ pub struct Choose {
     /// The page: its name, or the first digits of its id
     #[arg(value_name = "PAGE", value_parser = args::page)]
     page: PageSelector,
-    /// The seal to keep: at least the first six digits of its id
-    #[arg(value_name = "SEAL", value_parser = args::prefix)]
-    seal: String,
+    /// The seal to keep: at least the first six digits of its id, or a known seal as HEIGHT:SEAL
+    #[arg(value_name = "SEAL", value_parser = parse_seal)]
+    seal: SealArgument,
+}
+
+#[derive(Clone)]
+enum SealArgument {
+    OfFork(String),
+    Known(KnownSeal),
+}
+
+fn parse_seal(text: &str) -> Result<SealArgument, String> {
+    match args::prefix(text) {
+        Err(_) if text.contains(':') => {
+            args::known_seal(text).map(SealArgument::Known).map_err(|error| error.to_string())
+        }
+        digits => digits.map(SealArgument::OfFork),
+    }
+}
+
+/// The JSON output for a known seal.
+#[derive(serde::Serialize)]
+struct ChosenKnownSeal {
+    known_seal: String,
+    /// Whether the stored history was deleted.
+    replaced: bool,
+}
+
+fn choose_known(context: &mut Context, page: &str, known: KnownSeal) -> Result<()> {
+    let before = known_seal::choose(context, page, known)?;
+    let replaced = before.as_ref().is_some_and(|copy| copy.agreement != Agreement::Agrees);
+    if context.json {
+        return output::print_json(&ChosenKnownSeal { known_seal: known.to_string(), replaced });
+    }
+
+    output::print(&match before {
+        Some(copy) if replaced => {
+            format!("{} has left its stored history, and continues from that seal\n", copy.name)
+        }
+        Some(copy) => format!("{} keeps its history, which is proved from that seal\n", copy.name),
+        None => "the page has not arrived yet, and will be proved from that seal\n".to_owned(),
+    })
 }
 
 impl Choose {
     pub fn run(self, context: &mut Context) -> Result<()> {
-        let chosen = context.choose_report(&self.page, &self.seal)?;
+        let chosen = match &self.seal {
+            SealArgument::OfFork(digits) => context.choose_report(&self.page, digits)?,
+            SealArgument::Known(known) => return choose_known(context, &self.page, *known),
+        };
         if context.json {
             output::print_json(&chosen)?;
         } else {

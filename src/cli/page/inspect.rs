@@ -1,6 +1,6 @@
 //! `djdns page list`, `show`, `participants`, `verify` and `join`.
 
-use std::collections::HashSet;
+use std::{collections::HashSet, ops::RangeInclusive};
 
 use clap::Args;
 
@@ -9,7 +9,10 @@ use super::{
     light::{self, Listed},
 };
 use crate::{
-    api::{report::Participant, request::PageSelector},
+    api::{
+        report::{PageReport, Participant, Verified},
+        request::PageSelector,
+    },
     cli::{
         anchor, args,
         context::Context,
@@ -18,13 +21,14 @@ use crate::{
     },
     client::{
         ClientError, Result,
-        pages::{anchor::check_name, lookup},
+        pages::{anchor::check_name, known_seal, lookup},
         signing::Acquaintances,
         text::short,
     },
     clock,
+    governance::known_seal::KnownSeal,
     page::name::Name,
-    text::{bare, pages as remarks},
+    text::{bare, pages as remarks, trust::heights},
     time::{date, since},
     util::plural::{counted, padded_percent, percent},
 };
@@ -52,7 +56,8 @@ pub struct List {
 ///
 /// A seal is the signed record that makes changes final; its height is its number. A page is fresh when
 /// other nodes confirm that its newest seal is on this machine. Power is the weight of a participant's
-/// vote.
+/// vote. The known seal is the last seal that changed the participants or their nodes. Give it to a new reader
+/// together with the page id, so that former participants cannot show her another history.
 ///
 /// Participants change the parameters with `djdns propose PAGE params NAME=VALUE`:
 ///
@@ -93,8 +98,11 @@ pub struct Participants {
 ///
 /// Checks the checksums, the state under every seal (the signed record that makes changes final), and a
 /// chain of certificates from the founding to the newest seal. --full checks every entry, signature and
-/// certificate. The exit code is 1 if something is wrong, or if the page is forked, which means that it
-/// has two histories.
+/// certificate, and counts the votes. The exit code is 1 if something is wrong, or if the page is forked, which
+/// means that it has two histories.
+///
+/// A machine that is new or far behind takes a snapshot, which skips seals and their votes. The command names these
+/// heights. If they follow seals that are stored, --full first asks peers for them, and fails if no peer has them.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns page verify ff.ct --full")]
 pub struct Verify {
@@ -112,11 +120,14 @@ pub struct Verify {
 /// this machine trusts it by its id, without proof from another page. If the page is not on this
 /// machine, the daemon fetches it from other nodes and keeps it up to date.
 ///
+/// Also ask for the known seal, which `djdns page show` prints. With the id alone, the founders can show this machine
+/// another history, even after they have left.
+///
 /// If the name already comes from another page, the new page is fetched first, and the command shows which participants
 /// of the page in use have signed anything on it. It replaces that page only after a yes on a terminal, or with
 /// --replace. The command warns if the page replaces names of the public DNS, or special names such as lan.
 #[derive(Args)]
-#[command(after_help = "EXAMPLE\n  djdns page join ct 5f0c…64-digits…e1")]
+#[command(after_help = "EXAMPLE\n  djdns page join ct 5f0c…64-digits…e1 12:9b41…64-digits…07")]
 pub struct Join {
     /// The name
     #[arg(value_parser = args::name)]
@@ -124,7 +135,10 @@ pub struct Join {
     /// The page id; its first six or more digits are enough if the page is on this machine
     #[arg(value_name = "PAGE-ID", value_parser = args::prefix)]
     page: String,
-    /// Replace the page that the name comes from now, without asking
+    /// The known seal, from which all later seals are proved
+    #[arg(value_name = "HEIGHT:SEAL", value_parser = args::known_seal)]
+    known: Option<KnownSeal>,
+    /// Replace the page that the name comes from now, or its stored history, without asking
     #[arg(long)]
     replace: bool,
     /// Keep only a light copy, which fetches the parts that queries need. Peers learn which parts
@@ -142,6 +156,23 @@ struct Joined {
     state: String,
     /// The page that the name came from before.
     replaced: Option<String>,
+}
+
+/// The JSON output of `page show`.
+#[derive(serde::Serialize)]
+struct Shown<'r> {
+    #[serde(flatten)]
+    report: &'r PageReport,
+    known_seal: Option<String>,
+}
+
+/// The JSON output of `page verify`.
+#[derive(serde::Serialize)]
+struct Checked<'r> {
+    #[serde(flatten)]
+    report: &'r Verified,
+    /// The first and the last height of each range of seals that a snapshot has skipped.
+    skipped: Vec<(u64, u64)>,
 }
 
 impl List {
@@ -204,8 +235,9 @@ impl Show {
             }
             Err(error) => return Err(error),
         };
+        let known_seal = known_seal::own(context, &self.page).map(|known| known.to_string());
         if context.json {
-            return output::print_json(&report);
+            return output::print_json(&Shown { report: &report, known_seal });
         }
         context.note_founding(&self.page)?;
         let page = &report.summary;
@@ -213,6 +245,9 @@ impl Show {
         let mut row = |what: &str, value: String| table.row([label(what), text(value)]);
         row("name", page.name.clone());
         row("page id", page.page_id.clone());
+        if let Some(known) = known_seal {
+            row("known seal", known);
+        }
         row("created", date(report.created));
         row("newest seal", format!("height {}, {}", page.height, date(report.sealed)));
         row("seal id", report.seal.clone());
@@ -332,8 +367,10 @@ impl Verify {
     pub fn run(self, context: &mut Context) -> Result<()> {
         let verified = context.verify_report(&self.page, self.full)?;
         let forked = verified.forked.clone().map(ClientError::refused);
+        let skipped = context.skipped_heights(&verified);
         if context.json {
-            output::print_json(&verified)?;
+            let skipped = skipped.into_iter().map(RangeInclusive::into_inner).collect();
+            output::print_json(&Checked { report: &verified, skipped })?;
             return forked.map_or(Ok(()), Err);
         }
         let signatures = match verified.full {
@@ -369,6 +406,16 @@ impl Verify {
                 verified.held_from
             ))?;
         }
+        if !skipped.is_empty() {
+            let page = short(&verified.page_id);
+            output::print(&format!(
+                "not checked: the proposals and votes at {}\n",
+                heights(&skipped)
+            ))?;
+            context.note(format!(
+                "`djdns page follow {page} --history whole` fetches and checks them"
+            ));
+        }
         if let Some(cut) = verified.cut {
             output::print(&format!(
                 "problem at the end of the page's log file: {}\n",
@@ -382,9 +429,12 @@ impl Verify {
 impl Join {
     pub fn run(self, context: &mut Context) -> Result<()> {
         context.allow_creating();
-        let Join { name, page, replace, light } = self;
+        let Join { name, page, known, replace, light } = self;
         check_name(&name)?;
         let page = lookup::meant(context, &page)?.id;
+        if let Some(known) = known {
+            known_seal::require(context, page, known, replace)?;
+        }
         let trusted = match light {
             true => context.trust_light_copy(&name, page, replace)?,
             false => context.trust_page(&name, page, replace)?,

@@ -1,7 +1,12 @@
 //! Checks that the stored copy of a page is correct and current, and resolves forks (T4, T6).
 
+use std::ops::RangeInclusive;
+
 use crate::{
-    api::report::{Chosen, FieldReport, Verified},
+    api::{
+        report::{Chosen, FieldReport, Verified},
+        trust::Hole,
+    },
     client::{Client, Page, Result, report_fields as field},
     control::calls,
     id::Id,
@@ -78,6 +83,18 @@ impl Client {
 
     pub(crate) fn verify_report(&mut self, page: &str, full: bool) -> Result<Verified> {
         self.call(calls::verify(page, full))
+    }
+
+    /// The seals that snapshots have skipped. A daemon before 0.7 reports only where the last snapshot ends.
+    pub(crate) fn skipped_heights(&mut self, verified: &Verified) -> Vec<RangeInclusive<u64>> {
+        if verified.held_from == 0 {
+            return Vec::new();
+        }
+
+        match self.call_if_possible(calls::trust::holes(&verified.page_id)) {
+            Some(holes) => holes.iter().map(Hole::heights).collect(),
+            None => Vec::from([RangeInclusive::new(1, verified.held_from)]),
+        }
     }
 
     /// Reports whether other nodes confirm that a page is up to date.

@@ -12,12 +12,16 @@ use crate::{
             ring::{Keyring, StoredKey},
             spelling::{DEFAULT_KEY_NAME, key_name_for, spelling},
         },
-        pages::anchor::{NewAnchor, check_name},
+        pages::{
+            anchor::{NewAnchor, check_name},
+            known_seal,
+        },
         participant, pending_join, signing,
     },
     clock,
     control::calls,
     governance::{
+        known_seal::KnownSeal,
         operation,
         petition::{Joining, Petition, is_namesake},
     },
@@ -113,6 +117,7 @@ impl Client {
         let Invitation { name, page, .. } = &invitation;
         dht_entry::permit(self, Some(*page), false);
         let is_inviter_reachable = look_for_inviter(self, &invitation, line)?;
+        require_known_seal(self, *page, line, replace)?;
         let anchor = NewAnchor { name, page: *page, replaces: replace };
         Ok(JoinedPage { trusted: anchor.trust(self)?, is_inviter_reachable, request: None })
     }
@@ -233,6 +238,7 @@ impl Client {
         dht_entry::permit(self, Some(*page), false);
         // A comparison fetches the page, which only the inviting node may have.
         look_for_inviter(&mut self.sharing_link().with_ui(Silent), &invitation, line)?;
+        require_known_seal(self, *page, line, options.replace)?;
         let comparison = NewAnchor { name, page: *page, replaces: false }.compare(self)?;
         if comparison.is_some_and(|comparison| comparison.needs_consent) {
             return Ok(None);
@@ -268,6 +274,9 @@ impl Client {
         } else {
             self.call(calls::send_petition_on_arrival(signed))?;
         }
+
+        // By this key, the daemon knows when to fetch the whole history (N18).
+        self.report_own_keys();
         self.remind_to_host(page_name, page, key.public(), None);
         copies::change(self, |state| {
             state.early_requests.retain(|row| row.0 != page);
@@ -284,6 +293,14 @@ impl Client {
         }
 
         spelling(key, &key_name, &chosen).unwrap_or(key_name)
+    }
+}
+
+/// The lines of versions before 0.7 have no known seal.
+fn require_known_seal(client: &mut Client, page: Id, line: &str, replace: bool) -> Result<()> {
+    match KnownSeal::find(line).map_err(ClientError::invalid)? {
+        Some(known) => known_seal::require(client, page, known, replace),
+        None => Ok(()),
     }
 }
 
@@ -350,7 +367,11 @@ pub(crate) fn new_key_name(client: &Client, person: Option<&str>) -> Result<Stri
 /// # Errors
 /// If they are not an invitation.
 pub fn parse(words: &[String]) -> Result<Invitation> {
-    words.join(" ").parse().map_err(|refusal| other_command(words, refusal))
+    let line = words.join(" ");
+    let invitation = line.parse().map_err(|refusal| other_command(words, refusal))?;
+
+    KnownSeal::find(&line).map_err(|_| ClientError::invalid(InvitationRefusal::Damaged))?;
+    Ok(invitation)
 }
 
 /// The refusal of a text that belongs to another command.

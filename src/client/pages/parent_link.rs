@@ -1,7 +1,11 @@
-//! Asks the parent of a page to link its successor (G17).
+//! Asks the parent of a page to link its successor (G17), or to name a newer known seal (T9).
 
 use crate::{
-    api::{error::successor::SuccessorError, links::Parent, successors::Detail},
+    api::{
+        error::successor::SuccessorError,
+        links::{NewLink, Parent},
+        successors::Detail,
+    },
     client::{
         Client, ClientError, Petition, Result,
         links::LinkRequest,
@@ -28,7 +32,7 @@ pub(crate) struct NewPage<'a> {
 }
 
 impl Client {
-    /// Asks for the link to the successor that the user has switched to.
+    /// Asks for the link to the successor that the user has switched to. If the parent links the page, asks for its known seal.
     ///
     /// # Errors
     /// If the user has not switched, or the parent cannot be asked.
@@ -37,7 +41,12 @@ impl Client {
         page: &str,
         key: Option<&str>,
     ) -> Result<LinkRequest> {
+        let newer_link = self.call_if_possible(calls::trust::newer_link(page)).flatten();
         let mut succession = self.succession(page, Detail::Summary)?;
+        if let Some((parent, link)) = newer_link.filter(|_| succession.switched_to.is_none()) {
+            return self.ask_for_known_seal(&parent.to_string(), link, key);
+        }
+
         if succession.switched_to.is_none()
             && let Some(earlier) = self.earlier_succession(succession.page)?
         {
@@ -63,6 +72,30 @@ impl Client {
 
         let asked = self.ask_parent(&new, Some(&key))?;
         asked.ok_or_else(|| SuccessorError::NoLinkToChange { name: stored.name.clone() }.into())
+    }
+
+    fn ask_for_known_seal(
+        &mut self,
+        parent: &str,
+        link: NewLink,
+        key: Option<&str>,
+    ) -> Result<LinkRequest> {
+        const REASON: &str = "a newer known seal, which protects new readers";
+        let name = link.name.clone();
+        let link = PageLink::from(link);
+
+        let asked = if let Some(voter) = self.parent_key(parent, None, key)? {
+            let edit = |sets: &mut entry::Sets| entry::set_link(sets, &link);
+            self.request_link(parent, &name, link.page, voter, REASON, &edit)?
+        } else {
+            let member = participant::signer(self, &link.page.to_string(), key)?;
+            LinkRequest::Requested(Box::new(
+                self.request_relink(parent, &name, &link, &member, REASON)?,
+            ))
+        };
+
+        self.note(link_asked(&name, asked.id(), matches!(asked, LinkRequest::Proposed(_))));
+        Ok(asked)
     }
 
     /// [`Client::ask_parent`] after a renewal. The page exists already, so a failure is only a warning.
@@ -184,8 +217,10 @@ impl Client {
         let draft = self.draft_request(parent, key, vec![owner.clone()])?;
         let seen = draft.entries.first().ok_or(ClientError::UnexpectedResponse)?;
 
-        let mut sets = entry::Sets::new();
-        entry::link_to(&mut sets, link)?;
+        // The beacons beside a link belong to its page.
+        let mut sets =
+            if entry::linked(seen) == Some(link.page) { seen.clone() } else { Vec::new() };
+        entry::set_link(&mut sets, link)?;
         let wanted = Wanted { owner, edit: Edit::between(seen, &sets, false), sets };
         self.send_wanted(&draft, key, reason, &[wanted])
     }

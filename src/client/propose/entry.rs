@@ -5,6 +5,7 @@ use crate::{
     api::error::{action::ActionError, link::LinkError},
     beacon::{Code, joined_strings, texts_of_record, web_address::WebAddress},
     client::{Client, ClientError, Result},
+    governance::known_seal::KnownSeal,
     id::Id,
     page::{
         entry::{Rdata, RecordSet, RecordSets},
@@ -110,6 +111,7 @@ pub fn check_beacons(client: &Client, rtype: RecordType, data: &Rdata) {
     for text in texts {
         if let Err(refusal) = text.parse::<Code>()
             && text.parse::<WebAddress>().is_err()
+            && KnownSeal::from_word(&text).is_none()
         {
             client.warn(format!("`{text}` is not a valid beacon: {refusal}"));
         }
@@ -173,6 +175,11 @@ pub fn link_to(sets: &mut Sets, link: &PageLink) -> Result<()> {
             in_the_way.join(", ")
         )));
     }
+    set_link(sets, link)
+}
+
+/// Replaces the PAGE record.
+pub(crate) fn set_link(sets: &mut Sets, link: &PageLink) -> Result<()> {
     let data = link.to_rdata().ok_or(ClientError::UnexpectedResponse)?;
     set(sets, RecordType::PAGE, None, Rdata(data.into()))
 }

@@ -1,0 +1,87 @@
+//! Gives the node the known seal of a page, and guards the stored history (T9).
+
+use crate::{
+    api::trust::{Compared, TrustFault, TrustProblem},
+    client::{Client, ClientError, Result},
+    control::calls::trust,
+    governance::known_seal::{Agreement, KnownSeal},
+    id::Id,
+    text::trust::{OLDER_DAEMON, before_switch},
+};
+
+/// Makes the node prove a page from a known seal. Call it before the page is trusted or fetched.
+///
+/// # Errors
+/// If the seal contradicts the stored history and the user does not agree to replace it. Also if a stored copy that is not yet
+/// served is not proved from the seal.
+pub(crate) fn require(
+    client: &mut Client,
+    page: Id,
+    known: KnownSeal,
+    replaces: bool,
+) -> Result<()> {
+    let offered = match client.call(trust::offer(&page.to_string(), known)) {
+        Err(ClientError::OlderDaemon) => {
+            client.warn(OLDER_DAEMON);
+            return Ok(());
+        }
+        result => result?,
+    };
+    let Some(copy) = offered else { return Ok(()) };
+
+    match copy.agreement {
+        Agreement::Agrees => Ok(()),
+        Agreement::Contradicts => switch_with_consent(client, &copy, known, replaces),
+        Agreement::Behind | Agreement::Unproved => {
+            let problem =
+                TrustProblem { page, name: copy.name, fault: TrustFault::Unconfirmed(known) };
+            if !copy.is_in_use {
+                return Err(ClientError::refused(problem));
+            }
+            client.warn(problem);
+            Ok(())
+        }
+    }
+}
+
+fn switch_with_consent(
+    client: &mut Client,
+    copy: &Compared,
+    known: KnownSeal,
+    replaces: bool,
+) -> Result<()> {
+    let facts = before_switch(copy);
+    let unconfirmed = |message| Err(ClientError::WouldReplacePage { current: copy.page, message });
+
+    if !replaces && !client.ui().can_confirm() {
+        let how = client.ui().how_to_replace();
+        return unconfirmed(format!("{facts}\nNothing was changed. To replace the history, {how}"));
+    }
+    if !replaces && !client.confirm(&format!("{facts}\nReplace the history on this machine?"))? {
+        return unconfirmed("nothing was changed".to_owned());
+    }
+
+    client.call(trust::switch(copy.page, known))?;
+    client.note("the stored history contradicted the known seal, and was removed");
+    Ok(())
+}
+
+/// Keeps or fetches the history that has a known seal. Returns the copy as it was before, if one was stored.
+///
+/// # Errors
+/// If neither the stored copy nor a peer proves the seal.
+pub(crate) fn choose(
+    client: &mut Client,
+    page: &str,
+    known: KnownSeal,
+) -> Result<Option<Compared>> {
+    let Some(copy) = client.call(trust::offer(page, known))? else { return Ok(None) };
+
+    client.call(trust::switch(copy.page, known))?;
+    Ok(Some(copy))
+}
+
+/// The known seal that this machine names. `None` before the first seal, and with a daemon before 0.7.
+pub(crate) fn own(client: &mut Client, page: &str) -> Option<KnownSeal> {
+    client.call_if_possible(trust::known_seal(page)).flatten()
+}
