@@ -121,10 +121,12 @@ fn an_installed_page_is_handed_on_and_continues() {
     giver.carry(&scripted.bundle()).unwrap();
     let mut home = Home::new();
     home.node.adopt(&snapshot(&giver.node, &id, 0)).unwrap();
-    // The page continues by itself.
+    let state_alone = home.bundle(&id.to_string()).0;
+    Home::new().node.adopt(&snapshot(&home.node, &id, 0)).unwrap();
+    // The page continues by itself, and the bundle fills its hole (N18).
     (7..9).for_each(|n| go_on(&mut scripted, n));
     let carried = home.carry(&scripted.bundle()).unwrap();
-    assert_eq!((carried.outcome.as_str(), carried.seals, carried.page.height), ("newer", 2, 9));
+    assert_eq!((carried.outcome.as_str(), carried.seals, carried.page.height), ("newer", 9, 9));
     let mut home = home.reopened();
     verify(&mut home, &id, true);
     // To a third node without the page, and to one that is far behind.
@@ -134,22 +136,24 @@ fn an_installed_page_is_handed_on_and_continues() {
     behind.node.adopt(&snapshot(&home.node, &id, 3)).unwrap();
     let mut behind = behind.reopened();
     assert_eq!(height(&behind.node, &id), Some(9));
-    let verified = verify(&mut behind, &id, true);
+    let verified = verify(&mut behind, &id, false);
     assert_eq!((verified.held_from, verified.seals), (9, 3));
     assert_eq!(verify(&mut behind, &id, false).certificates, 2);
     // And as bundles, of a state alone and of a history with a gap.
-    for bundle in [home.bundle(&id.to_string()).0, behind.bundle(&id.to_string()).0] {
+    for (bundle, top) in [(state_alone.clone(), 7), (behind.bundle(&id.to_string()).0, 9)] {
         let mut new = Home::new();
         let carried = new.carry(&bundle).unwrap();
-        assert_eq!((carried.outcome.as_str(), carried.page.height), ("new", 9));
+        assert_eq!((carried.outcome.as_str(), carried.page.height), ("new", top));
         let mut new = new.reopened();
-        assert_eq!(height(&new.node, &id), Some(9));
-        verify(&mut new, &id, true);
+        assert_eq!(height(&new.node, &id), Some(top));
+        // A gap after stored seals fails the full check.
+        let verified = new.ask(Request::Verify { page: id.to_string(), full: true });
+        assert_eq!(verified.is_ok(), top == 7);
     }
     let mut old = Home::new();
     old.carry(&self::scripted(2).bundle()).unwrap();
-    let carried = old.carry(&home.bundle(&id.to_string()).0).unwrap();
-    assert_eq!(carried.page.height, 9);
+    let carried = old.carry(&state_alone).unwrap();
+    assert_eq!(carried.page.height, 7);
 }
 
 /// N5 accepts: a page that was not sealed yet.

@@ -45,6 +45,16 @@ fn forge(is_meant: fn(&Request) -> bool, change: fn(&[u8]) -> Vec<u8>) -> Option
     }))
 }
 
+/// Makes a peer leave out its known seal, which would show where its history diverges.
+fn hide_known_seal(lab: &mut Lab, peer: usize) {
+    let node = lab.peers[peer].clone();
+    lab.faults[peer] = Some(Box::new(move |request, answer| {
+        let Request::Chain(above) = request else { return Some(answer) };
+        let proofs = node.ladder(&above.page)?.above(above.height);
+        Some(codec::encode(&proofs.iter().map(|it| Rdata(it.encode().into())).collect::<Vec<_>>()))
+    }));
+}
+
 fn is_subtrees(request: &Request) -> bool {
     matches!(request, Request::Subtrees(_))
 }
@@ -178,6 +188,7 @@ fn a_replaced_node_cannot_lead_a_light_copy() {
     lab.connect(0);
     lab.want(Want::Anchor);
     // The second peer seals a different history from the genesis, with an earlier presence.
+    hide_known_seal(&mut lab, 1);
     lab.host(1, 1);
     (0..2).for_each(|_| lab.change(1, "n1", Some(66 + lab.node.now() as u8 % 2)));
     lab.connect(1);
@@ -204,6 +215,7 @@ fn seats_are_known_as_of_the_held_seal() {
     let seal = lab.node.light_copy(&lab.page).unwrap().seal;
     assert!(seal.newest.height == 2 && seal.missing_seats().is_empty());
     lab.restart();
+    hide_known_seal(&mut lab, 1);
     lab.host(1, 1);
     (1..5).for_each(|n| lab.change(1, &format!("n{n}"), Some(66)));
     lab.connect(1);

@@ -371,8 +371,8 @@ fn the_rate_of_a_page_is_limited() {
     assert!(took < 5000 && bytes > 100_000 && most > 100_000, "{took} ms, {bytes}, {most}");
     for rate in [4_000, 20_000, 64_000] {
         let (took, bytes, most) = check(Some(rate));
-        // A tenth more, and the certificates, which arrive as one item.
-        assert!(most <= rate * 22 / 10 + 16_000, "{most} bytes within two seconds at {rate}");
+        // A tenth more, and the proofs of the known seal and the newest seal, which arrive together.
+        assert!(most <= rate * 22 / 10 + 2 * 14_000, "{most} bytes within two seconds at {rate}");
         let least = bytes.saturating_sub(rate) * 1000 / rate;
         assert!((least..least * 3 / 2 + 5000).contains(&took), "{took} ms for {bytes} at {rate}");
     }

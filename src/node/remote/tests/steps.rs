@@ -124,9 +124,9 @@ fn every_new_seal_extends_the_certificates() {
     check_certificates(&behind.again(), &id);
 }
 
-/// N8 accepts: a bundle of a synced page, which adds nothing, whichever way the page was synced.
+/// N8 accepts: a bundle of a synced page, which adds only the skipped seals, whichever way the page was synced.
 #[test]
-fn a_bundle_of_a_synced_page_has_nothing_new() {
+fn a_bundle_of_a_synced_page_adds_only_history() {
     let clock = clock();
     let (id, raw) = found("club.ct");
     let a = sealer(11, &clock, &raw, &id, 2);
@@ -164,14 +164,10 @@ fn a_bundle_of_a_synced_page_has_nothing_new() {
         network.check_equal(0, n, &id);
         let home = &network.members[n].home;
         for home in [home, &home.again()] {
-            for _ in 0..2 {
+            for outcome in ["newer", "nothing"] {
                 let carried =
                     carry(Api::offline(&home.node), page_log(), &mut |_, _, _| {}).unwrap();
-                assert_eq!(
-                    (carried.0.outcome.as_str(), carried.0.statements),
-                    ("nothing", 0),
-                    "{n}"
-                );
+                assert_eq!((carried.0.outcome.as_str(), carried.0.statements), (outcome, 0), "{n}");
             }
         }
     }
