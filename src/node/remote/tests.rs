@@ -355,6 +355,7 @@ fn a_listener_is_notified_of_every_change() {
     assert_eq!(heard.load(Ordering::Relaxed), 1, "nothing was new");
 }
 
+mod backfill;
 mod behind;
 mod capacity;
 mod checkpoints;
@@ -364,6 +365,7 @@ mod demonstration;
 mod evicted;
 mod forks;
 mod history;
+mod known_seals;
 mod late;
 mod memory;
 mod network;
