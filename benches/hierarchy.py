@@ -5,6 +5,7 @@ import dataclasses
 import fcntl
 import functools
 import itertools
+import json
 import multiprocessing
 import os
 import select
@@ -29,6 +30,7 @@ PAGES = min(int(os.environ.get("PAGES", 100)), LINKS)
 HOSTS = min(int(os.environ.get("HOSTS", 10)), LINKS)
 IDLE = int(os.environ.get("IDLE", 30))
 TIMEOUT = int(os.environ.get("TIMEOUT", 30))
+KNOWN_SEALS = os.environ.get("KNOWN_SEALS") == "1"
 RTT = int(os.environ.get("RTT", 50)) / 1000
 
 SETTINGS = 'upstreams = ["127.0.0.1:9"]\nhttp = "off"\n[peers]\nlan = false\nport-mapping = false\ndht = "off"\n'
@@ -94,6 +96,7 @@ class Page:
     id: str
     # The address of its host.
     address: str
+    link: bytes
 
 
 class Host(nodes.Node):
@@ -110,15 +113,24 @@ class Host(nodes.Node):
 
     def found(self, name: str, count: int, children: list[Page]) -> Page:
         records = "$TTL 3600\n" + "".join(f"n{n} A {ANSWER}\n" for n in range(count))
-        links = "".join(f"{child.name} TYPE65280 \\# 32 {child.id}\n" for child in children)
+        links = "".join(f"{child.name} TYPE65280 \\# {len(child.link)} {child.link.hex()}\n" for child in children)
         cuts = "".join(f"{child.name} NS ns.{child.name}\nns.{child.name} A {child.address}\n" for child in children)
         apex = f"@ 3600 SOA ns mail 1 3600 600 86400 60\n@ 3600 NS ns\nns 3600 A {self.address}\n"
         (self.folder / f"{name}zone").write_text(apex + records + cuts)
         (self.folder / "page").write_text(records + links)
 
         output = self.run("page", "create", name, "--participant", "founder", "--zone", self.folder / "page")
-        self.pages.append(Page(name, output.split()[0], self.address))
+        page = output.split()[0]
+        self.pages.append(Page(name, page, self.address, self.link_to(page)))
         return self.pages[-1]
+
+    def link_to(self, page: str) -> bytes:
+        if not KNOWN_SEALS:
+            return bytes.fromhex(page)
+
+        self.run("host", page, "--as", "founder")
+        text = "SEAL:" + json.loads(self.run("page", "show", page, "--json"))["known_seal"].upper()
+        return bytes.fromhex(page) + bytes([len(text)]) + text.encode()
 
     def serve(self, root: Page, parent: Page) -> None:
         peers = {root.address, parent.address} - {self.address}

@@ -14,7 +14,7 @@
 # count. Last, one reader resolves a name in every linked page. The script fails if a name does not resolve.
 #
 # The hosts get IDLE [30] seconds to find each other, and the parent's idle cost is measured for as long. LINKS=0 leaves
-# out the linked pages. DJDNS is the measured program.
+# out the linked pages. With KNOWN_SEALS=1, each link has a known seal. DJDNS is the measured program.
 #
 # Everything runs in network namespaces without a route out. This needs root or user namespaces, and /dev/net/tun.
 # shellcheck source=benches/common.sh
