@@ -1,6 +1,9 @@
 //! The problems of features are in the one list that `status`, `/health`, the console and the client show.
 
-use std::{fs, net::TcpListener};
+use std::{
+    fs,
+    net::{TcpListener, TcpStream},
+};
 
 use djdns::client::{
     Client, Id, MusicProblem, Name, Options, Problem, ProblemKind, Remedy, Severity,
@@ -101,6 +104,9 @@ fn a_service_without_its_program_is_a_problem() {
     let port = program.local_addr().expect("it is bound").port();
     node.agrees_on(&["share", &port.to_string(), "--at", "films.club", "--no-check"]);
     node.says(&["status"], WELL);
+    // An open connection keeps the system from giving the port to another test.
+    let _visitor = TcpStream::connect(("127.0.0.1", port)).expect("it listens");
+    let _accepted = program.accept().expect("a visitor waits");
     drop(program);
     let problem = node.reports("but no program listens there");
     assert_eq!(
