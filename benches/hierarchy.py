@@ -119,7 +119,8 @@ class Host(nodes.Node):
         (self.folder / f"{name}zone").write_text(apex + records + cuts)
         (self.folder / "page").write_text(records + links)
 
-        output = self.run("page", "create", name, "--participant", "founder", "--zone", self.folder / "page")
+        options = ["--param", "seal_interval=1"] if KNOWN_SEALS else []
+        output = self.run("page", "create", name, "--participant", "founder", "--zone", self.folder / "page", *options)
         page = output.split()[0]
         self.pages.append(Page(name, page, self.address, self.link_to(page)))
         return self.pages[-1]
@@ -128,6 +129,8 @@ class Host(nodes.Node):
         if not KNOWN_SEALS:
             return bytes.fromhex(page)
 
+        # The first seal is due a second after the founding.
+        time.sleep(1)
         self.run("host", page, "--as", "founder")
         text = "SEAL:" + json.loads(self.run("page", "show", page, "--json"))["known_seal"].upper()
         return bytes.fromhex(page) + bytes([len(text)]) + text.encode()

@@ -3,7 +3,7 @@
 
     DJDNS=PROGRAM DJDNS_RELEASED=PROGRAM benches/join.py
 
-Three members have changed one name SEALS [20000] times. Each version has a source with that history. In each of ROUNDS [5], a new
+Three members have changed one name SEALS [20000] times. Each version has a source with that history. In each of ROUNDS [41], a new
 reader of each version joins by its source's invitation. The time runs from the start of `djdns join` to the first answer.
 The last reader of DJDNS then fetches and replays the whole history, while it is asked for the name.
 
@@ -23,7 +23,7 @@ import lab
 from histories import History, Key, address
 
 SEALS = int(os.environ.get("SEALS", 20_000))
-ROUNDS = int(os.environ.get("ROUNDS", 5))
+ROUNDS = int(os.environ.get("ROUNDS", 41))
 CLUB = "ourclub"
 ADDRESS = "192.0.2.1"
 TIMEOUT = 1800
