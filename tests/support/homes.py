@@ -36,6 +36,8 @@ class World:
 
     def __init__(self, scratch):
         self.scratch, self.numbers = scratch, itertools.count()
+        # Whether each new home gets a /16 of the reserved range 240/4. The networks for documentation hold only 132 homes.
+        self.is_wide = False
         shell("""mount -t tmpfs tmpfs /run; ip link set lo up
                  sysctl -qw net.ipv4.ip_forward=1 net.ipv6.conf.all.forwarding=1 net.ipv6.conf.default.accept_dad=0
                  ip route add blackhole default; ip -6 route add blackhole default""")
@@ -64,7 +66,9 @@ class World:
     def assign(self, namespace, version):
         """Gives a plugged namespace a new public address, in place of its old one."""
         n = next(self.numbers)
-        if version == 4:
+        if version == 4 and self.is_wide:
+            address, gateway, bits = *(f"{241 + n // 250}.{n % 250}.0.{host}" for host in (1, 2)), 30
+        elif version == 4:
             # 48 networks of four addresses lie below the DHT's networks. The first twelve stay with their owners.
             n = n if n < 12 else 12 + n % 132
             address, gateway, bits = *(f"{NETWORKS[n % 3]}.{n // 3 * 4 + host}" for host in (1, 2)), 30
@@ -81,13 +85,17 @@ class World:
 class Machine:
     """A machine with djdns, behind a router of one of the kinds, or with public addresses as a `server`.
 
+    If `kind` is another machine, both are behind one router and cannot reach each other, as on a campus.
+
     A subclass has `start()`, which sets `daemon`, and `run(WORDS)`, which returns the output of `djdns WORDS`.
     """
 
     def __init__(self, world, kind):
         self.world, self.kind, self.daemon = world, kind, None
         self.namespaces = [world.namespace()]
-        if kind == "server":
+        if isinstance(kind, Machine):
+            self.share_router(kind.namespaces[0])
+        elif kind == "server":
             self.ipv4, self.ipv6 = world.plug(self.namespaces[0], (4, 6))
         elif kind == "ipv6":
             self.add_ipv6_router()
@@ -101,15 +109,24 @@ class Machine:
         self.environment = {"PATH": os.environ["PATH"], "HOME": str(self.folder)}
         self.start()
 
-    def add_inside(self, address, gateway, bits):
+    def add_inside(self, address, gateway, bits, device="lan"):
         """Makes the innermost namespace a router, with a new namespace behind it."""
         router, inside = self.namespaces[-1], self.world.namespace()
         self.namespaces.append(inside)
         shell(f"""sysctl -qw net.ipv4.ip_forward=1 net.ipv6.conf.all.forwarding=1
-                  ip link add lan up type veth peer name eth0 netns {inside}
-                  ip address add {gateway}/{bits} dev lan""", router)
+                  ip link add {device} up type veth peer name eth0 netns {inside}
+                  ip address add {gateway}/{bits} dev {device}""", router)
         shell(f"ip link set eth0 up; ip address add {address}/{bits} dev eth0; ip route add default via {gateway}", inside)
         return router
+
+    def share_router(self, router):
+        n = next(self.world.numbers)
+        network = f"10.{n // 250}.{n % 250}"
+        self.namespaces = [router]
+        self.add_inside(f"{network}.1", f"{network}.254", 24, f"lan{n}")
+        shell("""nft 'table ip campus {
+            chain passing { type filter hook forward priority filter; iifname != eth0 oifname != eth0 drop; }
+        }'""", router)
 
     def add_nat(self, network, kind):
         router = self.add_inside(f"{network}.1", f"{network}.254", 24)

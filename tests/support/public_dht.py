@@ -43,9 +43,9 @@ has_ipv6 = "--ipv6" in sys.argv
 
 
 def configure_interface():
-    # libtorrent talks only to the network of its own address, so the prefix covers all three networks.
+    # libtorrent talks only to the network of its own address, so the prefix covers all three networks and 240/4.
     ipv4 = [RESOLVER, *STRANGERS, *(node[0] for node in NODES)]
-    lines = [f"address add {address}/4 dev eth0 noprefixroute" for address in ipv4]
+    lines = [f"address add {address}/2 dev eth0 noprefixroute" for address in ipv4]
     if has_ipv6:
         ipv6 = [RESOLVER_IPV6, *(node[1] for node in NODES)]
         lines += [f"address add {address}/32 dev eth0 noprefixroute nodad" for address in ipv6]

@@ -1,0 +1,99 @@
+"""A page with a few hosts and many readers, who all run with the default settings. It builds on lab.py."""
+
+import concurrent.futures
+import pathlib
+import socket
+import struct
+import time
+
+import lab
+
+PAGE = "ourtown"
+ETHERNET_HEADER_BYTES = 14
+AUTHENTIC_DATA = 0x20
+
+
+def each(job, items, at_once=6):
+    with concurrent.futures.ThreadPoolExecutor(at_once) as pool:
+        return list(pool.map(job, items))
+
+
+class Node(lab.Home):
+    """A home in a /16 of its own. `program` replaces the tested program."""
+
+    def __init__(self, name, kind="server", settings="", program=None):
+        lab.world().is_wide = True
+        super().__init__(name, kind, serve=None)
+        self.configure(settings)
+        if program:
+            (self.folder / "djdns").symlink_to(program)
+            self.environment["PATH"] = f"{self.folder}:{self.environment['PATH']}"
+        self.start()
+
+    def configure(self, settings):
+        (self.folder / ".config/djdns").mkdir(parents=True, exist_ok=True)
+        (self.folder / ".config/djdns/djdns.toml").write_text(settings)
+
+    def resolve(self, name, timeout=5):
+        """The address of a name or None, and whether it is final. A process for each query would slow the crowd down."""
+        question = b"".join(bytes([len(label)]) + label.encode() for label in name.split(".")) + struct.pack("!BHH", 0, 1, 1)
+        with self.network():
+            udp = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
+        with udp:
+            udp.settimeout(timeout)
+            udp.sendto(struct.pack("!6H", 1, 0x100 | AUTHENTIC_DATA, 1, 0, 0, 0) + question, ("127.0.0.1", 53))
+            try:
+                response = udp.recv(1500)
+            except TimeoutError:
+                return None, False
+
+        if not response[7]:
+            return None, False
+        data = 12 + len(question) + 12
+        return socket.inet_ntoa(response[data : data + 4]), bool(response[3] & AUTHENTIC_DATA)
+
+    def interface_bytes(self):
+        """All IP packets that the machine has sent and received, also on its LAN."""
+        counters = pathlib.Path(f"/proc/{self.holder.pid}/net/dev").read_text().split("eth0:")[1].split()
+        received, received_packets, sent, sent_packets = (int(counters[column]) for column in (0, 1, 8, 9))
+        return received + sent - ETHERNET_HEADER_BYTES * (received_packets + sent_packets)
+
+
+class Crowd(lab.Club):
+    def __init__(self, *hosts):
+        super().__init__(PAGE, *hosts)
+        self.readers = []
+        self.seal("192.0.2.1")
+        self.invitation = hosts[0].run("page", "invite", PAGE)
+
+    def add_readers(self, kinds, **options):
+        """Starts a reader behind each of these kinds of router. All use one invitation."""
+
+        def add(numbered):
+            reader = Node(f"reader{numbered[0]}", numbered[1], **options)
+            reader.run("join", self.invitation, "--only-follow", check=False, timeout=180)
+            lab.wait_for(lambda: reader.resolve(f"www.{PAGE}")[0], f"the page at {reader.name}", 180)
+            return reader
+
+        added = each(add, enumerate(kinds, len(self.readers)), at_once=3)
+        self.readers += added
+        return added
+
+    def seal(self, address):
+        """Changes the address of www. Returns for each reader how many seconds after the first host it had the seal."""
+        proposal = self.members[0].run("propose", PAGE, "set", "www", "A", address, "-q")
+        for voter in self.members[1:2]:
+            lab.wait_for(lambda voter=voter: not voter.execute("djdns", "vote", PAGE, proposal, check=False).returncode, "the vote")
+
+        arrivals = {}
+        nodes = [*self.members, *self.readers]
+        deadline = time.monotonic() + 120
+        while missing := [node for node in nodes if node not in arrivals]:
+            assert time.monotonic() < deadline, f"no seal at {[node.name for node in missing]}"
+            for node in missing if arrivals else self.members:
+                if node.resolve(f"www.{PAGE}") == (address, True):
+                    arrivals[node] = time.monotonic()
+            time.sleep(0.1)
+
+        sealed_at = min(arrivals.values())
+        return [arrivals[reader] - sealed_at for reader in self.readers]
