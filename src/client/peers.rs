@@ -21,6 +21,7 @@ use crate::{
     control::calls,
     id::Id,
     key::PublicKey,
+    sync::introduction::Way,
     text::people::People,
     util::pasted,
 };
@@ -51,7 +52,7 @@ pub struct Peer {
     pub key: PublicKey,
     /// The user's name for the node, or for the participants that it hosts.
     pub name: Option<String>,
-    /// Its address. `None` if the connection is relayed.
+    /// Its address. `None` if the connection is relayed or uses https.
     pub address: Option<SocketAddr>,
     /// The round-trip time.
     pub round_trip: Duration,
@@ -69,7 +70,7 @@ pub struct Peer {
 pub struct Connected {
     /// The peer's node key.
     pub key: PublicKey,
-    /// Its address. `None` if the connection is relayed.
+    /// Its address. `None` if the connection is relayed or uses https.
     pub address: Option<SocketAddr>,
     /// Whether it was already connected.
     pub was_connected: bool,
@@ -179,7 +180,7 @@ fn peer(report: &report::Peer, connections: Option<&Connections>) -> Result<Peer
     })
 }
 
-/// A relayed peer is reported with the address of its relay and the port 0.
+/// Without UDP a peer is reported with the address of its relay, web server or proxy.
 fn direct_address(text: &str) -> Option<SocketAddr> {
-    text.parse().ok().filter(|address: &SocketAddr| address.port() != 0)
+    text.parse().ok().filter(|address: &SocketAddr| Way::of(*address) == Way::Udp)
 }

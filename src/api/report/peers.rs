@@ -61,10 +61,13 @@ pub struct Peer {
 }
 
 impl Peer {
-    /// The address for people. A relayed peer has the address of its relay, with the port 0.
+    /// The address for people. The port 0 marks the address of a relay, and the port 4 the other end of a stream.
     pub(crate) fn place(&self) -> String {
-        let relay = self.address.strip_suffix(":0");
-        relay.map_or_else(|| self.address.clone(), |relay| format!("relay {relay}"))
+        match self.address.rsplit_once(':') {
+            Some((relay, "0")) => format!("relay {relay}"),
+            Some((end, "4")) => end.to_owned(),
+            _ => self.address.clone(),
+        }
     }
 }
 
