@@ -38,7 +38,7 @@ pub use invitation::{Invitation, InvitationRefusal};
 pub use pages::{
     beacons_among, beacons_at, beacons_of, beacons_of_link, beacons_of_node, texts_of_record,
 };
-pub(crate) use pages::{joined_strings, link_strings, web_addresses_of};
+pub(crate) use pages::{host_names_of, joined_strings, link_strings, web_addresses_of};
 pub use verified::Verified;
 
 /// A well-formed beacon with a valid signature: its node claims that it can be reached at these

@@ -16,6 +16,7 @@ use toml::{
     de::{DeTable, DeValue},
 };
 
+pub(crate) mod connections;
 mod contact;
 pub mod content;
 pub mod dht;
@@ -295,6 +296,7 @@ impl Config {
                 .into_iter()
                 .chain([public_address::NAME, light::NAME])
                 .chain(streams::NAMES)
+                .chain(connections::NAMES)
             {
                 peers.remove(name);
             }
@@ -324,6 +326,7 @@ impl Config {
         PublicAddress::in_text(text).map_err(refused)?;
         relay::RelaySettings::parse(text).map_err(refused)?;
         streams::StreamSettings::parse(text).map_err(refused)?;
+        connections::ConnectionSettings::parse(text).map_err(refused)?;
         light::parse(text).map_err(refused)?;
         PublicSettings::parse(text).map_err(refused)?;
         Features::check_settings(text).map_err(refused)?;

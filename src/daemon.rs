@@ -24,6 +24,7 @@ use crate::{
     clock,
     config::{
         Config,
+        connections::ConnectionSettings,
         content::Content,
         door::HttpListen,
         peers::{Contact, PeerListen},
@@ -391,6 +392,7 @@ struct PeerSetup {
     content: Content,
     relay: Option<RelayLimits>,
     streams: StreamSettings,
+    connections: ConnectionSettings,
     network_changes: NetworkChanges,
 }
 
@@ -412,6 +414,7 @@ impl PeerSetup {
         // A file that has become invalid since it was read allows no relaying.
         let relay = RelaySettings::load(&options.config).ok().and_then(|relay| relay.limits());
         let streams = StreamSettings::load(&options.config).unwrap_or_default();
+        let connections = ConnectionSettings::load(&options.config).unwrap_or_default();
         let options = peers::Options {
             contacts: live_config::contacts(&options.peers, &options.config),
             lan: chosen.lan.unwrap_or_default(),
@@ -430,6 +433,7 @@ impl PeerSetup {
             content,
             relay,
             streams,
+            connections,
             network_changes,
         })
     }
@@ -456,9 +460,11 @@ fn start_peers(
             content,
             relay,
             streams,
+            connections,
             network_changes,
         } = setup;
-        let peers = Peers::start(runtime, node, sockets, known, options, network_changes)?;
+        let peers =
+            Peers::start(runtime, node, sockets, known, options, connections, network_changes)?;
         peers.set_public_address(public_address);
         peers.transfers().set_rates(content.rates());
         peers.set_relay_limits(relay);

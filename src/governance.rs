@@ -38,6 +38,7 @@ pub mod forks;
 pub(crate) mod founding;
 pub mod height;
 pub mod history;
+pub(crate) mod host_addresses;
 pub(crate) mod known_seal;
 pub mod lending;
 pub(crate) mod lent_seats;

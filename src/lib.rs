@@ -93,7 +93,7 @@
 //! | N4 | `sync::announce`, `sync::want_list`, `sync::seal_delta` | built |
 //! | N5 | `page::trie`, `governance::snapshot`, `sync::snapshot`, `node::install_snapshot` | built |
 //! | N6 | `network`, `network::wire`, `sync`, `sync::message`, `sync::peer_manager` | built |
-//! | N7 | `sync::book`, `sync::book::group`, `sync::turnover`, `sync::named_nodes`, `sync::seat_calls`, `network::connection_limits` | built |
+//! | N7 | `sync::book`, `sync::book::group`, `sync::dialling`, `sync::named_nodes`, `network::connection_limits` | built |
 //! | N8 | `node::follow_policy`, `node::import`, `cli::page::carry`, `client::pages::follow`, `sync` | built |
 //! | N9 | `sync::introduction`, `peers::introductions`, `peers::symmetric_router` | built |
 //! | N10 | `sync::membership`, `peers::memberships` | built |
@@ -103,8 +103,9 @@
 //! | N14 | `node::retention::trees`, `peers::wanted` | built |
 //! | N15 | `sync::parent_report`, `node::reported_parents`, `peers::parents` | built |
 //! | N16 | `sync::small_page`, `sync::snapshot::small_page` | built |
-//! | N17 | `network::stream`, `peers::web`, `beacon::web_address` | built |
+//! | N17 | `network::stream`, `sync::dialling::streams`, `peers::web`, `beacon::web_address` | built |
 //! | N18 | `sync::proofs::history`, `node::history::backfill`, `node::history::rebuild`, `peers::proofs` | built |
+//! | N19 | `sync::dialling::policy`, `sync::dialling::review`, `sync::dialling::reporting`, `peers::calls` | built |
 //! | D1 | `beacon`, `beacon::code` | built |
 //! | D2 | `discovery`, `discovery::broadcast`, `discovery::lan` | built |
 //! | D3 | `discovery::dht`, `discovery::dht::topic`, `peers::dht`, `node::announced`, `node::dht_memory` | built |

@@ -11,6 +11,7 @@
 //! ```
 
 use std::{
+    collections::BTreeSet,
     net::{IpAddr, SocketAddr, UdpSocket},
     sync::{Arc, atomic::AtomicU64},
     time::Duration,
@@ -35,11 +36,11 @@ use crate::{
     hooks::{Extensions, Features},
     key::{PublicKey, SecretKey},
     limits::{
-        INTRODUCTION_PORT_MIN, NETWORK_FAREWELL, NETWORK_KEEP_ALIVE, NETWORK_LONG_ANSWERS_MAX,
-        NETWORK_STREAM_WINDOW_BYTES, NETWORK_STREAMS_MAX, NETWORK_UNACKNOWLEDGED_BYTES,
-        NETWORK_WAITING_BYTES, NETWORK_WAITING_BYTES_ALL, NETWORK_WAITING_MAX,
-        NETWORK_WINDOW_BYTES, NETWORK_WORKED_ON_MAX, RELAY_RECEIVE_BUFFER_BYTES,
-        RELAY_SEND_BUFFER_BYTES,
+        INTRODUCTION_PORT_MIN, NETWORK_FAREWELL, NETWORK_HEARD_EVERY, NETWORK_KEEP_ALIVE,
+        NETWORK_LONG_ANSWERS_MAX, NETWORK_RELAXED_EXTRA, NETWORK_STREAM_WINDOW_BYTES,
+        NETWORK_STREAMS_MAX, NETWORK_UNACKNOWLEDGED_BYTES, NETWORK_WAITING_BYTES,
+        NETWORK_WAITING_BYTES_ALL, NETWORK_WAITING_MAX, NETWORK_WINDOW_BYTES,
+        NETWORK_WORKED_ON_MAX, RELAY_RECEIVE_BUFFER_BYTES, RELAY_SEND_BUFFER_BYTES,
     },
     runtime,
     sync::introduction::is_relayed,
@@ -53,6 +54,7 @@ pub(crate) mod connection_limits;
 pub(crate) mod fault;
 mod handshake;
 pub(crate) mod hooks;
+mod keep_alive;
 mod news;
 mod punch;
 mod refused;
@@ -316,6 +318,13 @@ impl Network {
         }
     }
 
+    /// Sets the peers that get keep-alives only as often as routers need them.
+    pub(crate) fn set_relaxed(&self, peers: &BTreeSet<PublicKey>) {
+        for live in self.0.table.all() {
+            live.set_relaxed(peers.contains(&live.peer.key));
+        }
+    }
+
     /// The bytes that all sockets have received and sent.
     pub(crate) fn traffic(&self) -> (u64, u64) {
         let each = self.0.sockets.iter().map(|socket| socket.shared.traffic());
@@ -417,7 +426,11 @@ pub fn quic(
 
 /// The QUIC limits for a peer. Connections survive a change of address (RFC 9000 section 9).
 fn transport(bounds: &Bounds) -> TransportConfig {
-    let idle = VarInt::from_u32(bounds.idle.as_millis().min(u128::from(u32::MAX)) as u32);
+    // Both timers are only a fallback for `keep_alive`. A released peer has a shorter timeout, and sends keep-alives itself.
+    let longest = NETWORK_KEEP_ALIVE + NETWORK_RELAXED_EXTRA + NETWORK_HEARD_EVERY;
+    let idle = VarInt::from_u32(
+        bounds.idle.saturating_add(longest).as_millis().min(u128::from(u32::MAX)) as u32,
+    );
     let mut transport = TransportConfig::default();
     transport
         .max_concurrent_bidi_streams(VarInt::from_u32(NETWORK_STREAMS_MAX))
@@ -430,7 +443,7 @@ fn transport(bounds: &Bounds) -> TransportConfig {
         .datagram_receive_buffer_size(Some(RELAY_RECEIVE_BUFFER_BYTES))
         .datagram_send_buffer_size(RELAY_SEND_BUFFER_BYTES)
         .max_idle_timeout(Some(IdleTimeout::from(idle)))
-        .keep_alive_interval(Some(NETWORK_KEEP_ALIVE.min(bounds.idle / 3)));
+        .keep_alive_interval(Some(longest));
     transport
 }
 

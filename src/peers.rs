@@ -21,12 +21,15 @@ use crate::{
     api::problem::PeerProblem,
     beacon::Beacon,
     clock,
-    config::peers::{Contact, Lan},
+    config::{
+        connections::ConnectionSettings,
+        peers::{Contact, Lan},
+    },
     dns::{Lacking, View},
     hooks::{Extensions, Features},
     id::Id,
     key::PublicKey,
-    limits::*,
+    limits::{CONNECTIONS_PER_ADDRESS, *},
     network::{self, Bounds, Network, NetworkError, upnp::Routers},
     node::{Node, retention::policy},
     os::interfaces::NetworkChanges,
@@ -39,6 +42,7 @@ pub(crate) mod ability;
 mod address_evidence;
 mod call_pauses;
 mod calling;
+mod calls;
 mod connections;
 mod contacts;
 pub mod content;
@@ -164,6 +168,7 @@ pub(crate) struct Shared {
     /// Wakes the selection of wanted pages.
     selection_due: Notify,
     web: Opaque<web::Web>,
+    settings: ConnectionSettings,
     call_pauses: Mutex<call_pauses::CallPauses>,
     /// Wakes the queries that wait for a page.
     arrived: Notify,
@@ -199,8 +204,13 @@ impl Peers {
         sockets: Vec<UdpSocket>,
         known: Book,
         mut options: Options,
+        settings: ConnectionSettings,
         network_changes: NetworkChanges,
     ) -> Result<Arc<Peers>, NetworkError> {
+        if !settings.has_udp() {
+            options = Options { lan: Lan::Off, port_mapping: None, dht: None, ..options };
+        }
+
         let shared = Arc::new_cyclic(|me| Shared {
             me: Opaque::new(me.clone()),
             node: node.clone(),
@@ -240,7 +250,8 @@ impl Peers {
             parent_reports: parents::ParentReports::default(),
             proof_tasks: proofs::ProofTasks::default(),
             selection_due: Notify::new(),
-            web: Opaque::new(web::Web::load(node)),
+            web: Opaque::default(),
+            settings,
             call_pauses: Mutex::default(),
             arrived: Notify::new(),
         });
@@ -251,7 +262,7 @@ impl Peers {
                 listen: Vec::new(),
                 sockets,
                 ticks: clock::ticks,
-                bounds: Bounds::default(),
+                bounds: Bounds { per_address: CONNECTIONS_PER_ADDRESS, ..Bounds::default() },
             };
             Network::open(options, Arc::new(connections::PeerConnections(shared.clone())))?
         };
@@ -321,7 +332,6 @@ impl Shared {
         let runtime = self.runtime.clone();
         Features::start_peer_tasks(&self);
         runtime.spawn(self.clone().maintain_relaying());
-        runtime.spawn(web::run(self.clone()));
         runtime.spawn(proofs::run(self.clone()));
         runtime.spawn(wanted::selection::run(self.clone()));
         runtime.spawn(last_heard::keep_asking(self.me.clone()));

@@ -400,6 +400,7 @@ impl Problem {
             | Other(OtherProblem(InternalProblem::PublicNames(_)))
             | Other(OtherProblem(InternalProblem::HomeNetwork(_)))
             | RuleDown { .. } => ProblemArea::Upstreams,
+            Peers(PeerProblem::HostAddressOutdated { .. }) => ProblemArea::General,
             PageNotInSync { .. } | SealPostponed { .. } | ClockDiffers { .. } | Peers(_) => {
                 ProblemArea::Peers
             }

@@ -7,15 +7,15 @@ use std::collections::BTreeMap;
 
 use super::{Beacon, Short, Verified, web_address::WebAddress};
 use crate::{
-    governance::{Governance, statement::Statement},
+    governance::{Governance, host_addresses::HOST_ENTRY, statement::Statement},
     key::PublicKey,
     limits::{
         BEACON_ENTRIES_READ_MAX, BEACON_RECORD_LETTERS, BEACON_TEXTS_READ_MAX, BEACONS_OF_PAGE_MAX,
-        WEB_ADDRESSES_SENT_MAX,
+        INTRODUCTION_PORT_MIN, REFERRED_HOSTS, WEB_ADDRESSES_SENT_MAX,
     },
     page::{
         entry::RecordSets,
-        name::Owner,
+        name::{Name, Owner},
         record::{PageLink, RecordType},
     },
 };
@@ -132,7 +132,7 @@ fn owners_with_beacons(page: &Governance) -> impl Iterator<Item = Owner> {
     owners.take(BEACON_ENTRIES_READ_MAX).flatten()
 }
 
-/// The first web addresses in the BEACON records of a page (N17).
+/// The first web addresses in the BEACON records and presences of a page (N17).
 pub(crate) fn web_addresses_of(page: &Governance) -> Vec<WebAddress> {
     let mut found = Vec::new();
     for owner in owners_with_beacons(page) {
@@ -143,9 +143,35 @@ pub(crate) fn web_addresses_of(page: &Governance) -> Vec<WebAddress> {
             );
         }
     }
+
+    let entries =
+        page.presences().filter_map(Statement::as_presence).flat_map(|presence| &presence.beacons);
+    let urls = entries.take(BEACON_ENTRIES_READ_MAX).filter(|entry| WebAddress::is_meant(entry));
+    found.extend(urls.filter_map(|url| url.parse::<WebAddress>().ok()));
+
     found.dedup();
     found.truncate(WEB_ADDRESSES_SENT_MAX);
     found
+}
+
+/// The first host names in the presences of a page, each with its node and port.
+pub(crate) fn host_names_of(page: &Governance) -> Vec<(PublicKey, Name, u16)> {
+    let host_name = |statement: &Statement| {
+        let presence = statement.as_presence()?;
+        let (name, port) = presence
+            .beacons
+            .iter()
+            .find_map(|entry| entry.strip_prefix(HOST_ENTRY))?
+            .rsplit_once(':')?;
+        let port =
+            port.parse().ok().filter(|port| *port == 443 || *port >= INTRODUCTION_PORT_MIN)?;
+        Some((presence.node()?, Name::parse(name).ok()?, port))
+    };
+    page.presences()
+        .take(BEACON_ENTRIES_READ_MAX)
+        .filter_map(host_name)
+        .take(REFERRED_HOSTS)
+        .collect()
 }
 
 /// Texts in the records of one name that may be beacons.

@@ -1,6 +1,6 @@
 //! Decides whether an IP address is one of the internet.
 
-use std::net::{IpAddr, Ipv4Addr};
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
 /// Whether nodes of other networks can have this address as their own: it is neither private (RFC 1918), shared (RFC
 /// 6598), link-local nor loopback.
@@ -14,6 +14,19 @@ pub(crate) fn is_global(ip: IpAddr) -> bool {
     match ip {
         IpAddr::V4(ip) => is_public(ip),
         IpAddr::V6(ip) => ip.segments()[0] >> 13 == 1,
+    }
+}
+
+/// The unit that limits per address count: an IPv4 address or an IPv6 /64. None: this machine.
+pub(crate) type Neighbourhood = Option<IpAddr>;
+
+pub(crate) fn neighbourhood(address: IpAddr) -> Neighbourhood {
+    match address.to_canonical() {
+        ip if ip.is_loopback() => None,
+        // All machines on a link share one /64.
+        IpAddr::V6(ip) if ip.is_unicast_link_local() => Some(ip.into()),
+        IpAddr::V6(ip) => Some(Ipv6Addr::from_bits(ip.to_bits() >> 64 << 64).into()),
+        ip => Some(ip),
     }
 }
 

@@ -37,6 +37,12 @@ impl WebAddress {
         self.0.port_u16().unwrap_or(443)
     }
 
+    /// The host, and the port unless it is the default.
+    pub fn authority(&self) -> String {
+        let host = self.0.host().unwrap_or_default();
+        if self.port() == 443 { host.to_owned() } else { format!("{host}:{}", self.port()) }
+    }
+
     /// Its word in an invitation.
     pub fn word(&self) -> String {
         self.to_string().replacen("https://", HEAD, 1)
@@ -85,10 +91,7 @@ impl FromStr for WebAddress {
 
 impl fmt::Display for WebAddress {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "https://{}", self.0.host().unwrap_or_default())?;
-        if self.port() != 443 {
-            write!(f, ":{}", self.port())?;
-        }
+        write!(f, "https://{}", self.authority())?;
         if self.0.path() != DEFAULT_PATH {
             f.write_str(self.0.path())?;
         }

@@ -15,7 +15,9 @@ use super::{
 use crate::{
     clock,
     config::{
-        self, content,
+        self,
+        connections::ConnectionSettings,
+        content,
         dht::{self, DhtListen},
         door::HttpListen,
         public_address::PublicAddress,
@@ -277,6 +279,13 @@ fn report(
         "peers.web-listen",
         texts(streams.listener().as_slice()),
         &origin(streams.web_listen.is_some()),
+    );
+    let connections = ConnectionSettings::load(config).unwrap_or_default();
+    row("peers.udp", vec![connections.has_udp().to_string()], &origin(connections.udp.is_some()));
+    row(
+        "peers.max-inbound",
+        vec![connections.places().to_string()],
+        &origin(connections.max_inbound.is_some()),
     );
     let content = &config.content;
     let listen = content.listen.unwrap_or(HttpListen::At(content::USUAL)).to_string();

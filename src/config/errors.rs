@@ -56,8 +56,14 @@ pub(super) fn section_settings() -> [(&'static str, Vec<&'static str>); 4] {
     [
         (
             "peers",
-            [&PEERS[..], &super::relay::NAMES, &super::streams::NAMES, &[super::light::NAME]]
-                .concat(),
+            [
+                &PEERS[..],
+                &super::relay::NAMES,
+                &super::streams::NAMES,
+                &super::connections::NAMES,
+                &[super::light::NAME],
+            ]
+            .concat(),
         ),
         ("content", [&CONTENT[..], Features::CONTENT_NAMES].concat()),
         ("gateway", Features::GATEWAY_NAMES.to_vec()),

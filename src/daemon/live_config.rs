@@ -255,7 +255,7 @@ impl LiveConfig {
         // The file of the secret may have new contents.
         let rules = config.transfer_rules()?;
         let mut reloaded = compare(&state.config, &config);
-        reloaded.restart.extend(self.start.pending_of_features(&config));
+        reloaded.restart.extend(self.start.pending(&config));
         if self.refresh_certificate(&config)? {
             reloaded.changed.push("the certificate");
         }
@@ -545,7 +545,7 @@ impl LiveConfig {
     fn check_unused(&self, config: &Config) {
         let Some(running) = self.daemon.get() else { return };
         let mut pending = compare(&self.start.config, config).restart;
-        pending.extend(self.start.pending_of_features(config));
+        pending.extend(self.start.pending(config));
         running.unused.store(Arc::new(self.start.check(config, &pending)));
     }
 

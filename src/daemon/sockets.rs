@@ -20,7 +20,7 @@ use crate::{
         error::daemon::DaemonError,
         problem::{BindFailure, BindReason, Problem, ProblemKind},
     },
-    config::door::HttpListen,
+    config::{connections::ConnectionSettings, door::HttpListen, peers::PeerListen},
     dns::{Access, Encrypted, ListenError, Listeners, is_present},
     hooks::Features,
     http::Http,
@@ -72,7 +72,7 @@ pub(crate) fn open_with(
     bound.encrypted = encrypted(options, &access)?;
     bound.http = http::bind(options.http, &access, &mut bound.problems)?;
     bound.features = Features::bind_sockets(options, web, ports, &access, &mut bound.problems)?;
-    let PeerSockets { sockets, problems } = PeerSockets::open(&options.listen);
+    let PeerSockets { sockets, problems } = PeerSockets::open(&peer_addresses(options));
     bound.peers = sockets;
     bound.dht_port = ports.dht();
     bound.problems.extend(problems);
@@ -82,6 +82,17 @@ pub(crate) fn open_with(
         tracing::warn!(%error, "cannot drop the privileges of this process");
     }
     Ok(bound)
+}
+
+/// Without UDP the network gets a socket from which no packet can leave this machine.
+fn peer_addresses(options: &ServeOptions) -> PeerListen {
+    let has_udp = ConnectionSettings::load(&options.config).unwrap_or_default().has_udp();
+    match &options.listen {
+        PeerListen::At(_) if !has_udp => {
+            PeerListen::At(vec![SocketAddr::from(([127, 0, 0, 1], 0))])
+        }
+        listen => listen.clone(),
+    }
 }
 
 /// Explains an error that occurs because root's privileges were dropped.

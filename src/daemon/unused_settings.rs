@@ -7,7 +7,7 @@ use std::{env, net::SocketAddr};
 use super::ServeOptions;
 use crate::{
     api::problem::SettingProblem,
-    config::{Config, door::HttpListen, unused},
+    config::{Config, connections::ConnectionSettings, door::HttpListen, unused},
     dns::Upstream,
     node::{
         Node,
@@ -20,6 +20,7 @@ use crate::{
 pub(super) struct Start {
     pub config: Config,
     features: hooks::Settings,
+    connections: ConnectionSettings,
     /// Whether other machines can reach a listener for clients.
     is_reachable: bool,
     is_encrypted: bool,
@@ -50,6 +51,7 @@ impl Start {
         Start {
             config: options.config.clone(),
             features: hooks::Settings::load(&options.config).unwrap_or_default(),
+            connections: ConnectionSettings::load(&options.config).unwrap_or_default(),
             is_reachable: listeners.any(|address| !address.ip().to_canonical().is_loopback()),
             is_encrypted: !options.encrypted.is_empty(),
             upstreams: options.upstreams.clone(),
@@ -58,9 +60,15 @@ impl Start {
         }
     }
 
-    /// The settings of features that have changed since the start, and need a restart.
-    pub fn pending_of_features(&self, config: &Config) -> Vec<&'static str> {
-        hooks::Settings::load(config).map(|now| now.pending(&self.features)).unwrap_or_default()
+    /// The settings outside [`Config`] that have changed since the start, and need a restart.
+    pub fn pending(&self, config: &Config) -> Vec<&'static str> {
+        let mut pending = hooks::Settings::load(config)
+            .map(|now| now.pending(&self.features))
+            .unwrap_or_default();
+        pending.extend(
+            ConnectionSettings::load(config).unwrap_or(self.connections).changes(self.connections),
+        );
+        pending
     }
 
     /// Checks a configuration that was just read. `pending` are its changed settings that need a restart.

@@ -323,6 +323,7 @@ impl Presence {
     /// Takes the sealing node of another presence, with its stamp.
     pub(crate) fn take_sealing(&mut self, from: &Presence) {
         self.node.clone_from(&from.node);
+        self.set_addresses(&from.addresses());
         self.set_seat_lent_to(from.seat_lent_to());
         self.beacons.retain(|entry| entry != OLD_NODE_LOST);
         self.beacons.extend(from.replaces_lost_node().then(|| OLD_NODE_LOST.to_owned()));

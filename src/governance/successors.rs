@@ -63,8 +63,9 @@ impl Presence {
         }
     }
 
-    /// Drops the endorsement if the presence has too many entries. Every other entry matters more.
+    /// Drops the endorsement if the presence has too many entries. Only addresses matter less.
     pub(super) fn drop_surplus_endorsement(&mut self) {
+        self.drop_surplus_addresses();
         if self.beacons.len() > PRESENCE_BEACONS_MAX {
             self.beacons.retain(|entry| !entry.starts_with(ENTRY));
         }

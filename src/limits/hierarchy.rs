@@ -71,3 +71,5 @@ pub(crate) const TREE_PASS_PAUSE: Duration = Duration::from_millis(100);
 
 /// The least time for which queries wait for a host after a stranger has sent a small page (choice: a connection on a LAN).
 pub(crate) const HOST_AWAITED_MIN: Duration = Duration::from_millis(50);
+/// Rounds of a search in which one source of a missing page is enough (choice: 7 s).
+pub(crate) const HOST_SEARCH_PATIENT_ROUNDS: u32 = 3;

@@ -24,8 +24,8 @@ pub const NETWORK_BUFFER_BYTES: usize = 64 * KIB;
 pub const NETWORK_INBOUND_MAX: usize = 192;
 /// Connections opened by this node, at a time: a share that peers cannot fill (N7).
 pub const NETWORK_OUTBOUND_MAX: usize = 64;
-/// Connections with one address (for IPv6: one /64, as a customer gets) at a time (N6, choice:
-/// nodes of a household behind one address). Those of this machine count only for the total.
+/// Unfinished handshakes and streams of one address (for IPv6: one /64, as a customer gets), and the default limit of its
+/// connections (N6, choice). This machine counts only for the total.
 pub const NETWORK_PER_ADDRESS_MAX: usize = 16;
 /// Unfinished handshakes begun by peers, at a time (N6, choice: with [`NETWORK_HANDSHAKE_RATE`] two
 /// seconds each).
@@ -38,7 +38,7 @@ pub const NETWORK_HALF_OPEN_EASY: usize = 16;
 pub const NETWORK_HANDSHAKE_RATE: u32 = 32;
 pub const NETWORK_HANDSHAKE_BURST: u32 = 128;
 pub const NETWORK_ADDRESS_HANDSHAKE_RATE: u32 = 2;
-pub const NETWORK_ADDRESS_HANDSHAKE_BURST: u32 = 32;
+pub const NETWORK_ADDRESS_HANDSHAKE_BURST: u32 = 48;
 /// Addresses whose handshakes are counted (choice: the least recent ones are forgotten).
 pub const NETWORK_ADDRESSES_COUNTED_MAX: usize = 4096;
 /// First packets that wait for a decision, and bytes that their senders sent in the meantime, for
@@ -63,6 +63,8 @@ pub const NETWORK_ADDRESSES_TRIED_MAX: usize = 8;
 pub const NETWORK_KEEP_ALIVE: Duration = Duration::from_secs(5);
 /// Silence after which a connection counts as lost (choice: three keep-alives missed).
 pub const NETWORK_IDLE: Duration = Duration::from_secs(15);
+/// Added to both times on a relaxed connection (choice: keep-alives still come within 30 s).
+pub(crate) const NETWORK_RELAXED_EXTRA: Duration = Duration::from_secs(20);
 /// Interval at which connections are checked for silence (choice).
 pub const NETWORK_HEARD_EVERY: Duration = Duration::from_secs(2);
 /// Silence after which a peer is shown as silent (choice: one keep-alive and one check missed).

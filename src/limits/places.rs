@@ -2,12 +2,23 @@
 
 use std::time::Duration;
 
-use super::{DHT_TRIED_MAX, NETWORK_OUTBOUND_MAX, OUTBOUND_WANTED, PEERS_MAX};
+use super::{DHT_TRIED_MAX, NETWORK_OUTBOUND_MAX, OUTBOUND_WANTED};
 
-/// Inbound places that rotate among newcomers while all places are taken (choice: a quarter).
-pub(crate) const NEWCOMER_PLACES: usize = PEERS_MAX / 4;
-/// Time for which a newcomer keeps such a place (choice: enough to compare pages and ask for peers).
-pub(crate) const NEWCOMER_TIME: Duration = Duration::from_secs(10);
+/// Inbound peers of one address that may stay (choice: a class on a campus, and less than half of all places).
+pub(crate) const PLACES_PER_ADDRESS: usize = 48;
+/// Inbound peers beyond the lasting places (choice: both together stay below the network's limit).
+pub(crate) const VISITORS_MAX: usize = 48;
+/// Connections with one address. The engine ends a visit for a new visitor before the network has to refuse the visitor.
+pub(crate) const CONNECTIONS_PER_ADDRESS: usize = PLACES_PER_ADDRESS + VISITORS_MAX + 8;
+/// The length of an idle visit (choice: enough to compare pages and to be introduced, and so short that a node of
+/// 0.6 backs off).
+pub(crate) const VISIT_TIME: Duration = Duration::from_secs(8);
+/// The time after which a visitor gives way to the next visitor (choice: a few round trips).
+pub(crate) const VISIT_TIME_MIN: Duration = Duration::from_millis(1500);
+/// The rate of visits above which a node asks for longer pauses, and the longest such pause (choice: a fifth of the handshakes
+/// that it accepts).
+pub(crate) const VISITS_PER_MINUTE: u32 = 400;
+pub(crate) const VISIT_PAUSE_ASKED_MAX: Duration = Duration::from_secs(2 * 3600);
 /// A node with enough other peers backs off from a stranger whose connection ended sooner (choice: two newcomers do not
 /// keep replacing each other).
 pub(crate) const STRANGER_LASTED: Duration = Duration::from_secs(120);
@@ -53,3 +64,38 @@ pub(crate) const BEACONS_READ_AFTER: Duration = Duration::from_secs(30);
 pub(crate) const NETWORK_RESERVED_PLACES: usize = NETWORK_OUTBOUND_MAX / 2;
 /// Unfinished handshakes beyond the limit, only from the IP addresses of named nodes (choice).
 pub(crate) const NETWORK_RESERVED_HALF_OPEN: usize = 32;
+
+/// The delay from an event to the review of all sources, and the interval without events (choice).
+pub(crate) const REVIEW_DELAY: Duration = Duration::from_millis(200);
+pub(crate) const REVIEW_EVERY: Duration = Duration::from_secs(300);
+/// How long a new peer's first report is awaited (choice: a few round trips).
+pub(crate) const REPORT_AWAITED: Duration = Duration::from_secs(2);
+/// Visits in a row that reach no host, after which a reader searches for the hosts whatever its peers claim (choice).
+pub(crate) const VISITS_FAILED_MAX: u32 = 2;
+/// The shortest pause between two referrals for one peer (choice).
+pub(crate) const REFERRAL_PAUSE: Duration = Duration::from_secs(5);
+/// The longest way to a host, in connections (choice: a million readers need five).
+pub(crate) const HOST_DISTANCE_MAX: u8 = 8;
+/// How long a reader tries to replace a lost source by referrals alone (choice: several failed calls).
+pub(crate) const SOURCE_REPLACED_WITHIN: Duration = Duration::from_secs(60);
+/// How long a spare connection stays after a transfer (choice: the next song or page of a site follows soon).
+pub(crate) const IDLE_PEER_TIME: Duration = Duration::from_secs(120);
+/// How long a light node does not call a peer that it has left as spare (choice).
+pub(crate) const SPARE_PEER_PAUSE: Duration = Duration::from_secs(3600);
+/// The interval at which a reader with a host visits another host (choice: one host cannot hide a seal for longer).
+pub(crate) const OTHER_HOST_EVERY: Duration = Duration::from_secs(3600);
+
+/// Pages in one report, and the shortest pause between two reports to a peer (N19, choice).
+pub(crate) const REPORTED_PAGES_MAX: usize = 16;
+pub(crate) const REPORT_PAUSE: Duration = Duration::from_millis(500);
+/// The hosts and readers of one page in a referral (choice: some of them are full or have left).
+pub(crate) const REFERRED_HOSTS: usize = 4;
+pub(crate) const REFERRED_READERS: usize = 8;
+/// How long the nodes of a referral are called, and the shortest time between two replacements by them (choice).
+pub(crate) const REFERRAL_TIME: Duration = Duration::from_secs(600);
+/// Pauses between the requests for referrals: the first, which doubles, and the longest (choice).
+pub(crate) const REFERRALS_PAUSE_FIRST: Duration = Duration::from_secs(15);
+pub(crate) const REFERRALS_PAUSE_MAX: Duration = Duration::from_secs(3600);
+/// Remembered reachable callers, and for how long (choice: two pauses between visits).
+pub(crate) const RECENT_READERS_MAX: usize = 512;
+pub(crate) const RECENT_READER_TIME: Duration = Duration::from_secs(1800);

@@ -64,3 +64,8 @@ pub(crate) const HEARD_ASKED_EVERY: Duration = Duration::from_secs(3600);
 pub(crate) const HEARD_CONNECTED_MIN: Duration = Duration::from_secs(5);
 /// How long a node without peers runs before it calls other nodes lost (choice: every way to find them was tried).
 pub(crate) const HEARD_LISTENED_MIN: Duration = Duration::from_secs(600);
+
+/// How long the nodes with seats try to seal among themselves, before other nodes get their votes (S9, choice: two rounds).
+pub(crate) const ROUNDS_CARRIED_AFTER: Duration = Duration::from_secs(10);
+/// The longest pause between requests without news, if neither node has a seat (choice).
+pub(crate) const ROUNDS_CARRIED_EVERY: Duration = Duration::from_secs(1800);

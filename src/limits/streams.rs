@@ -10,17 +10,17 @@ pub(crate) const STREAM_QUEUE_PACKETS: usize = 512;
 pub(crate) const STREAM_INBOX_PACKETS: usize = 256;
 /// The packets of a stream before it has a connection (choice: several handshakes).
 pub(crate) const STREAM_EARLY_PACKETS_MAX: usize = 64;
-/// Inbound streams (choice: two thirds of the inbound connections).
+/// Inbound streams without a connection (choice: two thirds of the inbound connections).
 pub(crate) const STREAMS_MAX: usize = 128;
-/// A stream ends if no packet is read or written for this long (choice: twice the idle timeout of QUIC).
-pub(crate) const STREAM_IDLE: Duration = Duration::from_secs(30);
+/// A stream ends if no packet is read or written for this long (choice: more than the longest pause between keep-alives).
+pub(crate) const STREAM_IDLE: Duration = Duration::from_secs(45);
 /// The time for TCP, the proxy, TLS and the upgrade (choice: a web server may first get its certificate).
 pub(crate) const STREAM_OPEN_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// The length of a web address, and how many are stored, sent in one response, and in use (choice).
+/// The length of a web address, and how many are stored, sent in one response, and in use for one page (choice).
 pub(crate) const WEB_ADDRESS_BYTES_MAX: usize = 200;
 pub(crate) const WEB_ADDRESSES_MAX: usize = 32;
 pub(crate) const WEB_ADDRESSES_SENT_MAX: usize = 4;
-pub(crate) const WEB_DIALS_MAX: usize = 2;
+pub(crate) const PAGE_STREAMS_MAX: usize = 2;
 /// How long UDP is tried alone (choice: two handshakes on a slow line).
 pub(crate) const WEB_DIAL_AFTER: Duration = Duration::from_secs(3);

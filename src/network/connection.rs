@@ -23,6 +23,7 @@ use super::{
     bounds::ASKS,
     connection_limits::ConnectionPermit,
     fault::{self, AskError, CANCELLED, CloseReason, Code, Misbehaviour, close, why_ended},
+    keep_alive::{Liveness, Silence},
     news::News,
     slow_readers::Reading,
     wire::{AnswerHead, Fault, Head, Intake, NoticeHead, RequestHead, Status},
@@ -48,6 +49,7 @@ pub(crate) struct Live {
     pub since: Tick,
     /// When the last packet arrived, by the same clock.
     heard: AtomicU64,
+    is_relaxed: AtomicBool,
     place: Mutex<Option<ConnectionPermit>>,
     /// Why this node closed it.
     reason: Mutex<Option<String>>,
@@ -95,6 +97,7 @@ impl Live {
             connection,
             since: ticks,
             heard: AtomicU64::new(ticks.0),
+            is_relaxed: AtomicBool::new(false),
             place: Mutex::new(Some(place)),
             reason: Mutex::default(),
             notices,
@@ -120,6 +123,7 @@ impl Live {
     ) {
         // First, since a peer that has got a response may count on this connection for relaying.
         shared.begin_relaying(self);
+        shared.streams.socket.note_connected(self.connection.remote_address());
         let Notices { send, receive } = streams;
         runtime::spawn(self.clone().send_notices(shared.clone(), send, queue));
         runtime::spawn(self.clone().take_notices(shared.clone(), receive));
@@ -150,6 +154,10 @@ impl Live {
     /// Notes that the peer is not silent.
     pub(super) fn note_heard(&self, ticks: Tick) {
         self.heard.store(ticks.0, Ordering::Relaxed);
+    }
+
+    pub(super) fn set_relaxed(&self, is_relaxed: bool) {
+        self.is_relaxed.store(is_relaxed, Ordering::Relaxed);
     }
 
     pub(super) fn take_place(&self) -> Option<ConnectionPermit> {
@@ -272,13 +280,27 @@ impl Live {
         shared.table.forget(&self, why);
     }
 
-    /// Records when packets arrive.
+    /// Records when packets arrive, sends keep-alives, and closes the connection if the peer stays silent.
     async fn listen(&self, shared: &Shared) -> std::convert::Infallible {
-        let mut heard = 0;
+        let mut received = 0;
+        let mut silence = Silence::default();
         loop {
             let datagrams = self.connection.stats().udp_rx.datagrams;
-            if std::mem::replace(&mut heard, datagrams) != datagrams {
-                self.note_heard(shared.clock.now());
+            let has_heard = std::mem::replace(&mut received, datagrams) != datagrams;
+            let is_relaxed = self.is_relaxed.load(Ordering::Relaxed);
+            // As in RFC 9000 section 10.1, a slow line gets the time for three retransmissions.
+            let timeout = shared.bounds.idle.max(self.connection.rtt() * 9);
+
+            match silence.check(has_heard, is_relaxed, timeout) {
+                Liveness::Alive => self.note_heard(shared.clock.now()),
+                // A relayed connection outlives the loss of its relay, and has checks of its own (N11).
+                _ if self.peer.is_relayed() => {}
+                Liveness::Quiet => {}
+                // The peer acknowledges the datagram, and ignores it.
+                Liveness::NeedsKeepAlive => drop(self.connection.send_datagram(Bytes::new())),
+                Liveness::Lost => {
+                    self.close(Code::Enough, &why_ended(&quinn::ConnectionError::TimedOut))
+                }
             }
             sleep(NETWORK_HEARD_EVERY).await;
         }

@@ -5,7 +5,7 @@
 
 use std::{
     collections::HashMap,
-    net::{IpAddr, Ipv6Addr},
+    net::IpAddr,
     num::NonZeroUsize,
     sync::{Arc, Mutex, MutexGuard},
 };
@@ -14,10 +14,11 @@ use lru::LruCache;
 
 use super::bounds::Bounds;
 use crate::{
+    beacon::scope::{Neighbourhood, neighbourhood},
     limits::{
         NETWORK_ADDRESS_HANDSHAKE_BURST, NETWORK_ADDRESS_HANDSHAKE_RATE,
         NETWORK_ADDRESSES_COUNTED_MAX, NETWORK_HANDSHAKE_BURST, NETWORK_HANDSHAKE_RATE,
-        NETWORK_RESERVED_HALF_OPEN, NETWORK_RESERVED_PLACES,
+        NETWORK_PER_ADDRESS_MAX, NETWORK_RESERVED_HALF_OPEN, NETWORK_RESERVED_PLACES,
     },
     time::Tick,
     util::{
@@ -25,19 +26,6 @@ use crate::{
         rate_limiter::{Rate, RateLimiter},
     },
 };
-
-/// The unit that limits per address count: an IPv4 address or an IPv6 /64. None: this machine.
-pub(crate) type Neighbourhood = Option<IpAddr>;
-
-pub(crate) fn neighbourhood(address: IpAddr) -> Neighbourhood {
-    match address.to_canonical() {
-        ip if ip.is_loopback() => None,
-        // All machines on a link share one /64.
-        IpAddr::V6(ip) if ip.is_unicast_link_local() => Some(ip.into()),
-        IpAddr::V6(ip) => Some(Ipv6Addr::from_bits(ip.to_bits() >> 64 << 64).into()),
-        ip => Some(ip),
-    }
-}
 
 /// The verdict on an inbound handshake.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -207,7 +195,7 @@ impl Taken {
     fn take_handshake_of(&mut self, from: Neighbourhood, most: usize, ticks: Tick) -> bool {
         let Some(from) = from else { return true };
         let fresh = || RateLimiter::new(HANDSHAKES_OF_ONE, ticks);
-        self.half_open_of.get(&from).is_none_or(|count| *count < most)
+        self.half_open_of.get(&from).is_none_or(|count| *count < most.min(NETWORK_PER_ADDRESS_MAX))
             && self.handshakes_of.get_or_insert_mut(from, fresh).take(ticks)
     }
 

@@ -167,7 +167,11 @@ fn accept_header(request: &Request<Incoming>) -> Option<HeaderValue> {
         return None;
     }
 
-    let key = headers.get(header::SEC_WEBSOCKET_KEY)?.as_bytes();
+    accept_value(headers.get(header::SEC_WEBSOCKET_KEY)?.as_bytes())
+}
+
+/// The value of `Sec-WebSocket-Accept` for a key.
+fn accept_value(key: &[u8]) -> Option<HeaderValue> {
     let digest = sha1_smol::Sha1::from([key, ACCEPT_SUFFIX].concat()).digest();
     data_encoding::BASE64.encode(&digest.bytes()).parse().ok()
 }
@@ -196,8 +200,10 @@ async fn carry(shared: Arc<Shared>, websocket: WebSocket, mut stream: Registered
     let (sink, source) = websocket.split();
     let unused = async {
         sleep(shared.bounds.handshake_time).await;
-        while connection_in(&shared, address).is_some() {
-            sleep(STREAM_IDLE).await;
+        while let Some(live) = connection_in(&shared, address) {
+            let _ = timeout(STREAM_IDLE, live.connection.closed()).await;
+            // The last packets tell the peer why the connection has ended.
+            sleep(NETWORK_FAREWELL).await;
         }
     };
 

@@ -39,6 +39,8 @@ pub enum Family {
     WebAddresses,
     /// Requests for the proof of a known seal, and for skipped history (T9, N18).
     Proofs,
+    /// Reports on what a node is worth as a source (N19).
+    Reports,
 }
 
 /// Whether a peer understands a family; `None` before its first answer, for which all other requests wait.

@@ -1,6 +1,7 @@
 //! Calls the addresses of a node directly, without spoiling a later meeting through its router (D8).
 
 use std::{
+    collections::BTreeSet,
     net::{Ipv4Addr, SocketAddr, SocketAddrV4},
     sync::Arc,
 };
@@ -15,7 +16,7 @@ use crate::{
     network::{ConnectError, Network, Peer, PeerLook},
     node::root_names::own_networks,
     page::reverse_name,
-    peers::{call_pauses::CallPauses, doorbell::Callee, lock, reachability::is_global},
+    peers::{call_pauses::CallPauses, lock, reachability::is_global},
     random,
     sync::introduction::Way,
 };
@@ -120,15 +121,15 @@ impl Shared {
         tracing::debug!("calling all nodes again");
         *lock(&self.call_pauses) = CallPauses::default();
         self.doorbell.forget_failures();
-        self.web.retry_now();
+        // A relaxed connection would notice late that it has ended.
+        self.network().inspect(|network| network.set_relaxed(&BTreeSet::new()));
 
         let Some(shared) = self.me.upgrade() else { return };
         self.queue.run(move |engine| {
             engine.retry_now();
+            engine.web_entries().retry_now();
             let Some(network) = shared.network().filter(|_| shared.dht.is_usable()) else { return };
-            for (key, known) in engine.book().nodes().filter(|(key, _)| network.is_own_node(key)) {
-                shared.meet(Callee { addresses: known.addresses(), key: Some(*key) }, false);
-            }
+            engine.ring_members(&|key| network.is_own_node(key));
         });
     }
 }

@@ -74,7 +74,9 @@ impl ConnectionHandler for PeerConnections {
         self.0.dht.wake();
         self.0.abilities.forget(key);
         self.0.web.on_closed(key);
-        if self.0.network().is_some_and(|network| network.is_own_node(key)) {
+        if !self.0.dht.is_passive()
+            && self.0.network().is_some_and(|network| network.is_own_node(key))
+        {
             // It may have moved, and then rings.
             self.0.doorbell.expect_callers();
         }
@@ -117,6 +119,7 @@ impl ConnectionHandler for PeerConnections {
                 let founding = |page: &_, position| founding_part(&shared.node, page, position);
                 sync::proofs::respond(&peer.key, &request, &*shared.node, &founding)
             }
+            RequestKind::Report => super::calls::receive_report(shared, peer.key, &request),
             RequestKind::Relay => None,
             RequestKind::LastHeard => shared.node.serve_heard(&request),
             RequestKind::Endorsements => shared.node.serve_endorsements(&request),

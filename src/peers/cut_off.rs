@@ -20,11 +20,13 @@ const PEER_TIMEOUT: Duration = Duration::from_secs(3);
 fn verdict(shared: &Shared) -> Option<PeerProblem> {
     let has_resolver = matches!(shared.dht.silence()?, DhtState::Silent);
     let is_cut_off = shared.is_alone() && !shared.has_only_ipv6();
-    is_cut_off.then(|| PeerProblem::CutOff { has_resolver, web_failure: shared.web.failure() })
+    let web_failure =
+        || shared.query_engine(PEERS_LOOK_PATIENCE, |engine| engine.web_failure(None)).flatten();
+    is_cut_off.then(|| PeerProblem::CutOff { has_resolver, web_failure: web_failure() })
 }
 
 /// [`verdict`] if the user needs a node on the internet. A person alone and a club on one LAN have no problem.
-pub(super) fn problem(shared: &Shared) -> Option<PeerProblem> {
+fn machine_problem(shared: &Shared) -> Option<PeerProblem> {
     let verdict = verdict(shared)?;
     let is_own = shared.node.own_nodes();
     let has_remote_node = shared.query_engine(PEERS_LOOK_PATIENCE, move |engine| {
@@ -34,7 +36,31 @@ pub(super) fn problem(shared: &Shared) -> Option<PeerProblem> {
             .filter(|(key, known)| is_own(key) || known.hows.contains(&How::Told));
         needed.any(|(_, known)| known.addresses().iter().any(is_global))
     });
-    (has_remote_node == Some(true) || shared.web.failure().is_some()).then_some(verdict)
+    let has_web_failure = matches!(verdict, PeerProblem::CutOff { web_failure: Some(_), .. });
+    (has_remote_node == Some(true) || has_web_failure).then_some(verdict)
+}
+
+/// Whether this machine is cut off, and for which pages.
+pub(super) fn problems(shared: &Shared) -> Vec<PeerProblem> {
+    let mut problems = Vec::from_iter(machine_problem(shared));
+    let lacks_udp =
+        !shared.settings.has_udp() || shared.dht.silence().is_some() && !shared.has_only_ipv6();
+    if !lacks_udp {
+        return problems;
+    }
+
+    let pages = shared.query_engine(PEERS_LOOK_PATIENCE, |engine| {
+        engine
+            .cut_off_pages()
+            .into_iter()
+            .map(|id| (id, engine.web_failure(Some(&id))))
+            .collect::<Vec<_>>()
+    });
+    for (id, web_failure) in pages.unwrap_or_default() {
+        let name = shared.node.state().name_of(&id).cloned();
+        problems.extend(name.map(|page| PeerProblem::PageCutOff { page, web_failure }));
+    }
+    problems
 }
 
 impl Peers {

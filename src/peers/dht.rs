@@ -119,6 +119,8 @@ struct State {
     sought: Vec<String>,
     /// Whether a page that a person uses has no peer.
     is_isolated: bool,
+    /// Whether this node only reads, and has the sources that it needs (N19).
+    is_settled: bool,
     /// Whether all of the user's pages that lack peers are announced.
     is_findable: bool,
     /// The public addresses in the beacons of peers, which may be connected at other addresses or through a relay.
@@ -237,6 +239,18 @@ impl DhtService {
     /// Whether a page that a person uses has no peer.
     pub(super) fn is_isolated(&self) -> bool {
         lock(&self.state).is_isolated
+    }
+
+    pub(super) fn set_settled(&self, is_settled: bool) {
+        if std::mem::replace(&mut lock(&self.state).is_settled, is_settled) != is_settled {
+            self.wake();
+        }
+    }
+
+    /// Whether no node has to find this node, so that it polls neither its doorbell nor its address (D8, D9).
+    pub(super) fn is_passive(&self) -> bool {
+        let state = lock(&self.state);
+        state.is_settled && !state.is_isolated
     }
 
     /// The state of the DHT. `None` if it is off.
@@ -379,10 +393,15 @@ impl Shared {
             // A reachable node publishes no introducers.
             let is_reachable = self.reachability().is_reachable == Some(true);
             let introducers = if is_reachable { Vec::new() } else { self.introducers() };
-            if introducers.iter().any(|address| !introducers_before.contains(address)) {
-                agenda.republish();
+            // One published introducer is enough for a node that few will look for.
+            let is_findable =
+                introducers.iter().any(|address| introducers_before.contains(address));
+            if !self.dht.is_passive() || !is_findable {
+                if introducers.iter().any(|address| !introducers_before.contains(address)) {
+                    agenda.republish();
+                }
+                introducers_before = introducers;
             }
-            introducers_before = introducers;
             agenda.set_reachable(self.reachability().is_expected());
             for task in agenda.next(moment(), &facts, DHT_TASKS_MAX.saturating_sub(tasks.len())) {
                 tasks.spawn(self.clone().do_in_dht(dht.clone(), task));

@@ -28,7 +28,7 @@ use crate::{
     id::Id,
     key::{PublicKey, SecretKey},
     limits::*,
-    network::PeerLook,
+    network::{Peer, PeerLook},
     runtime::spawn_blocking,
     sync::introduction::{Limits, Way, Who},
     time::Tick,
@@ -325,6 +325,26 @@ impl Shared {
         let _: Result<((), (), ()), _> = timeout(MEETING_TIME, join3(ring, ask_around, call)).await;
     }
 
+    /// Connects to a reader through the peers that it has published. Two readers may have no peer in common (N19).
+    pub(crate) async fn reach_by_introducers(&self, key: PublicKey) -> Option<Peer> {
+        let dht = self.dht.joined()?;
+        if !lock(&self.doorbell.calls_to_introducers).take(
+            &self.node.key(),
+            INTRODUCTIONS_KEPT,
+            clock::tick(),
+        ) {
+            return None;
+        }
+
+        let item = dht.get(&key, INTRODUCERS_SALT).await?;
+        self.meet_through(
+            &Hints::decode(&item).introducers,
+            &Callee { addresses: Vec::new(), key: Some(key) },
+        )
+        .await;
+        self.connected_any_way(&Who::Key(key))
+    }
+
     /// Connects to the reachable peers of a node, and asks them for an introduction.
     pub(super) async fn meet_through(&self, introducers: &[SocketAddr], callee: &Callee) {
         let connect = |address: SocketAddr| async move {
@@ -374,6 +394,10 @@ impl Shared {
             let is_eager = clock::tick() < *lock(&self.doorbell.eager_until);
             let pause = if is_eager { DOORBELL_POLL_EAGER } else { DOORBELL_POLL };
             let _ = timeout(pause, self.doorbell.wake.notified()).await;
+            if self.dht.is_passive() && clock::tick() >= *lock(&self.doorbell.eager_until) {
+                continue;
+            }
+
             let reachability = self.reachability();
             let Some(own) = reachability.address.and_then(public_v4) else { continue };
             // Routers that filter by IP address only pass the test too, so only a machine without a router relies on it.

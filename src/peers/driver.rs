@@ -13,8 +13,14 @@ use std::{
 };
 
 use super::{
-    Shared, ability::Family, known_peers::remembered, moment, page_beacons, queue::Job,
-    search_log::SearchLog, wanted::Reason,
+    Shared,
+    ability::Family,
+    calls::{self, Observer},
+    known_peers::remembered,
+    moment, page_beacons,
+    queue::Job,
+    search_log::SearchLog,
+    wanted::Reason,
 };
 use crate::{
     clock,
@@ -60,6 +66,7 @@ struct Driver {
     /// The pages whose answers are held back until their open statements have arrived (N2).
     arriving: BTreeSet<Id>,
     search_log: SearchLog,
+    observer: Observer,
 }
 
 impl Driver {
@@ -74,6 +81,7 @@ impl Driver {
             written: None,
             arriving: BTreeSet::new(),
             search_log: SearchLog::default(),
+            observer: Observer::default(),
         }
     }
 
@@ -100,7 +108,10 @@ impl Driver {
     fn timeout(&self) -> Duration {
         let now = clock::tick();
         let missing = self.shared.wanted().step_at();
-        let due = [self.engine.wake_at().map(Tick), missing].into_iter().flatten().min();
+        let due = [self.engine.wake_at().map(Tick), missing, Some(self.observer.due_at)]
+            .into_iter()
+            .flatten()
+            .min();
 
         let is_idle = self.is_saved && self.shared.is_alone();
         let longest = if is_idle { IDLE_LOOK_INTERVAL } else { MACHINE_REST };
@@ -109,7 +120,15 @@ impl Driver {
 
     fn work(&mut self, job: Option<Job>) {
         self.is_saved = false;
+        if matches!(job, Some(Job::Changed(_) | Job::Input(Input::Joined { .. }))) {
+            self.observer.hurry();
+        }
+
         match job {
+            Some(Job::Report(peer, report, _)) => {
+                self.engine.set_now(moment());
+                self.engine.on_report(&peer, report);
+            }
             Some(Job::Input(input)) => self.handle(input),
             Some(Job::Changed(page)) => {
                 if self.shared.node.page(&page).is_some() {
@@ -141,9 +160,18 @@ impl Driver {
 
         let now = clock::tick();
         self.update_lookups(now);
-        if self.engine.wake_at().map(Tick).is_some_and(|at| at <= now) {
+        if self.observer.due_at <= now {
+            self.engine.set_now(moment());
+            self.observer.observe(&self.shared, &mut self.engine, now);
+        }
+        if self.engine.has_outputs() || self.engine.wake_at().map(Tick).is_some_and(|at| at <= now)
+        {
             self.handle(Input::Wake);
         }
+        for call in self.engine.take_calls() {
+            calls::carry_out(&self.shared, call);
+        }
+
         self.release_arrived();
         self.shared.run_link_tasks();
         self.note_synced();
@@ -355,8 +383,14 @@ impl Shared {
                 let direct_timeout =
                     if is_awaited { HOST_INTRODUCTION_AFTER } else { INTRODUCTION_AFTER };
 
+                let may_call_indirectly = engine.may_call_indirectly(key.as_ref(), &addresses);
                 self.runtime.clone().spawn(async move {
-                    let why = match self.reach_within(&addresses, key, kept, direct_timeout).await {
+                    let reached = if may_call_indirectly {
+                        self.reach_within(&addresses, key, kept, direct_timeout).await
+                    } else {
+                        self.clone().call_directly(addresses.clone(), key).await
+                    };
+                    let why = match reached {
                         // The address itself did not answer, so it is retried with backoff.
                         Ok(peer) if key.is_none() && !addresses.contains(&peer.address) => {
                             "the node is connected by another route".to_owned()

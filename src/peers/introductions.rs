@@ -27,6 +27,9 @@ use crate::{
     },
 };
 
+/// How long an introduction waits for the sync engine (choice: it holds a worker that requests for pages need).
+const BEACONS_TIMEOUT: Duration = Duration::from_millis(100);
+
 /// The introductions in which this node takes part.
 #[derive(Default)]
 pub struct Introductions {
@@ -121,19 +124,25 @@ impl Shared {
         network.connect_relayed(*key).await
     }
 
-    /// Tries to replace a relayed connection by a direct one: at these addresses, and by an introduction (N11). False: the
-    /// limits of N9 allow no attempt now.
-    pub(super) fn try_direct(self: Arc<Self>, key: PublicKey, addresses: Vec<SocketAddr>) -> bool {
-        if !self.may_ask_to_meet(INTRODUCTIONS_KEPT) {
-            return false;
+    /// Tries to replace a relay or a stream by UDP: at these addresses, and for a relay also by an introduction (N11).
+    pub(super) async fn try_udp(self: Arc<Self>, key: PublicKey, addresses: Vec<SocketAddr>) {
+        if !self.settings.has_udp() {
+            return;
         }
-        self.runtime.clone().spawn(async move {
-            let direct = self.runtime.spawn(self.clone().call_directly(addresses, Some(key)));
-            if !matches!(timeout(INTRODUCTION_AFTER, direct).await, Ok(Ok(Ok(_)))) {
-                self.meet_by_neighbours(&Who::Key(key), false).await;
-            }
-        });
-        true
+
+        let who = Who::Key(key);
+        let is_relayed = || self.connected_any_way(&who).is_some_and(|peer| peer.is_relayed());
+        while is_relayed() && !self.may_ask_to_meet(INTRODUCTIONS_KEPT) {
+            sleep(INTRODUCTIONS_PER_PEER_EVERY).await;
+        }
+        if self.connected_any_way(&who).is_none() {
+            return;
+        }
+
+        let direct = self.runtime.spawn(self.clone().call_directly(addresses, Some(key)));
+        if !matches!(timeout(INTRODUCTION_AFTER, direct).await, Ok(Ok(Ok(_)))) && is_relayed() {
+            self.meet_by_neighbours(&who, false).await;
+        }
     }
 
     /// Counts an introduction that this node asks for.
@@ -304,12 +313,14 @@ impl Shared {
         }
     }
 
-    /// Adds the beacons of peers, unless the sync engine is busy for long.
+    /// Adds the beacons of peers, unless the sync engine is busy.
     fn with_beacons(&self, peers: [PeerLook; 2]) -> [Introduced; 2] {
-        let reports = self.query_engine(PEERS_LOOK_PATIENCE, |engine| engine.peers());
-        let reports = reports.unwrap_or_default();
+        let keys = peers.each_ref().map(|peer| peer.key);
+        let known = self.query_engine(BEACONS_TIMEOUT, move |engine| {
+            keys.map(|key| engine.book().get(&key)?.beacon.clone())
+        });
         let beacon_of = |key: &PublicKey| -> Option<Beacon> {
-            reports.iter().find(|report| report.key == *key)?.beacon.clone()
+            known.iter().flatten().flatten().find(|beacon| beacon.key() == *key).cloned()
         };
         peers.map(|look| Introduced {
             key: look.key,
@@ -338,7 +349,7 @@ impl Shared {
         self.connected_any_way(who).filter(|peer| !peer.is_relayed())
     }
 
-    fn connected_any_way(&self, who: &Who) -> Option<Peer> {
+    pub(super) fn connected_any_way(&self, who: &Who) -> Option<Peer> {
         let look =
             self.network()?.peers().into_iter().find(|look| who.is(&look.key, look.address))?;
         Some(Peer { key: look.key, address: look.address, outbound: look.outbound })

@@ -6,7 +6,7 @@ use crate::{
     node::Node,
     random,
     store::files,
-    sync::{Book, LinkHosts, SyncEngine},
+    sync::{Book, LinkHosts, SyncEngine, WebEntries, WebSource},
 };
 
 /// Loads the address book. It is empty if it cannot be read.
@@ -27,6 +27,14 @@ impl Shared {
         let [seed, ..] = random::words();
         let mut engine = SyncEngine::with_book(self.node.key(), seed, self.own_beacon(), known);
         engine.enable_light_copies();
+        engine.enable_calls();
+        engine.set_places(self.settings.places());
+
+        *engine.web_entries() = WebEntries::decode(&self.node.store.load(files::WEB_ADDRESSES));
+        for address in self.web.contacts() {
+            engine.web_entries().add(address, WebSource::User);
+        }
+
         *engine.handed().link_hosts() = LinkHosts::decode(&self.node.store.load(files::LINK_HOSTS));
         engine
     }
@@ -34,11 +42,18 @@ impl Shared {
     /// Saves the address book if it changed. Returns the hash of what is stored.
     pub(crate) fn save_book(&self, engine: &SyncEngine, before: Option<Id>) -> Option<Id> {
         let book = engine.book().write();
-        let digest = Some(Id::hash(&[&book]));
+        let web = engine.book().web.encode();
+        let digest = Some(Id::hash(&[&book, &web]));
         if digest == before {
             return before;
         }
-        match self.node.store.save(files::PEERS, &book) {
+
+        let store = &self.node.store;
+        let mut saved = store.save(files::PEERS, &book);
+        if saved.is_ok() && store.load(files::WEB_ADDRESSES) != web {
+            saved = store.save(files::WEB_ADDRESSES, &web);
+        }
+        match saved {
             Ok(()) => digest,
             Err(error) => {
                 let error = format!("{:#}", anyhow::Error::from(error));

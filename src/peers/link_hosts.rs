@@ -6,12 +6,12 @@ use std::sync::Arc;
 
 use tokio::time::sleep;
 
-use super::{Shared, doorbell::Callee};
+use super::Shared;
 use crate::{
     clock,
     id::Id,
     key::PublicKey,
-    limits::{ASK_PATIENCE, CLAIM_CHECK_BYTES_MAX, CLAIM_CHECK_PAUSE, INTRODUCTIONS_KEPT},
+    limits::{ASK_PATIENCE, CLAIM_CHECK_BYTES_MAX, CLAIM_CHECK_PAUSE},
     page::entry::Rdata,
     runtime::spawn_blocking,
     store::files,
@@ -94,17 +94,6 @@ impl Shared {
         tracing::debug!(page = %page.short(), remembered = beacons.len(), "searching for the hosts of a linked page");
         self.find_in_dht(page, &beacons);
 
-        for beacon in beacons {
-            let callee = Callee::of(&beacon);
-            if callee.public_address().is_some() {
-                self.meet(callee, false);
-                continue;
-            }
-
-            let shared = self.clone();
-            self.runtime.spawn(async move {
-                shared.reach(&callee.addresses, callee.key, INTRODUCTIONS_KEPT).await
-            });
-        }
+        self.queue.run(move |engine| engine.on_lost_hosts(&beacons));
     }
 }

@@ -204,7 +204,16 @@ mod tests {
         let options = Options { contacts, lan: Lan::Off, port_mapping, asked_max, dht: None };
         let network = crate::os::interfaces::NetworkChanges::subscribe(runtime.spawner());
         (
-            Peers::start(runtime.spawner(), &node, vec![socket], known, options, network).unwrap(),
+            Peers::start(
+                runtime.spawner(),
+                &node,
+                vec![socket],
+                known,
+                options,
+                Default::default(),
+                network,
+            )
+            .unwrap(),
             port,
         )
     }

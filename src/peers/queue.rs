@@ -14,7 +14,7 @@ use crate::{
     id::Id,
     key::PublicKey,
     limits::{JOBS_LOOKS_MAX, JOBS_NOTICES_BYTES_MAX},
-    sync::{AskId, Input, SyncEngine},
+    sync::{AskId, Input, Report, SyncEngine},
     util::mutex::lock,
 };
 
@@ -25,6 +25,8 @@ pub enum Job {
     Changed(Id),
     /// A peer has sent a page in response to this request (N16).
     SmallPage(AskId, Vec<u8>),
+    /// The report of a peer, with its length (N19).
+    Report(PublicKey, Report, usize),
     /// The engine is new, and does not know which page links to each page.
     FindParents,
     /// A light copy needs the bucket of this key.
@@ -105,6 +107,24 @@ impl Queue {
         }
     }
 
+    /// Adds a report, which counts as a notice. Returns false if too many notices are waiting.
+    pub fn report(&self, peer: PublicKey, report: Report, bytes: usize) -> bool {
+        let mut state = self.state();
+        if state.notices + bytes > JOBS_NOTICES_BYTES_MAX {
+            return false;
+        }
+        state.notices += bytes;
+        self.put(state, Job::Report(peer, report, bytes));
+        true
+    }
+
+    /// Runs a closure that must not be lost, such as the result of a call.
+    pub fn complete(&self, run: impl FnOnce(&mut SyncEngine) + Send + 'static) {
+        let mut state = self.state();
+        state.closures += 1;
+        self.put(state, Job::Run(Box::new(run)));
+    }
+
     /// Adds a job that has no limit here.
     pub(super) fn add(&self, job: Job) {
         self.put(self.state(), job);
@@ -141,6 +161,7 @@ impl Queue {
         let job = state.jobs.pop_front()?;
         match &job {
             Job::Input(input) => state.taken(notice_bytes(input)),
+            Job::Report(.., bytes) => state.taken(*bytes),
             Job::Run(_) => state.closures = state.closures.saturating_sub(1),
             _ => {}
         }

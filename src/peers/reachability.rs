@@ -167,7 +167,7 @@ impl Shared {
 
     /// Checks the public address at intervals. Returns when no node of the DHT responds.
     pub(super) async fn watch_address(self: &Arc<Self>, dht: &Dht) {
-        let mut checks_at = clock::now() + ADDRESS_CHECK_EVERY.as_secs();
+        let mut checked_at = clock::now();
         let mut addresses = self.own_beacon().map(|own| own.addresses().to_vec());
         for turn in 0.. {
             let before = clock::now();
@@ -177,10 +177,13 @@ impl Shared {
             let has_slept = now.abs_diff(before) > ADDRESS_CHECK_EVERY.as_secs();
             let current = self.own_beacon().map(|own| own.addresses().to_vec());
             let has_moved = std::mem::replace(&mut addresses, current.clone()) != current;
-            if now < checks_at && !has_slept && !has_moved {
+            // A name that follows this machine's address has to change soon.
+            let can_wait = self.dht.is_passive() && self.node.follower.is_idle();
+            let interval = if can_wait { DHT_SLOT } else { ADDRESS_CHECK_EVERY };
+            if now < checked_at + interval.as_secs() && !has_slept && !has_moved {
                 continue;
             }
-            checks_at = now + ADDRESS_CHECK_EVERY.as_secs();
+            checked_at = now;
             let nodes = dht.nodes().await;
             let witness = nodes.get(turn % nodes.len().clamp(1, ADDRESS_WITNESSES));
             let reported = self.ask_for_address(witness.copied()).await;

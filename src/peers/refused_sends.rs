@@ -26,13 +26,14 @@ impl Shared {
 
     /// Why nodes are not reached. A refusal comes first, because another node cannot respond to what was never sent.
     pub(super) fn obstacles(&self) -> Vec<PeerProblem> {
-        match self.refused_sends(|_| true) {
-            Some(problem) => vec![problem],
-            None => self
-                .refused_broadcasts()
-                .into_iter()
-                .chain(super::cut_off::problem(self).or_else(|| self.unreached()))
-                .collect(),
+        if let Some(problem) = self.refused_sends(|_| true) {
+            return vec![problem];
         }
+
+        let mut problems = super::cut_off::problems(self);
+        if problems.is_empty() {
+            problems.extend(self.unreached());
+        }
+        self.refused_broadcasts().into_iter().chain(problems).collect()
     }
 }

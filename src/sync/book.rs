@@ -12,6 +12,7 @@ mod file;
 mod group;
 #[cfg(test)]
 mod tests;
+mod web;
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -32,6 +33,7 @@ use crate::{
 
 pub use file::BookRefusal;
 pub use group::Group;
+pub(crate) use web::{WebEntries, WebEntry, WebSource};
 
 /// The known nodes.
 #[derive(Clone, Debug)]
@@ -51,6 +53,8 @@ pub struct Book {
     given_up: BTreeMap<PublicKey, (Vec<SocketAddr>, Tries)>,
     /// The number of choices so far, which makes the random order different each time.
     turns: u64,
+    /// The web addresses of nodes (N17).
+    pub(crate) web: WebEntries,
 }
 
 /// A known node.
@@ -87,6 +91,11 @@ struct Tries {
     since: Tick,
     /// Whether seals may wait for the node, so that the pauses grow more slowly.
     is_needed: bool,
+    /// What the node has last reported of itself (N19).
+    is_unreachable: bool,
+    is_crowded: bool,
+    /// Until when the node counts as spare, because this node has left it for other peers.
+    spare_until: Tick,
 }
 
 /// An address of a node with an unknown key.
@@ -144,7 +153,7 @@ impl Book {
     /// An empty book of this node.
     pub fn new(me: PublicKey, seed: u64) -> Book {
         let (met, heard, places, liars, given_up) = Default::default();
-        Book { me, seed, met, heard, places, liars, given_up, turns: 0 }
+        Book { me, seed, met, heard, places, liars, given_up, turns: 0, web: WebEntries::default() }
     }
 
     /// The number of known nodes.
@@ -284,6 +293,25 @@ impl Book {
     /// Notes that seals may wait for a node.
     pub(crate) fn need(&mut self, key: &PublicKey) {
         self.met.get_mut(key).into_iter().for_each(|known| known.tries.is_needed = true);
+    }
+
+    pub(crate) fn note_status(&mut self, key: &PublicKey, is_reachable: bool, is_crowded: bool) {
+        if let Some(known) = self.met.get_mut(key).or_else(|| self.heard.get_mut(key)) {
+            known.tries.is_unreachable = !is_reachable;
+            known.tries.is_crowded = is_crowded;
+        }
+    }
+
+    /// Notes that this node has left a peer because it has enough other peers.
+    pub(crate) fn leave_alone(&mut self, key: &PublicKey, until: Tick) {
+        if let Some(known) = self.met.get_mut(key).or_else(|| self.heard.get_mut(key)) {
+            known.tries.spare_until = until;
+        }
+    }
+
+    /// A random number that stays the same for a node.
+    pub(crate) fn lot(&self, key: &PublicKey) -> u64 {
+        chance(self.seed, key.as_bytes())
     }
 
     /// Ends all pauses. Only the nodes that were reached before begin again with short pauses.
@@ -463,8 +491,8 @@ impl Book {
             let is_shut = |key: PublicKey| linked.contains(&key) || self.liars.contains_key(&key);
             let is_linked =
                 place.key.is_some_and(is_shut) || links.iter().any(|link| link.address == *address);
-            (!is_linked && place.tries.next <= now.tick() && is_wanted(None, address)).then(|| {
-                Row {
+            (!is_linked && place.tries.next <= now.tick() && is_wanted(place.key.as_ref(), address))
+                .then(|| Row {
                     key: None,
                     how: place.how,
                     group: Some(Group::of(address)),
@@ -474,8 +502,7 @@ impl Book {
                     failures: place.tries.failures,
                     chance: 0,
                     addresses: vec![*address],
-                }
-            })
+                })
         }));
         rows
     }
@@ -567,6 +594,18 @@ impl Known {
         self.tries.failures
     }
 
+    pub(crate) fn is_crowded(&self) -> bool {
+        self.tries.is_crowded
+    }
+
+    pub(crate) fn is_unreachable(&self) -> bool {
+        self.tries.is_unreachable
+    }
+
+    pub(crate) fn is_spare(&self, now: Tick) -> bool {
+        self.tries.spare_until > now
+    }
+
     fn any_address(&self) -> Option<&SocketAddr> {
         self.hints.first().or_else(|| self.beacon.as_ref()?.addresses().first())
     }
@@ -604,7 +643,7 @@ impl Known {
 
 impl Tries {
     fn reset(&mut self) {
-        *self = Tries { is_needed: self.is_needed, ..Tries::default() };
+        *self = Tries { failures: 0, next: Tick::START, since: Tick::START, ..*self };
     }
 
     /// Doubles the pause after each failure, with a random jitter. For a needed node the pause stays a small share of the

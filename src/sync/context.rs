@@ -35,6 +35,8 @@ pub struct PageContext {
     pub peers: BTreeMap<PublicKey, PeerState>,
     /// When the page is looked at again without any event.
     pub look_at: Tick,
+    /// The newest seal when the votes on the next seal began, and that time.
+    pub rounds_opened: Option<(Id, Tick)>,
     /// None: the rate is not limited (N8).
     rate_limiter: Option<PageRate>,
 }
@@ -50,6 +52,7 @@ impl PageContext {
             known_seal: None,
             peers: BTreeMap::new(),
             look_at: Tick::START,
+            rounds_opened: None,
             rate_limiter: None,
         }
     }

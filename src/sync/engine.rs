@@ -8,8 +8,9 @@ use std::{
 
 use super::{
     AskFailed, Event, How, Input, Moment, Output, Pace, PeerReport, Progress, Replica, Want, Wish,
-    book::{BeaconOutcome, Book, Source},
+    book::Book,
     context::PageContext,
+    dialling::Dialler,
     error::SyncError,
     host_search::HostSearches,
     light::light_store,
@@ -44,17 +45,9 @@ pub struct SyncEngine {
     pub(super) timers: Timers,
     pub(super) handed: Handed,
     pub(super) host_searches: HostSearches,
-    /// Connection attempts, by their first address, with their timeouts.
-    pub(super) connecting: BTreeMap<SocketAddr, (Option<PublicKey>, Tick)>,
-    pub(super) connect_at: Tick,
-    /// Limits the attempts to connect to nodes that were never reached.
-    pub(super) trials: RateLimiter,
-    /// Limits the calls of nodes with seats and of the nodes that they recommend.
-    pub(super) seat_tokens: RateLimiter,
+    pub(super) dialler: Dialler,
     /// Limits the requests for more peers, so that they do not grow with the number of pages.
     pub(super) peer_requests: RateLimiter,
-    /// Whether a connection was attempted since the start.
-    pub(super) has_called: bool,
     /// The last reported clock offset of most peers, and that of most trusted ones; none: no offset.
     pub(super) clock_off: [Option<i64>; 2],
     /// This machine's clock at the last comparison.
@@ -62,9 +55,6 @@ pub struct SyncEngine {
     /// When this machine's clock is checked next.
     pub(super) clock_at: Tick,
     has_begun: bool,
-    /// When an outbound peer is replaced next, in ticks, and the replacement under way.
-    pub(super) turnover_at: Tick,
-    pub(super) replacement: Option<Replacement>,
 }
 
 impl SyncEngine {
@@ -91,24 +81,15 @@ impl SyncEngine {
             timers: Timers::default(),
             handed,
             host_searches: HostSearches::default(),
-            connecting: BTreeMap::new(),
-            connect_at: Tick::START,
-            trials: RateLimiter::new(Rate::one_per(TRIALS_AT_ONCE, TRIAL_EVERY), Tick::START),
-            seat_tokens: RateLimiter::new(
-                Rate::one_per(SEAT_CALLS_BURST, SEAT_CALLS_EVERY),
-                Tick::START,
-            ),
+            dialler: Dialler::new(),
             peer_requests: RateLimiter::new(
                 Rate::one_per(PEER_REQUESTS_BURST, PEER_REQUESTS_EVERY),
                 Tick::START,
             ),
-            has_called: false,
             clock_off: [None; 2],
             clock: 0,
             clock_at: Tick::START,
             has_begun: false,
-            turnover_at: Tick::START,
-            replacement: None,
         }
     }
 
@@ -140,14 +121,28 @@ impl SyncEngine {
         let peers =
             self.manager.peers.values().map(|peer| peer.standings_again.min(peer.greet_again));
         let clock = (!self.manager.peers.is_empty()).then_some(self.clock_at);
-        let next = pages.chain(peers).chain(clock).chain([self.connect_at]);
+        let next = pages
+            .chain(peers)
+            .chain(clock)
+            .chain([self.dialler.connect_at, self.dialler.review_at]);
         let next = next.chain(self.manager.next_deadline()).chain(self.host_searches.wake_at());
         next.min().filter(|at| *at != Tick::NEVER).map(|at| at.0)
     }
 
     /// Sets the beacon for new connections.
     pub fn set_beacon(&mut self, beacon: Beacon) {
+        let has_moved =
+            self.beacon.as_ref().is_none_or(|old| old.addresses() != beacon.addresses());
         self.beacon = Some(beacon);
+        if has_moved {
+            self.greet_relayed();
+            self.review_soon();
+        }
+    }
+
+    /// Whether a method other than [`SyncEngine::handle`] has left outputs, which the next input returns.
+    pub(crate) fn has_outputs(&self) -> bool {
+        self.manager.has_outputs()
     }
 
     /// The part of the engine's state that [`answer`](super::answer) needs.
@@ -169,7 +164,8 @@ impl SyncEngine {
     fn add_held_pages(&mut self, replica: &dyn Replica) {
         let light = light_store(&self.manager, replica).map(LightStore::light_pages);
         for id in replica.pages().into_iter().chain(light.into_iter().flatten()) {
-            self.pages.entry(id).or_insert_with(|| Page::new(id));
+            self.pages.entry(id).or_insert_with(|| Page::new(id)).seat_calls.is_chosen =
+                replica.is_chosen(&id);
             self.dirty.insert(id);
         }
     }
@@ -207,34 +203,24 @@ impl SyncEngine {
             }
             Input::FoundAt { address, how } => self.on_found_at(address, how),
             Input::ConnectFailed { key, addresses, .. } => {
-                self.connecting.retain(|address, _| !addresses.contains(address));
+                self.dialler.connecting.retain(|address, _| !addresses.contains(address));
                 if let Some(key) = &key {
                     self.note_need(key, replica);
                     self.wake_seat_calls(key);
                 }
                 let now = self.manager.now;
                 self.manager.book.failed(key.as_ref(), &addresses, now);
-                self.connect_at = self.connect_at.min(now.tick().next());
+                self.dialler.connect_at = self.dialler.connect_at.min(now.tick().next());
             }
             Input::Wake => {}
         }
     }
 
     fn on_joined(&mut self, key: PublicKey, address: SocketAddr, outbound: bool) {
-        self.end_attempts(&key, address, outbound);
-        if !self.manager.joined(key, address, outbound) {
-            let now = self.manager.now;
-            self.manager.book.failed(Some(&key), &[], now);
-            return self.manager.book.failed(None, &[address], now);
+        if !self.take_peer(key, address, outbound) {
+            return;
         }
 
-        if outbound {
-            self.replaced_by(&key);
-            self.replace_by_recommended(&key);
-            self.limit_strangers(&key);
-        }
-
-        self.wake_seat_calls(&key);
         self.greet(&key, address, true);
         self.send_standings(&key);
 
@@ -313,6 +299,7 @@ impl SyncEngine {
             Ok(Notice::Hello(hello)) => self.greeted(peer, &hello, replica),
             Ok(Notice::Follow(follow)) => self.on_follow(peer, &follow),
             Ok(Notice::Leave(pages)) => {
+                self.review_soon();
                 for id in pages {
                     if let Some(page) = self.pages.get_mut(&id) {
                         page.on_left(peer);
@@ -347,6 +334,9 @@ impl SyncEngine {
             if let Some(ours) = page.standing().filter(|_| is_new) {
                 answers.entry(page.policy.pace == Pace::Live).or_default().push(ours);
             }
+            if is_new {
+                self.review_soon();
+            }
         }
 
         for (live, standings) in answers {
@@ -368,6 +358,10 @@ impl SyncEngine {
             page.context.ask_standings(&mut self.manager);
             self.pages.insert(id, page);
         }
+        if let Some(page) = self.pages.get_mut(&id) {
+            page.seat_calls.is_chosen = replica.is_chosen(&id);
+        }
+        self.review_soon();
         self.dirty.insert(id);
     }
 
@@ -433,12 +427,14 @@ impl SyncEngine {
             self.manager.update_names(&id);
             let lookup = PageLookup::new(terms, beacons, self.manager.now.tick());
             self.pages.entry(id).or_insert_with(|| Page::new(id)).context.lookup = Some(lookup);
+            self.review_soon();
         }
         self.dirty.insert(id);
     }
 
     /// Ends the lookup of a page, and forgets the page unless it is held, whole or as a light copy.
     fn unwant(&mut self, id: Id) {
+        self.review_soon();
         let Some(page) = self.pages.get_mut(&id) else { return };
         if page.light.is_held() {
             page.end_lookup();
@@ -485,8 +481,11 @@ impl SyncEngine {
 
         self.greet_again();
         self.check_clock(replica);
+        if self.dialler.review_at <= now {
+            self.review();
+        }
         self.meet(replica);
-        if self.connect_at <= now {
+        if self.dialler.connect_at <= now {
             self.connect();
         }
     }
@@ -501,8 +500,10 @@ impl SyncEngine {
                     }
                     self.dirty.insert(id);
                 }
-                self.connect_at = self.connect_at.min(self.manager.now.tick().next());
+                self.dialler.connect_at =
+                    self.dialler.connect_at.min(self.manager.now.tick().next());
                 self.wake_seat_calls(&gone);
+                self.review_soon();
                 self.handed.link_hosts().on_left(&gone);
                 self.compare_clocks();
             }
@@ -580,18 +581,13 @@ impl SyncEngine {
     }
 
     /// Sends this node's beacon to the relayed peers, which then try its new addresses (N11).
-    pub(crate) fn greet_relayed(&mut self) {
+    fn greet_relayed(&mut self) {
         let peers = self.manager.peers.iter().map(|(key, peer)| (*key, peer.address));
         let relayed: Vec<_> =
             peers.filter(|(_, at)| super::introduction::is_relayed(*at)).collect();
         for (key, address) in relayed {
             self.greet(&key, address, true);
         }
-    }
-
-    /// Notes that a peer is of use as a relay, so that it is among the last to be replaced (N7, N11).
-    pub(crate) fn note_relay(&mut self, key: &PublicKey) {
-        self.manager.gave_news(key);
     }
 
     fn greet(&mut self, key: &PublicKey, seen_as: SocketAddr, is_first: bool) {
@@ -604,53 +600,6 @@ impl SyncEngine {
             seen_as: super::message::Address::of(seen_as),
         };
         self.manager.notify(key, &Notice::Hello(hello));
-    }
-
-    fn on_found(&mut self, beacon: &Beacon, how: How) {
-        self.hear(beacon, how, None);
-        let key = beacon.key();
-        if how == How::Told {
-            self.manager.name_by_user(Some(key), beacon.addresses());
-        }
-        let is_connected = self.manager.peers.contains_key(&key);
-        if self.is_sought(how, Some(&key), beacon.addresses())
-            && !is_connected
-            && self.manager.refuses(&key).is_none()
-        {
-            self.try_connect(Some(key), beacon.addresses().to_vec());
-        }
-    }
-
-    /// Whether a node that was found in this way is connected to immediately: a person named it, or the DHT did, there
-    /// is capacity, and it has not just failed.
-    fn is_sought(&self, how: How, key: Option<&PublicKey>, addresses: &[SocketAddr]) -> bool {
-        let rests = |address| self.manager.book.rests(key, address, self.manager.now);
-        how == How::Told
-            || how == How::Dht
-                && self.has_capacity_for_found(key, addresses)
-                && !addresses.iter().all(rests)
-    }
-
-    fn on_found_at(&mut self, address: SocketAddr, how: How) {
-        self.manager.book.hear_place(address, how);
-        if how == How::Told {
-            self.manager.name_by_user(None, &[address]);
-        }
-        self.connect_at = self.connect_at.min(self.manager.now.tick().next());
-        let is_connected = self.manager.peers.values().any(|peer| peer.address == address);
-        if self.is_sought(how, None, &[address]) && !is_connected {
-            self.try_connect(None, vec![address]);
-        }
-    }
-
-    /// Adds a beacon to the address book.
-    pub(crate) fn hear(&mut self, beacon: &Beacon, how: How, introducer: Option<PublicKey>) {
-        let now = self.manager.now;
-        let outcome = self.manager.book.hear(beacon, Source { how, teller: introducer }, now);
-        if matches!(outcome, BeaconOutcome::New | BeaconOutcome::Newer) {
-            self.wake_seat_calls(&beacon.key());
-        }
-        self.connect_at = self.connect_at.min(now.tick().next());
     }
 
     /// The connected peers, ordered by key.
@@ -691,10 +640,4 @@ impl SyncEngine {
     pub fn progress(&self, id: &Id) -> Option<Progress> {
         self.pages.get(id).map(|page| page.progress(&self.manager))
     }
-}
-
-/// An outbound peer that leaves its place once another one is connected.
-pub struct Replacement {
-    pub(super) new: PublicKey,
-    pub(super) old: PublicKey,
 }

@@ -9,7 +9,10 @@ use std::collections::BTreeSet;
 
 pub(super) use self::searches::HostSearches;
 use self::searches::Search;
-use super::{How, Pace, Replica, Want, engine::SyncEngine, message::Request, named_nodes::NamedBy};
+use super::{
+    How, Pace, Replica, Want, book::Known, engine::SyncEngine, message::Request,
+    named_nodes::NamedBy,
+};
 use crate::{
     beacon::Beacon,
     id::Id,
@@ -25,6 +28,7 @@ impl SyncEngine {
         if let Some(page) = self.pages.get_mut(id).filter(|page| page.parent != parent) {
             page.parent = parent;
             self.host_searches.pages.remove(id);
+            self.review_soon();
         }
     }
 
@@ -53,6 +57,11 @@ impl SyncEngine {
     pub(crate) fn is_awaited(&self, key: &PublicKey) -> bool {
         let mut searches = self.host_searches.pages.values();
         searches.any(|search| search.is_for_lookup && search.called.contains(key))
+    }
+
+    /// Whether a node is called as a possible host of a linked page.
+    pub(super) fn is_searched(&self, key: &PublicKey) -> bool {
+        self.host_searches.pages.values().any(|search| search.called.contains(key))
     }
 
     /// Whether a page is missing, or no node with a seat on it is connected. A light copy knows no seats, and needs any peer.
@@ -117,12 +126,52 @@ impl SyncEngine {
         let remembered = remembered.iter().filter_map(|(_, bytes)| Beacon::admit(bytes).ok());
         self.call_hosts(id, remembered.collect(), search);
 
-        if self.lacks_host(&parent) {
-            self.search_hosts(parent);
-            if search.is_for_lookup {
-                self.call_hosts(&parent, replica.beacons(&parent), search);
-            }
+        self.search_hosts(parent);
+        let is_light_without_host = self
+            .pages
+            .get(&parent)
+            .is_some_and(|page| page.light.is_held() && !page.supply.has_host);
+        let is_orphan = self.pages.get(id).is_some_and(|page| page.context.peers.is_empty());
+        // A reader keeps one host of the parent, and the page may be known only to another host.
+        let lacks_guide = self.lacks_host(&parent)
+            || is_light_without_host
+            || search.is_for_lookup && search.rounds > 1;
+        let is_stalled = search.is_for_lookup && search.rounds > HOST_SEARCH_PATIENT_ROUNDS;
+        if lacks_guide && (is_orphan || is_stalled) {
+            self.call_parent_hosts(&parent, search, replica);
         }
+    }
+
+    /// Only the parent's hosts know the way to its subpages, and even a full host admits a visit.
+    fn call_parent_hosts(&mut self, parent: &Id, search: &mut Search, replica: &dyn Replica) {
+        let mut hosts = self.known_hosts(parent);
+        hosts.retain(|host| !self.manager.peers.contains_key(&host.key()));
+        let first = self.manager.pick(hosts.len());
+        hosts.rotate_left(first);
+
+        if search.is_for_lookup && search.rounds == 1 {
+            let now = self.manager.now.tick();
+            self.web_entries().hurry(parent, now);
+        }
+
+        // No query waits for a refresh, so one host is enough, and a reader's visit serves many pages.
+        if !search.is_for_lookup {
+            hosts.truncate(usize::from(
+                search.rounds == 1 && self.dialler.trials.take(self.manager.now.tick()),
+            ));
+        } else if self.lacks_host(parent) {
+            let mut listed = replica.beacons(parent);
+            listed.retain(|beacon| hosts.iter().all(|host| host.key() != beacon.key()));
+            hosts.extend(listed);
+        }
+
+        // A crowded host is likely to be online, so the other hosts are spared a handshake.
+        let is_crowded =
+            |host: &Beacon| self.manager.book.get(&host.key()).is_some_and(Known::is_crowded);
+        if search.rounds <= 2 && hosts.first().is_some_and(is_crowded) {
+            hosts.truncate(1);
+        }
+        self.call_hosts(parent, hosts, search);
     }
 
     /// Asks the parent's peers. Strangers cannot use up the requests for the nodes with seats.
@@ -159,10 +208,33 @@ impl SyncEngine {
 
         // A stranger can name any address, so its response counts as a trial (N7).
         let is_host = self.manager.named.page_names(&parent, peer);
-        if !beacons.is_empty() && (is_host || self.trials.take(self.manager.now.tick())) {
-            self.call_hosts(id, beacons.to_vec(), &mut search);
+        let beacons = self.worth_calling(id, beacons, is_host, &search);
+        if !beacons.is_empty() && (is_host || self.dialler.trials.take(self.manager.now.tick())) {
+            self.call_hosts(id, beacons, &mut search);
         }
         self.host_searches.pages.insert(*id, search);
+    }
+
+    /// The nodes of a response that this node needs. Most are other readers, and a crowd must not call them all.
+    fn worth_calling(
+        &self,
+        id: &Id,
+        beacons: &[Beacon],
+        is_from_host: bool,
+        search: &Search,
+    ) -> Vec<Beacon> {
+        let has_source =
+            self.pages.get(id).is_some_and(|page| page.context.sources().next().is_some());
+        let is_stalled = search.is_for_lookup && search.rounds > HOST_SEARCH_PATIENT_ROUNDS;
+        if is_stalled || !has_source && (is_from_host || search.called.len() < HOST_SEARCH_CALLS) {
+            return beacons.to_vec();
+        }
+
+        // A host of the parent names a signer first.
+        let is_signer = |(at, beacon): &(usize, &Beacon)| {
+            is_from_host && *at == 0 || self.manager.named.has_seat(id, &beacon.key())
+        };
+        beacons.iter().enumerate().filter(is_signer).map(|(_, beacon)| beacon.clone()).collect()
     }
 
     /// Calls a few of these nodes: the first node, and other nodes in each round.

@@ -82,6 +82,15 @@ impl NamedNodes {
         self.read().pages.get(page).is_some_and(|page| page.seating.names(key))
     }
 
+    /// Whether a node has a seat on this page, or is a further machine of a participant.
+    pub fn is_member(&self, page: &Id, key: &PublicKey) -> bool {
+        self.read().pages.get(page).is_some_and(|page| page.seating.includes(key))
+    }
+
+    pub fn seating(&self, page: &Id) -> Seating {
+        self.read().pages.get(page).map(|page| page.seating.clone()).unwrap_or_default()
+    }
+
     /// Whether a named node is likely to be at this IP address.
     pub fn expects(&self, ip: IpAddr) -> bool {
         let names = self.read();

@@ -10,6 +10,7 @@ use super::{
     context::PageContext,
     deferred::Deferred,
     delta_codec::statement_id,
+    dialling::{SeatCalls, Supply},
     error::SyncError,
     fork_search, future_seals,
     light::{LightSync, NextStep, light_store},
@@ -21,7 +22,6 @@ use super::{
     peer_state::{LocalState, PeerState},
     reconcile::Reconciliation,
     rounds,
-    seat_schedule::SeatCalls,
     small_page::SmallPage,
     snapshot::SnapshotSync,
     want_list::WantList,
@@ -55,6 +55,7 @@ pub struct Page {
     pub meet_at: Tick,
     pub meetings: u32,
     pub seat_calls: SeatCalls,
+    pub supply: Supply,
     /// The page that links to this page (D11).
     pub parent: Option<Id>,
     /// Until when queries wait for the open statements, after the page has arrived.
@@ -82,6 +83,7 @@ impl Page {
             meet_at: Tick::START,
             meetings: 0,
             seat_calls: SeatCalls::new(),
+            supply: Supply::default(),
             parent: None,
             arriving_until: Tick::START,
             awaits_host_until: Tick::START,
@@ -115,6 +117,13 @@ impl Page {
                 && page.is_matched(state, manager.now.unix)
         });
         !matches_host || !self.want_list.is_empty()
+    }
+
+    /// Whether the peers of this node get the changes of the page without delay.
+    pub fn passes_news_on(&self) -> bool {
+        self.context.local.is_some()
+            && self.context.policy.pace == Pace::Live
+            && self.too_large.is_none()
     }
 
     /// Whether the operator chose how the page is followed.

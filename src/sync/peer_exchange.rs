@@ -1,20 +1,16 @@
-//! Greetings, clock comparison, outbound connections and peer exchange (D5, D6, N7).
-
-use std::net::SocketAddr;
+//! Greetings, clock comparison and peer exchange (D5, D6).
 
 use super::{
-    Event, How, Output, Replica,
-    book::{Candidate, Link},
+    Event, How, Replica,
     engine::SyncEngine,
     message::{Hello, Request},
 };
 use crate::{
-    beacon::{Beacon, scope::is_global},
+    beacon::Beacon,
     id::Id,
     key::PublicKey,
     limits::*,
     sync::introduction::Way,
-    time::Tick,
     util::{backoff::Backoff, sort::Order as _},
 };
 
@@ -122,138 +118,6 @@ impl SyncEngine {
         is_off.then(|| off[off.len() / 2])
     }
 
-    /// Calls the known nodes again, because the earlier calls have failed on another way.
-    pub(crate) fn retry_now(&mut self) {
-        self.manager.book.retry_now();
-        self.connecting.clear();
-        self.has_called = false;
-        self.connect_at = self.manager.now.tick();
-    }
-
-    /// Opens more connections while there are too few.
-    pub(super) fn connect(&mut self) {
-        let now = self.manager.now;
-        self.connecting.retain(|_, (_, until)| *until > now.tick());
-        let links = self.links();
-        let outbound = links.iter().filter(|link| link.outbound).count();
-        // At the start many nodes are tried in parallel, because the pages may be outdated.
-        let at_once = if self.has_called { CONNECTS_AT_ONCE } else { OUTBOUND_WANTED };
-        let lacking = OUTBOUND_WANTED.saturating_sub(outbound).min(at_once);
-        if lacking == 0 {
-            self.connect_at = self.manager.after(CONNECT_REST);
-            self.turn_over(&links);
-            return self.call_user_nodes();
-        }
-        let chosen = self.candidates(&links, lacking);
-        let waits = self.manager.book.next_try(&links, now).map_or(Tick::NEVER, Tick);
-        let rest = self.manager.after(CONNECT_REST);
-        let soon = self.manager.after(CONNECT_PAUSE);
-        self.connect_at =
-            if chosen.is_empty() { rest.min(waits.max(now.tick().next())) } else { soon };
-        self.has_called |= !chosen.is_empty();
-        for candidate in chosen {
-            let known = candidate.key.and_then(|key| self.manager.book.get(&key));
-            let is_trial =
-                known.is_some_and(|known| known.met == 0 && known.source.how != How::Told);
-            if !is_trial || self.trials.take(now.tick()) {
-                self.try_connect(candidate.key, candidate.addresses);
-            }
-        }
-    }
-
-    /// Chooses nodes for the default outbound places.
-    pub(super) fn candidates(&mut self, links: &[Link], count: usize) -> Vec<Candidate> {
-        let (now, visited) = (self.manager.now, self.only_visited());
-        let is_wanted =
-            |key: Option<&PublicKey>, _: &_| key.is_none_or(|key| !visited.contains(key));
-        self.manager.book.candidates_among(links, count, now, is_wanted)
-    }
-
-    /// Calls nodes that the user named, although all outbound places are taken.
-    fn call_user_nodes(&mut self) {
-        let (now, named) = (self.manager.now, self.manager.named.clone());
-        if !named.has_user_nodes() {
-            return;
-        }
-        let is_wanted = |key: Option<&PublicKey>, at: &SocketAddr| named.is_named_by_user(key, at);
-        let links = self.links();
-        let is_called = |link: &&Link| link.outbound && is_wanted(link.key.as_ref(), &link.address);
-        let missing = USER_PEERS_WANTED.saturating_sub(links.iter().filter(is_called).count());
-        if missing == 0 {
-            return;
-        }
-        for candidate in self.manager.book.candidates_among(&links, missing, now, is_wanted) {
-            self.try_connect(candidate.key, candidate.addresses);
-        }
-        let next = self.manager.book.next_try_among(&links, now, is_wanted);
-        self.connect_at = self.connect_at.min(next.unwrap_or(Tick::NEVER));
-    }
-
-    /// The existing connections, and the attempts.
-    pub(super) fn links(&self) -> Vec<Link> {
-        let peers = self.manager.peers.iter().map(|(key, peer)| Link {
-            key: Some(*key),
-            address: peer.address,
-            outbound: peer.outbound,
-        });
-        let tried = self.connecting.iter().map(|(address, (key, _))| Link {
-            key: *key,
-            address: *address,
-            outbound: true,
-        });
-        peers.chain(tried).collect()
-    }
-
-    /// Calls a node, unless it is being called.
-    pub(super) fn try_connect(&mut self, key: Option<PublicKey>, addresses: Vec<SocketAddr>) {
-        if key.is_none() || self.connecting.values().all(|(other, _)| *other != key) {
-            self.begin_attempt(key, addresses);
-        }
-    }
-
-    /// Calls a node, even while a call to an earlier address of it waits for its timeout.
-    pub(super) fn try_new_address(&mut self, key: PublicKey, addresses: Vec<SocketAddr>) {
-        self.begin_attempt(Some(key), addresses);
-    }
-
-    fn begin_attempt(&mut self, key: Option<PublicKey>, addresses: Vec<SocketAddr>) {
-        let Some(first) = addresses.first().copied() else { return };
-        let is_reserved = self.is_reserved(key.as_ref(), &first);
-        // Any beacon can claim the address of a named node, so an attempt for a stranger does not block it.
-        let blocks = |(other, _): &(Option<PublicKey>, Tick)| {
-            !is_reserved || self.is_reserved(other.as_ref(), &first)
-        };
-        let is_tried = self.connecting.get(&first).is_some_and(blocks);
-        let most = CONNECTING_MAX + if is_reserved { CONNECTING_RESERVED } else { 0 };
-        if is_tried || self.connecting.len() >= most {
-            return;
-        }
-        let until = self.manager.now.tick() + CONNECT_PATIENCE;
-        self.connecting.insert(first, (key, until));
-        self.manager.push(Output::Connect { addresses, key });
-    }
-
-    /// Whether a node may use the reserved attempts: it is named or recommended.
-    fn is_reserved(&self, key: Option<&PublicKey>, address: &SocketAddr) -> bool {
-        self.manager.named.named_by(key, address).is_some()
-            || self.recommended().any(|other| Some(other) == key)
-    }
-
-    /// Removes the attempts to connect to a node that is connected now.
-    pub(super) fn end_attempts(&mut self, key: &PublicKey, address: SocketAddr, outbound: bool) {
-        let count = self.connecting.len();
-        self.connecting.retain(|at, (other, _)| *other != Some(*key) && *at != address);
-        // The address book takes an unknown node for the user's choice. But it may have evicted a stranger during the
-        // attempt, and discovery also calls strangers on the internet without the engine.
-        if outbound
-            && (self.connecting.len() < count || is_global(address.ip()))
-            && self.manager.book.get(key).is_none()
-            && !self.manager.named.is_named_by_user(Some(key), &address)
-        {
-            self.manager.book.hear_place(address, How::Dht);
-        }
-    }
-
     /// Looks for more peers that hold a page. If there are few, they are asked for more peers. If there are none, the
     /// nodes that the page itself names are tried (D6).
     pub(super) fn meet(&mut self, replica: &dyn Replica) {
@@ -282,6 +146,7 @@ impl SyncEngine {
                 continue;
             }
             if peers.len() < PAGE_SOURCES_WANTED
+                && self.wants_helpers()
                 && self.peer_requests.take(now)
                 && let Some(peer) = self.manager.best(peers)
             {

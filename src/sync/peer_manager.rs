@@ -11,7 +11,8 @@ use std::{
 
 use super::{
     AskFailed, AskId, Event, Moment, Output,
-    book::{Book, Group},
+    book::Book,
+    dialling::PeerTies,
     message::{Notice, Request},
     named_nodes::{NamedBy, NamedNodes},
 };
@@ -72,6 +73,7 @@ pub struct Peer {
     /// When it gets the standings and the greeting of this node again.
     pub standings_again: Tick,
     pub greet_again: Tick,
+    pub ties: PeerTies,
 }
 
 /// A request under way.
@@ -259,6 +261,10 @@ impl PeerManager {
         self.push(Output::Event(event));
     }
 
+    pub fn has_outputs(&self) -> bool {
+        !self.outputs.is_empty()
+    }
+
     pub fn take_outputs(&mut self) -> Vec<Output> {
         std::mem::take(&mut self.outputs)
     }
@@ -379,15 +385,10 @@ impl PeerManager {
         self.deadlines.first().map(|(at, _)| *at)
     }
 
-    /// Adds a connected peer. False: it is refused.
-    pub fn joined(&mut self, key: PublicKey, address: SocketAddr, outbound: bool) -> bool {
+    /// Adds a connected peer.
+    pub fn joined(&mut self, key: PublicKey, address: SocketAddr, outbound: bool, ties: PeerTies) {
         let named_by = self.named.named_by(Some(&key), &address);
-        let refusal = self.refuses(&key);
-        if let Some(why) = refusal.or_else(|| self.free_slot(&key, address, outbound, named_by)) {
-            self.push(Output::Close { peer: key, why });
-            return false;
-        }
-        self.left(&key);
+
         let now = self.now;
         let (standings_again, greet_again) = (self.after(TELL_AGAIN), self.after(GREET_AGAIN));
         let peer = Peer {
@@ -414,6 +415,7 @@ impl PeerManager {
             sent_notice_bytes: RateLimiter::new(NOTICE_RATE, now.tick()),
             standings_again,
             greet_again,
+            ties,
         };
         self.peers.insert(key, peer);
         match named_by {
@@ -422,25 +424,6 @@ impl PeerManager {
             None => {}
         }
         self.book.joined(key, address, outbound, now);
-        true
-    }
-
-    /// Disconnects an inbound peer if there is no capacity for another peer. Returns why there is still none.
-    fn free_slot(
-        &mut self,
-        key: &PublicKey,
-        address: SocketAddr,
-        outbound: bool,
-        named_by: Option<NamedBy>,
-    ) -> Option<String> {
-        if outbound || !self.is_full(key) {
-            return None;
-        }
-        let why = format!("this node has reached its limit of {PEERS_MAX} inbound peers");
-        let Some(old) = self.gives_way(Group::of(&address), named_by) else { return Some(why) };
-        self.push(Output::Close { peer: old, why });
-        self.left(&old);
-        None
     }
 
     /// Why a node may not connect; none: it may.
@@ -452,13 +435,6 @@ impl PeerManager {
             return Some(format!("it sent false data before: {}", lie.what));
         }
         (self.credit_of(key) == 0).then(|| "it made too many protocol errors recently".to_owned())
-    }
-
-    /// Whether the limit of inbound peers is reached. Outbound ones have a limit of their own, so that an attacker
-    /// cannot use it up (N7).
-    fn is_full(&self, key: &PublicKey) -> bool {
-        let came = self.peers.iter().filter(|(other, peer)| !peer.outbound && *other != key);
-        came.count() >= PEERS_MAX
     }
 
     /// The initial credit of a peer.
@@ -624,7 +600,17 @@ mod tests {
     }
 
     fn joined(manager: &mut PeerManager, n: u8) -> bool {
-        manager.joined(key(n), SocketAddr::from(([192, 0, 2, n], 1)), true)
+        let is_admitted = manager.refuses(&key(n)).is_none();
+        if is_admitted {
+            manager.left(&key(n));
+            manager.joined(
+                key(n),
+                SocketAddr::from(([192, 0, 2, n], 1)),
+                true,
+                PeerTies::default(),
+            );
+        }
+        is_admitted
     }
 
     fn time_out(manager: &mut PeerManager, asks: &[AskId]) {

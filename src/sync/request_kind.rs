@@ -35,6 +35,8 @@ pub(crate) enum RequestKind {
     WebAddresses,
     /// `sync::proofs` (T9, N18).
     Proofs,
+    /// `sync::dialling` (N19).
+    Report,
 }
 
 /// MessagePack's header of an array with two elements.
@@ -61,6 +63,7 @@ impl RequestKind {
             35 => RequestKind::SmallPage,
             36 => RequestKind::WebAddresses,
             37..=41 => RequestKind::Proofs,
+            42 => RequestKind::Report,
             _ => return None,
         })
     }

@@ -2,6 +2,7 @@
 //!
 //! A request carries this node's messages, and the response carries the peer's. A node sends its own votes immediately to
 //! the nodes with seats. It passes on other nodes' votes only to peers that still lack them after a moment.
+//! Nodes without a seat get votes only if the seal may need them as carriers (S9).
 
 use super::{
     Replica, context::PageContext, message::Request, peer_manager::PeerManager,
@@ -13,8 +14,12 @@ use crate::{
         rounds::messages::RoundMessages,
     },
     key::PublicKey,
-    limits::{ROUNDS_ASKED_AGAIN, ROUNDS_ASKED_EVERY, ROUNDS_PAUSE, ROUNDS_RELAYED_AFTER},
+    limits::{
+        OUTBOUND_WANTED, ROUNDS_ASKED_AGAIN, ROUNDS_ASKED_EVERY, ROUNDS_CARRIED_AFTER,
+        ROUNDS_CARRIED_EVERY, ROUNDS_PAUSE, ROUNDS_RELAYED_AFTER, SEAT_PEERS_WANTED,
+    },
     time::Tick,
+    util::backoff::Backoff,
 };
 
 /// Runs the timers of the page's next seal, and sends peers the messages that they lack.
@@ -28,7 +33,10 @@ pub fn run(
         page.peers.keys().filter(|peer| manager.has_rounds(peer)).copied().collect();
     replica.note_page_peers(&page.id, &peers);
 
-    let Some(open) = replica.run_rounds(&page.id) else { return };
+    let Some(open) = replica.run_rounds(&page.id) else {
+        page.rounds_opened = None;
+        return;
+    };
     page.wake(Tick(open.wake_at));
 
     let Some(local) = &page.local else { return };
@@ -47,11 +55,42 @@ pub fn run(
         }
     }
 
+    let needs_carriers = needs_carriers(&open, &peers, page, manager, replica);
     for peer in &at_same_seal {
-        if manager.has_rounds(peer) {
+        let is_concerned = needs_carriers
+            || manager.named.has_seat(&page.id, peer)
+            || replica.round_news(&page.id, peer) == News::Own;
+        if is_concerned && manager.has_rounds(peer) {
             send_if_due(peer, &open, page, manager, replica);
         }
     }
+}
+
+/// Whether the seal is overdue, or the nodes with seats may reach each other only through other nodes.
+fn needs_carriers(
+    open: &OpenRounds,
+    peers: &[PublicKey],
+    page: &mut PageContext,
+    manager: &PeerManager,
+    replica: &dyn Replica,
+) -> bool {
+    let now = manager.now.tick();
+    page.rounds_opened.take_if(|(previous, _)| *previous != open.previous);
+    let (_, opened_at) = *page.rounds_opened.get_or_insert((open.previous, now));
+    if now.since(opened_at) >= ROUNDS_CARRIED_AFTER {
+        return true;
+    }
+    page.wake(opened_at + ROUNDS_CARRIED_AFTER);
+
+    let Some(held) = replica.held(&page.id) else { return false };
+    let seating = held.governance.seating();
+    let benches = peers.iter().chain([&manager.me]).flat_map(|node| seating.of_node(node));
+    let power: u64 = benches.map(|(_, bench)| bench.power).sum();
+
+    // On a large page the nodes with seats pass the votes on to each other.
+    let seats = peers.iter().filter(|peer| seating.names(peer)).count();
+    let is_large = seats >= SEAT_PEERS_WANTED && peers.len() - seats > OUTBOUND_WANTED;
+    power < held.governance.seal_quorum() && !is_large
 }
 
 /// Sends a peer the messages that it lacks, unless a request is in flight or was sent too recently.
@@ -72,7 +111,10 @@ fn send_if_due(
     let version = Some((open.previous, open.version));
     let is_new = exchange.version != version;
     let pause = if !is_new {
-        ROUNDS_ASKED_AGAIN.saturating_mul(1 << exchange.idle.min(8)).min(ROUNDS_ASKED_EVERY)
+        let has_seat =
+            [peer, &manager.me].iter().any(|node| manager.named.has_seat(&page.id, node));
+        let longest = if has_seat { ROUNDS_ASKED_EVERY } else { ROUNDS_CARRIED_EVERY };
+        Backoff::new(ROUNDS_ASKED_AGAIN, longest).pause(exchange.idle)
     } else if replica.round_news(&page.id, peer) == News::Own {
         ROUNDS_PAUSE
     } else {

@@ -7,6 +7,7 @@ mod liars;
 mod people;
 mod places;
 mod reaching;
+mod readers;
 mod shelf;
 mod stories;
 mod town;

@@ -8,9 +8,10 @@ use std::{
     time::Duration,
 };
 
-use anyhow::{Context as _, anyhow, bail};
+use anyhow::{Context as _, bail};
 use futures_util::future::select_ok;
-use http::Uri;
+use http::{Request, StatusCode, Uri, header};
+use hyper::client::conn::http1;
 use hyper_util::client::{
     legacy::connect::{
         HttpConnector,
@@ -18,6 +19,7 @@ use hyper_util::client::{
     },
     proxy::matcher::{Intercept, Matcher},
 };
+use hyper_util::rt::TokioIo;
 use rustls::{ClientConfig, RootCertStore, crypto::ring, pki_types::ServerName};
 use serde::Deserialize;
 use tokio::{
@@ -29,7 +31,7 @@ use tokio_rustls::TlsConnector;
 use tokio_websockets::ClientBuilder;
 use tower_service::Service as _;
 
-use super::{Io, WebSocket, limits};
+use super::{Io, WebSocket, accept_value, limits};
 use crate::{
     beacon::{scope::is_global, web_address::WebAddress},
     limits::*,
@@ -48,7 +50,7 @@ pub(crate) struct ProxyUrl(String);
 
 impl ProxyUrl {
     fn intercept(&self, to: &Uri) -> Option<Intercept> {
-        Matcher::builder().all(self.0.as_str()).build().intercept(to)
+        Matcher::builder().all(escaped(&self.0)).build().intercept(to)
     }
 }
 
@@ -77,8 +79,10 @@ impl fmt::Display for ProxyUrl {
 /// One attempt to open a stream.
 pub(crate) struct Dial {
     pub address: WebAddress,
-    /// A stranger's address must not lead into a private network. A proxy would hide where it leads.
+    /// A stranger's address must not lead into a private network.
     pub is_of_stranger: bool,
+    /// Where the stranger itself was seen. A proxy gets only this address, because the stranger controls its name.
+    pub verified_ip: Option<IpAddr>,
     /// `None`: the proxy of the environment, if there is one.
     pub proxy: Option<ProxyUrl>,
 }
@@ -87,9 +91,9 @@ impl Dial {
     /// Returns the stream, and the address of the web server or proxy.
     pub(super) async fn open(&self) -> Result<(WebSocket, IpAddr), String> {
         let proxy = match &self.proxy {
-            _ if self.is_of_stranger => None,
+            _ if self.is_of_stranger && self.verified_ip.is_none() => None,
             Some(proxy) => proxy.intercept(self.address.uri()),
-            None => Matcher::from_env().intercept(self.address.uri()),
+            None => environment_proxy(|name| std::env::var(name).ok(), self.address.uri()),
         };
         let Some(proxy) = proxy else { return self.open_by(None).await };
 
@@ -110,9 +114,7 @@ impl Dial {
     async fn open_by(&self, proxy: Option<Intercept>) -> Result<(WebSocket, IpAddr), String> {
         let opening = Box::pin(async {
             let tcp = match &proxy {
-                Some(proxy) => {
-                    tunnel(proxy, self.address.uri().clone()).await.context("the proxy")?
-                }
+                Some(proxy) => tunnel(proxy, self.proxy_target()?).await.context("the proxy")?,
                 None => self.connect().await?,
             };
             self.upgrade(tcp).await
@@ -122,6 +124,15 @@ impl Dial {
             Ok(result) => result.map_err(|error| format!("{error:#}")),
             Err(_) if proxy.is_some() => Err("no response through the proxy".to_owned()),
             Err(_) => Err("no response".to_owned()),
+        }
+    }
+
+    fn proxy_target(&self) -> anyhow::Result<Uri> {
+        match self.verified_ip.filter(|_| self.is_of_stranger) {
+            Some(ip) => {
+                Ok(format!("https://{}", SocketAddr::new(ip, self.address.port())).parse()?)
+            }
+            None => Ok(self.address.uri().clone()),
         }
     }
 
@@ -156,16 +167,62 @@ impl Dial {
             .with_root_certificates(roots)
             .with_no_client_auth();
         let name = ServerName::try_from(self.address.host().to_owned())?;
-        let tls: Box<dyn Io> =
-            Box::new(TlsConnector::from(Arc::new(config)).connect(name, tcp).await?);
+        let tls = TlsConnector::from(Arc::new(config)).connect(name, tcp).await?;
 
-        let client = ClientBuilder::from_uri(self.address.uri().clone()).limits(limits());
-        let upgraded = client.connect_on(tls).await;
-        Ok((
-            upgraded.map_err(|error| anyhow!("its web server passes no WebSocket: {error}"))?.0,
-            ip,
-        ))
+        let websocket = request_websocket(&self.address, Box::new(tls)).await;
+        Ok((websocket.context("its web server passes no WebSocket")?, ip))
     }
+}
+
+/// The opening handshake (RFC 6455 section 4.1). The client of tokio-websockets panics on an overlong `Sec-WebSocket-Accept`.
+async fn request_websocket(address: &WebAddress, io: Box<dyn Io>) -> anyhow::Result<WebSocket> {
+    let mut nonce = [0; 16];
+    ring::default_provider().secure_random.fill(&mut nonce).map_err(rustls::Error::from)?;
+    let key = data_encoding::BASE64.encode(&nonce);
+
+    let request = Request::get(address.uri().path())
+        .header(header::HOST, address.authority())
+        .header(header::USER_AGENT, concat!("djdns/", env!("CARGO_PKG_VERSION")))
+        .header(header::CONNECTION, "Upgrade")
+        .header(header::UPGRADE, "websocket")
+        .header(header::SEC_WEBSOCKET_VERSION, "13")
+        .header(header::SEC_WEBSOCKET_KEY, &key)
+        .body(String::new())?;
+
+    let (mut sender, connection) =
+        http1::Builder::new().title_case_headers(true).handshake(TokioIo::new(io)).await?;
+    let exchange = async move {
+        let response = sender.send_request(request).await?;
+        if response.status() != StatusCode::SWITCHING_PROTOCOLS {
+            bail!("it responds with the status {}", response.status());
+        }
+        if response.headers().get(header::SEC_WEBSOCKET_ACCEPT)
+            != accept_value(key.as_bytes()).as_ref()
+        {
+            bail!("its response has a wrong Sec-WebSocket-Accept");
+        }
+        Ok(hyper::upgrade::on(response).await?)
+    };
+    let (upgraded, ()) =
+        tokio::try_join!(exchange, async { Ok(connection.with_upgrades().await?) })?;
+
+    let io: Box<dyn Io> = Box::new(TokioIo::new(upgraded));
+    Ok(ClientBuilder::new().limits(limits()).take_over(io))
+}
+
+/// The proxy of the environment. As in curl, an empty variable counts as unset.
+fn environment_proxy(variable: impl Fn(&str) -> Option<String>, to: &Uri) -> Option<Intercept> {
+    let first = |names: &[&str]| {
+        names.iter().filter_map(|name| variable(name)).find(|value| !value.is_empty())
+    };
+    let proxy = first(&["HTTPS_PROXY", "https_proxy", "ALL_PROXY", "all_proxy"])?;
+    let exceptions = first(&["NO_PROXY", "no_proxy"]).unwrap_or_default();
+    Matcher::builder().all(escaped(&proxy)).no(exceptions).build().intercept(to)
+}
+
+/// Users of Windows domains write `DOMAIN\user`, which is no valid part of a URL.
+fn escaped(proxy: &str) -> String {
+    proxy.replace('\\', "%5C")
 }
 
 /// The proxy gets the name unresolved, because this network may have no resolver.
@@ -215,8 +272,64 @@ mod tests {
         let server = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
         let at = server.local_addr().unwrap();
         let proxy = ProxyUrl::try_from(format!("http://{at}")).ok();
-        let dial =
-            Dial { address: format!("https://{at}").parse().unwrap(), is_of_stranger: true, proxy };
+        let dial = Dial {
+            address: format!("https://{at}").parse().unwrap(),
+            is_of_stranger: true,
+            verified_ip: None,
+            proxy,
+        };
         assert_eq!(dial.open().await.err().unwrap(), "it has no public address");
+    }
+
+    #[test]
+    fn a_proxy_never_resolves_the_name_of_a_stranger() {
+        let target = |is_of_stranger| {
+            let address = "https://club.example".parse().unwrap();
+            let dial = Dial {
+                address,
+                is_of_stranger,
+                verified_ip: Some([192, 0, 2, 1].into()),
+                proxy: None,
+            };
+            dial.proxy_target().unwrap().authority().unwrap().to_string()
+        };
+        assert_eq!([true, false].map(target), ["192.0.2.1:443", "club.example:443"]);
+    }
+
+    #[test]
+    fn the_environment_is_read_as_by_curl() {
+        let variable = |name: &str| match name {
+            "https_proxy" => Some(r"socks5://OFFICE\ann:secret@proxy.example:1080".to_owned()),
+            "no_proxy" => Some("near.example".to_owned()),
+            _ => Some(String::new()),
+        };
+
+        let proxy = environment_proxy(variable, &Uri::from_static("https://club.example")).unwrap();
+        assert_eq!(proxy.raw_auth(), Some((r"OFFICE\ann", "secret")));
+        assert!(environment_proxy(variable, &Uri::from_static("https://near.example")).is_none());
+    }
+
+    #[tokio::test]
+    async fn an_overlong_accept_header_is_an_error() {
+        use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+
+        let (client, mut server) = tokio::io::duplex(4096);
+        let serve = async {
+            let mut request = Vec::new();
+            while !request.ends_with(b"\r\n\r\n") {
+                request.push(server.read_u8().await.unwrap());
+            }
+            let response = format!(
+                "HTTP/1.1 101 OK\r\nUpgrade: websocket\r\nSec-WebSocket-Accept: {}\r\n\r\n",
+                "A".repeat(400)
+            );
+            server.write_all(response.as_bytes()).await.unwrap();
+            String::from_utf8(request).unwrap()
+        };
+        let address = "https://club.example".parse().unwrap();
+        let (result, request) = tokio::join!(request_websocket(&address, Box::new(client)), serve);
+
+        assert!(result.err().unwrap().to_string().contains("wrong Sec-WebSocket-Accept"));
+        assert!(request.contains("Host: club.example\r\nUser-Agent: djdns/"), "{request}");
     }
 }

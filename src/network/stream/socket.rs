@@ -17,11 +17,8 @@ use quinn::{
 use tokio::sync::mpsc;
 
 use crate::{
-    limits::*,
-    network::{canonical, connection_limits::neighbourhood},
-    os::open_files,
-    sync::introduction::STREAM_PORT,
-    util::mutex::lock,
+    beacon::scope::neighbourhood, limits::*, network::canonical, os::open_files,
+    sync::introduction::STREAM_PORT, util::mutex::lock,
 };
 
 /// All addresses are of the discard prefix (RFC 6666), which leads to no machine.
@@ -50,6 +47,8 @@ struct OpenStream {
     /// The visitor, the web server or the proxy.
     ip: IpAddr,
     is_inbound: bool,
+    /// Whether a node has proved its key in it. The limits of connections then apply, with their reserve for members.
+    is_connected: bool,
     outgoing: mpsc::Sender<Bytes>,
 }
 
@@ -64,16 +63,20 @@ impl OpenStreams {
         self.issued += 1;
         let address = address(self.issued);
         let (sender, outgoing) = mpsc::channel(STREAM_QUEUE_PACKETS);
-        self.all.insert(address, OpenStream { ip, is_inbound, outgoing: sender });
+        self.all
+            .insert(address, OpenStream { ip, is_inbound, is_connected: false, outgoing: sender });
         Registered { address, outgoing }
     }
 
-    fn inbound(&self) -> impl Iterator<Item = (SocketAddr, IpAddr)> {
-        self.all.iter().filter(|(_, stream)| stream.is_inbound).map(|(at, stream)| (*at, stream.ip))
+    /// The inbound streams without a connection.
+    fn unfinished(&self) -> impl Iterator<Item = (SocketAddr, IpAddr)> {
+        let unfinished =
+            self.all.iter().filter(|(_, stream)| stream.is_inbound && !stream.is_connected);
+        unfinished.map(|(at, stream)| (*at, stream.ip))
     }
 
     fn count_of(&self, visitor: IpAddr) -> usize {
-        self.inbound().filter(|(_, ip)| neighbourhood(*ip) == neighbourhood(visitor)).count()
+        self.unfinished().filter(|(_, ip)| neighbourhood(*ip) == neighbourhood(visitor)).count()
     }
 }
 
@@ -96,7 +99,7 @@ impl StreamSocket {
         self.open_streams().add(ip, false)
     }
 
-    /// `None` if the visitor has too many streams. If all places are taken, the visitor with the most streams loses its newest.
+    /// `None` if the visitor has too many unfinished streams. If all places are taken, the visitor with the most streams loses its newest.
     pub(super) fn add_inbound(&self, visitor: IpAddr) -> Option<Registered> {
         let mut streams = self.open_streams();
         let own = streams.count_of(visitor);
@@ -104,15 +107,20 @@ impl StreamSocket {
             return None;
         }
 
-        if streams.inbound().count() >= self.inbound_max {
+        if streams.unfinished().count() >= self.inbound_max {
             let (most, newest) =
-                streams.inbound().map(|(at, ip)| (streams.count_of(ip), at)).max()?;
+                streams.unfinished().map(|(at, ip)| (streams.count_of(ip), at)).max()?;
             if most <= own + 1 {
                 return None;
             }
             streams.all.remove(&newest);
         }
         Some(streams.add(visitor, true))
+    }
+
+    /// Notes that a connection was accepted at this address. Other addresses than those of streams are ignored.
+    pub fn note_connected(&self, address: SocketAddr) {
+        lock(&self.streams).all.entry(address).and_modify(|stream| stream.is_connected = true);
     }
 
     /// The address of a connection as it is shown outside this module. An address of UDP stays.
@@ -196,5 +204,19 @@ mod tests {
             streams.iter().filter(|it| !it.outgoing.is_closed()).count(),
             socket.inbound_max
         );
+    }
+
+    #[test]
+    fn connected_readers_keep_no_member_out() {
+        let socket = StreamSocket::new();
+        let mut streams = Vec::new();
+        for _ in 0..3 * NETWORK_PER_ADDRESS_MAX {
+            let stream = socket
+                .add_inbound([192, 0, 2, 1].into())
+                .expect("the visitor has no unfinished stream");
+            socket.note_connected(stream.address);
+            streams.push(stream);
+        }
+        assert!(streams.iter().all(|stream| !stream.outgoing.is_closed()));
     }
 }

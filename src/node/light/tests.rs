@@ -473,8 +473,16 @@ fn a_query_waits_for_its_bucket_over_the_network() {
         };
         let network = crate::os::interfaces::NetworkChanges::subscribe(runtime.spawner());
         (
-            Peers::start(runtime.spawner(), node, vec![socket], remembered(node), options, network)
-                .unwrap(),
+            Peers::start(
+                runtime.spawner(),
+                node,
+                vec![socket],
+                remembered(node),
+                options,
+                Default::default(),
+                network,
+            )
+            .unwrap(),
             at,
         )
     };

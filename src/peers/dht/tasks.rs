@@ -34,13 +34,18 @@ use crate::{
 impl Shared {
     /// The facts on which the agenda decides, and the number of peers of each page. It asks the sync engine, so it may block.
     pub(super) fn dht_facts(&self) -> Option<(Facts, BTreeMap<Id, usize>)> {
-        let (peers, sources) =
-            self.query_engine(PEERS_LOOK_PATIENCE, |engine| (engine.peers(), engine.sources()))?;
+        let (peers, sources, wants_helpers) = self.query_engine(PEERS_LOOK_PATIENCE, |engine| {
+            let sources = engine
+                .sources()
+                .into_iter()
+                .map(|(page, why, count)| (page, why, count, engine.seeks_hosts(&page)));
+            (engine.peers(), sources.collect::<Vec<_>>(), engine.wants_helpers())
+        })?;
         let connected: BTreeSet<PublicKey> = peers.iter().map(|peer| peer.key).collect_tree();
         let (kept, inviters) = (self.node.all_kept(), self.dht.state().inviters);
         let (mut pages, mut counts) = (Vec::new(), BTreeMap::new());
         let (mut announced, mut sought) = (Vec::new(), Vec::new());
-        for (page, why, count) in sources {
+        for (page, why, count, seeks_hosts) in sources {
             // The parents' hosts lead to the pages of a tree, which may be thousands (N14).
             if !is_used(why, kept.get(&page).copied()) || self.node.is_only_in_tree(&page) {
                 continue;
@@ -52,7 +57,7 @@ impl Shared {
                 announced.extend(name.clone());
             }
             let mut nodes = BTreeSet::new();
-            if count < PAGE_SOURCES_WANTED {
+            if seeks_hosts {
                 nodes.extend(held.iter().flat_map(|held| held.seats().map(|(_, node)| node)));
                 nodes.extend(Replica::beacons(&*self.node, &page).iter().map(Beacon::key));
                 let invited = inviters.iter().filter(|(to, _)| *to == page && count == 0);
@@ -86,7 +91,8 @@ impl Shared {
         let facts = Facts {
             port: self.public_port(),
             beacon: self.own_beacon().map(|beacon| beacon.expires()),
-            lacks_peers: self.introducers().len() < INTRODUCERS_WANTED
+            lacks_peers: wants_helpers
+                && self.introducers().len() < INTRODUCERS_WANTED
                 && peers.iter().filter(|peer| peer.outbound).count() < OUTBOUND_WANTED,
             pages,
         };
@@ -104,13 +110,11 @@ impl Shared {
                         self.publish_introducers(&dht).await?;
                     }
                 }
-                Task::Find(topic @ Topic::Slot(_)) => self.find_reachable_nodes(&dht, topic).await,
-                Task::Find(topic) => self.find_members(&dht, topic).await,
+                Task::Find(Topic::Page(page)) => self.find_members(&dht, page).await,
+                Task::Find(topic) => self.find_reachable_nodes(&dht, topic).await,
                 Task::FindBeacon(key) => {
                     if let Some(beacon) = dht.beacon_of(&key, clock::now()).await {
-                        let callee = Callee::of(&beacon);
                         self.queue.push(Input::Found { beacon, how: How::Dht });
-                        self.meet(callee, false);
                     }
                 }
             }
@@ -131,14 +135,14 @@ impl Shared {
         }
     }
 
-    /// Connects to nodes that announced a page.
-    async fn find_members(&self, dht: &Dht, topic: Topic) {
+    /// Offers the nodes that announced a page to the sync engine.
+    async fn find_members(&self, dht: &Dht, page: Id) {
         let mut found = 0;
-        dht.find(topic, |address| {
+        dht.find(Topic::Page(page), |address| {
             let may_try = found < DHT_TRIED_MAX && !self.doorbell.rests(address, clock::tick());
-            if may_try && self.try_address(address.into()) {
+            if may_try && self.is_new(&address.into()) {
                 found += 1;
-                self.meet(Callee::at(address.into()), false);
+                self.queue.run(move |engine| engine.on_announced(&page, address.into()));
             }
         })
         .await;

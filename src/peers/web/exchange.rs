@@ -1,17 +1,21 @@
 //! Asks peers for web addresses, and responds to their requests (N17).
 
-use std::{net::SocketAddr, sync::Arc, time::Duration};
+use std::{
+    net::{IpAddr, SocketAddr},
+    sync::Arc,
+    time::Duration,
+};
 
 use tokio::{net::lookup_host, time::sleep};
 
-use super::addresses::Source;
 use crate::{
-    beacon::web_address::WebAddress,
+    beacon::{scope::is_global, web_address::WebAddress},
     key::PublicKey,
     limits::*,
     page::codec::{self, tagged},
-    peers::{Shared, ability::Family, lock},
+    peers::{Shared, ability::Family},
     runtime::spawn_blocking,
+    sync::{WebSource, introduction::Way},
     util::backoff::Backoff,
 };
 
@@ -38,8 +42,12 @@ pub(in crate::peers) fn respond(
 
     // The addresses would tell a stranger which clubs this node is in.
     let count = if shared.network()?.is_own_node(peer) { count as usize } else { 0 };
-    let vouched = lock(&shared.web.addresses).vouched().into_iter().map(|(address, _)| address);
-    let others = vouched.take(count.min(WEB_ADDRESSES_SENT_MAX)).collect();
+    let vouched = if count > 0 { super::vouched(shared) } else { Vec::new() };
+    let others = vouched
+        .into_iter()
+        .map(|(address, _)| address)
+        .take(count.min(WEB_ADDRESSES_SENT_MAX))
+        .collect();
     let response: Response = (Vec::from_iter(super::own_address(shared)), others);
     Some(codec::encode(&response))
 }
@@ -63,36 +71,52 @@ async fn ask(shared: &Arc<Shared>, peer: PublicKey, at: SocketAddr) -> Option<()
 
     let own = own.pop();
     let is_named = is_member || shared.handed.load().named().is_named_by_user(Some(&peer), &at);
-    let source = match &own {
-        _ if is_named => Source::Club,
-        Some(address) if is_follower_at(shared, peer, at, address).await => Source::Follower,
-        _ => Source::Stranger,
+    let verified_ip = match &own {
+        Some(address) if !is_named => follower_ip(shared, peer, at, address).await,
+        _ => None,
+    };
+    let source = match verified_ip {
+        _ if is_named => WebSource::Club,
+        Some(_) => WebSource::Follower,
+        None => WebSource::Stranger,
     };
 
-    super::change(shared, |addresses| {
-        addresses.set_own_address(peer, own, source);
+    shared.queue.run(move |engine| {
+        let addresses = engine.web_entries();
+        addresses.set_own_address(peer, own.clone(), source);
+        if let Some(entry) = own.and_then(|own| addresses.get(&own)) {
+            entry.verified_ip = verified_ip.filter(|ip| is_global(*ip)).or(entry.verified_ip);
+        }
         for address in others.into_iter().take(count) {
-            addresses.add(address, Source::Club);
+            addresses.add(address, WebSource::Club);
         }
     });
     Some(())
 }
 
-/// Whether a peer has a page in common with this node, and the address that it names leads to its own machine.
-async fn is_follower_at(
+/// The IP address of a peer, if it has a page in common with this node, and its web address leads to its own machine.
+async fn follower_ip(
     shared: &Arc<Shared>,
     peer: PublicKey,
     at: SocketAddr,
     address: &WebAddress,
-) -> bool {
+) -> Option<IpAddr> {
+    // Such a peer has the address of a relay, a web server or a proxy.
+    if Way::of(at) != Way::Udp {
+        return None;
+    }
+
+    // The name of a gateway on this LAN leads to the common router.
+    let router = shared.confirmed_ip().filter(|_| !is_global(at.ip()));
     let shared = shared.clone();
     let reports =
         spawn_blocking(move || shared.query_engine(PEERS_LOOK_PATIENCE, |engine| engine.peers()));
     let reports = reports.await.ok().flatten().unwrap_or_default();
     if !reports.iter().any(|report| report.key == peer && !report.pages.is_empty()) {
-        return false;
+        return None;
     }
 
-    let found = lookup_host((address.host(), address.port())).await;
-    found.is_ok_and(|mut found| found.any(|found| found.ip() == at.ip()))
+    let ip = router.map_or(at.ip(), IpAddr::V4);
+    let mut found = lookup_host((address.host(), address.port())).await.ok()?;
+    found.any(|found| found.ip() == at.ip() || found.ip() == ip).then_some(ip)
 }

@@ -116,6 +116,7 @@ impl SyncEngine {
         };
 
         self.host_searches.has_news = true;
+        self.review_soon();
         for id in pages {
             let Some(page) = self.pages.get_mut(id) else { continue };
             match standings.iter().find(|standing| standing.page == *id) {

@@ -86,7 +86,7 @@ fn malformed_notices_are_reported() {
 fn inbound_peers_are_limited() {
     let mut town = Town::new(1, 44);
     let house = &mut town.houses[0];
-    for n in 0..=PEERS_MAX {
+    for n in 0..=PEERS_MAX + VISITORS_MAX {
         let peer =
             crate::key::SecretKey::from_seed(Id::hash(&[&n.to_be_bytes()]).as_bytes()).public();
         let now = crate::sync::Moment { unix: BEGIN, ticks: n as u64 };
@@ -94,14 +94,14 @@ fn inbound_peers_are_limited() {
         let outputs = house.sync.handle(now, joined, &house.shelf);
         let is_closed =
             outputs.iter().any(|output| matches!(output, crate::sync::Output::Close { .. }));
-        assert_eq!(is_closed, n == PEERS_MAX, "{n}");
+        assert_eq!(is_closed, n == PEERS_MAX + VISITORS_MAX, "{n}");
     }
-    assert_eq!(house.sync.peers().len(), PEERS_MAX);
+    assert_eq!(house.sync.peers().len(), PEERS_MAX + VISITORS_MAX);
     // Outbound peers have their own limit (N7).
     let now = crate::sync::Moment { unix: BEGIN, ticks: 1000 };
     let joined = Input::Joined { peer: node_key(1).public(), address: address(1), outbound: true };
     house.sync.handle(now, joined, &house.shelf);
-    assert_eq!(house.sync.peers().len(), PEERS_MAX + 1);
+    assert_eq!(house.sync.peers().len(), PEERS_MAX + VISITORS_MAX + 1);
 }
 
 /// N6 accepts: a peer that reconnects, also after breaking a single rule.

@@ -17,21 +17,21 @@ use crate::{
     key::{PublicKey, SecretKey},
     limits::*,
     sync::{
-        How, Input, Output, Replica, Want,
+        How, Input, NetworkFacts, Output, Replica, Want,
         message::{Follow, Notice, Request, Standing, write_items},
     },
 };
 
-const MINUTE: u64 = 60_000;
+pub const MINUTE: u64 = 60_000;
 
 /// A node on the internet, in a network of its own.
-fn remote(n: usize) -> Beacon {
+pub fn remote(n: usize) -> Beacon {
     let key = SecretKey::from_seed(Id::hash(&[&n.to_be_bytes()]).as_bytes());
     let address = SocketAddr::from(([20 + (n / 256) as u8, n as u8, 0, 1], PEERS_PORT));
     Beacon::sign(&key, &[address], BEGIN + 86_400).unwrap()
 }
 
-fn called(output: &Output) -> Option<PublicKey> {
+pub fn called(output: &Output) -> Option<PublicKey> {
     match output {
         Output::Connect { key, .. } => *key,
         _ => None,
@@ -43,12 +43,12 @@ fn calls(node: &Beacon) -> impl Fn(&Output) -> Option<()> {
 }
 
 impl Lone {
-    fn page(&self) -> Id {
+    pub fn page(&self) -> Id {
         self.house.shelf.pages()[0]
     }
 
     /// Gives a node the seat of a participant.
-    fn seat(&mut self, participant: u8, node: &Beacon) {
+    pub fn seat(&mut self, participant: u8, node: &Beacon) {
         let (page, author) = (self.page(), person(participant));
         let mut presence = Presence::new(author.public().raw(), 1);
         (presence.node, presence.beacons) = (vec![node.key().raw()], vec![node.to_string()]);
@@ -57,12 +57,12 @@ impl Lone {
     }
 
     /// Connects a node. Returns the peer that is disconnected for it, or the node itself if it is refused.
-    fn connect(&mut self, node: &Beacon, outbound: bool) -> Option<PublicKey> {
+    pub fn connect(&mut self, node: &Beacon, outbound: bool) -> Option<PublicKey> {
         let (peer, address) = (node.key(), node.addresses()[0]);
         self.input(Input::Joined { peer, address, outbound }).iter().find_map(closed)
     }
 
-    fn follow(&mut self, node: &Beacon) {
+    pub fn follow(&mut self, node: &Beacon) {
         let standings = vec![Standing::of(&self.house.shelf.held(&self.page()).unwrap())];
         let notice = Notice::Follow(Follow { live: true, standings }).encode();
         self.input(Input::Told { peer: node.key(), notice });
@@ -77,7 +77,7 @@ impl Lone {
         }
     }
 
-    fn has_peer(&self, node: &Beacon) -> bool {
+    pub fn has_peer(&self, node: &Beacon) -> bool {
         self.house.sync.manager.peers.contains_key(&node.key())
     }
 
@@ -98,7 +98,8 @@ fn named_nodes_get_in_among_strangers() {
     }
     // The first node is named after it has connected.
     let named = [0, 2000, 2001, 2002, 2003].map(remote);
-    assert_eq!(lone.connect(&named[1], false), Some(named[1].key()));
+    lone.connect(&named[1], false);
+    assert_eq!(lone.until(MINUTE, closed), Some(named[1].key()));
     lone.seat(0, &named[0]);
     lone.seat(1, &named[1]);
     let beacons = vec![named[2].clone()];
@@ -112,12 +113,13 @@ fn named_nodes_get_in_among_strangers() {
         lone.ticks += 2000;
         lone.connect(&remote(n), false);
     }
+    lone.until(MINUTE, |_| None::<()>);
     assert!(named.iter().all(|node| lone.has_peer(node)));
     assert_eq!(lone.house.sync.peers().len(), PEERS_MAX);
 }
 
 /// N7 accepts: a node of one page, while the nodes of another page hold all inbound places.
-/// N7 refuses: one more node of that other page.
+/// N7 refuses: a place for one more node of that other page.
 #[test]
 fn one_page_cannot_keep_all_inbound_places() {
     let mut lone = Lone::new();
@@ -125,7 +127,8 @@ fn one_page_cannot_keep_all_inbound_places() {
     let beacons = crowd.clone();
     lone.input(Input::Want { page: Id::ZERO, name: name(), beacons, why: Want::Resolve });
     let refused: Vec<PublicKey> = crowd.iter().filter_map(|one| lone.connect(one, false)).collect();
-    assert_eq!(refused, [crowd[PEERS_MAX].key()]);
+    assert_eq!(refused, []);
+    assert_eq!(lone.until(MINUTE, closed), Some(crowd[PEERS_MAX].key()));
     let friend = remote(2000);
     lone.seat(0, &friend);
     lone.connect(&friend, false);
@@ -135,28 +138,47 @@ fn one_page_cannot_keep_all_inbound_places() {
     assert_eq!(named.count(), 1, "the nodes of a page that is gone are strangers");
 }
 
-/// N7 accepts: newcomers, in place of the oldest newcomer, although all peers gave news.
-/// N7 refuses: a newcomer before another one has had its time, and a second newcomer of one network.
+/// N7 accepts: visitors at a full node, each in place of the oldest visitor, and for as long as a transfer runs.
+/// N7 refuses: a further visitor before any visitor has had a moment.
 #[test]
-fn some_inbound_places_rotate_among_newcomers() {
+fn a_full_node_admits_visitors() {
     let mut lone = Lone::new();
-    for node in (0..PEERS_MAX).map(remote) {
+    for node in (0..PEERS_MAX + VISITORS_MAX).map(remote) {
         lone.ticks += 1;
+        assert_eq!(lone.connect(&node, false), None);
+    }
+
+    let late = remote(2000);
+    assert_eq!(lone.connect(&late, false), Some(late.key()));
+    lone.ticks += VISIT_TIME_MIN.as_millis() as u64;
+    assert_eq!(lone.connect(&late, false), Some(remote(PEERS_MAX).key()));
+
+    for _ in 0..10 {
+        lone.ticks += 3000;
+        lone.input(Input::Wake);
+        lone.house
+            .sync
+            .observe(NetworkFacts { busy: [late.key()].into(), ..NetworkFacts::default() });
+    }
+    assert_eq!(lone.house.sync.peers().len(), PEERS_MAX + 1);
+    assert_eq!(lone.until(MINUTE, closed), Some(late.key()));
+    assert!((0..PEERS_MAX).all(|n| lone.has_peer(&remote(n))));
+}
+
+/// N7 accepts: a visitor of another network, while one address keeps calling.
+/// N7 refuses: more places and visits for that address than the network admits.
+#[test]
+fn one_address_takes_only_its_share() {
+    let mut lone = Lone::new();
+    for n in 0..200 {
+        lone.input(Input::Joined { peer: remote(n).key(), address: address(1), outbound: false });
+    }
+    assert!(lone.house.sync.peers().len() < CONNECTIONS_PER_ADDRESS);
+
+    for node in (1000..1000 + PEERS_MAX - PLACES_PER_ADDRESS + 1).map(remote) {
         lone.connect(&node, false);
-        lone.house.sync.manager.gave_news(&node.key());
+        assert!(lone.has_peer(&node));
     }
-    for round in 0..2 {
-        let first = PEERS_MAX + round * NEWCOMER_PLACES;
-        assert_eq!(lone.connect(&remote(2000), false), Some(remote(2000).key()));
-        lone.ticks += NEWCOMER_TIME.as_millis() as u64;
-        let neighbour = lone.join(1, remote(first - 1).addresses()[0], false);
-        assert_eq!(neighbour.iter().find_map(closed), Some(node_key(1).public()));
-        for n in first..first + NEWCOMER_PLACES {
-            lone.ticks += 1;
-            assert_eq!(lone.connect(&remote(n), false), Some(remote(n - NEWCOMER_PLACES).key()));
-        }
-    }
-    assert!((0..PEERS_MAX - NEWCOMER_PLACES).all(|n| lone.has_peer(&remote(n))));
 }
 
 /// N7 accepts: calls to a node with a seat, while strangers from the DHT hold all outbound places and attempts, and one of
@@ -179,7 +201,7 @@ fn nodes_with_seats_are_called_among_strangers() {
         for beacon in [impostor].into_iter().chain((100..1100).map(remote)) {
             lone.input(Input::Found { beacon, how: How::Dht });
         }
-        assert_eq!(lone.house.sync.connecting.len(), CONNECTING_MAX);
+        assert_eq!(lone.house.sync.dialler.connecting.len(), CONNECTING_MAX);
         for _ in 0..2 {
             assert_eq!(lone.until(25_000, calls(&friend)), Some(()), "{has_seat}");
             lone.fail(&friend);
@@ -214,7 +236,7 @@ fn strangers_without_a_common_page_give_way() {
         lone.ticks += 1;
         assert_eq!(lone.connect(&node, true), None);
     }
-    lone.ticks += NEWCOMER_TIME.as_millis() as u64;
+    lone.ticks += VISIT_TIME.as_millis() as u64;
     let source = remote(2000);
     let outputs = lone.input(Input::Found { beacon: source.clone(), how: How::Dht });
     assert_eq!(outputs.iter().find_map(called), Some(source.key()));
@@ -252,6 +274,7 @@ fn three_strangers_stay_as_helpers() {
 #[test]
 fn helpers_are_called_beyond_the_default_places() {
     let mut lone = Lone::new();
+    lone.seat(0, &beacon(0));
     for node in (0..OUTBOUND_WANTED).map(remote) {
         lone.input(Input::Found { beacon: node.clone(), how: How::Told });
         lone.connect(&node, true);
@@ -286,11 +309,18 @@ fn a_follower_calls_recommended_peers() {
     let keys: Vec<PublicKey> = lone.input(Input::Wake).iter().filter_map(called).collect();
     let chosen: Vec<&Beacon> = others.iter().filter(|node| keys.contains(&node.key())).collect();
     assert_eq!(chosen.len(), RECOMMENDED_WANTED);
-    let replaced = lone.connect(chosen[1], true).expect("it replaces a stranger");
-    assert!((0..OUTBOUND_WANTED).any(|n| remote(n).key() == replaced));
+    lone.connect(chosen[1], true);
+    lone.follow(chosen[1]);
     lone.fail(chosen[0]);
     let next = lone.until(1000, called).expect("another one is called");
     assert!(!keys.contains(&next) && others.iter().any(|node| node.key() == next));
+
+    lone.until(MINUTE, |_| None::<()>);
+    assert!(lone.has_peer(chosen[1]));
+    assert_eq!(
+        (0..OUTBOUND_WANTED).filter(|n| lone.has_peer(&remote(*n))).count(),
+        PAGE_SOURCES_WANTED - 1
+    );
 }
 
 /// N7 accepts: a visit right after a local change.
@@ -305,7 +335,7 @@ fn visits_back_off_until_a_local_change() {
         lone.until(30 * MINUTE, calls(&host)).expect("visits continue");
         visits.push(lone.ticks);
         lone.connect(&host, true);
-        lone.ticks += NEWCOMER_TIME.as_millis() as u64;
+        lone.ticks += BOOK_LASTED.as_millis() as u64;
         lone.input(Input::Left { peer: host.key() });
     }
     assert!(visits[11] - visits[10] > 10 * MINUTE, "{visits:?}");

@@ -135,7 +135,7 @@ fn news_of_a_busy_page_stays_within_the_budget() {
 }
 
 /// N7 accepts: a node of another network, while one machine has taken all inbound places.
-/// N7 refuses: another key of that machine, and every node while the peers are new.
+/// N7 refuses: a place for another key of that machine, and for every node while the peers are new.
 #[test]
 fn one_network_cannot_keep_all_inbound_places() {
     let mut lone = Lone::new();
@@ -144,11 +144,12 @@ fn one_network_cannot_keep_all_inbound_places() {
         assert_eq!(lone.join(n, address(n), false).iter().find_map(closed), None);
     }
     let newest = node_key(PEERS_MAX + 1).public();
-    assert_eq!(lone.join(PEERS_MAX + 1, other, false).iter().find_map(closed), Some(newest));
+    lone.join(PEERS_MAX + 1, other, false);
+    assert_eq!(lone.until(60_000, closed), Some(newest));
     lone.ticks += TURNOVER_EVERY.as_millis() as u64;
     let same_network = address(PEERS_MAX + 1);
-    let refused = lone.join(PEERS_MAX + 1, same_network, false);
-    assert_eq!(refused.iter().find_map(closed), Some(newest));
+    lone.join(PEERS_MAX + 1, same_network, false);
+    assert_eq!(lone.until(60_000, closed), Some(newest));
     let useful = node_key(1).public();
     lone.house.sync.manager.gave_news(&useful);
     let replaced = lone.join(PEERS_MAX + 1, other, false).iter().find_map(closed);

@@ -3,8 +3,12 @@
 use crate::{
     api::problem::PeerProblem,
     os::platform::Platform,
-    text::advice::{Advice, advice, display_advice},
-    text::people::People,
+    text::{
+        advice::{Advice, advice, display_advice},
+        page_title,
+        people::People,
+        shell_word::typed_page,
+    },
     util::plural::joined,
 };
 
@@ -20,14 +24,19 @@ fn cut_off(has_resolver: bool, web_failure: Option<&str>) -> Advice {
     } else {
         "Names do not resolve either. The machine is offline, or its network passes neither UDP nor DNS"
     };
-    let web = match web_failure {
+    let web = web_advice(web_failure);
+    advice!(
+        "no peer and no node of the DHT responds, so changes stay on this machine";
+        "{cause}\n{web}"
+    )
+}
+
+fn web_advice(failure: Option<&str>) -> String {
+    let web = match failure {
         Some(failure) => format!("The way over https has failed too: {failure}"),
         None => "Pages also sync over https, with a gateway of your club: `djdns connect https://DOMAIN`".to_owned(),
     };
-    advice!(
-        "no peer and no node of the DHT responds, so changes stay on this machine";
-        "{cause}\n{web}\nIf the network has a proxy, set `proxy` in [peers]"
-    )
+    format!("{web}\nIf the network has a proxy, set `proxy` in [peers]")
 }
 
 impl PeerProblem {
@@ -50,6 +59,15 @@ impl PeerProblem {
                  For direct connections turn on UPnP in the router, forward UDP port {port} to this machine, or use IPv6"
             ),
             CutOff { has_resolver, web_failure } => cut_off(*has_resolver, web_failure.as_deref()),
+            PageCutOff { page, web_failure } => advice!(
+                "{} is cut off: none of its machines outside this network responds", page_title(page);
+                "UDP is blocked or turned off\n{}", web_advice(web_failure.as_deref())
+            ),
+            HostAddressOutdated { page } => advice!(
+                "this machine's address in {} differs from its settings", page_title(page);
+                "A copy of the page finds its hosts by these addresses\n\
+                 `djdns host {}` writes `public-address` and the web address into the page, for all readers to see", typed_page(page)
+            ),
             WebListenerUnbound { address, cause } => advice!(
                 "this node's web address does not work: cannot listen on {address}";
                 "{cause}. Choose another `web-listen` in [peers]"

@@ -34,7 +34,7 @@ use super::{
     visitor::{Holder, Via, Visitor},
 };
 use crate::{
-    beacon::web_address,
+    beacon::{scope::neighbourhood, web_address},
     features::{
         gateway::{
             pass::PassRefusal,
@@ -47,7 +47,7 @@ use crate::{
     },
     id::Id,
     key::PublicKey,
-    network::{Network, connection_limits::neighbourhood},
+    network::Network,
     page::name::Name,
 };
 

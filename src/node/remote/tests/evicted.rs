@@ -333,7 +333,16 @@ fn starts(node: &Arc<Node>, to: Option<&str>, pages: usize) -> (Arc<Peers>, Stri
     let runtime = SharedRuntime::start().unwrap();
     let network = crate::os::interfaces::NetworkChanges::subscribe(runtime.spawner());
     (
-        Peers::start(runtime.spawner(), node, vec![socket], known, options, network).unwrap(),
+        Peers::start(
+            runtime.spawner(),
+            node,
+            vec![socket],
+            known,
+            options,
+            Default::default(),
+            network,
+        )
+        .unwrap(),
         at,
         runtime,
     )

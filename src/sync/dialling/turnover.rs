@@ -1,29 +1,28 @@
 //! Replaces peers that were of no use, so that silent ones cannot surround this node (N7).
 //!
-//! An attacker with many keys can fill the places of a node, say that nothing is new, and stay. So a peer that gave
-//! no news for long leaves its place to another node: an outbound one from time to time, an inbound one when all places
-//! are taken. A named node always gets the place of a stranger, and some inbound places rotate among newcomers.
+//! An attacker with many keys can fill the places of a node, say that nothing is new, and stay. So an outbound peer that
+//! gave no news for long leaves its place to another node from time to time.
 
 use std::{
-    cmp::Reverse,
     collections::{BTreeMap, BTreeSet},
     net::SocketAddr,
     time::Duration,
 };
 
-use super::{
-    How, Output,
-    book::{Group, Known, Link},
-    engine::{Replacement, SyncEngine},
-    named_nodes::NamedBy,
-    page::Page,
-    peer_manager::{Peer, PeerManager},
-};
+use super::state::Replacement;
 use crate::{
     beacon::scope::is_global,
     id::Id,
     key::PublicKey,
     limits::*,
+    sync::{
+        How, Output,
+        book::{Group, Known, Link},
+        engine::SyncEngine,
+        named_nodes::NamedBy,
+        page::Page,
+        peer_manager::{Peer, PeerManager},
+    },
     time::Tick,
     util::{collect::CollectTree as _, sort::Order as _},
 };
@@ -72,50 +71,6 @@ impl PeerManager {
         }
     }
 
-    /// The inbound peer that gives way to a new node from this network; none: the new node is refused.
-    pub fn gives_way(&mut self, network: Group, named_by: Option<NamedBy>) -> Option<PublicKey> {
-        let turn = self.chance();
-        let inbound = self.peers.iter().filter(|(_, peer)| !peer.outbound);
-        let sizes = count(inbound.clone().map(|(_, peer)| Group::of(&peer.address)));
-        let size = |network: Group| sizes.get(&network).copied().unwrap_or(0);
-        let strangers = inbound.filter(|(_, peer)| peer.named_by.is_none());
-        let strangers = strangers.map(|(key, peer)| (*key, peer, size(Group::of(&peer.address))));
-        // A stranger of the largest network that has had time to prove its use, and has not done so.
-        let useless = strangers.clone().filter(|(_, peer, peers)| {
-            peer.gave_news_at.is_none() && self.is_proved(peer) && *peers > size(network)
-        });
-        let useless = lowest(useless.map(|(key, _, peers)| (Reverse(peers), key)), turn);
-        useless.or_else(|| match named_by {
-            Some(by) => {
-                let ranks = strangers.map(|(key, peer, n)| ((peer.gave_news_at, Reverse(n)), key));
-                lowest(ranks, turn).or_else(|| self.named_that_gives_way(by, turn))
-            }
-            None => self.oldest_newcomer(network),
-        })
-    }
-
-    /// The oldest of the newest inbound strangers, if it has had its time. A network gets one of these places.
-    fn oldest_newcomer(&self, network: Group) -> Option<PublicKey> {
-        let strangers =
-            self.peers.iter().filter(|(_, one)| !one.outbound && one.named_by.is_none());
-        let mut newcomers: Vec<(&PublicKey, &Peer)> = strangers.collect();
-        newcomers.order_by_key(|(_, peer)| Reverse(peer.since.tick()));
-        newcomers.truncate(NEWCOMER_PLACES);
-        let has_place = newcomers.iter().any(|(_, peer)| Group::of(&peer.address) == network);
-        let (key, oldest) = newcomers.last()?;
-        (!has_place && self.has_lasted(oldest, NEWCOMER_TIME)).then_some(**key)
-    }
-
-    /// An inbound peer of the page with the most places, so that a page with many nodes cannot shut out another page.
-    fn named_that_gives_way(&self, new: NamedBy, turn: u64) -> Option<PublicKey> {
-        let inbound = self.peers.iter().filter(|(_, peer)| !peer.outbound);
-        let sizes = count(inbound.clone().map(|(_, peer)| peer.named_by));
-        let size = |by: Option<NamedBy>| sizes.get(&by).copied().unwrap_or(0);
-        let larger = inbound.filter(|(_, peer)| size(peer.named_by) > size(Some(new)) + 1);
-        let rank = |peer: &Peer| (Reverse(size(peer.named_by)), peer.gave_news_at);
-        lowest(larger.map(|(key, peer)| (rank(peer), *key)), turn)
-    }
-
     /// Whether a peer is connected for long enough to be judged.
     fn is_proved(&self, peer: &Peer) -> bool {
         self.has_lasted(peer, TURNOVER_EVERY)
@@ -159,15 +114,11 @@ impl PeerManager {
     }
 }
 
-/// How often each item occurs.
-fn count<T: Ord>(items: impl Iterator<Item = T>) -> BTreeMap<T, usize> {
-    let mut counts = BTreeMap::new();
-    items.for_each(|item| *counts.entry(item).or_default() += 1);
-    counts
-}
-
 /// A peer with the lowest rank. `turn` chooses among equal ranks.
-fn lowest<R: Ord>(peers: impl Iterator<Item = (R, PublicKey)>, turn: u64) -> Option<PublicKey> {
+pub(super) fn lowest<R: Ord>(
+    peers: impl Iterator<Item = (R, PublicKey)>,
+    turn: u64,
+) -> Option<PublicKey> {
     let peers: Vec<(R, PublicKey)> = peers.collect();
     let least = peers.iter().map(|(rank, _)| rank).min()?;
     let equal: Vec<_> = peers.iter().filter(|(rank, _)| rank == least).collect();
@@ -183,46 +134,29 @@ impl SyncEngine {
         at: &[SocketAddr],
     ) -> bool {
         let Some(address) = at.first() else { return false };
-        let taken = self.manager.outbound() + self.connecting.len();
-        if taken < OUTBOUND_WANTED
-            || self.manager.named.named_by(key, address).is_some()
-            || self.needs_helper_at(address)
-        {
+        let taken = self.manager.outbound() + self.dialler.connecting.len();
+        let has_place =
+            self.wants_helpers() && (taken < OUTBOUND_WANTED || self.needs_helper_at(address));
+        if has_place || self.manager.named.named_by(key, address).is_some() {
             return true;
         }
         let lacks_source =
             |page: &Page| page.context.local.is_none() || page.context.peers.is_empty();
         // Strangers without a common page will give way.
         let idle = self.manager.outbound_strangers().filter(|(key, peer)| {
-            self.manager.has_lasted(peer, NEWCOMER_TIME) && self.pages_of(key).next().is_none()
+            self.manager.has_lasted(peer, VISIT_TIME) && self.pages_of(key).next().is_none()
         });
         self.pages.values().any(lacks_source) && taken - idle.count() < OUTBOUND_STRANGERS_MAX
     }
 
     /// Whether helpers are missing, and a node at this address could be one.
     fn needs_helper_at(&self, address: &SocketAddr) -> bool {
-        let called = self.connecting.keys().filter(|at| is_global(at.ip())).map(Group::of);
+        let called = self.dialler.connecting.keys().filter(|at| is_global(at.ip())).map(Group::of);
         let networks: BTreeSet<Group> =
             self.manager.helpers().into_keys().chain(called).collect_tree();
         is_global(address.ip())
             && networks.len() < HELPERS_KEPT
             && !networks.contains(&Group::of(address))
-    }
-
-    /// Disconnects the least useful stranger with a common page for a recommended peer, even if the stranger is new.
-    /// Otherwise each visit would add a connection.
-    pub(super) fn replace_by_recommended(&mut self, new: &PublicKey) {
-        if self.manager.outbound() <= OUTBOUND_WANTED || !self.recommended().any(|key| key == new) {
-            return;
-        }
-        let needed = self.needed();
-        let is_spare =
-            |key: &PublicKey| !needed.contains(key) && self.pages_of(key).next().is_some();
-        let spare = self.manager.outbound_strangers().filter(|(key, _)| is_spare(key));
-        let worst = spare.min_by_key(|(_, peer)| (peer.gave_news_at, peer.since.tick()));
-        if let Some(old) = worst.map(|(key, _)| *key) {
-            self.close(old, REPLACED);
-        }
     }
 
     /// Closes an outbound connection with a stranger if there are too many: first one without a common page. The newest
@@ -244,7 +178,10 @@ impl SyncEngine {
 
     /// Whether the end of an outbound connection after `lasted` milliseconds counts as a failed attempt. A full node has
     /// probably given the place to the next newcomer, and this node does not need it.
-    pub(super) fn backs_off(&self, key: &PublicKey, lasted: Duration) -> bool {
+    pub(in crate::sync) fn backs_off(&self, key: &PublicKey, lasted: Duration) -> bool {
+        if self.manager.peers.get(key).is_some_and(|peer| peer.ties.is_visited()) {
+            return true;
+        }
         lasted < STRANGER_LASTED
             && self.manager.outbound() > OUTBOUND_WANTED / 2
             && self.manager.peers.get(key).is_some_and(|peer| peer.named_by.is_none())
@@ -261,13 +198,13 @@ impl SyncEngine {
             }
             return;
         }
-        if self.turnover_at > now.tick() {
+        if self.dialler.turnover_at > now.tick() {
             return;
         }
-        let is_first = self.turnover_at == Tick::START;
-        self.turnover_at = self.manager.after(TURNOVER_EVERY);
-        self.replacement = None;
-        if is_first {
+        let is_first = self.dialler.turnover_at == Tick::START;
+        self.dialler.turnover_at = self.manager.after(TURNOVER_EVERY);
+        self.dialler.replacement = None;
+        if is_first || self.dialler.demand.is_light() && self.has_vouched_sources() {
             return;
         }
         let Some(old) = self.least_useful() else { return };
@@ -281,7 +218,7 @@ impl SyncEngine {
             let most = if is_cut_off && is_named { 1 } else { TURNOVER_DOUBLINGS_MAX };
             let failures = known.map_or(0, Known::failures);
             if self.manager.chance().is_multiple_of(1 << failures.min(most)) {
-                self.replacement = Some(Replacement { new, old });
+                self.dialler.replacement = Some(Replacement { new, old });
                 return self.try_connect(Some(new), candidate.addresses);
             }
         }
@@ -293,10 +230,16 @@ impl SyncEngine {
         self.manager.least_useful(&needed)
     }
 
-    /// The strangers that stay without news: the few sources of a page, recommended peers and helpers.
+    /// The strangers that stay without news: the few sources of a page, recommended peers, relays, gateways and helpers.
     fn needed(&self) -> BTreeSet<PublicKey> {
-        let needed = self.few_sources().chain(self.recommended()).copied();
-        needed.chain(self.manager.helpers().into_values()).collect_tree()
+        let mut needed: BTreeSet<PublicKey> = self.recommended().copied().collect_tree();
+        needed.extend(self.dialler.facts.relays.values());
+        needed.extend(self.gateways());
+        if self.wants_helpers() {
+            needed.extend(self.few_sources());
+            needed.extend(self.manager.helpers().into_values());
+        }
+        needed
     }
 
     /// The peers of the pages that have few.
@@ -305,14 +248,15 @@ impl SyncEngine {
         pages.filter(|peers| peers.len() <= PAGE_SOURCES_WANTED).flat_map(BTreeMap::keys)
     }
 
-    pub(super) fn close(&mut self, peer: PublicKey, why: &str) {
+    pub(in crate::sync) fn close(&mut self, peer: PublicKey, why: &str) {
         self.manager.push(Output::Close { peer, why: why.to_owned() });
         self.parted(&peer);
     }
 
     /// Closes the connection that a new outbound peer replaces.
     pub(super) fn replaced_by(&mut self, new: &PublicKey) {
-        let Some(replacement) = self.replacement.take_if(|replacement| replacement.new == *new)
+        let Some(replacement) =
+            self.dialler.replacement.take_if(|replacement| replacement.new == *new)
         else {
             return;
         };

@@ -1,0 +1,117 @@
+//! Shows the network to the engine's dialling, and carries out the calls that it decides on (N19).
+
+use std::{collections::BTreeMap, sync::Arc, time::Duration};
+
+use tokio::time::sleep;
+
+use super::{Shared, ability::Family, doorbell::Callee, web};
+use crate::{
+    key::PublicKey,
+    limits::{ASK_PATIENCE, NETWORK_SILENT, UNTOLD_AGAIN},
+    page::{codec, name::Name},
+    sync::{Call, How, Input, NetworkFacts, Report, SyncEngine},
+    time::Tick,
+    util::collect::CollectTree as _,
+};
+
+/// The interval of observations while there are peers, and the shortest pause after an event (choice).
+const OBSERVED_EVERY: Duration = Duration::from_secs(3);
+const OBSERVED_AFTER: Duration = Duration::from_millis(250);
+/// The bytes between two observations that show a transfer (choice: more than a handshake or a change takes).
+const BUSY_BYTES: u64 = 24 * 1024;
+/// Attempts to deliver a report (choice: the peer may be busy).
+const REPORT_ATTEMPTS: usize = 3;
+
+#[derive(Default)]
+pub(super) struct Observer {
+    pub due_at: Tick,
+    observed_at: Tick,
+    /// The traffic of each peer at that time.
+    bytes: BTreeMap<PublicKey, u64>,
+}
+
+impl Observer {
+    /// Notes that a peer has joined, or that the user may have trusted a page.
+    pub fn hurry(&mut self) {
+        self.due_at = self.due_at.min(self.observed_at + OBSERVED_AFTER);
+    }
+
+    pub fn observe(&mut self, shared: &Shared, engine: &mut SyncEngine, now: Tick) {
+        let Some(network) = shared.network() else { return };
+        let peers = network.peers();
+        self.observed_at = now;
+        self.due_at = if peers.is_empty() { Tick::NEVER } else { now + OBSERVED_EVERY };
+
+        let mut facts = NetworkFacts {
+            is_reachable: !peers.is_empty() && shared.reachability().is_expected(),
+            is_dht_silent: shared.dht.silence().is_some(),
+            trusted: shared.node.anchors().into_values().collect_tree(),
+            web_address: web::own_address(shared),
+            ..NetworkFacts::default()
+        };
+        let before = std::mem::take(&mut self.bytes);
+        for peer in &peers {
+            let bytes = peer.bytes_in + peer.bytes_out;
+            self.bytes.insert(peer.key, bytes);
+            if before.get(&peer.key).is_some_and(|before| bytes >= before + BUSY_BYTES) {
+                facts.busy.insert(peer.key);
+            }
+            if peer.silent >= NETWORK_SILENT {
+                facts.silent.insert(peer.key);
+            }
+            facts.relays.extend(network.relay_of(&peer.key).map(|relay| (peer.key, relay)));
+        }
+        engine.observe(facts);
+
+        network.set_relaxed(&engine.relaxed_peers());
+        shared.dht.set_settled(engine.is_settled() && !peers.is_empty());
+    }
+}
+
+pub(super) fn carry_out(shared: &Arc<Shared>, call: Call) {
+    let runtime = &shared.runtime;
+    let shared = shared.clone();
+    match call {
+        Call::Ring(node) => shared.meet(Callee { addresses: node.addresses, key: node.key }, false),
+        Call::Stream(address, source, ip) => {
+            drop(runtime.spawn(async move { web::dial(&shared, address, source, ip).await }))
+        }
+        Call::Upgrade(key, addresses) => drop(runtime.spawn(shared.try_udp(key, addresses))),
+        Call::Resolve(name, port) => drop(runtime.spawn(resolve(shared, name, port))),
+        Call::Report(peer, report) => drop(runtime.spawn(send_report(shared, peer, report))),
+    }
+}
+
+async fn resolve(shared: Arc<Shared>, name: Name, port: u16) {
+    let found = shared.addresses_of(&name, port).await;
+    let found = found
+        .inspect_err(|why| tracing::debug!(why, "the name of a host does not resolve"))
+        .unwrap_or_default();
+
+    let first_of_each_family =
+        [true, false].map(|is_ipv4| found.iter().find(|address| address.is_ipv4() == is_ipv4));
+    for address in first_of_each_family.into_iter().flatten() {
+        shared.queue.push(Input::FoundAt { address: *address, how: How::Page });
+    }
+}
+
+async fn send_report(shared: Arc<Shared>, peer: PublicKey, report: Vec<u8>) {
+    let accepted = codec::encode(&true);
+    for _ in 0..REPORT_ATTEMPTS {
+        let response = shared
+            .ask_newer(&peer, Family::Reports, report.clone(), accepted.len(), ASK_PATIENCE)
+            .await;
+        if response.as_ref() == Some(&accepted)
+            || !shared.able_peers(Family::Reports).contains(&peer)
+        {
+            return;
+        }
+        sleep(UNTOLD_AGAIN).await;
+    }
+}
+
+/// Responds with whether the report was queued. `None` if it is malformed.
+pub(super) fn receive_report(shared: &Shared, peer: PublicKey, request: &[u8]) -> Option<Vec<u8>> {
+    let is_queued = shared.queue.report(peer, Report::decode(request)?, request.len());
+    Some(codec::encode(&is_queued))
+}

@@ -1,0 +1,252 @@
+//! Fills the outbound places from the address book, and tracks the attempts (N7).
+
+use std::{collections::BTreeSet, net::SocketAddr};
+
+use super::{inbound::Admission, policy::Role, state::PeerTies};
+use crate::{
+    beacon::scope::is_global,
+    key::PublicKey,
+    limits::*,
+    sync::{
+        How, Output,
+        book::{Candidate, Link},
+        engine::SyncEngine,
+    },
+    time::Tick,
+};
+
+impl SyncEngine {
+    /// Calls the known nodes again, because the earlier calls have failed on another way.
+    pub(crate) fn retry_now(&mut self) {
+        self.manager.book.retry_now();
+        self.dialler.connecting.clear();
+        self.dialler.has_called = false;
+        self.dialler.connect_at = self.manager.now.tick();
+    }
+
+    /// Opens more connections while there are too few.
+    pub(in crate::sync) fn connect(&mut self) {
+        let now = self.manager.now;
+        self.dialler.connecting.retain(|_, (_, until)| *until > now.tick());
+        let links = self.links();
+
+        // At the start many nodes are tried in parallel, because the pages may be outdated.
+        let at_once = if self.dialler.has_called { CONNECTS_AT_ONCE } else { OUTBOUND_WANTED };
+        let lacking = self.lacking(&links).min(at_once);
+        if lacking == 0 {
+            self.dialler.connect_at = self.manager.after(CONNECT_REST);
+            self.turn_over(&links);
+            return self.call_user_nodes();
+        }
+        let chosen = self.candidates(&links, lacking);
+        let waits = self.manager.book.next_try(&links, now).map_or(Tick::NEVER, Tick);
+        let rest = self.manager.after(CONNECT_REST);
+        let soon = self.manager.after(CONNECT_PAUSE);
+        self.dialler.connect_at =
+            if chosen.is_empty() { rest.min(waits.max(now.tick().next())) } else { soon };
+        self.dialler.has_called |= !chosen.is_empty();
+        for candidate in chosen {
+            let known = candidate.key.and_then(|key| self.manager.book.get(&key));
+            let is_trial =
+                known.is_some_and(|known| known.met == 0 && known.source.how != How::Told);
+            if !is_trial || self.dialler.trials.take(now.tick()) {
+                self.try_connect(candidate.key, candidate.addresses);
+            }
+        }
+    }
+
+    /// The number of peers of its own choice that this node lacks.
+    fn lacking(&self, links: &[Link]) -> usize {
+        if !self.dialler.demand.is_light() {
+            return OUTBOUND_WANTED
+                .saturating_sub(links.iter().filter(|link| link.outbound).count());
+        }
+        if self.has_vouched_sources() {
+            return 0;
+        }
+
+        let called = self.manager.peers.values().filter(|peer| peer.ties.is_called).count();
+        PAGE_SOURCES_WANTED.saturating_sub(called + self.dialler.connecting.len())
+    }
+
+    /// Whether each page that this node reads has a host, or the peers that a host has recommended.
+    pub(super) fn has_vouched_sources(&self) -> bool {
+        let mut pages = self.pages.values().filter(|page| page.supply.role == Role::Reader);
+        pages.all(|page| {
+            page.supply.has_host && !page.light.is_held()
+                || page.seat_calls.recommended.len() >= RECOMMENDED_WANTED
+        })
+    }
+
+    /// Chooses nodes for the default outbound places.
+    pub(super) fn candidates(&mut self, links: &[Link], count: usize) -> Vec<Candidate> {
+        let now = self.manager.now;
+        let is_light = self.dialler.demand.is_light();
+        let is_direct = !self.may_call_indirectly(None, &[]);
+        let has_served_page = self.pages.values().any(|page| page.supply.is_served());
+
+        let mut unwanted = self.only_visited();
+        for (key, known) in self.manager.book.nodes() {
+            let is_spare =
+                known.is_spare(now.tick()) && (is_light || has_served_page && known.is_crowded());
+            if is_spare
+                || is_direct
+                    && known.is_unreachable()
+                    && !self.may_call_indirectly(Some(key), &known.addresses())
+            {
+                unwanted.insert(*key);
+            }
+        }
+
+        let is_wanted =
+            |key: Option<&PublicKey>, _: &_| key.is_none_or(|key| !unwanted.contains(key));
+        self.manager.book.candidates_among(links, count, now, is_wanted)
+    }
+
+    /// Calls nodes that the user named, although all outbound places are taken.
+    fn call_user_nodes(&mut self) {
+        let (now, named) = (self.manager.now, self.manager.named.clone());
+        if !named.has_user_nodes() {
+            return;
+        }
+
+        // A reader's inviter is only one source among many.
+        let mut spare = BTreeSet::new();
+        if self.dialler.demand.is_light() {
+            spare = self.only_visited();
+            spare.extend(
+                self.manager
+                    .book
+                    .nodes()
+                    .filter(|(_, known)| known.is_crowded())
+                    .map(|(key, _)| *key),
+            );
+        }
+
+        let is_wanted = |key: Option<&PublicKey>, at: &SocketAddr| {
+            named.is_named_by_user(key, at) && key.is_none_or(|key| !spare.contains(key))
+        };
+        let links = self.links();
+        let is_called = |link: &&Link| link.outbound && is_wanted(link.key.as_ref(), &link.address);
+        let missing = USER_PEERS_WANTED.saturating_sub(links.iter().filter(is_called).count());
+        if missing == 0 {
+            return;
+        }
+        for candidate in self.manager.book.candidates_among(&links, missing, now, is_wanted) {
+            self.try_connect(candidate.key, candidate.addresses);
+        }
+        let next = self.manager.book.next_try_among(&links, now, is_wanted);
+        self.dialler.connect_at = self.dialler.connect_at.min(next.unwrap_or(Tick::NEVER));
+    }
+
+    /// The existing connections, and the attempts.
+    pub(super) fn links(&self) -> Vec<Link> {
+        let peers = self.manager.peers.iter().map(|(key, peer)| Link {
+            key: Some(*key),
+            address: peer.address,
+            outbound: peer.outbound,
+        });
+        let tried = self.dialler.connecting.iter().map(|(address, (key, _))| Link {
+            key: *key,
+            address: *address,
+            outbound: true,
+        });
+        peers.chain(tried).collect()
+    }
+
+    /// Calls a node, unless it is being called.
+    pub(in crate::sync) fn try_connect(
+        &mut self,
+        key: Option<PublicKey>,
+        addresses: Vec<SocketAddr>,
+    ) {
+        if key.is_none() || self.dialler.connecting.values().all(|(other, _)| *other != key) {
+            self.begin_attempt(key, addresses);
+        }
+    }
+
+    /// Calls a node, even while a call to an earlier address of it waits for its timeout.
+    pub(in crate::sync) fn try_new_address(&mut self, key: PublicKey, addresses: Vec<SocketAddr>) {
+        self.begin_attempt(Some(key), addresses);
+    }
+
+    fn begin_attempt(&mut self, key: Option<PublicKey>, addresses: Vec<SocketAddr>) {
+        let Some(first) = addresses.first().copied() else { return };
+        let is_reserved = self.is_reserved(key.as_ref(), &first);
+        // Any beacon can claim the address of a named node, so an attempt for a stranger does not block it.
+        let blocks = |(other, _): &(Option<PublicKey>, Tick)| {
+            !is_reserved || self.is_reserved(other.as_ref(), &first)
+        };
+        let is_tried = self.dialler.connecting.get(&first).is_some_and(blocks);
+        let most = CONNECTING_MAX + if is_reserved { CONNECTING_RESERVED } else { 0 };
+        if is_tried || self.dialler.connecting.len() >= most {
+            return;
+        }
+        let until = self.manager.now.tick() + CONNECT_PATIENCE;
+        self.dialler.connecting.insert(first, (key, until));
+        self.manager.push(Output::Connect { addresses, key });
+    }
+
+    /// Whether a node may use the reserved attempts: it is named or recommended.
+    fn is_reserved(&self, key: Option<&PublicKey>, address: &SocketAddr) -> bool {
+        self.manager.named.named_by(key, address).is_some()
+            || self.recommended().any(|other| Some(other) == key)
+    }
+
+    /// Removes the attempts to connect to a node that is connected now. Returns whether there was an attempt.
+    fn end_attempts(&mut self, key: &PublicKey, address: SocketAddr, outbound: bool) -> bool {
+        let count = self.dialler.connecting.len();
+        self.dialler.connecting.retain(|at, (other, _)| *other != Some(*key) && *at != address);
+        // The address book takes an unknown node for the user's choice. But it may have evicted a stranger during the
+        // attempt, and discovery also calls strangers on the internet without the engine.
+        if outbound
+            && (self.dialler.connecting.len() < count || is_global(address.ip()))
+            && self.manager.book.get(key).is_none()
+            && !self.manager.named.is_named_by_user(Some(key), &address)
+        {
+            self.manager.book.hear_place(address, How::Dht);
+        }
+        self.dialler.connecting.len() < count
+    }
+
+    /// Adds a node that has connected, in either direction. Returns false if it is refused.
+    pub(in crate::sync) fn take_peer(
+        &mut self,
+        key: PublicKey,
+        address: SocketAddr,
+        outbound: bool,
+    ) -> bool {
+        let mut ties = PeerTies {
+            is_called: self.end_attempts(&key, address, outbound),
+            ..PeerTies::default()
+        };
+        self.manager.left(&key);
+
+        let mut refusal = self.manager.refuses(&key);
+        if refusal.is_none() && !outbound {
+            match self.admit(&key, address) {
+                Admission::Place => {}
+                Admission::Visit(pause) => ties.visitor_pause = Some(pause),
+                Admission::Refused => {
+                    refusal = Some("this node is full, try again in a moment".to_owned())
+                }
+            }
+        }
+        if let Some(why) = refusal {
+            let now = self.manager.now;
+            self.manager.push(Output::Close { peer: key, why });
+            self.manager.book.failed(Some(&key), &[], now);
+            self.manager.book.failed(None, &[address], now);
+            return false;
+        }
+
+        self.manager.joined(key, address, outbound, ties);
+        if outbound {
+            self.replaced_by(&key);
+            self.limit_strangers(&key);
+        }
+        self.wake_seat_calls(&key);
+        self.review_soon();
+        true
+    }
+}

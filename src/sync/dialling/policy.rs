@@ -1,0 +1,205 @@
+//! Whether a page has the sources that this node's role needs, and which of them it keeps (N19).
+
+use crate::{
+    key::PublicKey,
+    limits::{HOST_DISTANCE_MAX, OUTBOUND_WANTED, PAGE_SOURCES_WANTED},
+    sync::introduction::Way,
+    time::Tick,
+    util::sort::Order as _,
+};
+
+/// What this node is on a page.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Role {
+    /// The page names this node, which needs the other members.
+    Member,
+    /// The user follows the page.
+    #[default]
+    Reader,
+    /// A link or a query has brought the page, or it is paused. Its hosts are found through its parent (D11).
+    Guest,
+}
+
+/// A responding peer that has the page, and whose connection is more than a visit.
+#[derive(Clone, Copy, Debug)]
+pub struct Source {
+    pub key: PublicKey,
+    pub way: Way,
+    /// Whether it shows that packets leave this network.
+    pub is_remote: bool,
+    pub is_host: bool,
+    /// Whether this node chose it. An attacker can open any number of inbound connections.
+    pub is_called: bool,
+    pub is_recommended: bool,
+    /// Whether another page keeps it already.
+    pub is_kept: bool,
+    /// These three are only the peer's claims.
+    pub distance: Option<u8>,
+    pub is_reachable: bool,
+    pub is_crowded: bool,
+    pub gave_news: bool,
+    pub since: Tick,
+    /// A random number, so that readers prefer different hosts.
+    pub lot: u64,
+}
+
+/// What the sources of a page amount to.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Supply {
+    pub role: Role,
+    pub sources: usize,
+    pub remote_sources: usize,
+    /// The sources that a reader has no reason to replace.
+    pub good_sources: usize,
+    pub has_host: bool,
+    /// The number of connections between this node and the nearest other host.
+    pub distance: Option<u8>,
+    /// Whether no more sources are sought by introductions and relays.
+    pub has_enough: bool,
+}
+
+impl Source {
+    fn is_good(&self) -> bool {
+        let is_suitable =
+            if self.is_host { !self.is_crowded } else { self.is_called && self.is_reachable };
+        is_suitable && self.way == Way::Udp
+    }
+}
+
+impl Supply {
+    pub fn of(role: Role, sources: &[Source]) -> Supply {
+        let host = preferred_host(sources);
+        let nearest = sources.iter().filter_map(|source| source.distance).min();
+        let wanted = match role {
+            Role::Member => OUTBOUND_WANTED + 1,
+            Role::Reader | Role::Guest => PAGE_SOURCES_WANTED,
+        };
+
+        Supply {
+            role,
+            sources: sources.len(),
+            remote_sources: sources.iter().filter(|source| source.is_remote).count(),
+            good_sources: sources
+                .iter()
+                .filter(|source| source.is_good() || Some(source.key) == host)
+                .count(),
+            has_host: host.is_some(),
+            // Readers that have only each other count each other up to this limit.
+            distance: nearest
+                .filter(|nearest| *nearest < HOST_DISTANCE_MAX)
+                .map(|nearest| nearest + 1),
+            has_enough: sources.len() >= wanted,
+        }
+    }
+
+    /// Whether news of the hosts reaches this node without any further call.
+    pub fn is_served(&self) -> bool {
+        self.role != Role::Member && self.has_enough && self.distance.is_some()
+    }
+
+    /// Whether a reader calls the nodes that its peers refer it to.
+    pub fn wants_referrals(&self) -> bool {
+        self.role == Role::Reader
+            && (self.good_sources < PAGE_SOURCES_WANTED || self.distance.is_none())
+    }
+
+    /// Whether an unknown node that has announced the page is worth a meeting through two routers (D8).
+    pub fn wants_meetings(&self) -> bool {
+        self.role == Role::Member || !self.has_enough && self.distance.is_none()
+    }
+
+    /// Whether a node of the page is dialled at its web address if UDP does not reach it (N17).
+    pub fn wants_stream(&self, is_of_club: bool) -> bool {
+        let lacks_sources = self.remote_sources < PAGE_SOURCES_WANTED;
+        match self.role {
+            Role::Member => is_of_club || lacks_sources || !self.has_enough,
+            Role::Reader => lacks_sources || is_of_club && self.distance.is_none(),
+            Role::Guest => false,
+        }
+    }
+}
+
+/// What all pages together ask of this machine.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Demand {
+    /// A page lacks sources, or there is no page yet. Any node is called, over every way.
+    #[default]
+    Seeking,
+    /// This node is a member, and has many peers on each page.
+    Hosting,
+    /// This node only reads and has enough sources, but knows no way to a host.
+    Adrift,
+    /// This node only reads, and needs nothing.
+    Settled,
+}
+
+impl Demand {
+    pub fn of(pages: impl Iterator<Item = Supply>) -> Demand {
+        let pages: Vec<Supply> = pages.filter(|page| page.role != Role::Guest).collect();
+        // A small page may have no more than its host.
+        let is_supplied =
+            |page: &Supply| page.has_enough || page.role == Role::Reader && page.has_host;
+
+        if !pages.iter().all(is_supplied) || !pages.iter().any(|page| page.has_enough) {
+            Demand::Seeking
+        } else if pages.iter().any(|page| page.role == Role::Member) {
+            Demand::Hosting
+        } else if pages.iter().any(|page| page.distance.is_none()) {
+            Demand::Adrift
+        } else {
+            Demand::Settled
+        }
+    }
+
+    /// Whether this node keeps only the peers that a page needs.
+    pub fn is_light(self) -> bool {
+        matches!(self, Demand::Adrift | Demand::Settled)
+    }
+}
+
+/// The sources that a page keeps.
+pub fn kept_sources(role: Role, sources: &[Source]) -> Vec<PublicKey> {
+    let wanted = match role {
+        Role::Member => {
+            let is_small = sources.len() <= OUTBOUND_WANTED;
+            let kept =
+                sources.iter().filter(|source| is_small || source.is_host || source.is_called);
+            return kept.map(|source| source.key).collect();
+        }
+        Role::Reader => PAGE_SOURCES_WANTED,
+        Role::Guest if sources.iter().any(|source| source.is_host) => 1,
+        Role::Guest => sources.iter().filter(|source| source.is_recommended).count().max(1),
+    };
+
+    let host = preferred_host(sources);
+    let mut ranked = sources.to_vec();
+    ranked.order_by_key(|source| {
+        // What this node knows comes before what a peer claims.
+        let is_vouched = source.is_recommended && !source.is_host;
+        let trust = (
+            Some(source.key) != host,
+            !is_vouched,
+            !source.is_good(),
+            !source.is_kept,
+            !(source.is_called || source.is_host),
+        );
+        let cost = (source.way != Way::Udp, source.is_crowded, source.is_host);
+        (trust, cost, !source.gave_news, source.since)
+    });
+
+    // One source has to be nearer to a host, or a few readers could be each other's only sources.
+    let nearest = ranked
+        .iter()
+        .filter(|source| source.distance.is_some())
+        .min_by_key(|source| source.distance);
+    let mut kept: Vec<PublicKey> = ranked.iter().take(wanted).map(|source| source.key).collect();
+    kept.extend(nearest.map(|source| source.key).filter(|key| !kept.contains(key)));
+    kept
+}
+
+fn preferred_host(sources: &[Source]) -> Option<PublicKey> {
+    let hosts = sources.iter().filter(|source| source.is_host);
+    let best =
+        hosts.min_by_key(|host| (!host.is_kept, host.way != Way::Udp, host.is_crowded, host.lot));
+    best.map(|host| host.key)
+}

@@ -1,0 +1,50 @@
+//! Remembers the reachable readers that have called lately, so that other readers can be referred to them (N19).
+//!
+//! Attackers may hold all places of a host. But honest readers keep visiting, so they are among the recent callers.
+
+use std::collections::VecDeque;
+
+use crate::{
+    beacon::Beacon,
+    id::Id,
+    limits::{RECENT_READER_TIME, RECENT_READERS_MAX},
+    sync::book::Group,
+    time::Tick,
+};
+
+/// Oldest first.
+#[derive(Default)]
+pub struct RecentReaders(VecDeque<RecentReader>);
+
+pub struct RecentReader {
+    pub beacon: Beacon,
+    pub network: Group,
+    pub pages: Vec<Id>,
+    pub connected_at: Tick,
+}
+
+impl RecentReaders {
+    /// Keys cost nothing, so each network gets one entry.
+    pub fn add(&mut self, reader: RecentReader, now: Tick) {
+        if now.since(reader.connected_at) >= RECENT_READER_TIME {
+            return;
+        }
+
+        self.0.retain(|other| {
+            other.network != reader.network && other.beacon.key() != reader.beacon.key()
+        });
+        self.0.push_back(reader);
+        if self.0.len() > RECENT_READERS_MAX {
+            self.0.pop_front();
+        }
+    }
+
+    pub fn of(&self, page: &Id, now: Tick) -> Vec<Beacon> {
+        let recent =
+            self.0.iter().filter(|reader| now.since(reader.connected_at) < RECENT_READER_TIME);
+        recent
+            .filter(|reader| reader.pages.contains(page))
+            .map(|reader| reader.beacon.clone())
+            .collect()
+    }
+}

@@ -1,0 +1,91 @@
+//! The report in which a node tells a peer what it is worth as a source (N19).
+
+use serde::{Deserialize, Serialize};
+
+use crate::{
+    id::Id,
+    limits::{
+        BEACON_BYTES_MAX, REFERRED_HOSTS, REFERRED_READERS, REPORTED_PAGES_MAX, REQUEST_BYTES_MAX,
+    },
+    page::{
+        codec::{self, tagged},
+        entry::Rdata,
+    },
+};
+
+/// The distance of a node that knows no way to a host.
+pub const NO_DISTANCE: u8 = u8::MAX;
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Report {
+    /// Requests may overtake each other, so the highest number counts.
+    pub sequence: u64,
+    pub status: Status,
+    pub wants_referrals: bool,
+    pub referrals: Vec<Referral>,
+}
+
+/// The part of a report that holds until the next report.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Status {
+    /// Whether other nodes can call the sender without help.
+    pub is_reachable: bool,
+    pub is_crowded: bool,
+    /// Whether the sender relies on this connection.
+    pub is_needed: bool,
+    /// The seconds until the receiver should return, if the connection is only a visit. Otherwise 0.
+    pub visit_pause: u32,
+    /// For common pages in their order, the number of connections between the sender and the nearest host.
+    pub distances: Vec<(Id, u8)>,
+}
+
+/// The signed beacons of other nodes with a page.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Referral {
+    pub page: Id,
+    pub hosts: Vec<Rdata>,
+    /// Readers that can be called without help.
+    pub readers: Vec<Rdata>,
+}
+
+tagged! {
+    pub enum RawRequest {
+        42 => Report(Report),
+    }
+}
+
+impl Report {
+    pub fn encode(self) -> Vec<u8> {
+        codec::encode(&RawRequest::Report(self))
+    }
+
+    /// `None` if the report is malformed or breaks a limit.
+    pub fn decode(bytes: &[u8]) -> Option<Report> {
+        let RawRequest::Report(report) = codec::decode(bytes, REQUEST_BYTES_MAX).ok()?;
+        let pages = report.status.distances.len().max(report.referrals.len());
+        let is_sorted = report.status.distances.is_sorted_by(|a, b| a.0 < b.0);
+        (pages <= REPORTED_PAGES_MAX
+            && is_sorted
+            && report.referrals.iter().all(Referral::is_within_limits))
+        .then_some(report)
+    }
+}
+
+impl Status {
+    pub fn distance(&self, page: &Id) -> Option<u8> {
+        let (_, distance) = self.distances.iter().find(|(id, _)| id == page)?;
+        (*distance != NO_DISTANCE).then_some(*distance)
+    }
+}
+
+impl Referral {
+    fn is_within_limits(&self) -> bool {
+        self.hosts.len() <= REFERRED_HOSTS
+            && self.readers.len() <= REFERRED_READERS
+            && self
+                .hosts
+                .iter()
+                .chain(&self.readers)
+                .all(|beacon| beacon.0.len() <= BEACON_BYTES_MAX)
+    }
+}

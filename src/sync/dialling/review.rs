@@ -1,0 +1,356 @@
+//! Applies the policy to the connected peers, and disconnects the peers that no page needs (N19).
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    mem::{replace, take},
+};
+
+use super::{
+    policy::{Demand, Role, Source, Supply, kept_sources},
+    state::{Call, NetworkFacts},
+};
+use crate::{
+    beacon::scope::is_global,
+    id::Id,
+    key::PublicKey,
+    limits::*,
+    sync::{
+        Pace, engine::SyncEngine, introduction::Way, named_nodes::NamedBy, page::Page,
+        peer_manager::Peer,
+    },
+    time::Tick,
+    util::{collect::CollectTree as _, sort::Order as _},
+};
+
+impl SyncEngine {
+    /// Promises that the driver carries out [`SyncEngine::take_calls`].
+    pub(crate) fn enable_calls(&mut self) {
+        self.dialler.calls.get_or_insert_default();
+    }
+
+    pub(crate) fn take_calls(&mut self) -> Vec<Call> {
+        self.dialler.calls.as_mut().map(take).unwrap_or_default()
+    }
+
+    /// Takes what the driver sees of the network.
+    pub(crate) fn observe(&mut self, facts: NetworkFacts) {
+        let now = self.manager.now.tick();
+        for (key, peer) in &mut self.manager.peers {
+            if facts.busy.contains(key) {
+                peer.ties.busy_at = Some(now);
+            }
+        }
+
+        // Only a trusted page may name web addresses and host names.
+        for id in facts.trusted.difference(&self.dialler.facts.trusted) {
+            if let Some(page) = self.pages.get_mut(id) {
+                page.seat_calls.read_at = now;
+                page.seat_calls.at = now;
+                self.timers.set(*id, Some(page.wake_at()));
+            }
+        }
+
+        if self.dialler.facts != facts {
+            self.dialler.facts = facts;
+            self.review_soon();
+        }
+    }
+
+    /// Whether this node only reads, and no node has to find it.
+    pub(crate) fn is_settled(&self) -> bool {
+        self.dialler.demand == Demand::Settled
+    }
+
+    /// Whether this node wants peers that have none of its pages, for introductions and as relays.
+    pub(crate) fn wants_helpers(&self) -> bool {
+        !self.dialler.demand.is_light()
+    }
+
+    /// Whether the absent hosts of a page are worth a search in the DHT.
+    pub(crate) fn seeks_hosts(&self, id: &Id) -> bool {
+        self.pages.get(id).is_some_and(|page| {
+            page.context.sources().count() < PAGE_SOURCES_WANTED && !page.supply.is_served()
+                || page.supply.role == Role::Reader
+                    && (page.supply.distance.is_none() || page.seat_calls.has_lost_hosts())
+        })
+    }
+
+    /// The peers whose loss may go unnoticed for half a minute, so that rare keep-alives are enough (N1).
+    pub(crate) fn relaxed_peers(&self) -> BTreeSet<PublicKey> {
+        let is_relaxed = |peer: &Peer| {
+            self.dialler.demand.is_light()
+                || peer.named_by.is_none() && !peer.ties.is_needed && peer.ties.received.is_some()
+        };
+        self.manager
+            .peers
+            .iter()
+            .filter(|(_, peer)| is_relaxed(peer))
+            .map(|(key, _)| *key)
+            .collect_tree()
+    }
+
+    /// Events come in bursts, and one review covers them all.
+    pub(in crate::sync) fn review_soon(&mut self) {
+        self.dialler.review_at = self.dialler.review_at.min(self.manager.now.tick() + REVIEW_DELAY);
+    }
+
+    pub(in crate::sync) fn review(&mut self) {
+        self.dialler.review_at = self.manager.now.tick() + REVIEW_EVERY;
+        self.end_visits();
+
+        let mut pages: Vec<(Id, Role)> =
+            self.pages.iter().map(|(id, page)| (*id, self.role(page))).collect();
+        pages.order_by_key(|(_, role)| *role == Role::Guest);
+
+        let unusable = self.unusable_peers();
+        let mut kept = BTreeSet::new();
+        let mut hosts = BTreeSet::new();
+        for (id, role) in &pages {
+            let sources = self.sources_of(id, &unusable, &kept);
+            let its_hosts = sources.iter().filter(|source| source.is_host).map(|source| source.key);
+            // A page that the user did not choose may still need this node's signatures.
+            if self.manager.named.has_seat(id, &self.manager.me) {
+                kept.extend(its_hosts.clone());
+            }
+            hosts.extend(its_hosts);
+            kept.extend(kept_sources(*role, &sources));
+            self.set_supply(id, Supply::of(*role, &sources));
+        }
+
+        let demand = Demand::of(self.pages.values().map(|page| page.supply));
+        if replace(&mut self.dialler.demand, demand) != demand {
+            tracing::debug!(?demand, "the need for peers has changed");
+            self.dialler.connect_at = self.manager.now.tick();
+        }
+
+        self.mark_needed(kept, &hosts);
+        self.close_spare_peers();
+        self.dial_streams();
+        self.upgrade_ways();
+        self.send_reports(&self.common_pages(&pages));
+    }
+
+    /// The peers that are silent, and the peers whose connection is or may yet be a visit.
+    fn unusable_peers(&mut self) -> BTreeSet<PublicKey> {
+        let now = self.manager.now.tick();
+        let mut unusable = self.manager.silent();
+        unusable.extend(&self.dialler.facts.silent);
+
+        for (key, peer) in &self.manager.peers {
+            let ties = &peer.ties;
+            let lacks_report =
+                self.dialler.calls.is_some() && peer.outbound && ties.received.is_none();
+            let is_undecided =
+                lacks_report && !self.dialler.is_due(peer.since.tick() + REPORT_AWAITED, now);
+            if is_undecided || ties.is_visited() || ties.visitor_pause.is_some() {
+                unusable.insert(*key);
+            }
+        }
+        unusable
+    }
+
+    fn role(&self, page: &Page) -> Role {
+        let id = &page.context.id;
+        let is_chosen = match &page.context.lookup {
+            Some(lookup) => lookup.terms.is_lasting,
+            None => {
+                page.seat_calls.is_chosen && (page.context.local.is_some() || page.light.is_held())
+            }
+        };
+        let is_followed =
+            self.dialler.facts.trusted.contains(id) || is_chosen && page.parent.is_none();
+
+        if is_chosen && self.manager.named.is_member(id, &self.manager.me) {
+            Role::Member
+        } else if is_followed && page.context.policy.pace != Pace::Paused {
+            Role::Reader
+        } else {
+            Role::Guest
+        }
+    }
+
+    fn sources_of(
+        &self,
+        id: &Id,
+        unusable: &BTreeSet<PublicKey>,
+        kept: &BTreeSet<PublicKey>,
+    ) -> Vec<Source> {
+        let Some(page) = self.pages.get(id) else { return Vec::new() };
+
+        let mut sources = Vec::new();
+        for key in page.context.sources().filter(|key| !unusable.contains(key)) {
+            let Some(peer) = self.manager.peers.get(&key) else { continue };
+            let ties = &peer.ties;
+            let is_elsewhere =
+                page.context.peers.get(&key).is_some_and(|state| page.context.is_elsewhere(state));
+            if is_elsewhere {
+                continue;
+            }
+
+            let is_host = self.is_host(page, &key, peer);
+            let claimed = ties.received.as_ref().and_then(|status| status.distance(id));
+            let is_reachable = ties.received.as_ref().is_none_or(|status| status.is_reachable);
+            sources.push(Source {
+                key,
+                way: Way::of(peer.address),
+                is_remote: self.is_remote(peer),
+                is_host,
+                is_called: ties.is_called,
+                is_recommended: page.seat_calls.recommended.contains(&key),
+                is_kept: kept.contains(&key),
+                distance: if is_host { Some(0) } else { claimed.map(|distance| distance.max(1)) },
+                is_reachable: is_reachable || !is_global(peer.address.ip()),
+                is_crowded: ties.is_crowded(),
+                gave_news: peer.gave_news_at.is_some(),
+                since: peer.since.tick(),
+                lot: if is_host { self.manager.book.lot(&key) } else { 0 },
+            });
+        }
+        sources
+    }
+
+    /// A light copy knows no seats, and has to believe a peer that it has called.
+    pub(super) fn is_host(&self, page: &Page, key: &PublicKey, peer: &Peer) -> bool {
+        let id = &page.context.id;
+        if page.light.is_held() {
+            return peer.outbound
+                && peer
+                    .ties
+                    .received
+                    .as_ref()
+                    .is_some_and(|status| status.distance(id) == Some(0));
+        }
+        peer.named_by.is_some() && self.manager.named.has_seat(id, key)
+    }
+
+    pub(super) fn is_remote(&self, peer: &Peer) -> bool {
+        Way::of(peer.address) != Way::Udp
+            || is_global(peer.address.ip()) && !self.dialler.facts.is_dht_silent
+    }
+
+    fn set_supply(&mut self, id: &Id, mut supply: Supply) {
+        let now = self.manager.now.tick();
+        let Some(page) = self.pages.get_mut(id) else { return };
+        let calls = &mut page.seat_calls;
+
+        // Peers that claim a missing page have not shown that they can serve it.
+        supply.has_enough &= page.context.lookup.is_none();
+
+        // A lost source is first replaced by a referral, which costs less than a search.
+        if supply.has_enough {
+            calls.short_since = None;
+        } else if page.supply.is_served()
+            && supply.role == Role::Reader
+            && supply.distance.is_some()
+        {
+            let since = *calls.short_since.get_or_insert(now);
+            supply.has_enough = !self.dialler.is_due(since + SOURCE_REPLACED_WITHIN, now);
+        }
+
+        let before = replace(&mut page.supply, supply);
+        if before == supply || supply.role != Role::Reader {
+            return;
+        }
+
+        let has_lost_host = before.has_host && !supply.has_host;
+        let has_lost_way = before.distance.is_some() && supply.distance.is_none();
+        if supply.has_enough && (has_lost_host || has_lost_way) && calls.restart_at <= now {
+            calls.restart_at = now + SOURCE_REPLACED_WITHIN;
+            calls.visits = 0;
+            calls.visit_at = calls.visit_at.min(self.manager.after(VISIT_PAUSE_FIRST));
+        }
+        if supply.sources < before.sources.min(PAGE_SOURCES_WANTED) {
+            calls.referrals_at = now;
+        }
+        if before.has_enough && !supply.has_enough {
+            page.meet_at = now.next();
+        }
+        calls.at = calls.at.min(now.next());
+        self.timers.set(*id, Some(page.wake_at()));
+    }
+
+    fn mark_needed(&mut self, mut kept: BTreeSet<PublicKey>, hosts: &BTreeSet<PublicKey>) {
+        let now = self.manager.now.tick();
+        let demand = self.dialler.demand;
+        kept.extend(self.dialler.facts.relays.values());
+        kept.extend(self.gateways());
+
+        // Closing these peers would only make this node call the next nodes of its address book.
+        let called =
+            self.manager.peers.iter().filter(|(_, peer)| peer.ties.is_called).map(|(key, _)| *key);
+        if !self.has_vouched_sources() && called.clone().count() <= PAGE_SOURCES_WANTED {
+            kept.extend(called);
+        }
+
+        for (key, peer) in &mut self.manager.peers {
+            let ties = &mut peer.ties;
+            // All readers of one invitation have named the same node, and must not all stay there.
+            let is_interchangeable =
+                demand.is_light() && (hosts.contains(key) || ties.is_crowded());
+            let is_pinned = peer.named_by == Some(NamedBy::User) && !is_interchangeable;
+            let is_busy =
+                ties.busy_at.is_some_and(|at| !self.dialler.is_due(at + IDLE_PEER_TIME, now));
+            let fills_place =
+                !demand.is_light() && (peer.outbound || ties.is_called) && !ties.is_crowded();
+
+            ties.is_needed = kept.contains(key) || is_pinned || is_busy || fills_place;
+        }
+    }
+
+    /// Closes the connections that neither side needs. A machine that is not light only leaves crowded peers.
+    fn close_spare_peers(&mut self) {
+        let now = self.manager.now.tick();
+        let mut spare = Vec::new();
+        for (key, peer) in &self.manager.peers {
+            if let Some(at) = self.spare_from(key, peer)
+                && self.dialler.is_due(at, now)
+            {
+                spare.push(*key);
+            }
+        }
+
+        for key in spare {
+            self.close(key, "this node has enough other peers");
+            self.manager.book.leave_alone(&key, now + SPARE_PEER_PAUSE);
+        }
+    }
+
+    fn spare_from(&self, key: &PublicKey, peer: &Peer) -> Option<Tick> {
+        let ties = &peer.ties;
+        let is_needed_by_peer =
+            ties.received.as_ref().map_or(!ties.is_called, |status| status.is_needed);
+        if ties.is_needed || is_needed_by_peer || !(ties.is_called || peer.outbound) {
+            return None;
+        }
+
+        let mut pages = self.pages_of(key).filter_map(|id| self.pages.get(&id)).peekable();
+        let relieves_peer = ties.is_crowded()
+            && pages.peek().is_some()
+            && pages.all(|page| page.supply.is_served());
+        if !self.dialler.demand.is_light() && !relieves_peer {
+            return None;
+        }
+
+        // A command may have opened the connection, and a full node may still find a place.
+        let grace = if ties.is_called && !ties.is_visited() { VISIT_TIME } else { IDLE_PEER_TIME };
+        Some(peer.since.tick() + grace)
+    }
+
+    /// The first of these pages that each peer has.
+    fn common_pages(&self, pages: &[(Id, Role)]) -> BTreeMap<PublicKey, Vec<Id>> {
+        let mut common: BTreeMap<PublicKey, Vec<Id>> = BTreeMap::new();
+        for page in pages.iter().filter_map(|(id, _)| self.pages.get(id)) {
+            // The peer names the other pages on which it wants a report.
+            if page.supply.role == Role::Guest && !page.light.is_held() {
+                continue;
+            }
+            for key in page.context.peers.keys() {
+                let ids = common.entry(*key).or_default();
+                if ids.len() < REPORTED_PAGES_MAX {
+                    ids.push(page.context.id);
+                }
+            }
+        }
+        common
+    }
+}

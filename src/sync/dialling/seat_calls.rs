@@ -1,0 +1,469 @@
+//! Connects to the nodes that have seats on a page, even if strangers hold all places (N7).
+//!
+//! A stranger that withholds news looks like an honest peer of a quiet page. Only the nodes with seats are known to be
+//! no invention of an attacker. They stay connected to each other. They cannot hold all followers of a large page, so a
+//! follower visits one from time to time, and keeps a few of the peers that it recommends.
+
+use std::{collections::BTreeSet, time::Duration};
+
+use super::{policy::Role, state::Call, turnover::lowest};
+use crate::{
+    beacon::{Beacon, host_names_of, web_addresses_of},
+    governance::Governance,
+    id::Id,
+    key::PublicKey,
+    limits::*,
+    sync::{
+        How, Pace, Replica,
+        book::{Known, WebSource},
+        engine::SyncEngine,
+        message::Request,
+        named_nodes::NamedBy,
+        page::Page,
+        peer_manager::Peer,
+    },
+    time::Tick,
+    util::{backoff::Backoff, collect::CollectTree as _},
+};
+
+impl SyncEngine {
+    /// Updates the named nodes of a page that has changed.
+    pub(in crate::sync) fn note_seats(&mut self, id: &Id, replica: &dyn Replica) {
+        let now = self.manager.now.tick();
+        let Some(page) = self.pages.get_mut(id) else { return };
+        let (standing, calls) = (page.context.standing(), &mut page.seat_calls);
+        if calls.standing == standing {
+            return;
+        }
+        let is_new = std::mem::replace(&mut calls.standing, standing).is_none();
+        let wait = if is_new { Duration::from_millis(1) } else { BEACONS_READ_AFTER };
+        calls.read_at = calls.read_at.min(now + wait);
+        calls.at = calls.at.min(now + wait);
+        match replica.held(id) {
+            Some(held) => self.manager.named.set_seats(*id, held.governance.seating().clone()),
+            None => self.manager.named.remove_page(id),
+        }
+        self.manager.update_names(id);
+        self.review_soon();
+    }
+
+    /// Wakes the pages that have a seat or a recommendation for a node that connected, left, failed or moved.
+    pub(in crate::sync) fn wake_seat_calls(&mut self, key: &PublicKey) {
+        let soon = self.manager.now.tick().next();
+        for (id, page) in &mut self.pages {
+            let calls = &mut page.seat_calls;
+            if calls.recommended.contains(key)
+                || calls.calling.contains(key)
+                || self.manager.named.has_seat(id, key)
+            {
+                calls.at = calls.at.min(soon);
+                self.timers.set(*id, Some(page.wake_at()));
+            }
+        }
+    }
+
+    /// Makes the calls and requests of a page that are due.
+    pub(in crate::sync) fn call_seats(&mut self, id: &Id, replica: &dyn Replica) {
+        let now = self.manager.now.tick();
+        let Some(page) = self.pages.get(id).filter(|page| page.seat_calls.at <= now) else {
+            return;
+        };
+        let mut next = Tick::NEVER;
+        if page.context.local.is_some() {
+            self.dialler.connecting.retain(|_, (_, until)| *until > now);
+            let read_at = self.read_beacons(id, replica);
+            next = read_at.min(match self.manager.named.has_seat(id, &self.manager.me) {
+                true => self.call_other_seats(id, replica.is_chosen(id)),
+                false => self.visit(id).min(self.call_referred(id)),
+            });
+        } else if page.light.is_held() {
+            next = self.call_referred(id);
+        }
+        if let Some(page) = self.pages.get_mut(id) {
+            page.seat_calls.at = next.max(now.next());
+            self.timers.set(*id, Some(page.wake_at()));
+        }
+    }
+
+    /// Adds the beacons of a page to the address book, if that is due. Returns when it is due next.
+    fn read_beacons(&mut self, id: &Id, replica: &dyn Replica) -> Tick {
+        let Some(calls) = self.pages.get_mut(id).map(|page| &mut page.seat_calls) else {
+            return Tick::NEVER;
+        };
+        if calls.read_at > self.manager.now.tick() {
+            return calls.read_at;
+        }
+        let read_at = self.manager.after(VISIT_PAUSE_MAX);
+        calls.read_at = read_at;
+        let beacons = replica.beacons(id);
+        self.manager.named.set_beacons(*id, &beacons);
+        self.manager.update_names(id);
+        beacons.iter().for_each(|beacon| self.hear(beacon, How::Page, None));
+
+        // Any page can be linked, so only a trusted page may steer this node's proxy and resolver.
+        if self.dialler.facts.trusted.contains(id)
+            && let Some(held) = replica.held(id)
+        {
+            for address in web_addresses_of(&held.governance) {
+                self.web_entries().add(address, WebSource::Club);
+            }
+            return self.resolve_hosts(id, &held.governance);
+        }
+        read_at
+    }
+
+    /// Requests the addresses of the absent hosts that have a host name. Returns when the page is read next.
+    fn resolve_hosts(&mut self, id: &Id, governance: &Governance) -> Tick {
+        let Some(page) = self.pages.get_mut(id) else { return Tick::NEVER };
+        let calls = &mut page.seat_calls;
+        if page.supply.is_served() && !calls.has_lost_hosts() {
+            return calls.read_at;
+        }
+
+        for (node, name, port) in host_names_of(governance) {
+            if node == self.manager.me || self.manager.peers.contains_key(&node) {
+                continue;
+            }
+            self.dialler.push(Call::Resolve(name, port));
+
+            // The network or the resolver may not be up yet.
+            if page.supply.sources == 0 {
+                calls.read_at = self.manager.after(BEACONS_READ_AFTER);
+            }
+        }
+        calls.read_at
+    }
+
+    /// Calls other nodes with seats while too few are connected. Returns when to try again.
+    ///
+    /// A page that the user did not choose shares the places and the calls of visits (N2).
+    fn call_other_seats(&mut self, id: &Id, is_chosen: bool) -> Tick {
+        let (now, named) = (self.manager.now, self.manager.named.clone());
+        let has_seat = |key: &PublicKey| named.has_seat(id, key);
+        let links = self.links();
+        let outbound = links.iter().filter(|link| link.outbound).filter_map(|link| link.key);
+        let missing = SEAT_PEERS_WANTED.saturating_sub(outbound.filter(has_seat).count());
+        if missing == 0 {
+            return Tick::NEVER;
+        }
+        let free = VISITED_MAX.saturating_sub(self.visited() + self.dialler.connecting.len());
+        let (missing, reserved) =
+            if is_chosen { (missing, 0) } else { (missing.min(free), SEAT_CALLS_RESERVED) };
+        if missing == 0 {
+            return self.manager.after(VISIT_PAUSE_FIRST * 8);
+        }
+        let is_wanted = |key: Option<&PublicKey>, _: &_| key.is_some_and(has_seat);
+        let chosen = self.manager.book.candidates_among(&links, missing, now, is_wanted);
+        if chosen.is_empty() {
+            return self.manager.book.next_try_among(&links, now, is_wanted).unwrap_or(Tick::NEVER);
+        }
+        for candidate in chosen {
+            let known = candidate.key.and_then(|key| self.manager.book.get(&key));
+            if known.is_some_and(|known| known.met > 0) || self.may_call(reserved) {
+                self.try_connect(candidate.key, candidate.addresses);
+            }
+        }
+        self.manager.after(CONNECT_PAUSE)
+    }
+
+    /// The number of outbound peers that a page names.
+    fn visited(&self) -> usize {
+        let is_visited =
+            |peer: &&Peer| peer.outbound && matches!(peer.named_by, Some(NamedBy::Page(_)));
+        self.manager.peers.values().filter(is_visited).count()
+    }
+
+    /// Calls a node with a seat if none is connected, and asks a connected one for peers. Returns when to continue.
+    fn visit(&mut self, id: &Id) -> Tick {
+        let (now, named) = (self.manager.now, self.manager.named.clone());
+        let has_seat = |key: &PublicKey| named.has_seat(id, key);
+        let peers = self.manager.peers.iter().filter(|(_, peer)| peer.named_by.is_some());
+        let connected: Vec<PublicKey> = peers.map(|(key, _)| *key).filter(has_seat).collect();
+        if !connected.is_empty() {
+            return self.ask_for_peers(id, connected).min(self.visit_other_host(id));
+        }
+        let Some(page) = self.pages.get_mut(id) else { return Tick::NEVER };
+        let (is_paused, calls) = (page.context.policy.pace == Pace::Paused, &mut page.seat_calls);
+        let since = calls.connected_at.take();
+        if since.is_some_and(|since| now.tick().since(since) >= VISIT_PAUSE_MAX) {
+            calls.visits = 0;
+        }
+        let can_wait =
+            page.supply.is_served() || page.supply.role == Role::Guest && page.supply.sources > 0;
+        let visit_at =
+            if can_wait { calls.visit_at.max(calls.paused_until) } else { calls.visit_at };
+        if visit_at > now.tick() {
+            return visit_at;
+        }
+        let pause = Backoff::new(VISIT_PAUSE_FIRST, VISIT_PAUSE_MAX).pause(calls.visits);
+        let next = self.manager.after(pause);
+        (calls.visit_at, calls.visits) = (next, calls.visits.saturating_add(1));
+        calls.failed_visits = calls.failed_visits.saturating_add(1);
+        let is_calling =
+            self.dialler.connecting.values().any(|(key, _)| key.as_ref().is_some_and(has_seat));
+        if is_paused || is_calling || self.visited() >= VISITED_MAX {
+            return next;
+        }
+        self.call_host(id);
+        next
+    }
+
+    /// Keeps a reader from depending on one host. Returns when to continue.
+    fn visit_other_host(&mut self, id: &Id) -> Tick {
+        let is_reader =
+            |page: &&mut Page| page.supply.role == Role::Reader && page.supply.has_enough;
+        let Some(page) = self.pages.get_mut(id).filter(is_reader) else { return Tick::NEVER };
+        let calls = &mut page.seat_calls;
+
+        let next = self.manager.after(OTHER_HOST_EVERY);
+        let due = (*calls.other_host_at.get_or_insert(next)).max(calls.paused_until);
+        if due > self.manager.now.tick() {
+            return due;
+        }
+
+        calls.other_host_at = Some(next);
+        if page.supply.has_host {
+            self.call_host(id);
+        }
+        next
+    }
+
+    /// Calls a node with a seat, if possible a node that has places and has not failed.
+    fn call_host(&mut self, id: &Id) {
+        let now = self.manager.now;
+        let turn = self.manager.chance();
+        let seating = self.manager.named.seating(id);
+        let book = &self.manager.book;
+
+        let mut hosts = Vec::new();
+        for (key, known) in book
+            .nodes()
+            .filter(|(key, _)| seating.names(key) && !self.manager.peers.contains_key(key))
+        {
+            let Some(address) = known.addresses().first().copied() else { continue };
+            // The book counts a visit as a failure, but visits have pauses of their own.
+            if known.is_crowded() {
+                hosts.push((1, *key));
+            } else if !book.rests(Some(key), &address, now) {
+                hosts.push((known.failures().min(1), *key));
+            }
+        }
+
+        let Some(key) = lowest(hosts.into_iter(), turn) else { return };
+        let addresses = book.get(&key).map(Known::addresses).unwrap_or_default();
+        if self.may_call(SEAT_CALLS_RESERVED) {
+            self.try_connect(Some(key), addresses);
+        }
+    }
+
+    /// Takes the pause that a full host asks for.
+    pub(super) fn pause_visits(&mut self, host: &PublicKey, pause: Duration) {
+        let until = self.manager.after(pause);
+        for (id, page) in &mut self.pages {
+            if self.manager.named.has_seat(id, host) {
+                page.seat_calls.paused_until = until;
+            }
+        }
+    }
+
+    /// Asks one of these nodes with seats for peers, if that is due. Returns when it is due next.
+    fn ask_for_peers(&mut self, id: &Id, connected: Vec<PublicKey>) -> Tick {
+        let now = self.manager.now.tick();
+        let Some(page) = self.pages.get_mut(id) else { return Tick::NEVER };
+        let (is_live, calls) = (page.context.policy.pace == Pace::Live, &mut page.seat_calls);
+        calls.failed_visits = 0;
+        if calls.connected_at.is_none() {
+            (calls.connected_at, calls.ask_at) = (Some(now), now + VISIT_ASK_AFTER);
+        }
+        if calls.ask_at > now {
+            return calls.ask_at;
+        }
+        let next = self.manager.after(VISIT_PAUSE_MAX);
+        calls.ask_at = next;
+
+        // Referrals name only reachable readers, and hosts before 0.7 send none.
+        let supply = page.supply;
+        let has_reports = connected
+            .iter()
+            .filter_map(|key| self.manager.peers.get(key))
+            .any(|peer| peer.ties.received.is_some());
+        let is_wanted =
+            if has_reports { !supply.has_host && !supply.is_served() } else { supply.has_enough };
+        if is_live
+            && is_wanted
+            && let Some(peer) = self.manager.best(connected)
+            && self.may_call(SEAT_CALLS_RESERVED)
+        {
+            let request = Request::Peers(*id);
+            let bytes_max = request.answer_bytes_max();
+            self.manager.ask(&peer, request, bytes_max);
+        }
+        next
+    }
+
+    /// The known nodes that are called only for visits. Readers that filled their places with these nodes would crowd them.
+    pub(super) fn only_visited(&self) -> BTreeSet<PublicKey> {
+        let pages = self
+            .pages
+            .iter()
+            .filter(|(_, page)| page.supply.role != Role::Member && page.supply.has_enough);
+        let seatings: Vec<_> = pages.map(|(id, _)| self.manager.named.seating(id)).collect();
+        // Another page may need these hosts: they introduce the machines of their subpages.
+        let is_pinned = |known: &Known| {
+            !self.dialler.demand.is_light()
+                && (known.hows.contains(&How::Told) || !known.is_crowded())
+        };
+
+        let nodes =
+            self.manager.book.nodes().filter(|(_, known)| !is_pinned(known)).map(|(key, _)| *key);
+        nodes.filter(|key| seatings.iter().any(|seating| seating.names(key))).collect_tree()
+    }
+
+    /// Takes the peers of a node with a seat as its referral, if the page needs no other search (D5).
+    pub(in crate::sync) fn note_recommended(
+        &mut self,
+        id: &Id,
+        by: &PublicKey,
+        beacons: Vec<Beacon>,
+    ) {
+        let named = &self.manager.named;
+        if named.has_seat(id, by) && self.pages.get(id).is_some_and(|page| page.supply.has_enough) {
+            let (hosts, readers) =
+                beacons.into_iter().partition(|beacon| named.has_seat(id, &beacon.key()));
+            self.note_referred(id, by, hosts, readers);
+        }
+    }
+
+    /// Takes a referral. The readers that a node with a seat names are *recommended*, and one of them replaces the recommended
+    /// peer that gave no news for the longest time.
+    pub(super) fn note_referred(
+        &mut self,
+        id: &Id,
+        by: &PublicKey,
+        hosts: Vec<Beacon>,
+        readers: Vec<Beacon>,
+    ) {
+        let now = self.manager.now.tick();
+        let is_recommended = self.manager.named.has_seat(id, by);
+        let Some(page) = self.pages.get_mut(id) else { return };
+        let calls = &mut page.seat_calls;
+
+        // A stranger must not displace the readers that a host has named.
+        if !is_recommended
+            && calls.is_spare_recommended
+            && !calls.spare.is_empty()
+            && calls.spare_until > now
+        {
+            return;
+        }
+
+        let may_rotate = calls.rotate_at <= now || page.supply.distance.is_none();
+        if is_recommended && may_rotate && !readers.is_empty() {
+            calls.rotate_at = now + REFERRAL_TIME;
+            if calls.recommended.len() >= RECOMMENDED_WANTED {
+                let news_at = |key: &PublicKey| {
+                    self.manager.peers.get(key).and_then(|peer| peer.gave_news_at)
+                };
+                let worst = calls.recommended.iter().copied().min_by_key(news_at);
+                calls.recommended.retain(|key| Some(*key) != worst);
+            }
+        }
+
+        // The last node is called first. Further hosts are only for a page with few reachable readers.
+        let has_places = |host: &&Beacon| {
+            self.manager.book.get(&host.key()).is_none_or(|known| !known.is_crowded())
+        };
+        calls.spare =
+            hosts.iter().filter(has_places).cloned().chain(readers.into_iter().rev()).collect();
+        calls.spare_until = now + REFERRAL_TIME;
+        calls.is_spare_recommended = is_recommended;
+        if !hosts.is_empty() {
+            calls.hosts = hosts;
+        }
+        calls.at = calls.at.min(now.next());
+        self.timers.set(*id, Some(page.wake_at()));
+    }
+
+    /// Calls referred nodes while the page lacks good sources or recommended peers. Returns when to try again.
+    fn call_referred(&mut self, id: &Id) -> Tick {
+        let now = self.manager.now.tick();
+        let links = self.links();
+        let is_linked = |key: &PublicKey| links.iter().any(|link| link.key == Some(*key));
+        let recommended = self.recommended().count();
+        let Some(page) = self.pages.get_mut(id) else { return Tick::NEVER };
+        let calls = &mut page.seat_calls;
+
+        // A new peer counts as called until it has had time to become a source.
+        let peers = &self.manager.peers;
+        let is_new = |key: &PublicKey| {
+            peers.get(key).is_none_or(|peer| now.since(peer.since.tick()) < VISIT_ASK_AFTER)
+        };
+        let is_source = |key: &PublicKey| {
+            page.context.peers.contains_key(key)
+                && peers.get(key).is_some_and(|peer| !peer.ties.is_visited())
+        };
+        calls.calling.retain(|key| is_linked(key) && is_new(key));
+        calls.recommended.retain(|key| calls.calling.contains(key) || is_source(key));
+        if calls.spare_until <= now {
+            calls.spare.clear();
+        }
+
+        // Beside a host, the recommended peers of one page are enough for all pages.
+        let most = if page.supply.has_host { RECOMMENDED_WANTED } else { RECOMMENDED_MAX };
+        let wants_recommended = calls.is_spare_recommended
+            && (page.supply.role == Role::Reader || !page.supply.has_host)
+            && recommended < most;
+        let mut chosen = Vec::new();
+        loop {
+            let is_further_host = page.supply.has_host
+                && calls
+                    .spare
+                    .last()
+                    .is_some_and(|next| self.manager.named.has_seat(id, &next.key()));
+            let lacks_recommended = wants_recommended
+                && !is_further_host
+                && calls.recommended.len() < RECOMMENDED_WANTED;
+            let lacks_sources = page.supply.role == Role::Reader
+                && page.supply.good_sources + calls.calling.len() < PAGE_SOURCES_WANTED;
+            let Some(beacon) = calls.spare.pop_if(|_| lacks_recommended || lacks_sources) else {
+                break;
+            };
+            let key = beacon.key();
+
+            if !is_linked(&key) && self.manager.refuses(&key).is_none() {
+                if !self.dialler.seat_tokens.take_above(SEAT_CALLS_RESERVED, now) {
+                    calls.spare.push(beacon);
+                    break;
+                }
+                calls.calling.push(key);
+                chosen.push(beacon);
+            } else if !is_source(&key) {
+                continue;
+            }
+            if lacks_recommended && !calls.recommended.contains(&key) {
+                calls.recommended.push_back(key);
+            }
+        }
+
+        let next = match (calls.calling.is_empty(), calls.spare.is_empty()) {
+            (false, _) => now + VISIT_ASK_AFTER,
+            (true, false) => now + SEAT_CALLS_EVERY,
+            (true, true) => Tick::NEVER,
+        };
+        for beacon in chosen {
+            self.hear(&beacon, How::Exchange, None);
+            self.try_connect(Some(beacon.key()), beacon.addresses().to_vec());
+        }
+        next
+    }
+
+    /// The recommended nodes of all pages.
+    pub(super) fn recommended(&self) -> impl Iterator<Item = &PublicKey> {
+        self.pages.values().flat_map(|page| &page.seat_calls.recommended)
+    }
+
+    /// Takes a token for a call or a request, if more than `reserved` are left.
+    fn may_call(&mut self, reserved: u64) -> bool {
+        self.dialler.seat_tokens.take_above(reserved, self.manager.now.tick())
+    }
+}

@@ -1,0 +1,178 @@
+//! The state of dialling, and what it exchanges with the driver.
+
+use std::{
+    collections::{BTreeMap, BTreeSet, VecDeque},
+    net::{IpAddr, SocketAddr},
+    time::Duration,
+};
+
+use super::{policy::Demand, referrals::RecentReaders, report::Status};
+use crate::{
+    beacon::web_address::WebAddress,
+    id::Id,
+    key::PublicKey,
+    limits::*,
+    page::name::Name,
+    sync::book::{Candidate, WebSource},
+    time::Tick,
+    util::rate_limiter::{Rate, RateLimiter},
+};
+
+/// An action for the driver, beside the released [`Output`](crate::sync::Output).
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Call {
+    /// Meet a node through its doorbell (D8).
+    Ring(Candidate),
+    /// Open a stream (N17). A follower comes with the IP address at which it was seen.
+    Stream(WebAddress, WebSource, Option<IpAddr>),
+    /// Try to replace the relay or the stream of a peer by UDP.
+    Upgrade(PublicKey, Vec<SocketAddr>),
+    /// Find the addresses of a host name in a page (D6).
+    Resolve(Name, u16),
+    /// Send an encoded report.
+    Report(PublicKey, Vec<u8>),
+}
+
+/// What only the driver can see.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct NetworkFacts {
+    /// Whether other nodes can call this node without help (D9).
+    pub is_reachable: bool,
+    /// A campus may have peers with public addresses inside, but then the DHT is silent.
+    pub is_dht_silent: bool,
+    /// The peers whose keep-alives are overdue.
+    pub silent: BTreeSet<PublicKey>,
+    /// The peers with a running transfer.
+    pub busy: BTreeSet<PublicKey>,
+    /// The relay of each relayed peer.
+    pub relays: BTreeMap<PublicKey, PublicKey>,
+    /// The pages that the user trusts.
+    pub trusted: BTreeSet<Id>,
+    /// This node's own web address.
+    pub web_address: Option<WebAddress>,
+}
+
+pub struct Dialler {
+    pub(super) demand: Demand,
+    pub(super) facts: NetworkFacts,
+    /// `None` with a driver that knows only the released outputs.
+    pub(super) calls: Option<Vec<Call>>,
+    /// When the sources of all pages are assessed next.
+    pub review_at: Tick,
+    /// Connection attempts, by their first address, with their timeouts.
+    pub connecting: BTreeMap<SocketAddr, (Option<PublicKey>, Tick)>,
+    pub connect_at: Tick,
+    /// Whether a connection was attempted since the start.
+    pub(super) has_called: bool,
+    /// Limits the attempts to connect to nodes that were never reached.
+    pub trials: RateLimiter,
+    /// Limits the calls of nodes with seats and of the nodes that they recommend.
+    pub(super) seat_tokens: RateLimiter,
+    /// When an outbound peer is replaced next, and the replacement under way.
+    pub(super) turnover_at: Tick,
+    pub(super) replacement: Option<Replacement>,
+    /// The number of inbound peers that may stay.
+    pub(super) places: usize,
+    pub(super) is_crowded: bool,
+    /// When the visits of the last minute began.
+    pub(super) visits: VecDeque<Tick>,
+    pub(super) recent_readers: RecentReaders,
+}
+
+/// An outbound peer that leaves its place once the new peer is connected.
+pub struct Replacement {
+    pub new: PublicKey,
+    pub old: PublicKey,
+}
+
+/// What this node and a peer want of their connection.
+#[derive(Default)]
+pub struct PeerTies {
+    /// Whether the engine has called the peer. Through two routers, either side's handshake may win.
+    pub(super) is_called: bool,
+    /// Whether this node relies on the connection.
+    pub(super) is_needed: bool,
+    /// The pause that this node asks for, if the peer only visits it.
+    pub(super) visitor_pause: Option<Duration>,
+    pub(super) busy_at: Option<Tick>,
+    /// The peer's newest status, and its number. Nodes before 0.7 send none.
+    pub(super) received: Option<Status>,
+    pub(super) received_sequence: u64,
+    pub(super) sent: Option<Status>,
+
+    /// The earliest time for the next report.
+    pub(super) report_at: Tick,
+    pub(super) referrals: ReferralRequest,
+    pub(super) owes_referrals: bool,
+    /// The earliest time for the next referrals.
+    pub(super) refer_at: Tick,
+    pub(super) upgrade: Option<UpgradeRetry>,
+}
+
+/// This node's request for a peer's referrals.
+#[derive(Clone, Copy, Default, PartialEq, Eq)]
+pub enum ReferralRequest {
+    #[default]
+    Never,
+    Due,
+    Sent,
+    Answered,
+}
+
+/// The last attempt to reach a peer by UDP.
+pub struct UpgradeRetry {
+    /// The addresses of both nodes at that time.
+    pub addresses: BTreeSet<SocketAddr>,
+    pub tried_at: Tick,
+    pub attempts: u32,
+}
+
+impl PeerTies {
+    /// Whether the peer has no lasting place for this node.
+    pub(super) fn is_visited(&self) -> bool {
+        self.received.as_ref().is_some_and(|status| status.visit_pause > 0)
+    }
+
+    pub(super) fn is_crowded(&self) -> bool {
+        self.received.as_ref().is_some_and(|status| status.is_crowded)
+    }
+}
+
+impl Dialler {
+    pub fn new() -> Dialler {
+        Dialler {
+            demand: Demand::default(),
+            facts: NetworkFacts::default(),
+            calls: None,
+            review_at: Tick::START,
+            connecting: BTreeMap::new(),
+            connect_at: Tick::START,
+            has_called: false,
+            trials: RateLimiter::new(Rate::one_per(TRIALS_AT_ONCE, TRIAL_EVERY), Tick::START),
+            seat_tokens: RateLimiter::new(
+                Rate::one_per(SEAT_CALLS_BURST, SEAT_CALLS_EVERY),
+                Tick::START,
+            ),
+            turnover_at: Tick::START,
+            replacement: None,
+            places: PEERS_MAX,
+            is_crowded: false,
+            visits: VecDeque::new(),
+            recent_readers: RecentReaders::default(),
+        }
+    }
+
+    pub(super) fn push(&mut self, call: Call) {
+        if let Some(calls) = &mut self.calls {
+            calls.push(call);
+        }
+    }
+
+    /// Whether a time has come. Otherwise there is a review at that time.
+    pub(super) fn is_due(&mut self, at: Tick, now: Tick) -> bool {
+        if at > now {
+            self.review_at = self.review_at.min(at);
+        }
+        at <= now
+    }
+}
