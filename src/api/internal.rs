@@ -86,6 +86,8 @@ impl InternalRequest {
     /// The version that introduced this request. An older daemon cannot decode it, so each new request needs an arm here.
     pub(crate) fn since(&self) -> &'static str {
         match self {
+            InternalRequest::Trust(_)
+            | InternalRequest::Transfer(TransferRequest::HostAddresses) => "0.7.0",
             InternalRequest::Agents(_)
             | InternalRequest::Plan(_)
             | InternalRequest::Space(_)
@@ -94,7 +96,6 @@ impl InternalRequest {
             | InternalRequest::Successors(
                 SuccessorRequest::LastHeard { .. } | SuccessorRequest::Equal { .. },
             ) => "0.6.0",
-            InternalRequest::Trust(_) => "0.7.0",
             _ => "0.5.0",
         }
     }

@@ -32,6 +32,9 @@ use crate::{
 /// the same node that is always on, with --node.
 ///
 /// If you move to another node, the previous node has to run until a final change names the new node.
+///
+/// If this machine has the setting public-address or a web address, that address is written into the page, where every
+/// reader sees it. A copy of the page then finds this machine without the DHT.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns host ff.ct --as alice\n  \
                         djdns host ff.ct --node did:key:z6Mk… --as alice")]

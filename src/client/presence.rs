@@ -136,6 +136,7 @@ impl Client {
             Some(self.spelt_name(&key.public(), key_name))
         });
         let loan = self.first_loan(page, key.public(), named.is_some())?;
+        let addresses = self.call_if_possible(calls::transfer::host_addresses()).flatten();
         let mut lost = None;
         let mut admitted_to = None;
         let mut previous_node = None;
@@ -175,7 +176,11 @@ impl Client {
             {
                 return Ok(());
             }
-            name_node(draft, presence, node, options.old_node_lost)
+            name_node(draft, presence, node, options.old_node_lost)?;
+            if let Some(addresses) = addresses.as_ref().filter(|_| draft.node == Some(node)) {
+                presence.set_addresses(addresses);
+            }
+            Ok(())
         })?;
         if let Some(lost) = lost.and_then(|lost| PublicKey::admit(lost).ok())
             && !signing::is_demonstration(&key.public())
@@ -247,6 +252,7 @@ impl Client {
                 return Err(voted_already(draft, &now));
             }
             presence.beacons.retain(|entry| entry != OLD_NODE_LOST);
+            presence.set_addresses(&[]);
             if let Some(node) = presence.node.pop().filter(|node| draft.node == Some(*node)) {
                 unlist_machine(presence, &node);
             }
@@ -406,6 +412,9 @@ pub(super) fn name_node(
     node: RawKey,
     is_old_lost: bool,
 ) -> Result<()> {
+    if presence.node != [node] {
+        presence.set_addresses(&[]);
+    }
     presence.node = vec![node];
     let is_replacement = draft.unsealed_node == Some(node) && draft.sealed_node.is_some();
     if is_replacement && !is_old_lost {

@@ -24,6 +24,7 @@ pub(crate) mod forget;
 pub(crate) mod grants;
 pub(crate) mod history;
 pub(crate) mod hooks;
+mod host_addresses;
 pub(crate) mod invitations;
 pub(crate) mod keys;
 mod light;

@@ -11,7 +11,9 @@ use tokio::{sync::Notify, time::timeout};
 use super::{Peers, Shared, lock};
 use crate::{
     api::problem::PeerProblem,
+    beacon::Beacon,
     config::public_address::{Host, PublicAddress, is_remote},
+    governance::host_addresses::HOST_ENTRY,
     limits::{CONTACTS_NAMED_EVERY, PEERS_PORT, PUBLIC_ADDRESS_RETRY},
     page::name::Name,
     util::backoff::Backoff,
@@ -35,6 +37,12 @@ struct State {
 }
 
 impl Peers {
+    /// The entries that `djdns host` writes into a presence (D6). A presence is public for good, so they come only from settings.
+    pub(crate) fn host_addresses(&self) -> Vec<String> {
+        let web = super::web::own_address(&self.shared).map(String::from);
+        self.shared.public_entry().into_iter().chain(web).collect()
+    }
+
     /// Replaces the setting `public-address`.
     pub(crate) fn set_public_address(&self, setting: Option<PublicAddress>) {
         let (shared, configured) = (&self.shared, &self.shared.public_address);
@@ -54,6 +62,23 @@ impl Peers {
 }
 
 impl Shared {
+    fn public_entry(&self) -> Option<String> {
+        let setting = lock(&self.public_address.state).setting.clone()?;
+        let addresses = self.configured_addresses();
+
+        // The address behind a name is often that of a home, and changes.
+        if let Host::Name(name) = &setting.host {
+            let port = setting
+                .port
+                .or_else(|| Some(addresses.first().or(self.listen_addresses().first())?.port()))?;
+            return Some(format!("{HOST_ENTRY}{name}:{port}"));
+        }
+
+        // Peers keep the beacon with the latest expiry, and the node's own beacon also has its other addresses.
+        let expires = self.own_beacon()?.expires() - 1;
+        Beacon::sign(&self.node.key, &addresses, expires).ok().map(|beacon| beacon.to_string())
+    }
+
     /// The addresses of `public-address`, at most one of each family.
     ///
     /// The default port is the one that the router forwards, or else the one on which this node listens.

@@ -37,6 +37,7 @@ impl SeatLoan {
         list_this_machine(draft, presence);
         name_node(draft, presence, self.target.node.raw(), false)?;
         presence.set_seat_lent_to(Some(self.delegate.raw()));
+        presence.drop_surplus_addresses();
 
         if presence.beacons.len() > PRESENCE_BEACONS_MAX {
             return Err(ClientError::refused(text::no_room_for_mark()));

@@ -15,6 +15,9 @@ declare_calls! {
     internal;
     cut_off() -> Option<PeerProblem>
         = InternalRequest::Transfer(TransferRequest::CutOff), InternalAnswer::Transfer(TransferAnswer::CutOff(problem)) => problem;
+    host_addresses() -> Option<Vec<String>>
+        = InternalRequest::Transfer(TransferRequest::HostAddresses),
+          InternalAnswer::Transfer(TransferAnswer::HostAddresses(addresses)) => addresses;
     is_unsent(page: Id) -> bool
         = InternalRequest::Transfer(TransferRequest::IsUnsent(page)), InternalAnswer::Transfer(TransferAnswer::IsUnsent(is_unsent)) => is_unsent;
     branch(page: Id) -> (Vec<(Id, bool)>, Vec<Rdata>)

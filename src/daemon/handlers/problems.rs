@@ -35,6 +35,7 @@ const SOURCES: &[fn(&Survey<'_>) -> Vec<Problem>] = &[
     |survey| survey.node.view_problems(),
     |survey| survey.node.memory_problems(&survey.node.state()),
     |survey| beacon::problems(survey.node),
+    super::host_addresses::problems,
     |survey| names::problems(survey.node),
     |survey| Features::setting_problems(survey.api),
     unchosen::special_names,

@@ -21,6 +21,9 @@ pub(super) fn handle(api: Api<'_>, request: TransferRequest) -> Result<TransferA
     let node = api.node;
     Ok(match request {
         TransferRequest::CutOff => TransferAnswer::CutOff(api.peers().and_then(Peers::cut_off)),
+        TransferRequest::HostAddresses => {
+            TransferAnswer::HostAddresses(api.peers().map(Peers::host_addresses))
+        }
         TransferRequest::IsUnsent(id) => TransferAnswer::IsUnsent(is_unsent(api, id)),
         TransferRequest::Branch(id) => {
             let mut links = Vec::new();

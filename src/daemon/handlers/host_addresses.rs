@@ -1,0 +1,47 @@
+//! Finds the pages in which this host's addresses differ from its settings (D6).
+
+use super::survey::Survey;
+use crate::{
+    api::problem::{PeerProblem, Problem, Remedy},
+    governance::{machines::MachineList, presence::Presence, statement::Statement},
+    node::Node,
+    peers::Peers,
+    text::bare_ascii,
+};
+
+/// The daemon has no participant's key, so it cannot write the addresses itself.
+pub(super) fn problems(survey: &Survey<'_>) -> Vec<Problem> {
+    let Some(configured) = survey.api.peers().map(Peers::host_addresses) else { return Vec::new() };
+    let node = survey.node;
+    let key = node.key();
+
+    let mut problems = Vec::new();
+    for page in
+        survey.own.iter().filter(|page| page.is_named(&key) && !page.page().is_demonstration())
+    {
+        // A presence lists the machines on which the participant's key was used.
+        let presences = page.presences().filter_map(Statement::as_presence);
+        let own = presences.filter(|presence| {
+            presence.own_node() == Some(key) && MachineList::of(presence).get(&key.raw()).is_some()
+        });
+        let is_current = own.map(|presence| has_addresses(node, presence, &configured)).max();
+
+        if is_current == Some(false) {
+            let page = page.page().name().clone();
+            let remedy = Remedy::Host { selector: bare_ascii(&page) };
+            problems.push(Problem::from(PeerProblem::HostAddressOutdated { page }).with(remedy));
+        }
+    }
+    problems
+}
+
+/// Whether `djdns host` would write the same addresses. The expiry of a beacon does not count.
+fn has_addresses(node: &Node, presence: &Presence, configured: &[String]) -> bool {
+    let mut updated = presence.clone();
+    updated.set_addresses(configured);
+
+    let meaning = |entry: String| {
+        node.verified().read(&entry).map(|beacon| beacon.addresses().to_vec()).ok_or(entry)
+    };
+    presence.addresses().into_iter().map(meaning).eq(updated.addresses().into_iter().map(meaning))
+}
