@@ -214,6 +214,13 @@ impl Shared {
         // A stranger's site can make a browser request many services, and must not use up the user's introductions.
         let kept = if self.network()?.is_own_node(&key) { 0 } else { INTRODUCTIONS_KEPT };
         let reached = self.reach(&addresses, Some(key), kept).await;
+        if reached.is_err()
+            && !self.network()?.is_own_node(&key)
+            && let Some(peer) = self.reach_by_introducers(key).await
+        {
+            return Some(peer);
+        }
+
         reached
             .inspect_err(
                 |error| tracing::debug!(node = %key, %error, "cannot reach a sharing node"),

@@ -20,6 +20,7 @@ use tokio::{
 
 use super::{Admitted, BROKEN, InUse, REVOKED, ServiceHost, ServiceSocket, Usage, window::Window};
 use crate::{
+    beacon::scope::{Neighbourhood, neighbourhood},
     features::services::{
         OPEN, Refusal, StreamRequest,
         limits::{
@@ -34,7 +35,6 @@ use crate::{
     key::PublicKey,
     network::{
         Network, Shared,
-        connection_limits::{Neighbourhood, neighbourhood},
         fault::{Code, close},
     },
     runtime,
