@@ -3,7 +3,7 @@
 //! Each node runs the sync engine of `djdns serve`. Disks and signatures are left out: all nodes share one page,
 //! whose states are computed once. A seed determines the overlay, the latencies and all choices.
 
-use std::thread;
+use std::{thread, time::Duration};
 
 use serde::Serialize;
 
@@ -13,6 +13,8 @@ mod network;
 mod page;
 #[cfg(test)]
 mod tests;
+mod upkeep;
+mod votes;
 
 pub use attacks::{Eclipse, Sybil, eclipse, sybil};
 pub use figures::{Flood, Spread};
@@ -61,25 +63,56 @@ pub struct Costs {
     pub idle_bytes: f64,
 }
 
+/// All bytes of a node in both directions, with handshakes, keep-alives and discovery.
+#[derive(Clone, Debug, Serialize)]
+pub(crate) struct Load {
+    pub peers: u64,
+    pub idle_bytes_per_day: u64,
+    /// A proposal, a second ballot and the seal. The proposal counts as a ballot.
+    pub change_bytes: u64,
+}
+
+/// The median load of each kind of node.
+#[derive(Clone, Debug, Serialize)]
+pub(crate) struct Loads {
+    pub reader: Load,
+    pub reachable_reader: Load,
+    pub host: Load,
+}
+
+/// A report with the figures for which the released type has no field.
+#[derive(Serialize)]
+pub(crate) struct FullReport {
+    #[serde(flatten)]
+    pub report: Report,
+    pub loads: Loads,
+}
+
 /// Runs the simulation. Its parts do not depend on each other, so each has a thread.
 ///
 /// # Errors
 /// The failure, as a sentence.
 pub fn run(nodes: usize, seed: u64) -> Result<Report, String> {
+    run_in_full(nodes, seed).map(|full| full.report)
+}
+
+pub(crate) fn run_in_full(nodes: usize, seed: u64) -> Result<FullReport, String> {
     let (costs, eclipse, sybil) = thread::scope(|scope| {
-        let costs = scope.spawn(|| costs(nodes, seed));
+        let costs = scope.spawn(|| measure(nodes, seed));
         let sybil = scope.spawn(|| sybil(nodes, seed));
         let eclipse = eclipse(nodes.min(ECLIPSE_NODES_MAX), ECLIPSE_KEYS, seed);
         (ended(costs.join()), eclipse, ended(sybil.join()))
     });
-    Ok(Report {
+    let (costs, loads) = costs?;
+    let report = Report {
         nodes,
         seed,
-        costs: costs?,
+        costs,
         eclipse: eclipse?,
         sybil: sybil?,
         again: repeat_scale(nodes, seed),
-    })
+    };
+    Ok(FullReport { report, loads })
 }
 
 /// The result of a thread. Its panic goes on in this one.
@@ -92,26 +125,73 @@ fn ended<T>(joined: thread::Result<T>) -> T {
 /// # Errors
 /// The failure, as a sentence.
 pub fn costs(nodes: usize, seed: u64) -> Result<Costs, String> {
+    measure(nodes, seed).map(|(costs, _)| costs)
+}
+
+fn measure(nodes: usize, seed: u64) -> Result<(Costs, Loads), String> {
     let mut network = Network::new(nodes, seed)?;
+    network.add_routers();
     network.start();
     network.run(STARTS + SETTLES);
     let links = network.nodes.iter().map(|node| node.links.len());
     let (all, connections_max) = (links.clone().sum::<usize>(), links.max().unwrap_or(0));
     let author = HOSTS + network.chance.below((nodes - HOSTS) as u64) as usize;
     let ballot = spread(&mut network, author, Stage::Voted)?;
+    let ballot_bytes = change_bytes(&network);
     let seal = spread(&mut network, 0, Stage::Sealed)?;
+    let seal_bytes = change_bytes(&network);
+
     let before = figures::total(&network);
-    network.run(network.now + HOUR);
+    let idle_bytes = idle_hour(&mut network);
     let after = figures::total(&network);
     let each = |before: u64, after: u64| (after - before) as f64 / nodes as f64;
-    Ok(Costs {
+    let costs = Costs {
         connections: all as f64 / nodes as f64,
         connections_max,
         ballot,
         seal,
         idle_messages: each(before.messages, after.messages),
         idle_bytes: each(before.sent, after.sent),
-    })
+    };
+
+    let load = |group: Vec<usize>| Load {
+        peers: median(&group, |n| network.nodes[n].links.len() as u64),
+        idle_bytes_per_day: median(&group, |n| 24 * idle_bytes[n]),
+        change_bytes: median(&group, |n| 2 * ballot_bytes[n] + seal_bytes[n]),
+    };
+    let (reachable, behind_routers) = (HOSTS..nodes).partition(|n| network.nodes[*n].is_reachable);
+    Ok((
+        costs,
+        Loads {
+            reader: load(behind_routers),
+            reachable_reader: load(reachable),
+            host: load((0..HOSTS).collect()),
+        },
+    ))
+}
+
+/// The bytes of each node for the last change.
+fn change_bytes(network: &Network) -> Vec<u64> {
+    network.nodes.iter().map(|node| node.changes.sent + node.changes.received).collect()
+}
+
+/// Lets an hour pass. Returns the bytes of each node.
+fn idle_hour(network: &mut Network) -> Vec<u64> {
+    const MINUTE: u64 = HOUR / 60;
+    let bytes = |node: &network::Node| node.all.sent + node.all.received + node.upkeep;
+    let before: Vec<u64> = network.nodes.iter().map(bytes).collect();
+
+    for _ in 0..60 {
+        network.run(network.now + MINUTE);
+        upkeep::count(network, Duration::from_millis(MINUTE));
+    }
+    network.nodes.iter().zip(before).map(|(node, before)| bytes(node) - before).collect()
+}
+
+fn median(nodes: &[usize], value: impl Fn(usize) -> u64) -> u64 {
+    let mut values: Vec<u64> = nodes.iter().map(|n| value(*n)).collect();
+    values.sort_unstable();
+    figures::part(&values, 50)
 }
 
 /// Lets a change spread from a node to all others.

@@ -7,17 +7,20 @@ use crate::{
         table::{Table, number, text},
     },
     client::{ClientError, Result},
-    simulation::scale::{self, Report, Spread},
+    simulation::scale::{self, FullReport, Loads, Report, Spread},
 };
 
 /// Measures networks with these numbers of nodes.
 pub fn run(nodes: &[u32], seed: u64, context: &mut Context) -> Result<()> {
-    let run = |nodes: &u32| scale::run(*nodes as usize, seed).map_err(ClientError::refused);
-    let reports = nodes.iter().map(run).collect::<Result<Vec<Report>>>()?;
+    let run = |nodes: &u32| scale::run_in_full(*nodes as usize, seed).map_err(ClientError::refused);
+    let full = nodes.iter().map(run).collect::<Result<Vec<FullReport>>>()?;
     if context.json {
-        return output::print_json(&reports);
+        return output::print_json(&full);
     }
-    let tables = [spread(&reports), idle(&reports), eclipse(&reports), sybil(&reports)];
+
+    let reports: Vec<Report> = full.iter().map(|full| full.report.clone()).collect();
+    let tables =
+        [spread(&reports), idle(&reports), eclipse(&reports), sybil(&reports), loads(&full)];
     let tables = tables.map(|(title, table)| format!("{title}\n{}", table.render(context.style)));
     context.print_paged(&tables.join("\n"))
 }
@@ -106,4 +109,24 @@ fn sybil(reports: &[Report]) -> (&'static str, Table) {
         ]);
     }
     ("Nine of ten nodes withhold a change, and occupied all connection slots first", table)
+}
+
+fn loads(reports: &[FullReport]) -> (&'static str, Table) {
+    let mut table = Table::new(["nodes", "median", "peers", "idle MB a day", "change kB"]);
+    for FullReport { report, loads: Loads { reader, reachable_reader, host } } in reports {
+        for (name, load) in [
+            ("reader behind a router", reader),
+            ("reachable reader", reachable_reader),
+            ("host", host),
+        ] {
+            table.row([
+                number(report.nodes),
+                text(name),
+                number(load.peers),
+                number(format!("{:.1}", load.idle_bytes_per_day as f64 / 1e6)),
+                number(format!("{:.1}", load.change_bytes as f64 / 1e3)),
+            ]);
+        }
+    }
+    ("All traffic of a node, with handshakes, keep-alives, votes on seals and discovery", table)
 }

@@ -82,7 +82,7 @@ pub fn of_change(network: &Network, from: usize, begin: u64) -> Spread {
 }
 
 /// The element below which this percentage of a sorted list lies.
-fn part<T: Copy + Default>(sorted: &[T], percent: usize) -> T {
+pub fn part<T: Copy + Default>(sorted: &[T], percent: usize) -> T {
     let at = (sorted.len() * percent).div_ceil(100).saturating_sub(1);
     sorted.get(at).copied().unwrap_or_default()
 }

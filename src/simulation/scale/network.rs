@@ -15,11 +15,13 @@ use crate::{
     beacon::Beacon,
     id::Id,
     key::{PublicKey, SecretKey},
-    limits::{BEACON_LIFE, PACKET_BESIDE_BYTES, PACKET_BYTES, PEERS_ANSWER_MAX},
+    limits::{BEACON_LIFE, DOORBELL_POLL, PACKET_BESIDE_BYTES, PACKET_BYTES, PEERS_ANSWER_MAX},
     sync::{
-        Book, Event, Handed, How, Input, Moment, Output, SyncEngine, answer,
-        message::{Address, Follow, Hello, Notice, Standing, VERSION},
+        Book, Call, Event, Handed, How, Input, Moment, NetworkFacts, Output, Report, SyncEngine,
+        answer,
+        message::{Address, Follow, Hello, Notice, Request, Standing, VERSION},
     },
+    time::millis,
 };
 
 /// One-way latency between two nodes, in ms: least and most (choice: within a city, and between continents).
@@ -32,6 +34,12 @@ pub const STARTS: u64 = 60_000;
 const KNOWN_AT_FIRST: usize = 8;
 /// Different lists of beacons that withholding nodes hand out (choice).
 const DECOYS: usize = 64;
+
+/// The bytes of a handshake with its search for the largest packet, and of a call without a response (as captured).
+const HANDSHAKE_BYTES: u64 = 18_000;
+const FAILED_CALL_BYTES: u64 = 2_500;
+/// One of so many readers is not behind a router, as in `benches/readers.py`.
+const READERS_PER_REACHABLE: usize = 10;
 
 /// Messages of a node, and their bytes with packet headers.
 #[derive(Clone, Copy, Debug, Default)]
@@ -65,7 +73,27 @@ pub struct Node {
     pub changes: Traffic,
     /// Announcements of a change that was here already.
     pub repeated: u64,
+    /// Bytes of handshakes, keep-alives and discovery, in both directions.
+    pub upkeep: u64,
+    pub is_reachable: bool,
     wakes_at: u64,
+}
+
+impl Node {
+    pub fn is_settled(&self) -> bool {
+        self.engine.as_ref().is_some_and(SyncEngine::is_settled)
+    }
+
+    /// Tells the engine what the daemon's driver would tell it.
+    fn drive(&mut self) {
+        if let Some(engine) = &mut self.engine {
+            engine.enable_calls();
+            engine.observe(NetworkFacts {
+                is_reachable: self.is_reachable,
+                ..NetworkFacts::default()
+            });
+        }
+    }
 }
 
 enum Happening {
@@ -75,6 +103,7 @@ enum Happening {
     Request { from: usize, to: usize, ask: u64, request: Vec<u8> },
     Answered { from: usize, to: usize, ask: u64, answer: Vec<u8> },
     Joined { from: usize, to: usize },
+    Report { from: usize, to: usize, report: Vec<u8> },
 }
 
 /// A scheduled event: its time, its number, and its place in [`Network::slots`].
@@ -100,6 +129,10 @@ pub struct Network {
     decoys: Vec<Handed>,
 }
 
+fn moment(now: u64) -> Moment {
+    Moment { unix: BEGIN + now / 1000, ticks: now }
+}
+
 fn secret(n: usize) -> SecretKey {
     SecretKey::from_seed(Id::hash(&[b"djdns/scale/node/", &(n as u64).to_be_bytes()]).as_bytes())
 }
@@ -123,11 +156,11 @@ pub fn wire(bytes: usize) -> u64 {
     bytes + bytes.div_ceil(PACKET_BYTES).max(1) * PACKET_BESIDE_BYTES
 }
 
-/// Whether a message is about changes: news, or a request for statements, seals or parts of the open set.
+/// Whether a message is about changes: news, or a request for statements, seals, votes or parts of the open set.
 fn is_about_changes(message: &[u8], is_notice: bool) -> bool {
     match message.get(1) {
         Some(4) => is_notice,
-        Some(6..=8) => !is_notice,
+        Some(6..=8 | 13) => !is_notice,
         _ => false,
     }
 }
@@ -191,9 +224,20 @@ impl Network {
             all: Traffic::default(),
             changes: Traffic::default(),
             repeated: 0,
+            upkeep: 0,
+            is_reachable: true,
             wakes_at: u64::MAX,
         });
+        self.nodes[n].drive();
         Ok(n)
+    }
+
+    /// Puts most readers behind routers.
+    pub fn add_routers(&mut self) {
+        for (n, node) in self.nodes.iter_mut().enumerate().skip(HOSTS) {
+            node.is_reachable = n.is_multiple_of(READERS_PER_REACHABLE);
+            node.drive();
+        }
     }
 
     /// Starts all honest nodes one after the other. Each knows some random nodes.
@@ -244,6 +288,7 @@ impl Network {
         let book = book.unwrap_or_else(|| Book::new(node.key, chance));
         let beacon = Some(node.beacon.clone());
         node.engine = Some(SyncEngine::with_book(node.key, chance, beacon, book));
+        node.drive();
         node.wakes_at = u64::MAX;
         self.later(downtime, Happening::Input(n, Input::Wake));
     }
@@ -255,8 +300,7 @@ impl Network {
             (node.arrival, node.repeated) = (None, 0);
             (node.all, node.changes) = Default::default();
         }
-        self.nodes[n].replica.set_stage(stage);
-        self.nodes[n].arrival = Some(Arrival { hops: 0, at: self.now });
+        self.nodes[n].replica.begin(stage);
         let page = self.page.id;
         self.input(n, Input::Changed { page });
     }
@@ -340,6 +384,7 @@ impl Network {
             }
             Happening::Notice { .. } | Happening::Request { .. } | Happening::Answered { .. } => {}
             Happening::Joined { from, to } => self.join(from, to),
+            Happening::Report { from, to, report } => self.report(from, to, &report),
         }
     }
 
@@ -353,6 +398,10 @@ impl Network {
         let answer = answer.unwrap_or_default();
         let size = (answer.len(), is_about_changes(request, false));
         self.send(to, from, size, Happening::Answered { from: to, to: from, ask, answer });
+
+        if let Ok(Request::Rounds(_)) = Request::decode(request) {
+            self.input(to, Input::Changed { page: self.page.id });
+        }
     }
 
     /// Connects two nodes.
@@ -363,6 +412,7 @@ impl Network {
         self.nodes[from].links.insert(to, true);
         self.nodes[to].links.insert(from, false);
         for (one, other, outbound) in [(from, to, true), (to, from, false)] {
+            self.nodes[one].upkeep += HANDSHAKE_BYTES;
             let (peer, address) = (self.nodes[other].key, self.nodes[other].address);
             if self.is_linked(one, other) {
                 self.input(one, Input::Joined { peer, address, outbound });
@@ -383,9 +433,8 @@ impl Network {
     fn input(&mut self, n: usize, input: Input) {
         let (now, node) = (self.now, &mut self.nodes[n]);
         let Some(engine) = &mut node.engine else { return self.deceive(n, &input) };
-        let before = node.replica.stage();
-        let moment = Moment { unix: BEGIN + now / 1000, ticks: now };
-        let outputs = engine.handle(moment, input, &node.replica);
+        let outputs = engine.handle(moment(now), input, &node.replica);
+        let calls = engine.take_calls();
         if let Some(at) = engine.wake_at()
             && at < node.wakes_at
         {
@@ -394,12 +443,60 @@ impl Network {
             self.later(at - now, Happening::Wake(n));
         }
         let replica = &self.nodes[n].replica;
-        if replica.stage() > before {
+        if replica.stage() >= self.spreading && self.nodes[n].arrival.is_none() {
             let giver = replica.giver().and_then(|giver| self.keys.get(&giver));
             let hops = giver.and_then(|giver| self.nodes[*giver].arrival).map(|at| at.hops + 1);
             self.nodes[n].arrival = Some(Arrival { hops: hops.unwrap_or(0), at: now });
         }
         outputs.into_iter().for_each(|output| self.carry_out(n, output));
+        calls.into_iter().for_each(|call| self.carry_out_call(n, call));
+    }
+
+    fn carry_out_call(&mut self, from: usize, call: Call) {
+        match call {
+            Call::Report(peer, report) => {
+                if let Some(&to) = self.keys.get(&peer) {
+                    // The response is one more packet.
+                    let bytes = report.len() + wire(1) as usize;
+                    self.send(from, to, (bytes, false), Happening::Report { from, to, report });
+                }
+            }
+            Call::Ring(callee) => {
+                let polls =
+                    |to: &usize| !self.nodes[*to].is_reachable && !self.nodes[*to].is_settled();
+                if let Some(to) = self.node_at(&callee.addresses).filter(polls) {
+                    self.later(millis(DOORBELL_POLL), Happening::Joined { from, to });
+                }
+            }
+            // This network has no relays, streams or host names.
+            Call::Stream(..) | Call::Upgrade(..) | Call::Resolve(..) => {}
+        }
+    }
+
+    fn node_at(&self, addresses: &[SocketAddr]) -> Option<usize> {
+        addresses.iter().find_map(|address| self.addresses.get(address)).copied()
+    }
+
+    /// A node behind a router needs an introduction by a common peer (N9).
+    fn reaches(&self, from: usize, to: usize) -> bool {
+        let (caller, callee) = (&self.nodes[from], &self.nodes[to]);
+        let may_ask =
+            |engine: &SyncEngine| engine.may_call_indirectly(Some(&callee.key), &[callee.address]);
+        callee.is_reachable
+            || caller.engine.as_ref().is_some_and(may_ask)
+                && callee.links.keys().any(|peer| caller.links.contains_key(peer))
+    }
+
+    fn report(&mut self, from: usize, to: usize, report: &[u8]) {
+        let Some(report) = Report::decode(report).filter(|_| self.is_linked(to, from)) else {
+            return;
+        };
+        let peer = self.nodes[from].key;
+        if let Some(engine) = &mut self.nodes[to].engine {
+            engine.set_now(moment(self.now));
+            engine.on_report(&peer, report);
+            self.input(to, Input::Wake);
+        }
     }
 
     fn carry_out(&mut self, n: usize, output: Output) {
@@ -417,7 +514,7 @@ impl Network {
                 }
             }
             Output::Connect { addresses, key } => {
-                let to = addresses.iter().find_map(|address| self.addresses.get(address)).copied();
+                let to = self.node_at(&addresses).filter(|to| self.reaches(n, *to));
                 match to.filter(|to| key.is_none_or(|key| self.nodes[*to].key == key)) {
                     // A handshake takes three messages.
                     Some(to) => {
@@ -425,6 +522,7 @@ impl Network {
                         self.later(wait, Happening::Joined { from: n, to });
                     }
                     None => {
+                        self.nodes[n].upkeep += FAILED_CALL_BYTES;
                         let why = "no node answers there".to_owned();
                         let failed = Input::ConnectFailed { key, addresses, why };
                         self.later(CONNECT_FAILS, Happening::Input(n, failed));
@@ -463,5 +561,12 @@ impl Network {
             let size = (notice.len(), false);
             self.send(n, to, size, Happening::Notice { from: n, to, notice });
         }
+
+        // It claims to be the best source that a reader could have.
+        let mut report = Report { sequence: 1, ..Report::default() };
+        report.status.is_reachable = true;
+        report.status.is_needed = true;
+        report.status.distances.push((self.page.id, 1));
+        self.carry_out_call(n, Call::Report(*peer, report.encode()));
     }
 }

@@ -2,9 +2,17 @@
 //!
 //! The states are computed once and shared, so that a node costs little more than its sync engine.
 
-use std::{cell::Cell, collections::BTreeMap, net::SocketAddr, rc::Rc};
+use std::{
+    cell::{Cell, RefCell},
+    collections::BTreeMap,
+    net::SocketAddr,
+    rc::Rc,
+};
 
-use super::super::people::{self, BEGIN};
+use super::{
+    super::people::{self, BEGIN},
+    votes::{Votes, whole_round},
+};
 use crate::{
     beacon::Beacon,
     governance::{
@@ -12,6 +20,8 @@ use crate::{
         ballot::Choice,
         chain::certificate_chain::CertificateChain,
         forks::Forks,
+        height::{News, OpenRounds},
+        rounds::messages::RoundMessages,
         seal::SealRecord,
         snapshot::{Snapshot, Window},
         statement::Statement,
@@ -57,6 +67,8 @@ pub struct SharedPage {
     seal: Id,
     /// Beacons of its hosts.
     beacons: Vec<Beacon>,
+    /// The votes that decide the seal.
+    round: RoundMessages,
 }
 
 /// The storage of one node, which holds only this page.
@@ -68,6 +80,7 @@ pub struct LightReplica {
     giver: Cell<Option<PublicKey>>,
     /// Statements and seals that arrived again.
     repeated: Cell<u64>,
+    votes: RefCell<Votes>,
 }
 
 impl SharedPage {
@@ -129,6 +142,7 @@ impl SharedPage {
             stored,
             ballot,
             seal: record.seal.id(),
+            round: whole_round(&record, &hosts.iter().map(|(key, _)| key).collect::<Vec<_>>()),
             beacons: hosts.iter().map(|(_, beacon)| beacon.clone()).collect(),
         })
     }
@@ -164,17 +178,27 @@ fn seal(
 impl LightReplica {
     pub fn new(me: PublicKey, page: Rc<SharedPage>) -> LightReplica {
         let (giver, repeated) = Default::default();
-        LightReplica { me, page, stage: Cell::new(Stage::Proposed), giver, repeated }
+        LightReplica {
+            me,
+            page,
+            stage: Cell::new(Stage::Proposed),
+            giver,
+            repeated,
+            votes: RefCell::default(),
+        }
     }
 
     pub fn stage(&self) -> Stage {
         self.stage.get()
     }
 
-    /// Moves the page on, as a statement of a local user does.
-    pub fn set_stage(&self, stage: Stage) {
-        self.stage.set(stage);
+    /// Casts the ballot, or proposes the seal.
+    pub fn begin(&self, stage: Stage) {
         self.giver.set(None);
+        match stage {
+            Stage::Sealed => self.votes.borrow_mut().cast(&self.me, &self.page.round),
+            _ => self.stage.set(stage),
+        }
     }
 
     /// The peer that gave the newest state. None: a local user.
@@ -256,6 +280,40 @@ impl Replica for LightReplica {
 
     fn forks(&self, _: &Id, _: &PublicKey, evidence: Vec<SealRecord>) -> Vec<Verdict> {
         evidence.iter().map(|_| Verdict::Known).collect()
+    }
+
+    fn run_rounds(&self, _: &Id) -> Option<OpenRounds> {
+        self.votes.borrow().open_rounds(&self.page.round).filter(|_| self.stage() < Stage::Sealed)
+    }
+
+    fn round_news(&self, _: &Id, peer: &PublicKey) -> News {
+        self.votes.borrow().news_for(&self.me, peer, &self.page.round)
+    }
+
+    fn round_request(&self, _: &Id, peer: &PublicKey) -> Option<RoundMessages> {
+        Some(self.votes.borrow_mut().send(peer, &self.page.round))
+    }
+
+    fn take_round_messages(
+        &self,
+        _: &Id,
+        peer: &PublicKey,
+        messages: &RoundMessages,
+        is_answer: bool,
+    ) -> Result<Option<RoundMessages>, String> {
+        if self.stage() == Stage::Sealed {
+            return Ok(None);
+        }
+
+        let round = &self.page.round;
+        let mut votes = self.votes.borrow_mut();
+        votes.receive(peer, messages);
+        votes.cast(&self.me, round);
+        if votes.is_complete(round) {
+            self.stage.set(Stage::Sealed);
+            self.giver.set(None);
+        }
+        Ok((!is_answer).then(|| votes.send(peer, round)))
     }
 
     fn petition(&self, from: SocketAddr, _: &[u8]) -> PetitionAnswer {
