@@ -91,8 +91,10 @@ pub(crate) const REPORT_PAUSE: Duration = Duration::from_millis(500);
 /// The hosts and readers of one page in a referral (choice: some of them are full or have left).
 pub(crate) const REFERRED_HOSTS: usize = 4;
 pub(crate) const REFERRED_READERS: usize = 8;
-/// How long the nodes of a referral are called, and the shortest time between two replacements by them (choice).
+/// How long the nodes of a referral are called (choice).
 pub(crate) const REFERRAL_TIME: Duration = Duration::from_secs(600);
+/// The shortest time between two replacements of a recommended peer (choice: each takes a handshake of 18 kB).
+pub(crate) const RECOMMENDED_ROTATION: Duration = Duration::from_secs(3600);
 /// Pauses between the requests for referrals: the first, which doubles, and the longest (choice).
 pub(crate) const REFERRALS_PAUSE_FIRST: Duration = Duration::from_secs(15);
 pub(crate) const REFERRALS_PAUSE_MAX: Duration = Duration::from_secs(3600);

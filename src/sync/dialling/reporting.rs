@@ -103,6 +103,13 @@ impl SyncEngine {
                 continue;
             }
 
+            let calls = &page.seat_calls;
+            let is_complete =
+                calls.recommended.len() >= RECOMMENDED_WANTED && calls.rotate_at > now;
+            if is_complete && !page.supply.wants_referrals() {
+                continue;
+            }
+
             let mut hosts = Vec::new();
             let mut others = Vec::new();
             for key in page.context.peers.keys() {

@@ -359,7 +359,7 @@ impl SyncEngine {
 
         let may_rotate = calls.rotate_at <= now || page.supply.distance.is_none();
         if is_recommended && may_rotate && !readers.is_empty() {
-            calls.rotate_at = now + REFERRAL_TIME;
+            calls.rotate_at = now + RECOMMENDED_ROTATION;
             if calls.recommended.len() >= RECOMMENDED_WANTED {
                 let news_at = |key: &PublicKey| {
                     self.manager.peers.get(key).and_then(|peer| peer.gave_news_at)
