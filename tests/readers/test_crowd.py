@@ -1,0 +1,67 @@
+"""Readers keep few peers, and still get every change while hosts and other readers come and go."""
+
+import os
+import statistics
+
+import lab
+from crowd import PAGE, Crowd, Node
+
+
+class ComingAndGoing(lab.Test):
+    @classmethod
+    def setUpClass(cls):
+        cls.hosts = [Node(name) for name in ["ann", "ben", "cat"]]
+        cls.crowd = Crowd(*cls.hosts)
+        cls.reachable = cls.crowd.add_readers(["server"] * 4)
+        cls.at_home = cls.crowd.add_readers(["filter", "symmetric", "filter"] * 4)
+
+    def peer_keys(self, node):
+        return {peer["key"] for peer in node.peers()["peers"]}
+
+    def test_readers_keep_four_peers_and_spread_over_the_hosts(self):
+        def median():
+            return statistics.median(len(self.peer_keys(reader)) for reader in self.at_home)
+
+        lab.wait_for(lambda: median() <= 4, "four peers", 180)
+
+        readers = {reader.peers()["node"] for reader in self.crowd.readers}
+        shares = [len(readers & self.peer_keys(host)) for host in self.hosts]
+        self.assertLess(max(shares), len(readers), shares)
+        self.assertLess(max(self.crowd.seal("192.0.2.2")), 5)
+
+    def test_released_nodes_join_the_crowd(self):
+        if not (released := os.environ.get("DJDNS_RELEASED")):
+            self.skipTest("needs DJDNS_RELEASED")
+
+        old, *_ = self.crowd.add_readers(["server", "filter", "symmetric"], program=released)
+        self.assertLess(max(self.crowd.seal("192.0.2.3")), 5)
+
+        # Their idle timeout is shorter than the pause between a reader's keep-alives.
+        def has_lasted(peer):
+            return peer["connected_seconds"] > 40 and peer["program"] != "djdns/0.6.0"
+
+        lab.wait_for(lambda: sum(map(has_lasted, old.peers()["peers"])) >= 4, "lasting connections", 90)
+        self.assertEqual([peer["faults"] for peer in old.peers()["peers"] if peer["faults"]], [])
+
+    def test_vanished_sources_are_replaced(self):
+        gone = {reader.peers()["node"] for reader in self.reachable[:2]}
+        for reader in self.reachable[:2]:
+            reader.daemon.kill()
+            self.crowd.readers.remove(reader)
+
+        for reader in self.at_home:
+            lab.wait_for(lambda reader=reader: len(keys := self.peer_keys(reader)) >= 4 and not keys & gone, "new sources", 120)
+        self.assertLess(max(self.crowd.seal("192.0.2.4")), 5)
+
+    def test_readers_find_the_hosts_after_an_outage(self):
+        for host in self.hosts:
+            host.stop()
+        self.assertEqual(self.at_home[0].resolve(f"www.{PAGE}")[0], "192.0.2.4")
+
+        for host in self.hosts:
+            host.start()
+        self.assertLess(max(self.crowd.seal("192.0.2.5")), 30)
+
+
+if __name__ == "__main__":
+    lab.main()
