@@ -299,7 +299,7 @@ impl Live {
                 // The peer acknowledges the datagram, and ignores it.
                 Liveness::NeedsKeepAlive => drop(self.connection.send_datagram(Bytes::new())),
                 Liveness::Lost => {
-                    self.close(Code::Enough, &why_ended(&quinn::ConnectionError::TimedOut))
+                    self.close(Code::Enough, &why_ended(&quinn::ConnectionError::TimedOut));
                 }
             }
             sleep(NETWORK_HEARD_EVERY).await;

@@ -74,7 +74,7 @@ pub(super) fn carry_out(shared: &Arc<Shared>, call: Call) {
     match call {
         Call::Ring(node) => shared.meet(Callee { addresses: node.addresses, key: node.key }, false),
         Call::Stream(address, source, ip) => {
-            drop(runtime.spawn(async move { web::dial(&shared, address, source, ip).await }))
+            drop(runtime.spawn(async move { web::dial(&shared, address, source, ip).await }));
         }
         Call::Upgrade(key, addresses) => drop(runtime.spawn(shared.try_udp(key, addresses))),
         Call::Resolve(name, port) => drop(runtime.spawn(resolve(shared, name, port))),

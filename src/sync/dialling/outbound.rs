@@ -228,7 +228,7 @@ impl SyncEngine {
                 Admission::Place => {}
                 Admission::Visit(pause) => ties.visitor_pause = Some(pause),
                 Admission::Refused => {
-                    refusal = Some("this node is full, try again in a moment".to_owned())
+                    refusal = Some("this node is full, try again in a moment".to_owned());
                 }
             }
         }

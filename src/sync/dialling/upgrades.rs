@@ -21,7 +21,7 @@ impl SyncEngine {
         for (key, peer) in &self.manager.peers {
             match Way::of(peer.address) {
                 Way::Relay if peer.ties.is_needed || !self.is_settled() => {
-                    indirect.push((*key, RELAY_BACKOFF))
+                    indirect.push((*key, RELAY_BACKOFF));
                 }
                 Way::Stream if peer.outbound => indirect.push((*key, STREAM_BACKOFF)),
                 _ => {}
