@@ -19,7 +19,7 @@ from statistics import median
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "tests/support"))
 
 import lab
-from crowd import Crowd, Node
+from popular import Crowd, Node
 
 READERS = int(os.environ.get("READERS", 20))
 REST = int(os.environ.get("REST", 300))

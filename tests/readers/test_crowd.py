@@ -4,7 +4,7 @@ import os
 import statistics
 
 import lab
-from crowd import PAGE, Crowd, Node
+from popular import PAGE, Crowd, Node
 
 
 class ComingAndGoing(lab.Test):

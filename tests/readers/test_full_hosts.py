@@ -3,7 +3,7 @@
 import time
 
 import lab
-from crowd import PAGE, Crowd, Node, each
+from popular import PAGE, Crowd, Node, each
 
 PLACES = 4
 LINKED = ["alpha", "beta"]

@@ -1,7 +1,7 @@
 """A copy of a page finds its host without the DHT, if the host has configured an address."""
 
 import lab
-from crowd import PAGE, Crowd, Node
+from popular import PAGE, Crowd, Node
 
 WITHOUT_DHT = '[peers]\ndht = "off"\n'
 
