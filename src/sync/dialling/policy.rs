@@ -60,6 +60,11 @@ pub struct Supply {
 
 impl Source {
     fn is_good(&self) -> bool {
+        // A recommended reader outranks its replacement, which would be called only to be disconnected.
+        if self.is_recommended && !self.is_host {
+            return true;
+        }
+
         let is_suitable =
             if self.is_host { !self.is_crowded } else { self.is_called && self.is_reachable };
         is_suitable && self.way == Way::Udp

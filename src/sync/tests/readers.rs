@@ -204,3 +204,21 @@ fn direct_attempts_back_off_until_a_new_address() {
     lone.house.sync.set_beacon(Beacon::sign(&node_key(0), &[address(7)], BEGIN + 999_999).unwrap());
     assert_eq!(attempts(&mut lone, 25_000), 2);
 }
+
+#[test]
+fn a_recommended_inbound_peer_is_not_replaced() {
+    let (mut lone, host) = (Lone::driven(), remote(2000));
+    lone.seat(0, &host);
+    lone.source(&host, 0);
+    lone.connect(&remote(0), false);
+    lone.follow(&remote(0));
+    (1..4).for_each(|n| lone.source(&remote(n), 1));
+    lone.wait(2000);
+
+    let readers = (0..REFERRED_READERS).map(|n| Rdata(remote(n).bytes().into())).collect();
+    let referral = Referral { page: lone.page(), hosts: Vec::new(), readers };
+    lone.report(&host, 0, |report| report.referrals.push(referral));
+
+    assert_eq!(lone.until(5 * MINUTE, called), None);
+    assert_eq!(lone.house.sync.peers().len(), PAGE_SOURCES_WANTED);
+}
