@@ -202,11 +202,13 @@ mod tests {
 
     #[test]
     fn the_file_of_version_0_6_is_read() {
-        let node = Some(SecretKey::from_seed(&[1; 32]).public());
-        let old =
-            vec![(address(0), WebSource::Club, None), (address(1), WebSource::Follower, node)];
+        let node = SecretKey::from_seed(&[1; 32]).public();
+        let old = vec![
+            (address(0), WebSource::Club, None),
+            (address(1), WebSource::Follower, Some(node)),
+        ];
         let mut entries = WebEntries::decode(&codec::encode(&old));
-        assert_eq!(entries.vouched(), [(address(1), node.unwrap())]);
+        assert_eq!(entries.vouched(), [(address(1), node)]);
 
         let ip = Some([192, 0, 2, 1].into());
         entries.all[1].verified_ip = ip;
