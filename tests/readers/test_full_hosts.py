@@ -56,7 +56,7 @@ class FullHosts(lab.Test):
 
     def test_many_readers_do_so_at_once(self):
         self.test_the_readers_move_on_to_other_readers()
-        self.resolve_everywhere("beta", at_once=12)
+        self.resolve_everywhere("beta", at_once=24)
 
 
 if __name__ == "__main__":
