@@ -118,7 +118,7 @@ impl StreamSocket {
         Some(streams.add(visitor, true))
     }
 
-    /// Notes that a connection was accepted at this address. Other addresses than those of streams are ignored.
+    /// Notes that a connection was accepted at this address. An address without a stream is ignored.
     pub fn note_connected(&self, address: SocketAddr) {
         lock(&self.streams).all.entry(address).and_modify(|stream| stream.is_connected = true);
     }
