@@ -71,6 +71,9 @@ pub struct EntryDraft {
     pub complete: Option<Id>,
     /// The author's approved operations that are defeated, or have lost to a rival.
     pub failed: Vec<(Id, Delta)>,
+    /// Whether one of the included or failed operations comes from a zone file.
+    #[serde(default)]
+    pub is_imported: bool,
 }
 
 impl EntryDraft {
@@ -83,6 +86,7 @@ impl EntryDraft {
             included: Vec::new(),
             complete: None,
             failed: Vec::new(),
+            is_imported: false,
         }
     }
 

@@ -11,9 +11,13 @@ use crate::{id::Id, key::RawKey};
 /// Ends the reason of an approval that its voter has cast in place of an equal operation. She is a co-author from then on.
 pub(super) const COAUTHORED: &str = " (proposed the same)";
 
-/// A ballot's reason without the mark of a co-author.
+/// Follows the reason of an approval by which its voter imports a zone file, before any [`COAUTHORED`].
+pub(super) const IMPORTED: &str = " (from a zone file)";
+
+/// A ballot's reason without the marks of a co-author and of an import.
 pub(crate) fn unmarked(reason: &str) -> &str {
-    reason.strip_suffix(COAUTHORED).unwrap_or(reason)
+    let reason = reason.strip_suffix(COAUTHORED).unwrap_or(reason);
+    reason.strip_suffix(IMPORTED).unwrap_or(reason)
 }
 
 /// A voter's choice on one operation.

@@ -3,7 +3,7 @@
 //! Nothing here changes which statements are valid, or which count. It decides what is offered to voters, and which slots a client takes.
 
 use super::{
-    ballot::{Ballot, COAUTHORED},
+    ballot::{Ballot, COAUTHORED, IMPORTED},
     petition::citation::Citation,
     *,
 };
@@ -12,14 +12,25 @@ use crate::limits::REASON_BYTES_MAX;
 /// The reason of the ballot by which an author replaces her own operations or batches.
 pub(crate) const REPLACED: &str = "replaced by a later change";
 
-/// The reason of a co-author's approval. The mark is omitted if the reason would exceed its length limit.
+/// The reason of a co-author's approval.
 pub(crate) fn coauthor_reason(own: &str) -> String {
-    let fits = own.len() + COAUTHORED.len() <= REASON_BYTES_MAX;
-    if fits && Citation::read(own).is_none() {
-        format!("{own}{COAUTHORED}")
-    } else {
-        own.to_owned()
-    }
+    marked(own, COAUTHORED)
+}
+
+/// The reason of the approval with which an author imports a zone file. Her next zone file replaces these changes.
+pub(crate) fn import_reason(own: &str) -> String {
+    marked(own, IMPORTED)
+}
+
+/// Whether a reason was made by [`import_reason`].
+pub(crate) fn is_import(reason: &str) -> bool {
+    reason.strip_suffix(COAUTHORED).unwrap_or(reason).ends_with(IMPORTED)
+}
+
+/// The mark is omitted if the reason would exceed its length limit.
+fn marked(own: &str, mark: &str) -> String {
+    let fits = own.len() + mark.len() <= REASON_BYTES_MAX;
+    if fits && Citation::read(own).is_none() { format!("{own}{mark}") } else { own.to_owned() }
 }
 
 /// A participant's newest vote on an operation.

@@ -34,6 +34,29 @@ fn late_votes_on_earlier_files_do_no_harm() {
 }
 
 #[test]
+fn an_edited_export_keeps_other_open_changes() {
+    let mut club = Club::new(2, &format!("git A 10.0.0.1\nnas A 10.0.0.2\n{WWW}"), "");
+    let export = club.run("page export ourclub");
+    club.write("site/index.html", "hello");
+    club.run("site publish site blog.ourclub --as ann");
+    club.run("set www.ourclub 192.0.2.2 --as ann");
+    club.run("names rename nas.ourclub disks --as ann");
+    club.run("set git.ourclub 10.0.0.3 --as ann");
+
+    // The second file replaces the first file, and her change of the name that it changes too.
+    apply(&mut club, &format!("{export}\ntypo.ourclub. A 10.0.0.9\n"));
+    club.write("zone", &export.replace("10.0.0.1", "10.0.0.4"));
+    club.says("propose ourclub apply zone --dry-run --as ann", 0, "of yours: git, typo");
+    club.says("propose ourclub apply zone --as ann", 0, "2 of your open changes (git, typo)");
+
+    assert_eq!(club.approve_all("host", "ben"), 4);
+    let zone = club.zone();
+    let (site, addresses) = zone.split_once('\n').unwrap();
+    assert!(site.starts_with("blog SITE"), "{zone}");
+    assert_eq!(addresses, "disks A 10.0.0.2\ngit A 10.0.0.4\nwww A 192.0.2.2\n");
+}
+
+#[test]
 fn withdrawn_files_free_their_slots_again_and_again() {
     let mut club = Club::new(2, &(hosts("a", 7) + WWW), "--param open_operations_max=8");
     for _ in 0..4 {

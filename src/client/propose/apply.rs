@@ -1,6 +1,6 @@
 //! Changes a page to agree with a zone file, or adds the names of a hosts file.
 
-use std::{collections::BTreeMap, path::Path};
+use std::path::Path;
 
 use super::{
     batch::{ProposedBatch, first_names},
@@ -14,6 +14,7 @@ use crate::{
         Client, ClientError, ProposeOptions, Result,
         pages::{export, zone},
     },
+    governance::corrections::import_reason,
     page::{delta::set_of, entry::RecordSets, name::Owner, zonefile},
     util::plural::{agree, texts},
 };
@@ -34,7 +35,8 @@ impl Client {
     /// Compares a page with the text of a zone file (RFC 1035), and proposes the differences as a batch.
     ///
     /// `file` names the text in messages; it is not read. If the [`Ui`](crate::client::Ui) can confirm, it has to
-    /// confirm the deletion of names. The batch replaces the author's open changes.
+    /// confirm the deletion of names. The batch replaces the author's open changes from earlier zone files, and her open
+    /// changes of the names at which the text differs from the served records.
     ///
     /// Records of djdns's own types, and names that were granted to their owners, stay unless the text is an export. A hosts file
     /// only adds records.
@@ -68,7 +70,7 @@ impl Import<'_> {
         page: &str,
         options: &ApplyOptions,
     ) -> Result<ProposedBatch> {
-        let plan = match options.dry_run {
+        let mut plan = match options.dry_run {
             true => Plan::dry_run(client, page, &options.propose)?,
             false => Plan::on_page(client, page, &options.propose)?,
         };
@@ -81,6 +83,11 @@ impl Import<'_> {
             && !client.confirm(&question)?
         {
             return Err(ClientError::refused("nothing was proposed"));
+        }
+
+        if !difference.only_adds {
+            let own = plan.options.reason.as_deref().unwrap_or_default();
+            plan.options.reason = Some(import_reason(own));
         }
 
         let mut edits = Vec::new();
@@ -123,8 +130,9 @@ impl Import<'_> {
             true => Scope::Everything,
             false => Scope::Ordinary { requester: plan.author().filter(|_| plan.needs_request()) },
         };
-        let difference = diff::compare(page, present(client, plan)?, contents.entries, scope)
-            .map_err(ClientError::refused)?;
+        let present = present(client, plan, &contents.entries, scope)?;
+        let difference =
+            diff::compare(page, present, contents.entries, scope).map_err(ClientError::refused)?;
 
         if !difference.spared.is_empty() {
             let names = first_names(texts(&difference.spared).iter().map(String::as_str));
@@ -135,19 +143,37 @@ impl Import<'_> {
     }
 }
 
-/// All entries of the page, with the author's open changes.
-fn present(client: &mut Client, plan: &Plan) -> Result<Present> {
-    let mut entries: BTreeMap<_, _> =
-        export::contents(client, &plan.page.selector)?.entries.into_iter().collect();
+/// All entries of the page, with the open changes of the author that a zone file replaces.
+fn present(
+    client: &mut Client,
+    plan: &Plan,
+    zone: &[(Owner, RecordSets)],
+    scope: Scope,
+) -> Result<Present> {
+    let entries = export::contents(client, &plan.page.selector)?.entries.into_iter().collect();
+    let mut present = Present { entries, open: Vec::new() };
     let open = plan.open_names(client)?;
 
-    for (owner, draft) in open.iter().zip(plan.drafts(client, &open)?) {
+    let mut in_file = vec![&[][..]; open.len()];
+    for (owner, sets) in zone {
+        if let Ok(place) = open.binary_search(owner) {
+            in_file[place] = sets.as_slice();
+        }
+    }
+
+    for ((owner, draft), in_file) in open.iter().zip(plan.drafts(client, &open)?).zip(in_file) {
+        // An export has only the served records, so such a name says nothing about her other proposals.
+        if !draft.is_imported && scope.leaves_unchanged(&draft.ratified, in_file) {
+            continue;
+        }
+
         // A link that is only proposed does not keep the file from changing its name.
         let is_new_link = entry::linked(draft.records()) != entry::linked(&draft.ratified);
         let records = if is_new_link { &draft.ratified } else { draft.records() };
-        entries.insert(owner.clone(), records.to_vec());
+        present.entries.insert(owner.clone(), records.to_vec());
+        present.open.push(owner.clone());
     }
-    Ok(Present { entries, open })
+    Ok(present)
 }
 
 /// Adds the records of a hosts file to the present records.

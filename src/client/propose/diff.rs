@@ -29,7 +29,7 @@ pub struct Differing {
 /// The differences between a page and a zone file.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct Difference {
-    /// Sorted by owner. An entry with an open change of the author is listed even if it equals the file.
+    /// Sorted by owner. An entry of [`Present::open`] is listed even if it equals the file.
     pub entries: Vec<Differing>,
     /// Links to subpages that are missing from the zone file. They stay.
     pub kept: Vec<Owner>,
@@ -41,7 +41,7 @@ pub struct Difference {
     pub only_adds: bool,
 }
 
-/// A page with the open changes of an author.
+/// A page with the open changes of an author that a zone file replaces.
 pub struct Present {
     pub entries: BTreeMap<Owner, Vec<RecordSet>>,
     /// The names of these changes, sorted.
@@ -56,6 +56,21 @@ pub enum Scope {
     Ordinary {
         requester: Option<PublicKey>,
     },
+}
+
+impl Scope {
+    /// Whether a record set stays although the file lacks it.
+    fn spares(self, set: &RecordSet) -> bool {
+        matches!(self, Scope::Ordinary { .. }) && set.rtype.is_private()
+    }
+
+    /// Whether a file with these records of a name agrees with the served records.
+    pub fn leaves_unchanged(self, served: &[RecordSet], in_file: &[RecordSet]) -> bool {
+        let stays = |set: &RecordSet| {
+            in_file.contains(set) || self.spares(set) || set.rtype == RecordType::PAGE
+        };
+        in_file.iter().all(|set| served.contains(set)) && served.iter().all(stays)
+    }
 }
 
 /// Compares a page's contents with a zone file's. A file without any record of an owner leaves the owners as they are.
@@ -73,7 +88,6 @@ pub fn compare(
     let is_everything = matches!(scope, Scope::Everything);
     let deletes_owners =
         is_everything && zone.iter().any(|(owner, _)| recorded_name(owner).is_some());
-    let is_spared = |set: &RecordSet| !is_everything && set.rtype.is_private();
 
     let names = entries.values().filter(|sets| !sets.is_empty()).count();
     let mut difference = Difference { names, ..Difference::default() };
@@ -81,7 +95,7 @@ pub fn compare(
         let before = entries.remove(&owner).unwrap_or_default();
         let mut after = keep_link(page, &owner, &before, after.into_vec(), &mut difference.kept)?;
 
-        for set in before.iter().filter(|set| is_spared(set)) {
+        for set in before.iter().filter(|set| scope.spares(set)) {
             let Err(place) = after.binary_search_by_key(&set.rtype, |other| other.rtype) else {
                 continue;
             };
@@ -109,7 +123,7 @@ pub fn compare(
         let is_granted = std::iter::successors(Some(owner.clone()), Owner::parent)
             .any(|above| granted.contains(&above));
         let mut after = before.clone();
-        after.retain(|set| is_granted || is_spared(set));
+        after.retain(|set| is_granted || scope.spares(set));
         if !after.is_empty() {
             difference.spared.push(owner.clone());
         }

@@ -59,6 +59,8 @@ struct Work {
     open_batch: Option<Id>,
     /// The author's operations that are to be withdrawn.
     replaced: Vec<Id>,
+    /// The names of these operations.
+    replaced_names: Vec<String>,
 }
 
 /// A plan that is being proposed.
@@ -89,8 +91,9 @@ pub(super) fn dry_run(
 
     if !work.replaced.is_empty() {
         client.note(format!(
-            "this would replace {} of yours",
-            counted(work.replaced.len(), "open change")
+            "this would replace {} of yours: {}",
+            counted(work.replaced.len(), "open change"),
+            work.list_replaced()
         ));
     }
     Ok(work.divide(plan))
@@ -290,11 +293,15 @@ impl Proposing<'_> {
             }
         }
 
-        let earlier = match &batch.withdrawn[..] {
+        let mut earlier = match &batch.withdrawn[..] {
             [] => return,
             [only] => format!("your proposal {}", only.short()),
             all => format!("{} of your open changes", all.len()),
         };
+        if self.form == Form::Batch {
+            earlier += &format!(" ({})", work.list_replaced());
+        }
+
         let result = match batch.proposals.is_empty() {
             true => {
                 format!("withdrew {earlier}. The records stay as they are, so no vote is needed")
@@ -322,10 +329,12 @@ impl Work {
             open: Vec::new(),
             open_batch: None,
             replaced: Vec::new(),
+            replaced_names: Vec::new(),
         };
         for step in owners::follow(client, plan, steps)? {
-            if !plan.options.no_vote {
+            if !plan.options.no_vote && !step.replaces.is_empty() {
                 work.replaced.extend(&step.replaces);
+                work.replaced_names.push(step.change.owner.to_string());
             }
             match step.kept {
                 Some(id) => work.open.push((step, id)),
@@ -350,6 +359,10 @@ impl Work {
                     if step.replaces.contains(&id) {
                         self.replaced.retain(|replaced| *replaced != id);
                     }
+                    if step.replaces == [id] {
+                        let name = step.change.owner.to_string();
+                        self.replaced_names.retain(|replaced| *replaced != name);
+                    }
                     self.open.push((step, id));
                 }
                 None => self.new.push(step),
@@ -366,6 +379,10 @@ impl Work {
             }
         }
         client.check_links(&plan.page.selector, links)
+    }
+
+    fn list_replaced(&self) -> String {
+        first_names(self.replaced_names.iter().map(String::as_str))
     }
 
     fn lacks_slots(&self) -> bool {

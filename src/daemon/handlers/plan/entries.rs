@@ -4,8 +4,8 @@ use crate::{
     api::plan::EntryDraft,
     daemon::handlers::entry_version::at_version,
     governance::{
-        Governance, Proposal, State, ballot::Choice, lineage::Hindrance, operation::Register,
-        petition::citation::Citation,
+        Governance, Proposal, State, ballot::Choice, corrections::is_import, lineage::Hindrance,
+        operation::Register, petition::citation::Citation,
     },
     key::PublicKey,
     page::{delta::Delta, entry::RecordSets, name::Owner},
@@ -42,6 +42,10 @@ pub(super) fn draft(page: &Governance, author: Option<PublicKey>, owner: &Owner)
         let id = proposal.statement().id();
         let parent = proposal.operation().change.parent();
         let delta = Delta::new(at_version(page, owner, parent).as_slice(), after.as_slice());
+
+        let approval = proposal.cast_of(&author).and_then(|cast| cast.ballot.as_ballot());
+        draft.is_imported |= approval.is_some_and(|ballot| is_import(&ballot.reason));
+
         if !can_take_effect(page, proposal) {
             draft.failed.push((id, delta));
             continue;
