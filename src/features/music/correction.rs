@@ -34,10 +34,13 @@ pub(crate) enum CorrectionError {
 }
 
 impl Correction {
-    pub(crate) fn apply(&self, old: &ListedAlbum) -> Result<ListedAlbum, CorrectionError> {
-        let find_all = |names: &[String]| -> Result<Vec<usize>, CorrectionError> {
-            names.iter().map(|name| find(&old.items, name)).collect()
-        };
+    /// Corrects `old`, which has the open proposals. Tracks are looked for in `served` first, because lists show that album.
+    pub(crate) fn apply(
+        &self,
+        old: &ListedAlbum,
+        served: &[Item],
+    ) -> Result<ListedAlbum, CorrectionError> {
+        let find_all = |names: &[String]| positions(names, &old.items, served);
         let mut skipped: BTreeSet<usize> = find_all(&self.remove)?.into_iter().collect_tree();
         let mut positions = find_all(&self.order)?;
         positions.extend(0..old.items.len());
@@ -65,6 +68,26 @@ impl Correction {
 
 fn place(item: &Item) -> Place {
     item.details.as_ref().map(|details| details.place).unwrap_or_default().normal()
+}
+
+/// The positions in `items` of the named tracks. A served track that is missing from `items` is left out.
+fn positions(
+    names: &[String],
+    items: &[Item],
+    served: &[Item],
+) -> Result<Vec<usize>, CorrectionError> {
+    let keys = identity::keys(items);
+    let served_keys = identity::keys(served);
+
+    let mut positions = Vec::new();
+    for name in names {
+        match find(served, name) {
+            Ok(at) => positions.extend(keys.iter().position(|key| *key == served_keys[at])),
+            Err(CorrectionError::UnknownTrack(_)) => positions.push(find(items, name)?),
+            Err(error) => return Err(error),
+        }
+    }
+    Ok(positions)
 }
 
 fn find(items: &[Item], name: &str) -> Result<usize, CorrectionError> {
@@ -148,6 +171,20 @@ mod tests {
             .collect()
     }
 
+    #[test]
+    fn numbers_count_in_the_served_album() {
+        let served = album(Some("title"));
+        let remove = |album: &ListedAlbum, number: &str| {
+            let remove = vec![number.to_owned()];
+            let correction = Correction { remove, renumber: true, ..Correction::default() };
+            correction.apply(album, &served.items).unwrap()
+        };
+
+        let proposed = remove(&remove(&remove(&served, "1"), "3"), "3");
+        let kept = [1, 3, 4, 5].map(|at| songs(&served)[at].clone());
+        assert_eq!(songs(&proposed), kept);
+    }
+
     proptest! {
         #[test]
         fn songs_of_every_version_keep_their_keys(version in 0..3usize, steps in vec(("[1-3]", vec("[1-3]", 0..3)), 1..4)) {
@@ -155,7 +192,7 @@ mod tests {
             let before = songs(&album);
             for (removed, order) in steps {
                 let count = album.items.len();
-                album = Correction { title: Some(removed.clone()), remove: vec![removed], order, renumber: true }.apply(&album).unwrap();
+                album = Correction { title: Some(removed.clone()), remove: vec![removed], order, renumber: true }.apply(&album, &album.items).unwrap();
                 prop_assert_eq!(songs(&album).iter().filter(|song| before.contains(song)).count(), count - 1);
             }
         }

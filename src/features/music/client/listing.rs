@@ -72,6 +72,15 @@ impl Listing {
         }
     }
 
+    /// The entries without the open proposals.
+    pub fn served(&self) -> Entries {
+        let mut entries = self.entries.clone();
+        for (owner, (_, ratified)) in &self.open {
+            entries.insert(owner.clone(), ratified.clone());
+        }
+        entries
+    }
+
     /// Merges groups of files into the listed albums, whose songs keep their ids.
     pub fn merge(&self, groups: &[Vec<File>]) -> Vec<Merged> {
         let listed = entries::albums(&self.entries);

@@ -60,7 +60,10 @@ impl Client {
             )));
         };
 
-        let album = correction.apply(&old).map_err(ClientError::refused)?;
+        let served = entries::albums(&listing.served()).into_iter().find(is_meant);
+        let served = served.map(|album| album.items).unwrap_or_default();
+
+        let album = correction.apply(&old, &served).map_err(ClientError::refused)?;
         for track in old.items.iter().map(|item| &item.track) {
             if album.items.iter().all(|kept| kept.track.content != track.content) {
                 self.note(format!("this change withdraws the track `{}`", track.title));
