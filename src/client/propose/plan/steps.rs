@@ -4,7 +4,7 @@ use super::{EditFn, Plan};
 use crate::{
     api::plan::EntryDraft,
     client::{
-        Client, Result,
+        Client, ErrorKind, Result,
         propose::{
             diff::Differing,
             entry::{self, Sets},
@@ -13,6 +13,7 @@ use crate::{
     id::Id,
     page::{
         delta::{Delta, set_of},
+        entry::RecordSet,
         name::{Name, Owner},
         record::RecordType,
     },
@@ -123,7 +124,10 @@ fn result(page: &Name, owner: &Owner, draft: &EntryDraft, edit: EditFn<'_>) -> R
     let alone = entry::edited(page, owner, &draft.ratified, edit);
 
     let mut sets = pending.clone();
-    let conflict = match edit(&mut sets).and_then(|()| check(sets)) {
+    let edited = edit(&mut sets);
+    let is_refused = edited.as_ref().is_err_and(|error| error.kind() != ErrorKind::NotFound);
+
+    let conflict = match edited.and_then(|()| check(sets)) {
         Ok(mut sets) => {
             // Records that take the place of her own deletion keep the served TTL, unless the edit gives a TTL.
             for set in sets.iter_mut().filter(|set| set_of(pending, set.rtype).is_none()) {
@@ -135,9 +139,17 @@ fn result(page: &Name, owner: &Owner, draft: &EntryDraft, edit: EditFn<'_>) -> R
         }
         Err(error) => error,
     };
-
-    // The edit repeats or contradicts her open change, so she means the records that are served.
     let Ok(alone) = alone else { return Err(conflict) };
+
+    // An edit that refuses the proposed records, as for a taken name, must not replace them. Only a link excludes all other
+    // records, so there the later change stays.
+    let adds_link = |sets: &[RecordSet]| entry::linked(sets) != entry::linked(&draft.ratified);
+    if is_refused && !adds_link(pending) && !adds_link(&alone) {
+        return Err(conflict);
+    }
+
+    // The edit names a served record that her open change removes, or its result excludes that change. She means the served
+    // records.
     let mut merged = pending.clone();
     Delta::new(&draft.ratified, &alone).apply(&mut merged);
 

@@ -1,7 +1,5 @@
 //! Actions that add, change and remove the records of a name, as a proposal or as a request.
 
-use std::cell::Cell;
-
 use super::record_fields;
 use crate::{
     client::{
@@ -124,7 +122,7 @@ fn add(client: &mut Client, form: &mut Submission<'_>, target: &Target) -> Resul
         // A second address is rarely what a person means who adds a name.
         if !exists && sets.iter().any(|set| set.rtype == record.rtype) {
             let taken = format!(
-                "the name {} exists already. Choose another name, or edit it in the list of names",
+                "the name {} exists already, or waits for votes. Choose another name, or edit it in the list of names",
                 target.name
             );
             return Err(Refusal::at("owner", taken));
@@ -235,16 +233,19 @@ fn submit(
         typed::check(client, &plan, &target.owner, *rtype, data, Typist::Person).at(field)?;
     }
 
-    // The client knows nothing of fields, so the edit's result takes this way.
-    let edited = Cell::new(Ok(Vec::new()));
-    let submitted = plan.submit(client, &target.owner, &|sets| {
-        let result = edit(sets);
-        let error =
-            result.as_ref().err().map(|refusal| ClientError::refused(refusal.message.clone()));
-        edited.set(result);
-        error.map_or(Ok(()), Err)
+    // The plan knows nothing of fields, so the form is checked first.
+    let mut intended = plan.records(client, std::slice::from_ref(&target.owner))?.concat();
+    let words = match edit(&mut intended) {
+        Err(refusal) if refusal.field.is_some() => return Err(refusal),
+        result => result.unwrap_or_default(),
+    };
+
+    // The view shows the served records. If her open change has removed the form's record, the plan looks among them.
+    let submitted = plan.submit(client, &target.owner, &|sets| match edit(sets) {
+        Ok(_) => Ok(()),
+        Err(Refusal { field: None, message }) => Err(ClientError::not_found(message)),
+        Err(Refusal { message, .. }) => Err(ClientError::refused(message)),
     });
-    let words = edited.into_inner()?;
     let submitted = submitted.map_err(|error| match error {
         ClientError::Unchanged { .. } => {
             Refusal::at(field, "the name has exactly this record already")
