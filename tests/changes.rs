@@ -16,6 +16,7 @@ mod changes {
     mod members;
     pub mod model;
     mod random_stories;
+    mod references;
     mod zone_files;
 }
 mod support;

@@ -53,6 +53,9 @@ pub struct Change {
     pub links: Vec<CheckedLink>,
     #[serde(default)]
     pub remarks: Vec<Remark>,
+    /// The served records that an open change leaves without a target.
+    #[serde(default)]
+    pub dead_targets: Vec<crate::page::relations::Reference>,
 }
 
 /// What a voter should know about an open change besides its records.

@@ -87,6 +87,7 @@ impl InternalRequest {
     pub(crate) fn since(&self) -> &'static str {
         match self {
             InternalRequest::Trust(_)
+            | InternalRequest::Plan(super::plan::PlanRequest::References(..))
             | InternalRequest::Transfer(TransferRequest::HostAddresses) => "0.7.0",
             InternalRequest::Agents(_)
             | InternalRequest::Plan(_)

@@ -10,6 +10,7 @@ use crate::{
         delta::Delta,
         entry::RecordSet,
         name::{Name, Owner},
+        relations::Reference,
     },
 };
 
@@ -29,6 +30,8 @@ pub enum PlanRequest {
     OutdatedGrants(Id, PublicKey),
     /// What the next seal of a page would do for an author.
     NextSeal(Id, PublicKey),
+    /// The served records of a page that point to these names.
+    References(Id, Vec<Owner>),
     /// Changes entries with the page's name key (U2).
     Write(Id, Vec<(Owner, Delta)>),
 }
@@ -40,6 +43,7 @@ pub enum PlanAnswer {
     Entries(Vec<EntryDraft>),
     Ids(Vec<Id>),
     NextSeal(NextSeal),
+    References(Vec<Reference>),
 }
 
 /// A page that is to be changed.

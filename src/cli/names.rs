@@ -17,8 +17,9 @@ use super::{
 use crate::{
     api::excerpt::{ExcerptOf, Subject},
     client::{
-        ApplyOptions, ClientError, ProposeOptions, Result, name_list::ListedName,
-        propose::apply::Import,
+        ApplyOptions, ClientError, ProposeOptions, Result,
+        name_list::ListedName,
+        propose::{apply::Import, rename::rename},
     },
     page::name::Name,
     text::bare,
@@ -50,7 +51,8 @@ enum Action {
     List,
     /// Move the records of a name to another name, with one vote.
     ///
-    /// Aliases of the old name, and names below it, stay as they are.
+    /// Its wildcard and its service names, such as _smb._tcp, move too. Aliases of the old name and other names below it stay,
+    /// with a warning.
     #[command(
         after_help = "EXAMPLE\n  djdns names rename shop.brickwindows.ff.ct store.ff.ct --as alice"
     )]
@@ -90,13 +92,9 @@ impl Names {
         match self.action {
             None | Some(Action::List) => list(context, self.page, &self.find.unwrap_or_default()),
             Some(Action::Rename { old, new, casting }) => {
-                let proposed = context.rename_name(
-                    &old,
-                    &new,
-                    &ProposeOptions { list_changes, ..casting.options() },
-                )?;
-                batch::show(context, &proposed, false)?;
-                warn_of_references(context, &proposed.page, &old)
+                let options = ProposeOptions { list_changes, ..casting.options() };
+                let proposed = rename(context, &old, &new, &options)?;
+                batch::show(context, &proposed, false)
             }
             Some(Action::Import { file, dry_run, yes, prune, casting }) => {
                 let page = context.club(self.page)?;
@@ -114,28 +112,6 @@ impl Names {
             }
         }
     }
-}
-
-/// Names the aliases and mail records that point to a name which is gone.
-fn warn_of_references(context: &mut Context, page: &Name, old: &Name) -> Result<()> {
-    let target = context.name_in_club(old).to_string();
-    let of = ExcerptOf {
-        find: target.clone(),
-        names: NAMES_SHOWN,
-        ..ExcerptOf::only(&page.to_string(), Subject::Overview)
-    };
-    for row in context.excerpt(of)?.names {
-        if row.records.iter().any(|record| record.data.rsplit(' ').next() == Some(&target))
-            && let Ok(name) = row.owner.at(page)
-        {
-            context.warn(format!(
-                "{} still points to {}. Change it with `djdns set`",
-                bare(&name),
-                bare(&target)
-            ));
-        }
-    }
-    Ok(())
 }
 
 fn list(context: &mut Context, page: Option<String>, find: &str) -> Result<()> {

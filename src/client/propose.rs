@@ -14,6 +14,7 @@ mod open_already;
 pub(crate) mod plan;
 pub(super) mod proposer;
 mod removal;
+pub(crate) mod rename;
 pub(crate) mod retry;
 pub(super) mod revert;
 mod track2;

@@ -246,6 +246,11 @@ pub fn names(rtype: RecordType, rdata: &[u8]) -> Vec<&[u8]> {
 /// The wire form of the name to which a record points: for CNAME, DNAME, NS, PTR, MX, SRV, KX,
 /// AFSDB, SVCB, HTTPS and NAPTR. `None` for other types and for octets that do not parse.
 pub fn target(rtype: RecordType, rdata: &[u8]) -> Option<&[u8]> {
+    has_target(rtype).then(|| names(rtype, rdata).first().copied()).flatten()
+}
+
+/// Whether the records of a type point to another name.
+pub(crate) fn has_target(rtype: RecordType) -> bool {
     let pointing = [
         RecordType::CNAME,
         RecordType::DNAME,
@@ -259,7 +264,7 @@ pub fn target(rtype: RecordType, rdata: &[u8]) -> Option<&[u8]> {
         RecordType::HTTPS,
         RecordType::NAPTR,
     ];
-    pointing.contains(&rtype).then(|| names(rtype, rdata).first().copied()).flatten()
+    pointing.contains(&rtype)
 }
 
 /// The fields in a text of record data. `None` if its quotes do not match, or it begins the generic form.

@@ -1,5 +1,7 @@
 //! How the records of different names depend on each other.
 
+use serde::{Deserialize, Serialize};
+
 use super::{
     delta::set_of,
     entry::RecordSet,
@@ -7,6 +9,43 @@ use super::{
     rdata,
     record::RecordType,
 };
+
+/// A record at `source` that points to another name of its page.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct Reference {
+    pub source: Owner,
+    pub rtype: RecordType,
+    pub target: Owner,
+}
+
+/// The references in the records of one name.
+pub(crate) fn references(page: &Name, source: &Owner, sets: &[RecordSet]) -> Vec<Reference> {
+    let mut found = Vec::new();
+    for set in sets {
+        for target in targets_in(page, std::slice::from_ref(set)) {
+            let reference = Reference { source: source.clone(), rtype: set.rtype, target };
+            if !found.contains(&reference) {
+                found.push(reference);
+            }
+        }
+    }
+    found
+}
+
+/// Whether a change removes a name, or the last of its records that give an address.
+pub(crate) fn loses_addresses(before: &[RecordSet], after: &[RecordSet]) -> bool {
+    let gives_address = |set: &RecordSet| {
+        use RecordType as Type;
+        [Type::A, Type::AAAA, Type::CNAME, Type::SITE, Type::SERVICE].contains(&set.rtype)
+    };
+
+    // A subpage or a delegation may have the addresses from now on.
+    let is_handed_over = |set: &RecordSet| [RecordType::PAGE, RecordType::NS].contains(&set.rtype);
+    if after.iter().any(|set| gives_address(set) || is_handed_over(set)) {
+        return false;
+    }
+    before.iter().any(gives_address) || !before.is_empty() && after.is_empty()
+}
 
 /// The type among the records `sets` of the name `at` that hides a record at `owner`. `at` is `owner` or a name above it.
 pub(crate) fn hiding_type(

@@ -101,8 +101,17 @@ fn rename_set(set: &mut RecordSet, from: &Name, to: &Name) {
         Some([&wire[..owner.wire().len()], to.wire()].concat())
     };
 
+    map_set(set, &map);
+}
+
+/// Replaces exactly the name `from` in the data of a record set.
+pub(crate) fn replace_name(set: &mut RecordSet, from: &Name, to: &Name) {
+    map_set(set, &|wire| wire.eq_ignore_ascii_case(from.wire()).then(|| to.wire().to_vec()));
+}
+
+fn map_set(set: &mut RecordSet, map: &dyn Fn(&[u8]) -> Option<Vec<u8>>) {
     for data in &mut set.rdata {
-        *data = Rdata(rdata::map_names(set.rtype, &data.0, &map).into());
+        *data = Rdata(rdata::map_names(set.rtype, &data.0, map).into());
     }
     set.rdata.order();
     set.rdata.dedup();

@@ -53,6 +53,15 @@ pub fn describe(change: &Change) -> Description {
     for remark in &change.remarks {
         add_remark(&change.page.name, remark, &mut description);
     }
+    for reference in &change.dead_targets {
+        description.warn(words![
+            format!("The {} record of ", reference.rtype),
+            Word::Name(full_name(&change.page.name, &reference.source)),
+            " still points to ",
+            Word::Name(full_name(&change.page.name, &reference.target)),
+            ", which loses its address."
+        ]);
+    }
     requests::describe(&change.page.name, &change.requests, &mut description);
     if change.more_in_seal > 0 {
         let more = count(change.more_in_seal, "more change");

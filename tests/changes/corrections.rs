@@ -36,6 +36,26 @@ fn a_change_back_only_withdraws() {
 }
 
 #[test]
+fn a_rename_does_not_replace_the_proposal_of_its_new_name() {
+    let mut club = Club::new(2, WWW, "");
+    club.run("set nas.ourclub 192.0.2.2 --as ann");
+    club.says("names rename www.ourclub nas --as ann", 1, "`nas` exists already");
+
+    assert_eq!(club.approve_all("host", "ben"), 1);
+    assert_eq!(club.zone(), format!("nas A 192.0.2.2\n{WWW}"));
+}
+
+#[test]
+fn a_second_deletion_keeps_the_open_change() {
+    let mut club = Club::new(2, "www A 192.0.2.1\nwww A 192.0.2.2\n", "");
+    club.run("set www.ourclub 192.0.2.3 --as ann");
+    club.run("delete www.ourclub 192.0.2.1 --as ann");
+
+    assert_eq!(club.approve_all("host", "ben"), 1);
+    assert_eq!(club.zone(), "www A 192.0.2.3\n");
+}
+
+#[test]
 fn a_proposal_without_a_vote_withdraws_nothing() {
     let mut club = Club::new(2, WWW, "");
     club.run("propose ourclub set www A 192.0.2.2 --as ann");

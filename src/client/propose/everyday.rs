@@ -4,12 +4,12 @@ use std::net::IpAddr;
 
 use super::{
     entry,
-    plan::{NameEdit, Plan, Submitted},
+    plan::{Plan, Submitted},
     typed::{self, Typist},
 };
 use crate::{
     api::plan::Place,
-    client::{Client, ClientError, ProposeOptions, ProposedBatch, Result},
+    client::{Client, ClientError, ProposeOptions, Result},
     control::calls,
     demo,
     page::{
@@ -17,7 +17,7 @@ use crate::{
         name::{Name, Owner},
         record::RecordType,
     },
-    text::{bare, change::diff::data_text},
+    text::change::diff::data_text,
 };
 
 type Record = (RecordType, Rdata);
@@ -84,56 +84,6 @@ impl Client {
             typed::check(self, &plan, owner, *rtype, data, Typist::Person)?;
         }
         plan.submit(self, owner, &|sets| apply(sets, verb, &records, ttl))
-    }
-
-    /// Moves the records of a name to a free name of the same page, in one batch.
-    pub(crate) fn rename_name(
-        &mut self,
-        old: &Name,
-        new: &str,
-        options: &ProposeOptions,
-    ) -> Result<ProposedBatch> {
-        let (page, old) = self.place_of(old, options)?;
-        let (owner, is_whole) = entry::parse_owner(&page.name, new)?;
-        if !is_whole && new.contains('.') {
-            return Err(ClientError::invalid(format!(
-                "the new name has to end in {}",
-                bare(&page.name)
-            )));
-        }
-
-        let plan = Plan::on_page(self, &page.selector, options)?;
-        let moved = plan.records(self, std::slice::from_ref(&old))?.concat();
-        if moved.is_empty() {
-            return Err(ClientError::not_found(format!(
-                "{} has no name `{old}`",
-                bare(&page.name)
-            )));
-        }
-        if old == owner {
-            return Err(ClientError::Unchanged { name: old.to_string() });
-        }
-        for set in &moved {
-            if set.rtype.is_private() {
-                return Err(ClientError::refused(format!(
-                    "`{old}` has a {} record, which belongs to this name\nSet it up again under the new name, or make the new name an alias",
-                    set.rtype
-                )));
-            }
-            typed::check(self, &plan, &owner, set.rtype, &set.rdata[0], Typist::Person)?;
-        }
-
-        let take = NameEdit::new(owner, |sets| {
-            if !sets.is_empty() {
-                return Err(ClientError::refused(format!(
-                    "`{new}` exists already. Delete it first"
-                )));
-            }
-            sets.clone_from(&moved);
-            Ok(())
-        });
-        let leave = NameEdit::new(old, |sets| entry::delete(sets, None));
-        plan.change_all(self, &[take, leave].map(|edit| NameEdit { group: Some(0), ..edit }))
     }
 }
 

@@ -3,12 +3,13 @@
 //! A caller says how the records of each name should change. The plan applies that to the ratified records with the author's own
 //! open changes (`steps`). It then writes with this machine's name key, proposes (`proposal`), or sends a request.
 
+mod dead_targets;
 mod order;
 mod owners;
 mod proposal;
 mod steps;
 
-use self::proposal::Form;
+use self::{proposal::Form, steps::Step};
 pub(crate) use self::{proposal::free_slots, steps::NameEdit};
 use super::{
     batch::{NameChange, ProposedBatch},
@@ -287,13 +288,12 @@ impl Plan {
         form: Form,
     ) -> Result<ProposedBatch> {
         let mut batch = ProposedBatch::empty(self.page.name.clone(), true);
+        let steps = steps::of(client, self, edits)?;
+
         let mut changes = Vec::new();
-        for step in steps::of(client, self, edits)? {
-            batch.changes.push(NameChange::of(&step.change));
-            changes.push((
-                step.change.owner,
-                Delta { before: step.change.before, after: step.change.after },
-            ));
+        for Step { change, .. } in &steps {
+            batch.changes.push(NameChange::of(change));
+            changes.push((change.owner.clone(), Delta::new(&change.before, &change.after)));
         }
         if changes.is_empty() {
             return Ok(batch);
@@ -308,6 +308,12 @@ impl Plan {
                 format!("changed {names}. A claimed name needs no vote"),
             );
         }
+
+        dead_targets::warn(
+            client,
+            self,
+            &steps.iter().map(|step| &step.change).collect::<Vec<_>>(),
+        );
         Ok(batch)
     }
 }

@@ -48,11 +48,9 @@ impl Client {
         }
 
         let plan = Plan::on_page(self, page, options)?;
-        let mut names = self.names_below(page, name)?;
-        names.extend(plan.open_names(self)?.into_iter().filter(|open| is_below(open, name)));
+        let mut names = intended_names_below(self, &plan, name)?;
         names.push(name.clone());
         names.sort_unstable();
-        names.dedup();
 
         // A name without records is an error only if no name is below it.
         let is_alone = names.len() == 1;
@@ -64,6 +62,19 @@ impl Client {
             names.into_iter().map(|owner| NameEdit::new(owner, delete)).collect();
         plan.change_all(self, &edits)
     }
+}
+
+/// The names below a name that are served, or have an open change of the plan's author. They are sorted.
+pub(super) fn intended_names_below(
+    client: &mut Client,
+    plan: &Plan,
+    name: &Owner,
+) -> Result<Vec<Owner>> {
+    let mut names = client.names_below(&plan.page.selector, name)?;
+    names.extend(plan.open_names(client)?.into_iter().filter(|open| is_below(open, name)));
+    names.sort_unstable();
+    names.dedup();
+    Ok(names)
 }
 
 fn is_below(name: &Owner, top: &Owner) -> bool {

@@ -11,6 +11,7 @@ use crate::{
     page::{
         delta::Delta,
         name::{Name, Owner},
+        relations::Reference,
     },
 };
 
@@ -31,6 +32,8 @@ declare_calls! {
         = InternalRequest::Plan(PlanRequest::OutdatedGrants(page, author)), InternalAnswer::Plan(PlanAnswer::Ids(operations)) => operations;
     next_seal(page: Id, author: PublicKey) -> NextSeal
         = InternalRequest::Plan(PlanRequest::NextSeal(page, author)), InternalAnswer::Plan(PlanAnswer::NextSeal(next)) => next;
+    references(page: Id, targets: Vec<Owner>) -> Vec<Reference>
+        = InternalRequest::Plan(PlanRequest::References(page, targets)), InternalAnswer::Plan(PlanAnswer::References(found)) => found;
     write(page: Id, changes: Vec<(Owner, Delta)>) -> Vec<Id>
         = InternalRequest::Plan(PlanRequest::Write(page, changes)), InternalAnswer::Plan(PlanAnswer::Ids(operations)) => operations;
 }

@@ -3,7 +3,7 @@
 mod entries;
 mod next_seal;
 
-use super::Api;
+use super::{Api, references::References};
 use crate::{
     api::{
         error::plan::PlanError,
@@ -50,6 +50,11 @@ pub(super) fn handle(api: Api<'_>, request: PlanRequest) -> Result<PlanAnswer, F
         }
         PlanRequest::NextSeal(page, author) => {
             PlanAnswer::NextSeal(next_seal::of(api, &stored(node, &page)?, &author))
+        }
+        PlanRequest::References(page, targets) => {
+            let references = References::of(&stored(node, &page)?);
+            let found = targets.iter().flat_map(|target| references.to(target));
+            PlanAnswer::References(found.cloned().collect())
         }
         PlanRequest::Write(page, changes) => PlanAnswer::Ids(write(node, &page, &changes)?),
     })

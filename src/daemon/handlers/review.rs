@@ -27,6 +27,7 @@ use super::{
     petition_changes::{self, Stored},
     petitions,
     quorum::Attendance,
+    references::References,
 };
 use crate::{
     api::{
@@ -188,7 +189,7 @@ struct Reviewer<'a> {
     /// The ended operations that [`Reviewer::load`] has read.
     versions: Option<Versions>,
     held: OnceCell<requests::Held>,
-    delegations: OnceCell<remarks::Delegations>,
+    references: OnceCell<References>,
 }
 
 impl<'a> Reviewer<'a> {
@@ -202,7 +203,7 @@ impl<'a> Reviewer<'a> {
             absences,
             versions,
             held,
-            delegations: OnceCell::new(),
+            references: OnceCell::new(),
         }
     }
 
@@ -210,6 +211,10 @@ impl<'a> Reviewer<'a> {
         self.absences.get_or_init(|| {
             Absences::find(self.page, &Attendance::of(self.api), self.api.node.timestamp())
         })
+    }
+
+    fn references(&self) -> &References {
+        self.references.get_or_init(|| References::of(self.page))
     }
 
     fn powers(&self) -> &Powers {
@@ -232,6 +237,7 @@ impl<'a> Reviewer<'a> {
             requests,
             links,
             remarks: Vec::new(),
+            dead_targets: Vec::new(),
         }
     }
 
@@ -435,11 +441,11 @@ impl<'a> Reviewer<'a> {
             Some((entry.owner.clone(), Features::preview(self.api, entry)?))
         });
         let previews = previews.take(REVIEW_PARTS_MAX).collect();
-        let remarks =
-            if tense == Tense::Wants { remarks::mistakes(self, &found) } else { Vec::new() };
+        let undecided = if tense == Tense::Wants { &found[..] } else { &[] };
         Change {
             previews,
-            remarks,
+            remarks: remarks::mistakes(self, undecided),
+            dead_targets: remarks::dead_targets(self, undecided),
             ..self.change(id, author, tense, Content::Operations(Box::new(ranked)))
         }
     }
@@ -494,7 +500,13 @@ impl<'a> Reviewer<'a> {
         let mut ranked = batch::rank(self, &petition.author(), &entries);
         ranked.music.playable.clear();
         let remarks = remarks::mistakes(self, &entries);
-        Ok(Some(Change { diffs, remarks, ..change(Content::Operations(Box::new(ranked))) }))
+        let dead_targets = remarks::dead_targets(self, &entries);
+        Ok(Some(Change {
+            diffs,
+            remarks,
+            dead_targets,
+            ..change(Content::Operations(Box::new(ranked)))
+        }))
     }
 }
 

@@ -4,7 +4,7 @@
 //! correction could ratify only the mistake.
 
 use super::{
-    Plan, order, owners,
+    Plan, dead_targets, order, owners,
     steps::{self, NameEdit, Step},
 };
 use crate::{
@@ -19,6 +19,7 @@ use crate::{
         propose::{
             base,
             batch::{NameChange, ProposedBatch, first_names},
+            diff::Differing,
             entry, open_already,
         },
         signing,
@@ -96,7 +97,10 @@ pub(super) fn dry_run(
             work.list_replaced()
         ));
     }
-    Ok(work.divide(plan))
+
+    let batch = work.divide(plan);
+    dead_targets::warn(client, plan, &work.changes(0));
+    Ok(batch)
 }
 
 impl Proposing<'_> {
@@ -129,6 +133,7 @@ impl Proposing<'_> {
 
         batch.withdrawn.extend(withdrawn);
         self.report(client, &work, &batch);
+        dead_targets::warn(client, self.plan, &work.changes(batch.left_out));
         Ok(batch)
     }
 
@@ -379,6 +384,13 @@ impl Work {
             }
         }
         client.check_links(&plan.page.selector, links)
+    }
+
+    /// The changes of all steps, without the last new steps, which have no slot.
+    fn changes(&self, left_out: usize) -> Vec<&Differing> {
+        let new = &self.new[..self.new.len() - left_out];
+        let steps = self.open.iter().map(|(step, _)| step).chain(new);
+        steps.map(|step| &step.change).collect()
     }
 
     fn list_replaced(&self) -> String {

@@ -14,13 +14,10 @@ use crate::{
         icann,
         name::{Name, Owner},
         record::RecordType,
-        relations::targets_in,
+        relations::{Reference, loses_addresses, references, targets_in},
     },
+    util::sort::Order as _,
 };
-
-/// The most names of a page that is searched for all delegations to a nameserver (choice: a few milliseconds). In a larger page,
-/// only the delegations above the nameserver are found.
-const SEARCHED_NAMES_MAX: usize = 20_000;
 
 /// A page with the changes of one proposal.
 struct Changed<'a> {
@@ -29,12 +26,7 @@ struct Changed<'a> {
 }
 
 pub(super) fn mistakes(reviewer: &Reviewer<'_>, found: &[Found]) -> Vec<Remark> {
-    let mut changed = Changed { page: reviewer.page, entries: HashMap::new() };
-    for found in found {
-        if let Found::Entry(entry) = found {
-            changed.entries.insert(&entry.owner, entry);
-        }
-    }
+    let changed = Changed::new(reviewer.page, found);
 
     let mut remarks = Vec::new();
     for found in found {
@@ -49,7 +41,43 @@ pub(super) fn mistakes(reviewer: &Reviewer<'_>, found: &[Found]) -> Vec<Remark> 
     remarks
 }
 
-impl Changed<'_> {
+/// The aliases and other records that these changes leave without a target. Delegations are in [`mistakes`].
+pub(super) fn dead_targets(reviewer: &Reviewer<'_>, found: &[Found]) -> Vec<Reference> {
+    let changed = Changed::new(reviewer.page, found);
+    let origin = reviewer.page.page().name();
+
+    let mut dead = Vec::new();
+    for found in found {
+        let Found::Entry(entry) = found else { continue };
+        if !loses_addresses(entry.known_before().as_slice(), entry.after.as_slice()) {
+            continue;
+        }
+
+        for reference in reviewer.references().to(&entry.owner) {
+            let sets = changed.records(&reference.source);
+            let stays = references(origin, &reference.source, sets.as_slice()).contains(reference);
+            if stays && reference.rtype != RecordType::NS {
+                dead.push(reference.clone());
+            }
+        }
+    }
+
+    dead.order();
+    dead.truncate(REVIEW_PARTS_MAX);
+    dead
+}
+
+impl<'a> Changed<'a> {
+    fn new(page: &'a Governance, found: &'a [Found]) -> Changed<'a> {
+        let mut changed = Changed { page, entries: HashMap::new() };
+        for found in found {
+            if let Found::Entry(entry) = found {
+                changed.entries.insert(&entry.owner, entry);
+            }
+        }
+        changed
+    }
+
     fn records(&self, owner: &Owner) -> RecordSets {
         match self.entries.get(owner) {
             Some(entry) => entry.after.clone(),
@@ -94,10 +122,8 @@ impl Changed<'_> {
         let server = &entry.owner;
         let mut candidates: Vec<Owner> =
             std::iter::successors(Some(server.clone()), Owner::parent).collect();
-        if let Some(delegated) =
-            reviewer.delegations.get_or_init(|| delegations(self.page)).get(server)
-        {
-            candidates.extend_from_slice(delegated);
+        for reference in reviewer.references().to(server) {
+            candidates.push(reference.source.clone());
         }
 
         let delegation = candidates
@@ -110,25 +136,6 @@ impl Changed<'_> {
 fn nameservers(page: &Governance, sets: &RecordSets) -> Vec<Owner> {
     let Some(set) = sets.get(RecordType::NS) else { return Vec::new() };
     targets_in(page.page().name(), std::slice::from_ref(set))
-}
-
-/// For each nameserver in the page, the names that are delegated to it.
-pub(super) type Delegations = HashMap<Owner, Vec<Owner>>;
-
-fn delegations(page: &Governance) -> Delegations {
-    let mut delegations = Delegations::new();
-    if page.page().entry_count() > SEARCHED_NAMES_MAX {
-        return delegations;
-    }
-
-    for (owner, types, entry) in page.outline() {
-        if types.contains(&RecordType::NS) {
-            for server in nameservers(page, &entry.sets()) {
-                delegations.entry(server).or_default().push(owner.clone());
-            }
-        }
-    }
-    delegations
 }
 
 /// The votes on the operations that these operations replace, by people who have not voted again. Rejections come first.

@@ -1,0 +1,50 @@
+//! Warns an author of the aliases and other records that her change leaves without a target.
+
+use super::Plan;
+use crate::{
+    client::{Client, propose::diff::Differing},
+    control::calls,
+    page::relations::{Reference, loses_addresses, references},
+    text::{bare, change::full_name},
+    util::{plural::counted, sort::Order as _},
+};
+
+/// The most references that get a warning of their own (choice: half a screen).
+const WARNINGS_MAX: usize = 10;
+
+pub(super) fn warn(client: &mut Client, plan: &Plan, changes: &[&Differing]) {
+    let mut targets = Vec::new();
+    for change in changes.iter().filter(|change| loses_addresses(&change.before, &change.after)) {
+        targets.push(change.owner.clone());
+    }
+    if targets.is_empty() {
+        return;
+    }
+
+    // The change is made already, and a daemon of 0.6 does not know this call.
+    let call = calls::plan::references(plan.page.id, targets);
+    let mut found = client.call_if_possible(call).unwrap_or_default();
+    found.retain(|reference| outlasts(reference, plan, changes));
+    found.order();
+
+    let page = &plan.page.name;
+    for Reference { source, rtype, target } in found.iter().take(WARNINGS_MAX) {
+        client.warn(format!(
+            "{} still points to {}, which this change leaves without an address\nChange its {rtype} record with `djdns set`",
+            full_name(page, source),
+            full_name(page, target)
+        ));
+    }
+    if found.len() > WARNINGS_MAX {
+        let more = counted(found.len() - WARNINGS_MAX, "more record");
+        client.warn(format!("{more} of {} lose their targets too", bare(page)));
+    }
+}
+
+/// Whether a served reference is still there after these changes.
+fn outlasts(reference: &Reference, plan: &Plan, changes: &[&Differing]) -> bool {
+    let Some(change) = changes.iter().find(|change| change.owner == reference.source) else {
+        return true;
+    };
+    references(&plan.page.name, &change.owner, &change.after).contains(reference)
+}

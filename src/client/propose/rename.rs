@@ -1,0 +1,175 @@
+//! Moves the records of a name to a free name of the same page.
+
+use super::{
+    batch::{ProposedBatch, first_names},
+    entry::{self, Sets},
+    plan::{NameEdit, Plan},
+    removal::intended_names_below,
+    typed::{self, Typist},
+};
+use crate::{
+    client::{Client, ClientError, ProposeOptions, Result},
+    governance::owners::recorded_name,
+    page::{
+        name::{Name, Owner},
+        renaming,
+    },
+    text::bare,
+    util::plural::texts,
+};
+
+/// The old and the new name of a rename, as whole names.
+struct Rename<'a> {
+    plan: &'a Plan,
+    old: Name,
+    new: Name,
+}
+
+/// The records of one name, on their way to another name.
+struct Move {
+    from: Owner,
+    to: Owner,
+    sets: Sets,
+}
+
+/// Proposes one batch that renames a name, with its wildcard and its service names such as `_smb._tcp`.
+pub(crate) fn rename(
+    client: &mut Client,
+    old: &Name,
+    new: &str,
+    options: &ProposeOptions,
+) -> Result<ProposedBatch> {
+    let (page, from) = client.place_of(old, options)?;
+    let (to, is_whole) = entry::parse_owner(&page.name, new)?;
+    if !is_whole && new.contains('.') {
+        return Err(ClientError::invalid(format!(
+            "the new name has to end in {}",
+            bare(&page.name)
+        )));
+    }
+
+    let plan = Plan::on_page(client, &page.selector, options)?;
+    let rename = Rename {
+        plan: &plan,
+        old: from.at(&page.name).map_err(ClientError::invalid)?,
+        new: to.at(&page.name).map_err(ClientError::invalid)?,
+    };
+
+    let sets = rename.checked_records(client, &from, &to)?;
+    let (mut moves, staying) = rename.divide_names_below(client, &from)?;
+    moves.insert(0, Move { from, to, sets });
+    rename.follow_targets(&mut moves);
+
+    let edits: Vec<NameEdit<'_>> = moves.iter().flat_map(Move::edits).collect();
+    let batch = plan.change_all(client, &edits)?;
+
+    if !staying.is_empty() {
+        client.warn(format!(
+            "names below {} keep their names: {}\nRename each of them with `djdns names rename`",
+            bare(&rename.old),
+            first_names(texts(&staying).iter().map(String::as_str))
+        ));
+    }
+    Ok(batch)
+}
+
+impl Rename<'_> {
+    /// The records of the old name, if they can stand at the new name.
+    fn checked_records(&self, client: &mut Client, from: &Owner, to: &Owner) -> Result<Sets> {
+        let sets = self.plan.records(client, std::slice::from_ref(from))?.concat();
+        if sets.is_empty() {
+            return Err(ClientError::not_found(format!(
+                "{} has no name `{from}`",
+                bare(&self.plan.page.name)
+            )));
+        }
+        if from == to {
+            return Err(ClientError::Unchanged { name: from.to_string() });
+        }
+
+        for set in &sets {
+            if set.rtype.is_private() {
+                return Err(ClientError::refused(format!(
+                    "`{from}` has a {} record, which belongs to this name\nSet it up again under the new name, or make the new name an alias",
+                    set.rtype
+                )));
+            }
+            typed::check(client, self.plan, to, set.rtype, &set.rdata[0], Typist::Person)?;
+        }
+        Ok(sets)
+    }
+
+    /// The names below the old name that move with it, and the names that stay.
+    fn divide_names_below(
+        &self,
+        client: &mut Client,
+        top: &Owner,
+    ) -> Result<(Vec<Move>, Vec<Owner>)> {
+        let mut moves = Vec::new();
+        let mut staying = Vec::new();
+
+        // The other names of a page do not belong to the page's own name.
+        if top.is_apex() {
+            return Ok((moves, staying));
+        }
+
+        let below = intended_names_below(client, self.plan, top)?;
+        for (from, sets) in below.iter().zip(self.plan.records(client, &below)?) {
+            if sets.is_empty() {
+                continue;
+            }
+
+            let is_bound = sets.iter().any(|set| set.rtype.is_private());
+            match self.new_owner(from).filter(|_| belongs_to(from, top) && !is_bound) {
+                Some(to) if self.is_free(client, &to)? => {
+                    moves.push(Move { from: from.clone(), to, sets });
+                }
+                _ => staying.push(from.clone()),
+            }
+        }
+        Ok((moves, staying))
+    }
+
+    fn is_free(&self, client: &mut Client, owner: &Owner) -> Result<bool> {
+        Ok(self.plan.records(client, std::slice::from_ref(owner))?.concat().is_empty())
+    }
+
+    /// The name that takes the place of a name below the old name. `None` if it would be too long.
+    fn new_owner(&self, owner: &Owner) -> Option<Owner> {
+        let page = &self.plan.page.name;
+        let name = renaming::rename_name(&owner.at(page).ok()?, &self.old, &self.new)?;
+        name.relative_to(page).ok()
+    }
+
+    /// Lets moved records that point to the old name point to the new name, as `*.nas` does if it is an alias of `nas`.
+    fn follow_targets(&self, moves: &mut [Move]) {
+        for set in moves.iter_mut().flat_map(|it| &mut it.sets) {
+            renaming::replace_name(set, &self.old, &self.new);
+        }
+    }
+}
+
+/// Whether a name below `top` is its wildcard or one of its service names, and so no name of its own.
+fn belongs_to(name: &Owner, top: &Owner) -> bool {
+    let mut labels = name.labels().take(name.label_count() - top.label_count());
+    recorded_name(name).is_none() && labels.all(|label| label == b"*" || label.starts_with(b"_"))
+}
+
+impl Move {
+    /// All edits of a rename are in one group, so they get their slots together.
+    fn edits(&self) -> [NameEdit<'_>; 2] {
+        let take = NameEdit::new(self.to.clone(), |sets| {
+            if !sets.is_empty() {
+                return Err(ClientError::refused(format!(
+                    "`{}` exists already. Delete it first",
+                    self.to
+                )));
+            }
+            sets.clone_from(&self.sets);
+            Ok(())
+        });
+        let leave = NameEdit::new(self.from.clone(), |sets| entry::delete(sets, None));
+
+        [take, leave].map(|edit| NameEdit { group: Some(0), ..edit })
+    }
+}

@@ -1,0 +1,43 @@
+//! Finds the records of a page that point to one of its names, such as aliases, mail servers and delegations.
+
+use std::collections::HashMap;
+
+use crate::{
+    governance::Governance,
+    page::{
+        name::Owner,
+        rdata::has_target,
+        relations::{Reference, references},
+    },
+};
+
+/// The most names of a page that is searched (choice: a few milliseconds). In a larger page, no reference is found.
+const SEARCHED_NAMES_MAX: usize = 20_000;
+
+/// The references in the served records, by their target.
+#[derive(Default)]
+pub(super) struct References(HashMap<Owner, Vec<Reference>>);
+
+impl References {
+    pub fn of(page: &Governance) -> References {
+        let mut found = References::default();
+        if page.page().entry_count() > SEARCHED_NAMES_MAX {
+            return found;
+        }
+
+        for (owner, types, entry) in page.outline() {
+            // Decoding the records costs most, and most names have only addresses.
+            if !types.into_iter().any(has_target) {
+                continue;
+            }
+            for reference in references(page.page().name(), &owner, entry.sets().as_slice()) {
+                found.0.entry(reference.target.clone()).or_default().push(reference);
+            }
+        }
+        found
+    }
+
+    pub fn to(&self, target: &Owner) -> &[Reference] {
+        self.0.get(target).map_or(&[], Vec::as_slice)
+    }
+}
