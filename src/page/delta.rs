@@ -2,7 +2,10 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{entry::RecordSet, record::RecordType};
+use super::{
+    entry::{Rdata, RecordSet},
+    record::RecordType,
+};
 use crate::util::sort::Order as _;
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -44,13 +47,15 @@ impl Delta {
     }
 
     /// Whether nothing of this change is left to do: each changed type is as wanted in `present`, or after a later change of the
-    /// same author, or such a change has replaced or deleted its records. The first record of a type may be an addition, so it
+    /// same author, or such a change has retried it, or replaced or deleted its records. The first record of a type may be an addition, so it
     /// replaces nothing.
     pub fn is_settled(&self, present: &[RecordSet], later: &[Delta]) -> bool {
         let settles = |later: &Delta, rtype| {
             later.after.is_empty() && !later.before.is_empty()
                 || set_of(&later.before, rtype).is_some() && !later.keeps(rtype)
                 || self.is_applied(rtype, &later.after)
+                || later.changes(rtype)
+                    && self.merged(rtype, &later.before).as_ref() == set_of(&later.after, rtype)
         };
 
         for rtype in self.types() {
@@ -63,7 +68,7 @@ impl Delta {
         self.before != self.after || present == self.after
     }
 
-    /// Applies the change. Other types stay, and added records join the present records.
+    /// Applies the change as its author's last word on each changed type. Only a mere addition keeps the present records.
     pub fn apply(&self, present: &mut Vec<RecordSet>) {
         for rtype in self.types() {
             let changed = self.applied(rtype, present);
@@ -71,6 +76,41 @@ impl Delta {
             present.extend(changed);
         }
         present.order_by_key(|set| set.rtype);
+    }
+
+    /// Applies the change record by record, so that the records of another change stay.
+    pub fn merge(&self, present: &mut Vec<RecordSet>) {
+        for rtype in self.types() {
+            let merged = self.merged(rtype, present);
+            present.retain(|set| set.rtype != rtype);
+            present.extend(merged);
+        }
+        present.order_by_key(|set| set.rtype);
+    }
+
+    fn merged(&self, rtype: RecordType, present: &[RecordSet]) -> Option<RecordSet> {
+        let before = set_of(&self.before, rtype);
+        let after = set_of(&self.after, rtype);
+        let present = set_of(present, rtype);
+        let has = |set: Option<&RecordSet>, record: &Rdata| {
+            set.is_some_and(|set| set.rdata.binary_search(record).is_ok())
+        };
+
+        let mut rdata = present.map(|set| set.rdata.clone()).unwrap_or_default();
+        rdata.retain(|record| has(after, record) || !has(before, record));
+        for record in after.iter().flat_map(|set| &set.rdata) {
+            if !has(before, record) {
+                rdata.push(record.clone());
+            }
+        }
+        rdata.order();
+        rdata.dedup();
+
+        let ttl = match (before, after) {
+            (Some(before), Some(after)) if before.ttl != after.ttl => after.ttl,
+            _ => present.or(after)?.ttl,
+        };
+        (!rdata.is_empty()).then_some(RecordSet { rtype, ttl, rdata })
     }
 
     /// Whether `present` has the change of this type already.

@@ -106,8 +106,13 @@ fn settled_failures(edit: &NameEdit<'_>, draft: &EntryDraft, after: &Sets) -> Ve
         failed.apply(&mut sets);
         let is_overridden = (edit.edit)(&mut sets).is_ok() && sets == *after;
 
+        // A retry makes the failed change again, beside the records of the winner.
+        let mut merged = draft.records().to_vec();
+        failed.merge(&mut merged);
+        let is_retried = merged == *after;
+
         let is_restated = edit.is_whole && !failed.types().into_iter().any(RecordType::is_private);
-        if is_overridden || is_restated || failed.is_settled(after, &[]) {
+        if is_overridden || is_retried || is_restated || failed.is_settled(after, &[]) {
             settled.push(*id);
         }
     }
