@@ -19,6 +19,7 @@ pub(crate) mod grants;
 pub mod history;
 pub mod inbox;
 pub mod internal;
+pub(crate) mod item;
 pub(crate) mod light;
 pub mod links;
 pub mod lookup;

@@ -23,6 +23,7 @@ use crate::{
 
 mod absence;
 mod admission;
+pub(crate) mod agenda;
 mod apply_seal;
 pub mod attest;
 pub mod attestations;

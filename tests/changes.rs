@@ -11,6 +11,7 @@
 #![cfg(target_os = "linux")]
 
 mod changes {
+    mod batches;
     pub mod club;
     mod corrections;
     mod members;

@@ -88,6 +88,8 @@ impl InternalRequest {
         match self {
             InternalRequest::Trust(_)
             | InternalRequest::Plan(super::plan::PlanRequest::References(..))
+            | InternalRequest::Vote(VoteRequest::CountAwaited(_))
+            | InternalRequest::Plan(super::plan::PlanRequest::RestOfBatches { .. })
             | InternalRequest::Transfer(TransferRequest::HostAddresses) => "0.7.0",
             InternalRequest::Agents(_)
             | InternalRequest::Plan(_)

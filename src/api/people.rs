@@ -7,6 +7,7 @@ use crate::{
     governance::operation::{RosterChange, SetLink},
     id::Id,
     key::RawKey,
+    page::name::Owner,
 };
 
 /// A request about the people of pages, and their proposals.
@@ -38,9 +39,26 @@ pub struct OwnProposal {
     pub page: Id,
     /// The proposal, with its id, its author and its votes.
     pub change: Change,
+    /// The nearest setback that a client of 0.6 can decode. See [`OwnProposal::reason`].
     pub setback: Setback,
     /// The other proposal that has caused the setback, if it is stored here.
     pub cause: Option<Change>,
+    #[serde(default)]
+    pub parts: BatchParts,
+}
+
+/// What has become of the operations of a batch. Empty for an operation outside batches.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub struct BatchParts {
+    /// The exact setback of the batch.
+    pub setback: Option<Setback>,
+    /// The first operations that have a setback.
+    pub set_back: Vec<Id>,
+    /// The number of its changes of names, and how many of them are in effect.
+    pub total: usize,
+    pub in_effect: usize,
+    /// The names that need no retry, because the author has withdrawn their changes, or has changed them again.
+    pub settled: Vec<Owner>,
 }
 
 /// Why a proposal has failed, or is further from its goal than its author expects. "The cause" is [`OwnProposal::cause`].
@@ -71,6 +89,10 @@ pub enum Setback {
     AuthorLeft,
     /// The cause has the same author and the same slot (P5).
     Displaced,
+    /// It is a batch that is no longer offered, because one of its changes was withdrawn or has failed.
+    Incomplete,
+    /// It is a batch of which some changes are in effect, and the other changes need votes.
+    PartlyInEffect,
 }
 
 /// The change of one operation, without the version that it replaces.
@@ -82,6 +104,16 @@ pub enum ProposedChange {
 }
 
 impl OwnProposal {
+    /// The exact setback.
+    pub(crate) fn reason(&self) -> Setback {
+        self.parts.setback.unwrap_or(self.setback)
+    }
+
+    /// Whether these digits begin its id, or the id of one of its operations that have the setback.
+    pub(crate) fn has_prefix(&self, prefix: &str) -> bool {
+        self.parts.set_back.iter().chain([&self.change.id]).any(|id| id.has_hex_prefix(prefix))
+    }
+
     /// Whether it helps to propose the change again. Rejections stand while the rejected proposal is open.
     pub(crate) fn is_retry_useful(&self) -> bool {
         let is_open = self.change.tense == super::change::Tense::Wants;
@@ -95,8 +127,17 @@ impl OwnProposal {
 }
 
 impl Setback {
+    /// The nearest setback that version 0.6 knows.
+    pub(crate) fn released(self) -> Setback {
+        match self {
+            Setback::Incomplete => Setback::Impossible,
+            Setback::PartlyInEffect => Setback::NeedsMoreVotes,
+            other => other,
+        }
+    }
+
     /// Whether the proposal needs nothing but votes.
     pub fn awaits_votes(self) -> bool {
-        matches!(self, Setback::NeedsMoreVotes | Setback::VoteWithdrawn)
+        matches!(self, Setback::NeedsMoreVotes | Setback::VoteWithdrawn | Setback::PartlyInEffect)
     }
 }

@@ -26,6 +26,8 @@ pub enum PlanRequest {
     Entries(Id, Option<PublicKey>, Vec<Owner>),
     /// See `Governance::rows_to_replace`.
     RowsToReplace { page: Id, author: PublicKey, replaced: Vec<Id>, moved: Vec<Id> },
+    /// The other operations that this author wants of the batches with these operations.
+    RestOfBatches { page: Id, author: PublicKey, replaced: Vec<Id> },
     /// The open operations by which this author has granted zone files that a later file has replaced.
     OutdatedGrants(Id, PublicKey),
     /// What the next seal of a page would do for an author.
@@ -44,6 +46,17 @@ pub enum PlanAnswer {
     Ids(Vec<Id>),
     NextSeal(NextSeal),
     References(Vec<Reference>),
+    Rest(Vec<KeptPart>),
+}
+
+/// An operation of a batch that its author keeps while she corrects another operation of that batch.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct KeptPart {
+    pub id: Id,
+    /// The name and its ratified version, if the operation removes that name.
+    pub removal: Option<(Owner, Id)>,
+    /// Whether it comes from a zone file.
+    pub is_imported: bool,
 }
 
 /// A page that is to be changed.

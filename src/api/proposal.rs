@@ -16,6 +16,7 @@ use crate::{
     governance::{Fault, ballot::Choice, history::Outcome, operation::Track},
     id::Id,
     key::PublicKey,
+    page::name::Owner,
     time::Timestamp,
 };
 
@@ -82,6 +83,12 @@ pub struct Proposal {
     pub(crate) seal_due: Option<Timestamp>,
     pub(crate) delay: Option<Delay>,
     pub(crate) quorum_warning: Option<QuorumWarning>,
+    /// The batch by which people vote on it together with other names.
+    #[serde(default)]
+    pub(crate) batch: Option<Id>,
+    /// Whether it is no longer offered, because it would take a name from a batch that is in effect.
+    #[serde(default)]
+    pub(crate) is_stranded: bool,
 }
 
 /// One participant's vote on a proposal.
@@ -121,6 +128,15 @@ pub struct Batch {
     pub(crate) expires_at: Option<Timestamp>,
     /// Its first proposals.
     pub(crate) first: Vec<Proposal>,
+    /// Some of the proposals that change one of its names.
+    #[serde(default)]
+    pub(crate) rivals: Vec<Rival>,
+    /// Whether it is no longer offered, because one of its changes has failed.
+    #[serde(default)]
+    pub(crate) is_stranded: bool,
+    /// The first names whose changes wait for votes. Only the list of a page's open proposals has them.
+    #[serde(default)]
+    pub(crate) names: Vec<Owner>,
 }
 
 /// Proposals and batches of one page.
@@ -233,6 +249,16 @@ pub struct Rival {
     pub id: Id,
     pub author: PublicKey,
     pub subject: Subject,
+    /// The batch that it is a part of.
+    #[serde(default)]
+    pub batch: Option<Id>,
+}
+
+impl Rival {
+    /// The id under which lists show it.
+    pub fn listed_id(&self) -> Id {
+        self.batch.unwrap_or(self.id)
+    }
 }
 
 /// The proposals of one page that a user has voted on. `changes` has the newest vote first.

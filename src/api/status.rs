@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use super::{
     change::Subject,
     peers::PeerSummary,
-    problem::Problem,
+    problem::{Problem, ProblemKind},
     proposal::Cause,
     report::{
         Away, Counted,
@@ -16,6 +16,9 @@ use super::{
     upstream::LeftOut,
 };
 use crate::{dns::transfer::secondary::SecondaryState, id::Id, key::PublicKey, page::name::Name};
+
+/// Proposals of a page that are listed as waiting (choice: a few lines, so that one page does not hide other pages).
+pub const WAITING_MAX: usize = 5;
 
 /// The state of a node, and its problems. All is well if there are none.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -43,8 +46,9 @@ pub struct NodeStatus {
     pub anchors: Vec<(Name, Id)>,
     /// Whether the root page is the public demonstration.
     pub is_demonstration: bool,
-    /// The first operations of each page that wait for votes, and the numbers of the rest.
+    /// The operations that wait for votes: the first [`WAITING_MAX`] of each page, and one of each of its first proposals.
     pub waiting: Vec<WaitingProposal>,
+    /// The number of each page's waiting operations beyond the first [`WAITING_MAX`].
     pub waiting_more: Vec<Counted>,
     /// The number of waiting petitions of each page.
     pub petitions: Vec<Counted>,
@@ -52,11 +56,14 @@ pub struct NodeStatus {
     pub problems: Vec<Problem>,
 }
 
-/// A proposal that needs more votes.
+/// An operation that needs more votes.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct WaitingProposal {
     pub selector: String,
     pub id: Id,
+    /// The batch that people vote on in its place.
+    #[serde(default)]
+    pub batch: Option<Id>,
     pub subject: Subject,
     pub cause: Cause,
     /// The first participants without a vote, the number of the rest, and the absent participants among the first.
@@ -79,6 +86,18 @@ pub struct Upstreams {
 }
 
 impl NodeStatus {
+    /// The number of a page's proposals that wait for votes. A batch counts once.
+    pub fn count_waiting(&self, page: &str) -> usize {
+        for problem in &self.problems {
+            if let ProblemKind::VotesAwaited { selector, count } = &problem.kind
+                && selector == page
+            {
+                return *count;
+            }
+        }
+        0
+    }
+
     pub fn root(&self) -> Option<Id> {
         self.anchors.iter().find(|(name, _)| name.is_root()).map(|(_, page)| *page)
     }

@@ -20,6 +20,8 @@ pub enum VoteRequest {
     Cast { ballots: Vec<Rdata>, report: TallyRequest },
     /// Reports on further targets of a large vote.
     Tally(TallyRequest),
+    /// Counts the proposals of a page that wait for votes. A batch counts once.
+    CountAwaited(PageSelector),
 }
 
 /// Asks for the votes on some proposals and batches.
@@ -45,6 +47,7 @@ pub enum VoteAnswer {
     Prepared(Result<Box<BallotDraft>, NotVotable>),
     Cast(Result<Box<TallyReport>, Box<SubmitError>>),
     Tally(Box<TallyReport>),
+    Awaited(usize),
 }
 
 /// The data that a voter needs to sign a ballot.
@@ -54,10 +57,39 @@ pub struct BallotDraft {
     pub targets: Vec<Id>,
     /// The changes of owners' records that belong to the targets (G15).
     pub companions: Vec<Companion>,
-    /// The targets that are partly or wholly replaced, with the operations that their author still wants.
+    /// The targets that an approval does not cover as a whole, with the operations that it covers.
     #[serde(default)]
     pub remainders: Vec<(Id, Vec<Id>)>,
+    #[serde(default)]
+    pub cautions: Vec<Caution>,
     pub draft: Draft,
+}
+
+/// What a voter has to know about a target, because of a batch.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Caution {
+    /// The target is only one of the operations of this batch.
+    Part { target: Id, batch: Id },
+    /// The author has corrected the target. An approval covers only the changes that the later batch shares with it.
+    Corrected { target: Id, later: Id },
+    /// This batch has lost a change, and gets no approval.
+    Incomplete(Id),
+    /// This operation could take a name from a batch that is in effect, and gets no approval.
+    WouldSplit(Id),
+    /// The target changes a name of an earlier target of the same vote, and gets no approval.
+    Conflict { target: Id, rival: Id },
+}
+
+impl Caution {
+    pub fn target(self) -> Id {
+        match self {
+            Caution::Part { target, .. }
+            | Caution::Corrected { target, .. }
+            | Caution::Incomplete(target)
+            | Caution::WouldSplit(target)
+            | Caution::Conflict { target, .. } => target,
+        }
+    }
 }
 
 /// Why an id takes no vote.

@@ -175,7 +175,10 @@ fn report(origin: &Name, name: &ListedName) -> Value {
 }
 
 fn table(context: &mut Context, page: &str, origin: &Name, names: &[ListedName]) -> Result<String> {
-    let reviews = context.reviews(page, names.iter().flat_map(|name| name.proposals.clone()))?;
+    let mut ids: Vec<_> = names.iter().flat_map(|name| name.proposals.clone()).collect();
+    ids.sort_unstable();
+    ids.dedup();
+    let reviews = context.reviews(page, ids)?;
     let known = context.people();
 
     let mut table = Table::new(["NAME", "KIND", "LEADS TO"]);

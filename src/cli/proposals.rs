@@ -33,6 +33,7 @@ use crate::{
         bare,
         people::{Describe, People},
         proposal as words,
+        review::standing::INCOMPLETE,
         shell_word::typed,
     },
     time::left,
@@ -192,7 +193,7 @@ pub fn render_batches(
             let summary: Vec<String> = summary.map(|text| sentences::line(&text, known)).collect();
             out += &format!("    {}\n", style.paint(Paint::Dim, &summary.join(" ")));
         }
-        out + &first_changes(page, batch, style, review)
+        out + &conflicts(&batch.rivals, known, style) + &first_changes(page, batch, style, review)
     };
     table.render_above(batches.iter().map(below), style)
 }
@@ -214,7 +215,10 @@ fn first_changes(page: &str, batch: &Batch, style: Style, review: Option<&Review
     if more > 0 {
         out += &format!("    and {more} more: `djdns proposals {page} --batch {id}`\n");
     }
-    if batch.expires_in.is_some() {
+    if batch.is_stranded {
+        let state = format!("{id} {}", INCOMPLETE);
+        out += &format!("    {}\n", style.paint(Paint::Notice, &state));
+    } else if batch.expires_in.is_some() {
         let vote = format!("to vote on all of them: `djdns vote {page} {id}`");
         out += &format!("    {}\n", style.paint(Paint::Dim, &vote));
     }
@@ -293,13 +297,7 @@ fn details(
         let line = format!("    {voter}: {choice} (power {power}{lent}){reason}");
         out += &(clean(&line).replace('\n', " ") + "\n");
     }
-    for rival in &operation.rivals {
-        let line = format!(
-            "    conflicts with {}: only one of them becomes final",
-            rivalling(rival, known)
-        );
-        out += &(style.paint(Paint::Notice, &clean(&line)) + "\n");
-    }
+    out += &conflicts(&operation.rivals, known, style);
     // The report has no number of missing votes if votes are lent or the page is large.
     let outlook = review.and_then(|review| review.votes.as_ref()).map(Votes::outlook);
     let is_open = operation.state == ProposalState::Open;
@@ -313,6 +311,19 @@ fn details(
         if !line.is_empty() {
             out += &format!("    {}\n", style.paint(Paint::Dim, &clean(line)));
         }
+    }
+    out
+}
+
+/// A line for each competing proposal.
+fn conflicts(rivals: &[Rival], known: &Acquaintances, style: Style) -> String {
+    let mut out = String::new();
+    for rival in rivals {
+        let line = format!(
+            "    conflicts with {}: only one of them becomes final",
+            rivalling(rival, known)
+        );
+        out += &(style.paint(Paint::Notice, &clean(&line)) + "\n");
     }
     out
 }
@@ -333,7 +344,7 @@ pub fn standing(operation: &Proposal, people: &People) -> String {
 fn rivalling(rival: &Rival, known: &Acquaintances) -> String {
     format!(
         "{} ({}, by {})",
-        rival.id.short(),
+        rival.listed_id().short(),
         rival.subject.named(known.people()),
         known.person(&rival.author)
     )
@@ -515,6 +526,8 @@ pub mod tests {
             seal_due: None,
             delay: None,
             quorum_warning: None,
+            batch: None,
+            is_stranded: false,
             name: None,
             summary: String::new(),
             diff: Vec::new(),
@@ -552,6 +565,9 @@ ID        TRACK  STATE  YES  NO  MISSING  EXPIRES  BY          CHANGE
             expires_at: Some(Timestamp(0)),
             expires_in: Some(Duration::from_secs(30 * 86_400)),
             first: vec![operation()],
+            rivals: Vec::new(),
+            is_stranded: false,
+            names: Vec::new(),
         }
     }
 

@@ -17,12 +17,14 @@ use crate::{
         plain_text::list_item,
         sentence::Reader,
     },
+    util::plural::texts,
 };
 
 /// Propose again what was dropped, rejected or has expired.
 ///
 /// `djdns status` and `djdns inbox` list your failed proposals, each with the reason. The new proposal builds on the
-/// club's present members and names. It has your vote, and the other members vote again.
+/// club's present members and names, and keeps the records that other members have added. It has your vote, and the
+/// other members vote again. A batch is proposed again as a whole, without the changes that are in effect.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns retry\n  djdns retry 4c5d6e7f")]
 pub struct Retry {
@@ -37,9 +39,8 @@ pub struct Retry {
 impl Retry {
     pub fn run(self, context: &mut Context) -> Result<()> {
         let mut failed = context.setbacks(self.author.as_deref())?;
-        failed.retain(|own| {
-            own.can_retry() && self.id.as_ref().is_none_or(|id| own.change.id.has_hex_prefix(id))
-        });
+        failed
+            .retain(|own| own.can_retry() && self.id.as_ref().is_none_or(|id| own.has_prefix(id)));
         let own = match (&failed[..], &self.id) {
             ([own], _) => own,
             ([], None) => return Err(ClientError::not_found("you have no failed proposal")),
@@ -74,10 +75,7 @@ fn notice(own: &OwnProposal, known: &Acquaintances) -> String {
     let reader = Reader { people: known.people(), own: Some(&author) };
     let mut lines: Vec<String> =
         own_proposal::setback(own).iter().map(|text| text.line(reader)).collect();
-    if own.is_retry_useful() {
-        let how = if own.setback == Setback::Blocked { "on its own" } else { "again" };
-        lines.push(format!("To propose it {how}: `djdns retry {}`", own.change.id.short()));
-    }
+    lines.extend(own_proposal::remedy(own));
     lines.join("\n")
 }
 
@@ -113,6 +111,9 @@ struct SetbackJson {
     /// The id of the other proposal.
     cause: Option<String>,
     can_retry: bool,
+    /// The first operations of a batch that have the setback.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    operations: Vec<String>,
 }
 
 impl SetbackJson {
@@ -120,9 +121,10 @@ impl SetbackJson {
         SetbackJson {
             page_id: own.page.to_string(),
             id: own.change.id.to_string(),
-            reason: own.setback,
+            reason: own.reason(),
             cause: own.cause.as_ref().map(|cause| cause.id.to_string()),
             can_retry: own.can_retry(),
+            operations: texts(&own.parts.set_back),
         }
     }
 }

@@ -492,9 +492,11 @@ fn attention(
     for (n, waiting) in rows.iter().enumerate() {
         out += &waiting_for(context, waiting, known)?;
         let is_last = rows.get(n + 1).is_none_or(|next| next.page != waiting.page);
-        let more = status.waiting_more.iter().find(|more| is_last && more.page == waiting.page);
-        if let Some(report::Counted { page, count }) = more {
-            let wait = agree(*count, "waits", "wait");
+        let page = &waiting.page;
+        let listed = rows.iter().filter(|row| row.page == *page).count();
+        let count = status.count_waiting(page).saturating_sub(listed);
+        if is_last && count > 0 {
+            let wait = agree(count, "waits", "wait");
             let see = format!("see `djdns proposals {}`", typed_page(page));
             out += &format!("- {}: {count} more {wait} for votes: {see}\n", bare(page));
         }
@@ -580,7 +582,7 @@ fn listed(upstreams: &[String]) -> String {
     if upstreams.is_empty() { "no resolver".to_owned() } else { upstreams.join(", ") }
 }
 
-/// The line about an operation that waits for votes.
+/// The line about a proposal that waits for votes.
 fn waiting_for(
     context: &mut Context,
     waiting: &report::Waiting,

@@ -31,7 +31,7 @@ use crate::{
 ///
 /// Your vote approves unless you give --reject or --withdraw. A later vote replaces your earlier vote.
 /// `djdns proposals PAGE` shows the ids of open operations, which are proposed changes. The id of a batch
-/// votes on all operations in it.
+/// votes on all operations in it. A batch that has lost one of its changes gets no approval.
 ///
 /// Rejecting is no veto: a proposal passes if it has enough approving votes, and more of them than rejecting
 /// votes. A rejected proposal stays open until it expires, so that members can change their minds.

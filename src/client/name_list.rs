@@ -2,9 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use super::{Client, ProposalState, ResponseCode};
+use super::{Client, ResponseCode};
 use crate::{
-    api::{excerpt::NameRow, report::PageSummary},
+    api::{excerpt::NameRow, item::Item, report::PageSummary},
+    control::calls,
     id::Id,
     page::{
         name::{Name, Owner},
@@ -25,7 +26,7 @@ pub(crate) struct ListedName {
     /// The number of records that are left out.
     pub more: usize,
     pub is_final: bool,
-    /// The proposals that wait for votes.
+    /// The proposals and batches that wait for votes.
     pub proposals: Vec<Id>,
     /// Why the name leads nowhere.
     pub fault: Option<String>,
@@ -122,14 +123,11 @@ impl Client {
         let mut names: BTreeMap<Owner, Vec<Id>> = BTreeMap::new();
         let list =
             (page.open_operations > 0).then(|| self.proposals_after(&page.page_id, false, 0).ok());
-        for proposal in list.flatten().iter().flat_map(|list| &list.proposals) {
-            let owner =
-                proposal.name.as_ref().and_then(|name| Owner::parse(name, &Name::root()).ok());
-            if let Some(owner) = owner
-                && proposal.changes_records()
-                && proposal.state == ProposalState::Open
-            {
-                names.entry(owner).or_default().push(proposal.id);
+        let Some(list) = list.flatten() else { return names };
+
+        for item in Item::all(&list.batches, &list.proposals, &[]) {
+            for owner in item.awaited_names() {
+                names.entry(owner.clone()).or_default().push(item.id());
             }
         }
         names
@@ -137,14 +135,10 @@ impl Client {
 
     /// The number of proposals that still wait for votes. A summary also counts the accepted changes that are not final.
     pub(crate) fn undecided_count(&mut self, page: &PageSummary) -> usize {
-        /// Beyond this number, each changed name counts as one accepted proposal (choice: `status` stays fast).
-        const LISTED_MAX: usize = 64;
-
         let estimate = page.open_operations.saturating_sub(page.soft_entries);
-        if estimate == 0 || page.open_operations > LISTED_MAX {
-            return estimate;
+        if estimate == 0 {
+            return 0;
         }
-        let Ok(list) = self.proposals_after(&page.page_id, false, 0) else { return estimate };
-        list.proposals.iter().filter(|proposal| proposal.state == ProposalState::Open).count()
+        self.call_if_possible(calls::vote::count_awaited(&page.page_id)).unwrap_or(estimate)
     }
 }

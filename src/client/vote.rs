@@ -9,7 +9,7 @@ use super::{
 use crate::{
     api::{
         error::{action::ActionError, owner::OwnerNote},
-        vote::{BallotDraft, NameScope, NotVotable, Overview, TallyReport, TallyRequest},
+        vote::{BallotDraft, Caution, NameScope, NotVotable, Overview, TallyReport, TallyRequest},
     },
     control::calls,
     governance::{ballot::Choice, owners::direct::Companion},
@@ -102,8 +102,13 @@ impl Client {
         let draft = signing::drafted(self, page, &key.public(), Vec::new(), 0)?;
 
         let vote = Vote { page, key, choice: Choice::Approve, reason };
-        let ballot =
-            BallotDraft { targets: targets.to_vec(), companions, remainders: Vec::new(), draft };
+        let ballot = BallotDraft {
+            targets: targets.to_vec(),
+            companions,
+            remainders: Vec::new(),
+            cautions: Vec::new(),
+            draft,
+        };
         let report = TallyRequest { page: page.to_owned(), targets: Vec::new(), names: None };
         self.cast(&vote, ballot, &report).map(drop)
     }
@@ -164,16 +169,22 @@ impl Client {
     fn cast(
         &mut self,
         vote: &Vote<'_>,
-        BallotDraft { mut targets, companions, remainders, draft }: BallotDraft,
+        BallotDraft { mut targets, companions, remainders, cautions, draft }: BallotDraft,
         report: &TallyRequest,
     ) -> Result<Box<TallyReport>> {
         let Vote { page, key, choice, reason } = *vote;
 
         targets.extend(self.covered_companions(companions, choice));
 
+        for caution in &cautions {
+            if choice == Choice::Approve || matches!(caution, Caution::Part { .. }) {
+                self.warn(standing::caution(*caution, page));
+            }
+        }
+
         // Approvals of a replaced change could ratify it in place of its correction.
         for (replaced, remainder) in remainders.into_iter().filter(|_| choice == Choice::Approve) {
-            if remainder.is_empty() {
+            if remainder.is_empty() && cautions.iter().all(|it| it.target() != replaced) {
                 self.warn(format!(
                     "{} got no vote, because a later change has replaced it",
                     replaced.short()

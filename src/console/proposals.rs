@@ -9,11 +9,10 @@ mod words;
 pub use card::state_badge;
 pub use contents::details;
 pub use forms::{Place, hidden, signature};
-use std::time::Duration;
-
 use maud::{Markup, html};
 pub use words::{Voice, advice};
 
+pub use crate::api::item::Item;
 pub(super) use crate::client::review::Reviews;
 
 use super::{
@@ -35,14 +34,6 @@ pub const SHOWN: usize = 20;
 /// The changes of a batch in one view (choice: some screens).
 const MEMBERS_SHOWN: usize = 100;
 
-/// Something that participants decide on.
-#[derive(Clone, Copy)]
-pub enum Item<'r> {
-    Batch(&'r Batch),
-    Operation(&'r Proposal),
-    Petition(&'r Petition),
-}
-
 impl<'r> Item<'r> {
     /// The first [`SHOWN`] proposals and batches, and the first [`SHOWN`] requests.
     pub fn first(
@@ -50,26 +41,10 @@ impl<'r> Item<'r> {
         operations: &'r [Proposal],
         petitions: &'r [Petition],
     ) -> Vec<Item<'r>> {
-        let proposals =
-            batches.iter().map(Item::Batch).chain(operations.iter().map(Item::Operation));
-        proposals.take(SHOWN).chain(petitions.iter().take(SHOWN).map(Item::Petition)).collect()
-    }
-
-    pub fn id(self) -> Id {
-        match self {
-            Item::Batch(batch) => batch.id,
-            Item::Operation(operation) => operation.id,
-            Item::Petition(petition) => petition.id,
-        }
-    }
-
-    /// `None` once it has ended.
-    pub fn expires_in(self) -> Option<Duration> {
-        match self {
-            Item::Batch(batch) => batch.expires_in,
-            Item::Operation(operation) => operation.expires_in,
-            Item::Petition(petition) => Some(petition.expires_in),
-        }
+        let mut items = Item::all(batches, operations, &[]);
+        items.truncate(SHOWN);
+        items.extend(petitions.iter().take(SHOWN).map(Item::Petition));
+        items
     }
 }
 
@@ -80,12 +55,9 @@ pub fn viewers(keys: &[OwnKey]) -> Vec<RawKey> {
 
 /// A card for each item.
 pub fn cards(console: &mut Console<'_>, place: Place<'_>, items: &[Item<'_>]) -> Markup {
-    let rivals = items.iter().flat_map(|item| match item {
-        Item::Operation(operation) => &operation.rivals[..],
-        _ => &[],
-    });
+    let rivals = items.iter().flat_map(|item| item.rivals());
     let ids: Vec<Id> =
-        items.iter().map(|item| item.id()).chain(rivals.map(|rival| rival.id)).collect();
+        items.iter().map(|item| item.id()).chain(rivals.map(|rival| rival.listed_id())).collect();
     let reviews = console.load(|client| client.reviews_for(place.id, &ids, &viewers(place.seats)));
     reviewed_cards(console, place, items, &reviews)
 }

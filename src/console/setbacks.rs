@@ -8,7 +8,7 @@ use super::{
     proposals::{Voice, hidden, signature},
     ui::notice,
 };
-use crate::{api::people::Setback, text::change::own_proposal};
+use crate::text::change::own_proposal;
 
 /// A notice for each setback. Empty if there is none.
 pub fn notices(console: &mut Console<'_>) -> Markup {
@@ -27,7 +27,7 @@ pub fn notices(console: &mut Console<'_>) -> Markup {
                     form method="post" action="do" {
                         (hidden("id", &own.change.id.to_string())) (hidden("back", "inbox")) (signature(&signer))
                         button .secondary name="act" value="retry" {
-                            @if own.setback == Setback::Blocked { "Propose it on its own" } @else { "Propose it again" }
+                            (own_proposal::retry_action(own))
                         }
                     }
                 }

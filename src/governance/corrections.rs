@@ -106,22 +106,6 @@ impl Governance {
         is_replacement(own, own.as_ballot().and_then(|ballot| ballot.choice(&batch.id())))
     }
 
-    /// The operations that a vote on a batch should cover, if some of its names are abandoned. `None` means the whole batch.
-    pub(crate) fn remainder_of(&self, batch: &Id) -> Option<Vec<Id>> {
-        let mut remainder = Vec::new();
-        let mut has_replaced = false;
-
-        for id in &self.batches.get(batch)?.as_batch()?.operations {
-            let Some(proposal) = self.operations.get(id) else { continue };
-            if proposal.sets().is_some() && self.is_abandoned(proposal) {
-                has_replaced = true;
-            } else {
-                remainder.push(*id);
-            }
-        }
-        (has_replaced && !remainder.is_empty()).then_some(remainder)
-    }
-
     /// The rows of the ballot by which an author replaces operations. She approves the operations in `moved` again in a new batch.
     ///
     /// A batch with no other wanted operation is replaced as a whole.

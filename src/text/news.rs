@@ -225,10 +225,7 @@ fn sentences(
         NewsKind::Expiring => words![proposal, " is about to expire. It still needs votes."],
         NewsKind::Setback(own) => {
             let mut sentences: Vec<String> = setback(own).into_iter().take(3).map(cut).collect();
-            if own.is_retry_useful() {
-                sentences
-                    .push(format!("To propose it again: `djdns retry {}`", own.change.id.short()));
-            }
+            sentences.extend(super::change::own_proposal::remedy(own));
             sentences.join(" ").into()
         }
         NewsKind::ContestedKey { member } => {

@@ -19,7 +19,7 @@ use crate::{
             Carried, Chosen, FieldReport, PageReport, PageSummary, Rival, Superseded, Verified,
             Waiting, peers::Joining, replacement::Comparison,
         },
-        status::{NodeStatus, WaitingProposal},
+        status::{NodeStatus, WAITING_MAX, WaitingProposal},
     },
     limits::TOO_LARGE,
     sync::light_copy::Staleness,
@@ -142,18 +142,43 @@ impl JoinProgress {
 }
 
 impl NodeStatus {
-    /// The proposals that wait for votes.
+    /// The first operations of each page that wait for votes, as the released report lists them.
+    pub fn waiting_operations(&self) -> Vec<Waiting> {
+        let mut rows = Vec::new();
+        for page in self.waiting.chunk_by(|a, b| a.selector == b.selector) {
+            rows.extend(page.iter().take(WAITING_MAX).map(|one| one.row(&People::unnamed())));
+        }
+        rows
+    }
+
+    /// The first proposals of each page that wait for votes. A batch is one row.
     pub fn waiting_rows(&self, people: &People) -> Vec<Waiting> {
-        let row = |one: &WaitingProposal| Waiting {
-            page: one.selector.clone(),
-            id: one.id.to_string(),
-            change: one.subject.named(people),
-            reason: one.cause.to_string(),
-            awaited: texts(&one.awaited),
-            awaited_more: one.awaited_more,
-            awaited_away: one.awaited_away.clone(),
-        };
-        self.waiting.iter().map(row).collect()
+        let mut rows: Vec<Waiting> = Vec::new();
+        for one in &self.waiting {
+            let mut row = one.row(people);
+            if let Some(batch) = one.batch {
+                row.id = batch.to_string();
+                row.change = format!("a batch with: {}", row.change);
+            }
+            if rows.iter().all(|known| known.id != row.id) {
+                rows.push(row);
+            }
+        }
+        rows
+    }
+}
+
+impl WaitingProposal {
+    fn row(&self, people: &People) -> Waiting {
+        Waiting {
+            page: self.selector.clone(),
+            id: self.id.to_string(),
+            change: self.subject.named(people),
+            reason: self.cause.to_string(),
+            awaited: texts(&self.awaited),
+            awaited_more: self.awaited_more,
+            awaited_away: self.awaited_away.clone(),
+        }
     }
 }
 

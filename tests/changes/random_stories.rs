@@ -165,6 +165,10 @@ impl Story {
         let (offered, failed) = self.club.inbox(PEOPLE[member], PEOPLE[member]);
         self.club.remark(&format!("failed: {failed:?}"));
 
+        for id in offered.iter().chain(&failed) {
+            self.note_batch(member, id);
+        }
+
         let batched = failed.iter().filter_map(|id| self.batches.get(id)).flatten();
         for printed in failed.iter().chain(batched).flat_map(|id| &self.printed[id]) {
             for name in printed.names.iter().filter(|_| printed.member == member) {
@@ -172,6 +176,24 @@ impl Story {
             }
         }
         offered
+    }
+
+    /// Looks up a batch that no command has printed, because it takes a correction along with the rest of an earlier batch.
+    fn note_batch(&mut self, member: usize, id: &str) {
+        if self.printed.contains_key(id) {
+            return;
+        }
+
+        let list = self.club.json_on(PEOPLE[member], &format!("proposals ourclub --batch {id}"));
+        let mut printed = Vec::new();
+        for operation in items(&list["operations"]) {
+            let owner = text(&operation["owner"]);
+            let mut all: Vec<Printed> = self.printed.values().flatten().cloned().collect();
+            all.retain(|it| it.names.contains(&owner));
+            all.sort_by_key(|it| it.step);
+            printed.extend(self.printed.get(&text(&operation["id"])).cloned().unwrap_or(all));
+        }
+        self.printed.insert(id.to_owned(), printed);
     }
 
     /// A value that no record has had.

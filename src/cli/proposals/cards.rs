@@ -5,6 +5,7 @@
 use super::diff_paint;
 use crate::{
     api::{
+        item::Item,
         proposal::any_awaits_seal,
         report::machines::PageMachines,
         sentence::{Review, Word},
@@ -45,26 +46,49 @@ impl Cards<'_> {
         operations: &[Proposal],
         petitions: &[Petition],
     ) -> Option<String> {
-        let batches = batches.iter().map(|batch| self.batch(page, batch));
-        let operations = operations.iter().map(|operation| self.operation(operation));
-        let petitions = petitions.iter().map(|petition| self.petition(petition));
-        batches.chain(operations).chain(petitions).collect()
+        let card = |item| match item {
+            Item::Batch(batch) => self.batch(page, batch),
+            Item::Operation(operation) => self.operation_with(operation, &state(operation)),
+            Item::Petition(petition) => self.petition(petition),
+        };
+        Item::all(batches, operations, petitions).into_iter().map(card).collect()
     }
 
+    /// The card of an operation outside a list. If it is a part of a batch, the card has the batch's id to vote with.
     pub fn operation(&self, operation: &Proposal) -> Option<String> {
+        let last_line = match operation.batch {
+            Some(batch) if operation.state == ProposalState::Open => {
+                format!(
+                    "{} is the batch with this change. One vote decides all its changes",
+                    batch.short()
+                )
+            }
+            _ => state(operation),
+        };
+        self.operation_with(operation, &last_line)
+    }
+
+    fn operation_with(&self, operation: &Proposal, last_line: &str) -> Option<String> {
         let review = self.reviews.get(operation.id)?;
         let mut out = self.change(review);
         if let Some(warning) = warning(operation, self.known) {
             out += &self.lines(Paint::Notice, &format!("Warning: {warning}"));
         }
-        for rival in &operation.rivals {
-            let (author, id) = (self.known.person(&rival.author), rival.id.short());
+        out += &self.conflicts(Item::Operation(operation));
+        Some(out + &self.lines(Paint::Dim, last_line))
+    }
+
+    fn conflicts(&self, item: Item<'_>) -> String {
+        let mut out = String::new();
+        for rival in item.rivals() {
+            let author = self.known.person(&rival.author);
+            let id = rival.listed_id().short();
             let conflict = format!(
                 "This conflicts with {author}'s proposal {id}. Only one of them can become final."
             );
             out += &self.lines(Paint::Notice, &conflict);
         }
-        Some(out + &self.lines(Paint::Dim, &state(operation)))
+        out
     }
 
     fn batch(&self, page: &str, batch: &Batch) -> Option<String> {
@@ -76,7 +100,10 @@ impl Cards<'_> {
             );
             out += &self.lines(Paint::Dim, &all);
         }
+        out += &self.conflicts(Item::Batch(batch));
+
         let state = match batch.states[..] {
+            _ if batch.is_stranded => standing::INCOMPLETE.to_owned(),
             [(only, _)] if only != ProposalState::Unknown => {
                 standing::state(only, batch.expires_in)
             }
@@ -127,6 +154,7 @@ pub fn state(operation: &Proposal) -> String {
     let (id, state) =
         (operation.id.short(), standing::state(operation.state, operation.expires_in));
     match operation.state {
+        ProposalState::Open if operation.is_stranded => format!("{id} {}", standing::WOULD_SPLIT),
         ProposalState::Faulty | ProposalState::Unknown => {
             format!("{id} {state}: {}", operation.cause)
         }

@@ -1,9 +1,12 @@
 //! Lists the user's failed proposals, and proposes one of them again.
 
-use std::collections::BTreeMap;
+use std::{
+    cell::RefCell,
+    collections::{BTreeMap, BTreeSet},
+};
 
 use super::{
-    batch::ProposedBatch,
+    batch::{ProposedBatch, first_names},
     entry::Sets,
     members::{MemberChange, ProposedMembers},
     plan::NameEdit,
@@ -16,14 +19,21 @@ use crate::{
     },
     client::{Client, ClientError, Proposal, Result, keys::ring::Keyring, signing},
     control::calls::people,
-    governance::{operation::RosterChange, petition::Joining},
-    page::{delta::Delta, name::Owner},
+    governance::{operation::RosterChange, owners::recorded_name, petition::Joining},
+    page::{
+        delta::{Delta, set_of},
+        name::Owner,
+        record::RecordType,
+    },
     text::change::key_text,
+    util::plural::texts,
 };
 
 const MIXED_BATCH: &str =
     "only a batch of names or of people can be proposed again\nPropose its changes one by one";
 const ALL_IN_EFFECT: &str = "nothing was proposed, because all of these changes are in effect";
+const NOTHING_LEFT: &str = "nothing was proposed, because the proposal has nothing left to change\n\
+    A retry keeps the records that other members have added since. To remove these records, delete them";
 
 /// The new proposal.
 pub(crate) enum Retried {
@@ -59,7 +69,12 @@ impl Client {
     /// `key` is the argument of [`Client::setbacks`].
     pub(crate) fn retry(&mut self, failed: &OwnProposal, key: Option<&str>) -> Result<Retried> {
         let page = failed.page.to_string();
-        let changes = self.call(people::proposed_changes(failed.page, failed.change.id))?;
+        let mut changes = self.call(people::proposed_changes(failed.page, failed.change.id))?;
+        let settled = BTreeSet::from_iter(&failed.parts.settled);
+        changes.retain(
+            |it| !matches!(it, ProposedChange::Entry(entry) if settled.contains(&entry.owner)),
+        );
+
         let name = match &changes[..] {
             [ProposedChange::Roster(RosterChange::Add(_) | RosterChange::Replace(_))] => {
                 self.call(people::newcomer_name(failed.page, failed.change.id))?
@@ -77,26 +92,47 @@ impl Client {
             [ProposedChange::Link(link)] => {
                 proposer.relink(self, link.owner.clone(), link.page.clone())?
             }
-            [ProposedChange::Entry(entry)] => {
-                proposer.plan(self)?.change(self, &entry.owner, &|sets| {
-                    redo(entry, sets);
-                    Ok(())
-                })?
-            }
             [ProposedChange::Roster(_), _, ..] => {
                 let changes = remaining_members(self, &page, &changes)?;
                 return Ok(Retried::Members(proposer.change_members(self, &changes)?));
             }
-            _ => {
-                let batch = proposer.plan(self)?.change_all(self, &edits(&changes)?)?;
-                if batch.changes.is_empty() && batch.withdrawn.is_empty() {
-                    return Err(ClientError::refused(ALL_IN_EFFECT));
-                }
-                return Ok(Retried::Batch(Box::new(batch)));
-            }
+            _ => return retry_names(self, &proposer, &changes),
         };
         Ok(Retried::Operation(Box::new(operation)))
     }
+}
+
+/// Makes changes of names again, on the present records.
+fn retry_names(
+    client: &mut Client,
+    proposer: &Proposer,
+    changes: &[ProposedChange],
+) -> Result<Retried> {
+    let plan = proposer.plan(client)?;
+    let overridden = RefCell::new(BTreeSet::new());
+    let edits = edits(changes, &overridden)?;
+
+    let retried = if let [only] = &edits[..] {
+        match plan.change(client, &only.owner, &only.edit) {
+            Err(ClientError::Unchanged { .. }) => return Err(ClientError::refused(NOTHING_LEFT)),
+            operation => Retried::Operation(Box::new(operation?)),
+        }
+    } else {
+        let batch = plan.change_all(client, &edits)?;
+        if batch.changes.is_empty() && batch.withdrawn.is_empty() {
+            return Err(ClientError::refused(NOTHING_LEFT));
+        }
+        Retried::Batch(Box::new(batch))
+    };
+
+    let names = texts(overridden.take());
+    if !names.is_empty() {
+        client.warn(format!(
+            "this replaces the newer records of {}, because a name cannot have both",
+            first_names(names.iter().map(String::as_str))
+        ));
+    }
+    Ok(retried)
 }
 
 /// The additions and removals of a batch that are not in effect.
@@ -131,8 +167,11 @@ fn remaining_members(
     Ok(remaining)
 }
 
-/// The edits that make the changes of a batch again.
-fn edits(changes: &[ProposedChange]) -> Result<Vec<NameEdit<'_>>> {
+/// The edits that make changes again. They note the names at which they have to replace the records of another change.
+fn edits<'c>(
+    changes: &'c [ProposedChange],
+    overridden: &'c RefCell<BTreeSet<Owner>>,
+) -> Result<Vec<NameEdit<'c>>> {
     let mut by_owner: BTreeMap<&Owner, Vec<&EntryChange>> = BTreeMap::new();
     for change in changes {
         let ProposedChange::Entry(entry) = change else {
@@ -144,25 +183,55 @@ fn edits(changes: &[ProposedChange]) -> Result<Vec<NameEdit<'_>>> {
     let mut edits = Vec::new();
     for (owner, changes) in by_owner {
         edits.push(NameEdit::new(owner.clone(), move |sets| {
-            changes.iter().for_each(|change| redo(change, sets));
+            for change in &changes {
+                if !redo(change, sets) {
+                    overridden.borrow_mut().insert(change.owner.clone());
+                }
+            }
             Ok(())
         }));
     }
     Ok(edits)
 }
 
-/// Applies a change to the present records of its name. Other types stay, and added records join the present records.
-fn redo(change: &EntryChange, present: &mut Sets) {
+/// Applies a change to the present records of its name. Returns whether the records of other changes could stay.
+fn redo(change: &EntryChange, present: &mut Sets) -> bool {
     if change.after.is_empty() && change.before.is_none() {
         present.clear();
+        return true;
     }
-    Delta::new(change.known_before().as_slice(), change.after.as_slice()).apply(present);
+
+    let delta = Delta::new(change.known_before().as_slice(), change.after.as_slice());
+    let mut merged = present.clone();
+    delta.merge(&mut merged);
+
+    if is_ambiguous(&change.owner, &merged) {
+        delta.apply(present);
+    } else {
+        present.clone_from(&merged);
+    }
+    *present == merged
+}
+
+/// Whether a name would lead to two things of which it can have only one, such as two sites, or an alias and an address.
+fn is_ambiguous(owner: &Owner, sets: &Sets) -> bool {
+    use RecordType as Type;
+    let has = |rtype| set_of(sets, rtype).is_some();
+    let is_single = |rtype| {
+        [Type::CNAME, Type::DNAME, Type::PAGE, Type::SITE, Type::SERVICE, Type::ALBUM]
+            .contains(&rtype)
+            || recorded_name(owner).is_some()
+    };
+
+    sets.iter().any(|set| set.rdata.len() > 1 && is_single(set.rtype))
+        || has(Type::CNAME) && sets.len() > 1
+        || has(Type::SITE) && has(Type::SERVICE)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::page::{entry::RecordSets, name::Name, record::RecordType};
+    use crate::page::{entry::RecordSets, name::Name};
 
     #[test]
     fn a_change_is_redone_on_the_present_records() {
@@ -181,12 +250,13 @@ mod tests {
                 after: sets(after, false),
             };
             let mut present = sets(present, true).into_vec();
-            redo(&change, &mut present);
+            assert!(redo(&change, &mut present));
             assert_eq!(present, sets(expect, true).into_vec());
         };
-        check(&[], &[1], &[2], &[1]);
-        check(&[1], &[2], &[3], &[2]);
+        check(&[], &[1], &[2], &[1, 2]);
+        check(&[1], &[2], &[3], &[2, 3]);
         check(&[1], &[1, 2], &[3], &[2, 3]);
-        check(&[1], &[], &[3], &[]);
+        check(&[1, 2], &[1, 3], &[2], &[3]);
+        check(&[1], &[], &[1, 3], &[3]);
     }
 }

@@ -79,11 +79,24 @@ impl Cards<'_, '_> {
                     None => { (records) }
                 }
                 @if let Item::Petition(petition) = item { (contents::notes(voice, &request::notes(petition), true)) }
+                (self.conflicts(item))
                 @if let Item::Operation(operation) = item { (self.remarks(operation)) }
                 @if let Some(votes) = votes { (tally(voice, votes, author)) }
                 (forms::own_votes(voice, own))
                 @match item {
                     Item::Petition(petition) => { (forms::decide(self.console, self.place, petition)) }
+                    _ if item.is_stranded() => {
+                        p .dim .small {
+                            "This " @if let Item::Batch(_) = item { (standing::INCOMPLETE) } @else { (standing::WOULD_SPLIT) }
+                            ". Its author can propose it again."
+                        }
+                    }
+                    Item::Operation(Proposal { batch: Some(batch), .. }) => {
+                        p {
+                            "This is one change of a batch, and one vote decides all its changes. "
+                            a href={ (link("page", &[("id", self.place.id)])) "#p" (batch.short()) } { "See the whole proposal" }
+                        }
+                    }
                     _ => { @if expires_in.is_some() { (forms::vote(self.console, self.place, &id.to_string(), own)) } }
                 }
                 footer {
@@ -106,28 +119,33 @@ impl Cards<'_, '_> {
         }
     }
 
-    /// Warnings, conflicts, and what an operation waits for besides votes.
-    fn remarks(&self, operation: &Proposal) -> Markup {
-        use ProposalState::{Faulty, Outvoted, Passed, Ratified, Waiting, Withdrawn};
-        let (voice, people) = (Voice::of(self.console), self.console.people);
-        let state = operation.state;
-        let reader = people.reader();
-        let due = operation.seal_due.filter(|due| *due > self.console.now);
+    fn conflicts(&self, item: Item<'_>) -> Markup {
+        let voice = Voice::of(self.console);
         html! {
-            @if let Some(warning) = &operation.quorum_warning { (advice(Tone::Notice, &standing::warning(warning, reader))) }
-            @for rival in &operation.rivals {
+            @for rival in item.rivals() {
                 (notice(Tone::Dim, "", html! { p {
                     (voice.text(&words!["This conflicts with ", Word::Possessive(rival.author.to_string()), " "]))
-                    a href={ "#p" (rival.id.short()) } {
+                    a href={ "#p" (rival.listed_id().short()) } {
                         "proposal "
-                        @match self.reviews.get(rival.id) {
+                        @match self.reviews.get(rival.listed_id()) {
                             Some(other) => { (voice.aim(other)) }
-                            None => { (plain(&rival.subject.named(people))) }
+                            None => { (plain(&rival.subject.named(self.console.people))) }
                         }
                     }
                     ". Only one of the two can take effect."
                 } }))
             }
+        }
+    }
+
+    /// Warnings, and what an operation waits for besides votes.
+    fn remarks(&self, operation: &Proposal) -> Markup {
+        use ProposalState::{Faulty, Outvoted, Passed, Ratified, Waiting, Withdrawn};
+        let state = operation.state;
+        let reader = self.console.people.reader();
+        let due = operation.seal_due.filter(|due| *due > self.console.now);
+        html! {
+            @if let Some(warning) = &operation.quorum_warning { (advice(Tone::Notice, &standing::warning(warning, reader))) }
             @match state {
                 Ratified | Passed => {
                     p .dim .small {
@@ -154,6 +172,10 @@ impl Cards<'_, '_> {
         let (page, id) = (bare(self.place.page), item.id().short());
         match item {
             _ if self.console.keys.is_some() && self.place.seats.is_empty() => html! {},
+            _ if item.is_stranded() => html! {},
+            Item::Operation(Proposal { batch: Some(batch), .. }) => {
+                command(&["vote", page, &batch.short()])
+            }
             Item::Petition(Petition { joins_as: Some(_), author, .. }) => {
                 command(&["admit", page, &author.to_string()])
             }
@@ -187,6 +209,7 @@ pub fn state_badge(item: Item<'_>) -> Markup {
     };
     html! {
         @match item {
+            _ if item.is_stranded() => { (badge(Tone::Notice, "no longer offered")) }
             Item::Petition(petition) => { (badge(Tone::Notice, "request")) " " (mark_badge(petition)) }
             Item::Operation(operation) => { @let (tone, words) = of(operation.state); (badge(tone, words)) }
             Item::Batch(batch) => {

@@ -3,7 +3,7 @@
 use crate::{
     api::{
         internal::{InternalAnswer, InternalRequest},
-        plan::{EntryDraft, NextSeal, Place, PlanAnswer, PlanRequest},
+        plan::{EntryDraft, KeptPart, NextSeal, Place, PlanAnswer, PlanRequest},
     },
     control::calls::declare_calls,
     id::Id,
@@ -28,6 +28,9 @@ declare_calls! {
     rows_to_replace(page: Id, author: PublicKey, replaced: Vec<Id>, moved: Vec<Id>) -> Vec<Id>
         = InternalRequest::Plan(PlanRequest::RowsToReplace { page, author, replaced, moved }),
         InternalAnswer::Plan(PlanAnswer::Ids(rows)) => rows;
+    rest_of_batches(page: Id, author: PublicKey, replaced: Vec<Id>) -> Vec<KeptPart>
+        = InternalRequest::Plan(PlanRequest::RestOfBatches { page, author, replaced }),
+        InternalAnswer::Plan(PlanAnswer::Rest(rest)) => rest;
     outdated_grants(page: Id, author: PublicKey) -> Vec<Id>
         = InternalRequest::Plan(PlanRequest::OutdatedGrants(page, author)), InternalAnswer::Plan(PlanAnswer::Ids(operations)) => operations;
     next_seal(page: Id, author: PublicKey) -> NextSeal

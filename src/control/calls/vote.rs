@@ -20,4 +20,6 @@ declare_calls! {
         = InternalRequest::Vote(VoteRequest::Cast { ballots, report }), InternalAnswer::Vote(VoteAnswer::Cast(report)) => report;
     tally(request: TallyRequest) -> Box<TallyReport>
         = InternalRequest::Vote(VoteRequest::Tally(request)), InternalAnswer::Vote(VoteAnswer::Tally(report)) => report;
+    count_awaited(page: &str) -> usize
+        = InternalRequest::Vote(VoteRequest::CountAwaited(page.into())), InternalAnswer::Vote(VoteAnswer::Awaited(count)) => count;
 }

@@ -5,10 +5,10 @@ use std::collections::{BTreeMap, HashSet};
 use super::{operations, quorum::Seats};
 use crate::{
     api::{
-        proposal::{Batch, ProposalState},
+        proposal::{Batch, Proposal, ProposalState, Rival},
         report::Power,
     },
-    governance::{Governance, Proposal, statement::Statement, tally::Tally},
+    governance::{Governance, agenda::AgendaItem, statement::Statement, tally::Tally},
     id::Id,
     limits::OPERATION_LIFE,
     node::Node,
@@ -18,47 +18,39 @@ use crate::{
 /// The number of operations that are listed with a batch (choice: a few lines).
 pub(super) const FIRST: usize = 3;
 
-/// The open batches of a page, and with `all` the closed ones. The set contains their ids and those
-/// of their operations.
-pub fn of(node: &Node, page: &Governance, seats: &Seats, all: bool) -> (Vec<Batch>, HashSet<Id>) {
-    let mut reports = Vec::new();
-    let mut batched = HashSet::new();
-    let closed = page.closed().filter(|(_, ended)| all && ended.tally.is_none());
-    let closed: Vec<Statement> = closed.filter_map(|(id, _)| statement(node, page, id)).collect();
-    for batch in open(page).chain(&closed) {
-        let Some(ids) = batch.as_batch().map(|batch| &batch.operations) else { continue };
-        if all || !page.is_batch_replaced(batch) && ids.iter().any(|id| page.is_wanted(id)) {
-            reports.push(report(node, page, seats, batch, ids));
-            batched.insert(batch.id());
-            batched.extend(ids.iter().copied());
-        }
-    }
-    (reports, batched)
-}
-
-/// The batches with an operation for which `awaits` holds, and all operations in them.
-pub fn awaiting(
+/// The reports of some items: the batches, and the other operations.
+pub fn of_items<'i>(
     node: &Node,
     page: &Governance,
     seats: &Seats,
-    awaits: impl Fn(&Proposal) -> bool,
-) -> (Vec<Batch>, HashSet<Id>) {
-    let mut reports = Vec::new();
-    let mut batched = HashSet::new();
-    for batch in open(page).filter(|batch| !page.is_batch_replaced(batch)) {
-        let Some(ids) = batch.as_batch().map(|batch| &batch.operations) else { continue };
-        if ids.iter().any(|id| page.proposal(id).is_some_and(&awaits)) {
-            reports.push(report(node, page, seats, batch, ids));
-            batched.extend(ids.iter().copied());
+    items: impl Iterator<Item = &'i AgendaItem<'i>>,
+) -> (Vec<Batch>, Vec<Proposal>) {
+    let mut batches = Vec::new();
+    let mut proposals = Vec::new();
+    for item in items {
+        match item.statement.as_batch() {
+            Some(batch) => {
+                batches.push(report(node, page, seats, item.statement, &batch.operations))
+            }
+            None => proposals.extend(operations::open_or_ended(node, page, seats, &item.id())),
         }
     }
-    (reports, batched)
+    (batches, proposals)
 }
 
-/// The open batches of a page, in the order of their ids.
-fn open(page: &Governance) -> impl Iterator<Item = &Statement> {
-    // The empty prefix matches every id.
-    page.with_prefix("").into_iter().filter_map(|id| page.batch(&id))
+/// All batches that a page remembers, also the withdrawn and the closed. The set has their ids, and the ids of their operations.
+pub fn all(node: &Node, page: &Governance, seats: &Seats) -> (Vec<Batch>, HashSet<Id>) {
+    let mut reports = Vec::new();
+    let mut batched = HashSet::new();
+    let closed = page.closed().filter(|(_, ended)| ended.tally.is_none());
+    let closed: Vec<Statement> = closed.filter_map(|(id, _)| statement(node, page, id)).collect();
+    for batch in page.batches().chain(&closed) {
+        let Some(ids) = batch.as_batch().map(|batch| &batch.operations) else { continue };
+        reports.push(report(node, page, seats, batch, ids));
+        batched.insert(batch.id());
+        batched.extend(ids.iter().copied());
+    }
+    (reports, batched)
 }
 
 /// The signed statement with this id, open or closed.
@@ -88,6 +80,8 @@ pub fn report(
     let expires = open().map(|p| Timestamp(p.base_time()) + OPERATION_LIFE).min();
     let first =
         ids.iter().take(FIRST).filter_map(|id| operations::open_or_ended(node, page, seats, id));
+    let item = AgendaItem::find(page, &batch.id());
+    let is_stranded = item.as_ref().is_some_and(AgendaItem::is_stranded);
     Batch {
         id: batch.id(),
         author: batch.author(),
@@ -96,12 +90,33 @@ pub fn report(
         rejecting: range(|tally| tally.reject),
         // The one with the least power needs most votes, and each vote on the batch counts for all.
         votes_needed: open()
+            .filter(|_| !is_stranded)
             .min_by_key(|proposal| proposal.tally().approve)
             .and_then(|proposal| operations::least_votes(page, proposal)),
         expires_at: expires,
         expires_in: expires.map(|at| at.since(Timestamp(page.page().head().time))),
         first: first.collect(),
+        rivals: item.map(|item| rivals(page, &item)).unwrap_or_default(),
+        is_stranded,
+        names: Vec::new(),
     }
+}
+
+/// The first proposals that compete with a batch for a name. Another batch is named once.
+fn rivals(page: &Governance, item: &AgendaItem<'_>) -> Vec<Rival> {
+    let mut rivals: Vec<Rival> = Vec::new();
+    for operation in item.offered() {
+        for rival in operations::rivals_of(page, operation, &page.state(operation)) {
+            let id = rival.listed_id();
+            if id != item.id() && rivals.iter().all(|known| known.listed_id() != id) {
+                rivals.push(rival);
+            }
+            if rivals.len() == operations::RIVALS_MAX {
+                return rivals;
+            }
+        }
+    }
+    rivals
 }
 
 fn tally(page: &Governance, id: &Id) -> Option<Tally> {

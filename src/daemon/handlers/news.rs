@@ -23,6 +23,7 @@ use crate::{
     },
     governance::{
         Governance, Proposal, State,
+        agenda::{self, AgendaItem},
         history::{Ended, Outcome},
         operation::Track,
         statement::Statement,
@@ -149,7 +150,8 @@ fn proposals(
     asked: &[PublicKey],
 ) -> Vec<NewsItem> {
     let heights: HashSet<u64> = page.known_seals().map(|head| head.height).collect();
-    let mut batches: Vec<Statement> = page.batches().cloned().collect();
+    let agenda = agenda::of(page);
+    let mut batches: Vec<Statement> = Vec::new();
     let (mut ended_kinds, mut batches_read) = (Vec::new(), 0);
     for (id, ended) in page.closed() {
         if !heights.contains(&ended.outcome.height()) {
@@ -166,19 +168,25 @@ fn proposals(
         ended_kinds.extend(of_ended(page, own, &ended).map(|kind| (*id, kind)));
     }
     let mut batch_of: HashMap<Id, (Id, usize)> = HashMap::new();
-    for statement in batches.iter().filter(|batch| !page.is_batch_replaced(batch)) {
+    for statement in batches.iter().chain(agenda.iter().map(|item| item.statement)) {
         let Some(batch) = statement.as_batch() else { continue };
         let whole = (statement.id(), batch.operations.len());
         batch_of.extend(batch.operations.iter().map(|id| (*id, whole)));
     }
     let now = node.timestamp().max(Timestamp(page.page().head().time));
-    let open_kinds = page.proposals().filter_map(|open| {
-        Some((open.statement().id(), of_open(node, page, own, asked, open, now)?))
-    });
+    let mut open_kinds = Vec::new();
+    for item in &agenda {
+        let is_asked = asked.iter().any(|key| petitions::awaits(node, item, key));
+        for open in &item.operations {
+            let kind = of_open(page, own, is_asked, item, open, now);
+            open_kinds.extend(kind.map(|kind| (open.statement().id(), kind)));
+        }
+    }
+
     // Each item with the number of its batch's operations that have other news.
     let mut items: BTreeMap<(Id, &str), (NewsKind, usize)> = BTreeMap::new();
     let notable = std::cell::LazyCell::new(|| decisions::notable(node, page));
-    for (operation, kind) in open_kinds.chain(ended_kinds) {
+    for (operation, kind) in open_kinds.into_iter().chain(ended_kinds) {
         if kind.is_decision_of_others() && (asked.is_empty() || !notable.contains_key(&operation)) {
             continue;
         }
@@ -200,11 +208,12 @@ fn proposals(
     news
 }
 
+/// The news about an operation of an item. `is_asked`: the item waits for the user's vote.
 fn of_open(
-    node: &Node,
     page: &Governance,
     own: &[PublicKey],
-    asked: &[PublicKey],
+    is_asked: bool,
+    item: &AgendaItem<'_>,
     open: &Proposal,
     now: Timestamp,
 ) -> Option<NewsKind> {
@@ -214,17 +223,12 @@ fn of_open(
             State::Ratified | State::Passed if page.hindrance(open).is_none() => {
                 of_others(Verdict::Accepted, None)
             }
-            State::Defeated if !page.is_abandoned(open) => of_others(Verdict::Rejected, None),
-            _ => asked
-                .iter()
-                .any(|key| petitions::awaits(node, page, open, key))
-                .then_some(NewsKind::Vote),
+            State::Defeated => of_others(Verdict::Rejected, None),
+            _ => is_asked.then_some(NewsKind::Vote),
         };
     }
-    if page.is_abandoned(open) {
-        return None;
-    }
     let result = match page.state(open) {
+        State::Open if item.strands(open) => return None,
         State::Open if now + EXPIRY_WARNING >= Timestamp(page.expiry(open)) => {
             return Some(NewsKind::Expiring);
         }

@@ -5,23 +5,59 @@ use std::collections::{BTreeSet, HashMap};
 use crate::{
     api::report::effect::{OpenAlready, fingerprint},
     governance::{
-        Governance, Proposal, State, lineage::Hindrance, operation::Change, statement::Statement,
+        Governance, Proposal, State,
+        agenda::{self, AgendaItem},
+        lineage::Hindrance,
+        operation::Change,
+        statement::Statement,
     },
     id::Id,
 };
 
 /// The open operations that propose the changes with these fingerprints.
 pub fn of(page: &Governance, changes: &[Id]) -> OpenAlready {
-    let open = page.proposals().filter(|proposal| may_stand_for_another(page, proposal));
+    let stranded = agenda::stranded_operations(page);
+    let open = page.proposals().filter(|proposal| {
+        let is_stranded = stranded.contains(&proposal.statement().id());
+        may_stand_for_another(page, proposal)
+            && (!is_stranded || page.state(proposal) == State::Defeated)
+    });
     let open: HashMap<Id, Id> =
         open.map(|one| (fingerprint(&one.operation().change), one.statement().id())).collect();
-    let operations: Vec<Option<Id>> =
+    let mut operations: Vec<Option<Id>> =
         changes.iter().map(|change| open.get(change).copied()).collect();
+    leave_out_removals(page, &mut operations);
+
     let all: Option<BTreeSet<Id>> = operations.iter().copied().collect();
     let is_of_these = |ids: &[Id]| all.as_ref().is_some_and(|all| all.iter().eq(ids));
     let mut batches = page.batches().filter(|batch| !page.is_batch_replaced(batch));
     let batch = batches.find(|one| one.as_batch().is_some_and(|one| is_of_these(&one.operations)));
     OpenAlready { operations, batch: batch.map(Statement::id) }
+}
+
+/// Forgets each found removal of a name whose batch is not found as a whole. Its author has agreed only to the whole batch.
+fn leave_out_removals(page: &Governance, operations: &mut [Option<Id>]) {
+    let found = BTreeSet::from_iter(operations.iter().flatten().copied());
+    let mut examined: Vec<(Id, bool)> = Vec::new();
+
+    for place in operations {
+        let Some(operation) = place.and_then(|id| page.proposal(&id)) else { continue };
+        if !operation.sets().is_some_and(|sets| sets.is_empty())
+            || operation.is_rejected_by_others()
+        {
+            continue;
+        }
+        let Some(batch) = agenda::batch_of(page, operation).map(Statement::id) else { continue };
+
+        if examined.iter().all(|(id, _)| *id != batch) {
+            let is_whole = AgendaItem::find(page, &batch)
+                .is_some_and(|item| item.offered().all(|it| found.contains(&it.statement().id())));
+            examined.push((batch, is_whole));
+        }
+        if examined.contains(&(batch, false)) {
+            *place = None;
+        }
+    }
 }
 
 /// Whether votes on an operation do what a new operation with its change would.

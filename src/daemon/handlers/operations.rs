@@ -13,9 +13,11 @@ use crate::{
     },
     governance::{
         Cast, Governance, Proposal as Open, State,
+        agenda::{self, AgendaItem},
         ballot::{Choice, unmarked},
         history::Outcome,
-        operation::{Change, Operation},
+        operation::{Change, Operation, Register},
+        owners::recorded_name,
         statement::Statement,
         tally::{self, Tally},
     },
@@ -163,6 +165,9 @@ pub fn operation(page: &Governance, seats: &Seats, proposal: &Open) -> Proposal 
         delay: awaits_nodes.then_some(Delay::Unhosted),
         quorum_warning: quorum_warning(page, seats, proposal),
         votes: votes(proposal).map(ballot).collect(),
+        batch: batch_of_names(page, proposal),
+        is_stranded: AgendaItem::find(page, &proposal.statement().id())
+            .is_some_and(|item| item.is_stranded()),
         ..outline(
             page,
             proposal.statement(),
@@ -172,6 +177,18 @@ pub fn operation(page: &Governance, seats: &Seats, proposal: &Open) -> Proposal 
             cause,
         )
     }
+}
+
+/// The batch of a change of names. A name with the record of its owner counts as one change, which either id decides (G15).
+fn batch_of_names(page: &Governance, proposal: &Open) -> Option<Id> {
+    let batch = agenda::batch_of(page, proposal).filter(|_| proposal.sets().is_some())?;
+    let is_owner_record = |id: &Id| {
+        let register = page.proposal(id).map(Open::register);
+        matches!(register, Some(Register::Entry(owner)) if recorded_name(&owner).is_some())
+    };
+
+    let ids = &batch.as_batch()?.operations;
+    (ids.len() > 2 || !ids.iter().any(is_owner_record)).then(|| batch.id())
 }
 
 /// How an operation that can still take effect would make seals harder.
@@ -233,6 +250,8 @@ fn outline(
         seal_due: None,
         delay: None,
         quorum_warning: None,
+        batch: None,
+        is_stranded: false,
         name: None,
         summary: String::new(),
         diff: Vec::new(),
@@ -244,11 +263,11 @@ fn outline(
 
 /// Rivals that are named with an operation, and those that are examined (choice: a line each, so
 /// that a list of five thousand operations is fast).
-const RIVALS_MAX: usize = 3;
+pub(super) const RIVALS_MAX: usize = 3;
 const RIVALS_SOUGHT_MAX: usize = 100;
 
 /// The operations that an operation competes with.
-fn rivals_of(page: &Governance, proposal: &Open, state: &State) -> Vec<Rival> {
+pub(super) fn rivals_of(page: &Governance, proposal: &Open, state: &State) -> Vec<Rival> {
     if !matches!(state, State::Open | State::Ratified | State::Passed) {
         return Vec::new();
     }
@@ -262,6 +281,7 @@ fn rivals_of(page: &Governance, proposal: &Open, state: &State) -> Vec<Rival> {
         id: other.statement().id(),
         author: other.statement().author(),
         subject: subject(page, other.operation()),
+        batch: agenda::batch_of(page, other).map(Statement::id),
     };
     let rivals = page.rivals(proposal).take(RIVALS_SOUGHT_MAX).filter(may_count);
     rivals.take(RIVALS_MAX).map(rival).collect()

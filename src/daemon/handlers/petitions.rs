@@ -27,7 +27,8 @@ use crate::{
         request::Failure,
     },
     governance::{
-        Governance, Proposal, State,
+        Governance, State,
+        agenda::{self, AgendaItem},
         history::Outcome,
         owners::nearest_record,
         petition::{
@@ -302,11 +303,10 @@ impl Api<'_> {
             }
             let seats = Seats::of(&page, &attendance);
             let is_asked = absences::asks_to_vote(self, &page, &key);
-            let awaits = |proposal: &Proposal| is_asked && awaits(node, &page, proposal, &key);
-            let (batches, batched) = batch::awaiting(node, &page, &seats, awaits);
-            let alone = page.proposals().filter(|one| !batched.contains(&one.statement().id()));
-            let open: Vec<&Proposal> = alone.filter(|proposal| awaits(proposal)).collect();
-            let listed = open.iter().take(INBOX_OPERATIONS_MAX);
+            let mut waiting = if is_asked { agenda::of(&page) } else { Vec::new() };
+            waiting.retain(|item| awaits(node, item, &key));
+            let listed = waiting.iter().take(INBOX_OPERATIONS_MAX);
+            let (batches, proposals) = batch::of_items(node, &page, &seats, listed);
             let missing = survey::obstacle(&page, &attendance);
             let is_sealed = missing.is_none() && page.seating().power() > 0;
             unsealed.extend(missing.filter(|_| page.speaker(&key).is_none()));
@@ -318,10 +318,8 @@ impl Api<'_> {
                 page_id: page.page().id(),
                 name: page.page().name().clone(),
                 batches,
-                proposals: listed
-                    .map(|proposal| operations::operation(&page, &seats, proposal))
-                    .collect(),
-                more: open.len().saturating_sub(INBOX_OPERATIONS_MAX),
+                proposals,
+                more: waiting.len().saturating_sub(INBOX_OPERATIONS_MAX),
                 petitions: marked(node, &page, requests, now)?,
                 superseded: superseded::of(node, &page, &key, now),
             };
@@ -334,14 +332,9 @@ impl Api<'_> {
     }
 }
 
-/// Whether the participant can vote on this operation and has not. A withdrawn ballot can be
-/// replaced.
-pub(super) fn awaits(node: &Node, page: &Governance, proposal: &Proposal, key: &PublicKey) -> bool {
-    page.state(proposal) == State::Open
-        && !page.is_abandoned(proposal)
-        && proposal.cast_of(key).is_none()
-        && !page.has_failed_parent(proposal)
-        && !is_outdated_zone_file(node, proposal)
+/// Whether the participant can vote on this item and has not. A withdrawn ballot can be replaced.
+pub(super) fn awaits(node: &Node, item: &AgendaItem<'_>, key: &PublicKey) -> bool {
+    item.offered().any(|it| it.cast_of(key).is_none() && !is_outdated_zone_file(node, it))
 }
 
 /// The petitions in the inbox of a page: undecided only, or `all`.

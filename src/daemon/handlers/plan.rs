@@ -10,7 +10,7 @@ use crate::{
         plan::{Place, PlanAnswer, PlanRequest},
         request::Failure,
     },
-    governance::{Governance, State, operation::Register},
+    governance::{Governance, State, agenda, operation::Register},
     hooks::Features,
     id::Id,
     key::PublicKey,
@@ -38,9 +38,12 @@ pub(super) fn handle(api: Api<'_>, request: PlanRequest) -> Result<PlanAnswer, F
         }
         PlanRequest::Entries(page, author, owners) => {
             let page = stored(node, &page)?;
-            PlanAnswer::Entries(
-                owners.iter().map(|owner| entries::draft(&page, author, owner)).collect(),
-            )
+            let stranded = agenda::stranded_operations(&page);
+            let draft = |owner| entries::draft(&page, &stranded, author, owner);
+            PlanAnswer::Entries(owners.iter().map(draft).collect())
+        }
+        PlanRequest::RestOfBatches { page, author, replaced } => {
+            PlanAnswer::Rest(entries::rest_of_batches(&stored(node, &page)?, &author, &replaced))
         }
         PlanRequest::RowsToReplace { page, author, replaced, moved } => {
             PlanAnswer::Ids(stored(node, &page)?.rows_to_replace(&author, &replaced, &moved))

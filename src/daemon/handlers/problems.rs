@@ -11,7 +11,10 @@ use super::{
 use crate::{
     api::problem::{InternalProblem, Problem, ProblemKind, Remedy},
     daemon::handle::DaemonHandle,
-    governance::{Governance, Proposal, State},
+    governance::{
+        Governance,
+        agenda::{self, AgendaItem},
+    },
     hooks::Features,
     node::{forks, petitions::inbox},
     page::name::Name,
@@ -160,10 +163,10 @@ fn sealing(survey: &Survey<'_>) -> Vec<Problem> {
 }
 
 /// The proposals of a page that wait for votes.
-pub(super) fn awaiting_votes(page: &Governance) -> impl Iterator<Item = &Proposal> {
-    page.proposals().filter(|one| {
-        page.state(one) == State::Open && !page.is_abandoned(one) && !page.has_failed_parent(one)
-    })
+pub(super) fn awaiting_votes(page: &Governance) -> Vec<AgendaItem<'_>> {
+    let mut items = agenda::of(page);
+    items.retain(|item| item.offered().next().is_some());
+    items
 }
 
 /// Proposals that wait for votes, and requests that wait for a response.
@@ -171,7 +174,7 @@ fn waiting(survey: &Survey<'_>) -> Vec<Problem> {
     let (node, mut problems) = (survey.node, Vec::new());
     for page in survey.voting() {
         let selector = || node.name_selector(page.page());
-        if let count @ 1.. = awaiting_votes(page).count() {
+        if let count @ 1.. = awaiting_votes(page).len() {
             let kind = ProblemKind::VotesAwaited { selector: selector(), count };
             problems.push(Problem::new(kind).with(Remedy::ShowProposals { selector: selector() }));
         }

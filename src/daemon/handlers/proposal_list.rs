@@ -1,5 +1,7 @@
 //! Lists a page's operations and batches, or finds one by the start of its id.
 
+use std::collections::HashSet;
+
 use super::{
     Api, batch,
     operations::{add_seal_delay, ended, open_or_ended, operation},
@@ -11,8 +13,14 @@ use crate::{
         proposal::{Proposal, ProposalList},
         request::Failure,
     },
-    governance::{Governance, Proposal as Open, State},
+    governance::{
+        Governance, Proposal as Open, State,
+        agenda::{self, AgendaItem},
+        operation::Register,
+        owners::recorded_name,
+    },
     id::Id,
+    page::name::Owner,
 };
 
 /// Operations in one response (choice: a few megabytes), and in the response for a batch that is not
@@ -29,15 +37,34 @@ const REPORTED_OF_BATCH_MAX: usize = 20;
 pub fn proposals(api: Api<'_>, page: &Governance, all: bool, after: usize) -> ProposalList {
     let attendance = Attendance::of(api);
     let seats = Seats::of(page, &attendance);
-    let (batches, batched) = batch::of(api.node, page, &seats, all);
-    let batches = if after == 0 { batches } else { Vec::new() };
+
+    let mut batches = Vec::new();
+    let mut batched = HashSet::new();
+    let mut alone: Vec<&Open> = Vec::new();
+    if all {
+        (batches, batched) = batch::all(api.node, page, &seats);
+        alone.extend(page.proposals().filter(|it| !batched.contains(&it.statement().id())));
+    } else {
+        for item in agenda::of(page) {
+            let Some(batch) = item.statement.as_batch() else {
+                alone.extend(&item.operations);
+                continue;
+            };
+            let mut report =
+                batch::report(api.node, page, &seats, item.statement, &batch.operations);
+            report.names = awaited_names(&item);
+            batches.push(report);
+        }
+    }
+    if after > 0 {
+        batches.clear();
+    }
+
     let concerns = |proposal: &&Open| {
         let state = page.state(proposal);
         matches!(state, State::Open | State::Ratified | State::Passed | State::Waiting)
     };
-    let alone = page.proposals().filter(|p| !batched.contains(&p.statement().id()));
-    let alone = alone.filter(|proposal| all || !page.is_abandoned(proposal));
-    let (mut open, lost): (Vec<&Open>, Vec<&Open>) = alone.partition(concerns);
+    let (mut open, lost): (Vec<&Open>, Vec<&Open>) = alone.into_iter().partition(concerns);
     open.extend(lost);
     let closed = page.closed().filter(|(id, _)| all && !batched.contains(*id));
     let ended_ids: Vec<&Id> = closed.map(|(id, _)| id).collect();
@@ -50,6 +77,20 @@ pub fn proposals(api: Api<'_>, page: &Governance, all: bool, after: usize) -> Pr
     let more = (open.len() + ended_ids.len()).saturating_sub(after.saturating_add(REPORTED_MAX));
     let page = page.page().name().to_string();
     ProposalList { page, batches, proposals: operations, more }
+}
+
+/// The first names whose changes in a batch wait for votes.
+fn awaited_names(item: &AgendaItem<'_>) -> Vec<Owner> {
+    let mut names = Vec::new();
+    for operation in item.offered().filter(|it| it.sets().is_some()).take(REPORTED_MAX) {
+        // The record of an owner only accompanies the change of her name (G15).
+        if let Register::Entry(owner) = operation.register()
+            && recorded_name(&owner).is_none()
+        {
+            names.push(owner);
+        }
+    }
+    names
 }
 
 /// The operation, or the batch with its first operations, whose id starts with `prefix`.

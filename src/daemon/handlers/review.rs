@@ -12,7 +12,7 @@ mod votes;
 
 use std::{
     cell::{OnceCell, RefCell},
-    collections::{BTreeMap, HashSet},
+    collections::BTreeMap,
 };
 
 use serde::Serialize;
@@ -39,6 +39,7 @@ use crate::{
     },
     governance::{
         Governance, Proposal, State,
+        agenda::{self, AgendaItem},
         ballot::{Ballot, Choice},
         history::Outcome,
         operation,
@@ -149,21 +150,9 @@ fn waiting(api: Api<'_>, viewers: &[PublicKey]) -> Result<usize, Failure> {
         }
 
         let awaits =
-            |one: &&Proposal| keys.iter().any(|key| petitions::awaits(node, &page, one, key));
-        let open: HashSet<Id> =
-            page.proposals().filter(awaits).map(|one| one.statement().id()).collect();
-        let mut alone = open.clone();
-        for batch in page
-            .batches()
-            .filter(|batch| !page.is_batch_replaced(batch))
-            .filter_map(Statement::as_batch)
-        {
-            count += usize::from(batch.operations.iter().any(|id| open.contains(id)));
-            for id in &batch.operations {
-                alone.remove(id);
-            }
-        }
-        count += alone.len() + petitions::petitions(node, &page, false, node.timestamp())?.len();
+            |item: &&AgendaItem<'_>| keys.iter().any(|key| petitions::awaits(node, item, key));
+        count += agenda::of(&page).iter().filter(awaits).count();
+        count += petitions::petitions(node, &page, false, node.timestamp())?.len();
     }
     Ok(count)
 }
@@ -253,7 +242,7 @@ impl<'a> Reviewer<'a> {
         for (id, statement) in ids.iter().zip(statements) {
             changes.extend(match statement {
                 Some(statement) => self.of_ballot(&statement).or_else(|| {
-                    let diffs = match self.page.remainder_of(id) {
+                    let diffs = match self.remainder(&statement) {
                         Some(remainder) => remainder,
                         None => first_operations(&statement),
                     };
@@ -320,7 +309,7 @@ impl<'a> Reviewer<'a> {
         let Some(batch) = statement.as_batch() else {
             return statement.as_operation().map(|_| statement.id()).into_iter().collect();
         };
-        if let Some(remainder) = self.page.remainder_of(&statement.id()) {
+        if let Some(remainder) = self.remainder(statement) {
             return remainder;
         }
 
@@ -330,6 +319,18 @@ impl<'a> Reviewer<'a> {
             false if batch.operations.len() <= REVIEW_ENDED_MAX => ids.collect(),
             false => Vec::new(),
         }
+    }
+
+    /// The operations that describe a batch whose approval would not cover all of it.
+    fn remainder(&self, statement: &Statement) -> Option<Vec<Id>> {
+        let batch = statement.as_batch()?;
+        let item = AgendaItem::find(self.page, &statement.id())?;
+        if !item.is_stranded() {
+            return item.remainder();
+        }
+
+        // The open half of a rename would read as a removal.
+        (batch.operations.len() <= REVIEW_ENDED_MAX).then(|| batch.operations.clone())
     }
 
     /// Reads the ended operations among these from the log, with the records that they replaced.
@@ -404,6 +405,13 @@ impl<'a> Reviewer<'a> {
             }
         }
         change.votes = votes::of(self, &open, viewers);
+        if let Some(votes) = &mut change.votes
+            && AgendaItem::find(self.page, &id).is_some_and(|item| item.is_stranded())
+        {
+            // More votes would not help.
+            votes.needed = None;
+            votes.is_accepted = false;
+        }
         change.requests = self.requests(&members, &requests::open_ballots(&open), tense);
         Some(change)
     }

@@ -16,14 +16,15 @@ use crate::{
         report::{
             Counted, Following, Kept, PageReport, PageSummary, Participant, running::EncryptedDoors,
         },
-        status::{NodeStatus, WaitingProposal},
+        status::{NodeStatus, WAITING_MAX, WaitingProposal},
     },
     daemon::handle::DaemonHandle,
-    governance::{Governance, Proposal, presence::Presence, statement::Statement},
+    governance::{Governance, presence::Presence, statement::Statement},
     key::{PublicKey, RawKey},
     node::{damage::Damage, follow_policy},
     page::{genesis::Roster, name::Name},
     peers::Peers,
+    util::sort::Order as _,
 };
 pub use crate::{compat::paths::status::*, text::problem::QUERY_LOG_IS_ON};
 
@@ -34,19 +35,23 @@ impl Api<'_> {
         let (pages, problems, anchors) = (&survey.pages, problems::all(&survey), node.anchors());
         let root = anchors.get(&Name::root());
         let root_page = pages.iter().find(|page| Some(&page.page().id()) == root);
-        let (mut waiting_more, mut petitions) = (Vec::new(), Vec::new());
+        let mut petitions = Vec::new();
         for problem in &problems {
-            match &problem.kind {
-                ProblemKind::VotesAwaited { selector, count } if *count > WAITING_MAX => {
-                    waiting_more
-                        .push(Counted { page: selector.clone(), count: count - WAITING_MAX });
-                }
-                ProblemKind::RequestsWaiting { selector, count } => {
-                    petitions.push(Counted { page: selector.clone(), count: *count });
-                }
-                _ => {}
+            if let ProblemKind::RequestsWaiting { selector, count } = &problem.kind {
+                petitions.push(Counted { page: selector.clone(), count: *count });
             }
         }
+
+        let mut waiting = Vec::new();
+        let mut waiting_more = Vec::new();
+        for page in survey.voting() {
+            let (rows, count) = waiting_operations(&survey, page);
+            waiting.extend(rows);
+            if count > 0 {
+                waiting_more.push(Counted { page: node.name_selector(page.page()), count });
+            }
+        }
+
         NodeStatus {
             version: env!("CARGO_PKG_VERSION").to_owned(),
             daemon: daemon.map(|_| std::process::id()),
@@ -63,7 +68,7 @@ impl Api<'_> {
             open_operations: survey.own.iter().map(open_operations).sum(),
             is_demonstration: root_page.is_some_and(|page| page.page().is_demonstration()),
             anchors: anchors.into_iter().collect(),
-            waiting: survey.voting().flat_map(|page| waiting(&survey, page)).collect(),
+            waiting,
             waiting_more,
             petitions,
             problems,
@@ -217,26 +222,43 @@ fn most_powerful(roster: &Roster, most: usize) -> Vec<(&PublicKey, u32)> {
     all
 }
 
-/// Operations of a page that are listed as waiting (choice: a few lines, so that a batch does not
-/// hide other pages).
-const WAITING_MAX: usize = 5;
+/// The rows of a page in [`NodeStatus::waiting`], and its number in [`NodeStatus::waiting_more`].
+fn waiting_operations(survey: &Survey<'_>, page: &Governance) -> (Vec<WaitingProposal>, usize) {
+    let mut all = Vec::new();
+    for item in awaiting_votes(page) {
+        let batch = item.is_batch().then(|| item.id());
+        all.extend(item.offered().map(|operation| (operation, batch)));
+    }
+    all.order_by_key(|(operation, _)| operation.statement().id());
+    all.dedup_by_key(|(operation, _)| operation.statement().id());
+    if all.is_empty() {
+        return (Vec::new(), 0);
+    }
 
-/// The first operations of a page that wait for votes.
-fn waiting(survey: &Survey<'_>, page: &Governance) -> Vec<WaitingProposal> {
     let seats = Seats::of(page, &survey.attendance);
-    let row = |proposal: &Proposal| {
-        let open = operations::operation(page, &seats, proposal);
-        WaitingProposal {
+    let mut rows = Vec::new();
+    let mut proposals = Vec::new();
+    for (place, &(operation, batch)) in all.iter().enumerate() {
+        let id = batch.unwrap_or(operation.statement().id());
+        if proposals.len() < WAITING_MAX && !proposals.contains(&id) {
+            proposals.push(id);
+        } else if place >= WAITING_MAX {
+            continue;
+        }
+
+        let open = operations::operation(page, &seats, operation);
+        rows.push(WaitingProposal {
             selector: survey.node.name_selector(page.page()),
             id: open.id,
+            batch,
             subject: open.subject,
             cause: open.cause,
             awaited: open.awaited,
             awaited_more: open.awaited_more,
             awaited_away: open.awaited_away,
-        }
-    };
-    awaiting_votes(page).take(WAITING_MAX).map(row).collect()
+        });
+    }
+    (rows, all.len().saturating_sub(WAITING_MAX))
 }
 
 /// The number of open operations (G10), as in `djdns proposals`.

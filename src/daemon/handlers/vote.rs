@@ -1,6 +1,11 @@
 //! Handles the requests of a vote: prepares a ballot, submits it, and reports the new tally.
 
-use super::{Api, keys, machines, petitions, proposal_list, proposals, review, statements};
+mod coverage;
+
+use self::coverage::Coverage;
+use super::{
+    Api, keys, machines, petitions, problems, proposal_list, proposals, review, statements,
+};
 use crate::{
     api::{
         decisions::ProposalAnswer,
@@ -17,7 +22,6 @@ use crate::{
     id::Id,
     key::RawKey,
     limits::BALLOT_ROWS_MAX,
-    node::petitions::inbox::objections::is_outdated_zone_file,
 };
 
 pub(super) fn handle(api: Api<'_>, request: VoteRequest) -> Result<VoteAnswer, Failure> {
@@ -39,6 +43,9 @@ pub(super) fn handle(api: Api<'_>, request: VoteRequest) -> Result<VoteAnswer, F
             }
         }
         VoteRequest::Tally(request) => VoteAnswer::Tally(tally(api, request)?),
+        VoteRequest::CountAwaited(page) => {
+            VoteAnswer::Awaited(problems::awaiting_votes(&api.node.select(&page)?).len())
+        }
     })
 }
 
@@ -69,41 +76,23 @@ fn prepare(
         targets.push(id.ok_or_else(unknown)?);
     }
 
-    let mut remainders = Vec::new();
-    for target in &targets {
-        if is_outdated(api, page, target, voter) {
-            remainders.push((*target, Vec::new()));
-        } else if let Some(remainder) = page.remainder_of(target) {
-            remainders.push((*target, remainder));
-        }
-    }
+    let mut coverage = Coverage::of(api.node, page, voter, &targets);
 
     // A longer list comes from a program, which has listed all operations.
     let mut companions = Vec::new();
     if targets.len() <= BALLOT_ROWS_MAX {
         let mut current = targets.clone();
-        current.retain(|target| remainders.iter().all(|(replaced, _)| replaced != target));
+        current.retain(|target| coverage.remainders.iter().all(|(replaced, _)| replaced != target));
         companions = direct::companions(page, &current);
     }
 
+    let mut covered = targets.clone();
+    covered.extend(companions.iter().map(|companion| companion.id));
+    coverage.note_parts(page, voter, &covered);
+
+    let Coverage { remainders, cautions } = coverage;
     let draft = statements::draft(api.node, page, voter, &[], 0)?;
-    Ok(Ok(Box::new(BallotDraft { targets, companions, remainders, draft })))
-}
-
-/// Whether a later change has replaced an operation, or all open operations of a batch. Their author may return to them.
-fn is_outdated(api: Api<'_>, page: &Governance, target: &Id, voter: RawKey) -> bool {
-    let batch = page.batch(target).and_then(|batch| batch.as_batch());
-    let ids = batch.map_or(std::slice::from_ref(target), |batch| &batch.operations);
-
-    let mut is_open = false;
-    for proposal in ids.iter().filter_map(|id| page.proposal(id)) {
-        let is_replaced = proposal.is_replaced() || is_outdated_zone_file(api.node, proposal);
-        if !is_replaced || proposal.operation().author == voter {
-            return false;
-        }
-        is_open = true;
-    }
-    is_open
+    Ok(Ok(Box::new(BallotDraft { targets, companions, remainders, cautions, draft })))
 }
 
 /// The petition that a voter has taken for a proposal.

@@ -96,7 +96,9 @@ impl<'p> PageFlows<'p> {
 
         let mut overdue = Vec::new();
         if page.lenders().next().is_some() {
-            overdue.extend(awaiting_votes(page).filter_map(waited));
+            for item in awaiting_votes(page) {
+                overdue.extend(item.offered().filter_map(waited));
+            }
             overdue.order_by_key(|(_, time)| Reverse(*time));
         }
         PageFlows { page, absences: Absences::find(page, attendance, now), overdue }

@@ -6,6 +6,7 @@ use super::{Call, Effect, Kind, Parameter, Tool, optional, required};
 use crate::{
     api::{
         change::{SiteChange, SiteHosts},
+        item::Item,
         light::LightReport,
         lookup::AnswerRecord,
         proposal::ids,
@@ -253,6 +254,8 @@ fn list_proposals(call: &mut Call) -> Result<Value> {
             "id": batch.id.to_string(),
             "proposals": batch.size(),
             "votes_needed": batch.votes_needed,
+            "is_offered": Item::Batch(batch).awaits_votes(),
+            "conflicts_with": batch.rivals.iter().map(|it| it.listed_id().to_string()).collect::<Vec<_>>(),
             "untrusted": {
                 "author": people.person(&batch.author),
                 "summary": sentences(batch.id, &reviews, &people),

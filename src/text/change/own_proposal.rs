@@ -3,11 +3,12 @@
 use super::{describe, key_text};
 use crate::{
     api::{
-        people::{OwnProposal, Setback},
+        people::{BatchParts, OwnProposal, Setback},
         review::Votes,
         sentence::{Text, Word},
     },
-    text::sentence::words,
+    text::{sentence::words, shell_word::typed_page},
+    util::plural::agree,
 };
 
 /// The sentences about a setback: first what happened, then why.
@@ -19,7 +20,7 @@ pub fn setback(own: &OwnProposal) -> Vec<Text> {
         None => "another proposal".into(),
     };
     let votes = own.change.votes.as_ref();
-    let (result, reason) = match own.setback {
+    let (result, reason) = match own.reason() {
         Setback::NeedsMoreVotes => (
             "needs more votes than before",
             words!["The votes were counted again when ", cause, " became final."],
@@ -56,11 +57,51 @@ pub fn setback(own: &OwnProposal) -> Vec<Text> {
             "was dropped",
             words!["It collided with ", cause, ", which was made on another machine."],
         ),
+        Setback::Incomplete => (
+            "is no longer offered",
+            "One of its changes was withdrawn or has failed, and the rest would be incomplete."
+                .into(),
+        ),
+        Setback::PartlyInEffect => {
+            ("needs more votes", "Members have voted on single changes of it.".into())
+        }
     };
     let headline = words!["Your proposal ", describe(&own.change).aim(), " ", result, "."];
     let outlook =
         votes.filter(|_| own.setback.awaits_votes()).map(Votes::outlook).unwrap_or_default();
-    [headline, reason].into_iter().chain(outlook).collect()
+    [headline, reason].into_iter().chain(progress(own)).chain(outlook).collect()
+}
+
+/// How much of a batch has taken effect, if any has.
+fn progress(own: &OwnProposal) -> Option<Text> {
+    let BatchParts { total, in_effect, .. } = own.parts;
+    let are = agree(in_effect, "is", "are");
+    (in_effect > 0).then(|| {
+        format!("Only {in_effect} of the {total} changes of its batch {are} in effect.").into()
+    })
+}
+
+/// The command that takes a proposal further, if there is one.
+pub fn remedy(own: &OwnProposal) -> Option<String> {
+    let id = own.change.id.short();
+    if own.reason() == Setback::PartlyInEffect {
+        let page = own.change.page.name.to_string();
+        return Some(format!(
+            "To complete it, another member runs: `djdns vote {} {id}`",
+            typed_page(&page)
+        ));
+    }
+    own.is_retry_useful()
+        .then(|| format!("To {}: `djdns retry {id}`", retry_action(own).to_lowercase()))
+}
+
+/// What a retry does, as the label of a button.
+pub fn retry_action(own: &OwnProposal) -> &'static str {
+    match own.setback {
+        Setback::Blocked => "Propose it on its own",
+        _ if own.parts.in_effect > 0 => "Complete it",
+        _ => "Propose it again",
+    }
 }
 
 /// The page forgets the voters of a proposal that has ended.

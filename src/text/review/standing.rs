@@ -10,6 +10,7 @@ use crate::{
         quorum::{Obstacle, Participants, QuorumWarning},
         report::machines::NextSeal,
         sentence::{Text, Word},
+        vote::Caution,
     },
     text::{
         advice::Advice,
@@ -43,6 +44,43 @@ pub fn state(state: ProposalState, expires_in: Option<Duration>) -> String {
         (Unknown, _) => "is in an unknown state",
     };
     words.to_owned()
+}
+
+/// The state of a batch that is no longer offered, after its id.
+pub const INCOMPLETE: &str =
+    "is no longer offered, because one of its changes was withdrawn or has failed";
+/// The state of an operation that is no longer offered, after its id.
+pub const WOULD_SPLIT: &str = "is no longer offered, because a batch has changed the same name";
+
+/// The warning about a target of a vote.
+pub fn caution(caution: Caution, page: &str) -> String {
+    let target = caution.target().short();
+    let page = typed_page(page);
+    match caution {
+        Caution::Part { batch, .. } => format!(
+            "{target} is only one of the changes of the batch {0}\n\
+             To vote on all of them, use the id of the batch: `djdns vote {page} {0}`",
+            batch.short()
+        ),
+        Caution::Corrected { later, .. } => format!(
+            "the author has corrected {target}, so your vote covers only a part of the later batch\n\
+             To read it: `djdns proposals {page} --batch {}`",
+            later.short()
+        ),
+        Caution::Incomplete(_) => format!(
+            "{target} got no vote, because one of its changes was withdrawn or has failed\n\
+             Only a part of the batch would take effect. Its author can propose it again"
+        ),
+        Caution::WouldSplit(_) => format!(
+            "{target} got no vote, because a batch has changed the same name\n\
+             Only a part of that batch would stay in effect. The author of {target} can propose it again"
+        ),
+        Caution::Conflict { rival, .. } => format!(
+            "{target} got no vote, because it conflicts with {}, which you have approved\n\
+             A vote for both could apply a part of each",
+            rival.short()
+        ),
+    }
 }
 
 /// Whose machine the accepted changes of a page wait for. `None` before signing begins.

@@ -3,6 +3,8 @@
 //! Each operation has the whole result, and builds on the ratified version. If it built on her earlier operation, a vote for a
 //! correction could ratify only the mistake.
 
+use std::collections::BTreeSet;
+
 use super::{
     Plan, dead_targets, order, owners,
     steps::{self, NameEdit, Step},
@@ -11,6 +13,7 @@ use crate::{
     api::{
         error::owner::{OwnerError, OwnerNote},
         links::NewLink,
+        plan::KeptPart,
         report::effect::fingerprint,
         request::Draft,
     },
@@ -28,8 +31,9 @@ use crate::{
     demo,
     governance::{
         ballot::Choice,
-        corrections::{REPLACED, coauthor_reason},
+        corrections::{REPLACED, coauthor_reason, import_reason, is_import},
         operation::{Change, SetEntry, Track},
+        owners::recorded_name,
         statement::Statement,
     },
     id::Id,
@@ -62,6 +66,17 @@ struct Work {
     replaced: Vec<Id>,
     /// The names of these operations.
     replaced_names: Vec<String>,
+    /// The other operations of their batches, which she keeps.
+    rest: Vec<KeptPart>,
+}
+
+/// The rest of a corrected batch, as it goes into the new batch.
+#[derive(Default)]
+struct Carried {
+    moved: Vec<Id>,
+    /// The removals that are signed again, and their new operations.
+    renewed: Vec<Id>,
+    operations: Vec<Statement>,
 }
 
 /// A plan that is being proposed.
@@ -148,6 +163,7 @@ impl Proposing<'_> {
             )?;
         }
         work.find_equal(client, self.plan)?;
+        work.find_rest(client, self.plan, self.key.public())?;
         Ok(work)
     }
 
@@ -186,27 +202,45 @@ impl Proposing<'_> {
         batch.proposals.extend(&targets);
 
         // Her kept operations move into the new batch, so that one vote covers the whole change.
-        let can_batch =
-            work.draft.batch_slots.len() * BATCH_ROWS_MAX >= taken.len() + work.open.len();
+        let can_batch = work.draft.batch_slots.len() * BATCH_ROWS_MAX
+            >= taken.len() + work.open.len() + work.rest.len();
         let is_batched = self.form == Form::Batch && can_batch;
         let moves =
             is_batched && batch.has_voted && !(taken.is_empty() && work.replaced.is_empty());
-        let moved: Vec<Id> =
+        let mut moved: Vec<Id> =
             work.open.iter().filter_map(|(step, _)| step.kept.filter(|_| moves)).collect();
         targets.extend(&moved);
+        let has_moved = !moved.is_empty();
+
+        // So does the rest of a batch that she corrects. On its own, the rest of a rename would only delete the name.
+        let mut carried = Carried::default();
+        if can_batch && !targets.is_empty() {
+            carried = self.carry(work, taken.len())?;
+        }
+        let kept = carried.moved.len() + carried.renewed.len();
+        let replaced = [&work.replaced[..], &carried.renewed].concat();
+        targets.extend(&carried.moved);
+        targets.extend(carried.operations.iter().map(Statement::id));
+        moved.extend(carried.moved);
+        statements.extend(carried.operations);
 
         if is_batched || can_batch && targets.len() > 1 {
             let batches = signing::batches(&work.draft, self.key, targets.clone())?;
             batch.batches = batches.iter().map(Statement::id).collect();
             statements.extend(batches);
         }
-        if is_batched {
+        if is_batched || kept > 0 {
             targets.clone_from(&batch.batches);
         }
 
-        if let Some(reason) = self.plan.options.approval() {
+        if let Some(mut reason) = self.plan.options.approval() {
+            // Her next zone file replaces a corrected import too.
+            if kept > 0 && !is_import(&reason) && work.rest.iter().any(|part| part.is_imported) {
+                reason = import_reason(&reason);
+            }
+
             let mut draft = work.draft.clone();
-            statements.extend(self.withdrawal(client, &mut draft, &work.replaced, &moved)?);
+            statements.extend(self.withdrawal(client, &mut draft, &replaced, &moved)?);
             statements.extend(signing::ballots(
                 &draft,
                 self.key,
@@ -219,13 +253,43 @@ impl Proposing<'_> {
             signing::submit(client, &statements)?;
         }
 
-        batch.vote_on = work.open_targets(!moved.is_empty());
+        if let (1.., Some(id)) = (kept, batch.batches.first()) {
+            let kept = counted(kept, "other change");
+            client.note(format!(
+                "the new batch {} also has {kept} of your earlier batch",
+                id.short()
+            ));
+        }
+
+        batch.vote_on = work.open_targets(has_moved);
         self.approve_open(client, work, &batch.vote_on)?;
 
-        batch.batches.extend(work.open_batch.filter(|_| moved.is_empty()));
+        batch.batches.extend(work.open_batch.filter(|_| !has_moved));
         batch.vote_on.extend(targets);
         batch.withdrawn.clone_from(&work.replaced);
         Ok(batch)
+    }
+
+    /// Takes the rest of the corrected batches along. `used` slots are taken by the new steps.
+    ///
+    /// A removal is signed again if a slot is free. The votes on the earlier batch would count for it, but not for the correction.
+    fn carry(&self, work: &Work, used: usize) -> Result<Carried> {
+        let mut slots = work.draft.slots.iter().take(signing::usable(&work.draft)).skip(used);
+
+        let mut carried = Carried::default();
+        for part in &work.rest {
+            let Some(((owner, parent), slot)) =
+                part.removal.clone().and_then(|it| Some((it, slots.next()?)))
+            else {
+                carried.moved.push(part.id);
+                continue;
+            };
+
+            let change = Change::SetEntry(SetEntry { owner, parent, sets: Vec::new() });
+            carried.operations.push(signing::operation(&work.draft, self.key, *slot, change)?);
+            carried.renewed.push(part.id);
+        }
+        Ok(carried)
     }
 
     /// Signs the ballots that replace operations, and advances the draft's sequence past them.
@@ -335,6 +399,7 @@ impl Work {
             open_batch: None,
             replaced: Vec::new(),
             replaced_names: Vec::new(),
+            rest: Vec::new(),
         };
         for step in owners::follow(client, plan, steps)? {
             if !plan.options.no_vote && !step.replaces.is_empty() {
@@ -356,9 +421,16 @@ impl Work {
         let changes = all.map(|step| fingerprint(&operation(step))).collect();
         let found = client.call(calls::open_already(&plan.page.selector, changes))?;
 
+        // A new batch has only her own operations. If it removes a name, it must not depend on the vote on another proposal.
+        let has_new = found.operations.iter().take(self.new.len()).any(Option::is_none);
+        let is_removal = |step: &Step| {
+            step.change.after.is_empty() && recorded_name(&step.change.owner).is_none()
+        };
+        let stays_whole = has_new && self.new.iter().any(is_removal);
+
         self.open_batch = found.batch;
         for (step, equal) in std::mem::take(&mut self.new).into_iter().zip(found.operations) {
-            match equal {
+            match equal.filter(|id| !stays_whole || step.replaces.contains(id)) {
                 Some(id) => {
                     // She is its co-author already.
                     if step.replaces.contains(&id) {
@@ -371,6 +443,29 @@ impl Work {
                     self.open.push((step, id));
                 }
                 None => self.new.push(step),
+            }
+        }
+        Ok(())
+    }
+
+    /// Finds the operations that stay of the batches in which she replaces operations, and gets slots for their removals.
+    fn find_rest(&mut self, client: &mut Client, plan: &Plan, author: PublicKey) -> Result<()> {
+        if self.replaced.is_empty() {
+            return Ok(());
+        }
+
+        // With a daemon of 0.6, the rest stays in the earlier batch.
+        let call = calls::plan::rest_of_batches(plan.page.id, author, self.replaced.clone());
+        self.rest = client.call_if_possible(call).unwrap_or_default();
+        let open = BTreeSet::from_iter(self.open.iter().map(|(_, id)| *id));
+        self.rest.retain(|part| !open.contains(&part.id));
+
+        let removals = self.rest.iter().filter(|part| part.removal.is_some()).count();
+        if removals > 0 {
+            // Other slots mean that another command came between, and then this command has to start again.
+            let draft = slots(client, plan, self.draft.slots.len() + removals)?;
+            if draft.slots.starts_with(&self.draft.slots) && draft.seal == self.draft.seal {
+                self.draft.slots = draft.slots;
             }
         }
         Ok(())

@@ -1,12 +1,11 @@
 //! Finds the proposals of a participant that have failed or are held up, and the reasons (G10).
 
+mod batches;
 mod settled;
 
-use std::{
-    cell::OnceCell,
-    collections::{BTreeMap, BTreeSet},
-};
+use std::{cell::OnceCell, collections::BTreeSet};
 
+use self::batches::Joined;
 use super::{more_votes, reported::Reported};
 use crate::{
     api::{
@@ -18,6 +17,7 @@ use crate::{
     daemon::handlers::{Api, operations::read_statement, review, superseded::last_choices, survey},
     governance::{
         Fault, Governance, Proposal, State,
+        agenda::{self, AgendaItem},
         ballot::Choice,
         history::{Ended, Outcome},
         lineage::Hindrance,
@@ -80,15 +80,15 @@ pub(in crate::daemon::handlers) fn of(
 
         let mut rows = Vec::new();
         for author in authors {
-            for row in history.rows(author).into_iter().filter(|row| !row.is_settled) {
-                rows.push((row, author.raw()));
+            for Joined { row, parts } in history.rows(author) {
+                rows.push((row, parts, author.raw()));
             }
         }
         if rows.is_empty() {
             continue;
         }
         let ids: BTreeSet<Id> =
-            rows.iter().flat_map(|(row, _)| row.cause.into_iter().chain([row.id])).collect_tree();
+            rows.iter().flat_map(|(row, ..)| row.cause.into_iter().chain([row.id])).collect_tree();
         let request = ReviewRequest::Describe {
             page: id.to_string(),
             ids: ids.into_iter().collect(),
@@ -96,11 +96,11 @@ pub(in crate::daemon::handlers) fn of(
         };
         let ReviewAnswer::Reviews(changes) = review::handle(api, request)? else { continue };
         let change = |id: Id| changes.iter().find(|change| change.id == id).cloned();
-        all.extend(rows.iter().filter_map(|&(row, author)| {
+        all.extend(rows.into_iter().filter_map(|(row, parts, author)| {
             let cause = row.cause.and_then(change);
             // A co-author reads and retries the proposal as her own.
             let change = Change { author, ..change(row.id)? };
-            Some(OwnProposal { page: id, change, setback: row.setback, cause })
+            Some(OwnProposal { page: id, change, setback: row.setback.released(), cause, parts })
         }));
     }
     Ok(all)
@@ -122,14 +122,8 @@ struct History<'a> {
 }
 
 impl History<'_> {
-    fn rows(&self, author: &PublicKey) -> Vec<Row> {
-        let page = self.page;
-        let open = page.proposals().filter(|one| one.is_proposed_by(author));
-        let mut rows: Vec<Row> = open
-            .filter(|one| !page.is_abandoned(one))
-            .take(INBOX_OPERATIONS_MAX)
-            .filter_map(|one| self.of_open(one, author))
-            .collect();
+    fn rows(&self, author: &PublicKey) -> Vec<Joined> {
+        let mut rows = self.open_rows(author);
         let mut failed = self.failed(author);
 
         // Withdrawn operations have no approval. Many of them must not crowd out a real loss.
@@ -139,24 +133,36 @@ impl History<'_> {
         }
         rows.extend(failed.into_iter().filter_map(|(id, ended)| self.of_failed(*id, ended)));
         if rows.is_empty() {
-            return rows;
+            return Vec::new();
         }
         self.settle(author, &mut rows);
-        let ended_batches =
-            self.recent().filter(|(_, ended)| ended.author.is_none()).take(INBOX_OPERATIONS_MAX);
-        let batches =
-            page.batches().cloned().chain(ended_batches.filter_map(|(id, _)| self.statement(id)));
-        batches
-            .filter(|batch| batch.author() == *author && !page.is_batch_replaced(batch))
-            .for_each(|batch| self.group(&mut rows, &batch));
+
         // A failure is easier to understand before its consequences.
-        rows.order_by_key(|row| row.setback == Setback::ParentFailed);
-        let (settled, rows): (Vec<Row>, Vec<Row>) =
-            rows.into_iter().partition(|row| row.is_settled);
-        [rows, settled]
-            .into_iter()
-            .flat_map(|rows| rows.into_iter().take(SUPERSEDED_TOLD_MAX))
-            .collect()
+        let mut joined = self.join_batches(author, &rows);
+        joined.order_by_key(|it| it.row.setback == Setback::ParentFailed);
+        joined.truncate(SUPERSEDED_TOLD_MAX);
+        joined
+    }
+
+    /// The setbacks of the open operations of which this key is the author or a co-author.
+    fn open_rows(&self, author: &PublicKey) -> Vec<Row> {
+        let mut items = agenda::of(self.page);
+        for item in &mut items {
+            item.operations.retain(|operation| operation.is_proposed_by(author));
+        }
+        items.retain(|item| !item.operations.is_empty());
+
+        let mut rows = Vec::new();
+        let mut seen = BTreeSet::new();
+        for item in items.iter().take(INBOX_OPERATIONS_MAX) {
+            let is_partial = item.statement.author() == *author && item.is_partly_in_effect();
+            for operation in item.operations.iter().take(INBOX_OPERATIONS_MAX) {
+                if seen.insert(operation.statement().id()) {
+                    rows.extend(self.of_open(item, is_partial, operation, author));
+                }
+            }
+        }
+        rows
     }
 
     /// The operations and batches whose end has not been reported for long.
@@ -184,35 +190,19 @@ impl History<'_> {
         failed
     }
 
-    /// Replaces the rows of a batch's operations with one row.
-    fn group(&self, rows: &mut Vec<Row>, statement: &Statement) {
-        let Some(batch) = statement.as_batch() else { return };
-        let is_member = |row: &Row| batch.operations.binary_search(&row.id).is_ok();
-        let changes_roster = |row: &Row| {
-            let statement = self.statement(&row.id);
-            let operation = statement.as_ref().and_then(Statement::as_operation);
-            operation.is_some_and(|operation| operation.change.register() == Register::Roster)
-        };
-
-        // Changes of people build on each other, so the first setback explains the later setbacks.
-        let members: Vec<Row> = rows.iter().copied().filter(is_member).collect();
-        let first = members.iter().min_by_key(|row| row.setback == Setback::ParentFailed);
-        let Some(first) = first.filter(|_| members.iter().all(changes_roster)) else {
-            return group_equal(rows, statement);
-        };
-
-        let is_settled = members.iter().all(|row| row.is_settled);
-        rows.retain(|row| !is_member(row));
-        rows.push(Row { id: statement.id(), is_settled, ..*first });
-    }
-
     fn statement(&self, id: &Id) -> Option<Statement> {
         let open = self.page.proposal(id).map(|open| open.statement().clone());
         open.or_else(|| read_statement(self.node, id))
     }
 
     /// `None` if the proposal has no setback, or its author has taken it back.
-    fn of_open(&self, proposal: &Proposal, author: &PublicKey) -> Option<Row> {
+    fn of_open(
+        &self,
+        item: &AgendaItem<'_>,
+        is_partial: bool,
+        proposal: &Proposal,
+        author: &PublicKey,
+    ) -> Option<Row> {
         let page = self.page;
         let id = proposal.statement().id();
         let own_choice = proposal.last_vote(author).map(|vote| vote.choice);
@@ -231,6 +221,8 @@ impl History<'_> {
             (_, Some(Hindrance::FailedParent(parent))) => {
                 setback(Setback::ParentFailed, Some(parent))
             }
+            _ if item.strands(proposal) => setback(Setback::Incomplete, None),
+            (State::Open, _) if is_partial => setback(Setback::PartlyInEffect, None),
             (State::Passed | State::Waiting, Some(Hindrance::OpenParent(parent))) => {
                 setback(Setback::Blocked, Some(parent))
             }
@@ -286,22 +278,5 @@ impl History<'_> {
             _ => (Setback::Impossible, None),
         };
         Some(Row::new(id, setback, cause))
-    }
-}
-
-/// Replaces the rows of a batch's operations with one row, if they all have the same setback.
-fn group_equal(rows: &mut Vec<Row>, statement: &Statement) {
-    let Some(batch) = statement.as_batch() else { return };
-    let is_member = |row: &Row| batch.operations.binary_search(&row.id).is_ok();
-    let members: BTreeMap<usize, Row> =
-        rows.iter().copied().enumerate().filter(|(_, row)| is_member(row)).collect_tree();
-    let Some((&at, &first)) = members.first_key_value() else { return };
-    if members.len() == batch.operations.len()
-        && members
-            .values()
-            .all(|row| row.setback == first.setback && row.is_settled == first.is_settled)
-    {
-        rows[at] = Row { id: statement.id(), ..first };
-        rows.retain(|row| !is_member(row));
     }
 }

@@ -1,12 +1,20 @@
 //! Drafts an entry: its ratified records, with the open changes that their author still approves.
 
+use std::collections::BTreeSet;
+
 use crate::{
-    api::plan::EntryDraft,
+    api::plan::{EntryDraft, KeptPart},
     daemon::handlers::entry_version::at_version,
     governance::{
-        Governance, Proposal, State, ballot::Choice, corrections::is_import, lineage::Hindrance,
-        operation::Register, petition::citation::Citation,
+        Governance, Proposal, State,
+        agenda::{self, AgendaItem},
+        ballot::Choice,
+        corrections::is_import,
+        lineage::Hindrance,
+        operation::Register,
+        petition::citation::Citation,
     },
+    id::Id,
     key::PublicKey,
     page::{delta::Delta, entry::RecordSets, name::Owner},
     util::sort::Order as _,
@@ -26,7 +34,13 @@ pub(super) fn open_names(page: &Governance, author: &PublicKey) -> Vec<Owner> {
     names
 }
 
-pub(super) fn draft(page: &Governance, author: Option<PublicKey>, owner: &Owner) -> EntryDraft {
+/// `stranded` has the operations of the batches that can no longer take effect as a whole.
+pub(super) fn draft(
+    page: &Governance,
+    stranded: &BTreeSet<Id>,
+    author: Option<PublicKey>,
+    owner: &Owner,
+) -> EntryDraft {
     let register = Register::Entry(owner.clone());
     let mut draft =
         EntryDraft::unchanged(page.version(&register), page.ratified(owner).0.into_vec());
@@ -43,10 +57,9 @@ pub(super) fn draft(page: &Governance, author: Option<PublicKey>, owner: &Owner)
         let parent = proposal.operation().change.parent();
         let delta = Delta::new(at_version(page, owner, parent).as_slice(), after.as_slice());
 
-        let approval = proposal.cast_of(&author).and_then(|cast| cast.ballot.as_ballot());
-        draft.is_imported |= approval.is_some_and(|ballot| is_import(&ballot.reason));
+        draft.is_imported |= is_imported(proposal, &author);
 
-        if !can_take_effect(page, proposal) {
+        if !can_take_effect(page, proposal) || stranded.contains(&id) {
             draft.failed.push((id, delta));
             continue;
         }
@@ -66,6 +79,50 @@ pub(super) fn draft(page: &Governance, author: Option<PublicKey>, owner: &Owner)
     draft
 }
 
+/// The operations that an author still wants of the batches in which she replaces operations.
+pub(super) fn rest_of_batches(
+    page: &Governance,
+    author: &PublicKey,
+    replaced: &[Id],
+) -> Vec<KeptPart> {
+    let mut batches = BTreeSet::new();
+    for operation in replaced.iter().filter_map(|id| page.proposal(id)) {
+        let batch = agenda::batch_of(page, operation).filter(|batch| batch.author() == *author);
+        batches.extend(batch.map(|batch| batch.id()));
+    }
+
+    let mut seen = BTreeSet::from_iter(replaced.iter().copied());
+    let mut rest = Vec::new();
+    for item in batches.iter().filter_map(|batch| AgendaItem::find(page, batch)) {
+        for operation in &item.operations {
+            let id = operation.statement().id();
+            let is_wanted = operation.statement().author() == *author
+                && approved_at(page, operation, author).is_some()
+                && can_take_effect(page, operation)
+                && !item.strands(operation);
+            if is_wanted && seen.insert(id) {
+                rest.push(KeptPart {
+                    id,
+                    removal: removal(page, operation),
+                    is_imported: is_imported(operation, author),
+                });
+            }
+        }
+    }
+    rest
+}
+
+/// The name that an operation removes, with its version. `None` if it has rejections, which a new operation would lose.
+fn removal(page: &Governance, operation: &Proposal) -> Option<(Owner, Id)> {
+    let register = operation.register();
+    let version = page.version(&register);
+    let Register::Entry(owner) = register else { return None };
+
+    let is_removal =
+        operation.sets()?.is_empty() && operation.operation().change.parent() == version;
+    (is_removal && !operation.is_rejected_by_others()).then_some((owner, version))
+}
+
 /// The sequence of the author's approval, if she has proposed this change of records, and it is not ratified.
 fn approved_at(page: &Governance, proposal: &Proposal, author: &PublicKey) -> Option<u64> {
     if !proposal.is_proposed_by(author) || proposal.sets().is_none() {
@@ -78,6 +135,11 @@ fn approved_at(page: &Governance, proposal: &Proposal, author: &PublicKey) -> Op
     // An operation that takes up a request is the requester's change.
     let is_own = Citation::read(&ballot.reason).is_none();
     (is_own && page.state(proposal) != State::Ratified).then_some(ballot.sequence)
+}
+
+fn is_imported(proposal: &Proposal, author: &PublicKey) -> bool {
+    let approval = proposal.cast_of(author).and_then(|cast| cast.ballot.as_ballot());
+    approval.is_some_and(|ballot| is_import(&ballot.reason))
 }
 
 fn can_take_effect(page: &Governance, proposal: &Proposal) -> bool {

@@ -1,0 +1,87 @@
+//! One row of an inbox or a list: something that participants decide on with one vote.
+
+use std::time::Duration;
+
+use super::{
+    petition::Petition,
+    proposal::{Batch, Proposal, ProposalState, Rival},
+};
+use crate::{id::Id, page::name::Owner};
+
+#[derive(Clone, Copy)]
+pub enum Item<'r> {
+    Batch(&'r Batch),
+    Operation(&'r Proposal),
+    Petition(&'r Petition),
+}
+
+impl<'r> Item<'r> {
+    /// The rows of a list, in the order in which people read them.
+    pub fn all(
+        batches: &'r [Batch],
+        operations: &'r [Proposal],
+        petitions: &'r [Petition],
+    ) -> Vec<Item<'r>> {
+        let mut items = Vec::new();
+        items.extend(batches.iter().map(Item::Batch));
+        items.extend(operations.iter().map(Item::Operation));
+        items.extend(petitions.iter().map(Item::Petition));
+        items
+    }
+
+    pub fn id(self) -> Id {
+        match self {
+            Item::Batch(batch) => batch.id,
+            Item::Operation(operation) => operation.id,
+            Item::Petition(petition) => petition.id,
+        }
+    }
+
+    /// `None` once it has ended.
+    pub fn expires_in(self) -> Option<Duration> {
+        match self {
+            Item::Batch(batch) => batch.expires_in,
+            Item::Operation(operation) => operation.expires_in,
+            Item::Petition(petition) => Some(petition.expires_in),
+        }
+    }
+
+    /// Some of the proposals that cannot become final together with it.
+    pub fn rivals(self) -> &'r [Rival] {
+        match self {
+            Item::Batch(batch) => &batch.rivals,
+            Item::Operation(operation) => &operation.rivals,
+            Item::Petition(_) => &[],
+        }
+    }
+
+    /// Whether it is no longer offered, because an approval would apply only a part of a batch.
+    pub fn is_stranded(self) -> bool {
+        match self {
+            Item::Batch(batch) => batch.is_stranded,
+            Item::Operation(operation) => operation.is_stranded,
+            Item::Petition(_) => false,
+        }
+    }
+
+    pub fn awaits_votes(self) -> bool {
+        let is_open = match self {
+            Item::Batch(batch) => batch.states.iter().any(|(it, _)| *it == ProposalState::Open),
+            Item::Operation(operation) => operation.state == ProposalState::Open,
+            Item::Petition(_) => false,
+        };
+        is_open && !self.is_stranded()
+    }
+
+    /// The names whose records it changes if it gets its votes.
+    pub fn awaited_names(self) -> Vec<&'r Owner> {
+        match self {
+            _ if !self.awaits_votes() => Vec::new(),
+            Item::Batch(batch) => batch.names.iter().collect(),
+            Item::Operation(operation) if operation.changes_records() => {
+                operation.subject.owner().into_iter().collect()
+            }
+            Item::Operation(_) | Item::Petition(_) => Vec::new(),
+        }
+    }
+}
