@@ -8,6 +8,7 @@ use std::{
 
 use super::{
     AskFailed, Event, How, Input, Moment, Output, Pace, PeerReport, Progress, Replica, Want, Wish,
+    arrival,
     book::Book,
     context::PageContext,
     dialling::Dialler,
@@ -281,6 +282,7 @@ impl SyncEngine {
         for live in [true, false] {
             let pages = self.pages.values().map(|page| &page.context);
             let pages = pages.filter(|page| (page.policy.pace == Pace::Live) == live);
+            let pages = pages.filter(|page| !self.handed.withheld().contains(&page.id));
             let rows: Vec<Standing> =
                 pages.filter_map(PageContext::standing).take(PAGES_TOLD_MAX).collect();
             for standings in rows.chunks(FOLLOW_ROWS_MAX) {
@@ -440,6 +442,7 @@ impl SyncEngine {
             page.end_lookup();
         } else if page.context.local.is_none() {
             self.pages.remove(&id);
+            self.handed.withheld().remove(&id);
             self.manager.forget_names(&id);
             self.dirty.remove(&id);
             self.schedule(id);
@@ -541,6 +544,8 @@ impl SyncEngine {
     fn update_page(&mut self, id: &Id, replica: &dyn Replica) {
         let Some(page) = self.pages.get_mut(id) else { return };
         page.look(&mut self.manager, replica);
+        arrival::offer_when_complete(page, &self.handed, &mut self.manager);
+
         let is_kept = page.has_policy() || page.light.is_held();
         let page = &page.context;
 
@@ -560,6 +565,7 @@ impl SyncEngine {
         }
         if page.local.is_none() && page.lookup.is_none() && !is_kept {
             self.pages.remove(id);
+            self.handed.withheld().remove(id);
             self.manager.forget_names(id);
             self.handed.set(*id, Vec::new());
         }

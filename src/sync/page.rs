@@ -365,23 +365,33 @@ impl Page {
         let standing = Standing::of(held);
         let before = page.local.replace(LocalState::of(held));
         match before {
-            None => self.arrived(standing, manager),
+            None => self.arrived(manager),
             Some(before) if before.standing == standing => {}
             Some(before) => self.changed(&before, held, manager, source),
         }
     }
 
-    /// Notifies all peers that the page is held here from now on.
-    fn arrived(&mut self, standing: Standing, manager: &mut PeerManager) {
+    /// Notifies peers that the page is held here from now on.
+    fn arrived(&mut self, manager: &mut PeerManager) {
         self.stop();
-        if self.context.lookup.take().is_some() {
-            self.arriving_until = manager.now.tick() + ARRIVAL_TIMEOUT;
-            manager.event(Event::Ready { page: self.context.id });
+        let Some(follow) = self.follow_notice() else { return };
+        if self.context.lookup.take().is_none() {
+            return manager.notify_all(&follow);
         }
 
+        self.arriving_until = manager.now.tick() + ARRIVAL_TIMEOUT;
+        manager.event(Event::Ready { page: self.context.id });
+
+        // The peers without the page are notified when it has its open statements.
+        for peer in self.context.peers.keys() {
+            manager.notify(peer, &follow);
+        }
+    }
+
+    /// The notice that this node holds the page. `None` if it does not.
+    pub fn follow_notice(&self) -> Option<Notice> {
         let live = self.context.policy.pace == Pace::Live;
-        let follow = Notice::Follow(Follow { live, standings: vec![standing] });
-        manager.notify_all(&follow);
+        Some(Notice::Follow(Follow { live, standings: vec![self.context.standing()?] }))
     }
 
     /// Notifies peers that follow the page of the new standing, with the ids of new statements.

@@ -36,26 +36,36 @@ use crate::{
     util::mutex::lock,
 };
 
-/// The beacons of connected peers, by the pages that they hold, and the named nodes. The engine updates them. A clone
-/// shares them.
+/// The beacons of connected peers, by the pages that they hold, the named nodes, and the pages that are still arriving. The engine
+/// updates them. A clone shares them.
 #[derive(Clone, Default)]
-pub struct Handed(Arc<RwLock<BTreeMap<Id, Vec<Beacon>>>>, NamedNodes, Arc<Mutex<LinkHosts>>);
+pub struct Handed {
+    beacons: Arc<RwLock<BTreeMap<Id, Vec<Beacon>>>>,
+    named: NamedNodes,
+    link_hosts: Arc<Mutex<LinkHosts>>,
+    withheld: Arc<Mutex<BTreeSet<Id>>>,
+}
 
 impl Handed {
     /// The nodes that a page or the user names (N7).
     pub(crate) fn named(&self) -> &NamedNodes {
-        &self.1
+        &self.named
     }
 
     /// The hosts of the pages that hosted pages link to (D11). Lock nothing else while this is locked.
     pub(crate) fn link_hosts(&self) -> MutexGuard<'_, LinkHosts> {
-        lock(&self.2)
+        lock(&self.link_hosts)
+    }
+
+    /// The pages that are not offered to peers yet, because they lack their open statements (N2).
+    pub(super) fn withheld(&self) -> MutexGuard<'_, BTreeSet<Id>> {
+        lock(&self.withheld)
     }
 
     /// Replaces the beacons for a page. At most [`PEERS_ANSWER_MAX`] are kept.
     pub(crate) fn set(&self, page: Id, mut beacons: Vec<Beacon>) {
         beacons.truncate(PEERS_ANSWER_MAX);
-        let mut rows = self.0.write().unwrap_or_else(PoisonError::into_inner);
+        let mut rows = self.beacons.write().unwrap_or_else(PoisonError::into_inner);
         match beacons.is_empty() {
             true => drop(rows.remove(&page)),
             false => drop(rows.insert(page, beacons)),
@@ -63,7 +73,7 @@ impl Handed {
     }
 
     fn of(&self, page: &Id) -> Vec<Beacon> {
-        let rows = self.0.read().unwrap_or_else(PoisonError::into_inner);
+        let rows = self.beacons.read().unwrap_or_else(PoisonError::into_inner);
         rows.get(page).cloned().unwrap_or_default()
     }
 }
@@ -80,7 +90,7 @@ pub fn answer(
     let request = Request::decode(request).ok()?;
     let held = request.page().and_then(|page| replica.held(&page));
     Some(match &request {
-        Request::Standings(pages) => standings(pages, replica),
+        Request::Standings(pages) => standings(pages, replica, handed),
         Request::Genesis(page) => {
             replica.note_fetched_by(page, peer);
             items(held.map(|held| held.governance.page().genesis().encode()), GENESIS_BYTES_MAX)
@@ -128,8 +138,9 @@ fn items(item: Option<Vec<u8>>, bytes_max: usize) -> Vec<u8> {
     write_items(item, bytes_max)
 }
 
-fn standings(pages: &[Id], replica: &dyn Replica) -> Vec<u8> {
-    let held = pages.iter().filter_map(|page| replica.held(page));
+fn standings(pages: &[Id], replica: &dyn Replica, handed: &Handed) -> Vec<u8> {
+    let offered = pages.iter().filter(|page| !handed.withheld().contains(page));
+    let held = offered.filter_map(|page| replica.held(page));
     codec::encode(&held.map(|held| Standing::of(&held)).collect::<Vec<_>>())
 }
 

@@ -38,3 +38,30 @@ fn a_seal_during_the_arrival_hides_no_name() {
         );
     }
 }
+
+#[test]
+fn a_page_is_passed_on_only_with_its_open_statements() {
+    let page = page(3);
+    let id = page.page().id();
+    let statements = [hosting(&page), talk(&page, 1)].concat();
+
+    for delay in 0..40 {
+        let mut town = Town::new(3, delay);
+        town.houses[0].shelf.put(&page);
+        statements.iter().for_each(|statement| town.houses[0].shelf.say(statement));
+        town.is_open = false;
+        town.line();
+        town.run(1000);
+
+        // The node in the middle fetches from a slow host, and the last node asks at any moment of that download.
+        let want = || Input::Want { page: id, name: name(), beacons: vec![], why: Want::Link };
+        town.houses[0].lag = 500;
+        town.input(1, want());
+        town.run(delay * 100);
+        town.input(2, want());
+        town.until(20_000, |town| !town.houses[2].sync.is_arriving(&id));
+
+        let arrived = town.houses[2].shelf.page(&id);
+        assert!(arrived.soft_owners().next().is_some(), "after {delay}00 ms");
+    }
+}
