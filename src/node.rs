@@ -118,6 +118,7 @@ pub(crate) mod state;
 pub(crate) mod stored_files;
 pub(crate) mod submit;
 pub(crate) mod successors;
+mod sync_wait;
 mod task_failures;
 pub(crate) mod transferred;
 pub(crate) mod verify;

@@ -511,6 +511,12 @@ pub trait Replica {
     #[doc(hidden)]
     fn note_page_peers(&self, _page: &Id, _peers: &[PublicKey]) {}
 
+    /// Notes for each peer of a page whether its open statements are here (S4). Returns whether the next seal waits for them.
+    #[doc(hidden)]
+    fn note_synced_peers(&self, _page: &Id, _peers: &[(PublicKey, bool)]) -> bool {
+        false
+    }
+
     /// Runs the timers of a page's next seal (S3). None: no seal is being decided.
     fn run_rounds(&self, _page: &Id) -> Option<OpenRounds> {
         None

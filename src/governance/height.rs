@@ -84,6 +84,10 @@ pub struct OpenHeight {
     has_waited: bool,
     /// Set by [`OpenHeight::note_recalled`].
     has_recalled: bool,
+    /// Set by [`OpenHeight::note_syncing`].
+    is_syncing: bool,
+    /// Whether a proposal or a prevote of this node waits for the end of the sync.
+    awaits_sync: bool,
     /// Other nodes that have sent all their messages since this node started.
     answered: BTreeSet<RawKey>,
     /// The marks of the messages that each peer has.
@@ -142,6 +146,8 @@ impl OpenHeight {
             contradicting: BTreeSet::new(),
             has_waited: false,
             has_recalled: false,
+            is_syncing: false,
+            awaits_sync: false,
             version: 0,
             answered: BTreeSet::new(),
             known_by: BTreeMap::new(),
@@ -290,7 +296,22 @@ impl OpenHeight {
         if before != self.electorate {
             self.version += 1;
         }
+        self.rounds.forget_freshness();
         self.reset_judgements();
+    }
+
+    /// Notes whether a peer has open statements that are not here yet. They may take back the votes for a change, so this
+    /// node meanwhile proposes no new seal, and finds no seal fresh (S4).
+    pub(crate) fn note_syncing(&mut self, is_syncing: bool) {
+        self.is_syncing = is_syncing;
+        if !is_syncing && std::mem::take(&mut self.awaits_sync) {
+            self.reset_judgements();
+        }
+    }
+
+    /// Whether this node would have proposed or prevoted, but for [`OpenHeight::note_syncing`].
+    pub(crate) fn awaits_sync(&self) -> bool {
+        self.awaits_sync
     }
 
     /// Makes the next step judge the candidates again.
@@ -452,6 +473,10 @@ impl OpenHeight {
         loop {
             self.judge(page, clocks.unix, find);
 
+            if self.is_syncing && self.rounds.is_to_propose(&self.electorate) {
+                self.awaits_sync = true;
+                is_refused = true;
+            }
             if !is_refused && self.rounds.is_to_propose(&self.electorate) {
                 let left_out = self.objections.upheld(&self.electorate);
                 match page.propose_without(&left_out, clocks.unix, !self.has_quorum_online()) {
@@ -540,10 +565,17 @@ impl OpenHeight {
 
             let listed = &self.listed;
             let find = |id: &Id| listed.get(id).cloned().or_else(|| find(id));
-            if let Some((judgement, proposal)) = judge_seal(page, &candidate.value, clock, &find) {
-                candidate.proposal = proposal;
-                self.rounds.judge(id, judgement);
+            let Some((mut judgement, proposal)) = judge_seal(page, &candidate.value, clock, &find)
+            else {
+                continue;
+            };
+            candidate.proposal = proposal;
+
+            if self.is_syncing && judgement == Judgement::Fresh {
+                self.awaits_sync = true;
+                judgement = Judgement::Replays;
             }
+            self.rounds.judge(id, judgement);
         }
     }
 

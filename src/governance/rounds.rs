@@ -315,6 +315,13 @@ impl Rounds {
         *known = judgement.max(*known);
     }
 
+    /// Forgets which seals are fresh, because the ballots have changed. Whether a seal replays never changes.
+    pub(crate) fn forget_freshness(&mut self) {
+        for judgement in self.judged.values_mut() {
+            *judgement = Judgement::Replays.min(*judgement);
+        }
+    }
+
     /// Restores an earlier vote of this node, from its storage or from a peer that remembers more (S5).
     pub fn recall(&mut self, vote: Vote) {
         self.voted = self.voted.max(Some((vote.round, vote.step)));
@@ -504,8 +511,11 @@ impl Rounds {
             return true;
         }
 
+        // A node that has rested since its prevote has nothing to choose, and `cast_vote` sends no second prevote.
+        let has_prevoted = self.voted >= Some((self.round, Step::Prevote));
         let seal = match self.choose_prevote(electorate) {
             Some(seal) => seal,
+            None if has_prevoted => None,
             None if self.is_late => None,
             None => return false,
         };

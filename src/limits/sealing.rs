@@ -25,6 +25,10 @@ pub(crate) const ROUNDS_MISSED_CHECKED: u32 = 16;
 pub(crate) const MEETING_SETTLE_TIME: Duration = Duration::from_secs(2);
 /// Peers that connect within this time count as one meeting (choice: a peer that keeps reconnecting delays nothing).
 pub(crate) const MEETING_MIN_INTERVAL: Duration = Duration::from_secs(30);
+/// How long a proposal or a prevote waits for the open statements of peers (S4, choice: two comparisons through a relay).
+pub(crate) const SYNC_WAIT_TIME: Duration = Duration::from_secs(5);
+/// The least time between the starts of two such waits at one height (choice: peers that take turns delay little).
+pub(crate) const SYNC_WAIT_INTERVAL: Duration = Duration::from_secs(30);
 /// The first and the longest pause between the attestations by which a waiting node shows that it is online (choice).
 pub(crate) const ONLINE_SIGNAL_FIRST: Duration = Duration::from_millis(500);
 pub(crate) const ONLINE_SIGNAL_INTERVAL_MAX: Duration = Duration::from_secs(300);

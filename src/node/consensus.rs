@@ -111,8 +111,13 @@ impl Node {
             }
         };
 
+        // A node that seals alone takes no proposal from a peer, and syncs after its start (S5).
+        let sync_wait = &mut state.of(id).sync_wait;
+        height.note_syncing(power > 0 && !is_alone && sync_wait.applies(&page, Tick(clocks.ticks)));
+
         let proposed = height.own_proposal();
         let stepped = height.step(&page, &self.key, clocks, &find_statement, &mut may_propose);
+        let has_begun_waiting = height.awaits_sync() && sync_wait.begin(Tick(clocks.ticks));
         let Stepped { has_spoken, decided } = stepped;
         tracing::debug!(page = %id, has_spoken, is_decided = decided.is_some(), "{height}");
         state.of(id).held_back = held_back;
@@ -145,7 +150,7 @@ impl Node {
         // The sync engine runs all timers, including the wait for the first proposal.
         let has_opened = !was_open && height.is_open();
         state.of(id).height = Some(height);
-        if has_spoken || has_opened {
+        if has_spoken || has_opened || has_begun_waiting {
             self.notify_change(id);
         }
         false
@@ -276,6 +281,14 @@ impl Node {
         });
     }
 
+    /// Notes for each peer of a page whether its open statements are here. Returns whether the next seal waits for them.
+    pub(crate) fn note_synced_peers(&self, id: &Id, peers: &[(PublicKey, bool)]) -> bool {
+        let mut state = self.state();
+        let Some(entry) = state.pages.get_mut(id) else { return false };
+        entry.sync_wait.update(peers);
+        entry.height.as_ref().is_some_and(OpenHeight::awaits_sync)
+    }
+
     /// Runs the timers of a page's next seal. None: no seal is being decided.
     pub(crate) fn run_rounds(&self, id: &Id) -> Option<OpenRounds> {
         let mut state = self.state();
@@ -283,9 +296,10 @@ impl Node {
         let time = Timestamp(now.unix);
         self.resume_height(&mut state, id);
 
-        let entry = state.pages.get(id)?;
+        let entry = state.pages.get_mut(id)?;
         let has_other_nodes = entry.online != entry.online_now(now);
-        if entry.open_rounds(time)?.wake_at <= now.ticks || has_other_nodes {
+        let has_synced = entry.is_sync_wait_over(Tick(now.ticks));
+        if entry.open_rounds(time)?.wake_at <= now.ticks || has_other_nodes || has_synced {
             self.step_height(&mut state, id, false, time);
             if has_other_nodes {
                 self.change_counter.raise();
@@ -296,8 +310,9 @@ impl Node {
         let open = entry.open_rounds(time)?;
         let is_stalled = entry.height.as_ref().is_some_and(OpenHeight::is_stalled);
         let is_signal_due = entry.peers.take_signal(is_stalled, Tick(now.ticks));
-        let wake_at =
-            open.wake_at.min(entry.peers.wake_at(Tick(now.ticks)).unwrap_or(Tick::NEVER).0);
+        let timers =
+            [entry.peers.wake_at(Tick(now.ticks)), entry.sync_wait.ends_at(Tick(now.ticks))];
+        let wake_at = timers.into_iter().flatten().fold(open.wake_at, |next, at| next.min(at.0));
         if is_signal_due {
             self.signal_online(&mut state, id, time);
         }
@@ -384,6 +399,7 @@ impl Node {
         state.of(id).height = Some(height);
 
         if received? {
+            state.of(id).sync_wait.note_sender(&page, *peer);
             let is_sealed = self.step_height(&mut state, id, false, self.timestamp());
             // Nodes that are not connected to this peer get its votes through this node.
             if !is_sealed && !is_answer {

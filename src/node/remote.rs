@@ -216,6 +216,10 @@ impl Replica for Node {
         self.note_page_peers(page, peers);
     }
 
+    fn note_synced_peers(&self, page: &Id, peers: &[(PublicKey, bool)]) -> bool {
+        self.note_synced_peers(page, peers)
+    }
+
     fn round_news(&self, page: &Id, peer: &PublicKey) -> News {
         self.round_news(page, peer)
     }

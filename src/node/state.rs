@@ -90,6 +90,8 @@ pub(crate) struct PageState {
     pub carried_pause: Tick,
     /// The connected peers that hold it.
     pub peers: PagePeers,
+    /// The peers whose open statements its next seal waits for (S4).
+    pub sync_wait: super::sync_wait::SyncWait,
     /// The nodes that were online at the last step of the height.
     pub online: Online,
     /// When its nodes were last online (S8). None until it is needed.
@@ -147,6 +149,12 @@ impl PageState {
     /// The nodes that are online, by the machine's clock.
     pub fn online_now(&self, now: Clocks) -> Online {
         self.peers.online(&self.attestations, now)
+    }
+
+    /// Whether a proposal or a prevote has waited for the statements of peers, and need not wait any more.
+    pub fn is_sync_wait_over(&mut self, now: Tick) -> bool {
+        let (Some(page), Some(height)) = (&self.governance, &self.height) else { return false };
+        height.awaits_sync() && !self.sync_wait.applies(page, now)
     }
 
     /// The height that is being decided. A node that takes no part yet passes messages on while a seal is wanted (S9).

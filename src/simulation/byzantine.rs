@@ -303,6 +303,10 @@ impl Replica for LyingReplica<'_> {
         self.node.note_page_peers(page, peers);
     }
 
+    fn note_synced_peers(&self, page: &Id, peers: &[(PublicKey, bool)]) -> bool {
+        self.node.note_synced_peers(page, peers)
+    }
+
     fn round_news(&self, page: &Id, peer: &PublicKey) -> News {
         self.node.round_news(page, peer)
     }

@@ -290,9 +290,7 @@ impl PageContext {
         let Some(local) = &self.local else { return false };
         let (theirs, ours) = (&state.standing, &local.standing);
         // A peer that is behind comes here by itself, but not before the seal is due (T7).
-        (theirs.height < ours.height && is_due(local.time, unix))
-            || (theirs.seal == ours.seal
-                && (theirs.open == ours.open || state.compared == Some(theirs.open)))
+        (theirs.height < ours.height && is_due(local.time, unix)) || state.has_nothing_beyond(ours)
     }
 
     /// Whether a peer's seal is no higher than the newest here, and known to be of another history.

@@ -176,6 +176,9 @@ impl Page {
 
         self.want_list.fetch(&mut self.context, manager);
         self.note_step(manager, replica);
+
+        let page = &mut self.context;
+        rounds::report_synced(page, &self.reconciliation, &self.want_list, manager, replica);
     }
 
     fn update_known_seal(&mut self, replica: &dyn Replica) {

@@ -25,6 +25,10 @@ pub struct PeerState {
     pub compare_at: Tick,
     /// The root of its open set that was last compared in full.
     pub compared: Option<Id>,
+    /// Whether its open set has been here in full since it connected.
+    pub has_matched: bool,
+    /// Whether the replica was last told that its open statements are here (S4).
+    pub is_synced: bool,
     /// Whether it has failed to prove the known seal of a missing page (T9).
     pub lacks_proof: bool,
     /// The height above which it had no seals to give.
@@ -137,6 +141,12 @@ impl PeerState {
             self.compare_at = manager.after(SETTLE_TIME);
         }
         standing.height > before.height
+    }
+
+    /// Whether it has the same seal as this node, and no further ids in its open set.
+    pub fn has_nothing_beyond(&self, ours: &Standing) -> bool {
+        let theirs = &self.standing;
+        theirs.seal == ours.seal && (theirs.open == ours.open || self.compared == Some(theirs.open))
     }
 
     /// Records statements that the peer announced and did not deliver. Returns whether that is a fault:

@@ -60,6 +60,10 @@ impl Reconciliation {
         !self.comparisons.is_empty()
     }
 
+    pub fn is_comparing(&self, peer: &PublicKey) -> bool {
+        self.comparisons.contains_key(peer)
+    }
+
     pub fn stop(&mut self) {
         self.comparisons.clear();
     }

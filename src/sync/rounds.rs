@@ -6,7 +6,7 @@
 
 use super::{
     Replica, context::PageContext, message::Request, peer_manager::PeerManager,
-    peer_state::RoundsExchange, want_list::WantList,
+    peer_state::RoundsExchange, reconcile::Reconciliation, want_list::WantList,
 };
 use crate::{
     governance::{
@@ -63,6 +63,50 @@ pub fn run(
         if is_concerned && manager.has_rounds(peer) {
             send_if_due(peer, &open, page, manager, replica);
         }
+    }
+}
+
+/// Tells the replica which peers have no open statements that are missing here (S4).
+///
+/// After a peer's open set has matched once, only announced statements and running comparisons count. Open sets differ
+/// briefly with every statement, and the usual seal must not wait for that.
+pub fn report_synced(
+    page: &mut PageContext,
+    reconciliation: &Reconciliation,
+    want_list: &WantList,
+    manager: &PeerManager,
+    replica: &dyn Replica,
+) {
+    let Some(ours) = page.standing() else { return };
+    let announcers = want_list.announcers();
+
+    let mut peers = Vec::new();
+    let mut has_news = false;
+    for (peer, state) in &mut page.peers {
+        // A peer that is behind may bring ballots too. They pass once it has this node's seal.
+        state.has_matched |= state.has_nothing_beyond(&ours);
+
+        let is_synced =
+            state.has_matched && !announcers.contains(peer) && !reconciliation.is_comparing(peer);
+        has_news |= is_synced && !state.is_synced;
+        state.is_synced = is_synced;
+        peers.push((*peer, is_synced));
+    }
+
+    if !replica.note_synced_peers(&page.id, &peers) {
+        return;
+    }
+
+    // The seal waits, so the first comparison does not wait for the open sets to settle.
+    let now = manager.now.tick();
+    for state in page.peers.values_mut() {
+        if !state.has_matched && state.compare_at > now {
+            state.compare_at = now;
+            has_news = true;
+        }
+    }
+    if has_news {
+        page.wake(now);
     }
 }
 

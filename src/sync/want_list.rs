@@ -53,6 +53,12 @@ impl WantList {
         self.rows.contains_key(id)
     }
 
+    /// The peers that have announced open statements that are still missing.
+    pub fn announcers(&self) -> BTreeSet<PublicKey> {
+        let open = self.rows.values().filter(|row| !row.may_be_gone);
+        open.flat_map(|row| &row.announcers).copied().collect_tree()
+    }
+
     /// Moves a row from one peer's share to another's. `None` means that the row is new, or removed.
     fn move_share(&mut self, before: Option<PublicKey>, after: Option<PublicKey>) {
         if before == after {

@@ -28,6 +28,8 @@ pub struct TestNetwork {
     pub members: Vec<Member>,
     links: BTreeSet<(usize, usize)>,
     queue: VecDeque<(usize, Input)>,
+    /// The responses about open sets that are held back. `None` while they pass.
+    held: Option<Vec<(usize, Input)>>,
     ticks: u64,
 }
 
@@ -47,7 +49,7 @@ impl TestNetwork {
         };
         let members = homes.into_iter().enumerate().map(member).collect();
         let (links, queue) = Default::default();
-        TestNetwork { members, links, queue, ticks: 0 }
+        TestNetwork { members, links, queue, held: None, ticks: 0 }
     }
 
     fn key(&self, n: usize) -> PublicKey {
@@ -71,6 +73,17 @@ impl TestNetwork {
         let (key_a, key_b) = (self.key(a), self.key(b));
         self.input(a, Input::Left { peer: key_b });
         self.input(b, Input::Left { peer: key_a });
+    }
+
+    /// Holds back the responses about open sets.
+    pub fn hold_open_sets(&mut self) {
+        self.held = Some(Vec::new());
+    }
+
+    pub fn release_open_sets(&mut self) {
+        for (at, response) in self.held.take().unwrap_or_default() {
+            self.input(at, response);
+        }
     }
 
     /// Requests a page on a node.
@@ -111,7 +124,11 @@ impl TestNetwork {
                 (member.answers)(&asked, &mut given);
                 self.members[at].bytes += request.len() + given.len();
                 let answer = Ok(given);
-                self.queue.push_back((at, Input::Answered { ask, answer }));
+                let response = (at, Input::Answered { ask, answer });
+                match (&mut self.held, asked) {
+                    (Some(held), Request::Open(_)) => held.push(response),
+                    _ => self.queue.push_back(response),
+                }
             }
             Output::Connect { addresses, key } => {
                 let why = "unreachable".to_owned();

@@ -54,3 +54,109 @@ fn a_node_that_awaits_a_proposal_wakes_its_engine() {
     assert!(node.run_rounds(&id).is_some_and(|open| open.wake_at < u64::MAX));
     assert_eq!(changes.load(Ordering::Relaxed), 1);
 }
+
+/// Three nodes, of which the last is needed for a seal. While it is away, the others pass a change and prevote its seal.
+/// Also returns the page and the change.
+fn prevoted_while_one_is_away() -> (TestNetwork, Id, Id, Arc<AtomicU64>) {
+    let (id, raw) = found("club.ct");
+    let clock = Arc::new(AtomicU64::new(BEGIN + 100));
+    let homes = [101, 102, 103].map(|number| Home::on(FakeDisk::new(), number, &clock));
+    for home in &homes {
+        home.hold(&raw);
+    }
+    for (who, home) in (1..=5).zip([0, 0, 1, 2, 2]) {
+        let node = vec![homes[home].node.key().raw()];
+        let presence = Presence { node, ..Presence::new(key(who).public().raw(), BEGIN) };
+        let said = Statement::sign(&id, Body::Presence(presence), &key(who)).unwrap();
+        homes[0].node.submit(&[said]).unwrap();
+    }
+
+    let mut network = TestNetwork::new(homes);
+    network.connect(0, 1);
+    network.connect(0, 2);
+    pass_time(&mut network, &clock, 10);
+
+    // A seal can only wait for the last node if another node proposes it.
+    let away = network.members[2].home.node.key().raw();
+    let mut last = 1;
+    while network.members[0].home.page(&id).electorate().proposer(0) == Some(away) {
+        network.members[0].home.pass(&id, last, &[1, 2, 3]);
+        pass_time(&mut network, &clock, 70);
+        last += 1;
+    }
+
+    network.disconnect(0, 2);
+    let change = network.members[0].home.pass(&id, 66, &[1, 2, 3])[0].id();
+    pass_time(&mut network, &clock, 70);
+
+    let first = &network.members[0].home;
+    assert!(first.node.state().of(&id).height.as_ref().is_some_and(|open| open.has_messages()));
+    (network, id, change, clock)
+}
+
+fn withdraw(home: &Home, id: &Id, change: Id, who: u8) {
+    let voter = key(who).public();
+    let sequence = home.page(id).next_sequence(&voter);
+    let rows = vec![(change, Choice::Withdraw)];
+    let ballot = Ballot { voter: voter.raw(), sequence, rows, reason: String::new() };
+    home.node.submit(&[Statement::sign(id, Body::Ballot(ballot), &key(who)).unwrap()]).unwrap();
+}
+
+fn pass_time(network: &mut TestNetwork, clock: &AtomicU64, seconds: u64) {
+    for _ in 0..seconds {
+        clock.fetch_add(1, Ordering::Relaxed);
+        for member in &network.members {
+            member.home.node.seal_due();
+        }
+        network.run(1);
+    }
+}
+
+/// S4 refuses: a prevote for a fresh seal, while the open statements of a peer are on their way.
+#[test]
+fn a_returning_node_awaits_the_ballots_of_its_peer() {
+    let (mut network, id, mistake, clock) = prevoted_while_one_is_away();
+    let height = network.height(0, &id);
+    for who in 1..=3 {
+        withdraw(&network.members[0].home, &id, mistake, who);
+    }
+    pass_time(&mut network, &clock, 2);
+
+    network.hold_open_sets();
+    network.connect(2, 0);
+    pass_time(&mut network, &clock, 2);
+    let returned = &network.members[2].home.node;
+    assert!(returned.state().of(&id).height.as_ref().is_some_and(|open| open.awaits_sync()));
+
+    network.release_open_sets();
+    pass_time(&mut network, &clock, 20);
+    assert_eq!([0, 1, 2].map(|n| network.height(n, &id)), [height; 3]);
+
+    // The withdrawn seal is in the way of no later seal.
+    network.members[0].home.pass(&id, 7, &[1, 2, 3]);
+    pass_time(&mut network, &clock, 20);
+    let page = network.members[2].home.page(&id);
+    assert_eq!(Some(page.page().height() - 1), height);
+    assert_eq!(
+        page.closed().filter(|(_, ended)| ended.tally.is_some_and(|it| it.approvers == 0)).count(),
+        1
+    );
+    network.check_no_lies();
+}
+
+/// S4 accepts: a prevote without the open statements of a peer that has not delivered them in time.
+#[test]
+fn a_silent_peer_delays_a_seal_only_briefly() {
+    let (mut network, id, _, clock) = prevoted_while_one_is_away();
+    let height = network.height(0, &id);
+    // The seal does not list this proposal, so the open sets stay different.
+    network.members[0].home.pass(&id, 8, &[1]);
+    pass_time(&mut network, &clock, 2);
+
+    network.hold_open_sets();
+    network.connect(2, 0);
+    pass_time(&mut network, &clock, 2);
+    assert_eq!(network.height(2, &id), height);
+    pass_time(&mut network, &clock, 20);
+    assert!(network.height(2, &id) > height);
+}
