@@ -50,6 +50,8 @@ pub enum InternalRequest {
     Links(LinksRequest),
     /// The recent admissions and removals of these keys.
     MembershipNews(Vec<crate::key::PublicKey>),
+    /// The recent changes that became final by an approval that one of these keys had taken back.
+    OverriddenVotes(Vec<crate::key::PublicKey>),
     /// A step of a change of names.
     Plan(super::plan::PlanRequest),
     /// Turns portal mode on or off.
@@ -90,6 +92,7 @@ impl InternalRequest {
             | InternalRequest::Plan(super::plan::PlanRequest::References(..))
             | InternalRequest::Vote(VoteRequest::CountAwaited(_))
             | InternalRequest::Plan(super::plan::PlanRequest::RestOfBatches { .. })
+            | InternalRequest::OverriddenVotes(_)
             | InternalRequest::Transfer(TransferRequest::HostAddresses) => "0.7.0",
             InternalRequest::Agents(_)
             | InternalRequest::Plan(_)

@@ -65,6 +65,8 @@ pub enum NewsKind {
     ReaderNews(Box<super::reader_news::ReaderNews>),
     /// The reader has become a member, or is none any more. Only [`crate::control::calls::membership_news`] returns this.
     Membership(MembershipEvent),
+    /// A seal has counted an approval that the reader had taken back. Only [`crate::control::calls::overridden_votes`] returns this.
+    Overridden,
     /// A successor of the club waits for the reader's decision. The client makes this item.
     Renewal(super::successors::SuccessorEvent),
 }
@@ -152,6 +154,7 @@ impl NewsKind {
             NewsKind::Answered { answer: RequestAnswer::Granted, .. } => "granted",
             NewsKind::Answered { .. } => "refused",
             NewsKind::Expiring => "expiring",
+            NewsKind::Overridden => "overridden",
             NewsKind::Setback(own)
                 if own.setback.awaits_votes() || own.setback == Setback::Blocked =>
             {
@@ -193,6 +196,7 @@ impl NewsKind {
                 | NewsKind::Answered { .. }
                 | NewsKind::Name { .. }
                 | NewsKind::Membership(_)
+                | NewsKind::Overridden
         )
     }
 }

@@ -65,7 +65,8 @@ impl Client {
         Ok((self.describe_news(&waiting, &keys)?, more))
     }
 
-    /// What other pages have lately decided about the pages and names of one key, or by default of the user's keys.
+    /// What other pages have lately decided about the pages and names of one key, or by default of the user's keys, and which
+    /// of its withdrawals a seal has overridden.
     pub(crate) fn name_notices(&mut self, key: Option<&str>) -> Result<Vec<Notice>> {
         let keys = self.reader_keys(key)?;
         if keys.is_empty() {
@@ -80,7 +81,13 @@ impl Client {
     }
 
     fn name_news(&mut self, keys: &[PublicKey]) -> Result<Vec<ClubNews>> {
-        self.call(calls::links::news(keys.to_vec()))
+        let mut clubs = self.call(calls::links::news(keys.to_vec()))?;
+
+        // An older daemon does not know this call, which is no reason to offer its restart.
+        if self.connect_to_current().is_ok() {
+            clubs.extend(self.call(calls::overridden_votes(keys.to_vec()))?);
+        }
+        Ok(clubs)
     }
 
     /// One key, or by default the user's keys.

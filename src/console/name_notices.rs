@@ -1,4 +1,4 @@
-//! What other pages have lately decided about the user's pages and names.
+//! What other pages have lately decided about the user's pages and names, and seals that have overridden her withdrawals.
 
 use maud::{Markup, html};
 

@@ -44,6 +44,7 @@ mod newcomers;
 pub(crate) mod news;
 pub(crate) mod open_already;
 pub(crate) mod operations;
+mod overridden_votes;
 mod owners;
 mod people;
 mod petition_changes;

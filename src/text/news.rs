@@ -89,6 +89,12 @@ impl Notice {
                 "of another member was decided",
                 "of other members were decided",
             ),
+            (
+                "overridden",
+                "change",
+                "became final although you had taken your vote back",
+                "became final although you had taken your votes back",
+            ),
             ("machine", "club", "needs a machine", "need a machine"),
             ("admitted", "club", "has admitted you", "have admitted you"),
             ("left", "club", "no longer has you as a member", "no longer have you as a member"),
@@ -118,9 +124,9 @@ impl Notice {
         Notice { kind: "test", club: None, id: None, text, link: None }
     }
 
-    /// Whether a link or a name was taken from the reader.
+    /// Whether a link or a name was taken from the reader, or her withdrawal was overridden.
     pub fn is_loss(&self) -> bool {
-        matches!(self.kind, "unlinked" | "removed")
+        matches!(self.kind, "unlinked" | "removed" | "overridden")
     }
 
     /// The text, followed by the link.
@@ -165,6 +171,13 @@ fn sentences(
             words![Word::Possessive(review.author.clone()), " proposal ", aim]
         }
         None => "A proposal".into(),
+    };
+    let undo_hint = || {
+        if review.is_none_or(|review| review.diffs.is_empty()) {
+            return String::new();
+        }
+        let page = typed_page(&club.page);
+        format!(" To undo it: `djdns propose {page} revert {}`", item.id.short())
     };
     match &item.kind {
         NewsKind::Vote if review.is_some_and(Review::viewer_decides) => {
@@ -223,6 +236,11 @@ fn sentences(
         },
         NewsKind::Renewal(event) => super::successors::event(*event).into(),
         NewsKind::Expiring => words![proposal, " is about to expire. It still needs votes."],
+        NewsKind::Overridden => words![
+            proposal,
+            " became final although you had taken your vote back. That did not reach the sealing machines in time.",
+            undo_hint()
+        ],
         NewsKind::Setback(own) => {
             let mut sentences: Vec<String> = setback(own).into_iter().take(3).map(cut).collect();
             sentences.extend(super::change::own_proposal::remedy(own));
@@ -241,15 +259,8 @@ fn sentences(
                 Verdict::Expired => (" expired", ". It did not get enough votes in time."),
                 Verdict::Dropped => (" was dropped", ". It no longer fits the club as it is now."),
             };
-            let mut undo = String::new();
-            let has_records = review.is_some_and(|review| !review.diffs.is_empty());
-            if *is_of_others && *result == Verdict::Accepted && has_records {
-                undo = format!(
-                    " To undo it: `djdns propose {} revert {}`",
-                    typed_page(&club.page),
-                    item.id.short()
-                );
-            }
+            let can_undo = *is_of_others && *result == Verdict::Accepted;
+            let undo = if can_undo { undo_hint() } else { String::new() };
             words![proposal, verb, part, reason, undo]
         }
         NewsKind::MachineNeeded { own, offline } => {
