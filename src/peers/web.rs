@@ -68,7 +68,8 @@ impl Peers {
         let shared = &self.shared;
         let old = std::mem::replace(&mut *lock(&shared.web.settings), new.clone());
 
-        let (before, contacts) = (old.contacts(), new.contacts());
+        let before = old.contacts();
+        let contacts = new.contacts();
         shared.queue.complete(move |engine| {
             let entries = engine.web_entries();
             // An address from `djdns connect` stays the user's choice.

@@ -479,7 +479,8 @@ impl Network {
 
     /// A node behind a router needs an introduction by a common peer (N9).
     fn reaches(&self, from: usize, to: usize) -> bool {
-        let (caller, callee) = (&self.nodes[from], &self.nodes[to]);
+        let caller = &self.nodes[from];
+        let callee = &self.nodes[to];
         let may_ask =
             |engine: &SyncEngine| engine.may_call_indirectly(Some(&callee.key), &[callee.address]);
         callee.is_reachable

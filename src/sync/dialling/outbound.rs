@@ -105,7 +105,8 @@ impl SyncEngine {
 
     /// Calls nodes that the user named, although all outbound places are taken.
     fn call_user_nodes(&mut self) {
-        let (now, named) = (self.manager.now, self.manager.named.clone());
+        let now = self.manager.now;
+        let named = self.manager.named.clone();
         if !named.has_user_nodes() {
             return;
         }

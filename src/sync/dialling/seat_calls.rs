@@ -31,7 +31,8 @@ impl SyncEngine {
     pub(in crate::sync) fn note_seats(&mut self, id: &Id, replica: &dyn Replica) {
         let now = self.manager.now.tick();
         let Some(page) = self.pages.get_mut(id) else { return };
-        let (standing, calls) = (page.context.standing(), &mut page.seat_calls);
+        let standing = page.context.standing();
+        let calls = &mut page.seat_calls;
         if calls.standing == standing {
             return;
         }
@@ -138,7 +139,8 @@ impl SyncEngine {
     ///
     /// A page that the user did not choose shares the places and the calls of visits (N2).
     fn call_other_seats(&mut self, id: &Id, is_chosen: bool) -> Tick {
-        let (now, named) = (self.manager.now, self.manager.named.clone());
+        let now = self.manager.now;
+        let named = self.manager.named.clone();
         let has_seat = |key: &PublicKey| named.has_seat(id, key);
         let links = self.links();
         let outbound = links.iter().filter(|link| link.outbound).filter_map(|link| link.key);
@@ -175,7 +177,8 @@ impl SyncEngine {
 
     /// Calls a node with a seat if none is connected, and asks a connected one for peers. Returns when to continue.
     fn visit(&mut self, id: &Id) -> Tick {
-        let (now, named) = (self.manager.now, self.manager.named.clone());
+        let now = self.manager.now;
+        let named = self.manager.named.clone();
         let has_seat = |key: &PublicKey| named.has_seat(id, key);
         let peers = self.manager.peers.iter().filter(|(_, peer)| peer.named_by.is_some());
         let connected: Vec<PublicKey> = peers.map(|(key, _)| *key).filter(has_seat).collect();
@@ -183,7 +186,8 @@ impl SyncEngine {
             return self.ask_for_peers(id, connected).min(self.visit_other_host(id));
         }
         let Some(page) = self.pages.get_mut(id) else { return Tick::NEVER };
-        let (is_paused, calls) = (page.context.policy.pace == Pace::Paused, &mut page.seat_calls);
+        let is_paused = page.context.policy.pace == Pace::Paused;
+        let calls = &mut page.seat_calls;
         let since = calls.connected_at.take();
         if since.is_some_and(|since| now.tick().since(since) >= VISIT_PAUSE_MAX) {
             calls.visits = 0;
@@ -270,7 +274,8 @@ impl SyncEngine {
     fn ask_for_peers(&mut self, id: &Id, connected: Vec<PublicKey>) -> Tick {
         let now = self.manager.now.tick();
         let Some(page) = self.pages.get_mut(id) else { return Tick::NEVER };
-        let (is_live, calls) = (page.context.policy.pace == Pace::Live, &mut page.seat_calls);
+        let is_live = page.context.policy.pace == Pace::Live;
+        let calls = &mut page.seat_calls;
         calls.failed_visits = 0;
         if calls.connected_at.is_none() {
             (calls.connected_at, calls.ask_at) = (Some(now), now + VISIT_ASK_AFTER);

@@ -77,7 +77,8 @@ impl SyncEngine {
             let entry = &self.manager.book.web.all[at];
             let Some((key, peer)) = entry.node.zip(self.peer_at(entry)) else { continue };
             let is_stream = peer.outbound && Way::of(peer.address) == Way::Stream;
-            let (since, source) = (peer.since.tick(), entry.source);
+            let since = peer.since.tick();
+            let source = entry.source;
             if !self.dialler.is_due(since + WEB_DIAL_AFTER, now) {
                 continue;
             }
