@@ -19,14 +19,29 @@ use crate::{
     limits::SOFT_CHAIN_MAX,
     node::log::versions::Versions,
     page::delta::Delta,
+    util::collect::CollectTree as _,
 };
 
 impl History<'_> {
     /// Marks the failed operations that were withdrawn or made again. Of equal operations only the first stays.
     pub(super) fn settle(&self, author: &PublicKey, rows: &mut [Row]) {
+        // Only the log has the ballots and the earlier records of ended operations.
+        let read_choices = |ids: &BTreeSet<Id>| {
+            let ended = ids.iter().copied().filter(|id| self.page.proposal(id).is_none());
+            last_choices(self.node, &self.page.page().id(), author, &ended.collect_tree())
+        };
+        let failed = rows.iter().filter(|row| row.has_failed()).map(|row| row.id);
+        let own_choices = read_choices(&failed.collect_tree());
+
         let mut failures = Vec::new();
         let mut ended = BTreeSet::new();
         for row in rows.iter_mut().filter(|row| row.has_failed()) {
+            // Each correction withdraws an operation, so these are the most. Their successors would take long to find.
+            if own_choices.get(&row.id).is_some_and(|vote| vote.choice != Choice::Approve) {
+                row.is_settled = true;
+                continue;
+            }
+
             let Some(statement) = self.statement(&row.id) else { continue };
             let Some(operation) = statement.as_operation() else { continue };
             let successors = self.successors(row.id, operation);
@@ -36,9 +51,9 @@ impl History<'_> {
             failures.push((row, operation.clone(), successors));
         }
 
-        // Only the log has the ballots and the earlier records of ended operations.
         ended.retain(|id| self.page.proposal(id).is_none());
-        let choices = last_choices(self.node, &self.page.page().id(), author, &ended);
+        let is_known = ended.iter().all(|id| own_choices.contains_key(id));
+        let choices = if is_known { own_choices } else { read_choices(&ended) };
         let vote = |id: &Id| match self.page.proposal(id) {
             Some(open) => open.last_vote(author),
             None => choices.get(id).copied(),
