@@ -49,6 +49,7 @@ pub(crate) mod space;
 pub mod status;
 mod subject;
 pub(crate) mod successors;
+pub(crate) mod timeline;
 pub(crate) mod totals;
 pub mod trace;
 pub(crate) mod transfer;

@@ -115,6 +115,7 @@ mod sign_options;
 pub(crate) mod signing;
 pub(crate) mod status;
 pub(crate) mod text;
+pub(crate) mod timeline;
 pub(crate) mod tree_file;
 mod ui;
 pub(crate) mod undo;

@@ -20,6 +20,7 @@ use crate::{
     },
     id::Id,
     key::{PublicKey, RawKey},
+    limits::REVIEW_VALUES_MAX,
     page::{
         change::ChangeKind,
         entry::{EntryRefusal, RecordSet, RecordSets},
@@ -56,6 +57,37 @@ pub struct Change {
     /// The served records that an open change leaves without a target.
     #[serde(default)]
     pub dead_targets: Vec<crate::page::relations::Reference>,
+    /// The work of other people that an open change undoes.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) undoes: Vec<UndoneWork>,
+}
+
+/// A person's changes of one name that a proposal undoes.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct UndoneWork {
+    pub author: PublicKey,
+    pub owner: Owner,
+    /// The first undone files, if the name has a site.
+    pub files: Vec<String>,
+    pub more_files: usize,
+}
+
+impl UndoneWork {
+    pub fn new(author: PublicKey, owner: Owner) -> UndoneWork {
+        UndoneWork { author, owner, files: Vec::new(), more_files: 0 }
+    }
+
+    pub fn add_files(&mut self, files: Vec<String>) {
+        for file in files {
+            if self.files.contains(&file) {
+                continue;
+            }
+            match self.files.len() < REVIEW_VALUES_MAX {
+                true => self.files.push(file),
+                false => self.more_files += 1,
+            }
+        }
+    }
 }
 
 /// What a voter should know about an open change besides its records.

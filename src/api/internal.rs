@@ -64,6 +64,8 @@ pub enum InternalRequest {
     Successors(SuccessorRequest),
     /// What uses the disk. Without the flag, only a small disk is measured.
     Space(bool),
+    /// Parts of a page's timeline.
+    Timeline(super::timeline::TimelineRequest),
     /// How pages leave this machine.
     Transfer(TransferRequest),
     /// Known seals, and holes in a history.
@@ -93,6 +95,7 @@ impl InternalRequest {
             | InternalRequest::Vote(VoteRequest::CountAwaited(_))
             | InternalRequest::Plan(super::plan::PlanRequest::RestOfBatches { .. })
             | InternalRequest::OverriddenVotes(_)
+            | InternalRequest::Timeline(_)
             | InternalRequest::Transfer(TransferRequest::HostAddresses) => "0.7.0",
             InternalRequest::Agents(_)
             | InternalRequest::Plan(_)
@@ -129,6 +132,7 @@ pub enum InternalAnswer {
     Seats(super::seats::SeatAnswer),
     Successors(SuccessorAnswer),
     Space(super::space::SpaceReport),
+    Timeline(super::timeline::TimelineAnswer),
     Transfer(TransferAnswer),
     Tree(Hierarchy),
     Trust(super::trust::TrustAnswer),

@@ -50,7 +50,7 @@ pub enum NewsKind {
         /// The reader is a member, and another member's proposal was decided.
         #[serde(default)]
         is_of_others: bool,
-        /// When another member's proposal has ended. `None` until its seal.
+        /// When another member's proposal has ended, for the inbox of a client before 0.7. `None` until its seal.
         #[serde(default)]
         ended_at: Option<Timestamp>,
     },

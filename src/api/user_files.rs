@@ -37,6 +37,8 @@ pub(crate) enum UserFile {
     Dismissed,
     /// The requests of owners that the watcher has approved, for its limits.
     Approvals,
+    /// The height up to which the user has seen the changes of each club.
+    Seen,
     /// Where notices go after the start at login.
     NoticeSettings,
     /// The notices that a channel has sent, by the first bytes of the channel's hash.
@@ -45,7 +47,7 @@ pub(crate) enum UserFile {
 
 impl UserFile {
     /// All files with a fixed name.
-    pub const FIXED: [UserFile; 12] = [
+    pub const FIXED: [UserFile; 13] = [
         UserFile::People,
         UserFile::KnownKeys,
         UserFile::Joining,
@@ -57,6 +59,7 @@ impl UserFile {
         UserFile::Removals,
         UserFile::Dismissed,
         UserFile::Approvals,
+        UserFile::Seen,
         UserFile::NoticeSettings,
     ];
 

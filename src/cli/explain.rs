@@ -21,7 +21,7 @@ use crate::{
     },
     client::{
         AnswerStatus, ClientError, ProposalState, ResponseCode, Result, hooks::ClientHooks,
-        review::Reviews, signing::Acquaintances,
+        review::Reviews, signing::Acquaintances, timeline,
     },
     hooks::Features,
     page::{name::Name, record::RecordType},
@@ -30,7 +30,8 @@ use crate::{
 
 /// Explain why a name is answered as it is.
 ///
-/// Shows the answer, who decided it, and what is wrong. --details adds the proofs. An answer that is not final yet has
+/// Shows the answer, who set or removed the name, who agreed and why, and what is wrong.
+/// --details adds the proofs. An answer that is not final yet has
 /// enough votes, but another change of the same name can still replace it. Contested means that several such changes compete.
 ///
 /// For a name outside the pages, it queries the address, and shows whether an upstream resolver, the
@@ -174,24 +175,45 @@ fn decision(context: &mut Context, explained: &Explained) -> Result<String> {
             && proposal.state != ProposalState::Withdrawn
     });
 
-    // A light copy has no reviews.
+    // A change that is not final yet is no row of the timeline. A light copy has no reviews.
+    let unsealed = served.filter(|_| explained.set_by().is_none());
     let reviews = &context
-        .reviews(&page, waiting.iter().map(|proposal| proposal.id).chain(served))
+        .reviews(&page, waiting.iter().map(|proposal| proposal.id).chain(unsealed))
         .unwrap_or_default();
     let cards = Cards { known: &context.people(), reviews, style: context.style };
-    let mut out = match served.map(|id| (id, reviews.get(id))) {
+    let mut out = match unsealed.map(|id| (id, reviews.get(id))) {
         Some((_, Some(review))) => cards.change(review) + &loans(review, cards.known),
         Some((id, None)) => format!("set by the proposal {}\n", id.short()),
-        None if explained.status == AnswerStatus::Final => {
-            format!("unchanged since {} was founded\n", bare(&step.name))
-        }
-        None => String::new(),
+        None => last_changes(context, explained, &cards),
     };
     out.extend(waiting.iter().filter_map(|proposal| cards.operation(proposal)));
 
     let seal = cards::next_seal(context, &page, &[], &explained.operations)?;
     out.extend(seal.and_then(|seal| cards::delay(&seal, cards.known)).map(|why| list_item(&why)));
     Ok(out)
+}
+
+/// The rows of the timeline that have set or removed the name.
+fn last_changes(context: &mut Context, explained: &Explained, cards: &Cards<'_>) -> String {
+    let mut out = String::new();
+    for last in timeline::last_changes(context, explained) {
+        out += &match &last.row {
+            Some(row) => cards.final_change(row),
+            None => format!(
+                "last changed by the proposal {}, which this machine's history lacks\n",
+                last.operation.short()
+            ),
+        };
+    }
+
+    match (explained.set_by(), &explained.page) {
+        _ if !out.is_empty() => out,
+        (Some(id), _) => format!("set by the proposal {}\n", id.short()),
+        (None, Some(page)) if explained.status == AnswerStatus::Final => {
+            format!("unchanged since {} was founded\n", bare(&page.name))
+        }
+        _ => out,
+    }
 }
 
 /// Whose votes count with lent power.

@@ -22,8 +22,12 @@ use crate::{
         report::{InboxReport, Removed, peers::OfferedPage},
     },
     client::{
-        self, Batch, ClientError, PageInbox, Petition, Proposal, Result, inbox::unhosted,
-        review::Reviews, signing::Acquaintances, text::short,
+        self, Batch, ClientError, PageInbox, Petition, Proposal, Result,
+        inbox::unhosted,
+        review::Reviews,
+        signing::Acquaintances,
+        text::short,
+        timeline::{self, seen},
     },
     id::Id,
     text::{
@@ -39,13 +43,15 @@ use crate::{
 };
 
 mod review;
+mod unseen;
 
 /// Show what waits for your vote, on all pages.
 ///
 /// Lists the open proposals that you have not voted on, each as a sentence with its changes and expiry. A batch is one item.
 /// Also lists requests by people who are not participants. For some days it lists your
 /// proposals that have failed or need more votes, with the reason. It also says when the link to your page was granted, removed
-/// or given to another page, and when a name was taken from you. On a terminal it adds the last week's decisions.
+/// or given to another page, and when a name was taken from you. On a terminal it lists, once, the changes that other
+/// members have made since you last looked.
 ///
 /// While your vote is lent, nothing waits for you. The inbox says where your vote ends up, which votes you carry, and when
 /// absent members endanger a page.
@@ -155,13 +161,18 @@ impl Inbox {
             }
             text += &listing;
         }
-        if is_at_terminal {
-            notices.extend(context.decision_notices(self.author.key.as_deref())?);
-        }
         text += &notice_list(context, &notices);
+
+        // Only a person at a terminal sees changes. A script must not use them up.
+        let mut changes = Vec::new();
+        if is_at_terminal {
+            changes = timeline::unseen(context, self.author.key.as_deref(), unseen::SHOWN)?;
+        }
+        text += &unseen::render(&changes, &view, !text.is_empty());
         if !text.is_empty() {
             context.print_paged(&text)?;
         }
+        seen::try_to_save(context, &Vec::from_iter(changes.iter().map(|page| page.mark)));
 
         if is_at_terminal {
             review::run(context, &asked, self.author.key.as_deref(), &view)?;

@@ -10,47 +10,19 @@ mod sent;
 pub(crate) mod settings;
 pub(crate) mod watcher;
 
-use std::time::Duration;
-
 use super::{
     Client, Result,
     keys::ring::Keyring,
     signing::{self, Acquaintances},
 };
 use crate::{
-    api::news::{ClubNews, NewsItem, NewsKind, Verdict},
-    clock,
+    api::news::{ClubNews, NewsItem, NewsKind},
     control::calls,
     key::PublicKey,
     text::{news::Notice, sentence::Reader},
-    time::Timestamp,
-    util::sort::Order as _,
 };
 
-/// The decisions that the inbox shows (choice: a few lines, about the last week).
-const DECISIONS_SHOWN: usize = 5;
-const DECISION_SHOWN_FOR: Duration = Duration::from_hours(7 * 24);
-
 impl Client {
-    /// The latest decisions on other members' proposals, newest first.
-    pub(crate) fn decision_notices(&mut self, key: Option<&str>) -> Result<Vec<Notice>> {
-        let keys = self.reader_keys(key)?;
-        let clubs = self.call(calls::news(keys.clone()))?;
-        let now = Timestamp(clock::now());
-        let age = |item: &NewsItem| match item.kind {
-            NewsKind::Decided { is_of_others: true, ended_at, .. } => {
-                now.since(ended_at.unwrap_or(now))
-            }
-            _ => Duration::MAX,
-        };
-
-        let mut recent: Vec<_> = items(&clubs).collect();
-        recent.retain(|(_, item)| age(item) < DECISION_SHOWN_FOR);
-        recent.order_by_key(|(_, item)| age(item));
-        recent.truncate(DECISIONS_SHOWN);
-        self.describe_news(&recent, &keys)
-    }
-
     /// The first `count` things that wait for the user, and the number of further things.
     pub(crate) fn waiting_notices(&mut self, count: usize) -> Result<(Vec<Notice>, usize)> {
         let keys = self.own_keys()?;
@@ -134,19 +106,7 @@ impl Client {
             let author = review.as_ref().map(|review| review.author.as_str());
             let own = author.filter(|author| keys.iter().any(|key| key.to_string() == *author));
             let reader = Reader { people: people.people(), own };
-            let mut notice = Notice::of(club, item, review.as_ref(), reader);
-
-            // Only the log has the members, links and rules from before a change.
-            if let NewsKind::Decided { result: Verdict::Accepted, is_of_others: true, .. } =
-                item.kind
-                && review.as_ref().is_some_and(|review| review.diffs.is_empty())
-                && let Ok(effect) =
-                    self.call(calls::effect(&club.page_id.to_string(), &item.id.to_string(), 0))
-                && let Some(undo) = effect.undo_hint()
-            {
-                notice.text += &undo;
-            }
-            notices.push(notice);
+            notices.push(Notice::of(club, item, review.as_ref(), reader));
         }
         Ok(notices)
     }

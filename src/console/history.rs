@@ -1,11 +1,13 @@
 //! The history of a page, newest first: its final changes as sentences, or every signed statement.
+//!
+//! Why? and Votes show the same rows.
 
 use maud::{Markup, html};
 
 use super::{
     Console, Fields, OwnKey,
     markup::{Tone, bare, counted, domain, link, number, plain, short, time},
-    proposals::{Reviews, Voice, details, hidden},
+    proposals::{Place, Reviews, Voice, details, hidden},
     ui::{Icon, avatar, card, command, icon, notice, row, tile},
 };
 use crate::{
@@ -13,12 +15,18 @@ use crate::{
         change::Tense,
         excerpt::{HistoryOf, Position},
         history::Row,
+        lookup::Explained,
         report::{PageSummary, history::RowKind},
         review::{FinalChange, Timeline, Votes},
         sentence::Review,
+        timeline::Unseen,
     },
-    client::Result,
+    client::{
+        Result,
+        timeline::{self, seen},
+    },
     id::Id,
+    text::page_title,
 };
 
 /// Changes or events in one view (choice: some screens).
@@ -46,22 +54,45 @@ pub fn recent(console: &mut Console<'_>, page: &PageSummary, most: usize) -> Mar
     }
 }
 
-/// The newest changes that are searched for the origin of a name (choice: a short read of the log).
-const ORIGINS_SEARCHED: usize = 50;
+/// The rows that have set or removed a name, as items of a `ul.rows`.
+pub fn of_name(console: &mut Console<'_>, explained: &Explained, seats: &[OwnKey]) -> Markup {
+    let Some(step) = &explained.page else { return html! {} };
+    let (id, name) = (step.page.to_string(), step.name.to_string());
+    let place = Place { page: &name, id: &id, back: "", seats };
 
-/// The recent final change that has this operation, as an item of a `ul.rows`. Empty if there is none.
-pub fn cited(console: &mut Console<'_>, page: &str, operation: Id) -> Markup {
-    let changes = console
-        .client
-        .timeline(page, None, ORIGINS_SEARCHED, true)
-        .map_or(Vec::new(), |it| it.changes);
-    let is_cited = |change: &&FinalChange<Review>| change.review.id == operation;
-    let voice = Voice::of(console);
+    let changes = timeline::last_changes(console.client, explained);
     html! {
-        @if let Some(change) = changes.iter().find(is_cited) {
-            (row(avatar(&voice.name(&change.review.author)), voice.sentence(&change.review), time(change.time, console.now), html! {}))
+        @for last in &changes {
+            @match &last.row {
+                Some(change) => (change_row(console, place, change)),
+                None => (row(tile(Icon::Info, Tone::Dim), html! { "The last change of this name is not stored on this machine" }, html! {}, html! {})),
+            }
         }
     }
+}
+
+/// A card for each club with the changes that the user has not marked as seen.
+pub fn unseen(console: &mut Console<'_>) -> Markup {
+    let pages = console.load(|client| timeline::unseen(client, None, SHOWN));
+    html! { @for page in &pages { (unseen_card(console, page)) } }
+}
+
+fn unseen_card(console: &mut Console<'_>, page: &Unseen<Review>) -> Markup {
+    let (id, name) = (page.mark.page.to_string(), page.name.to_string());
+    let seats = console.seats(&id);
+    let place = Place { page: &name, id: &id, back: "inbox", seats: &seats };
+
+    let history = link("page", &[("id", &id), ("show", "history")]);
+    let body = html! {
+        ul .rows .history { @for change in &page.changes { (change_row(console, place, change)) } }
+        @if page.has_more { p { a href=(history) { "Earlier changes" } } }
+        form method="post" action="do" {
+            (hidden("mark", &seen::line(&page.mark))) (hidden("back", "inbox"))
+            button .secondary .small name="act" value="mark-seen" { "Mark as seen" }
+        }
+    };
+    let title = format!("Changed in {} since you last looked", page_title(&page.name));
+    card(&title, html! {}, body)
 }
 
 fn address(page: &PageSummary, query: &[(&str, &str)]) -> String {
@@ -80,6 +111,7 @@ pub fn section(
     let below = query.get("below").parse().ok();
     let Timeline { changes, next, founded, has_gap } =
         console.client.timeline(&page.page_id, below, SHOWN, false)?;
+    let place = Place { page: &page.name, id: &page.page_id, back: "", seats };
     let all = html! { a href=(address(page, &[("events", "all")])) { "All events" } };
     let founding =
         html! { (domain(&page.name)) " was founded with " (counted(founded.1, "member")) };
@@ -87,7 +119,7 @@ pub fn section(
     let is_large = page.entries + page.participants > LARGE_PAGE;
     let body = html! {
         ul .rows .history data-still[below.is_some()] data-live=[is_large.then_some("30000")] {
-            @for change in &changes { (change_row(console, page, seats, change)) }
+            @for change in &changes { (change_row(console, place, change)) }
             @if next.is_none() {
                 @if has_gap { (row(tile(Icon::Info, Tone::Dim), html! { "Earlier changes are not stored on this machine" }, html! {}, html! {})) }
                 (row(tile(Icon::Page, Tone::Good), founding, time(founded.0, console.now), html! {}))
@@ -109,12 +141,7 @@ pub fn section(
     })
 }
 
-fn change_row(
-    console: &Console<'_>,
-    page: &PageSummary,
-    seats: &[OwnKey],
-    change: &FinalChange<Review>,
-) -> Markup {
+fn change_row(console: &Console<'_>, place: Place<'_>, change: &FinalChange<Review>) -> Markup {
     let (voice, review) = (Voice::of(console), &change.review);
     let cast = review.votes.as_ref().map(Votes::cast).unwrap_or_default();
     let voters =
@@ -125,23 +152,23 @@ fn change_row(
             blockquote { (plain(&voice.name(&voter.key))) ": " (plain(&voter.reason)) }
         }
         (details(voice, review))
-        @if change.can_undo && !seats.is_empty() { (undo(console, page, &review.id.to_string(), seats)) }
+        @if change.can_undo && !place.seats.is_empty() { (undo(console, place, &review.id.to_string())) }
     };
     row(avatar(&voice.name(&review.author)), voice.sentence(review), about, html! {})
 }
 
-fn undo(console: &Console<'_>, page: &PageSummary, id: &str, seats: &[OwnKey]) -> Markup {
+fn undo(console: &Console<'_>, place: Place<'_>, id: &str) -> Markup {
     let form = console.form(&format!("undo-{id}"));
     html! {
         details .fold .undo id={ "undo-" (short(id)) } open[form.is_refused()] {
             summary { "Undo" }
             div {
                 form method="post" action="do" {
-                    (hidden("act", "revert")) (hidden("page", &page.page_id)) (hidden("id", id)) (form.marker())
-                    (form.signature(seats))
+                    (hidden("act", "revert")) (hidden("page", place.id)) (hidden("id", id)) (form.marker())
+                    (hidden("back", place.back)) (form.signature(place.seats))
                     button .secondary .small { (icon(Icon::Undo)) "Propose to undo this change" }
                 }
-                (command(&["propose", bare(&page.name), "revert", &short(id)]))
+                (command(&["propose", bare(place.page), "revert", &short(id)]))
             }
         }
     }

@@ -133,8 +133,8 @@ pub fn view(console: &mut Console<'_>, query: &Fields) -> Result<View> {
             }))
         }
         @for page in &pages { (of_page(console, page)) }
+        @if !own_keys(console).is_empty() { (super::history::unseen(console)) }
         (voted(console, &shown))
-        (decisions(console))
         (own_requests(console, &requests))
         (keys(own_keys(console)))
         (command(&["inbox"]))
@@ -217,20 +217,6 @@ fn voted(console: &mut Console<'_>, shown: &HashSet<Id>) -> Markup {
             }
         }
     }
-}
-
-/// The latest decisions on other members' proposals.
-fn decisions(console: &mut Console<'_>) -> Markup {
-    if own_keys(console).is_empty() {
-        return html! {};
-    }
-
-    let notices = console.load(|client| client.decision_notices(None));
-    let body = html! {
-        @for notice in &notices { p { (super::markup::sentence(&notice.line())) } }
-        p .dim { "A club's History has all its decisions, and a button to undo each change of names." }
-    };
-    html! { @if !notices.is_empty() { (fold("Decided this week", body)) } }
 }
 
 fn ended_row(voice: Voice<'_>, item: Item<'_>, reviews: &Reviews) -> Option<Markup> {

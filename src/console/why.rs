@@ -83,6 +83,7 @@ fn explained(console: &mut Console<'_>, name: Name, rtype: RecordType) -> Result
         @if let Some(card) = destination { (card) }
         @if !is_answered { (answers(&resolved, &explanation)) }
         (remarks)
+        (last_changes(console, &explanation, &seats))
         @if explanation.code == Some(ResponseCode::NxDomain) { (request_form(console, &explanation, &seats)) }
         (path(console, &resolved, &explanation))
         (proposals(console, &explanation, &seats))
@@ -143,12 +144,14 @@ fn answers(resolved: &Lookup, explanation: &Explained) -> Markup {
     card(&bare(&resolved.name), badge(tone, state), body)
 }
 
+/// Who has set or removed the name, and why.
+fn last_changes(console: &mut Console<'_>, explanation: &Explained, seats: &[OwnKey]) -> Markup {
+    let rows = history::of_name(console, explanation, seats);
+    html! { @if !rows.0.is_empty() { (card("Last final change", html! {}, html! { ul .rows .history { (rows) } })) } }
+}
+
 /// The pages and resolvers that the answer came through, and the daemon's explanation.
-fn path(console: &mut Console<'_>, resolved: &Lookup, explanation: &Explained) -> Markup {
-    let origin = match explanation.page.as_ref().zip(explanation.set_by()) {
-        Some((page, operation)) => history::cited(console, &page.page.to_string(), operation),
-        None => html! {},
-    };
+fn path(console: &Console<'_>, resolved: &Lookup, explanation: &Explained) -> Markup {
     let sentences = explanation.sentences(console.people);
     let reasons = html! {
         @for line in sentences.iter().flat_map(|words| words.lines()) { p { (sentence(line)) } }
@@ -171,7 +174,6 @@ fn path(console: &mut Console<'_>, resolved: &Lookup, explanation: &Explained) -
                 @for (n, step) in resolved.pages.iter().enumerate() {
                     (page_row(step, n.checked_sub(1).map(|above| &resolved.pages[above])))
                 }
-                (origin)
                 @if let Some(step) = &resolved.forwarded { (upstream_row(step)) }
             }
         }

@@ -16,6 +16,7 @@ pub(crate) mod portal;
 pub(crate) mod seats;
 pub(crate) mod space;
 pub(crate) mod successors;
+pub(crate) mod timeline;
 pub(crate) mod transfer;
 pub(crate) mod tree;
 pub(crate) mod trust;

@@ -32,3 +32,13 @@ pub(crate) const LOG_CACHED_STARTS_MAX: usize = 256;
 pub(crate) const LOG_CACHED_VERSIONS_BYTES_MAX: usize = 4 * 1024 * KIB;
 /// A user's own votes that are listed for one page (choice: a few screens).
 pub(crate) const REVIEW_OWN_VOTES_MAX: usize = 10;
+/// Pages whose unseen changes one response has (choice: a person is in a few clubs).
+pub(crate) const UNSEEN_PAGES_MAX: usize = 32;
+/// Earlier changes of a name that are searched for work that a proposal undoes (choice: a lookup each).
+pub(crate) const UNDONE_STEPS_MAX: usize = 16;
+/// Changed names of one response that are searched for undone work (choice: some tenths of a second at worst).
+pub(crate) const UNDONE_NAMES_MAX: usize = 1000;
+/// Names of a page up to which that search reads the records of the founding (choice: some milliseconds).
+pub(crate) const UNDONE_GENESIS_NAMES_MAX: usize = 20_000;
+/// Bytes at the end of a log that are searched for the requesters of undone changes (choice: about a thousand decisions).
+pub(crate) const UNDONE_REQUEST_BYTES: u64 = 2048 * KIB as u64;

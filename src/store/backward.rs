@@ -44,6 +44,14 @@ impl Store {
         read_records(&mut scan, |_, record| visit(record))?;
         Ok(if start == first { Cursor::START } else { Cursor(start) })
     }
+
+    /// The position of the change that has a record. `None` if the index does not know it.
+    pub(crate) fn position_in(&self, page: &Id, id: &Id) -> Option<Cursor> {
+        let spots = self.indexed(|index| index.find(id))?;
+        let mut here = spots.iter().filter(|(of, _)| of == page);
+        let (_, spot) = here.find(|(_, spot)| self.record_at(page, *spot, id).is_some())?;
+        Some(Cursor(spot.offset))
+    }
 }
 
 #[cfg(test)]

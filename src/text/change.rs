@@ -10,6 +10,7 @@ mod requests;
 mod roster;
 pub mod summary;
 pub mod undo;
+pub(crate) mod undone_work;
 
 pub use roster::second_member;
 
@@ -61,6 +62,9 @@ pub fn describe(change: &Change) -> Description {
             Word::Name(full_name(&change.page.name, &reference.target)),
             ", which loses its address."
         ]);
+    }
+    for work in undone_work::by_author(&change.page.name, &change.undoes) {
+        description.warn(words!["This undoes ", work, "."]);
     }
     requests::describe(&change.page.name, &change.requests, &mut description);
     if change.more_in_seal > 0 {

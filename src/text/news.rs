@@ -13,9 +13,11 @@ use super::{
 };
 use crate::{
     api::{
+        change::Diff,
         news::{ClubNews, MembershipEvent, NewsItem, NewsKind, OwnMachine, RequestAnswer, Verdict},
         sentence::{Review, Text, Word},
     },
+    page::entry::RecordSets,
     text::contested_key::contested_key,
     util::plural::agree,
 };
@@ -173,7 +175,7 @@ fn sentences(
         None => "A proposal".into(),
     };
     let undo_hint = || {
-        if review.is_none_or(|review| review.diffs.is_empty()) {
+        if !review.is_some_and(changes_names) {
             return String::new();
         }
         let page = typed_page(&club.page);
@@ -285,4 +287,11 @@ fn sentences(
             }
         }
     }
+}
+
+/// Whether `revert` undoes a proposal. It undoes no change of members, rules or links.
+fn changes_names(review: &Review) -> bool {
+    let linked = |sets: &RecordSets| sets.page_link().map(|link| link.page);
+    let keeps_link = |diff: &Diff| linked(diff.entry.known_before()) == linked(&diff.entry.after);
+    !review.diffs.is_empty() && review.diffs.iter().all(keeps_link)
 }

@@ -3,7 +3,7 @@
 pub mod standing;
 
 use super::{
-    change::{describe, full_name, key_text},
+    change::{describe, full_name, key_text, quoted},
     sentence::{Reader, count, number, words},
 };
 use crate::{
@@ -61,10 +61,14 @@ impl Review {
 impl Timeline<Change> {
     pub fn described(self) -> Timeline<Review> {
         let Timeline { changes, next, founded, has_gap } = self;
-        let changes = changes.into_iter().map(|FinalChange { review, time, can_undo }| {
-            FinalChange { review: Review::of(review), time, can_undo }
-        });
-        Timeline { changes: changes.collect(), next, founded, has_gap }
+        let changes = changes.into_iter().map(FinalChange::described).collect();
+        Timeline { changes, next, founded, has_gap }
+    }
+}
+
+impl FinalChange<Change> {
+    pub fn described(self) -> FinalChange<Review> {
+        FinalChange { review: Review::of(self.review), time: self.time, can_undo: self.can_undo }
     }
 }
 
@@ -85,6 +89,13 @@ impl Votes {
         let cast = groups.into_iter().filter(|(group, _)| !group.is_empty());
         let cast = cast.map(|(group, verb)| group.text("and").and(verb));
         cast.chain(self.lent.iter().map(LentVote::text)).collect()
+    }
+
+    /// The reasons that voters gave, each after its voter.
+    pub(crate) fn reasons(&self) -> Vec<Text> {
+        let voters = self.agreed.named.iter().chain(&self.against.named);
+        let voters = voters.filter(|voter| !voter.reason.is_empty());
+        voters.map(|it| words![Word::Person(it.key.clone()), ": ", quoted(&it.reason)]).collect()
     }
 
     /// How many more votes are needed and whose, as sentences. Empty if no vote is needed.

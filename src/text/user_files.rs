@@ -21,6 +21,7 @@ pub(crate) fn damaged(file: Option<UserFile>, path: &str) -> Advice {
         }
         UserFile::Removals => "Once a removal is final, run `djdns people end NAME`",
         UserFile::Dismissed | UserFile::SentNotices(_) => "Some notices may appear again",
+        UserFile::Seen => "The inbox may list earlier changes again",
         UserFile::Approvals => "The hourly limits for approving owners' requests count too few",
         UserFile::NoticeSettings => "Give the options again with `djdns autostart`",
     };

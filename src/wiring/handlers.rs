@@ -9,6 +9,7 @@ use crate::{
         proposal::Proposal,
         report::running::ContentStats,
         request::{Answer, Failure, Request},
+        timeline::ProposedEntry,
         trace::Web,
     },
     daemon::{
@@ -18,6 +19,7 @@ use crate::{
             carry_over::CarryHooks,
             grants::{GrantHooks, GrantSearch},
             hooks::{FeatureSession, HandlerHooks, ReviewHooks},
+            review::undoing::EarlierChange,
             session::running,
         },
     },
@@ -180,5 +182,13 @@ impl ReviewHooks for Features {
 
     fn complete_lines(api: Api<'_>, proposals: Vec<(&Governance, &mut Proposal)>) {
         sites::handlers::add_changed_files(api, proposals);
+    }
+
+    fn undone_files(
+        api: Api<'_>,
+        changes: &[EarlierChange],
+        entry: &ProposedEntry,
+    ) -> Vec<(usize, Vec<String>)> {
+        sites::handlers::undone_files::find(api, changes, entry)
     }
 }

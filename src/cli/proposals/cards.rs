@@ -8,6 +8,7 @@ use crate::{
         item::Item,
         proposal::any_awaits_seal,
         report::machines::PageMachines,
+        review::FinalChange,
         sentence::{Review, Word},
     },
     cli::{
@@ -28,7 +29,7 @@ use crate::{
         sentence::words,
         shell_word::typed_page,
     },
-    time::left,
+    time::{left, since},
 };
 
 pub struct Cards<'a> {
@@ -131,14 +132,20 @@ impl Cards<'_> {
         }
         let Some(votes) = &review.votes else { return out };
         out += &self.lines(Paint::Plain, &votes.line(self.known.reader()));
-        let voters = votes.agreed.named.iter().chain(&votes.against.named);
-        for voter in voters.filter(|voter| !voter.reason.is_empty()) {
-            out += &self.remark(&voter.key, &voter.reason);
+        for reason in votes.reasons() {
+            out += &self.lines(Paint::Plain, &sentences::line(&reason, self.known));
         }
         out
     }
 
-    /// The text that a person wrote with a vote or a request.
+    /// A row of the timeline: the change, its votes, and when it became final.
+    pub fn final_change(&self, change: &FinalChange<Review>) -> String {
+        let since = since(change.time.0, clock::now());
+        let state = format!("{} is final since {since}", change.review.id.short());
+        self.change(&change.review) + &self.lines(Paint::Dim, &state)
+    }
+
+    /// The text that a person wrote with a request.
     fn remark(&self, key: &str, text: &str) -> String {
         let remark = words![Word::Person(key.to_owned()), ": ", quoted(text)];
         self.lines(Paint::Plain, &sentences::line(&remark, self.known))

@@ -9,13 +9,15 @@ use super::{
     plan::{NameEdit, Plan},
 };
 use crate::{
-    api::error::plan::PlanError,
+    api::{error::plan::PlanError, timeline::ProposedEntry},
     client::{
         Client, ClientError, ProposeOptions, Result,
         pages::{export, zone},
+        timeline::OlderCopy,
     },
     governance::corrections::import_reason,
     page::{delta::set_of, entry::RecordSets, name::Owner, zonefile},
+    text::shell_word::typed_page,
     util::plural::{agree, texts},
 };
 
@@ -123,7 +125,9 @@ impl Import<'_> {
             )));
         }
         if hosts.is_some() {
-            return additions(client, plan, contents.entries);
+            let difference = additions(client, plan, contents.entries)?;
+            warn_of_undone_work(client, plan, &difference);
+            return Ok(difference);
         }
 
         let scope = match self.prune || zonefile::is_export(self.text) {
@@ -139,6 +143,7 @@ impl Import<'_> {
             let remedy = if plan.needs_request() { "" } else { "\nTo delete them, add --prune" };
             client.note(format!("sites, services, music and granted names stay, although the file lacks them: {names}{remedy}"));
         }
+        warn_of_undone_work(client, plan, &difference);
         Ok(difference)
     }
 }
@@ -218,6 +223,27 @@ fn additions(
         }
     }
     Ok(difference)
+}
+
+/// Names the work of other members that is missing from the file.
+fn warn_of_undone_work(client: &mut Client, plan: &Plan, difference: &Difference) {
+    if plan.page.is_claimed {
+        return;
+    }
+
+    let remedy = format!(
+        "If the file is an older copy, add that work to it. `djdns page export {}` prints the served records",
+        typed_page(&plan.page.selector)
+    );
+    let (page, name) = (plan.page.id, &plan.page.name);
+    let copy = OlderCopy { subject: "this file", remedy, page, name, author: plan.author() };
+
+    let proposed = |entry: &Differing| ProposedEntry {
+        owner: entry.owner.clone(),
+        sets: entry.after.clone(),
+        files: None,
+    };
+    copy.warn(client, difference.entries.iter().map(proposed));
 }
 
 /// The question before names are deleted.

@@ -16,6 +16,7 @@ use crate::{
         notices::settings::NoticeSettings,
         presence::merge,
         seats::planned,
+        timeline::seen,
     },
     governance::owners::rule::Approvals,
     id::Id,
@@ -40,6 +41,7 @@ impl UserFile {
             UserFile::Presences => merge::is_intact(bytes),
             UserFile::Removals => has_rows(|line| PendingRemoval::parse(line).is_some()),
             UserFile::Approvals => has_rows(Approvals::is_line),
+            UserFile::Seen => has_rows(|line| seen::parse(line).is_some()),
             UserFile::NoticeSettings => NoticeSettings::parse(bytes).is_some(),
             UserFile::Dismissed | UserFile::SentNotices(_) => {
                 has_rows(|line| Id::from_hex(line).is_some())

@@ -1,6 +1,6 @@
 //! What requests and reports need from features.
 
-use super::Api;
+use super::{Api, review::undoing::EarlierChange};
 use crate::{
     api::{
         change::{Change, EntryChange, Operations},
@@ -8,6 +8,7 @@ use crate::{
         proposal::Proposal,
         report::running::ContentStats,
         request::{Answer, Failure, Request},
+        timeline::ProposedEntry,
         trace::Web,
     },
     control::server::Takeover,
@@ -77,4 +78,11 @@ pub(crate) trait ReviewHooks {
 
     /// Does the same for the lines of open proposals, each with its page.
     fn complete_lines(api: Api<'_>, proposals: Vec<(&Governance, &mut Proposal)>);
+
+    /// The files that a proposed entry takes back to an earlier version, with the number of each change that this undoes.
+    fn undone_files(
+        api: Api<'_>,
+        changes: &[EarlierChange],
+        entry: &ProposedEntry,
+    ) -> Vec<(usize, Vec<String>)>;
 }

@@ -1,6 +1,6 @@
 //! Collects the news of the user's clubs. Nothing is stored for it: a client remembers what it has sent.
 
-mod decisions;
+pub(super) mod decisions;
 
 use std::{
     collections::{BTreeMap, HashMap, HashSet},

@@ -8,6 +8,8 @@ mod power;
 mod remarks;
 mod requests;
 mod roster;
+pub(super) mod timeline;
+pub(crate) mod undoing;
 mod votes;
 
 use std::{
@@ -227,6 +229,7 @@ impl<'a> Reviewer<'a> {
             links,
             remarks: Vec::new(),
             dead_targets: Vec::new(),
+            undoes: Vec::new(),
         }
     }
 
@@ -266,6 +269,7 @@ impl<'a> Reviewer<'a> {
 
         let mut changes = self.all(ids, viewers)?;
         Features::complete(self.api, self.page, &mut changes);
+        timeline::add_undone_work(self, &mut changes)?;
         Ok(changes)
     }
 

@@ -316,6 +316,9 @@ fn respond_internal(
             InternalAnswer::Successors(super::successors::handle(api, request)?)
         }
         InternalRequest::Space(always) => InternalAnswer::Space(api.node.space_report(always)),
+        InternalRequest::Timeline(request) => {
+            InternalAnswer::Timeline(super::review::timeline::handle(api, request)?)
+        }
         InternalRequest::Transfer(request) => {
             InternalAnswer::Transfer(super::transfer::handle(api, request)?)
         }

@@ -19,7 +19,7 @@ use super::{
     limits::{SITE_NOTE_ITEMS_MAX, SITE_PART_BYTES_MAX},
 };
 use crate::{
-    api::{report::states::ProgressTask, request::Failure},
+    api::{report::states::ProgressTask, request::Failure, timeline::ProposedEntry},
     client::{
         Client, ClientError, NoteKind, Proposal, ProposalState, ProposeOptions, Result,
         propose::{
@@ -27,16 +27,23 @@ use crate::{
             plan::{Plan, intended_records},
         },
         report_fields as field,
+        timeline::OlderCopy,
     },
     features::agents::daemon::secrets,
     id::Id,
+    key::PublicKey,
     page::{
         entry::{Rdata, RecordSet},
         name::Name,
         rdata::SiteRecord,
         record::RecordType,
     },
-    text::{advice::advice, bare, plain_text::clean, shell_word::typed_page},
+    text::{
+        advice::advice,
+        bare,
+        plain_text::clean,
+        shell_word::{typed, typed_page},
+    },
     util::plural::{counted, size},
 };
 
@@ -110,7 +117,7 @@ impl Client {
     /// Stores the files of a folder on this node, and proposes them as the site of a name. Other records of the name stay.
     ///
     /// Hidden files and links are left out. Notes name them, and also other hosts that the files mention, links that do not
-    /// work and rules that are not supported. A name that this machine has claimed needs no vote.
+    /// work, rules that are not supported, and files in which the folder undoes another member's change. A name that this machine has claimed needs no vote.
     ///
     /// # Errors
     /// If the folder is empty, too large or unreadable, has paths that a site cannot have, or has keys or data of djdns.
@@ -150,6 +157,13 @@ impl Client {
             proposal: None,
             findings,
         };
+        let author = match &plan {
+            Some((plan, _)) => plan.author(),
+            None => Plan::dry_run(self, &place.selector, &options.propose)
+                .ok()
+                .and_then(|plan| plan.author()),
+        };
+        warn_of_undone_work(self, name, &place, author, &layout)?;
         let Some((plan, owner)) = plan else { return Ok(published) };
 
         published.new_bytes = self.store_site(&folder, &layout, &place)?;
@@ -277,6 +291,34 @@ fn unless_claimed(
         format!("the site of {} {result}. A claimed name needs no vote", bare(name)),
     );
     None
+}
+
+/// Names the work of other members that is missing from the folder.
+fn warn_of_undone_work(
+    client: &mut Client,
+    name: &Name,
+    place: &SitePlace,
+    author: Option<PublicKey>,
+    layout: &Layout,
+) -> Result<()> {
+    if place.is_claimed || !place.sets.iter().any(|set| set.rtype == RecordType::SITE) {
+        return Ok(());
+    }
+
+    let mut sets = place.sets.clone();
+    entry::set(&mut sets, RecordType::SITE, None, Rdata(layout.record.to_rdata().into()))?;
+    let files = Some(layout.file_hashes());
+    let entry = ProposedEntry { owner: place.owner.clone(), sets, files };
+
+    let page = client.page_name(&place.selector)?;
+    let remedy = format!(
+        "If the folder is an older copy, get the served files with `djdns site get {} FOLDER`, make your \
+         change there, and publish that folder",
+        typed(name.to_host())
+    );
+    let copy = OlderCopy { subject: "this folder", remedy, page: place.page, name: &page, author };
+    copy.warn(client, [entry]);
+    Ok(())
 }
 
 /// Divides the folder into parts.

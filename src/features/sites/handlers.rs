@@ -1,5 +1,6 @@
 //! Responds to requests about sites, and adds the changed files to reports of proposals (W1).
 
+pub(crate) mod undone_files;
 pub(crate) mod versions;
 
 use std::{

@@ -88,6 +88,17 @@ impl Layout {
         }
         builder.finish().map_err(|refusal| format!("the site cannot be published: {refusal}"))
     }
+
+    /// The paths and hashes of the files, sorted by path.
+    pub(crate) fn file_hashes(&self) -> Vec<(String, Id)> {
+        let mut hashes = Vec::new();
+        for (_, source) in &self.parts {
+            let PartSource::Index(bytes) = source else { break };
+            let entries: Vec<Entry> = codec::decode(bytes, SITE_PART_BYTES_MAX).unwrap_or_default();
+            hashes.extend(entries.into_iter().map(|entry| (entry.path, entry.hash)));
+        }
+        hashes
+    }
 }
 
 struct Builder<'a> {

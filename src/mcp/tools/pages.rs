@@ -10,10 +10,11 @@ use crate::{
         light::LightReport,
         lookup::AnswerRecord,
         proposal::ids,
+        review::FinalChange,
     },
     client::{
         Change, ClientError, Id, Name, NewRecord, Page, Proposal, RecordType, Result,
-        pages::export, parse, review::Reviews, signing::Acquaintances,
+        pages::export, parse, review::Reviews, signing::Acquaintances, timeline,
     },
     limits::MCP_ROWS_MAX,
     text::proposal::choice,
@@ -37,7 +38,8 @@ pub const TOOLS: &[Tool] = &[
     },
     Tool {
         name: "explain_name",
-        description: "Explain why a name is answered as it is: its page, whether it is final, and which votes are missing.",
+        description: "Explain why a name is answered as it is: its page, who set or removed it and why, whether it is \
+            final, and which votes are missing.",
         effect: Effect::Reads,
         parameters: &[NAME],
         run: explain,
@@ -139,11 +141,23 @@ fn explain(call: &mut Call) -> Result<Value> {
     let people = Acquaintances::with_keys(&mut call.client);
     let reasons = explanation.sentences(people.people());
     let proposals = explanation.operations.iter().take(MCP_ROWS_MAX).map(|one| one.id.to_string());
+
+    let mut changes = Vec::new();
+    for last in timeline::last_changes(&mut call.client, &explanation) {
+        let Some(FinalChange { review, time, .. }) = last.row else { continue };
+        let mut lines = review.lines(people.reader());
+        if let Some(votes) = &review.votes {
+            lines.push(votes.line(people.reader()));
+            lines.extend(votes.reasons().iter().map(|reason| reason.line(people.reader())));
+        }
+        changes.push(json!({ "id": review.id.to_string(), "time": time.0, "description": lines }));
+    }
+
     Ok(json!({
         "status": explanation.status.word(),
         "page": explanation.page.map(|page| page.name.to_string()),
         "proposals": proposals.collect::<Vec<_>>(),
-        "untrusted": { "reasons": reasons },
+        "untrusted": { "reasons": reasons, "last_changes": changes },
     }))
 }
 

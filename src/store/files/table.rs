@@ -99,6 +99,7 @@ pub(crate) mod beside_keys {
         "removals" Choice Own, Always, "what is to end after removals";
         "dismissed" Cache Own, Always, "the dismissed notices";
         "approvals" Choice Own, Always, "the requests that your watcher has approved";
+        "seen" Cache Own, Always, "the marks for the changes that you have seen";
         "notices/login.json" Choice Own, WithKeys, "the options for notices";
         "notices/sent-*" Cache Own, Always, "the list of sent notices";
     }

@@ -22,15 +22,6 @@ impl Effect {
         }
     }
 
-    /// The end of a notice about a change of members, links or rules.
-    pub(crate) fn undo_hint(&self) -> Option<String> {
-        let (_, Irreversible::NotNames(subject, previous)) = self.others.first()? else {
-            return None;
-        };
-        let part = if self.others.len() > 1 { "its first change" } else { "it" };
-        Some(format!(" To undo {part}: {}", command(&typed(&self.page), subject, previous)))
-    }
-
     /// For each operation that a change of names cannot undo, a sentence with the command that undoes it.
     pub fn obstacles(&self, people: &People) -> Vec<String> {
         let sentence = |(id, why): &(Id, Irreversible)| match why {

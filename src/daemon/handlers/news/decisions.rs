@@ -55,7 +55,10 @@ pub(super) fn notable(node: &Node, page: &Governance) -> HashMap<Id, Statement> 
 }
 
 /// The owner of the name that an operation changes.
-fn owner_of(page: &Governance, statement: &Statement) -> Option<PublicKey> {
+pub(in crate::daemon::handlers) fn owner_of(
+    page: &Governance,
+    statement: &Statement,
+) -> Option<PublicKey> {
     let Change::SetEntry(set) = &statement.as_operation()?.change else { return None };
     let name = owners::recorded_name(&set.owner).unwrap_or_else(|| set.owner.clone());
     Some(owners::nearest_record(page, &name)?.key)

@@ -2,9 +2,13 @@
 //!
 //! A page forgets ballots when their operation ends. Only the log still has them.
 
+pub(super) mod last_change;
+pub(super) mod unseen;
+
 use std::{
     cmp::Reverse,
     collections::{BTreeMap, HashMap, HashSet},
+    ops::Range,
 };
 
 use super::{Found, Reviewer, cited_operations, lent, pages_of, votes::own_reason};
@@ -23,6 +27,7 @@ use crate::{
     governance::{
         Governance,
         ballot::Choice,
+        operation,
         presence::Presence,
         seal::{Contents, SealRecord},
         statement::Statement,
@@ -34,9 +39,10 @@ use crate::{
         REVIEW_PARTS_MAX, REVIEW_PEOPLE_MAX, REVIEW_RECENT_BYTES, REVIEW_REQUESTS_MAX,
     },
     node::{Node, sentence},
+    page::entry::RecordSets,
     store::Cursor,
     time::Timestamp,
-    util::collect::CollectTree as _,
+    util::sort::Order as _,
 };
 
 /// A seal that applied something.
@@ -49,26 +55,33 @@ struct Sealed {
     presences: Vec<Id>,
 }
 
+/// A vote: the sequence of its ballot, the choice, and the ballot.
+type Cast = (u64, Choice, Statement);
+
 /// The records at the end of a log, newest first.
 struct Tail {
     start: Cursor,
     /// The log has no statements before this position.
     floor: Cursor,
     seals: Vec<Sealed>,
-    lowest_height: Option<u64>,
+    /// The heights of all seals that were read, also of seals that applied nothing.
+    heights: Vec<u64>,
     /// The newest ballot of each voter on each operation or batch, with its sequence.
-    ballots: HashMap<Id, BTreeMap<PublicKey, (u64, Choice, Statement)>>,
+    ballots: HashMap<Id, BTreeMap<PublicKey, Cast>>,
     batches: Vec<Statement>,
     presences: Vec<Statement>,
 }
 
 impl Tail {
     fn read(node: &Node, page: &Id) -> Result<Tail, Failure> {
+        Tail::ending_at(node, page, Cursor::at(node.store.bytes(page).unwrap_or(0)))
+    }
+
+    /// The tail of the log as it was at an earlier position.
+    fn ending_at(node: &Node, page: &Id, end: Cursor) -> Result<Tail, Failure> {
         let floor = node.statements_start(page)?;
-        let start = Cursor::at(node.store.bytes(page).unwrap_or(0));
-        let (seals, ballots, batches, presences) = Default::default();
-        let mut tail =
-            Tail { start, floor, seals, lowest_height: None, ballots, batches, presences };
+        let (seals, heights, ballots, batches, presences) = Default::default();
+        let mut tail = Tail { start: end, floor, seals, heights, ballots, batches, presences };
         tail.extend(node, page)?;
         Ok(tail)
     }
@@ -98,7 +111,7 @@ impl Tail {
 
     fn take_seal(&mut self, bytes: &[u8]) {
         let Ok(SealRecord { seal, contents, .. }) = SealRecord::decode(bytes) else { return };
-        self.lowest_height = Some(seal.height);
+        self.heights.push(seal.height);
         let Contents { operations, presences, batches: mut support, ballots } = contents;
         support.extend(ballots.into_iter().take(REVIEW_ENDED_MAX));
         if !operations.is_empty() || !presences.is_empty() {
@@ -129,18 +142,61 @@ impl Tail {
         }
     }
 
+    /// Looks up the ballots and batches of some seals, which can be older than the part that was read.
+    fn add_support(&mut self, node: &Node, page: &Id, seals: Range<usize>) {
+        if self.is_whole() {
+            return;
+        }
+        let seals = self.seals.iter().take(seals.end).skip(seals.start);
+        let support = seals.flat_map(|seal| &seal.support);
+        let support: Vec<Statement> =
+            support.filter_map(|said| node.stored_statement(page, said)).collect();
+        support.into_iter().for_each(|statement| self.take(statement));
+    }
+
+    fn lowest_height(&self) -> Option<u64> {
+        self.heights.last().copied()
+    }
+
     fn is_whole(&self) -> bool {
         self.start <= self.floor
     }
 
+    /// Each voter's newest ballot on an operation or a batch.
+    fn cast_on(&self, id: &Id) -> BTreeMap<&PublicKey, &Cast> {
+        let cast = |id: &Id| self.ballots.get(id).into_iter().flatten();
+        let mut all = Vec::from_iter(cast(id));
+        for statement in &self.batches {
+            let Some(batch) = statement.as_batch() else { continue };
+
+            // A vote on a batch is a vote on each of its operations.
+            if batch.operations.binary_search(id).is_ok() {
+                all.extend(cast(&statement.id()));
+            }
+
+            // A voter may vote on the operations of a batch instead, as she does to cite requests.
+            let Some(first) = batch.operations.first().filter(|_| statement.id() == *id) else {
+                continue;
+            };
+            let is_on_all = |voter: &PublicKey| {
+                let has_vote =
+                    |id: &Id| self.ballots.get(id).is_some_and(|cast| cast.contains_key(voter));
+                batch.operations.iter().all(has_vote)
+            };
+            all.extend(cast(first).filter(|(voter, (.., it))| is_citing(it) || is_on_all(voter)));
+        }
+
+        all.order_by_key(|(_, (sequence, ..))| *sequence);
+        let mut newest = BTreeMap::new();
+        for (voter, cast) in all {
+            newest.insert(voter, cast);
+        }
+        newest
+    }
+
     /// The votes on an ended operation or batch. Approvals that are older than the tail are only counted.
     fn votes(&self, page: &Governance, id: &Id, viewers: &[PublicKey]) -> Votes {
-        // A voter who cites requests votes on the operations of a batch, and not on the batch.
-        let batch = self.batches.iter().find(|batch| batch.id() == *id);
-        let first = batch.and_then(|batch| self.ballots.get(batch.as_batch()?.operations.first()?));
-        let citing = first.into_iter().flatten().filter(|(_, (.., ballot))| is_citing(ballot));
-        let all: BTreeMap<_, _> =
-            citing.chain(self.ballots.get(id).into_iter().flatten()).collect_tree();
+        let all = self.cast_on(id);
         let cast = || all.iter().map(|(key, cast)| (*key, *cast));
         let group = |meant: Choice| {
             let mut voters: Vec<_> =
@@ -308,7 +364,7 @@ pub(super) fn timeline(
     while reads_left > 0 && !tail.is_whole() && tail.seals.iter().filter(is_meant).count() <= count
     {
         // Skipping newer seals is not counted, so that the next part always begins at a lower height.
-        reads_left -= usize::from(tail.lowest_height.is_some_and(|lowest| lowest < top));
+        reads_left -= usize::from(tail.lowest_height().is_some_and(|lowest| lowest < top));
         // Everything that was read is newer than the changes that are asked for.
         if !tail.seals.iter().any(|seal| is_meant(&seal)) {
             tail.seals.clear();
@@ -318,13 +374,8 @@ pub(super) fn timeline(
         }
         tail.extend(node, &id)?;
     }
-    // The ballots and batches of a seal can be older than the part that was read.
-    if !tail.is_whole() {
-        let support = tail.seals.iter().filter(is_meant).take(count).flat_map(|seal| &seal.support);
-        let support: Vec<Statement> =
-            support.filter_map(|said| node.stored_statement(&id, said)).collect();
-        support.into_iter().for_each(|statement| tail.take(statement));
-    }
+    let newer = tail.seals.iter().take_while(|seal| !is_meant(seal)).count();
+    tail.add_support(node, &id, newer..newer + count);
     let (mut seals, mut listed) = (Vec::new(), 0);
     let mut rest = tail.seals.iter().filter(is_meant).peekable();
     while listed < count
@@ -334,7 +385,7 @@ pub(super) fn timeline(
         listed += (groups.len() + seal.presences.len()).min(REVIEW_PARTS_MAX);
         seals.push((seal, groups));
     }
-    let unread_below = tail.lowest_height.map_or(top, |lowest| lowest.min(top));
+    let unread_below = tail.lowest_height().map_or(top, |lowest| lowest.min(top));
     let next = match rest.peek() {
         Some(_) => seals.last().map(|(seal, _)| seal.height),
         None => (!tail.is_whole() && unread_below > 1).then_some(unread_below),
@@ -352,7 +403,7 @@ pub(super) fn timeline(
         changes,
         next,
         founded: (Timestamp(genesis.created), genesis.roster.len()),
-        has_gap: tail.is_whole() && tail.lowest_height.unwrap_or(page.page().height() + 1) > 1,
+        has_gap: tail.is_whole() && tail.lowest_height().unwrap_or(page.page().height() + 1) > 1,
     })
 }
 
@@ -364,18 +415,7 @@ fn of_seal(
 ) -> Vec<FinalChange<Change>> {
     let mut changes = Vec::new();
     for (id, ids) in groups.iter().take(REVIEW_ENDED_MAX) {
-        let Some(author) = reviewer.statement(id).map(|said| said.author()) else { continue };
-        let is_small = tail.is_read(ids);
-        let mut review = if is_small {
-            reviewer.of_operations(*id, author, Tense::Done, ids)
-        } else {
-            reviewer.change(*id, author, Tense::Done, Content::Counted(ids.len()))
-        };
-        review.votes = Some(tail.votes(reviewer.page, id, &[]));
-        review.requests = reviewer.requests(ids, &tail.approvals(ids, &author), Tense::Done);
-        let is_entry = |id: &Id| matches!(reviewer.find(id), Found::Entry(_));
-        let can_undo = !is_small || ids.iter().all(is_entry);
-        changes.push(FinalChange { review, time: seal.time, can_undo });
+        changes.extend(final_change(reviewer, tail, seal, *id, ids));
     }
     if let Some(last) = changes.last_mut() {
         last.review.more_in_seal =
@@ -400,6 +440,42 @@ fn of_seal(
         }
     }
     changes
+}
+
+/// The row of an operation, or of the batch `id` with these operations.
+fn final_change(
+    reviewer: &Reviewer<'_>,
+    tail: &Tail,
+    seal: &Sealed,
+    id: Id,
+    operations: &[Id],
+) -> Option<FinalChange<Change>> {
+    let author = reviewer.statement(&id)?.author();
+    let is_small = tail.is_read(operations);
+    let mut review = if is_small {
+        reviewer.of_operations(id, author, Tense::Done, operations)
+    } else {
+        reviewer.change(id, author, Tense::Done, Content::Counted(operations.len()))
+    };
+    review.votes = Some(tail.votes(reviewer.page, &id, &[]));
+    review.requests =
+        reviewer.requests(operations, &tail.approvals(operations, &author), Tense::Done);
+
+    // A link of a subpage is made like a change of names, but only a change of links takes it back.
+    let changes_names = |id: &Id| match reviewer.find(id) {
+        Found::Entry(entry) => {
+            let linked = |sets: &RecordSets| sets.page_link().map(|link| link.page);
+            linked(entry.known_before()) == linked(&entry.after)
+        }
+        _ => false,
+    };
+    let can_undo = if is_small {
+        operations.iter().all(changes_names)
+    } else {
+        let first = reviewer.statement(operations.first()?)?;
+        matches!(first.as_operation()?.change, operation::Change::SetEntry(_))
+    };
+    Some(FinalChange { review, time: seal.time, can_undo })
 }
 
 /// `None` if a presence changes neither the participant's machine nor the lending.

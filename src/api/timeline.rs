@@ -1,0 +1,74 @@
+//! Requests for parts of a page's timeline: the last change of a name, the changes that a member has not seen, and the
+//! changes that a proposal would undo.
+
+use serde::{Deserialize, Serialize};
+
+use super::{
+    change::{Change, UndoneWork},
+    review::FinalChange,
+};
+use crate::{
+    id::Id,
+    key::PublicKey,
+    page::{
+        entry::RecordSet,
+        name::{Name, Owner},
+    },
+};
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub enum TimelineRequest {
+    /// The final change to which a name of a page owes its records, or its absence.
+    LastChange(Id, Owner),
+    /// The final changes that these keys have not seen, up to about `count` for each page.
+    Unseen { keys: Vec<PublicKey>, seen: Vec<Seen>, count: usize },
+    /// The work of other people that a file or a folder of this author would undo.
+    Undone { page: Id, author: Option<PublicKey>, entries: Vec<ProposedEntry> },
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub enum TimelineAnswer {
+    /// `None` if the name is as the page was founded.
+    LastChange(Option<Box<LastChange<Change>>>),
+    Unseen(Vec<Unseen<Change>>),
+    Undone(Vec<UndoneWork>),
+}
+
+/// The last final change of a name. `R` is a change as data or in sentences.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct LastChange<R> {
+    pub operation: Id,
+    /// `None` if this machine's history lacks the change.
+    pub row: Option<FinalChange<R>>,
+}
+
+/// The height up to which a member has seen the changes of a page.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Seen {
+    pub page: Id,
+    pub key: PublicKey,
+    pub height: u64,
+}
+
+/// The final changes by other members that a member has not seen.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Unseen<R> {
+    pub name: Name,
+    /// The page as commands name it.
+    pub selector: String,
+    /// The mark to store when she has seen these changes.
+    pub mark: Seen,
+    /// Newest first.
+    pub changes: Vec<FinalChange<R>>,
+    /// Whether earlier changes that she has not seen are left out.
+    pub has_more: bool,
+}
+
+/// The records that a file or a folder gives to a name.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct ProposedEntry {
+    pub owner: Owner,
+    pub sets: Vec<RecordSet>,
+    /// The paths and hashes of its site's files, sorted by path, if the node may not have that version.
+    pub files: Option<Vec<(String, Id)>>,
+}

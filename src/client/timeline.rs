@@ -1,0 +1,110 @@
+//! Reads parts of a page's timeline, whose rows say who changed what, and why.
+//!
+//! These parts are remarks beside another result. A light copy and a daemon before 0.7 have none of them.
+
+pub(crate) mod seen;
+
+use super::{Client, Result, signing::Acquaintances};
+use crate::{
+    api::{
+        lookup::Explained,
+        review::FinalChange,
+        sentence::Review,
+        timeline::{LastChange, ProposedEntry, Unseen},
+    },
+    control::calls,
+    id::Id,
+    key::PublicKey,
+    page::name::Name,
+    text::{advice::Advice, change::undone_work, sentence::words},
+};
+
+/// Entries in one request for undone work (choice: as many as a request for drafts has).
+const ENTRIES_PER_REQUEST: usize = 512;
+
+/// The last final changes behind the answer for a name: its own change, and that of a wildcard or a delegation that answers for it.
+pub(crate) fn last_changes(client: &mut Client, explained: &Explained) -> Vec<LastChange<Review>> {
+    let mut changes: Vec<LastChange<Review>> = Vec::new();
+    let (Some(page), Some(source)) = (&explained.page, &explained.owner) else { return changes };
+
+    let mut owners = vec![source.clone()];
+    owners.extend(explained.name.relative_to(&page.name).ok().filter(|own| own != source));
+    for owner in owners {
+        let call = calls::timeline::last_change(page.page, owner);
+        let Some(last) = client.call_if_possible(call).flatten() else { continue };
+
+        let LastChange { operation, row } = *last;
+        let row = row.map(FinalChange::described);
+        let is_listed = |other: &LastChange<Review>| match (&other.row, &row) {
+            (Some(other), Some(row)) => other.review.id == row.review.id,
+            _ => other.operation == operation,
+        };
+        if !changes.iter().any(is_listed) {
+            changes.push(LastChange { operation, row });
+        }
+    }
+    changes
+}
+
+/// For each club, about `count` changes that one key has not seen, or by default the user's keys.
+///
+/// They stay unseen until the caller saves their marks.
+pub(crate) fn unseen(
+    client: &mut Client,
+    key: Option<&str>,
+    count: usize,
+) -> Result<Vec<Unseen<Review>>> {
+    let call = calls::timeline::unseen(client.reader_keys(key)?, seen::read(client), count);
+
+    let mut pages = Vec::new();
+    let mut without_news = Vec::new();
+    for page in client.call_if_possible(call).unwrap_or_default() {
+        let Unseen { name, selector, mark, changes, has_more } = page;
+        if changes.is_empty() {
+            without_news.push(mark);
+            continue;
+        }
+        let changes = changes.into_iter().map(FinalChange::described).collect();
+        pages.push(Unseen { name, selector, mark, changes, has_more });
+    }
+
+    // The next search need not read these seals again.
+    seen::try_to_save(client, &without_news);
+    Ok(pages)
+}
+
+/// A file or a folder that may be older than the page.
+pub(crate) struct OlderCopy<'a> {
+    /// Begins the warning, such as "this folder".
+    pub subject: &'a str,
+    pub remedy: String,
+    pub page: Id,
+    pub name: &'a Name,
+    pub author: Option<PublicKey>,
+}
+
+impl OlderCopy<'_> {
+    /// Warns of the work of other people that these entries would undo.
+    pub fn warn(self, client: &mut Client, entries: impl IntoIterator<Item = ProposedEntry>) {
+        let mut entries = entries.into_iter().peekable();
+        let mut undone = Vec::new();
+        while entries.peek().is_some() {
+            let part = entries.by_ref().take(ENTRIES_PER_REQUEST).collect();
+            let call = calls::timeline::undone(self.page, self.author, part);
+            let Some(work) = client.call_if_possible(call) else { break };
+            undone.extend(work);
+        }
+        if undone.is_empty() {
+            return;
+        }
+
+        let known = Acquaintances::of(client);
+        let mut works = undone_work::by_author(self.name, &undone).into_iter();
+        let fact = words![self.subject, " would undo ", works.next().unwrap_or_default()];
+        let mut advice = Advice::from(fact.line(known.reader()));
+        for work in works {
+            advice = advice.then(&words!["It would also undo ", work].line(known.reader()));
+        }
+        client.advise(advice.then(&self.remedy));
+    }
+}

@@ -1,0 +1,26 @@
+//! The calls for parts of a page's timeline.
+
+use crate::{
+    api::{
+        change::{Change, UndoneWork},
+        internal::{InternalAnswer, InternalRequest},
+        timeline::{LastChange, ProposedEntry, Seen, TimelineAnswer, TimelineRequest, Unseen},
+    },
+    control::calls::declare_calls,
+    id::Id,
+    key::PublicKey,
+    page::name::Owner,
+};
+
+declare_calls! {
+    internal;
+    last_change(page: Id, owner: Owner) -> Option<Box<LastChange<Change>>>
+        = InternalRequest::Timeline(TimelineRequest::LastChange(page, owner)),
+        InternalAnswer::Timeline(TimelineAnswer::LastChange(change)) => change;
+    unseen(keys: Vec<PublicKey>, seen: Vec<Seen>, count: usize) -> Vec<Unseen<Change>>
+        = InternalRequest::Timeline(TimelineRequest::Unseen { keys, seen, count }),
+        InternalAnswer::Timeline(TimelineAnswer::Unseen(pages)) => pages;
+    undone(page: Id, author: Option<PublicKey>, entries: Vec<ProposedEntry>) -> Vec<UndoneWork>
+        = InternalRequest::Timeline(TimelineRequest::Undone { page, author, entries }),
+        InternalAnswer::Timeline(TimelineAnswer::Undone(work)) => work;
+}

@@ -1,0 +1,130 @@
+//! Finds the row of the timeline that has the last final change of a name.
+
+use super::{Found, Reviewer, Tail, final_change};
+use crate::{
+    api::{
+        change::{Change, Tense},
+        request::Failure,
+        review::FinalChange,
+        timeline::LastChange,
+    },
+    daemon::handlers::Api,
+    governance::{Governance, operation, seal::SealRecord},
+    id::{Id, Kind},
+    limits::{REVIEW_HISTORY_READS_MAX, REVIEW_PARTS_MAX},
+    node::{Node, sentence},
+    page::{name::Owner, origin_version},
+    store::{Cursor, Record},
+};
+
+/// `None` if the name is as the page was founded.
+pub(in crate::daemon::handlers::review) fn of(
+    api: Api<'_>,
+    page: &Governance,
+    owner: &Owner,
+) -> Result<Option<LastChange<Change>>, Failure> {
+    let Some(operation) = last_operation(page, owner).or_else(|| removal_above(api, page, owner))
+    else {
+        return Ok(None);
+    };
+    Ok(Some(LastChange { operation, row: row(api, page, operation)? }))
+}
+
+/// The operation that wrote the sealed version of an entry. A removed entry keeps its version.
+fn last_operation(page: &Governance, owner: &Owner) -> Option<Id> {
+    let version = page.page().version(owner);
+    (version != origin_version(&page.page().id(), owner)).then_some(version)
+}
+
+/// For a name that never had an entry, the removal of the wildcard or the link that has answered for it.
+fn removal_above(api: Api<'_>, page: &Governance, owner: &Owner) -> Option<Id> {
+    let is_absent = |owner: &Owner| page.ratified(owner).0.is_empty();
+    if !is_absent(owner) {
+        return None;
+    }
+
+    for above in std::iter::successors(owner.parent(), Owner::parent) {
+        let wildcard = Owner::from_wire(&[&b"\x01*"[..], above.wire()].concat()).ok();
+        if let Some(removal) = wildcard.filter(is_absent).and_then(|it| last_operation(page, &it)) {
+            return Some(removal);
+        }
+        if !is_absent(&above) {
+            return None;
+        }
+
+        let Some(removal) = last_operation(page, &above) else { continue };
+        let statement = api.node.stored_statement(&page.page().id(), &removal)?;
+        if matches!(statement.as_operation()?.change, operation::Change::SetLink(_)) {
+            return Some(removal);
+        }
+    }
+    None
+}
+
+/// The row of a sealed operation. `None` if the log lacks the operation or its seal.
+fn row(
+    api: Api<'_>,
+    page: &Governance,
+    operation: Id,
+) -> Result<Option<FinalChange<Change>>, Failure> {
+    let (node, page_id) = (api.node, page.page().id());
+    let Some(statement) = node.stored_statement(&page_id, &operation) else { return Ok(None) };
+
+    // The votes lie between the operation and its seal, however long ago that was.
+    let start = node.store.position_in(&page_id, &operation).unwrap_or(Cursor::START);
+    let Some(end) = end_of_seal(node, &page_id, start, &operation)? else { return Ok(None) };
+    let mut tail = Tail::ending_at(node, &page_id, end)?;
+    for _ in 0..REVIEW_HISTORY_READS_MAX {
+        if tail.start > start {
+            tail.extend(node, &page_id)?;
+        }
+    }
+    tail.seals.retain(|seal| seal.operations.contains(&operation));
+    tail.add_support(node, &page_id, 0..1);
+
+    let Some(seal) = tail.seals.first() else { return Ok(None) };
+    let group = tail.groups(seal).into_iter().find(|(_, ids)| ids.contains(&operation));
+    let Some((id, ids)) = group else { return Ok(None) };
+
+    let mut reviewer = Reviewer::new(api, page);
+    if ids.len() <= REVIEW_PARTS_MAX {
+        reviewer.load(ids.clone())?;
+        return Ok(final_change(&reviewer, &tail, seal, id, &ids));
+    }
+
+    // The sentence about a large batch may leave this name out. Undoing would cover more than the row shows.
+    reviewer.load(vec![operation])?;
+    if matches!(reviewer.find(&operation), Found::Unknown) {
+        return Ok(None);
+    }
+    let author = statement.author();
+    let mut review = reviewer.of_operations(id, author, Tense::Done, &[operation]);
+    review.votes = Some(tail.votes(page, &id, &[]));
+    review.requests =
+        reviewer.requests(&[operation], &tail.approvals(&[operation], &author), Tense::Done);
+    review.more_in_seal = ids.len() - 1;
+    Ok(Some(FinalChange { review, time: seal.time, can_undo: false }))
+}
+
+/// The position after the seal that applied an operation, searched from `start` on.
+fn end_of_seal(
+    node: &Node,
+    page: &Id,
+    start: Cursor,
+    operation: &Id,
+) -> Result<Option<Cursor>, Failure> {
+    let applies = |record: &Record| {
+        Kind::from_tag(record.kind) == Some(Kind::Seal)
+            && SealRecord::decode(&record.bytes)
+                .is_ok_and(|seal| seal.contents.operations.contains(operation))
+    };
+
+    let mut position = start;
+    while let Some((records, next)) = node.store.read_change(page, position).map_err(sentence)? {
+        if records.iter().any(applies) {
+            return Ok(Some(next));
+        }
+        position = next;
+    }
+    Ok(None)
+}

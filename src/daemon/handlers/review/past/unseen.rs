@@ -1,0 +1,161 @@
+//! Finds the rows of the timeline that a member has not seen since her admission.
+
+use super::{Reviewer, Sealed, Tail, final_change};
+use crate::{
+    api::{
+        change::Change,
+        request::Failure,
+        timeline::{Seen, Unseen},
+    },
+    daemon::handlers::{Api, absences, news::decisions::owner_of, review::pages_of},
+    governance::{Governance, operation::RosterChange, petition::citation::Citation},
+    id::Id,
+    key::PublicKey,
+    limits::{REVIEW_ENDED_MAX, REVIEW_HISTORY_READS_MAX, UNSEEN_PAGES_MAX},
+    node::Node,
+};
+
+/// The unseen changes of each club of these keys that has had a seal since its mark.
+pub(in crate::daemon::handlers::review) fn of(
+    api: Api<'_>,
+    keys: &[PublicKey],
+    seen: &[Seen],
+    count: usize,
+) -> Result<Vec<Unseen<Change>>, Failure> {
+    let mut pages = Vec::new();
+    for (page, own) in pages_of(api.node, keys) {
+        let id = page.page().id();
+        if page.page().is_demonstration() || api.node.name_key(&id).is_some() {
+            continue;
+        }
+        // A lender reads the changes when she takes her vote back.
+        let Some(key) = own.iter().find(|key| absences::asks_to_vote(api, &page, key)) else {
+            continue;
+        };
+
+        let mark = seen.iter().find(|mark| mark.page == id && mark.key == *key);
+        let height = mark.map_or(0, |mark| mark.height);
+        if height == page.page().height() {
+            continue;
+        }
+
+        let member =
+            Member { key: *key, own: &own, height, admission: admission(api.node, &page, key) };
+        pages.extend(member.unseen(api, &page, count.clamp(1, REVIEW_ENDED_MAX))?);
+        if pages.len() == UNSEEN_PAGES_MAX {
+            break;
+        }
+    }
+    Ok(pages)
+}
+
+/// The operation that admitted a member, also under an earlier key. `None` for a founder.
+fn admission(node: &Node, page: &Governance, key: &PublicKey) -> Option<Id> {
+    let mut key = key.raw();
+    for sealed in node.roster_changes(page) {
+        match sealed.change {
+            RosterChange::Add(new) if new.key == key => return Some(sealed.id),
+            RosterChange::Replace(keys) if keys.new == key => key = keys.old,
+            _ => {}
+        }
+    }
+    None
+}
+
+/// A member who reads the changes of one page.
+struct Member<'a> {
+    key: PublicKey,
+    /// All her keys in the page.
+    own: &'a [PublicKey],
+    /// The height up to which she has seen the changes.
+    height: u64,
+    admission: Option<Id>,
+}
+
+impl Member<'_> {
+    /// `None` while the only unseen changes are missing from the log, so that her mark stays until they arrive.
+    fn unseen(
+        &self,
+        api: Api<'_>,
+        page: &Governance,
+        count: usize,
+    ) -> Result<Option<Unseen<Change>>, Failure> {
+        let (node, id) = (api.node, page.page().id());
+        let mut tail = Tail::read(node, &id)?;
+        for _ in 0..REVIEW_HISTORY_READS_MAX {
+            if self.known_height(&tail).is_none() {
+                tail.extend(node, &id)?;
+            }
+        }
+        let known = self.known_height(&tail).unwrap_or(self.height);
+        tail.seals.retain(|seal| seal.height > known);
+        tail.add_support(node, &id, 0..count);
+
+        let mut reviewer = Reviewer::new(api, page);
+        let mut groups: Vec<(&Sealed, Id, Vec<Id>)> = Vec::new();
+        for seal in &tail.seals {
+            let mut news = tail.groups(seal);
+            news.retain(|(id, ids)| self.is_news(&reviewer, &tail, id, ids));
+            groups.extend(news.into_iter().map(|(id, ids)| (seal, id, ids)));
+            if groups.len() > count {
+                break;
+            }
+        }
+
+        // A snapshot leaves a hole in the log, until the machine has fetched the history.
+        let newest = page.page().height();
+        let read = tail.heights.iter().filter(|height| **height > known).count() as u64;
+        let lacks_seals = read < newest.saturating_sub(known);
+        if groups.is_empty() && lacks_seals && tail.is_whole() {
+            return Ok(None);
+        }
+        let has_more = groups.len() > count || lacks_seals;
+        groups.truncate(count);
+
+        let small = groups.iter().filter(|(.., ids)| tail.is_read(ids));
+        reviewer.load(small.flat_map(|(.., ids)| ids.iter().copied()).collect())?;
+        let mut changes = Vec::new();
+        for (seal, id, ids) in &groups {
+            changes.extend(final_change(&reviewer, &tail, seal, *id, ids));
+        }
+
+        Ok(Some(Unseen {
+            name: page.page().name().clone(),
+            selector: node.name_selector(page.page()),
+            mark: Seen { page: id, key: self.key, height: newest },
+            changes,
+            has_more,
+        }))
+    }
+
+    /// The height of her admission or her mark, whichever is later. `None` if the tail reaches neither.
+    fn known_height(&self, tail: &Tail) -> Option<u64> {
+        let admits =
+            |seal: &&Sealed| self.admission.is_some_and(|id| seal.operations.contains(&id));
+        if let Some(seal) = tail.seals.iter().find(admits) {
+            return Some(seal.height.max(self.height));
+        }
+        tail.heights.last().filter(|lowest| **lowest <= self.height).map(|_| self.height)
+    }
+
+    /// Her own proposals are no news, and neither are the updates that owners have requested for their own names.
+    fn is_news(&self, reviewer: &Reviewer<'_>, tail: &Tail, id: &Id, operations: &[Id]) -> bool {
+        let Some(author) = reviewer.statement(id).map(|statement| statement.author()) else {
+            return false;
+        };
+
+        let is_update = |operation: &Id| {
+            let approvals = tail.approvals(std::slice::from_ref(operation), &author);
+            let mut reasons = approvals.iter().filter_map(|ballot| ballot.as_ballot());
+            let Some((citation, _)) = reasons.find_map(|ballot| Citation::read(&ballot.reason))
+            else {
+                return false;
+            };
+
+            // A citation is only its voter's claim.
+            let owner = || owner_of(reviewer.page, &reviewer.statement(operation)?);
+            citation.from_owner == Some(true) && owner() == Some(citation.requester)
+        };
+        !self.own.contains(&author) && !operations.iter().all(is_update)
+    }
+}

@@ -1,0 +1,240 @@
+//! Finds the work of other people that a proposal undoes, as an older zone file or an older folder of a site does.
+//!
+//! Each operation names the version that it replaces (G3), so the earlier versions of a name are a chain in the log. A proposal
+//! undoes the changes since a version if it has the records of that version. Nothing is stored for this.
+
+use std::{cell::LazyCell, collections::HashMap};
+
+use crate::{
+    api::{change::UndoneWork, request::Failure, timeline::ProposedEntry},
+    daemon::handlers::{Api, hooks::ReviewHooks},
+    governance::{
+        Governance, operation::Change, owners, petition::citation::Citation, statement::Statement,
+    },
+    hooks::Features,
+    id::{Id, Kind},
+    key::{PublicKey, RawKey},
+    limits::{UNDONE_GENESIS_NAMES_MAX, UNDONE_NAMES_MAX, UNDONE_REQUEST_BYTES, UNDONE_STEPS_MAX},
+    node::{Node, log::versions::Versions},
+    page::{
+        delta::{Delta, set_of},
+        entry::{Rdata, RecordSet, RecordSets},
+        name::Owner,
+        origin_version,
+        record::RecordType,
+    },
+    store::Cursor,
+};
+
+/// An open proposal, a request, or a file that is about to be proposed.
+pub(super) struct Proposed {
+    /// The people who want it: its requesters, or else its author.
+    pub people: Vec<RawKey>,
+    /// Whether records may be missing from it by oversight, as from a file. A command that removes records names them.
+    pub is_file: bool,
+    /// Each entry with the version that it replaces.
+    pub entries: Vec<(ProposedEntry, Id)>,
+}
+
+/// A change of a name that has taken effect.
+pub(crate) struct EarlierChange {
+    id: Id,
+    author: PublicKey,
+    /// `None` if the log lacks these records.
+    pub before: Option<Vec<RecordSet>>,
+    pub after: Vec<RecordSet>,
+}
+
+/// The undone work for each proposal.
+pub(super) fn find(
+    api: Api<'_>,
+    page: &Governance,
+    proposals: &[Proposed],
+) -> Result<Vec<Vec<UndoneWork>>, Failure> {
+    let mut chains = chains(api.node, page, proposals);
+    add_first_records(api.node, page, &mut chains)?;
+
+    let requesters = LazyCell::new(|| requesters(api.node, page));
+    let mut found = vec![Vec::new(); proposals.len()];
+    for Chain { proposal, entry, changes } in &chains {
+        let proposed = &proposals[*proposal];
+        let counts_removals = proposed.is_file && !is_renamed(proposed, entry, &changes[0].after);
+
+        // The undone files say more than the undone record of their site.
+        let mut undone = Features::undone_files(api, changes, entry);
+        let records = undone_records(changes, &entry.sets, counts_removals);
+        undone.extend(records.into_iter().map(|nth| (nth, Vec::new())));
+
+        for (nth, files) in undone {
+            // A member who grants a request is its author, but the work is the requester's.
+            let EarlierChange { id, author, .. } = &changes[nth];
+            let maker = requesters.get(&(*id, *author)).unwrap_or(author);
+            if !proposed.people.contains(&maker.raw()) {
+                add(&mut found[*proposal], *author, &entry.owner, files);
+            }
+        }
+    }
+    Ok(found)
+}
+
+fn add(all: &mut Vec<UndoneWork>, author: PublicKey, owner: &Owner, files: Vec<String>) {
+    let mut of_name = all.iter_mut().rev().take_while(|work| work.owner == *owner);
+    match of_name.find(|work| work.author == author) {
+        Some(work) => work.add_files(files),
+        None => {
+            let mut work = UndoneWork::new(author, owner.clone());
+            work.add_files(files);
+            all.push(work);
+        }
+    }
+}
+
+/// The changes that have led to the version that an entry replaces, newest first. There is at least one change.
+struct Chain<'a> {
+    /// The number of the entry's proposal.
+    proposal: usize,
+    entry: &'a ProposedEntry,
+    changes: Vec<EarlierChange>,
+}
+
+/// The chains in which another person may have had a part.
+fn chains<'a>(node: &Node, page: &Governance, proposals: &'a [Proposed]) -> Vec<Chain<'a>> {
+    let mut chains = Vec::new();
+    let mut searched = 0;
+    for (proposal, proposed) in proposals.iter().enumerate() {
+        let is_own = |key: &PublicKey| proposed.people.contains(&key.raw());
+        for (entry, version) in &proposed.entries {
+            // The record of an owner follows its name, and an owner decides about her own names.
+            if *version == origin_version(&page.page().id(), &entry.owner)
+                || owners::recorded_name(&entry.owner).is_some()
+                || owners::recorded_key(page, &entry.owner).as_ref().is_some_and(is_own)
+            {
+                continue;
+            }
+            if searched == UNDONE_NAMES_MAX {
+                return chains;
+            }
+            searched += 1;
+
+            let changes = earlier_changes(node, page, *version);
+            if !changes.iter().all(|change| is_own(&change.author)) {
+                chains.push(Chain { proposal, entry, changes });
+            }
+        }
+    }
+    chains
+}
+
+/// The newest changes up to a version, newest first. The earlier records of the oldest change are not filled in.
+fn earlier_changes(node: &Node, page: &Governance, mut version: Id) -> Vec<EarlierChange> {
+    let mut changes: Vec<EarlierChange> = Vec::new();
+    while changes.len() < UNDONE_STEPS_MAX
+        && let Some(statement) = node.stored_statement(&page.page().id(), &version)
+        && let Some(Change::SetEntry(set)) = statement.as_operation().map(|it| &it.change)
+    {
+        if let Some(later) = changes.last_mut() {
+            later.before = Some(set.sets.clone());
+        }
+        let after = set.sets.clone();
+        changes.push(EarlierChange {
+            id: version,
+            author: statement.author(),
+            before: None,
+            after,
+        });
+        version = set.parent;
+    }
+    changes
+}
+
+/// Fills in the records before the oldest change of each chain, which may be those of the founding.
+fn add_first_records(
+    node: &Node,
+    page: &Governance,
+    chains: &mut [Chain<'_>],
+) -> Result<(), Failure> {
+    if chains.is_empty() || page.page().entry_count() > UNDONE_GENESIS_NAMES_MAX {
+        return Ok(());
+    }
+
+    let oldest: Vec<Id> = chains.iter().filter_map(|it| Some(it.changes.last()?.id)).collect();
+    let versions = Versions::of(node, page.page(), &oldest)?;
+    for change in chains.iter_mut().filter_map(|chain| chain.changes.last_mut()) {
+        let before = versions.changed(&change.id).and_then(|changed| changed.before);
+        change.before = before.map(RecordSets::into_vec);
+    }
+    Ok(())
+}
+
+/// Whether a proposal removes a name, and gives its records to another name.
+fn is_renamed(proposed: &Proposed, entry: &ProposedEntry, present: &[RecordSet]) -> bool {
+    entry.sets.is_empty() && proposed.entries.iter().any(|(other, _)| other.sets == present)
+}
+
+/// The numbers of the changes that are undone, because records of a type return to an earlier version.
+fn undone_records(
+    changes: &[EarlierChange],
+    sets: &[RecordSet],
+    counts_removals: bool,
+) -> Vec<usize> {
+    let present = &changes[0].after;
+    // Records that make room for records of another type are not missing by oversight.
+    let has_new_type = sets.iter().any(|set| set_of(present, set.rtype).is_none());
+
+    let mut undone = Vec::new();
+    for rtype in Delta::new(present, sets).types() {
+        let wanted = set_of(sets, rtype);
+        if wanted.is_none() && (!counts_removals || has_new_type) {
+            continue;
+        }
+
+        // The TTL matters only if nothing else changes.
+        let is_about_ttl = data(present, rtype) == data(sets, rtype);
+        let differs = |one: &[RecordSet], other: &[RecordSet]| match is_about_ttl {
+            true => set_of(one, rtype) != set_of(other, rtype),
+            false => data(one, rtype) != data(other, rtype),
+        };
+
+        let mut since = Vec::new();
+        for (nth, change) in changes.iter().enumerate() {
+            let Some(before) = &change.before else { break };
+            if differs(before, &change.after) {
+                since.push(nth);
+            }
+            if !differs(before, sets) {
+                undone.append(&mut since);
+                break;
+            }
+        }
+    }
+    undone
+}
+
+fn data(sets: &[RecordSet], rtype: RecordType) -> Option<&[Rdata]> {
+    set_of(sets, rtype).map(|set| &set.rdata[..])
+}
+
+/// The requester whom a voter has cited for an operation, by operation and voter. Only the log has the ballots.
+fn requesters(node: &Node, page: &Governance) -> HashMap<(Id, PublicKey), PublicKey> {
+    let id = page.page().id();
+    let end = node.store.bytes(&id).unwrap_or(0);
+    let start = node.statements_start(&id).map_or(end, Cursor::offset);
+
+    let mut requesters = HashMap::new();
+    let bytes = UNDONE_REQUEST_BYTES.min(end.saturating_sub(start));
+    let read = node.store.read_before(&id, Cursor::at(end), bytes, &mut |record| {
+        if Kind::from_tag(record.kind) == Some(Kind::Ballot)
+            && let Ok(statement) = Statement::reopen(&record.bytes)
+            && let Some(ballot) = statement.as_ballot()
+            && let Some((citation, _)) = Citation::read(&ballot.reason)
+        {
+            for (operation, _) in &ballot.rows {
+                requesters.insert((*operation, statement.author()), citation.requester);
+            }
+        }
+    });
+    if let Err(error) = read {
+        tracing::debug!(page = %id, "cannot read who requested the recent changes: {error}");
+    }
+    requesters
+}

@@ -1,0 +1,132 @@
+//! Finds the files that a proposed site takes back to an earlier version, as an older folder does (W1).
+
+use std::{
+    sync::{Arc, mpsc},
+    time::Duration,
+};
+
+use crate::{
+    api::timeline::ProposedEntry,
+    daemon::handlers::{Api, review::undoing::EarlierChange},
+    features::sites::{
+        Index, Part, changes,
+        daemon::OpenSite,
+        limits::{SITE_PREVIOUS_KEPT, SITE_REVIEW_PATIENCE, SITE_REVIEW_REPEAT_PATIENCE},
+    },
+    id::Id,
+    node::Node,
+    page::{delta::set_of, entry::RecordSet, rdata::SiteRecord, record::RecordType},
+};
+
+/// For each change of the site whose work is undone, its number and the files. `history` has the newest change first.
+///
+/// The search ends at the first version whose list of files this machine cannot get.
+pub(crate) fn find(
+    api: Api<'_>,
+    history: &[EarlierChange],
+    entry: &ProposedEntry,
+) -> Vec<(usize, Vec<String>)> {
+    let mut undone = Vec::new();
+    let Some(proposed) = site(&entry.sets) else { return undone };
+    let Some(present) = history.first().and_then(|change| site(&change.after)) else {
+        return undone;
+    };
+    if proposed == present {
+        return undone;
+    }
+
+    // The publisher asks once, and needs the answer. A voter's review has just waited for these two versions.
+    let (patience, earlier_patience) = match entry.files {
+        Some(_) => (SITE_REVIEW_PATIENCE, SITE_REVIEW_PATIENCE),
+        None => (Duration::ZERO, SITE_REVIEW_REPEAT_PATIENCE),
+    };
+    let open = |record, patience| {
+        Version::stored(api.node, record).or_else(|| Version::fetch(api, record, patience))
+    };
+    let Some(served) = open(present, patience) else { return undone };
+    let listed = if entry.files.is_some() { None } else { open(proposed, patience) };
+    if entry.files.is_none() && listed.is_none() {
+        return undone;
+    }
+    let proposed_hash = |path: &str| match &entry.files {
+        Some(files) => {
+            let at = files.binary_search_by(|(other, _)| other.as_str().cmp(path)).ok()?;
+            Some(files[at].1)
+        }
+        None => listed.as_ref()?.hash(path),
+    };
+
+    let mut later = None;
+    let mut versions = 0;
+    for (nth, change) in history.iter().enumerate() {
+        let Some(before) = change.before.as_deref().and_then(site) else { break };
+        if Some(before) == site(&change.after) {
+            continue;
+        }
+
+        // Other machines keep only the newest versions, so it is no use to wait for an older version.
+        versions += 1;
+        let earlier = match versions <= SITE_PREVIOUS_KEPT {
+            true => open(before, earlier_patience),
+            false => Version::stored(api.node, before),
+        };
+        let Some(earlier) = earlier else { break };
+
+        let after: &Version = later.as_ref().unwrap_or(&served);
+        let mut files = Vec::new();
+        for file in changes::between(Some(earlier.index()), after.index()) {
+            let wanted = proposed_hash(file.path);
+            if wanted == earlier.hash(file.path) && wanted != served.hash(file.path) {
+                files.push(file.path.to_owned());
+            }
+        }
+        if !files.is_empty() {
+            undone.push((nth, files));
+        }
+        later = Some(earlier);
+    }
+    undone
+}
+
+fn site(sets: &[RecordSet]) -> Option<SiteRecord> {
+    SiteRecord::read(&set_of(sets, RecordType::SITE)?.rdata.first()?.0)
+}
+
+/// The list of files of a version.
+enum Version {
+    Stored(Index),
+    Fetched(Arc<OpenSite>),
+}
+
+impl Version {
+    fn stored(node: &Node, record: SiteRecord) -> Option<Version> {
+        let manifest = node.site_store().manifest(&record)?;
+        let read = |part: &Part| node.read_site_part(part);
+        let parts: Vec<Vec<u8>> = manifest.index.iter().map(read).collect::<Option<_>>()?;
+
+        let parts: Vec<&[u8]> = parts.iter().map(Vec::as_slice).collect();
+        Index::admit(&record, &manifest, &parts).ok().map(Version::Stored)
+    }
+
+    fn fetch(api: Api<'_>, record: SiteRecord, patience: Duration) -> Option<Version> {
+        let daemon = api.daemon?;
+        let sites = daemon.sites()?.clone();
+
+        let (sender, opened) = mpsc::channel();
+        daemon.runtime().spawn(async move {
+            let _ = sender.send(super::open(&sites, record, patience).await);
+        });
+        opened.recv().ok()?.ok().map(Version::Fetched)
+    }
+
+    fn index(&self) -> &Index {
+        match self {
+            Version::Stored(index) => index,
+            Version::Fetched(site) => site.index(),
+        }
+    }
+
+    fn hash(&self, path: &str) -> Option<Id> {
+        self.index().find(path).map(|file| file.hash)
+    }
+}

@@ -1,0 +1,51 @@
+//! Names the work of other people that a proposal undoes.
+
+use super::{name, quoted};
+use crate::{
+    api::{
+        change::UndoneWork,
+        sentence::{Text, Word},
+    },
+    key::PublicKey,
+    limits::{REVIEW_PEOPLE_MAX, REVIEW_VALUES_MAX},
+    page::name::Name,
+    text::sentence::{count, words},
+    util::plural::agree,
+};
+
+/// "ben's changes of www.ourclub and wiki.ourclub", for each author.
+pub(crate) fn by_author(page: &Name, undone: &[UndoneWork]) -> Vec<Text> {
+    let mut authors: Vec<PublicKey> = Vec::new();
+    for work in undone {
+        if !authors.contains(&work.author) {
+            authors.push(work.author);
+        }
+    }
+
+    let mut texts = Vec::new();
+    for author in authors.iter().take(REVIEW_PEOPLE_MAX) {
+        let own: Vec<&UndoneWork> = undone.iter().filter(|work| work.author == *author).collect();
+        let places = own.iter().take(REVIEW_VALUES_MAX).map(|work| place(page, work));
+        texts.push(words![
+            Word::Possessive(author.to_string()),
+            agree(own.len(), " change of ", " changes of "),
+            Text::list(places, own.len().saturating_sub(REVIEW_VALUES_MAX), "and")
+        ]);
+    }
+    if authors.len() > REVIEW_PEOPLE_MAX {
+        let more = count(authors.len() - REVIEW_PEOPLE_MAX, "more member");
+        texts.push(words!["the changes of ", more]);
+    }
+    texts
+}
+
+/// The name, or the files of its site.
+fn place(page: &Name, work: &UndoneWork) -> Text {
+    let name = name(page, &work.owner);
+    if work.files.is_empty() {
+        return name.into();
+    }
+
+    let files = Text::list(work.files.iter().map(|path| quoted(path)), work.more_files, "and");
+    words![files, " at ", name]
+}
