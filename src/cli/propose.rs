@@ -137,6 +137,9 @@ enum Action {
     /// batch is undone as one batch. For a change of participants, parameters or a subpage's owner the
     /// command that undoes it is shown.
     ///
+    /// ID may also be a version from `djdns site versions`. An earlier version is brought back. For the served version, the
+    /// site returns to what it was before.
+    ///
     /// To go back to an earlier state of the whole page, use `djdns page export PAGE --height N` and `djdns names import`.
     #[command(after_help = "EXAMPLE\n  djdns propose ff.ct revert f578aa93 --as alice")]
     Revert {

@@ -16,7 +16,7 @@ pub(super) mod proposer;
 mod removal;
 pub(crate) mod rename;
 pub(crate) mod retry;
-pub(super) mod revert;
+pub(crate) mod revert;
 mod track2;
 pub(crate) mod typed;
 

@@ -81,6 +81,29 @@ impl Undo {
     }
 }
 
+impl Hindrance {
+    /// Why the console's History cannot undo a change. `later` names the changes that came after it.
+    pub(crate) fn of_final_change(&self, later: Option<&str>) -> String {
+        match self {
+            Hindrance::NeverPassed => "This change did not take effect, so there is nothing to undo.".into(),
+            Hindrance::AlreadyUndone => "This change has already been undone.".into(),
+            Hindrance::ChangedSince => format!(
+                "This change cannot be undone, because the same records were changed again.\n\
+                 Undo {} first, or make a new change under Names.",
+                later.unwrap_or("the later change")
+            ),
+            Hindrance::HistoryMissing => {
+                "This change cannot be undone here, because this machine lacks the earlier records.\n\
+                 Undo it on another member's machine, or make a new change under Names."
+                    .into()
+            }
+            Hindrance::Admitted(_) | Hindrance::Removed(_) | Hindrance::NotNames => {
+                "Only changes of names, sites and music can be undone.\nPropose the opposite change instead.".into()
+            }
+        }
+    }
+}
+
 impl UndoStep {
     /// The step as an order, for a button or a question. `None` if there is no step.
     pub fn action(&self) -> Option<&'static str> {

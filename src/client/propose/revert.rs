@@ -10,9 +10,12 @@ use super::{
 };
 use crate::{
     api::{
-        effect::{Effect, LaterChange},
+        change::UndoneWork,
+        effect::{Effect, Irreversible, LaterChange},
         error::action::ActionError,
         report::effect::{ChangedEntry, Undone, types, undo},
+        sentence::Text,
+        undo::Hindrance,
     },
     client::{
         Client, ClientError, Proposal, ProposeOptions, Result, parse, signing::Acquaintances,
@@ -22,7 +25,7 @@ use crate::{
         entry::{RecordSet, RecordSets},
         name::{Name, Owner},
     },
-    text::plain_text::clean,
+    text::{change::undone_work, plain_text::clean},
 };
 
 /// The proposal that undoes an earlier change.
@@ -38,63 +41,123 @@ pub enum Reverted {
 impl Client {
     /// Proposes the opposite of a proposal or batch that took effect. `id` is its id, or the first six or more digits.
     ///
+    /// `id` may also be a version of a site. The served version is then undone, and an earlier version is brought back.
+    ///
     /// Records that were changed again later stay as they are. Notes list them.
     ///
     /// # Errors
     /// If nothing can be undone, or the change was not a change of names. Otherwise as [`Client::propose`].
     pub fn revert(&mut self, page: &str, id: &str, options: &ProposeOptions) -> Result<Reverted> {
-        let prefix = parse::prefix(id).map_err(ClientError::invalid)?;
-        let plan = Plan::on_page(self, page, options)?;
-        revert(self, plan, &prefix)
+        let revert = Revert::plan(self, page, id, options)?;
+        revert.explain(self)?;
+        revert.propose(self)
     }
 }
 
-/// [`Client::revert`] for a caller that describes the result itself. `id` is a whole id.
+/// [`Client::revert`] for a caller that describes the result itself.
 pub(crate) fn without_notes(
     client: &mut Client,
     page: &str,
     id: &str,
     options: &ProposeOptions,
 ) -> Result<Reverted> {
-    let plan = Plan::on_page(client, page, options)?;
-    revert(&mut client.sharing_link(), plan, id)
+    let revert = Revert::plan(client, page, id, options)?;
+    let mut quiet = client.sharing_link();
+    revert.explain(&mut quiet)?;
+    revert.propose(&mut quiet)
 }
 
-fn revert(client: &mut Client, mut plan: Plan, prefix: &str) -> Result<Reverted> {
-    plan.require_vote(client)?;
-    let effect = effect(client, &plan.page.selector, prefix)?;
-    let known = Acquaintances::of(client);
-    let others = effect.obstacles(known.people());
-    if let ([only], []) = (&others[..], &effect.entries[..]) {
-        return Err(ClientError::refused(clean(only)));
-    }
-    others.iter().for_each(|other| client.note(clean(other)));
-    let owners: BTreeSet<&Owner> = effect.entries.iter().map(|(entry, _)| &entry.owner).collect();
-    let mut present = BTreeMap::new();
-    let owners: Vec<Owner> = owners.into_iter().cloned().collect();
-    for (owner, draft) in owners.iter().zip(plan.drafts(client, &owners)?) {
-        present.insert(owner.clone(), draft.ratified);
-    }
-    let reversal = Reversal::of(&effect.entries, present, &plan.page.name);
-    reversal.kept.iter().for_each(|kept| client.note(kept.describe(&known)));
-    let id = effect.id.short();
-    if reversal.entries.is_empty() {
-        return Err(nothing(plan.page.selector, &id, &effect, &reversal));
-    }
-    plan.options.reason.get_or_insert_with(|| format!("reverts {id} ({})", effect.summary()));
+/// The opposite of a change, before it is proposed.
+pub(crate) struct Revert {
+    plan: Plan,
+    effect: Effect,
+    reversal: Reversal,
+}
 
-    if effect.batch.is_none() {
-        for line in reversal.entries.iter().flat_map(Differing::lines) {
-            client.note(clean(&line.to_string()));
+impl Revert {
+    pub fn plan(
+        client: &mut Client,
+        page: &str,
+        id: &str,
+        options: &ProposeOptions,
+    ) -> Result<Revert> {
+        let prefix = parse::prefix(id).map_err(ClientError::invalid)?;
+        let plan = Plan::on_page(client, page, options)?;
+        plan.require_vote(client)?;
+        let effect = effect(client, &plan.page.selector, &prefix)?;
+
+        let owners: BTreeSet<&Owner> =
+            effect.entries.iter().map(|(entry, _)| &entry.owner).collect();
+        let owners: Vec<Owner> = owners.into_iter().cloned().collect();
+        let mut present = BTreeMap::new();
+        for (owner, draft) in owners.iter().zip(plan.drafts(client, &owners)?) {
+            present.insert(owner.clone(), draft.ratified);
         }
-    }
-    let edits: Vec<NameEdit<'_>> = reversal.entries.into_iter().map(NameEdit::of).collect();
-    if effect.batch.is_some() {
-        return Ok(Reverted::Batch(Box::new(plan.change_all(client, &edits)?)));
+
+        let reversal = Reversal::of(&effect.entries, present, &plan.page.name);
+        Ok(Revert { plan, effect, reversal })
     }
 
-    let operation = plan.change(client, &edits[0].owner, &edits[0].edit)?;
-    Ok(Reverted::Proposal(Box::new(operation)))
+    /// Why nothing can be undone.
+    pub fn hindrance(&self) -> Option<Hindrance> {
+        Some(match self.effect.others.first() {
+            _ if !self.reversal.entries.is_empty() => return None,
+            _ if !self.reversal.kept.is_empty() => Hindrance::ChangedSince,
+            _ if !self.effect.entries.is_empty() => Hindrance::AlreadyUndone,
+            Some((_, Irreversible::NotNames(..))) => Hindrance::NotNames,
+            Some((_, Irreversible::RecordsNotStored(_))) => Hindrance::HistoryMissing,
+            None => Hindrance::NeverPassed,
+        })
+    }
+
+    /// The later changes that stay, such as "ben's change of www.ourclub".
+    pub fn later_work(&self) -> Option<Text> {
+        let mut work = Vec::new();
+        for kept in &self.reversal.kept {
+            let newest = kept.later.first();
+            work.extend(newest.map(|later| UndoneWork::new(later.author, kept.owner.clone())));
+        }
+
+        let texts = undone_work::by_author(&self.plan.page.name, &work);
+        (!texts.is_empty()).then(|| Text::list(texts, 0, "and"))
+    }
+
+    /// Notes what stays, with the ids and commands that change it. Fails if nothing can be undone.
+    fn explain(&self, client: &mut Client) -> Result<()> {
+        let Revert { plan, effect, reversal } = self;
+        let known = Acquaintances::of(client);
+        let others = effect.obstacles(known.people());
+        if let ([only], []) = (&others[..], &effect.entries[..]) {
+            return Err(ClientError::refused(clean(only)));
+        }
+
+        others.iter().for_each(|other| client.note(clean(other)));
+        reversal.kept.iter().for_each(|kept| client.note(kept.describe(&known)));
+        if reversal.entries.is_empty() {
+            return Err(nothing(plan.page.selector.clone(), &effect.id.short(), effect, reversal));
+        }
+        Ok(())
+    }
+
+    pub fn propose(self, client: &mut Client) -> Result<Reverted> {
+        let Revert { mut plan, effect, reversal } = self;
+        let id = effect.id.short();
+        plan.options.reason.get_or_insert_with(|| format!("reverts {id} ({})", effect.summary()));
+
+        if effect.batch.is_none() {
+            for line in reversal.entries.iter().flat_map(Differing::lines) {
+                client.note(clean(&line.to_string()));
+            }
+        }
+
+        let edits: Vec<NameEdit<'_>> = reversal.entries.into_iter().map(NameEdit::of).collect();
+        Ok(match (effect.batch, &edits[..]) {
+            (None, [only]) => {
+                Reverted::Proposal(Box::new(plan.change(client, &only.owner, &only.edit)?))
+            }
+            _ => Reverted::Batch(Box::new(plan.change_all(client, &edits)?)),
+        })
+    }
 }
 
 /// The whole effect of an operation or a batch.

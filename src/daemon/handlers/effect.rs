@@ -1,5 +1,8 @@
 //! Reports what an operation or a batch has changed, so that `djdns propose PAGE revert` can propose the opposite.
 
+mod site_version;
+
+use self::site_version::SiteVersion;
 use super::operations;
 use crate::{
     api::{
@@ -28,6 +31,7 @@ const LATER_MAX: usize = 3;
 const LOOKED_UP_MAX: usize = 300;
 
 /// The effect of the operation or batch whose id starts with `prefix`, without its first `after` operations.
+/// `prefix` may also begin the id of a site's version.
 ///
 /// # Errors
 /// [`Failure`] when none or several match, or an operation has changed nothing.
@@ -39,6 +43,15 @@ pub fn of(
     progress: Progress,
 ) -> Result<Effect, Failure> {
     let versions = versions(node, page, prefix)?;
+    if versions.with_prefix(prefix).is_empty()
+        && let Some(version) = site_version::find(node, page, prefix)?
+    {
+        return match version {
+            SiteVersion::PublishedBy(id) => of(node, page, &id.to_string(), after, progress),
+            SiteVersion::Earlier(effect) => Ok(*effect),
+        };
+    }
+
     let sealed_at = |id: &Id| match page.outcome(id) {
         Some(Outcome::Sealed(height)) => Some(height),
         _ => versions.sealed_at(id),

@@ -1,12 +1,15 @@
-//! Actions on proposals and requests: voting, taking up, refusing, undoing.
+//! Actions on proposals and requests: voting, taking up, refusing, undoing, and marking changes as seen.
 
 use super::start::admit_applicant;
 use crate::{
-    client::{Choice, Client, FoundingState, Id, Result, Reverted},
+    client::{
+        Choice, Client, FoundingState, Id, Result, Reverted, propose::revert::Revert,
+        signing::Acquaintances, timeline::seen,
+    },
     console::server::{
         command_line::{CommandLine, abbreviated},
         outcome,
-        submission::{Parsed, Refusal, Submission, action},
+        submission::{AtField, Parsed, Refusal, Submission, action},
     },
     util::plural::counted,
 };
@@ -62,21 +65,47 @@ pub fn parse(form: &mut Submission<'_>) -> Parsed {
         "revert" => {
             let (page, id) = (form.page()?, form.required("id")?);
             form.command.arguments(&["propose", &page_word, "revert", &id_word]);
-            action(move |client, form| {
-                Ok(match client.revert(&page, &id, &form.propose_options())? {
-                    Reverted::Proposal(proposal) => outcome::proposed(client, &page, proposal.id),
-                    Reverted::Batch(batch) => match batch.vote_on[..] {
-                        [id] => outcome::proposed(client, &page, id),
-                        _ => format!(
-                            "You proposed to undo the changes of {}.",
-                            counted(batch.changes.len(), "name")
-                        ),
-                    },
-                })
+            action(move |client, form| revert(client, &page, &id, form))
+        }
+        "mark-seen" => {
+            let mark = seen::parse(form.get("mark")).ok_or("the form names no club").at("mark")?;
+            action(move |client, _| {
+                seen::save(client, &[mark])?;
+                Ok(String::new())
             })
         }
         _ => Ok(None),
     }
+}
+
+/// Proposes to undo a final change. The messages name people and names, because the console shows no ids.
+fn revert(
+    client: &mut Client,
+    page: &str,
+    id: &str,
+    form: &Submission<'_>,
+) -> Result<String, Refusal> {
+    let revert = Revert::plan(client, page, id, &form.propose_options())?;
+    let known = Acquaintances::of(client);
+    let later = revert.later_work().map(|work| work.line(known.reader()));
+    if let Some(hindrance) = revert.hindrance() {
+        return Err(Refusal::new(hindrance.of_final_change(later.as_deref())));
+    }
+
+    let result = match revert.propose(client)? {
+        Reverted::Proposal(proposal) => outcome::proposed(client, page, proposal.id),
+        Reverted::Batch(batch) => match batch.vote_on[..] {
+            [id] => outcome::proposed(client, page, id),
+            _ => format!(
+                "You proposed to undo the changes of {}.",
+                counted(batch.changes.len(), "name")
+            ),
+        },
+    };
+    Ok(match later {
+        Some(later) => format!("{result}\nThe undo keeps {later}."),
+        None => result,
+    })
 }
 
 /// Admits the author of a request to join, or proposes any other request.

@@ -39,6 +39,8 @@ pub struct Get {
 }
 
 /// List the versions of a site that `djdns site get` can copy.
+///
+/// `djdns propose PAGE revert ID` brings an earlier version back. With the id of the served version, it undoes that version.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns site versions www.ourclub")]
 pub struct Versions {

@@ -1,0 +1,94 @@
+//! Finds the change to undo for a version of a site, as `djdns site versions` lists it (W1).
+
+use crate::{
+    api::{
+        change::{EntryChange, Subject},
+        effect::Effect,
+        report::effect::ChangedEntry,
+        request::Failure,
+    },
+    governance::{Governance, history::Outcome, operation::Register},
+    id::Id,
+    node::{Node, log::versions::Versions},
+    page::{entry::RecordSets, record::RecordType},
+    text::change::full_name,
+};
+
+pub(super) enum SiteVersion {
+    /// The version is served or was never served, and this operation has published it.
+    PublishedBy(Id),
+    /// The version was served earlier. The effect leads from it to the served records, so undoing brings it back.
+    Earlier(Box<Effect>),
+}
+
+/// `None` if the log has no version whose id starts with `prefix`.
+pub(super) fn find(
+    node: &Node,
+    page: &Governance,
+    prefix: &str,
+) -> Result<Option<SiteVersion>, Failure> {
+    let versions = Versions::read(node, page.page())?;
+    let is_meant =
+        |sets: &RecordSets| sets.site().is_some_and(|site| site.root.has_hex_prefix(prefix));
+
+    // The operations that have published or replaced the version.
+    let mut applied: Vec<(Id, EntryChange)> = Vec::new();
+    let mut proposed = None;
+    for id in versions.with_prefix("") {
+        let Some(change) = versions.changed(&id) else { continue };
+        if is_meant(change.known_before()) == is_meant(&change.after) {
+            continue;
+        }
+
+        let is_sealed = matches!(page.outcome(&id), Some(Outcome::Sealed(_)));
+        let is_ratified = page.chain(&Register::Entry(change.owner.clone())).contains(&id);
+        if is_sealed || is_ratified || versions.sealed_at(&id).is_some() {
+            applied.push((id, change));
+        } else if is_meant(&change.after) {
+            proposed = Some(id);
+        }
+    }
+
+    let Some((_, first)) = applied.first() else {
+        return Ok(proposed.map(SiteVersion::PublishedBy));
+    };
+    if let Some((_, other)) = applied.iter().find(|(_, other)| other.owner != first.owner) {
+        let [one, other] = [first, other].map(|it| full_name(page.page().name(), &it.owner));
+        return Err(Failure::refused(format!(
+            "`{prefix}` is a version of both {one} and {other}\nGive the id of the proposal instead, which the page's history has"
+        )));
+    }
+
+    let owner = first.owner.clone();
+    let newest = page.version(&Register::Entry(owner.clone()));
+    let served = page.ratified(&owner).0;
+    if is_meant(&served) {
+        let parent = |id: &Id| Some(versions.operation(id)?.change.parent());
+        let mut chain = std::iter::successors(Some(newest), parent);
+        let publication = chain.find(|id| applied.iter().any(|(other, _)| other == id));
+        return Ok(publication.map(SiteVersion::PublishedBy));
+    }
+
+    // Only the site goes back. The other records of the name stay as they are now.
+    let with_version = if is_meant(&first.after) { &first.after } else { first.known_before() };
+    let mut before = served.as_slice().to_vec();
+    before.retain(|set| set.rtype != RecordType::SITE);
+    before.extend(with_version.get(RecordType::SITE).cloned());
+
+    let subject = Subject::Entry {
+        owner: owner.clone(),
+        is_deletion: served.is_empty(),
+        set: vec![RecordType::SITE],
+        removed: Vec::new(),
+    };
+    let entry = ChangedEntry { owner, before, after: served.into_vec(), later: Vec::new() };
+    Ok(Some(SiteVersion::Earlier(Box::new(Effect {
+        page: page.page().name().clone(),
+        id: newest,
+        subject: Some(subject),
+        batch: None,
+        entries: vec![(entry, Vec::new())],
+        others: Vec::new(),
+        next: None,
+    }))))
+}
