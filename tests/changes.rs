@@ -14,6 +14,7 @@ mod changes {
     mod batches;
     pub mod club;
     mod corrections;
+    mod history;
     mod members;
     pub mod model;
     mod random_stories;

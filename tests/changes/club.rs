@@ -97,6 +97,21 @@ impl Club {
         );
     }
 
+    /// All that a command shows at a terminal of the host. It must ask no question.
+    pub fn at_terminal(&mut self, line: &str) -> String {
+        self.commands.push(format!("djdns --data-dir host {line}  # at a terminal"));
+
+        let line = format!("'{}' --data-dir host {line}", program().display());
+        let mut command = self.home.program("script".as_ref());
+        command.current_dir(self.path("")).envs(self.clock.environment());
+        command.envs([("NO_COLOR", "1"), ("PAGER", "cat"), ("COLUMNS", "200")]);
+        let output = command.args(["-qec", &line, "/dev/null"]).output().unwrap();
+
+        let shown = String::from_utf8(output.stdout).unwrap();
+        assert!(output.status.success(), "{line}: {shown}");
+        shown
+    }
+
     pub fn json_on(&mut self, machine: &str, line: &str) -> Value {
         serde_json::from_str(&self.run_on(machine, &format!("{line} --json"))).unwrap()
     }

@@ -1,0 +1,259 @@
+//! The history says who changed a name and why, and an older file or folder names the work that it would undo.
+
+use super::club::{Club, DAY};
+
+const WWW: &str = "www A 192.0.2.1\n";
+
+/// Runs a command that proposes, and makes the change final with the voter's approval.
+fn pass(club: &mut Club, line: &str, voter: &str) -> String {
+    let id = club.run(line);
+    club.run(&format!("vote ourclub {id} --as {voter}"));
+    club.seal();
+    id
+}
+
+/// All output of a command.
+fn said(club: &mut Club, line: &str) -> String {
+    let output = club.attempt_on("host", line);
+    String::from_utf8([output.stdout, output.stderr].concat()).unwrap()
+}
+
+#[track_caller]
+fn assert_has(text: &str, parts: &[&str]) {
+    for part in parts {
+        assert!(text.contains(part), "no {part:?} in:\n{text}");
+    }
+}
+
+#[track_caller]
+fn assert_lacks(text: &str, part: &str) {
+    assert!(!text.contains(part), "{part:?} in:\n{text}");
+}
+
+fn publish(club: &mut Club, folder: &str, files: &[(&str, &str)], author: &str) -> String {
+    for (path, text) in files {
+        club.write(&format!("{folder}/{path}"), text);
+    }
+    format!("site publish {folder} blog.ourclub --as {author}")
+}
+
+#[test]
+fn explain_keeps_voters_and_reasons_of_a_final_change() {
+    let mut club = Club::new(3, WWW, "");
+    club.says("explain www.ourclub", 0, "unchanged since ourclub was founded");
+
+    let id = club.run("propose ourclub set www A 192.0.2.2 --reason moved --as ann");
+    club.run(&format!("vote ourclub {id} --reject --reason slow --as cleo"));
+    club.run(&format!("vote ourclub {id} --as ben"));
+    club.seal();
+
+    // The row stays when the page has forgotten the seal.
+    for _ in 0..2 {
+        club.wait(31 * DAY, &["host"]);
+        pass(&mut club, "propose ourclub add other TXT a --as ann", "ben");
+        pass(&mut club, "propose ourclub delete other --as ann", "ben");
+    }
+    assert_has(
+        &said(&mut club, "explain www.ourclub"),
+        &[
+            "ann made www.ourclub point to 192.0.2.2 instead of 192.0.2.1",
+            "ann and ben agreed. cleo voted against.",
+            "ann: “moved”",
+            "cleo: “slow”",
+            &format!("{} is final since", &id[..8]),
+        ],
+    );
+}
+
+#[test]
+fn explain_says_who_removed_a_name() {
+    let mut club = Club::new(2, &format!("{WWW}*.lab A 192.0.2.7\nnas.lab A 192.0.2.8\n"), "");
+    let id = club.run("propose ourclub delete www --reason unused --as ben");
+    club.run(&format!("vote ourclub {id} --as ann"));
+    club.says("explain www.ourclub", 1, "ben removed www.ourclub");
+
+    club.seal();
+    let text = said(&mut club, "explain www.ourclub");
+    assert_has(&text, &["ben removed www.ourclub", "ben and ann agreed.", "ben: “unused”"]);
+    assert_lacks(&said(&mut club, "explain never.ourclub"), "removed");
+
+    // A wildcard now answers for the first name, and has answered for the second name.
+    pass(&mut club, "propose ourclub delete nas.lab --as ben", "ann");
+    club.says("explain nas.lab.ourclub", 0, "ben removed nas.lab.ourclub");
+    pass(&mut club, "propose ourclub delete *.lab --as ann", "ben");
+    assert_has(&said(&mut club, "explain any.lab.ourclub"), &["ann removed", "*.lab.ourclub"]);
+}
+
+#[test]
+fn explain_finds_a_name_in_a_batch() {
+    for count in [3, 30] {
+        let mut club = Club::new(2, WWW, "");
+        let hosts: String = (0..count).map(|n| format!("h{n} A 10.0.0.{n}\n")).collect();
+        club.write("zone", &(hosts + WWW));
+        pass(&mut club, "propose ourclub apply zone --reason import --as ann", "ben");
+
+        let text = said(&mut club, &format!("explain h{}.ourclub", count - 1));
+        let change = format!("h{0}.ourclub point to 10.0.0.{0}", count - 1);
+        assert_has(&text, &[&change, "ann and ben agreed.", "ann: “import”"]);
+    }
+}
+
+#[test]
+fn the_inbox_lists_each_unseen_change_once() {
+    let mut club = Club::new(3, WWW, "");
+    pass(&mut club, "propose ourclub set own A 192.0.2.5 --as cleo", "ben");
+    let id = pass(&mut club, "propose ourclub set www A 192.0.2.2 --reason moved --as ann", "ben");
+    club.wait(40 * DAY, &["host"]);
+    for n in 0..6 {
+        pass(&mut club, &format!("propose ourclub set h{n} A 10.0.0.1 --as ben"), "ann");
+    }
+
+    // A script neither gets the changes, nor uses them up.
+    assert_lacks(&said(&mut club, "inbox --as cleo"), "www.ourclub");
+    let text = club.at_terminal("inbox --as cleo");
+    let undo = format!("To undo it: `djdns propose ourclub revert {}`", &id[..8]);
+    assert_has(&text, &["ann made www.ourclub point to", "ann: “moved”", &undo, "h5.ourclub"]);
+    assert_lacks(&text, "own.ourclub");
+
+    assert_lacks(&club.at_terminal("inbox --as cleo"), "Changed in");
+    assert_has(&club.at_terminal("inbox --as ben"), &["ann made www.ourclub"]);
+
+    pass(&mut club, "propose ourclub delete www --as ann", "ben");
+    let text = club.at_terminal("inbox --as cleo");
+    assert_has(&text, &["ann removed www.ourclub"]);
+    assert_lacks(&text, "h5.ourclub");
+}
+
+#[test]
+fn a_newcomer_reads_only_later_changes_and_undoes_only_names() {
+    let mut club = Club::new(2, WWW, "");
+    pass(&mut club, "propose ourclub set early A 192.0.2.2 --as ann", "ben");
+    club.run("key new dan");
+    let code = club.run("page accept ourclub --as dan");
+    let add = format!("propose ourclub participant add dan --acceptance {code} --as ann");
+    pass(&mut club, &add, "ben");
+    club.run("host ourclub --as dan");
+    club.seal();
+
+    let id = club.run("propose ourclub params soft_ttl_max=100 --as ann");
+    club.run(&format!("vote ourclub {id} --as ben"));
+    club.run(&format!("vote ourclub {id} --as dan"));
+    club.seal();
+
+    let text = club.at_terminal("inbox --as dan");
+    assert_has(&text, &[&format!("{} is final since", &id[..8])]);
+    for earlier_or_harmful in ["early.ourclub", "admitted", "To undo", "djdns propose"] {
+        assert_lacks(&text, earlier_or_harmful);
+    }
+}
+
+#[test]
+fn an_older_export_names_the_changes_that_it_undoes() {
+    let mut club = Club::new(3, &format!("{WWW}old A 192.0.2.9\n"), "");
+    let export = club.run("page export ourclub") + "\nnew 300 IN A 192.0.2.4\n";
+    pass(&mut club, "propose ourclub set www A 192.0.2.2 --as ben", "cleo");
+    pass(&mut club, "propose ourclub set wiki A 192.0.2.3 --as ben", "cleo");
+    pass(&mut club, "propose ourclub delete old --as cleo", "ben");
+    pass(&mut club, "propose ourclub set mine A 192.0.2.5 --as ann", "ben");
+
+    club.write("zone", &export);
+    for option in ["--dry-run", ""] {
+        let text = said(&mut club, &format!("propose ourclub apply zone {option} --as ann"));
+        let bens = "undo ben's changes of wiki.ourclub and www.ourclub";
+        assert_has(&text, &["warning: this file would undo", bens, "cleo's change of old.ourclub"]);
+        assert_lacks(&text, "ann's");
+    }
+
+    let card = said(&mut club, "inbox --as cleo");
+    assert_has(&card, &["Warning: This undoes ben's changes of", "This undoes cleo's change of"]);
+}
+
+#[test]
+fn a_new_change_undoes_no_work() {
+    let mut club = Club::new(2, WWW, "");
+    pass(&mut club, "propose ourclub set www A 192.0.2.2 --as ben", "ann");
+    pass(&mut club, "propose ourclub set nas A 192.0.2.3 --as ben", "ann");
+
+    club.write("zone", "www A 192.0.2.4\nstorage A 192.0.2.3\n");
+    assert_lacks(&said(&mut club, "propose ourclub apply zone --as ann"), "undo");
+    assert_lacks(&said(&mut club, "inbox --as ben"), "undo");
+    club.approve_all("host", "ben");
+    club.seal();
+
+    assert_lacks(&said(&mut club, "propose ourclub delete storage --as ben"), "undo");
+    club.says("propose ourclub set www A 192.0.2.2 --as ben", 0, "undoes ann's change of www");
+}
+
+#[test]
+fn a_job_names_a_members_change_but_not_its_own() {
+    let mut club = Club::new(2, WWW, "");
+    club.run("key new job");
+    let request = "request ourclub apply zone --whole --as job";
+    for zone in ["www A 192.0.2.2\nnas A 192.0.2.3\n", WWW] {
+        club.write("zone", zone);
+        assert_lacks(&said(&mut club, request), "undo");
+        assert_lacks(&said(&mut club, "inbox --as ann"), "undo");
+
+        let id = club.run(request);
+        club.run(&format!("requests ourclub {id} --approve --as ann"));
+        assert_lacks(&said(&mut club, "inbox --as ben"), "undo");
+        club.approve_all("host", "ben");
+        club.seal();
+    }
+
+    pass(&mut club, "propose ourclub set www A 192.0.2.7 --as ann", "ben");
+    club.says(request, 0, "this file would undo ann's change of www.ourclub");
+    club.says("inbox --as ben", 0, "This undoes ann's change of www.ourclub.");
+
+    // The warning stays when she grants the request herself.
+    let id = club.run(request);
+    club.run(&format!("requests ourclub {id} --approve --as ann"));
+    club.says("inbox --as ben", 0, "This undoes ann's change of www.ourclub.");
+}
+
+#[test]
+fn an_older_folder_names_the_files_that_it_undoes() {
+    let mut club = Club::new(3, WWW, "");
+    let first = [("index.html", "Friday"), ("style.css", "red")];
+    let line = publish(&mut club, "anns", &first, "ann");
+    pass(&mut club, &line, "ben");
+    let second = [("index.html", "Sunday"), ("style.css", "red"), ("map.html", "here")];
+    let line = publish(&mut club, "bens", &second, "ben");
+    pass(&mut club, &line, "ann");
+
+    // A folder with his work undoes nothing.
+    let fresh = [("index.html", "Sunday"), ("style.css", "blue"), ("map.html", "there")];
+    let line = publish(&mut club, "fresh", &fresh, "ann");
+    assert_lacks(&said(&mut club, &line), "undo");
+    assert_lacks(&said(&mut club, "inbox --as cleo"), "undo");
+
+    let line = publish(&mut club, "anns", &[("style.css", "green")], "ann");
+    let work = "ben's change of “/index.html” and “/map.html” at blog.ourclub";
+    club.says(&format!("{line} --dry-run"), 0, &format!("this folder would undo {work}"));
+    club.says(&line, 0, &format!("this folder would undo {work}"));
+    club.says("inbox --as cleo", 0, &format!("This undoes {work}."));
+}
+
+#[test]
+fn revert_takes_the_version_of_a_site() {
+    let mut club = Club::new(2, WWW, "");
+    let served = |club: &mut Club| club.run("site versions blog.ourclub")[..8].to_owned();
+    let mut versions = Vec::new();
+    for text in ["one", "two", "three"] {
+        let line = publish(&mut club, "site", &[("index.html", text)], "ann");
+        pass(&mut club, &line, "ben");
+        versions.push(served(&mut club));
+    }
+    pass(&mut club, "propose ourclub set blog TXT kept --as ben", "ann");
+
+    // An earlier version comes back, and the served version is undone.
+    pass(&mut club, &format!("propose ourclub revert {} --as ben", versions[0]), "ann");
+    assert_eq!(served(&mut club), versions[0]);
+    pass(&mut club, &format!("propose ourclub revert {} --as ben", versions[0]), "ann");
+    assert_eq!(served(&mut club), versions[2]);
+    assert_has(&club.zone(), &["blog TXT"]);
+
+    pass(&mut club, "site unpublish blog.ourclub --as ann", "ben");
+    pass(&mut club, &format!("propose ourclub revert {} --as ben", versions[1]), "ann");
+    assert_eq!(served(&mut club), versions[1]);
+}
