@@ -99,11 +99,10 @@ impl OlderCopy<'_> {
         }
 
         let known = Acquaintances::of(client);
-        let mut works = undone_work::by_author(self.name, &undone).into_iter();
-        let fact = words![self.subject, " would undo ", works.next().unwrap_or_default()];
+        let fact = words![self.subject, " would undo work of ", undone_work::people(&undone)];
         let mut advice = Advice::from(fact.line(known.reader()));
-        for work in works {
-            advice = advice.then(&words!["It would also undo ", work].line(known.reader()));
+        for work in undone_work::by_author(self.name, &undone) {
+            advice = advice.then(&words!["It undoes ", work].line(known.reader()));
         }
         client.advise(advice.then(&self.remedy));
     }

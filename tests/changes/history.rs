@@ -159,7 +159,7 @@ fn an_older_export_names_the_changes_that_it_undoes() {
     club.write("zone", &export);
     for option in ["--dry-run", ""] {
         let text = said(&mut club, &format!("propose ourclub apply zone {option} --as ann"));
-        let bens = "undo ben's changes of wiki.ourclub and www.ourclub";
+        let bens = "undoes ben's changes of wiki.ourclub and www.ourclub";
         assert_has(&text, &["warning: this file would undo", bens, "cleo's change of old.ourclub"]);
         assert_lacks(&text, "ann's");
     }
@@ -202,7 +202,7 @@ fn a_job_names_a_members_change_but_not_its_own() {
     }
 
     pass(&mut club, "propose ourclub set www A 192.0.2.7 --as ann", "ben");
-    club.says(request, 0, "this file would undo ann's change of www.ourclub");
+    club.says(request, 0, "It undoes ann's change of www.ourclub");
     club.says("inbox --as ben", 0, "This undoes ann's change of www.ourclub.");
 
     // The warning stays when she grants the request herself.
@@ -229,8 +229,8 @@ fn an_older_folder_names_the_files_that_it_undoes() {
 
     let line = publish(&mut club, "anns", &[("style.css", "green")], "ann");
     let work = "ben's change of “/index.html” and “/map.html” at blog.ourclub";
-    club.says(&format!("{line} --dry-run"), 0, &format!("this folder would undo {work}"));
-    club.says(&line, 0, &format!("this folder would undo {work}"));
+    club.says(&format!("{line} --dry-run"), 0, &format!("It undoes {work}"));
+    club.says(&line, 0, &format!("It undoes {work}"));
     club.says("inbox --as cleo", 0, &format!("This undoes {work}."));
 }
 

@@ -13,14 +13,30 @@ use crate::{
     util::plural::agree,
 };
 
-/// "ben's changes of www.ourclub and wiki.ourclub", for each author.
-pub(crate) fn by_author(page: &Name, undone: &[UndoneWork]) -> Vec<Text> {
+/// The people that the first line of a warning names (choice: the line stays short).
+const HEADLINE_PEOPLE_MAX: usize = 2;
+
+/// "ben and cleo".
+pub(crate) fn people(undone: &[UndoneWork]) -> Text {
+    let authors = authors(undone);
+    let named = authors.iter().take(HEADLINE_PEOPLE_MAX);
+    let named = named.map(|key| Text::from(Word::Person(key.to_string())));
+    Text::list(named, authors.len().saturating_sub(HEADLINE_PEOPLE_MAX), "and")
+}
+
+fn authors(undone: &[UndoneWork]) -> Vec<PublicKey> {
     let mut authors: Vec<PublicKey> = Vec::new();
     for work in undone {
         if !authors.contains(&work.author) {
             authors.push(work.author);
         }
     }
+    authors
+}
+
+/// "ben's changes of www.ourclub and wiki.ourclub", for each author.
+pub(crate) fn by_author(page: &Name, undone: &[UndoneWork]) -> Vec<Text> {
+    let authors = authors(undone);
 
     let mut texts = Vec::new();
     for author in authors.iter().take(REVIEW_PEOPLE_MAX) {
