@@ -131,7 +131,12 @@ impl<'a> Reader<'a> {
             return self.directive(line);
         }
         if blank && !self.named {
-            return Err((first.at, ZoneFault::NoOwner));
+            // An SOA can only be the origin's record, and NSD reads it so.
+            let rtype = line.iter().find(|token| !is_before_type(token));
+            if !rtype.is_some_and(|token| token.raw.eq_ignore_ascii_case(b"SOA")) {
+                return Err((first.at, ZoneFault::NoOwner));
+            }
+            self.owner(Token { raw: b"@", quoted: false, at: first.at })?;
         }
         if !blank {
             self.owner(first)?;
@@ -292,9 +297,6 @@ impl<'a> Reader<'a> {
             Some((first, rest)) if first.raw.starts_with(b"[AGE:") => rest,
             _ => tokens,
         };
-        let is_before_type = |token: &&Token<'_>| {
-            token.raw.first().is_some_and(u8::is_ascii_digit) || is_class(token.raw)
-        };
         let rtype = tokens.iter().find(|token| !is_before_type(token));
         if let Some(wins) = rtype.filter(|token| is_wins(token.raw)) {
             self.note(line[0].at, || {
@@ -419,6 +421,11 @@ fn head(tokens: &[Token<'_>], end: usize) -> Result<Head, Located> {
         }
     }
     Err((end, ZoneFault::NoType))
+}
+
+/// Whether a word is a TTL or a class.
+fn is_before_type(token: &Token<'_>) -> bool {
+    token.raw.first().is_some_and(u8::is_ascii_digit) || is_class(token.raw)
 }
 
 fn is_wins(raw: &[u8]) -> bool {
