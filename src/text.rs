@@ -18,6 +18,7 @@ pub mod links;
 pub mod lookup;
 pub mod machines;
 pub(crate) mod missing_key;
+pub(crate) mod name_lists;
 pub(crate) mod newcomers;
 pub mod news;
 pub(crate) mod old_key;

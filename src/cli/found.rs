@@ -17,6 +17,7 @@ use crate::{
     client::{
         AdmitOptions, ClientError, FoundOptions, FoundedPage, FoundingState, Name, Result,
         ZoneFile, founding::Founding, links::LinkRequest, participant, presence::person_name,
+        propose::hosts::Ending,
     },
     clock,
     page::outside_use::OutsideUse,
@@ -58,9 +59,12 @@ pub struct FoundCommand {
     /// Found the page with yourself as its only member
     #[arg(long, conflicts_with = "wait")]
     alone: bool,
-    /// The first records: a zone file (RFC 1035); `-` is standard input
+    /// The first records: a zone file (RFC 1035), or a list of names such as a hosts file; `-` is standard input
     #[arg(long, value_name = "FILE")]
     zone: Option<PathBuf>,
+    /// In a list of names, replace this domain with NAME, so that nas.example.com becomes nas
+    #[arg(long, value_name = "DOMAIN", value_parser = args::name, requires = "zone")]
+    ending: Option<Name>,
     /// Request the link from the page above, without asking. A member of that page proposes it
     #[arg(long)]
     request_link: bool,
@@ -114,6 +118,7 @@ impl FoundCommand {
             name: self.page.clone(),
             friends: self.friends,
             zone,
+            ending: Ending::of(self.ending, false),
             replace: self.replace,
             needs_parent: self.request_link,
         };

@@ -19,7 +19,7 @@ use crate::{
     client::{
         ApplyOptions, ClientError, ProposeOptions, Result,
         name_list::ListedName,
-        propose::{apply::Import, rename::rename},
+        propose::{apply::Import, hosts::Ending, rename::rename},
     },
     page::name::Name,
     text::bare,
@@ -67,6 +67,9 @@ enum Action {
     },
     /// Add the names of a hosts file, or make a page match a zone file, with one vote.
     ///
+    /// The local names of Pi-hole, dnsmasq and Unbound are added too. If names end in one public domain, the command
+    /// offers to replace that ending.
+    ///
     /// With a zone file, the names that the file lacks are deleted. Sites, services, music and links stay.
     #[command(after_help = "EXAMPLE\n  djdns names ff.ct import ff.ct.zone --dry-run --as alice")]
     Import {
@@ -75,12 +78,15 @@ enum Action {
         /// Show the differences and propose nothing
         #[arg(long)]
         dry_run: bool,
-        /// Do not ask before deleting names
+        /// Do not ask before deleting names, or about an ending
         #[arg(long)]
         yes: bool,
         /// Also delete the sites, services, music, agents, beacons and granted names that a zone file lacks
         #[arg(long)]
         prune: bool,
+        /// In a list of names, replace this domain with the page's name, so that nas.example.com becomes nas
+        #[arg(long, value_name = "DOMAIN", value_parser = args::name)]
+        ending: Option<Name>,
         #[command(flatten)]
         casting: Casting,
     },
@@ -96,7 +102,7 @@ impl Names {
                 let proposed = rename(context, &old, &new, &options)?;
                 batch::show(context, &proposed, false)
             }
-            Some(Action::Import { file, dry_run, yes, prune, casting }) => {
+            Some(Action::Import { file, dry_run, yes, prune, ending, casting }) => {
                 let page = context.club(self.page)?;
                 let options = ApplyOptions {
                     propose: ProposeOptions { list_changes, ..casting.options() },
@@ -106,7 +112,12 @@ impl Names {
                 propose::apply(
                     context,
                     &page,
-                    &Import { file: &file, text: &zone::read(&file)?, prune },
+                    &Import {
+                        file: &file,
+                        text: &zone::read(&file)?,
+                        prune,
+                        ending: Ending::of(ending, yes),
+                    },
                     &options,
                 )
             }

@@ -29,7 +29,9 @@ use crate::{
     },
     client::{
         ApplyOptions, Change, ClientError, KeyRef, NewRecord, Proposal, ProposalState,
-        ProposeOptions, Result, Reverted, propose::apply::Import, seats::Leaver,
+        ProposeOptions, Result, Reverted,
+        propose::{apply::Import, hosts::Ending},
+        seats::Leaver,
     },
     governance::operation::write_acceptance,
     key::Signature,
@@ -307,7 +309,12 @@ impl Propose {
                 apply(
                     context,
                     &page,
-                    &Import { file: &file, text: &zone::read(&file)?, prune },
+                    &Import {
+                        file: &file,
+                        text: &zone::read(&file)?,
+                        prune,
+                        ending: Ending::of(None, options.yes),
+                    },
                     &options,
                 )
             }

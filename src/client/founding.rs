@@ -8,7 +8,9 @@ pub(crate) mod reminders;
 use super::{
     Client, ClientError, HostOptions, Invitation, NewPage, Result, ZoneFile,
     pages::{anchor::check_name, join},
-    participant, report_fields as field,
+    participant,
+    propose::hosts::{self, Ending},
+    report_fields as field,
     signing::Acquaintances,
 };
 use crate::{
@@ -43,6 +45,7 @@ pub(crate) struct Founding {
     pub friends: Option<u32>,
     /// The first records.
     pub zone: Option<ZoneFile>,
+    pub ending: Ending,
     /// Whether the page may hide the records that a page above has for the name, without asking.
     pub replace: bool,
     /// Whether a link will be requested, so that a parent page is needed.
@@ -94,6 +97,7 @@ impl Client {
             name: name.clone(),
             friends: Some(friends),
             zone: None,
+            ending: Ending::Ask,
             replace: false,
             needs_parent: false,
         };
@@ -243,9 +247,9 @@ impl Client {
 
     /// Creates and trusts the page, and returns its id. A page that cannot be trusted is removed again.
     fn create_and_trust(&mut self, founding: Founding, key: &SecretKey) -> Result<String> {
-        let Founding { name, friends, mut zone, replace, .. } = founding;
+        let Founding { name, friends, mut zone, ending, replace, .. } = founding;
         if let Some(file) = &mut zone
-            && let Some(text) = super::propose::hosts::to_zone(self, &file.path, &file.text, &name)?
+            && let Some(text) = hosts::to_zone(self, &file.path, &file.text, &name, &ending)?
         {
             file.text = text.into_bytes();
         }

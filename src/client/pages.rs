@@ -6,6 +6,7 @@ pub mod audit;
 mod carry_over;
 pub mod create;
 pub mod export;
+pub(crate) mod file_format;
 pub mod follow;
 pub mod forget;
 pub mod history;

@@ -85,7 +85,14 @@ fn more_options(form: &Form) -> Markup {
             summary { "More options" }
             div .stack {
                 (checkbox(form, "alone", "Found it alone, without friends"))
-                (ui::field("First records", records, "Lines of a zone file, such as: www A 192.0.2.80", ""))
+                (ui::field("First records", records, "Lines of a zone file, such as: www A 192.0.2.80. A hosts file, or the names of Pi-hole, dnsmasq or Unbound, work too.", ""))
+            }
+        }
+        @if form.is_about("ending") || !form.value("ending", "").is_empty() {
+            div role="group" aria-label="Names in a public domain" {
+                @for (value, label) in [("replace", "Replace the ending with the club's name"), ("leave-out", "Leave these names out")] {
+                    label .check { input type="radio" name="ending" value=(value) checked[form.has("ending", value)]; (label) }
+                }
             }
         }
         @if form.is_about("replace") { (checkbox(form, "replace", "Replace these names on this machine")) }

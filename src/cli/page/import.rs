@@ -13,7 +13,10 @@ use crate::{
         propose::{self, Casting},
         zone,
     },
-    client::{ApplyOptions, ProposeOptions, Result, propose::apply},
+    client::{
+        ApplyOptions, ProposeOptions, Result,
+        propose::{apply, hosts::Ending},
+    },
     page::bundle,
 };
 
@@ -52,7 +55,8 @@ impl Import {
         }
         let propose = ProposeOptions { list_changes: !context.json, ..self.casting.options() };
         let options = ApplyOptions { propose, dry_run: false, yes: self.yes };
-        let import = apply::Import { file: &self.file, text: &bytes, prune: self.prune };
+        let ending = Ending::of(None, self.yes);
+        let import = apply::Import { file: &self.file, text: &bytes, prune: self.prune, ending };
         propose::apply(context, &self.page, &import, &options)
     }
 }

@@ -2,6 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
+use super::file_format::{Appearance, ListFormat};
 use crate::{
     client::{
         Client, ClientError, Result,
@@ -14,6 +15,8 @@ use crate::{
         name::Name,
         zonefile::{self, Each, ZoneContents, ZoneError},
     },
+    text::name_lists,
+    util::text_file,
 };
 
 /// The text of a zone file (RFC 1035).
@@ -82,13 +85,29 @@ fn parse_encoded(
     let mut progress = client.progress();
     let total = text.len() as u64;
     let mut update = |done| progress.update("reading", done as u64, total);
-    zonefile::read_encoded(text, name, &mut update, each).map_err(|first| {
-        let mut message = format!("{}, {first}", file.display());
-        for error in further(text, name, first) {
-            message += &format!("\n{}, {error}", file.display());
+    zonefile::read_encoded(text, name, &mut update, each)
+        .map_err(|first| ClientError::refused(refusal(file, text, name, first)))
+}
+
+/// Says why a file was refused. Syntax errors would mislead the owner of a file in another format.
+fn refusal(file: &Path, text: &[u8], name: &Name, first: ZoneError) -> String {
+    let mut message = format!("{}, {first}", file.display());
+    let Ok(decoded) = text_file::decode(text) else { return message };
+    let content = String::from_utf8_lossy(&decoded);
+
+    if let Some(format) = ListFormat::of(&content, name) {
+        return name_lists::needs_zone_file(file, format.noun(), name);
+    }
+    match Appearance::of(&content) {
+        Appearance::Foreign => name_lists::unknown_format(file),
+        Appearance::Unclear => format!("{message}\n{}", name_lists::FORMATS),
+        Appearance::Zone => {
+            for error in further(text, name, first) {
+                message += &format!("\n{}, {error}", file.display());
+            }
+            message
         }
-        ClientError::refused(message)
-    })
+    }
 }
 
 /// Refuses a zone file whose parsed records would need more than `memory_max`. Each line may be a name.

@@ -6,7 +6,7 @@ use super::{RequestOptions, changes};
 use crate::{
     client::{
         Client, Petition, ProposeOptions, Result,
-        propose::{apply::Import, diff::Differing, plan::Plan},
+        propose::{apply::Import, diff::Differing, hosts::Ending, plan::Plan},
         signing,
     },
     governance::petition::{
@@ -31,7 +31,9 @@ pub(crate) fn request_zone(
 
     let mut wanted = Vec::new();
     for Differing { owner, before, after } in
-        (Import { file, text, prune: false }).compare(client, &plan)?.entries
+        (Import { file, text, prune: false, ending: Ending::LeaveOut })
+            .compare(client, &plan)?
+            .entries
     {
         if before != after {
             wanted.push(Wanted { owner, edit: Edit::between(&before, &after, false), sets: after });

@@ -5,7 +5,8 @@ use std::path::Path;
 use super::{
     batch::{ProposedBatch, first_names},
     diff::{self, Difference, Differing, Present, Scope},
-    entry, hosts,
+    entry,
+    hosts::{self, Ending},
     plan::{NameEdit, Plan},
 };
 use crate::{
@@ -52,7 +53,8 @@ impl Client {
         zone: &[u8],
         options: &ApplyOptions,
     ) -> Result<ProposedBatch> {
-        Import { file, text: zone, prune: false }.apply(self, page, options)
+        let ending = Ending::of(None, options.yes);
+        Import { file, text: zone, prune: false, ending }.apply(self, page, options)
     }
 }
 
@@ -63,6 +65,7 @@ pub(crate) struct Import<'a> {
     pub text: &'a [u8],
     /// Whether a zone file speaks for all records, as an export does.
     pub prune: bool,
+    pub ending: Ending,
 }
 
 impl Import<'_> {
@@ -109,7 +112,7 @@ impl Import<'_> {
     /// Compares the file with the page as the plan's author left it.
     pub fn compare(&self, client: &mut Client, plan: &Plan) -> Result<Difference> {
         let page = &plan.page.name;
-        let hosts = hosts::to_zone(client, self.file, self.text, page)?;
+        let hosts = hosts::to_zone(client, self.file, self.text, page, &self.ending)?;
         let contents = zone::parse(
             client,
             self.file,

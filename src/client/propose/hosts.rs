@@ -1,193 +1,177 @@
-//! Reads a hosts file, or a Pi-hole's local names, as the records of a page.
-//!
-//! Pi-hole 5 has them in `custom.list` and as `cname=` lines for dnsmasq. Pi-hole 6 has the same lines in `pihole.toml`.
+//! Reads a list of names as the records of a page: a hosts file, or the local names of Pi-hole, dnsmasq or Unbound.
 
-use std::{fmt::Write, net::IpAddr, path::Path};
+mod endings;
+mod lines;
 
-use super::{batch::first_names, typed};
+use std::{collections::BTreeSet, fmt::Write, path::Path};
+
+use self::{
+    endings::{CommonEnding, Endings},
+    lines::{Field, Lines, Row},
+};
+use super::batch::first_names;
 use crate::{
-    client::{Client, ClientError, Result},
+    client::{Client, ClientError, Result, pages::file_format::ListFormat},
+    limits::TTL_SECONDS_MAX,
     page::{
-        icann,
-        name::{Name, Owner},
-        zonefile::TTL_DEFAULT,
+        name::Name,
+        zonefile::{self, TTL_DEFAULT},
     },
+    text::name_lists as text,
     util::{plural::counted, text_file},
 };
 
-/// The endings of a home network's names. The page's name takes their place.
-const LOCAL_ENDINGS: [&str; 7] =
-    ["home.arpa", "fritz.box", "lan", "local", "home", "internal", "localdomain"];
-const ALIAS: &str = "cname=";
-/// The lines that show the format of a file (choice: a zone file may have millions).
-const SAMPLE_LINES: usize = 20;
+/// What happens to the names of a list that end in one public domain.
+#[derive(Clone, Debug, Default)]
+pub(crate) enum Ending {
+    /// Asks, if the user can answer. Otherwise as [`Ending::LeaveOut`].
+    #[default]
+    Ask,
+    LeaveOut,
+    /// The page's name takes the place of this domain.
+    Replace(Name),
+}
 
-/// The text of a zone file with the same names. `None` if the file is no list of hosts.
+impl Ending {
+    /// The meaning of the options `--ending` and `--yes`.
+    pub fn of(chosen: Option<Name>, skips_questions: bool) -> Ending {
+        match chosen {
+            Some(ending) => Ending::Replace(ending),
+            None if skips_questions => Ending::LeaveOut,
+            None => Ending::Ask,
+        }
+    }
+}
+
+/// The text of a zone file with the same names. `None` if the file is no list of names.
 pub(crate) fn to_zone(
-    client: &Client,
+    client: &mut Client,
     file: &Path,
     bytes: &[u8],
     page: &Name,
+    ending: &Ending,
 ) -> Result<Option<String>> {
-    let Some(text) = lines_of_hosts(bytes, page) else { return Ok(None) };
-
-    let mut list = HostList { page, zone: format!("$TTL {TTL_DEFAULT}\n"), left_out: Vec::new() };
-    for (number, line) in text.lines().enumerate() {
-        list.read(without_comment(line)).map_err(|cause| {
-            ClientError::refused(format!("{}, line {}: {cause}", file.display(), number + 1))
-        })?;
+    let Some(lines) = read(file, bytes, page)? else {
+        if matches!(ending, Ending::Replace(_)) {
+            client.warn("--ending has no effect on a zone file");
+        }
+        return Ok(None);
+    };
+    if !lines.unread.is_empty() {
+        client.warn(text::unread_options(&lines.unread));
     }
 
-    if !list.left_out.is_empty() {
+    let mut endings = Endings { page, chosen: None };
+    let mut remedy = String::new();
+    if let Ending::Replace(chosen) = ending {
+        endings.chosen = Some(chosen.clone());
+    } else if let Some(common) = common_ending(&lines.rows, page) {
+        if matches!(ending, Ending::LeaveOut) || !client.ui().can_confirm() {
+            remedy = format!("\n{}", text::ending_remedy(&common.ending, page, file));
+        } else if client.confirm(&question(&common))? {
+            endings.chosen = Some(common.ending);
+        }
+    }
+
+    let left_out: Vec<String> =
+        left_out(&lines.rows, &endings).into_iter().map(Name::to_host).collect();
+    if !left_out.is_empty() {
         client.warn(format!(
-            "left out {} outside of {page}: {}",
-            counted(list.left_out.len(), "name"),
-            first_names(list.left_out.iter().map(String::as_str))
+            "left out {} outside of {page}: {}{remedy}",
+            counted(left_out.len(), "name"),
+            first_names(left_out.iter().map(String::as_str))
         ));
     }
-    Ok(Some(list.zone))
+    zone_text(file, &lines.rows, &endings).map(Some)
 }
 
-fn without_comment(line: &str) -> &str {
-    line.split('#').next().unwrap_or_default().trim()
+/// The ending about which [`to_zone`] would ask, and the question. For a face that asks before it acts.
+pub(crate) fn ending_question(bytes: &[u8], page: &Name) -> Option<(Name, String)> {
+    let lines = read(Path::new(""), bytes, page).ok()??;
+    let common = common_ending(&lines.rows, page)?;
+    let question = question(&common);
+    Some((common.ending, question))
 }
 
-fn lines_of_hosts(bytes: &[u8], page: &Name) -> Option<String> {
-    // In a reverse zone, a name can look like an address.
-    if typed::is_reverse_zone(page) {
-        return None;
-    }
-
-    let bytes = text_file::decode(bytes).ok()?;
-    let text = String::from_utf8_lossy(&bytes);
-    let lines: Vec<&str> = text
-        .lines()
-        .map(without_comment)
-        .filter(|line| !line.is_empty())
-        .take(SAMPLE_LINES)
-        .collect();
-    let first = lines.first()?;
-    if first.starts_with('[') {
-        return lines_of_pihole(&text);
-    }
-
-    // The first line may have a typo.
-    let hosts = lines.iter().filter(|line| is_host_line(line)).count();
-    (is_host_line(first) || 2 * hosts >= lines.len()).then(|| text.into_owned())
+fn question(common: &CommonEnding) -> String {
+    let (before, after) = &common.example;
+    text::ending_question(&common.ending, common.count, before, after)
 }
 
-fn is_host_line(line: &str) -> bool {
-    let mut words = line.split_whitespace();
-    let has_address = words.next().and_then(address).is_some();
+fn read(file: &Path, bytes: &[u8], page: &Name) -> Result<Option<Lines>> {
+    // The reader of zone files reports a wrong encoding.
+    let Ok(bytes) = text_file::decode(bytes) else { return Ok(None) };
+    let content = String::from_utf8_lossy(&bytes);
+    let Some(format) = ListFormat::of(&content, page) else { return Ok(None) };
 
-    // In a zone file, a TTL, a class or a type follows the name.
-    let has_name = words.next().is_some_and(|word| {
-        word.parse::<u32>().is_err() && !["IN", "A", "PTR", "TXT", "CNAME", ")"].contains(&word)
-    });
-    line.starts_with(ALIAS) || has_address && has_name
-}
+    let lines = Lines::read(&content, format)
+        .map_err(|error| ClientError::refused(format!("{}, {error}", file.display())))?;
 
-fn lines_of_pihole(text: &str) -> Option<String> {
-    let settings: toml::Table = toml::from_str(text).ok()?;
-    let dns = settings.get("dns")?;
-
-    let mut lines = String::new();
-    for (key, prefix) in [("hosts", ""), ("cnameRecords", ALIAS)] {
-        let Some(values) = dns.get(key).and_then(toml::Value::as_array) else { continue };
-        for value in values {
-            let _ = writeln!(lines, "{prefix}{}", value.as_str()?);
-        }
-    }
-    Some(lines)
-}
-
-/// An address without its scope, as in `fe80::1%lo0`.
-fn address(word: &str) -> Option<IpAddr> {
-    word.split('%').next()?.parse().ok()
-}
-
-/// Whether an address means the same machine for every reader. The system's own lines and blocked names have other addresses.
-fn is_shared(address: IpAddr) -> bool {
-    let is_special = match address {
-        IpAddr::V4(address) => address.is_broadcast(),
-        IpAddr::V6(address) => address.segments()[0] >= 0xfe00,
+    let options = match format {
+        ListFormat::Dnsmasq => "`address=`, `host-record=` and `cname=`",
+        ListFormat::Unbound => "`local-data:`",
+        ListFormat::Hosts | ListFormat::Pihole => return Ok(Some(lines)),
     };
-    !(is_special || address.is_loopback() || address.is_unspecified())
+    if lines.rows.is_empty() {
+        let message = text::without_names(file, format.noun(), options, &lines.unread);
+        return Err(ClientError::refused(message));
+    }
+    Ok(Some(lines))
 }
 
-struct HostList<'a> {
-    page: &'a Name,
-    zone: String,
-    left_out: Vec<String>,
+fn common_ending(rows: &[Row], page: &Name) -> Option<CommonEnding> {
+    let endings = Endings { page, chosen: None };
+    let has_others = rows.iter().any(|row| endings.owner(&row.name).is_some());
+
+    // In `10.0.0.1 nas.example.com nas`, the page gets `nas` anyway.
+    let mut placed = BTreeSet::new();
+    for row in rows {
+        placed.extend(endings.owner(&row.name));
+    }
+    let common = CommonEnding::of(&left_out(rows, &endings), has_others, page)?;
+    let is_new =
+        |row: &Row| row.name.relative_to(&common.ending).is_ok_and(|it| !placed.contains(&it));
+    rows.iter().any(is_new).then_some(common)
 }
 
-impl HostList<'_> {
-    fn read(&mut self, line: &str) -> Result<(), String> {
-        if let Some(names) = line.strip_prefix(ALIAS) {
-            return self.read_aliases(names);
+/// The names outside of the page, each once, in the order of the file.
+fn left_out<'r>(rows: &'r [Row], endings: &Endings<'_>) -> Vec<&'r Name> {
+    let mut seen = BTreeSet::new();
+    let mut names = Vec::new();
+    for row in rows {
+        if endings.owner(&row.name).is_none() && seen.insert(&row.name) {
+            names.push(&row.name);
         }
+    }
+    names
+}
 
-        let words: Vec<&str> = line.split_whitespace().collect();
-        let [first, names @ ..] = &words[..] else { return Ok(()) };
-        let Some(address) = address(first).filter(|_| !names.is_empty()) else {
-            return Err("expected an IP address and its names, such as `192.168.1.20 nas`".into());
-        };
+fn zone_text(file: &Path, rows: &[Row], endings: &Endings<'_>) -> Result<String> {
+    let mut zone = String::new();
+    let mut sources = Vec::new();
+    for row in rows {
+        let Some(owner) = endings.owner(&row.name) else { continue };
+        let ttl = row.ttl.unwrap_or(TTL_DEFAULT).min(TTL_SECONDS_MAX);
 
-        if is_shared(address) {
-            let rtype = if address.is_ipv4() { "A" } else { "AAAA" };
-            self.add(names, &format!("{rtype} {address}"))?;
+        let _ = write!(zone, "{owner} {ttl} {}", row.rtype);
+        for field in &row.data {
+            let _ = match field {
+                Field::Text(text) => write!(zone, " {text}"),
+                Field::Name(name) => {
+                    let renamed = endings.owner(name).and_then(|owner| owner.at(endings.page).ok());
+                    write!(zone, " {}", renamed.as_ref().unwrap_or(name))
+                }
+            };
         }
-        Ok(())
+        zone.push('\n');
+        sources.push(row.line);
     }
 
-    /// Reads `ALIAS[,ALIAS…],TARGET[,TTL]`.
-    fn read_aliases(&mut self, list: &str) -> Result<(), String> {
-        let mut names: Vec<&str> = list.split(',').map(str::trim).collect();
-        let ttl = names.pop_if(|last| last.parse::<u32>().is_ok()).unwrap_or_default();
-        let Some(target) = names.pop().filter(|_| !names.is_empty()) else {
-            return Err("expected an alias and its target, such as `cname=films,nas`".into());
-        };
-
-        let target = match self.owner(target)? {
-            Some(owner) => owner.at(self.page).map_err(typed::explain)?,
-            None => typed::target(target, self.page)?,
-        };
-        self.add(&names, &format!("{ttl} CNAME {target}"))
+    // An error has to name the line of the user's file.
+    if let Err(error) = zonefile::read(zone.as_bytes(), endings.page, &mut |_| {}) {
+        let line = sources.get(error.line - 1).unwrap_or(&1);
+        let message = format!("{}, line {line}: {}", file.display(), error.fault);
+        return Err(ClientError::refused(message));
     }
-
-    fn add(&mut self, names: &[&str], record: &str) -> Result<(), String> {
-        let mut owners = Vec::new();
-        for name in names {
-            match self.owner(name)? {
-                Some(owner) if owners.contains(&owner) => {}
-                Some(owner) => owners.push(owner),
-                None => self.left_out.push((*name).to_owned()),
-            }
-        }
-
-        for owner in owners {
-            let _ = writeln!(self.zone, "{owner} {record}");
-        }
-        Ok(())
-    }
-
-    /// `None` for a public name outside of the page.
-    fn owner(&self, text: &str) -> Result<Option<Owner>, String> {
-        let name = Name::parse(&typed::host_text(text, text.starts_with("*."))?)
-            .map_err(typed::explain)?;
-        if let Ok(owner) = name.relative_to(self.page) {
-            return Ok(Some(owner));
-        }
-
-        for ending in LOCAL_ENDINGS {
-            if let Ok(owner) = Name::parse(ending).and_then(|ending| name.relative_to(&ending))
-                && !owner.is_apex()
-            {
-                return Ok(Some(owner));
-            }
-        }
-
-        let is_public = name.labels().skip(1).last().is_some_and(icann::is_delegated);
-        Ok(name.relative_to(&Name::root()).ok().filter(|_| !is_public))
-    }
+    Ok(zone)
 }

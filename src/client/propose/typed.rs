@@ -5,7 +5,7 @@ use std::net::IpAddr;
 use super::{entry, plan::Plan};
 use crate::{
     api::error::plan::PlanError,
-    client::{Client, ClientError, Result},
+    client::{Client, ClientError, Result, pages::file_format::is_reverse_zone},
     page::{
         entry::Rdata,
         name::{Name, NameRefusal, Owner, to_ascii},
@@ -142,10 +142,6 @@ fn meant_target(text: &str, page: &Name, typist: Typist) -> Result<Option<String
         }
         _ => Ok(None),
     }
-}
-
-pub(super) fn is_reverse_zone(page: &Name) -> bool {
-    page.labels().next_back().is_some_and(|label| label == b"arpa")
 }
 
 /// The name that a record points to. A name without a dot is in the page.

@@ -5,8 +5,12 @@ use crate::{
     beacon::{Invitation, InvitationRefusal},
     client::{
         AdmitOptions, Applicant, Client, ClientError, FoundOptions, FoundingState, HostOptions, Id,
-        JoinOptions, Name, NewPage, Result, TrustedPage, ZoneFile, founding::Founding, parse,
-        presence::person_name, signing,
+        JoinOptions, Name, NewPage, Result, TrustedPage, ZoneFile,
+        founding::Founding,
+        parse,
+        presence::person_name,
+        propose::hosts::{self, Ending},
+        signing,
     },
     console::{
         link,
@@ -241,22 +245,54 @@ fn friends(form: &mut Submission<'_>) -> Result<Option<u32>, Refusal> {
         .at("count")
 }
 
+fn first_records(form: &mut Submission<'_>) -> Option<ZoneFile> {
+    let trimmed = form.optional("zone")?;
+    // An SOA without an owner begins with a blank. Any other blank at the start comes from pasting.
+    let mut words = trimmed.split_whitespace().take(3);
+    let is_soa = words.any(|word| word.eq_ignore_ascii_case("SOA"));
+    let text = if is_soa { form.fields.exact("zone") } else { &trimmed };
+
+    form.command.option("zone", "FILE");
+    Some(ZoneFile::new("the first records", format!("{text}\n")))
+}
+
+/// Asks whether the page's name replaces a public domain in which the first records end.
+fn ending(
+    form: &mut Submission<'_>,
+    zone: Option<&ZoneFile>,
+    page: &Name,
+) -> Result<Ending, Refusal> {
+    let Some((ending, question)) = zone.and_then(|zone| hosts::ending_question(&zone.text, page))
+    else {
+        return Ok(Ending::LeaveOut);
+    };
+
+    match form.get("ending") {
+        "replace" => {
+            form.command.option("ending", &bare(&ending));
+            Ok(Ending::Replace(ending))
+        }
+        "leave-out" => Ok(Ending::LeaveOut),
+        _ => Err(Refusal::at("ending", question)),
+    }
+}
+
 /// Founds a page, and creates the user's key if there is none.
 fn found(form: &mut Submission<'_>) -> Parsed {
     let name = club_name(form)?;
     form.command.arguments(&["found", &bare(&name)]);
 
     let wants_link = form.is_checked("request-link");
+    let friends = friends(form)?;
+    let zone = first_records(form);
     let founding = Founding {
         name: name.clone(),
-        friends: friends(form)?,
-        zone: form.optional("zone").map(|text| ZoneFile::new("the first records", text + "\n")),
+        friends,
+        ending: ending(form, zone.as_ref(), &name)?,
+        zone,
         replace: form.is_checked("replace"),
         needs_parent: wants_link,
     };
-    if founding.zone.is_some() {
-        form.command.option("zone", "FILE");
-    }
     form.command.flag("request-link", wants_link).flag("replace", founding.replace);
     let person = own_name(form, "person")?;
 
