@@ -70,10 +70,11 @@ pub struct Vote {
 
 impl Vote {
     pub fn run(mut self, context: &mut Context) -> Result<()> {
-        // An id that names no page is a proposal of the only club. A whole id before further ids is a page.
-        if args::prefix(&self.page).is_ok_and(|id| id.len() < 64 || self.operations.is_empty())
+        // An id that names no page is a proposal in one of the user's pages. A whole id before further ids is a page.
+        if let Ok(id) = args::prefix(&self.page)
+            && (id.len() < 64 || self.operations.is_empty())
             && context.page_name(&self.page).is_err_and(|error| error.kind() == ErrorKind::NotFound)
-            && let Ok(club) = context.club(None)
+            && let Ok(club) = context.page_with_proposal(&id)
         {
             self.operations.push(std::mem::replace(&mut self.page, club));
         }

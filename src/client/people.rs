@@ -11,8 +11,10 @@ use super::{
 };
 use crate::{
     api::{error::action::ActionError, report::PageSummary},
+    control::calls,
     governance::presence::is_name,
     key::PublicKey,
+    page::name::Name,
     text::{bare_ascii, shell_word::typed_page},
     util::sort::Order as _,
 };
@@ -32,7 +34,7 @@ impl Client {
     }
 
     /// The club that the user has named, or else the user's only club. Pages in which a key of the user takes part come
-    /// before pages that are only stored for the user.
+    /// before pages that are only stored for the user, and a club comes before its subpages.
     pub(crate) fn club(&mut self, named: Option<String>) -> Result<String> {
         if let Some(named) = named {
             return Ok(named);
@@ -50,6 +52,9 @@ impl Client {
         let linked: Vec<String> =
             clubs.iter().filter(|club| club.linked).map(|club| club.name.clone()).collect();
         clubs.retain(|club| club.linked || !linked.contains(&club.name));
+        // A subpage is a part of its club.
+        let names: Vec<Name> = linked.iter().filter_map(|name| Name::parse(name).ok()).collect();
+        clubs.retain(|club| !is_below_any(&club.name, &names));
         match &clubs[..] {
             [club] if club.linked => Ok(bare_ascii(&club.name)),
             [club] => Ok(club.page_id.clone()),
@@ -60,6 +65,26 @@ impl Client {
                 let pages = clubs.iter().map(|club| typed_page(&club.name)).collect();
                 Err(ActionError::SeveralClubs { pages }.into())
             }
+        }
+    }
+
+    /// The page of the user that has a proposal whose id begins with these digits, or else her only club.
+    pub(crate) fn page_with_proposal(&mut self, digits: &str) -> Result<String> {
+        let club = self.club(None);
+        let pages = self.own_page_ids()?;
+        if pages.len() < 2 {
+            return club;
+        }
+
+        let mut found = Vec::new();
+        for page in pages {
+            if self.call(calls::proposal(&page, digits)).is_ok() {
+                found.push(page);
+            }
+        }
+        match &found[..] {
+            [page] => Ok(bare_ascii(self.page_name(page)?)),
+            _ => club,
         }
     }
 
@@ -135,10 +160,11 @@ impl Client {
             own.push((key, stored.name));
         }
 
+        let shown = People::open(self)?.shown(self, &chosen);
         let chosen =
             chosen.into_iter().filter_map(|(key, name)| Some((field::key(&key).ok()?, name)));
         let known: Vec<(PublicKey, String)> =
-            own.into_iter().chain(People::open(self)?.rows).chain(chosen).collect();
+            own.into_iter().chain(shown).chain(chosen).chain(People::open(self)?.rows).collect();
         let mut members = Vec::new();
         for seat in &report.roster {
             let key = field::key(&seat.key)?;
@@ -148,6 +174,11 @@ impl Client {
         }
         Ok((members, typed_page(&report.summary.name)))
     }
+}
+
+fn is_below_any(name: &str, pages: &[Name]) -> bool {
+    let parent = Name::parse(name).ok().and_then(|name| name.parent());
+    parent.is_some_and(|parent| pages.iter().any(|page| parent.is_at_or_below(page)))
 }
 
 /// The one member with this name, or whose key begins with it.

@@ -247,7 +247,8 @@ impl Acquaintances {
         let demo = demo::people().map(|(name, key)| (key, format!("{DEMO}{name}")));
         let own = Keyring::open(client).and_then(|ring| ring.all()).unwrap_or_default();
         let own = spelling::own_names(&own.0, &names).into_iter();
-        let people = People::open(client).map(|people| people.rows).unwrap_or_default();
+        let people =
+            People::open(client).map(|people| people.shown(client, &names)).unwrap_or_default();
         let chosen = names.into_iter().filter_map(|(key, name)| {
             let key = PublicKey::parse(&key).ok()?;
             Some((key, format!("{name} ({})", key.stub())))

@@ -12,6 +12,7 @@ use crate::{
     client::{
         Client, ClientError, Petition, PetitionState, ProposalState, ProposeOptions, Result,
         keys::{
+            copies,
             people::People,
             ring::{Keyring, StoredKey},
         },
@@ -342,10 +343,15 @@ impl Client {
             ));
         }
         let Ok(mut people) = People::open(self) else { return };
-        if people.rows.iter().all(|(known, _)| known != key)
-            && let Err(error) = people.name(*key, name)
-        {
-            tracing::debug!("the name of {key} is not stored: {error}");
+        if people.rows.iter().any(|(known, _)| known == key) {
+            return;
+        }
+        match people.name(*key, name) {
+            Ok(()) => copies::change(self, |state| {
+                state.admitted.retain(|row| people.rows.contains(row));
+                state.admitted.push((*key, name.clone()));
+            }),
+            Err(error) => tracing::debug!("the name of {key} is not stored: {error}"),
         }
     }
 

@@ -183,7 +183,9 @@ impl Client {
                 "`{name}` is the name of one of your own keys. Choose another name"
             )));
         }
-        people.name(key, name).map(|()| key)
+        people.name(key, name)?;
+        copies::change(self, |state| state.admitted.retain(|(friend, _)| *friend != key));
+        Ok(key)
     }
 
     /// Removes a name that [`Client::name_key`] gave, and returns its key.

@@ -1,4 +1,4 @@
-//! Remembers which keys need no reminder to make a copy, which keys are being replaced, and the names in early requests to join.
+//! Remembers which keys need no reminder to make a copy, which keys are being replaced, and the names from requests to join.
 //!
 //! The file `recovery` in the key directory has these lists. It has no secret. Without it, the user is reminded again, and
 //! completes a replacement with `djdns host`.
@@ -6,9 +6,9 @@
 use serde::{Deserialize, Serialize};
 
 use super::ring::Keyring;
-use crate::{api::user_files::UserFile, client::Client, id::Id, key::PublicKey, page::codec};
+use crate::{api::user_files::UserFile, client::Client, id::Id, key::PublicKey};
 
-/// The contents of the file. The lists name only keys that the user has.
+/// The contents of the file. All lists but the last name only keys that the user has.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct RecoveryState {
     /// The keys that have a copy, or whose owner was reminded to make a copy.
@@ -16,6 +16,9 @@ pub(crate) struct RecoveryState {
     pub replacements: Vec<PendingReplacement>,
     /// The page, the key and the name of each request to join that was signed before its page arrived.
     pub early_requests: Vec<(Id, PublicKey, String)>,
+    /// The friends whose names djdns has stored at their admission. The user has not chosen these names.
+    #[serde(default)]
+    pub admitted: Vec<(PublicKey, String)>,
 }
 
 /// A proposal to replace a key of the user on one page.
@@ -38,6 +41,7 @@ impl RecoveryState {
         add(&mut self.reminded, other.reminded);
         add(&mut self.replacements, other.replacements);
         add(&mut self.early_requests, other.early_requests);
+        add(&mut self.admitted, other.admitted);
     }
 }
 
@@ -72,7 +76,9 @@ pub(crate) fn change(client: &Client, edit: impl FnOnce(&mut RecoveryState)) {
         state.early_requests.retain(|(_, key, _)| is_own(key));
     }
     if state != before {
-        client.try_to_write_user_file(UserFile::Recovery, &codec::encode(&state));
+        // With named fields, an earlier version skips the lists that it does not know.
+        let bytes = rmp_serde::to_vec_named(&state).unwrap_or_default();
+        client.try_to_write_user_file(UserFile::Recovery, &bytes);
     }
 }
 

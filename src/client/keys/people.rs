@@ -5,7 +5,7 @@
 
 use std::{io, path::PathBuf};
 
-use super::ring::check_name;
+use super::{copies, ring::check_name};
 use crate::{
     api::{error::action::ActionError, user_files::UserFile},
     client::{Client, ClientError, Result, user_files::lock::FilesLock},
@@ -34,6 +34,31 @@ impl People {
         let bytes = UserFile::People.try_read(&dir).map_err(failed)?.unwrap_or_default();
         let text = text_file::read(&bytes).map_err(|error| failed(io::Error::other(error)))?;
         Ok(People { dir, rows: read(&text) })
+    }
+
+    /// The names to show. `chosen` are the names that members give themselves, by key.
+    ///
+    /// A name from an admission gives way when its person chooses another name. It still means the same key in commands.
+    pub(crate) fn shown(
+        self,
+        client: &Client,
+        chosen: &[(String, String)],
+    ) -> Vec<(PublicKey, String)> {
+        let mut rows = self.rows;
+        if rows.is_empty() {
+            return rows;
+        }
+
+        let admitted = copies::read(client).admitted;
+        rows.retain(|row| {
+            if !admitted.contains(row) {
+                return true;
+            }
+            let key = row.0.to_string();
+            let mut names = chosen.iter().filter(|(other, _)| *other == key).peekable();
+            names.peek().is_none() || names.any(|(_, name)| *name == row.1)
+        });
+        rows
     }
 
     /// The file's text.

@@ -34,15 +34,28 @@ pub(crate) fn is_named_after(key_name: &str, person: &str) -> bool {
 
 /// The names by which the user's own keys are shown. `chosen` are the names that members give themselves, by key.
 ///
-/// A key that the user has named otherwise keeps that name, and no two keys get the same name.
+/// A user with one key in her pages is shown by her chosen name, as on the machines of her friends. Among several such keys, a
+/// key that the user has named otherwise keeps that name. No two keys get the same name.
 pub(crate) fn own_names(
     keys: &[StoredKey],
     chosen: &[(String, String)],
 ) -> Vec<(PublicKey, String)> {
+    let chosen_by = |key: &StoredKey| -> Vec<&String> {
+        let key = key.file.public().to_string();
+        chosen.iter().filter(|(other, _)| *other == key).map(|(_, name)| name).collect()
+    };
+    let is_one_person = keys.iter().filter(|key| !chosen_by(key).is_empty()).count() == 1;
+
     let mut names: Vec<(PublicKey, String)> = Vec::new();
     for key in keys {
         let public = key.file.public();
-        let spelt = spelling(&public, &key.name, chosen);
+        let mut spelt = spelling(&public, &key.name, chosen);
+        if spelt.is_none() && is_one_person {
+            let own = chosen_by(key);
+            let is_key_name = |name: &&String| keys.iter().any(|key| key.name == **name);
+            spelt =
+                own.first().filter(|_| !own.iter().any(is_key_name)).map(|name| (*name).clone());
+        }
         let free = spelt.filter(|name| names.iter().all(|(_, taken)| taken != name));
         names.push((public, free.unwrap_or_else(|| key.name.clone())));
     }
