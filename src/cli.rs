@@ -257,6 +257,7 @@ fn run(arguments: Vec<OsString>) -> ExitCode {
     // Other commands may choose a node themselves, so they finish an admission afterwards.
     if is_everyday && !reminds {
         members::finish_admissions(&mut context, false);
+        machines::replace_gone(&mut context);
     }
     if is_everyday {
         people::grants::finish_removals(&mut context);

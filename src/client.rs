@@ -71,6 +71,7 @@ mod copied_home;
 pub(crate) mod dht_entry;
 pub(crate) mod error;
 pub(crate) mod founding;
+pub(crate) mod gone_machines;
 pub(crate) mod grants;
 pub(crate) mod hooks;
 pub(crate) mod inbox;

@@ -33,6 +33,9 @@ pub struct Obstacle {
     pub moved: Participants,
     /// Participants whose node is lost.
     pub lost: Participants,
+    /// Participants who were heard lately, but whose seat is on a lost node.
+    #[serde(default)]
+    pub stranded: Participants,
     /// Participants who have named no node, and how many of them the change admits.
     pub unnamed: Participants,
     pub newcomers: usize,

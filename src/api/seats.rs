@@ -9,6 +9,7 @@ use crate::{
     id::Id,
     key::{PublicKey, RawKey},
     page::name::Name,
+    time::Timestamp,
 };
 
 /// A request about the seats of a page.
@@ -95,9 +96,22 @@ pub struct SeatOverview {
     pub here: Option<NodePower>,
     /// The user's lent seats.
     pub own: Vec<OwnLoan>,
+    /// The user's keys whose seat cannot come to this machine, because the seal for that needs a lost node.
+    #[serde(default)]
+    pub stuck: Vec<PublicKey>,
+    /// When members were last heard, where the node that signs for them does not show that. Sorted.
+    #[serde(default)]
+    pub heard: Vec<(RawKey, Timestamp)>,
 }
 
 impl SeatOverview {
+    /// When a participant's own machine was last seen. The node that signs for her may be another, or new to this node.
+    pub(crate) fn last_heard(&self, participant: &Participant) -> Option<Timestamp> {
+        let key = PublicKey::parse(&participant.key).ok()?.raw();
+        let index = self.heard.binary_search_by_key(&key, |(member, _)| *member).ok()?;
+        Some(self.heard[index].1)
+    }
+
     /// Whether a participant has lent her seat in this page.
     pub(crate) fn is_lender(&self, participant: &Participant) -> bool {
         let raw = |key: &str| PublicKey::parse(key).ok().map(|key| key.raw());
@@ -192,4 +206,6 @@ pub(crate) enum SeatProblem {
     Own { page: Name, delegate: PublicKey, trouble: LoanTrouble },
     /// The loan that the user chose when joining could not be made.
     NotLent { page: Name, delegate: String },
+    /// The user's seat is on a machine that she has called lost. Only the client finds this problem.
+    OnGoneMachine { page: Name, machine: String },
 }

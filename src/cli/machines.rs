@@ -344,6 +344,13 @@ fn say(context: &Context, sentence: &str) -> Result<()> {
     output::print(&format!("{sentence}\n"))
 }
 
+/// Replaces lost machines before a report, which would otherwise name them as a problem.
+pub(super) fn replace_gone(context: &mut Context) {
+    if let Err(error) = crate::client::gone_machines::replace(context, false) {
+        tracing::debug!(%error, "the lost machines cannot be replaced yet");
+    }
+}
+
 /// Merges the settings of the user's machines after a command, or says that this needs the passphrase.
 pub(super) fn merge(context: &mut Context) {
     for page in context.merge_machines_silently() {

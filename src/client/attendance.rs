@@ -155,7 +155,13 @@ impl Observer {
             let key = field::key(&one.key)?;
             let (name, is_own) = (self.known.short(&one.key), self.own_keys.contains(&key));
             let is_lender = seats.is_lender(one);
-            let contact = if is_lender { NodeContact::SeatLent } else { self.contact(one) };
+            let contact = match (self.contact(one), seats.last_heard(one)) {
+                _ if is_lender => NodeContact::SeatLent,
+                (NodeContact::LastHeard(_) | NodeContact::NotHeard, Some(time)) => {
+                    NodeContact::LastHeard(time.0)
+                }
+                (contact, _) => contact,
+            };
             Ok(Attendee { key, name, is_own, contact })
         };
         let mut participants: Vec<Attendee> =
@@ -179,7 +185,8 @@ impl Observer {
     }
 
     fn contact(&self, participant: &report::Participant) -> NodeContact {
-        let Some(node) = participant.voting_node.as_ref().or(participant.node.as_ref()) else {
+        // While a seat moves, the node that still signs may be a lost machine, or a delegate's.
+        let Some(node) = participant.node.as_ref().or(participant.voting_node.as_ref()) else {
             return NodeContact::NoNode;
         };
         match (participant.last_met, participant.there) {

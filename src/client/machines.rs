@@ -35,6 +35,7 @@ pub struct RemoveMachineOptions {
     /// The signing key. Default: the user's only key that is a member.
     pub key: Option<String>,
     /// The machine is gone for good. If it seals, this machine takes over immediately, and not after the next seal.
+    /// [`Client::merge_machines`] then does the same in the user's other pages.
     pub is_lost: bool,
 }
 
@@ -128,7 +129,11 @@ impl Client {
         options: &RemoveMachineOptions,
     ) -> Result<RemovedMachine> {
         let key = participant::signer(self, page, options.key.as_deref())?;
-        self.remove_machine_with(page, node, options.is_lost, &key)
+        let removal = self.remove_machine_with(page, node, options.is_lost, &key)?;
+        if options.is_lost && !signing::is_demonstration(&key.public()) {
+            self.remember_gone_machine(node);
+        }
+        Ok(removal)
     }
 
     /// [`Client::remove_machine`] with an unlocked key.
@@ -171,7 +176,11 @@ impl Client {
                      Remove it on another of your machines, which then takes over"
                 )));
             }
-            if machine.seals {
+            // The sealing may be on its way to this machine, with a seal that the lost machine will never sign.
+            let is_handing_over = draft.unsealed_node.or(draft.sealed_node) == Some(node.raw())
+                && draft.node.is_some_and(|own| presence.node == [own]);
+            let is_off = connections.route(&node.to_string()).is_none();
+            if machine.seals || is_lost && is_off && is_handing_over {
                 list_this_machine(draft, presence);
                 let own = own_node(draft)?;
                 let has_signed =

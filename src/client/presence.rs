@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use self::seats::{seat_delegate, take_seat_back};
 use super::{
-    Client, ClientError, KeyRef, Result, dht_entry,
+    Client, ClientError, KeyRef, Result, dht_entry, gone_machines,
     keys::ring::Keyring,
     machine_list::{list_this_machine, own_node, unlist_machine},
     participant,
@@ -100,7 +100,16 @@ impl Client {
         let named = named_node(self, page, options)?;
         let key = participant::signer(self, page, options.key.as_deref())?;
         let options = HostOptions { node: named.map(KeyRef::from), ..options.clone() };
-        self.host_with(page, &options, &key)
+        if options.name.is_none() {
+            return self.host_with(page, &options, &key);
+        }
+
+        let before = signing::drafted(self, page, &key.public(), Vec::new(), 0)?;
+        let updated = self.host_with(page, &options, &key)?;
+        if let Err(error) = rename_in_subpages(self, &before, &key) {
+            self.warn(format!("your name in the pages below is not changed: {error}"));
+        }
+        Ok(updated)
     }
 
     /// [`Client::host`] with an unlocked key, which replaces `options.key`.
@@ -141,7 +150,13 @@ impl Client {
         let mut admitted_to = None;
         let mut previous_node = None;
         let only_renames = name.is_some() && named.is_none() && !options.old_node_lost;
+        let replaced_in = gone_machines::replaced_in(self);
         let updated = update_node(self, page, key, &mut |draft, presence| {
+            // This machine may have taken the lost node's place already, after the same command for another page.
+            let is_replaced = replaced_in.contains(&draft.page)
+                && draft.unsealed_node.or(draft.sealed_node) == draft.node;
+            let is_old_lost = options.old_node_lost && !is_replaced;
+
             if presence.node.is_empty() && !presence.joined_by.is_empty() {
                 admitted_to = Some(draft.page);
             }
@@ -154,10 +169,8 @@ impl Client {
 
             previous_node = presence.own_node();
             presence.set_seat_lent_to(None);
-            lost = draft
-                .unsealed_node
-                .or(draft.sealed_node)
-                .filter(|old| options.old_node_lost && *old != node);
+            lost =
+                draft.unsealed_node.or(draft.sealed_node).filter(|old| is_old_lost && *old != node);
             if let Some(lost) = &lost {
                 unlist_machine(presence, lost);
             }
@@ -176,7 +189,7 @@ impl Client {
             {
                 return Ok(());
             }
-            name_node(draft, presence, node, options.old_node_lost)?;
+            name_node(draft, presence, node, is_old_lost)?;
             if let Some(addresses) = addresses.as_ref().filter(|_| draft.node == Some(node)) {
                 presence.set_addresses(addresses);
             }
@@ -186,6 +199,9 @@ impl Client {
             && !signing::is_demonstration(&key.public())
         {
             self.remember_lost_machine(lost);
+            if named.is_none() {
+                self.remember_gone_machine(lost);
+            }
         }
         if let Some(loan) = &loan {
             self.finish_first_loan(loan, key.public());
@@ -389,6 +405,30 @@ impl Client {
         }
         Ok(updated)
     }
+}
+
+/// Carries a new name into the subpages in which the user has the old name. People are shown by one name for all pages.
+fn rename_in_subpages(client: &mut Client, before: &Draft, key: &SecretKey) -> Result<()> {
+    let Some(old) = before.presence.as_ref().and_then(Presence::name) else { return Ok(()) };
+    let member = key.public();
+    let after = signing::drafted(client, &before.page.to_string(), &member, Vec::new(), 0)?;
+    let new = after.presence.as_ref().and_then(Presence::name);
+    if new == Some(old) {
+        return Ok(());
+    }
+
+    for page in client.clubs_of(&member)? {
+        let page = page.to_string();
+        let draft = signing::drafted(client, &page, &member, Vec::new(), 0)?;
+        let is_below = draft.name != before.name && draft.name.is_at_or_below(&before.name);
+        if is_below && draft.presence.as_ref().and_then(Presence::name) == Some(old) {
+            update_node(client, &page, key, &mut |_, presence| {
+                presence.set_name(Some(new.unwrap_or_default()));
+                Ok(())
+            })?;
+        }
+    }
+    Ok(())
 }
 
 /// The node that the options name, after checking that it is not a person's key.

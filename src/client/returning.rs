@@ -6,6 +6,7 @@ use super::{
     AddMachineOptions, Client, ClientError, HostOptions, Identity, JoinOptions, JoinRequest,
     MemberMachines, RemoveMachineOptions, Result, dht_entry,
     founding::newcomer::POLL_INTERVAL,
+    gone_machines,
     keys::{
         code, copies,
         file::KeyFile,
@@ -76,6 +77,7 @@ impl Client {
     ///
     /// `lost` are the member's [machines](Client::machines) that are gone for good. This machine takes over the sealing only
     /// from a lost machine, or if no machine seals for the member. If a lost machine still runs, the page can fork.
+    /// The answer also holds for the member's other pages. The call waits up to 10 s for the subpages of this page.
     ///
     /// # Errors
     /// If no peer confirms that this machine has the newest state of the page. Otherwise as [`Client::add_this_machine`].
@@ -97,6 +99,12 @@ impl Client {
             self.host(&page, &HostOptions { key, ..HostOptions::default() })?;
         } else if list.this_machine().is_none() {
             self.add_this_machine(&page, &AddMachineOptions { key, name: None })?;
+        }
+
+        if lost.is_empty() {
+            gone_machines::replace(self, false)?;
+        } else {
+            gone_machines::replace_below(self, &list.page)?;
         }
         self.member_machines(&page, member)
     }

@@ -97,7 +97,8 @@ impl Network {
                 html! { "This machine does not look for other machines" },
             );
         };
-        let last_met = one.last_met.map(Timestamp);
+        let heard = self.seats.iter().find_map(|seats| seats.last_heard(one));
+        let last_met = heard.or(one.last_met.map(Timestamp));
         let has_just_left = last_met.is_some_and(|met| now.since(met) < JUST_LEFT);
         match (connections.route(node), last_met) {
             (Some(route), _) => (status(Tone::Good, "On"), self.way(route)),

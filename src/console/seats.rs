@@ -36,6 +36,14 @@ pub fn parts(console: &mut Console<'_>, page: &str, keys: &[OwnKey]) -> (Markup,
         @for node in &overview.concentrated { (line(Tone::Notice, text::powerful(node, &overview.page, people))) }
         @for node in &overview.powerful { (line(Tone::Dim, text::powerful(node, &overview.page, people))) }
     };
+    let sign_here = |own: &OwnKey| {
+        html! {
+            form .cluster method="post" action="do" {
+                (hidden("page", page)) (hidden("old-node-lost", "on")) (signature(std::slice::from_ref(own)))
+                button .danger name="act" value="host" { "That machine is gone for good: sign here" }
+            }
+        }
+    };
     let actions = html! {
         @if let Some(borrowed) = text::borrowed_here(&overview) { (lines(&borrowed)) }
         @for loan in &overview.own {
@@ -45,13 +53,12 @@ pub fn parts(console: &mut Console<'_>, page: &str, keys: &[OwnKey]) -> (Markup,
                     (hidden("page", page)) (signature(std::slice::from_ref(own)))
                     button .secondary name="act" value="take-back" { "Take my seat and vote back" }
                 }
-                @if loan.trouble == Some(LoanTrouble::NoQuorum) {
-                    form .cluster method="post" action="do" {
-                        (hidden("page", page)) (hidden("old-node-lost", "on")) (signature(std::slice::from_ref(own)))
-                        button .danger name="act" value="host" { "That machine is gone for good: sign here" }
-                    }
-                }
+                @if loan.trouble == Some(LoanTrouble::NoQuorum) { (sign_here(own)) }
             }
+        }
+        @for own in keys.iter().filter(|own| overview.stuck.contains(&own.public)) {
+            p { "Your seat is still on a machine that was not seen for a week." }
+            (sign_here(own))
         }
         @for departure in &departures {
             (super::ui::fold("Before you leave or lend in turn", html! {

@@ -51,6 +51,19 @@ pub fn removed(removal: &RemovedMachine, is_lost: bool) -> String {
     }
 }
 
+/// What this machine has done in a further page, after the user called a machine lost.
+pub(crate) fn replaced(removal: &RemovedMachine) -> String {
+    let name = &removal.machine.name;
+    let page = typed_page(&removal.remaining.page);
+    if removal.machine.seals {
+        format!(
+            "this machine now makes changes of {page} final, in place of your lost machine {name}"
+        )
+    } else {
+        format!("your lost machine {name} is also removed from {page}")
+    }
+}
+
 /// Settings that wait for the passphrase of a key.
 pub fn unmerged(page: &Name) -> String {
     format!("your machines changed your settings in {} while they were apart", typed_page(page))

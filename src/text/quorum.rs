@@ -51,7 +51,7 @@ pub fn warning(warning: &QuorumWarning, people: &People) -> Advice {
 }
 
 fn remedies(obstacle: &Obstacle, people: &People) -> String {
-    let Obstacle { moved, lost, unnamed, .. } = obstacle;
+    let Obstacle { moved, lost, stranded, unnamed, .. } = obstacle;
     let (name, listed) = (typed(&obstacle.page), |them| listed(them, people));
     let mut remedies = Vec::new();
     if moved.count > 0 {
@@ -64,6 +64,12 @@ fn remedies(obstacle: &Obstacle, people: &People) -> String {
     if lost.count > 0 {
         let nodes = agree(lost.count, "node", "nodes");
         remedies.push(format!("start the {nodes} of {}", listed(lost)));
+    }
+    if stranded.count > 0 {
+        remedies.push(format!(
+            "start the node that signs for {0}, or if it is permanently lost, have {0} run `djdns host {name} --old-node-lost`",
+            listed(stranded)
+        ));
     }
     if unnamed.count > 0 {
         let place = match unnamed.count {

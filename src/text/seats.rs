@@ -238,6 +238,12 @@ impl SeatProblem {
                     remedy,
                 )
             }
+            SeatProblem::OnGoneMachine { page, machine } => advice!(
+                "your lost machine {} still makes changes of {} final for you", clean(machine), bare(page);
+                "This machine takes over by itself when a peer confirms that its copy is current, unless your key has a passphrase\n\
+                 To take over now: `djdns host {} --old-node-lost`",
+                typed_page(page)
+            ),
             SeatProblem::NotLent { page, delegate } => advice!(
                 "your seat in {} was not lent to {} when you joined, so this machine has to sign", bare(page), clean(delegate);
                 "To see why, or to try again: `djdns delegate {0} --to {1} --seat`\n\

@@ -9,7 +9,7 @@ use crate::{
     cli::{context::Context, key::recovery, output::clean, terminal},
     client::{
         ClientError, JoinOptions, JoinRequest, MemberMachine, PublicKey, Result, SecretText,
-        TrustedPage,
+        TrustedPage, gone_machines,
         keys::{code, file::read_text, retired::review::TheftAnswers},
         pending_join,
         presence::person_name,
@@ -204,9 +204,18 @@ impl Returning {
     ) -> Result<()> {
         let club = typed_page(&trusted.name);
         let list = context.member_machines(&trusted.page.to_string(), member)?;
-        let others: Vec<&MemberMachine> = list.machines.iter().filter(|one| !one.is_this).collect();
+        let mut others: Vec<&MemberMachine> =
+            list.machines.iter().filter(|one| !one.is_this).collect();
+
+        // If the user has named the old machine in another club, the option must not mean a machine that she still has.
+        let count = others.len();
+        others.retain(|machine| !gone_machines::is_gone(context, &machine.node));
+        let is_known =
+            others.len() < count || gone_machines::replaced_in(context).contains(&trusted.page);
+        let is_one_gone = self.old_machine_gone && !is_known;
+
         let mut lost = Vec::new();
-        if self.old_machine_gone && others.len() <= 1 {
+        if is_one_gone && others.len() <= 1 {
             lost.extend(others.iter().map(|machine| machine.node));
         } else if can_ask(context) {
             for machine in &others {
@@ -218,7 +227,7 @@ impl Returning {
                     lost.push(machine.node);
                 }
             }
-        } else if self.old_machine_gone {
+        } else if is_one_gone {
             return Err(ClientError::refused(format!(
                 "you have several other machines in {club}\nRun this command on a terminal, to say which machine is gone"
             )));
@@ -227,7 +236,7 @@ impl Returning {
         context.note(restored(&list));
         if !lost.is_empty() {
             context.note("if the old machine was stolen, its key can still vote as you. Run `djdns key replace`");
-        } else if !others.is_empty() && !can_ask(context) {
+        } else if !others.is_empty() && !is_known && !can_ask(context) {
             context.note("if your old machine is gone for good, run this command again with --old-machine-gone");
         }
         Ok(())

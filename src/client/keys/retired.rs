@@ -12,9 +12,11 @@ use super::ring::Keyring;
 use crate::{
     api::user_files::UserFile,
     client::{Client, Result, pages::lookup, signing, user_files::lock::FilesLock},
+    clock,
     id::Id,
     key::PublicKey,
     page::name::Name,
+    time::Timestamp,
 };
 
 /// The most old keys and lost machines that are remembered (choice: more than a person loses).
@@ -29,6 +31,18 @@ pub(crate) struct RetiredKeys {
     pub keys: Vec<RetiredKey>,
     /// The machines that the user has called lost on this machine.
     pub lost: Vec<PublicKey>,
+    /// The lost machines whose place this machine takes in all pages.
+    #[serde(default)]
+    pub gone: Vec<GoneMachine>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct GoneMachine {
+    pub node: PublicKey,
+    /// When the user said so.
+    pub since: Timestamp,
+    /// The pages from which it was removed without a further command.
+    pub replaced_in: Vec<Id>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -179,6 +193,24 @@ impl Client {
 
         if let Err(error) = stored {
             tracing::debug!("the lost machine is not remembered: {error}");
+        }
+    }
+
+    /// Remembers that this machine takes the place of a lost machine.
+    pub(crate) fn remember_gone_machine(&self, node: PublicKey) {
+        let since = clock::timestamp();
+        self.change_gone_machines(|all| {
+            match all.iter_mut().find(|gone| gone.node == node) {
+                Some(gone) => gone.since = since,
+                None => all.push(GoneMachine { node, since, replaced_in: Vec::new() }),
+            }
+            all.drain(..all.len().saturating_sub(REMEMBERED_MAX));
+        });
+    }
+
+    pub(crate) fn change_gone_machines(&self, edit: impl FnOnce(&mut Vec<GoneMachine>)) {
+        if let Err(error) = self.change_retired_keys(|all| edit(&mut all.gone)) {
+            tracing::debug!("the list of lost machines is not stored: {error}");
         }
     }
 

@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 use super::{drop_gone, name_node, update_node};
 use crate::{
     api::{request::Draft, user_files::UserFile},
-    client::{Client, Result, keys::ring::Keyring, signing},
+    client::{Client, Result, gone_machines, keys::ring::Keyring, signing},
     control::calls,
     governance::{machines::MachineList, presence::Presence},
     id::Id,
@@ -40,13 +40,16 @@ impl Row {
 
 impl Client {
     /// Signs the user's settings again where another machine of the user has replaced them without knowing them: the list of
-    /// machines, the sealing node, the name and the lent vote. It also takes a lent seat back after the end of its loan.
+    /// machines, the sealing node, the name and the lent vote. It also takes a lent seat back after the end of its loan, and
+    /// takes the place of a lost machine in the pages that still list it.
     ///
     /// Without `may_ask`, no passphrase is requested. Returns the pages that are left for that reason.
     ///
     /// # Errors
     /// If a key cannot be read, or the node refuses the merged settings.
     pub fn merge_machines(&mut self, may_ask: bool) -> Result<Vec<Name>> {
+        gone_machines::replace(self, may_ask)?;
+
         let rows = self.known_presences();
         if rows.is_empty() {
             return Ok(Vec::new());
@@ -82,7 +85,8 @@ impl Client {
 
     /// [`Client::merge_machines`] beside another action: only with a running daemon, without a question, and without an error.
     pub(crate) fn merge_machines_silently(&mut self) -> Vec<Name> {
-        if self.known_presences().is_empty() || !self.daemon_runs().unwrap_or(false) {
+        let is_idle = self.known_presences().is_empty() && self.retired_keys().gone.is_empty();
+        if is_idle || !self.daemon_runs().unwrap_or(false) {
             return Vec::new();
         }
         self.merge_machines(false).unwrap_or_else(|error| {

@@ -12,7 +12,7 @@ use crate::{
         seats::{Departure, Loss, NodePower, SeatOverview, SeatPreview, SeatProblem},
     },
     client::{
-        Client, ClientError, Result, Silent,
+        Client, ClientError, Result, Silent, gone_machines,
         keys::ring::Keyring,
         machine_list::{list_this_machine, own_node},
         participant,
@@ -94,9 +94,10 @@ impl Client {
         self.call(calls::seats::overview(page, own))
     }
 
-    /// The user's loans that need attention. This sends no request for a user who has lent no seat.
+    /// The user's seats that need attention. This sends no request for a user who has lent no seat and lost no machine.
     pub(crate) fn seat_problems(&mut self) -> Vec<Problem> {
         let mut problems = self.failed_plans();
+        problems.extend(gone_machines::problems(self));
 
         for page in self.pages_with_lent_seat() {
             // The page may have been forgotten.

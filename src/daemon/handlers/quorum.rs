@@ -272,9 +272,15 @@ impl Attendance<'_> {
         Shortfall { shares, quorum, named, able }
     }
 
+    /// Whether a machine of a participant is in use, although the node that votes for her is lost.
+    fn is_present_elsewhere(&self, page: &Governance, participant: &PublicKey) -> bool {
+        self.last_heard(page, participant)
+            .is_some_and(|time| self.now.since(time) < NODE_LOST_AFTER)
+    }
+
     /// The participants of this roster whose nodes cannot sign.
     fn obstacle(&self, page: &Governance, roster: &Roster, quorum: u64) -> Obstacle {
-        let [mut moved, mut lost, mut unnamed] = <[Participants; 3]>::default();
+        let [mut moved, mut lost, mut stranded, mut unnamed] = <[Participants; 4]>::default();
         let (mut newcomers, mut can_remove_lost) = (0, false);
         for (key, power) in roster.iter() {
             let chosen = page.presence(key).and_then(Statement::as_presence);
@@ -282,6 +288,9 @@ impl Attendance<'_> {
                 Voter::Named => {}
                 Voter::Lost(_) if chosen.and_then(Presence::node) == Some(self.own) => {
                     moved.add(key.raw(), None);
+                }
+                Voter::Lost(_) if self.is_present_elsewhere(page, key) => {
+                    stranded.add(key.raw(), None);
                 }
                 Voter::Lost(silence) => {
                     lost.add(key.raw(), Some(silence.as_secs()));
@@ -302,6 +311,7 @@ impl Attendance<'_> {
             shortfall: self.shortfall(page, roster, quorum),
             moved,
             lost,
+            stranded,
             unnamed,
             newcomers,
             can_remove_lost,

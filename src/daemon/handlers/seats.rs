@@ -25,8 +25,9 @@ use crate::{
         presence::Presence,
         statement::Statement,
     },
-    key::PublicKey,
+    key::{PublicKey, RawKey},
     limits::BASIS_POINTS,
+    time::Timestamp,
     util::{collect::CollectTree as _, sort::Order as _},
 };
 
@@ -111,6 +112,8 @@ fn overview(api: Api<'_>, page: &Governance, own: &[PublicKey]) -> SeatOverview 
         concentrated: Vec::new(),
         here: None,
         own: own.iter().filter_map(|lender| own_loan(api, page, *lender)).collect(),
+        stuck: own.iter().copied().filter(|member| is_stuck(api, page, member)).collect(),
+        heard: heard(api, page),
     };
     overview.lenders.order();
 
@@ -133,6 +136,40 @@ fn overview(api: Api<'_>, page: &Governance, own: &[PublicKey]) -> SeatOverview 
     }
 
     overview
+}
+
+fn is_stuck(api: Api<'_>, page: &Governance, member: &PublicKey) -> bool {
+    let own = api.node.key();
+    let Some(speaker) = page.speaker(member).filter(|speaker| speaker.node != own) else {
+        return false;
+    };
+    if presence_of(page, member).and_then(Presence::own_node) != Some(own) {
+        return false;
+    }
+
+    let attendance = Attendance::of(api);
+    attendance.lost_for(page, &speaker.node).is_some() && !Seats::of(page, &attendance).are_enough()
+}
+
+/// When members were last heard whose seat is moving, or whose node this node has not met.
+fn heard(api: Api<'_>, page: &Governance) -> Vec<(RawKey, Timestamp)> {
+    if api.peers().is_none() {
+        return Vec::new();
+    }
+    let attendance = Attendance::of(api);
+
+    let mut heard = Vec::new();
+    for speaker in page.speakers() {
+        let member = speaker.participant;
+        let Some(chosen) = presence_of(page, &member).and_then(Presence::own_node) else {
+            continue;
+        };
+        if chosen != speaker.node || attendance.last_met(page, &chosen).is_none() {
+            heard.extend(attendance.last_heard(page, &member).map(|time| (member.raw(), time)));
+        }
+    }
+    heard.order_by_key(|(member, _)| *member);
+    heard
 }
 
 fn own_loan(api: Api<'_>, page: &Governance, lender: PublicKey) -> Option<OwnLoan> {

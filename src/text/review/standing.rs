@@ -148,7 +148,7 @@ pub fn warning(warning: &QuorumWarning, reader: Reader<'_>) -> Advice {
 }
 
 fn advice(when: &str, obstacle: &Obstacle, reader: Reader<'_>) -> Advice {
-    let Obstacle { page, shortfall, moved, lost, unnamed, .. } = obstacle;
+    let Obstacle { page, shortfall, moved, lost, stranded, unnamed, .. } = obstacle;
     let (host, names) = (format!("djdns host {}", typed_page(page)), |them| listed(them, reader));
     let needed = shortfall.shares.members(shortfall.quorum);
     let fact = format!(
@@ -158,7 +158,7 @@ fn advice(when: &str, obstacle: &Obstacle, reader: Reader<'_>) -> Advice {
     let mut lines = Vec::new();
     if moved.count > 0 {
         lines.push(format!(
-            "Start the previous machine of {}. If it is lost for good, run `{host} --old-node-lost` here",
+            "Start the machine that still signs for {}. If it is lost for good, run `{host} --old-node-lost` here",
             names(moved)
         ));
     }
@@ -169,6 +169,12 @@ fn advice(when: &str, obstacle: &Obstacle, reader: Reader<'_>) -> Advice {
             names(lost)
         ));
         lines.push(format!("If a machine is lost for good, its member runs `{host} --old-node-lost` on another machine"));
+    }
+    if stranded.count > 0 {
+        lines.push(format!(
+            "The machine that signs for {0} was not seen for a week. If it is lost for good, {0} can run `{host} --old-node-lost`",
+            names(stranded)
+        ));
     }
     if lost.count > 0 && obstacle.can_remove_lost {
         lines.push(
@@ -217,6 +223,7 @@ mod tests {
         lost.add(ann.raw(), Some(8 * 86_400));
         let shares = Shares::of([1_000_000, 1, 1]);
         let stuck = Obstacle {
+            stranded: Participants::default(),
             page: Name::parse("ourclub").unwrap(),
             is_demonstration: false,
             shortfall: Shortfall { shares, quorum: 700_002, named: 1_000_002, able: 2 },

@@ -1,0 +1,182 @@
+//! Takes the place of a machine that is gone for good, in every page of the user (S2).
+//!
+//! The user says so once, about one page. Her other pages may arrive only later, so the file `retired` keeps her answer, and
+//! each command looks for pages that still list the machine.
+
+use std::time::Duration;
+
+use super::{
+    Client, MemberMachine, MemberMachines, Result,
+    attendance::is_users_page,
+    founding::newcomer::POLL_INTERVAL,
+    keys::{ring::Keyring, standing::is_in_sync},
+    pages::lookup,
+    signing,
+};
+use crate::{
+    api::{seats::SeatProblem, tree::Storage},
+    clock,
+    control::calls,
+    id::Id,
+    key::PublicKey,
+    page::name::Name,
+    text::{machines as text, people::People},
+    time::Timestamp,
+    util::sort::Order as _,
+};
+
+/// The most pages that are searched (choice: people are in a few pages, a server may host thousands).
+const PAGES_MAX: usize = 256;
+/// How far the clocks of two machines may differ (choice).
+const CLOCK_TOLERANCE: Duration = Duration::from_secs(60);
+/// How long a new machine waits for the subpages of its club (choice: small pages take a few seconds).
+const SUBPAGE_PATIENCE: Duration = Duration::from_secs(10);
+
+/// A page that still lists a machine which is gone.
+struct Leftover {
+    list: MemberMachines,
+    machine: MemberMachine,
+    is_in_sync: bool,
+}
+
+impl Leftover {
+    fn problem(self) -> Option<SeatProblem> {
+        let Leftover { list, machine, .. } = self;
+        machine
+            .seals
+            .then_some(SeatProblem::OnGoneMachine { page: list.page, machine: machine.name })
+    }
+}
+
+/// Removes the gone machines from the user's pages. Without `may_ask`, no passphrase is requested.
+///
+/// Returns whether a page is left for later.
+pub(crate) fn replace(client: &mut Client, may_ask: bool) -> Result<bool> {
+    let mut is_any_left = false;
+    for leftover in leftovers(client)? {
+        let is_replaced = replace_in(client, &leftover, may_ask).unwrap_or_else(|error| {
+            tracing::debug!(%error, page = %leftover.list.page, "a lost machine is not replaced yet");
+            false
+        });
+        is_any_left |= !is_replaced;
+    }
+    Ok(is_any_left)
+}
+
+/// [`replace`] on a new machine, to which the subpages of its club are still on their way.
+pub(super) fn replace_below(client: &mut Client, club: &Name) -> Result<()> {
+    let gives_up_at = clock::tick() + SUBPAGE_PATIENCE;
+    loop {
+        let mut rows = client.hierarchy()?.pages.into_iter();
+        let is_waiting =
+            rows.any(|row| row.storage == Storage::Missing && row.name.is_at_or_below(club));
+        let is_any_left = replace(client, false)?;
+        if !(is_waiting || is_any_left) || clock::tick() >= gives_up_at {
+            break;
+        }
+        clock::pause(POLL_INTERVAL);
+    }
+
+    for problem in problems(client) {
+        client.advise(problem.advice(&People::unnamed()));
+    }
+    Ok(())
+}
+
+/// The pages that a gone machine still seals for the user.
+pub(super) fn problems(client: &mut Client) -> Vec<SeatProblem> {
+    leftovers(client).unwrap_or_default().into_iter().filter_map(Leftover::problem).collect()
+}
+
+/// Whether the user has said on this machine that a machine is gone for good.
+pub(crate) fn is_gone(client: &Client, node: &PublicKey) -> bool {
+    client.retired_keys().gone.iter().any(|gone| gone.node == *node)
+}
+
+/// The pages in which [`replace`] has removed a machine.
+pub(crate) fn replaced_in(client: &Client) -> Vec<Id> {
+    client.retired_keys().gone.into_iter().flat_map(|gone| gone.replaced_in).collect()
+}
+
+fn replace_in(client: &mut Client, leftover: &Leftover, may_ask: bool) -> Result<bool> {
+    let Leftover { list, machine, is_in_sync } = leftover;
+    // A machine that lacks the newest seal would sign a rival of that seal.
+    if !is_in_sync {
+        return Ok(false);
+    }
+    let Some(stored) = Keyring::open(client)?.of(&list.member)? else { return Ok(false) };
+    if stored.file.secret().is_none() && !may_ask {
+        return Ok(false);
+    }
+
+    let key = signing::signer(client, Some(&stored.name))?;
+    let page = list.page_id.to_string();
+    let removal = client.remove_machine_with(&page, machine.node, true, &key)?;
+    client.change_gone_machines(|all| {
+        for gone in all.iter_mut().filter(|gone| gone.node == machine.node) {
+            gone.replaced_in.push(list.page_id);
+            gone.replaced_in.drain(..gone.replaced_in.len().saturating_sub(PAGES_MAX));
+        }
+    });
+    client.note(text::replaced(&removal));
+
+    if removal.remaining.this_machine().is_none() {
+        client.add_this_machine_with(&page, None, &key)?;
+    }
+    Ok(true)
+}
+
+/// Also forgets each machine that turns out to run.
+fn leftovers(client: &mut Client) -> Result<Vec<Leftover>> {
+    let gone = client.retired_keys().gone;
+    if gone.is_empty() {
+        return Ok(Vec::new());
+    }
+
+    let mut pages = lookup::current(client)?;
+    pages.retain(|page| !page.demonstration && page.damaged.is_none());
+    pages.order_by_key(|page| !is_users_page(page));
+    pages.truncate(PAGES_MAX);
+
+    let connections = client.connections(&People::unnamed())?.unwrap_or_default();
+    let mut returned: Vec<PublicKey> = gone.iter().map(|gone| gone.node).collect();
+    returned.retain(|node| connections.route(&node.to_string()).is_some());
+
+    let mut leftovers = Vec::new();
+    for own in Keyring::open(client)?.all()?.0 {
+        let member = own.file.public();
+        let authors = pages.iter().map(|page| (page.page_id.clone(), member.raw())).collect();
+
+        for (page, draft) in pages.iter().zip(client.call(calls::drafts(authors))?) {
+            let Ok(draft) = draft else { continue };
+            let Some(presence) = draft.presence.as_ref().filter(|_| draft.takes_part) else {
+                continue;
+            };
+
+            let list = MemberMachines::of(&draft, member);
+            for machine in &list.machines {
+                let Some(gone) = gone.iter().find(|gone| gone.node == machine.node) else {
+                    continue;
+                };
+                // The user has found the machine, and chosen it again.
+                let chosen = machine.added.unwrap_or(Timestamp(presence.sequence / 1000));
+                if machine.is_this || chosen > gone.since + CLOCK_TOLERANCE {
+                    returned.push(machine.node);
+                }
+                let is_in_sync = page.alongside.as_ref().is_some_and(is_in_sync);
+                leftovers.push(Leftover {
+                    list: list.clone(),
+                    machine: machine.clone(),
+                    is_in_sync,
+                });
+            }
+        }
+    }
+
+    // Two running machines must not seal for one member.
+    if !returned.is_empty() {
+        client.change_gone_machines(|all| all.retain(|gone| !returned.contains(&gone.node)));
+        leftovers.retain(|leftover| !returned.contains(&leftover.machine.node));
+    }
+    Ok(leftovers)
+}
