@@ -17,8 +17,10 @@ mod changes {
     mod history;
     mod members;
     pub mod model;
+    mod name_lists;
     mod random_stories;
     mod references;
+    mod subpages;
     mod zone_files;
 }
 mod support;
