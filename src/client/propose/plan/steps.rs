@@ -156,7 +156,11 @@ fn result(page: &Name, owner: &Owner, draft: &EntryDraft, edit: EditFn<'_>) -> R
     // The edit names a served record that her open change removes, or its result excludes that change. She means the served
     // records.
     let mut merged = pending.clone();
-    Delta::new(&draft.ratified, &alone).apply(&mut merged);
+    let delta = Delta::new(&draft.ratified, &alone);
+    match has_new_records(&draft.ratified, &alone) {
+        true => delta.apply(&mut merged),
+        false => delta.merge(&mut merged),
+    }
 
     let is_ambiguous =
         set_of(&merged, RecordType::SITE).and(set_of(&merged, RecordType::SERVICE)).is_some();
@@ -164,4 +168,12 @@ fn result(page: &Name, owner: &Owner, draft: &EntryDraft, edit: EditFn<'_>) -> R
         Ok(merged) if !is_ambiguous => Ok(merged),
         _ => Ok(alone),
     }
+}
+
+/// Whether `after` has a record that `before` lacks. A mere deletion takes the place of no proposed record.
+fn has_new_records(before: &[RecordSet], after: &[RecordSet]) -> bool {
+    after.iter().any(|set| {
+        let known = set_of(before, set.rtype).map_or(&[][..], |known| &known.rdata);
+        set.rdata.iter().any(|record| !known.contains(record))
+    })
 }
