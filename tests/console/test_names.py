@@ -208,4 +208,39 @@ class OwnNames(lab.Test):
         self.assertIn("help", self.home.run("page", "export", "server.mylab"))
 
 
+class OpenChanges(lab.Test):
+    """Dan's changes wait for Eve's vote."""
+
+    @classmethod
+    def setUpClass(cls):
+        cls.home = lab.Home("dan")
+        cls.club = lab.Club("pair", cls.home, lab.Home("eve"))
+        cls.club.change("set", "www", "A", "192.0.2.1")
+        cls.dan = Person(cls.home)
+
+    def open_records(self):
+        operations = self.home.json("proposals", "pair")["operations"]
+        return [line for row in operations if row["state"] == "open" for line in row["diff"] if line[0] == "+"]
+
+    def test_a_refused_name_leaves_its_proposal(self):
+        self.home.run("set", "nas.pair", "192.0.2.2")
+        self.dan.go("page?id=pair&show=add")
+        self.dan.type("Name", "nas")
+        self.dan.type("IP address", "192.0.2.3")
+        self.dan.click("Propose the name")
+
+        self.dan.sees("exists already, or waits for votes")
+        self.assertEqual(self.open_records(), ["+ nas 3600 A 192.0.2.2"])
+
+    def test_a_second_edit_of_a_record_corrects_the_first(self):
+        for address in ("192.0.2.4", "192.0.2.5"):
+            self.dan.go("page?id=pair")
+            self.dan.click("Edit www.pair")
+            self.dan.type("IP address", address)
+            self.dan.click("Propose the change")
+            self.dan.sees("You proposed")
+
+        self.assertEqual(sorted(self.open_records()), ["+ nas 3600 A 192.0.2.2", "+ www 3600 A 192.0.2.5"])
+
+
 lab.main()
