@@ -136,6 +136,9 @@ pub struct Requested {
     pub from_owner: Option<bool>,
     /// The voter whose word this is. `None` if this node holds the signed request, and the operations fit it.
     pub claimed_by: Option<RawKey>,
+    /// Who the requester is, if the request is a zone file that needs votes.
+    #[serde(default)]
+    pub zone_sender: Option<super::petition::mark::ZoneSender>,
 }
 
 /// The page that a change belongs to.

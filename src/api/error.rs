@@ -11,6 +11,7 @@ pub mod page;
 pub mod peer;
 pub(crate) mod plan;
 pub mod proposal;
+pub(crate) mod request;
 pub mod restart;
 pub mod seal;
 pub mod submit;

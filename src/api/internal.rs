@@ -96,6 +96,7 @@ impl InternalRequest {
             | InternalRequest::Plan(super::plan::PlanRequest::RestOfBatches { .. })
             | InternalRequest::OverriddenVotes(_)
             | InternalRequest::Timeline(_)
+            | InternalRequest::Plan(super::plan::PlanRequest::EqualGrants(_))
             | InternalRequest::Transfer(TransferRequest::HostAddresses) => "0.7.0",
             InternalRequest::Agents(_)
             | InternalRequest::Plan(_)

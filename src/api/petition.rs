@@ -13,7 +13,7 @@ use super::{
     proposal::ProposalState,
 };
 use crate::{
-    governance::owners::Standing,
+    governance::{corrections::REPLACED, owners::Standing},
     id::Id,
     key::PublicKey,
     page::{
@@ -82,6 +82,12 @@ pub struct Petition {
     /// The links that it asks for. Only in lists, while it waits.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) checked_links: Vec<super::links::CheckedLink>,
+    /// Who has sent it, if it is a zone file. Only in a host's lists, while it waits.
+    #[serde(default)]
+    pub(crate) zone_sender: Option<mark::ZoneSender>,
+    /// A defeated proposal that has one of its changes. Only in a host's lists, while it waits.
+    #[serde(default)]
+    pub(crate) rejected_in: Option<Id>,
 }
 
 /// One petition of a request.
@@ -89,6 +95,20 @@ pub struct Petition {
 pub struct RequestPart {
     pub id: Id,
     pub owner: Owner,
+    /// The state of the proposal that has taken up this petition, if this node knows it.
+    #[serde(default)]
+    pub proposal_state: Option<ProposalState>,
+}
+
+impl RequestPart {
+    /// A part without a proposal.
+    pub(crate) fn new(id: Id, owner: Owner) -> RequestPart {
+        RequestPart { id, owner, proposal_state: None }
+    }
+
+    pub(crate) fn is_granted(&self) -> bool {
+        self.proposal_state.is_some_and(ProposalState::is_accepted)
+    }
 }
 
 /// What a person needs to know about a page to sign a request.
@@ -193,6 +213,19 @@ impl Petition {
         self.refused_by == Some(self.author)
     }
 
+    /// Whether a later change of its author has taken its place before it was granted.
+    pub(crate) fn is_replaced(&self) -> bool {
+        self.is_withdrawn()
+            && self.reason == REPLACED
+            && !self.parts.iter().any(RequestPart::is_granted)
+            && !self.proposal_state.is_some_and(ProposalState::is_accepted)
+    }
+
+    /// Whether the proposal for one of its names has lost, or was taken back.
+    pub(crate) fn has_failed(&self) -> bool {
+        self.proposal_state.is_some_and(ProposalState::has_failed)
+    }
+
     /// The state in JSON and in tables.
     pub(crate) fn state_word(&self) -> &'static str {
         match self.state {
@@ -208,7 +241,10 @@ impl Petition {
             (PetitionState::TakenUp, None) => {
                 self.proposal.is_some() && self.origin == Origin::Sent
             }
-            (PetitionState::TakenUp, Some(state)) => state == ProposalState::Open,
+            (PetitionState::TakenUp, Some(state)) => {
+                let open = Some(ProposalState::Open);
+                Some(state) == open || self.parts.iter().any(|part| part.proposal_state == open)
+            }
             (state, _) => self.is_pending() || state == PetitionState::NotTaken,
         }
     }
@@ -241,7 +277,7 @@ impl Petition {
     pub(crate) fn example_for(id: u8, author: u8, name: &str, standing: Standing) -> Petition {
         let example = Petition::example(id, PetitionState::Waiting);
         let owner = Owner::parse(name, &example.page).unwrap();
-        let parts = vec![RequestPart { id: example.id, owner: owner.clone() }];
+        let parts = vec![RequestPart::new(example.id, owner.clone())];
         let author = crate::key::SecretKey::from_seed(&[author; 32]).public();
         Petition { author, owner, parts, standing: Some(standing), ..example }
     }
@@ -275,11 +311,13 @@ impl Petition {
                 set,
                 removed,
             }),
-            parts: vec![RequestPart { id: Id::from_bytes([id; 32]), owner: owner.clone() }],
+            parts: vec![RequestPart::new(Id::from_bytes([id; 32]), owner.clone())],
             is_whole: true,
             standing: None,
             related: Vec::new(),
             checked_links: Vec::new(),
+            zone_sender: None,
+            rejected_in: None,
             owner,
             lines: vec![Line {
                 kind: Some(crate::page::change::ChangeKind::Added),

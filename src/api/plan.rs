@@ -28,8 +28,10 @@ pub enum PlanRequest {
     RowsToReplace { page: Id, author: PublicKey, replaced: Vec<Id>, moved: Vec<Id> },
     /// The other operations that this author wants of the batches with these operations.
     RestOfBatches { page: Id, author: PublicKey, replaced: Vec<Id> },
-    /// The open operations by which this author has granted zone files that a later file has replaced.
+    /// The open operations by which this author has granted requests that later requests have replaced.
     OutdatedGrants(Id, PublicKey),
+    /// The proposals of other participants that equal the grants of these voters.
+    EqualGrants(Vec<PublicKey>),
     /// What the next seal of a page would do for an author.
     NextSeal(Id, PublicKey),
     /// The served records of a page that point to these names.
@@ -47,6 +49,21 @@ pub enum PlanAnswer {
     NextSeal(NextSeal),
     References(Vec<Reference>),
     Rest(Vec<KeptPart>),
+    EqualGrants(Vec<EqualGrant>),
+}
+
+/// Another participant's proposal for a request that a voter has proposed too, with the same changes (G13).
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct EqualGrant {
+    pub page: Id,
+    pub voter: PublicKey,
+    pub request: Id,
+    /// The other participant's operations.
+    pub operations: Vec<Id>,
+    /// The voter's own operations, if she has to withdraw them so that further votes go to one proposal.
+    pub replaces: Vec<Id>,
+    /// The reason that she gave for her own proposal.
+    pub reason: String,
 }
 
 /// An operation of a batch that its author keeps while she corrects another operation of that batch.

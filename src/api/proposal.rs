@@ -295,6 +295,20 @@ impl ProposalState {
         matches!(self, ProposalState::Ratified | ProposalState::Passed)
     }
 
+    /// Whether the proposal has enough votes, or is final.
+    pub(crate) fn is_accepted(self) -> bool {
+        self.awaits_seal() || self == ProposalState::Sealed
+    }
+
+    /// Whether the proposal is neither accepted nor waiting for votes.
+    pub(crate) fn has_failed(self) -> bool {
+        !self.is_accepted()
+            && !matches!(
+                self,
+                ProposalState::Open | ProposalState::Waiting | ProposalState::Unknown
+            )
+    }
+
     /// Whether the proposal has ended without a decision against it, so that it can be made again.
     pub(crate) fn has_lapsed(self) -> bool {
         matches!(self, ProposalState::Superseded | ProposalState::Expired | ProposalState::Dropped)

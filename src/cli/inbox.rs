@@ -24,6 +24,7 @@ use crate::{
     client::{
         self, Batch, ClientError, PageInbox, Petition, Proposal, Result,
         inbox::unhosted,
+        petition::equal_grants,
         review::Reviews,
         signing::Acquaintances,
         text::short,
@@ -86,6 +87,8 @@ struct WithNotices {
 
 impl Inbox {
     pub fn run(self, context: &mut Context) -> Result<()> {
+        equal_grants::add_up(context);
+
         let mut inboxes = context.inbox(self.author.key.as_deref())?;
         let setbacks = context.setbacks(self.author.key.as_deref())?;
         let mut notices = context.name_notices(self.author.key.as_deref())?;

@@ -37,7 +37,7 @@ pub(super) mod tips;
 /// which proposes it, or refuse it. After 14 days it expires.
 ///
 /// One request can hold several changes, of up to 16 names: add them with --and, or write them into a zone
-/// file for `apply`.
+/// file for `apply`. Your next change of one of these names includes the request, and replaces it.
 ///
 /// The page has to be on this machine, whole or as a light copy. --page-id fetches it, without trusting it for
 /// your own lookups. If other nodes host the page, the daemon sends them the request. `djdns request status`
@@ -100,7 +100,8 @@ enum Action {
     ///
     /// Each name in the file gets exactly the records of the file. Other names stay as they are. Up to 16 names may change.
     ///
-    /// With --whole, a job keeps a page in line with a zone file in git, and needs no member's key.
+    /// With --whole, a job keeps a page in line with a zone file in git, and needs no member's key. The job fails
+    /// while the file has a change that the members have rejected.
     #[command(
         override_usage = "djdns request <PAGE> apply [OPTIONS] <FILE>",
         after_help = "EXAMPLE\n  djdns request ff.ct apply shop.zone --as zoe"
@@ -193,7 +194,8 @@ enum Action {
     },
     /// Show the state of your requests.
     ///
-    /// A request is waiting, taken up (proposed by a participant), refused (with a reason), withdrawn or expired.
+    /// A request is waiting, taken up (proposed by a participant), refused (with a reason), withdrawn, replaced by
+    /// your later change, or expired.
     #[command(
         override_usage = "djdns request status [OPTIONS] [ID]",
         after_help = "EXAMPLE\n  djdns request status 4c5d6e --json"
@@ -378,6 +380,10 @@ pub(super) fn show_sent(context: &mut Context, report: &Petition) -> Result<()> 
     if context.json {
         return output::print_json(&PetitionReport::from(report));
     }
+    // The command has only taken earlier requests back.
+    if report.is_withdrawn() {
+        return Ok(());
+    }
     output::print(&format!("{}\n", report.id))?;
 
     let mut change = report.summary.clone();
@@ -388,12 +394,13 @@ pub(super) fn show_sent(context: &mut Context, report: &Petition) -> Result<()> 
     let page = page_title(&report.page);
     let id = report.id.short();
     let awaits = match report.origin {
-        Origin::Sent => format!("The daemon sends it to the nodes that host {page}"),
-        _ => format!("It waits for the participants of {page}"),
+        _ if report.proposal.is_some() => format!("The participants of {page} are voting on it"),
+        Origin::Sent => {
+            format!("The daemon sends it to the nodes that host {page}, for 14 days at most")
+        }
+        _ => format!("It waits for the participants of {page}, for 14 days at most"),
     };
-    context.note(format!(
-        "you asked for: {change}\n{awaits}, for 14 days at most\nSee `djdns request status {id}`"
-    ));
+    context.note(format!("you asked for: {change}\n{awaits}\nSee `djdns request status {id}`"));
     Ok(())
 }
 

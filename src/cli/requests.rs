@@ -223,9 +223,10 @@ pub fn render_reviewed(
             PetitionState::Waiting => time_left(petition.expires_in.as_secs()),
             _ => String::new(),
         };
+        let (state, paint) = state_cell(petition);
         table.row([
             text(petition.id.short()).painted(Paint::Bold),
-            text(petition.state_word()).painted(state_paint(petition.state)),
+            text(state).painted(paint),
             text(left),
             text(known.person(&petition.author)),
             text(petition.asks_to()),
@@ -256,20 +257,25 @@ fn details(
         out +=
             &format!("    {}: {}\n", known.person(&petition.author), one_line(&petition.message));
     }
-    // Nodes that still wait have not heard of the decision yet.
-    let is_answered = petition.state == PetitionState::TakenUp;
-    for word in petition
-        .responses
-        .iter()
-        .filter(|word| !is_answered || word.state != PetitionState::Waiting)
-    {
+    for word in petition.responses.iter().filter(|word| is_informative(word, petition)) {
         let said = host_word(word, petition, known, clock::timestamp());
         out += &format!("    {}\n", style.paint(Paint::Dim, &one_line(&said)));
     }
-    for fate in fate(petition, known).into_iter().chain(refusal(petition, known)) {
+    let results =
+        [fate(petition, known), request::partial_result(petition), refusal(petition, known)];
+    for fate in results.into_iter().flatten() {
         out += &format!("    {}\n", style.paint(Paint::Dim, &one_line(&fate)));
     }
     out
+}
+
+/// Whether a host's response adds anything to the state of a petition.
+fn is_informative(word: &HostResponse, petition: &Petition) -> bool {
+    match petition.state {
+        // The other hosts have not heard of the decision. A host also turns away a request whose author is a member by now.
+        PetitionState::TakenUp => word.state == PetitionState::TakenUp,
+        _ => true,
+    }
 }
 
 /// The response of a node that hosts the page.
@@ -297,6 +303,7 @@ fn host_word(
 /// The result of a petition, in a sentence.
 fn fate(petition: &Petition, known: &Acquaintances) -> Option<String> {
     match (petition.state, petition.proposal) {
+        _ if petition.is_replaced() => None,
         (PetitionState::OnItsWay, ..) => {
             Some("no node of the page has responded yet. The daemon keeps trying".to_owned())
         }
@@ -335,6 +342,7 @@ fn fate(petition: &Petition, known: &Acquaintances) -> Option<String> {
 fn refusal(petition: &Petition, known: &Acquaintances) -> Option<String> {
     let person = known.person(&petition.refused_by?);
     let fact = match petition.reason.as_str() {
+        _ if petition.is_replaced() => format!("replaced by a later change of {person}"),
         _ if petition.is_withdrawn() => format!("withdrawn by {person}"),
         "" => format!("refused by {person}"),
         reason => format!("refused by {person}: {reason}"),
@@ -342,6 +350,7 @@ fn refusal(petition: &Petition, known: &Acquaintances) -> Option<String> {
 
     let still_waits = petition.responses.iter().any(|word| word.state == PetitionState::Waiting);
     Some(match petition.state {
+        PetitionState::TakenUp if petition.is_replaced() => fact,
         PetitionState::TakenUp => format!("the vote takes precedence, although it was {fact}"),
         _ if still_waits && petition.is_withdrawn() => {
             format!("{fact}. It can still be approved on a node whose response is `waiting`")
@@ -354,13 +363,19 @@ fn one_line(words: &str) -> String {
     clean(words).replace('\n', " ")
 }
 
-fn state_paint(state: PetitionState) -> Paint {
-    match state {
+fn state_cell(petition: &Petition) -> (&'static str, Paint) {
+    if petition.is_replaced() {
+        return ("replaced", Paint::Plain);
+    }
+
+    let paint = match petition.state {
+        PetitionState::TakenUp if petition.has_failed() => Paint::Bad,
         PetitionState::TakenUp => Paint::Good,
         PetitionState::Refused => Paint::Bad,
         PetitionState::Waiting => Paint::Plain,
         _ => Paint::Notice,
-    }
+    };
+    (petition.state_word(), paint)
 }
 
 #[cfg(test)]

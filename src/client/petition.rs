@@ -1,6 +1,7 @@
 //! Petitions: requests to a page by people who are not its participants (G13).
 
 mod changes;
+pub(crate) mod equal_grants;
 mod withdrawal;
 pub(crate) mod zone;
 
@@ -9,7 +10,12 @@ use changes::Step;
 
 use super::{
     Change, Client, ClientError, Petition, PetitionList, PetitionState, ProposeOptions, Result,
-    dht_entry, parse, propose::plan::Plan, signing,
+    dht_entry, parse,
+    propose::{
+        entry::Sets,
+        plan::{Plan, RequestEdit},
+    },
+    signing,
 };
 use crate::{
     api::{
@@ -51,6 +57,9 @@ pub struct RequestOptions {
 impl Client {
     /// Sends a petition for a change of names to a page in which the key is not a participant.
     ///
+    /// The petition includes the key's undecided requests for the name, and withdraws them. If the change only takes them
+    /// back, the result is a withdrawn petition.
+    ///
     /// # Errors
     /// [`ClientError::AlreadyParticipant`], [`ClientError::Unchanged`], or if the change is not a valid `Set`, `Add`,
     /// `Delete`, `Link`, `Relink` or `Unlink`.
@@ -73,37 +82,27 @@ impl Client {
         let key = signing::signer(self, options.key.as_deref())?;
         let draft = self.draft_request(page, &key, Vec::new())?;
         let steps = changes::steps(self, &draft, requested)?;
-        if let Some((draft, wanted)) = self.draft_link_change(page, &draft.name, &key, &steps)? {
-            return self.send_wanted(&draft, &key, &options.message, &[wanted]);
+        let options = ProposeOptions::default().reason(&options.message);
+        let plan = Plan::with_key(self, page, &key, &options)?;
+        if let Some(wanted) = self.draft_link_change(page, &draft.name, &key, &steps)? {
+            return plan.request_link_change(self, wanted);
         }
-
-        let owners: Vec<Owner> = steps.iter().map(|(owner, _)| owner.clone()).collect();
-        let plan = Plan::with_key(self, page, &key, &ProposeOptions::default())?;
         changes::check_records(self, &plan, &steps)?;
 
-        let mut wanted = Vec::new();
-        for ((owner, steps), seen) in steps.into_iter().zip(plan.records(self, &owners)?) {
-            wanted.extend(changes::wanted(&draft.name, &key.public(), owner, &seen, &steps)?);
+        let author = key.public();
+        let owners: Vec<Owner> = steps.iter().map(|(owner, _)| owner.clone()).collect();
+        let mut functions = Vec::new();
+        for ((owner, steps), served) in steps.iter().zip(plan.records(self, &owners)?) {
+            functions
+                .push(move |sets: &mut Sets| changes::apply(sets, &author, owner, &served, steps));
         }
-        changes::check_count(wanted.len())?;
-        if wanted.is_empty() {
-            let name = owners.first().map(Owner::to_string).unwrap_or_default();
-            return Err(ClientError::Unchanged { name });
-        }
-        self.send_many(page, &key, &options.message, &wanted)
-    }
 
-    /// [`Client::send_wanted`] with a draft of exactly these names, which has the dates of their owners' records.
-    fn send_many(
-        &mut self,
-        page: &str,
-        key: &SecretKey,
-        message: &str,
-        wanted: &[Wanted],
-    ) -> Result<Petition> {
-        let owners = wanted.iter().map(|part| part.owner.clone()).collect();
-        let draft = self.draft_request(page, key, owners)?;
-        self.send_wanted(&draft, key, message, wanted)
+        let mut edits = Vec::new();
+        for ((owner, steps), edit) in steps.iter().zip(&functions) {
+            let adds = steps.iter().all(|step| matches!(step, Step::Add(..)));
+            edits.push(RequestEdit { owner: owner.clone(), edit, adds });
+        }
+        plan.request(self, &edits)
     }
 
     /// The request, if the only step replaces or removes a link.
@@ -113,7 +112,7 @@ impl Client {
         page_name: &Name,
         key: &SecretKey,
         steps: &[(Owner, Vec<Step>)],
-    ) -> Result<Option<(RequestDraft, Wanted)>> {
+    ) -> Result<Option<Wanted>> {
         let [(name, steps)] = steps else { return Ok(None) };
         let [step @ (Step::Link(_) | Step::Relink(_))] = &steps[..] else { return Ok(None) };
 
@@ -122,8 +121,7 @@ impl Client {
         let seen = draft.entries.first().ok_or(ClientError::UnexpectedResponse)?;
         let record = draft.entries.get(1).cloned().unwrap_or_default();
 
-        let wanted = changes::changed_link(&key.public(), name, seen, &record, step)?;
-        Ok(wanted.map(|wanted| (draft, wanted)))
+        changes::changed_link(&key.public(), name, seen, &record, step)
     }
 
     /// The present records of the names that a request is to change.
@@ -155,6 +153,18 @@ impl Client {
         message: &str,
         wanted: &[Wanted],
     ) -> Result<Petition> {
+        let petitions = self.sign_request(draft, key, message, wanted)?;
+        self.send_request(draft, &petitions)
+    }
+
+    /// Checks the subpages that a request links, and signs its petitions. `wanted` is not empty.
+    pub(crate) fn sign_request(
+        &mut self,
+        draft: &RequestDraft,
+        key: &SecretKey,
+        message: &str,
+        wanted: &[Wanted],
+    ) -> Result<Vec<SignedPetition>> {
         let links =
             wanted.iter().filter_map(|it| NewLink::in_records(&draft.name, &it.owner, &it.sets));
         self.check_links(&draft.page.to_string(), links.collect())?;
@@ -162,10 +172,16 @@ impl Client {
         // Of an owner's requests only a newer one counts (G13). A date from a wrong clock is not followed.
         let (now, next) = (clock::timestamp(), draft.newest.next());
         let created = if next < now + PETITION_AHEAD_MAX { now.max(next) } else { now };
-        let petitions =
-            request::sign(&draft.page, key, created.0, message, wanted).map_err(|refusal| {
-                ClientError::refused(format!("the request is not valid: {refusal}"))
-            })?;
+        request::sign(&draft.page, key, created.0, message, wanted)
+            .map_err(|refusal| ClientError::refused(format!("the request is not valid: {refusal}")))
+    }
+
+    /// Submits the signed petitions of a request.
+    pub(crate) fn send_request(
+        &mut self,
+        draft: &RequestDraft,
+        petitions: &[SignedPetition],
+    ) -> Result<Petition> {
         let mut report = Err(ClientError::UnexpectedResponse);
         for petition in petitions {
             let signed = Rdata(petition.bytes().into());

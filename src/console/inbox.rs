@@ -246,7 +246,9 @@ fn own_request(console: &mut Console<'_>, one: &Petition) -> Markup {
     });
     let voice = Voice::of(console);
     let (tone, state) = match (one.state, one.proposal_state) {
+        _ if one.is_replaced() => (Tone::Dim, "replaced"),
         (PetitionState::TakenUp, Some(Open)) => (Tone::Dim, "being voted on"),
+        (PetitionState::TakenUp, None) if one.joins_as.is_none() => (Tone::Dim, "proposed"),
         (PetitionState::TakenUp, None | Some(Ratified | Passed | Sealed)) => {
             (Tone::Good, "granted")
         }
@@ -264,7 +266,10 @@ fn own_request(console: &mut Console<'_>, one: &Petition) -> Markup {
     };
     let about = html! {
         a href=(link("page", &[("id", &page)])) { (domain(&one.page)) }
-        @if one.is_withdrawn() {
+        @if let Some(result) = crate::text::request::partial_result(one) { " · " (plain(&result)) }
+        @if one.is_replaced() {
+            " · replaced by your later change"
+        } @else if one.is_withdrawn() {
             @if one.state == PetitionState::TakenUp { " · withdrawn after it was proposed" }
         } @else {
             @if let Some(by) = &one.refused_by { " · refused by " (plain(&console.people.person(by))) }

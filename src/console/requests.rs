@@ -105,7 +105,10 @@ fn row(
 ) -> Markup {
     let sentence = review.map_or_else(|| plain(&request.summary), |review| voice.sentence(review));
     // The badge says enough about a routine request.
-    let is_routine = request.mark() == Some(Mark::New) && request.related.is_empty();
+    let is_routine = request.mark() == Some(Mark::New)
+        && request.related.is_empty()
+        && request.zone_sender.is_none()
+        && request.rejected_in.is_none();
     html! {
         li .row id={ "p" (request.id.short()) } {
             div .row-text {

@@ -63,6 +63,23 @@ impl Proposal {
         Some(LastVote::new(cast.ballot.as_ballot()?, cast.choice))
     }
 
+    /// The request that its author's approval cites, with her own reason (G13).
+    pub(crate) fn own_citation(&self) -> Option<(Citation, &str)> {
+        let cast = self.own_cast().filter(|cast| cast.choice == Choice::Approve)?;
+        Citation::read(&cast.ballot.as_ballot()?.reason)
+    }
+
+    /// The requests that its approvals cite (G13).
+    pub(crate) fn citations(&self) -> impl Iterator<Item = Citation> {
+        let approvals = self.cast.values().filter(|cast| cast.choice == Choice::Approve);
+        approvals.filter_map(|cast| Some(Citation::read(&cast.ballot.as_ballot()?.reason)?.0))
+    }
+
+    /// Whether any participant rejects it.
+    pub(crate) fn is_rejected(&self) -> bool {
+        self.cast.values().any(|cast| cast.choice == Choice::Reject)
+    }
+
     /// Whether any participant but its author rejects it.
     pub(crate) fn is_rejected_by_others(&self) -> bool {
         let author = self.statement.author();

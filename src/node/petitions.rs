@@ -11,7 +11,8 @@ pub mod outbox;
 pub(crate) mod polls;
 pub(crate) mod requested;
 mod stored_changes;
-mod taken_up;
+pub(crate) mod taken_up;
+pub(crate) mod zone_sender;
 
 use std::fmt::Display;
 

@@ -50,6 +50,8 @@ pub struct Sent {
     tries: Retries,
     /// How far its proposal is, as hosts claim. Not stored.
     stage: Option<Stage>,
+    /// The host that has claimed `stage`. It can take its claim back, as when a rival displaces a ratified change.
+    stage_host: Option<PublicKey>,
     withdrawal: Option<Withdrawal>,
 }
 
@@ -144,7 +146,15 @@ impl Outbox {
         }
         dropped.iter().for_each(|id| _ = self.rows.remove(id));
         let (words, tries) = Default::default();
-        self.restore(Sent { petition, kept: now, words, tries, stage: None, withdrawal: None });
+        self.restore(Sent {
+            petition,
+            kept: now,
+            words,
+            tries,
+            stage: None,
+            stage_host: None,
+            withdrawal: None,
+        });
         Ok(dropped)
     }
 
@@ -256,9 +266,13 @@ impl Outbox {
         now: u64,
     ) -> bool {
         let Some(row) = self.rows.get_mut(petition) else { return false };
-        let has_moved = stage.is_taken_up() && row.stage < Some(stage);
+        let is_retracted = row.stage_host == Some(*host)
+            && row.stage == Some(Stage::Accepted)
+            && stage < Stage::Accepted;
+        let has_moved = stage.is_taken_up() && (row.stage < Some(stage) || is_retracted);
         if has_moved {
             row.stage = Some(stage);
+            row.stage_host = Some(*host);
         }
         let Some(word) = row.words.get_mut(host) else { return stage != Stage::Unknown };
         let is_same = match word.answer {
@@ -520,7 +534,15 @@ impl Sent {
             words.remove(&petition.author());
         }
 
-        Ok(Sent { petition, kept, words, tries: Retries::default(), stage: None, withdrawal })
+        Ok(Sent {
+            petition,
+            kept,
+            words,
+            tries: Retries::default(),
+            stage: None,
+            stage_host: None,
+            withdrawal,
+        })
     }
 }
 

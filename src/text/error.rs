@@ -13,6 +13,7 @@ pub mod page;
 pub mod peer;
 mod plan;
 pub mod proposal;
+mod request;
 mod restart;
 pub mod seal;
 mod successor;

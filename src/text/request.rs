@@ -3,7 +3,10 @@
 use super::sentence::{number, words};
 use crate::{
     api::{
-        petition::{Petition, mark::Mark},
+        petition::{
+            Petition,
+            mark::{Mark, ZoneSender},
+        },
         sentence::{Note, Text, Word},
     },
     governance::{owners::Standing, petition::request::is_zone_file},
@@ -34,6 +37,23 @@ pub(crate) fn counts(requests: &[Petition]) -> String {
     counted.collect::<Vec<_>>().join(", ")
 }
 
+/// The granted and the failed names of a request, if the vote has split it.
+pub(crate) fn partial_result(request: &Petition) -> Option<String> {
+    let mut granted = Vec::new();
+    let mut failed = Vec::new();
+    for part in &request.parts {
+        match part.proposal_state {
+            Some(state) if state.is_accepted() => granted.push(part.owner.to_string()),
+            Some(state) if state.has_failed() => failed.push(part.owner.to_string()),
+            _ => {}
+        }
+    }
+
+    let is_split = !granted.is_empty() && !failed.is_empty();
+    is_split
+        .then(|| format!("granted for {}, but not for {}", granted.join(", "), failed.join(", ")))
+}
+
 fn person(key: PublicKey) -> Word {
     Word::Person(key.to_string())
 }
@@ -49,16 +69,42 @@ pub(crate) fn notes(request: &Petition) -> Vec<Note> {
         text: words!["Some names of this request have not arrived. It cannot be approved yet."],
         is_warning: true,
     });
+    let rejected = request.rejected_in.map(|proposal| Note {
+        text: words![
+            "The members have rejected the same change in the proposal ",
+            proposal.short(),
+            ". This request cannot be approved while that stands."
+        ],
+        is_warning: true,
+    });
     let links = request.checked_links.iter().flat_map(super::links::notes);
 
     request
         .standing
         .map(|standing| of_standing(standing, is_zone_file(&request.message)))
         .into_iter()
+        .chain(request.zone_sender.map(zone_sender_note))
+        .chain(rejected)
         .chain(links)
         .chain(related)
         .chain(incomplete)
         .collect()
+}
+
+/// Whether a zone file comes from the key that usually sends it.
+pub(super) fn zone_sender_note(sender: ZoneSender) -> Note {
+    let text = match sender {
+        ZoneSender::Usual => words!["The last granted zone file came from the same key."],
+        ZoneSender::InsteadOf(job) => words![
+            "This zone file is from another key than the last granted zone file, which came from ",
+            person(job),
+            "."
+        ],
+        ZoneSender::First => words![
+            "This machine knows no granted zone file from this key. Any person can send one, so check whose key it is."
+        ],
+    };
+    Note { text, is_warning: sender != ZoneSender::Usual }
 }
 
 fn of_standing(standing: Standing, is_zone_file: bool) -> Note {

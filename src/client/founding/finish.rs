@@ -91,7 +91,7 @@ impl Client {
     }
 
     /// Whether this machine has the newest statements of a page. Waits only while a peer is connected.
-    fn wait_for_sync(&mut self, page: Id) -> bool {
+    pub(crate) fn wait_for_sync(&mut self, page: Id) -> bool {
         for _ in 0..SYNC_POLLS {
             let Ok(report) = self.page_report(&page.to_string()) else { return false };
             let others = report.summary.alongside.as_ref();

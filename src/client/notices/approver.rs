@@ -199,6 +199,9 @@ impl Approver {
         before: Approvals,
     ) -> Result<()> {
         let (page, voter) = (self.page.to_string(), self.key.public());
+        // On a host that never got a replaced request, its open grant would leave the later request to a person.
+        from_petition::withdraw_outdated(client, &self.key, self.page, &[])?;
+
         // The votes go to whole proposals. Other equal operations are ignored.
         let whole = due.iter().filter_map(|(_, changes)| rule.registry.equal_proposal(changes));
         let mut registry = rule.registry.clone();

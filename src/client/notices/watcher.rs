@@ -18,7 +18,7 @@ use super::{
 };
 use crate::{
     api::{news::ClubNews, problem::notices::NoticeProblem, user_files::UserFile},
-    client::{Client, ClientError, ErrorKind, Result, hooks::ClientHooks},
+    client::{Client, ClientError, ErrorKind, Result, hooks::ClientHooks, petition::equal_grants},
     clock,
     control::calls,
     hooks::Features,
@@ -105,6 +105,7 @@ impl<'c> Watcher<'c> {
         if let Some(approver) = &mut self.approver {
             approver.approve(self.client, false)?;
         }
+        equal_grants::add_up(self.client);
         let (keys, clubs) = self.read_news()?;
         let mut result = Ok(());
         for outlet in &mut self.outlets {
@@ -192,6 +193,7 @@ impl<'c> Watcher<'c> {
         let _ = self.client.finish_key_replacements();
         let _ = self.client.finish_removals();
         self.client.finish_admissions();
+        equal_grants::add_up(self.client);
         if self.login.is_some() {
             let settings = self.client.notice_settings();
             if settings != self.settings || self.outlets.is_empty() {

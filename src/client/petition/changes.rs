@@ -21,15 +21,12 @@ use crate::{
     },
     governance::{
         owners::{OwnerRecord, record_name, recorded_name},
-        petition::{
-            edit::Edit,
-            request::{PARTS_MAX, Wanted},
-        },
+        petition::{edit::Edit, request::Wanted},
     },
     key::PublicKey,
     page::{
         entry::Rdata,
-        name::{Name, Owner},
+        name::Owner,
         record::{PageLink, RecordType},
     },
     util::sort::Order as _,
@@ -81,17 +78,6 @@ pub(super) fn steps(
     }
     names.order_by_key(|(owner, _)| owner.label_count());
     Ok(names)
-}
-
-/// Refuses a request that changes too many names.
-pub(super) fn check_count(changed: usize) -> Result<()> {
-    if changed <= PARTS_MAX {
-        return Ok(());
-    }
-    Err(ClientError::refused(format!(
-        "one request can hold at most {PARTS_MAX} names, but {changed} would change\n\
-         Nothing was requested. Divide the names among several requests, or let a member apply them"
-    )))
 }
 
 /// Refuses typed records that could never answer. A request that also deletes may remove the obstacle, and is not checked.
@@ -174,40 +160,61 @@ fn parse(
     Ok(vec![(entry::owner(client, page, name)?, step)])
 }
 
-/// The petition's content for one name. `None` if the steps change nothing.
-pub(super) fn wanted(
-    page: &Name,
+/// Applies the steps for one name. `served` are its records without the author's undecided requests.
+pub(super) fn apply(
+    sets: &mut Sets,
     author: &PublicKey,
-    owner: Owner,
-    seen: &Sets,
+    owner: &Owner,
+    served: &Sets,
     steps: &[Step],
-) -> Result<Option<Wanted>> {
-    let (mut sets, mut replaced) = (seen.clone(), BTreeSet::new());
+) -> Result<()> {
+    let mut replaced = BTreeSet::new();
     for step in steps {
         match step {
             Step::Set(rtype, ttl, data) if replaced.insert(*rtype) => {
-                entry::set(&mut sets, *rtype, *ttl, data.clone())?;
+                entry::set(sets, *rtype, *ttl, data.clone())?;
             }
             Step::Set(rtype, ttl, data) | Step::Add(rtype, ttl, data) => {
-                entry::add(&mut sets, *rtype, *ttl, data.clone())?;
+                entry::add(sets, *rtype, *ttl, data.clone())?;
             }
-            Step::Remove(rtype, data) => remove(&mut sets, &owner, *rtype, data)?,
-            Step::Delete(rtype) => entry::delete(&mut sets, *rtype)?,
-            Step::Link(link) => entry::link_to(&mut sets, link)?,
+            Step::Remove(rtype, data) => remove(sets, owner, *rtype, data)?,
+            Step::Delete(rtype) => entry::delete(sets, *rtype)?,
+            // A link that is only requested gives way to another link.
+            Step::Link(link)
+                if entry::linked(served).is_none() && entry::linked(sets).is_some() =>
+            {
+                entry::set_link(sets, link)?;
+            }
+            Step::Link(link) => entry::link_to(sets, link)?,
+            Step::Relink(link) if entry::linked(served).is_none() => {
+                relink_requested(sets, owner, served, link.as_ref())?;
+            }
             Step::Relink(_) => return Err(LinkError::ChangeNotAlone.into()),
             Step::Replace(new) => sets.clone_from(new),
-            Step::Owner(heir) => sets = handed_over(&owner, seen, author, *heir)?,
+            Step::Owner(heir) => *sets = handed_over(owner, served, author, *heir)?,
         }
     }
-    if sets == *seen {
-        return Ok(None);
-    }
-    let sets = entry::checked(page, &owner, seen, sets)?;
-    let adds = steps.iter().all(|step| matches!(step, Step::Add(..)));
-    Ok(Some(Wanted { owner, edit: Edit::between(seen, &sets, adds), sets }))
+    Ok(())
 }
 
-/// The petition's content if `step`, as the only step of a request, replaces or removes a link. Otherwise `None`.
+/// Replaces or removes a link that is only requested.
+fn relink_requested(
+    sets: &mut Sets,
+    name: &Owner,
+    served: &Sets,
+    link: Option<&PageLink>,
+) -> Result<()> {
+    if entry::linked(sets).is_none() {
+        return Err(ClientError::not_found(format!(
+            "no subpage is linked at `{name}`. Use `link`"
+        )));
+    }
+
+    sets.clone_from(served);
+    link.map_or(Ok(()), |link| entry::link_to(sets, link))
+}
+
+/// The petition's content if `step`, as the only step of a request, replaces or removes a served link. Otherwise `None`.
 ///
 /// `record` is the record of the name's owner. From the owner, a link at a linked name asks for a replacement.
 pub(super) fn changed_link(
@@ -226,9 +233,7 @@ pub(super) fn changed_link(
     };
 
     if present.is_none() {
-        return Err(ClientError::not_found(format!(
-            "no subpage is linked at `{name}`. Use `link`"
-        )));
+        return Ok(None);
     }
     if present == new.map(|link| link.page) {
         return Err(ClientError::refused("this subpage is already linked here"));

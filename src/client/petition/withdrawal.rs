@@ -36,18 +36,20 @@ impl Client {
         if key.public() != request.author {
             return Err(not_author());
         }
-        self.withdraw_request_with(&request, &key)
+        self.withdraw_request_with(&request, &key, WORDS)
     }
 
-    pub(super) fn withdraw_request_with(
+    /// Withdraws a request with an unlocked key. `words` say whether a later change replaces it.
+    pub(crate) fn withdraw_request_with(
         &mut self,
         request: &Petition,
         key: &SecretKey,
+        words: &str,
     ) -> Result<Petition> {
         let mut withdrawals = Vec::new();
         for part in &request.parts {
             let participant = request.author.raw();
-            let body = Refusing { participant, petition: part.id, words: WORDS.to_owned() };
+            let body = Refusing { participant, petition: part.id, words: words.to_owned() };
             let signed =
                 Refusal::sign(&request.page_id, &body, key).map_err(ClientError::refused)?;
             withdrawals.push(Rdata(signed.bytes().into()));

@@ -2,22 +2,32 @@
 
 use std::path::Path;
 
-use super::{RequestOptions, changes};
+use super::RequestOptions;
 use crate::{
+    api::error::request::{Objector, RequestError},
     client::{
-        Client, Petition, ProposeOptions, Result,
+        Client, Petition, PetitionState, ProposalState, ProposeOptions, Result,
         propose::{apply::Import, diff::Differing, hosts::Ending, plan::Plan},
-        signing,
+        signing::{self, Acquaintances},
     },
-    governance::petition::{
-        edit::Edit,
-        request::{Wanted, ZONE_FILE, is_zone_file},
+    clock,
+    control::calls,
+    governance::{
+        ballot::Choice,
+        corrections::REPLACED,
+        petition::{
+            citation::Citation,
+            edit::Edit,
+            request::{PARTS_MAX, Wanted, ZONE_FILE, is_zone_file},
+        },
     },
-    id::Id,
     key::SecretKey,
+    page::name::Owner,
 };
 
 /// Returns `None` if the page equals the file. The request replaces the key's earlier requests of this kind.
+///
+/// It fails if the participants have rejected one of its changes, or have refused the same request.
 pub(crate) fn request_zone(
     client: &mut Client,
     page: &str,
@@ -26,7 +36,7 @@ pub(crate) fn request_zone(
     options: &RequestOptions,
 ) -> Result<Option<Petition>> {
     let key = signing::signer(client, options.key.as_deref())?;
-    let draft = client.draft_request(page, &key, Vec::new())?;
+    client.draft_request(page, &key, Vec::new())?;
     let plan = Plan::with_key(client, page, &key, &ProposeOptions::default())?;
 
     let mut wanted = Vec::new();
@@ -40,39 +50,101 @@ pub(crate) fn request_zone(
         }
     }
 
-    // An outdated request must not be granted, also if this file has too many changes.
-    let equal = withdraw_earlier(client, draft.page, &key, &wanted)?;
-    changes::check_count(wanted.len())?;
-    if equal.is_some() || wanted.is_empty() {
-        return Ok(equal);
+    let mut earlier = client.own_petitions()?;
+    earlier.retain(|request| {
+        request.page_id == plan.page.id
+            && request.author == key.public()
+            && is_zone_file(&request.message)
+    });
+
+    // An outdated request must not be granted, also if this file cannot be requested.
+    let equal = withdraw_earlier(client, &earlier, &key, &wanted)?;
+    if wanted.is_empty() {
+        return Ok(None);
+    }
+    if wanted.len() > PARTS_MAX {
+        return Err(RequestError::TooManyNames(wanted.len()).into());
     }
 
+    check_rejections(client, &plan, &key, &wanted)?;
+    if equal.is_some() {
+        return Ok(equal);
+    }
+    check_refusals(client, &earlier, &wanted)?;
+
+    // The draft of exactly these names has the dates of their owners' records.
+    let draft = client.draft_request(page, &key, names(&wanted))?;
     let message = format!("{ZONE_FILE} {}", options.message);
-    client.send_many(page, &key, message.trim_end(), &wanted).map(Some)
+    client.send_wanted(&draft, &key, message.trim_end(), &wanted).map(Some)
+}
+
+fn names(wanted: &[Wanted]) -> Vec<Owner> {
+    wanted.iter().map(|part| part.owner.clone()).collect()
 }
 
 /// Withdraws the undecided requests for earlier files. Returns the request that asks for `wanted` already.
 fn withdraw_earlier(
     client: &mut Client,
-    page: Id,
+    earlier: &[Petition],
     key: &SecretKey,
     wanted: &[Wanted],
 ) -> Result<Option<Petition>> {
     let mut equal = None;
-    for request in client.own_petitions()? {
-        let is_own = request.page_id == page && request.author == key.public();
-        if !is_own || !is_zone_file(&request.message) || !request.can_be_withdrawn() {
-            continue;
-        }
-
-        if equal.is_none() && asks_for(client, &request, wanted) {
-            equal = Some(request);
+    for request in earlier.iter().filter(|request| request.can_be_withdrawn()) {
+        // A defeated proposal stays open, and its voters may change their minds.
+        let is_lost =
+            request.has_failed() && request.proposal_state != Some(ProposalState::Defeated);
+        if equal.is_none() && !is_lost && asks_for(client, request, wanted) {
+            equal = Some(request.clone());
         } else {
-            client.withdraw_request_with(&request, key)?;
+            client.withdraw_request_with(request, key, REPLACED)?;
             client.note(format!("withdrew the request {} for an earlier file", request.id.short()));
         }
     }
     Ok(equal)
+}
+
+/// Fails while a defeated proposal has one of the changes. A commit is requested whole or not at all.
+fn check_rejections(
+    client: &mut Client,
+    plan: &Plan,
+    key: &SecretKey,
+    wanted: &[Wanted],
+) -> Result<()> {
+    let registry = client.call(calls::owners::registry(plan.page.id, names(wanted)))?;
+
+    for Wanted { owner, sets, .. } in wanted {
+        let Some(proposal) = registry.defeated(owner, sets, &key.public()) else { continue };
+        let page = plan.page.selector.clone();
+        let votes = client.proposal(&page, proposal)?.votes;
+        let known = Acquaintances::of(client);
+
+        let mut objectors = Vec::new();
+        for vote in votes.iter().filter(|vote| vote.choice == Choice::Reject) {
+            let reason = Citation::own_reason(&vote.reason).to_owned();
+            objectors.push(Objector { name: known.person(&vote.voter), reason });
+        }
+        return Err(
+            RequestError::Rejected { page, name: owner.clone(), proposal, objectors }.into()
+        );
+    }
+    Ok(())
+}
+
+/// Fails if a participant has refused the same request, until that request would have expired.
+fn check_refusals(client: &mut Client, earlier: &[Petition], wanted: &[Wanted]) -> Result<()> {
+    for request in earlier {
+        let Some(by) = request.refused_by.filter(|_| !request.is_withdrawn()) else { continue };
+        if request.state == PetitionState::Refused
+            && clock::timestamp() < request.expires_at
+            && asks_for(client, request, wanted)
+        {
+            let name = Acquaintances::of(client).person(&by);
+            let objector = Objector { name, reason: request.reason.clone() };
+            return Err(RequestError::Refused { request: request.id, objector }.into());
+        }
+    }
+    Ok(())
 }
 
 fn asks_for(client: &mut Client, request: &Petition, wanted: &[Wanted]) -> bool {

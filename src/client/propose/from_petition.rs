@@ -29,7 +29,7 @@ use crate::{
             plan::{self, LinkChange, Obstacle, Plan, Verified},
             recorded_name,
         },
-        petition::{Joining, Petition, citation::Citation, edit::Edit, request::is_zone_file},
+        petition::{Joining, Petition, citation::Citation, edit::Edit},
         statement::Statement,
     },
     id::Id,
@@ -223,8 +223,10 @@ fn submit(
     let mut plan = plan::plan(&registry, requests, usize::MAX);
     let (key, wanted, mut signed) = (&proposer.key, plan.changes.len(), Signed::default());
     if wanted > 0 {
-        if proposer.approval.is_some() && requests.iter().any(Verified::is_zone_file) {
-            withdraw_outdated(client, proposer, page)?;
+        if proposer.approval.is_some() {
+            let equal = plan.changes.values().filter_map(|change| registry.equal_open(change));
+            let kept: Vec<Id> = equal.map(|open| open.id).collect();
+            withdraw_outdated(client, key, page, &kept)?;
         }
         proposer.prepare(client, wanted + 1, Track::One)?;
         signing::submit_made(client, &mut |client| {
@@ -250,17 +252,23 @@ fn submit(
     Ok(Proposed { registry, plan, signed })
 }
 
-/// Withdraws the proposer's grants of earlier zone files, which would keep her slots.
-fn withdraw_outdated(client: &mut Client, proposer: &Proposer, page: Id) -> Result<()> {
-    let author = proposer.key.public();
-    let outdated = client.call(calls::plan::outdated_grants(page, author))?;
+/// Withdraws a participant's grants of replaced requests, which would keep her slots. She approves the operations in `kept` again.
+pub(crate) fn withdraw_outdated(
+    client: &mut Client,
+    key: &SecretKey,
+    page: Id,
+    kept: &[Id],
+) -> Result<()> {
+    let author = key.public();
+    let mut outdated = client.call(calls::plan::outdated_grants(page, author))?;
+    outdated.retain(|operation| !kept.contains(operation));
     if outdated.is_empty() {
         return Ok(());
     }
 
     let withdraw = &mut |client: &mut Client| {
-        let draft = signing::draft(client, &proposer.page, &author, Vec::new(), 0)?;
-        signing::ballots(&draft, &proposer.key, outdated.clone(), Choice::Withdraw, REPLACED)
+        let draft = signing::drafted(client, &page.to_string(), &author, Vec::new(), 0)?;
+        signing::ballots(&draft, key, outdated.clone(), Choice::Withdraw, REPLACED)
     };
     signing::submit_made(client, withdraw).map(drop)
 }
@@ -304,15 +312,8 @@ pub(crate) fn sign<'a>(
 ) -> Result<Signed> {
     let (mut signed, mut slots) = (Signed::default(), draft.slots.iter());
 
-    // An equal operation may belong to the request for an earlier file, which is no longer offered to voters.
-    let from_files = requests
-        .iter()
-        .filter(|cited| !cited.citation.by_rule && is_zone_file(&cited.citation.words));
-    let from_files: Vec<&Owner> = from_files.flat_map(|cited| &cited.names).collect();
-
     for change in changes {
-        let equal = registry.equal_open(change).filter(|_| !from_files.contains(&&change.owner));
-        let id = if let Some(open) = equal {
+        let id = if let Some(open) = registry.equal_open(change) {
             open.id
         } else {
             let slot = *slots.next().ok_or(ClientError::UnexpectedResponse)?;

@@ -1,19 +1,20 @@
 //! The plan for every change of names: which page, with which key, and from which records.
 //!
 //! A caller says how the records of each name should change. The plan applies that to the ratified records with the author's own
-//! open changes (`steps`). It then writes with this machine's name key, proposes (`proposal`), or sends a request.
+//! open changes (`steps`). It then writes with this machine's name key, proposes (`proposal`), or sends a request (`request`).
 
 mod dead_targets;
 mod order;
 mod owners;
 mod proposal;
+mod request;
 mod steps;
 
-use self::{proposal::Form, steps::Step};
-pub(crate) use self::{proposal::free_slots, steps::NameEdit};
+use self::{proposal::Form, request::Requesting, steps::Step};
+pub(crate) use self::{proposal::free_slots, request::RequestEdit, steps::NameEdit};
 use super::{
     batch::{NameChange, ProposedBatch},
-    entry::{self, Sets},
+    entry::Sets,
 };
 use crate::{
     api::{
@@ -25,10 +26,7 @@ use crate::{
         keys::ring::Keyring, participant, signing,
     },
     control::calls,
-    governance::petition::{
-        edit::Edit,
-        request::{PARTS_MAX, Wanted},
-    },
+    governance::petition::request::{PARTS_MAX, Wanted},
     key::{PublicKey, SecretKey},
     page::{
         delta::{Delta, set_of},
@@ -185,7 +183,7 @@ impl Plan {
         Ok(drafts)
     }
 
-    /// The records of these entries, with the author's open changes. For a request, a light copy is enough.
+    /// The records of these entries, with the author's open proposals. For a request, a light copy is enough.
     pub fn records(&self, client: &mut Client, owners: &[Owner]) -> Result<Vec<Sets>> {
         if let Way::Request(key) = &self.way {
             let mut records = Vec::new();
@@ -235,20 +233,33 @@ impl Plan {
         owner: &Owner,
         edit: EditFn<'_>,
     ) -> Result<Submitted> {
-        let Way::Request(key) = &self.way else {
+        if !self.needs_request() {
             return Ok(Submitted::Proposal(Box::new(self.change(client, owner, edit)?)));
-        };
-
-        let draft = client.draft_request(&self.page.selector, key, vec![owner.clone()])?;
-        let seen = draft.entries.first().ok_or(ClientError::UnexpectedResponse)?;
-        let sets = entry::edited(&self.page.name, owner, seen, edit)?;
-        if sets == *seen {
-            return Err(ClientError::Unchanged { name: owner.to_string() });
         }
 
-        let wanted = Wanted { owner: owner.clone(), edit: Edit::between(seen, &sets, false), sets };
-        let message = self.options.reason.as_deref().unwrap_or_default();
-        Ok(Submitted::Petition(Box::new(client.send_wanted(&draft, key, message, &[wanted])?)))
+        let edits = [RequestEdit { owner: owner.clone(), edit, adds: false }];
+        Ok(Submitted::Petition(Box::new(self.request(client, &edits)?)))
+    }
+
+    /// Sends one request for changes of several names. If they only take earlier requests back, returns a withdrawn request.
+    pub fn request(&self, client: &mut Client, edits: &[RequestEdit<'_>]) -> Result<Petition> {
+        let owners: Vec<Owner> = edits.iter().map(|edit| edit.owner.clone()).collect();
+        self.requesting(client, &owners)?.change(client, edits, self.message())
+    }
+
+    /// Sends a request that replaces or removes a link.
+    pub fn request_link_change(&self, client: &mut Client, wanted: Wanted) -> Result<Petition> {
+        let requesting = self.requesting(client, std::slice::from_ref(&wanted.owner))?;
+        requesting.change_link(client, wanted, self.message())
+    }
+
+    fn requesting(&self, client: &mut Client, owners: &[Owner]) -> Result<Requesting<'_>> {
+        let key = self.key().ok_or(ClientError::UnexpectedResponse)?;
+        Requesting::load(client, self, key, owners)
+    }
+
+    fn message(&self) -> &str {
+        self.options.reason.as_deref().unwrap_or_default()
     }
 
     /// Changes one name, and never sends a request. If the edit only takes an open change back, returns that withdrawn proposal.

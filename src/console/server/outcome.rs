@@ -6,7 +6,7 @@ use crate::{
         review::Votes,
         sentence::{Review, Text, Word},
     },
-    client::{Choice, Client, Id, signing::Acquaintances},
+    client::{Choice, Client, Id, Petition, signing::Acquaintances},
     text::sentence::{Reader, words},
 };
 
@@ -55,8 +55,12 @@ pub fn refused(client: &mut Client, page: &str, id: Id) -> String {
 }
 
 /// "You asked to …".
-pub fn requested(client: &mut Client, page: &str, id: Id) -> String {
-    let message = describe(client, page, id, "You sent the request.", &|review| {
+pub fn requested(client: &mut Client, page: &str, request: &Petition) -> String {
+    if request.is_withdrawn() {
+        return "You withdrew your earlier request. The records stay as they are.".to_owned();
+    }
+
+    let message = describe(client, page, request.id, "You sent the request.", &|review| {
         words!["You asked ", review.description.aim(), "."]
     });
     message + "\nThe members decide. “Votes” shows what became of your request."

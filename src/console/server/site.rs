@@ -24,7 +24,7 @@ use super::{
     uploads::Uploads,
 };
 use crate::{
-    client::{Client, Options, SystemOptions, signing::Acquaintances},
+    client::{Client, Options, SystemOptions, petition::equal_grants, signing::Acquaintances},
     clock,
     console::{
         ActionReport, Console, Fields, OwnKey, Page, RefusedForm, recovery, response, uninstall,
@@ -90,6 +90,7 @@ impl ConsoleSite {
         let _ = client.finish_key_replacements();
         let _ = client.finish_removals();
         client.finish_admissions();
+        equal_grants::add_up(&mut client);
         let key_without_copy = path.is_empty().then(|| client.key_without_copy()).flatten();
         let keys = keys(&client);
         let known = Acquaintances::of(&mut client);

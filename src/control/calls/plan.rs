@@ -3,7 +3,7 @@
 use crate::{
     api::{
         internal::{InternalAnswer, InternalRequest},
-        plan::{EntryDraft, KeptPart, NextSeal, Place, PlanAnswer, PlanRequest},
+        plan::{EntryDraft, EqualGrant, KeptPart, NextSeal, Place, PlanAnswer, PlanRequest},
     },
     control::calls::declare_calls,
     id::Id,
@@ -33,6 +33,8 @@ declare_calls! {
         InternalAnswer::Plan(PlanAnswer::Rest(rest)) => rest;
     outdated_grants(page: Id, author: PublicKey) -> Vec<Id>
         = InternalRequest::Plan(PlanRequest::OutdatedGrants(page, author)), InternalAnswer::Plan(PlanAnswer::Ids(operations)) => operations;
+    equal_grants(voters: Vec<PublicKey>) -> Vec<EqualGrant>
+        = InternalRequest::Plan(PlanRequest::EqualGrants(voters)), InternalAnswer::Plan(PlanAnswer::EqualGrants(grants)) => grants;
     next_seal(page: Id, author: PublicKey) -> NextSeal
         = InternalRequest::Plan(PlanRequest::NextSeal(page, author)), InternalAnswer::Plan(PlanAnswer::NextSeal(next)) => next;
     references(page: Id, targets: Vec<Owner>) -> Vec<Reference>

@@ -10,8 +10,13 @@ use crate::{
     governance::{
         Governance,
         owners::{Registry, recorded_name},
+        petition::{self, request::Words},
     },
-    node::{Node, petitions::inbox},
+    id::Id,
+    node::{
+        Node,
+        petitions::{inbox, zone_sender},
+    },
     page::name::Owner,
     time::Timestamp,
     util::{collect::CollectTree as _, sort::Order as _},
@@ -34,11 +39,21 @@ pub(super) fn marked(
     let signed: HashMap<_, _> = rows.iter().map(|row| (row.petition.id(), &row.petition)).collect();
     let parts = requests.iter().filter(|one| is_marked(one)).flat_map(|one| &one.parts);
     let registry = Registry::around(page, parts.map(|part| &part.owner));
+    let job = zone_sender::last_granted(page, &rows);
     for request in requests.iter_mut().filter(|one| is_marked(one)) {
-        let parts = request.parts.iter().filter_map(|part| signed.get(&part.id).copied());
-        request.standing = registry.standing_of(parts);
+        let mut parts = request.parts.iter().filter_map(|part| signed.get(&part.id).copied());
+        request.standing = registry.standing_of(parts.clone());
+        request.rejected_in = parts.find_map(|part| rejection(&registry, part));
+        request.zone_sender = zone_sender::of(&request.message, request.author, job);
     }
     Ok(together(requests))
+}
+
+/// The defeated proposal that makes the change of a petition.
+fn rejection(registry: &Registry, petition: &petition::Petition) -> Option<Id> {
+    let asking = petition.asking();
+    let sets = Words::read(asking).edit?.apply(&asking.sets, registry.sets(&asking.owner));
+    registry.defeated(&asking.owner, &sets, &petition.author())
 }
 
 fn is_marked(request: &Petition) -> bool {

@@ -132,7 +132,10 @@ fn answer(request: &Petition) -> Option<RequestAnswer> {
         (PetitionState::Refused, _) => RequestAnswer::Refused(request.reason.clone()),
         (PetitionState::Expired, _) => RequestAnswer::Expired,
         (PetitionState::TakenUp, Some(Ratified | Passed | Sealed)) => RequestAnswer::Granted,
+        // The later request brings its own news.
+        _ if request.is_replaced() => return None,
         (PetitionState::TakenUp, Some(Open)) => RequestAnswer::Proposed,
+        (PetitionState::TakenUp, Some(Withdrawn | Displaced)) => RequestAnswer::Rejected,
         // An outvoted proposal may be one of several that grant the request.
         (PetitionState::TakenUp, Some(Defeated | Faulty | Superseded | Expired | Dropped)) => {
             RequestAnswer::Rejected

@@ -24,7 +24,7 @@ use crate::{
             requested,
         },
     },
-    page::entry::Rdata,
+    page::{entry::Rdata, name::Owner},
     time::Timestamp,
 };
 
@@ -32,7 +32,7 @@ pub(super) fn handle(node: &Node, request: OwnersRequest) -> Result<OwnersAnswer
     Ok(match request {
         OwnersRequest::Registry { page, names } => {
             let page = node.select(&page.to_string())?;
-            OwnersAnswer::Registry(Box::new(Registry::around(&page, &names)))
+            OwnersAnswer::Registry(Box::new(registry(node, &page, &names)))
         }
         OwnersRequest::Undecided { page } => {
             OwnersAnswer::Undecided(Box::new(undecided(node, &node.select(&page.to_string())?)?))
@@ -41,6 +41,16 @@ pub(super) fn handle(node: &Node, request: OwnersRequest) -> Result<OwnersAnswer
             OwnersAnswer::Companions(direct::companions(&node.select(&page)?, &operations))
         }
     })
+}
+
+/// The registry around these names. The grant of a replaced request is no longer offered to voters, so it is not alive.
+fn registry(node: &Node, page: &Governance, names: &[Owner]) -> Registry {
+    let mut registry = Registry::around(page, names);
+    for open in registry.open.iter_mut().filter(|open| open.is_alive) {
+        let proposal = page.proposal(&open.id);
+        open.is_alive = !proposal.is_some_and(|it| objections::is_outdated_grant(node, it));
+    }
+    registry
 }
 
 /// Requests of strangers cost a few lookups each. The page is walked only if an owner's request is undecided.
@@ -97,10 +107,11 @@ pub(super) fn withdrawn_handovers(node: &Node, page: &Id) -> Result<OwnersAnswer
 fn for_rule(node: &Node, page: &Governance, rows: &[Row]) -> OwnersRequests {
     let signed =
         |row: &Row| Some((Rdata(row.petition.bytes().into()), requested::edit(node, page, row)?));
+    let names: Vec<Owner> = rows.iter().map(|row| row.petition.asking().owner.clone()).collect();
 
     OwnersRequests {
         petitions: rows.iter().filter_map(signed).collect(),
-        registry: Registry::around(page, rows.iter().map(|row| &row.petition.asking().owner)),
+        registry: registry(node, page, &names),
         moderators: page
             .hosted()
             .map(|(key, _)| key)

@@ -50,9 +50,9 @@ use crate::{
             hosts::{self, is_elsewhere, other_hosts},
             inbox::{
                 self,
-                objections::{self, is_outdated_zone_file},
+                objections::{self, is_outdated_grant},
             },
-            outbox, requested,
+            outbox, requested, taken_up,
         },
     },
     page::{entry::Rdata, name::Owner, record::RecordType},
@@ -334,7 +334,7 @@ impl Api<'_> {
 
 /// Whether the participant can vote on this item and has not. A withdrawn ballot can be replaced.
 pub(super) fn awaits(node: &Node, item: &AgendaItem<'_>, key: &PublicKey) -> bool {
-    item.offered().any(|it| it.cast_of(key).is_none() && !is_outdated_zone_file(node, it))
+    item.offered().any(|it| it.cast_of(key).is_none() && !is_outdated_grant(node, it))
 }
 
 /// The petitions in the inbox of a page: undecided only, or `all`.
@@ -398,10 +398,20 @@ fn merged<T>(request: &Request<T>, mut reports: Vec<Reported>) -> Reported {
     use PetitionState::*;
     let order = [Refused, NotTaken, OnItsWay, Expired, Waiting, TakenUp];
     let rank = |report: &Reported| {
-        let is_accepted =
-            matches!(report.proposal_state, Some(ProposalState::Ratified | ProposalState::Sealed));
-        (order.iter().position(|state| *state == report.state), is_accepted)
+        let vote = match report.proposal_state {
+            Some(state) if state.has_failed() => 0,
+            Some(ProposalState::Sealed) => 3,
+            Some(state) if state.is_accepted() => 2,
+            _ => 1,
+        };
+        (order.iter().position(|state| *state == report.state), vote)
     };
+    for report in &mut reports {
+        for part in &mut report.parts {
+            part.proposal_state = report.proposal_state;
+        }
+    }
+
     let least = (0..reports.len()).min_by_key(|place| rank(&reports[*place])).unwrap_or_default();
     let (owner, purpose) = (reports[0].owner.clone(), reports[0].purpose.clone());
     let link = reports.iter().find_map(|report| report.link);
@@ -452,15 +462,31 @@ fn row_report(
 
 fn report_of_sent(page: &Governance, request: &Request<Sent>, now: Timestamp) -> Reported {
     let part = |row: &Sent| {
-        let (fate, edit) = (row.fate(now.0), Words::read(row.petition.asking()).edit);
+        let mut fate = row.fate(now.0);
+        // Two participants may have proposed it. The page shows that before a host reports the other operation.
+        if let SentFate::TakenUp(operation) = &mut fate
+            && taken_up::has_lost(page, operation)
+            && let Some(other) = taken_up::citing_operation(page, &request.id, &row.petition)
+            && !taken_up::has_lost(page, &other)
+        {
+            *operation = other;
+        }
+
+        let edit = Words::read(row.petition.asking()).edit;
         let report =
             with_progress(page, &row.petition, edit.as_ref(), sent_progress(row, &fate), now);
-        // The operation that was sealed in its place may grant the request too. Its hosts know that.
-        let own = report.proposal_state;
-        let certain = own.filter(|state| *state != ProposalState::Superseded);
-        let claimed =
-            claimed_state(row).filter(|it| own.is_none() || *it != ProposalState::Defeated);
-        Reported { proposal_state: certain.or(claimed).or(own), ..report }
+        let proposal_state = match (report.proposal_state, claimed_state(row)) {
+            (None, claimed) => claimed,
+            // The operation that was sealed in its place may grant the request too. Its hosts know that.
+            (Some(ProposalState::Superseded), Some(claimed))
+                if claimed == ProposalState::Sealed
+                    || !claimed.has_failed() && taken_up::is_present(page, &row.petition) =>
+            {
+                Some(claimed)
+            }
+            (own, _) => own,
+        };
+        Reported { proposal_state, ..report }
     };
     merged(request, request.parts.iter().map(part).collect())
 }
@@ -571,11 +597,13 @@ pub(crate) fn with_progress(
         expires_in: status.expires.since(now),
         origin: status.origin,
         responses: status.responses,
-        parts: vec![RequestPart { id: petition.id(), owner: asking.owner.clone() }],
+        parts: vec![RequestPart::new(petition.id(), asking.owner.clone())],
         is_whole: true,
         standing: None,
         related: Vec::new(),
         checked_links: Vec::new(),
+        zone_sender: None,
+        rejected_in: None,
         summary: String::new(),
         diff: Vec::new(),
     }

@@ -1,6 +1,7 @@
 //! Handles the requests from which a client plans a change of names.
 
 mod entries;
+mod equal_grants;
 mod next_seal;
 
 use super::{Api, references::References};
@@ -15,7 +16,7 @@ use crate::{
     id::Id,
     key::PublicKey,
     node::{
-        Node, hooks::NodeHooks, petitions::inbox::objections::is_outdated_zone_file, select::locate,
+        Node, hooks::NodeHooks, petitions::inbox::objections::is_outdated_grant, select::locate,
     },
     page::{
         change::Change,
@@ -50,6 +51,9 @@ pub(super) fn handle(api: Api<'_>, request: PlanRequest) -> Result<PlanAnswer, F
         }
         PlanRequest::OutdatedGrants(page, author) => {
             PlanAnswer::Ids(outdated_grants(node, &stored(node, &page)?, &author))
+        }
+        PlanRequest::EqualGrants(voters) => {
+            PlanAnswer::EqualGrants(equal_grants::of(node, &voters))
         }
         PlanRequest::NextSeal(page, author) => {
             PlanAnswer::NextSeal(next_seal::of(api, &stored(node, &page)?, &author))
@@ -121,9 +125,11 @@ fn place(api: Api<'_>, page: &Governance, selector: String, key: Option<PublicKe
 fn outdated_grants(node: &Node, page: &Governance, author: &PublicKey) -> Vec<Id> {
     let mut operations = Vec::new();
     for proposal in page.proposals() {
+        // A withdrawn operation gives up its slot, and its rejections would be forgotten with it.
         if proposal.statement().author() == *author
+            && !proposal.is_rejected()
             && page.state(proposal) != State::Ratified
-            && is_outdated_zone_file(node, proposal)
+            && is_outdated_grant(node, proposal)
         {
             operations.push(proposal.statement().id());
         }

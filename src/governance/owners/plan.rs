@@ -45,6 +45,11 @@ pub(crate) enum Obstacle {
         name: Owner,
         proposal: Id,
     },
+    /// This defeated proposal makes the same change of the name.
+    Rejected {
+        name: Owner,
+        proposal: Id,
+    },
     /// The page has the requested records already.
     Unchanged(Owner),
     /// It changes the link to this subpage, which takes a change of Track 2.
@@ -103,6 +108,13 @@ pub(crate) fn plan(registry: &Registry, requests: &[Verified], slots: usize) -> 
         let result = conflict(request, earlier).map_or(Ok(()), Err).and_then(|()| {
             let mut step = Step { registry: &mut planned, before: Vec::new() };
             let result = step.grant(request).and_then(|granted| {
+                for name in &granted.names {
+                    let sets = step.registry.sets(name);
+                    if let Some(proposal) = registry.defeated(name, sets, &request.author) {
+                        return Err(Obstacle::Rejected { name: name.clone(), proposal });
+                    }
+                }
+
                 let new = granted.names.iter().filter(|name| !plan.changes.contains_key(*name));
                 let fits = plan.changes.len() + new.count() <= slots;
                 if fits { Ok(granted) } else { Err(Obstacle::NoFreeSlot) }

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet, HashSet};
 
 use serde::{Deserialize, Serialize};
 
-use super::{LABEL, OwnerRecord, Standing, record_name, recorded_name, upwards};
+use super::{LABEL, OwnerRecord, Standing, is_within, record_name, recorded_name, upwards};
 use crate::{
     governance::{
         Governance, State,
@@ -44,9 +44,15 @@ pub struct OpenChange {
     pub sets: Option<Vec<RecordSet>>,
     /// Whether it can still take effect.
     pub is_alive: bool,
-    /// Whether a participant has rejected it, or has withdrawn a vote.
+    /// Whether a participant has rejected it, or has withdrawn a vote. Its author's replacement does not count.
     pub is_opposed: bool,
     pub voters: Vec<PublicKey>,
+    /// Whether it has rejections, and can still get enough votes.
+    #[serde(default)]
+    pub is_disputed: bool,
+    /// Whether it has too many rejections to pass.
+    #[serde(default)]
+    pub is_defeated: bool,
 }
 
 /// A name that has an owner.
@@ -123,8 +129,16 @@ impl Registry {
                     None
                 },
                 is_alive: matches!(page.state(proposal), State::Open | State::Passed)
-                    && !proposal.is_taken_back(),
-                is_opposed: proposal.cast().any(|(_, cast)| cast.choice != Choice::Approve),
+                    && !page.is_abandoned(proposal),
+                is_opposed: proposal.cast().any(|(voter, cast)| {
+                    let replaces =
+                        *voter == proposal.statement().author() && proposal.is_replaced();
+                    cast.choice != Choice::Approve && !replaces
+                }),
+                is_disputed: proposal.is_rejected()
+                    && !proposal.is_replaced()
+                    && page.state(proposal) == State::Open,
+                is_defeated: page.state(proposal) == State::Defeated,
                 voters: proposal.cast().map(|(voter, _)| *voter).collect(),
             })
         });
@@ -263,8 +277,34 @@ impl Registry {
     }
 
     /// The open operation with the smallest id that makes exactly this change.
+    ///
+    /// An operation with rejections comes first, also if it was given up. A new operation would start without them.
     pub(crate) fn equal_open(&self, change: &SetEntry) -> Option<&OpenChange> {
-        self.open.iter().find(|open| open.is_alive && open.makes(change))
+        let equal = || self.open.iter().filter(|open| open.makes(change));
+        equal().find(|open| open.is_disputed).or_else(|| equal().find(|open| open.is_alive))
+    }
+
+    /// The defeated operation that gives a name the records that this key requests.
+    ///
+    /// Voters who have denied the name to another key have decided nothing about this key.
+    pub(crate) fn defeated(
+        &self,
+        name: &Owner,
+        sets: &[RecordSet],
+        requester: &PublicKey,
+    ) -> Option<Id> {
+        let is_equal =
+            |open: &&OpenChange| open.name == *name && open.sets.as_deref() == Some(sets);
+        let defeated = || self.open.iter().filter(|open| open.is_defeated);
+        let proposal = defeated().find(is_equal)?;
+
+        let mut denied = Vec::new();
+        for open in defeated() {
+            if recorded_name(&open.name).is_some_and(|owned| is_within(name, &owned)) {
+                denied.extend(open.sets.as_deref().and_then(OwnerRecord::read).map(|it| it.key));
+            }
+        }
+        (denied.is_empty() || denied.contains(requester)).then_some(proposal.id)
     }
 
     /// Open operations of one author that make exactly these changes. Of several authors, the smallest id for the first change decides.

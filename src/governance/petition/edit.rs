@@ -39,6 +39,8 @@ pub(crate) struct Version {
 }
 
 impl Edit {
+    pub(crate) const NONE: Edit = Edit(Vec::new());
+
     /// The edit that makes `after` from `before`. With `adds`, a new set is added to a set that appears meanwhile.
     pub(crate) fn between(before: &[RecordSet], after: &[RecordSet], adds: bool) -> Edit {
         let types: BTreeSet<RecordType> =
@@ -57,6 +59,23 @@ impl Edit {
             (old != new).then_some(Step { rtype, added, sets_ttl })
         };
         Edit(types.into_iter().filter_map(step).collect())
+    }
+
+    /// One edit for several edits in a row, each with the record sets of its petition. `result` are the record sets after all of them.
+    ///
+    /// A type that any edit replaces stays replaced. So the result is the same if an earlier edit is granted after all.
+    pub(crate) fn combined(edits: &[(&Edit, &Vec<RecordSet>)], result: &[RecordSet]) -> Edit {
+        let mut steps: Vec<Step> = Vec::new();
+        for (edit, asked) in edits {
+            for step in &edit.0 {
+                let step = step.moved(asked, result);
+                match steps.binary_search_by_key(&step.rtype, |earlier| earlier.rtype) {
+                    Ok(place) => steps[place].join(step),
+                    Err(place) => steps.insert(place, step),
+                }
+            }
+        }
+        Edit(steps)
     }
 
     /// The present entry with the requested changes. `asked` are the record sets of the petition.
@@ -173,6 +192,32 @@ impl Edit {
             set_of(seen, *rtype).is_none() && now.is_some() && now != set_of(asked, *rtype)
         };
         (!self.0.iter().any(is_ambiguous)).then_some(self)
+    }
+}
+
+impl Step {
+    /// The same step for a petition that has the record sets `to` in place of `from`.
+    fn moved(&self, from: &[RecordSet], to: &[RecordSet]) -> Step {
+        let (Some(added), Some(from), Some(to)) =
+            (&self.added, set_of(from, self.rtype), set_of(to, self.rtype))
+        else {
+            return Step { added: None, ..self.clone() };
+        };
+
+        let records = added.iter().filter_map(|place| from.rdata.get(*place));
+        let places = records.filter_map(|record| to.rdata.iter().position(|it| it == record));
+        Step { added: Some(places.collect()), ..self.clone() }
+    }
+
+    /// Includes a later step of the same type and petition.
+    fn join(&mut self, later: Step) {
+        self.sets_ttl |= later.sets_ttl;
+        self.added = self.added.take().zip(later.added).map(|(mut added, more)| {
+            added.extend(more);
+            added.sort_unstable();
+            added.dedup();
+            added
+        });
     }
 }
 

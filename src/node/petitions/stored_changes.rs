@@ -1,4 +1,4 @@
-//! Remembers when operations were stored, and which requests were cited with them (G13).
+//! Remembers when operations were stored, and which requests their ballots cite (G13).
 //!
 //! A batch is one change of the log. Without this cache, each request in a batch would read the whole batch again.
 
@@ -22,8 +22,8 @@ const STATEMENTS_MAX: usize = 14_000;
 pub(super) struct StoredChange {
     /// When this node stored them, in seconds since 1970.
     pub time: Option<u64>,
-    /// The requests that their ballots cite.
-    pub cited: HashSet<Id>,
+    /// Each operation in a ballot that cites a request, with that request. A sync stores rival proposals together.
+    pub cited: HashSet<(Id, Id)>,
 }
 
 /// The changes that were read lately, by the ids of their statements.
@@ -33,15 +33,18 @@ pub(super) struct StoredChanges(Mutex<HashMap<Id, Arc<StoredChange>>>);
 impl StoredChange {
     fn read(records: &[Record]) -> StoredChange {
         let note = records.iter().find(|record| record.kind == NOTE);
-        let ballots = records.iter().filter(|record| record.kind == Kind::Ballot as u8);
-        let cited = ballots.filter_map(|record| {
-            let ballot = Statement::reopen(&record.bytes).ok()?;
-            Some(Citation::read(&ballot.as_ballot()?.reason)?.0.request)
-        });
+
+        let mut cited = HashSet::new();
+        for record in records.iter().filter(|record| record.kind == Kind::Ballot as u8) {
+            let Ok(statement) = Statement::reopen(&record.bytes) else { continue };
+            let Some(ballot) = statement.as_ballot() else { continue };
+            let Some((citation, _)) = Citation::read(&ballot.reason) else { continue };
+            cited.extend(ballot.rows.iter().map(|(operation, _)| (*operation, citation.request)));
+        }
 
         StoredChange {
             time: note.and_then(|note| Note::read(&note.bytes)).map(|note| note.time),
-            cited: cited.collect(),
+            cited,
         }
     }
 }

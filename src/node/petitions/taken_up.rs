@@ -1,6 +1,6 @@
 //! Sees on a page that a participant has taken up a request, on whichever node (G13).
 //!
-//! The proposer's ballot cites the request. An operation without a citation counts once the page has what was requested.
+//! An approval of the operation cites the request. An operation without a citation counts once the page has what was requested.
 
 use super::requested::{VERSIONS_MAX, stored_at};
 use crate::{
@@ -11,11 +11,9 @@ use crate::{
         owners,
         petition::{
             Petition,
-            citation::Citation,
             inbox::{Fate, Inbox, Row},
             request::{self, Request, Words},
         },
-        statement::Statement,
     },
     id::Id,
     node::Node,
@@ -37,7 +35,7 @@ pub(super) fn find(
         let open = request.parts.iter().filter(|row| is_open(page, row, now));
         let mut operation_of = |row: &Row| {
             let name = changed_name(page, &row.petition);
-            open_operation(page, &request, row, &name)
+            open_operation(page, &request, row)
                 .or_else(|| written(node, page, inbox, &request, row, &name))
         };
         let open: Vec<(&Row, Option<Id>)> = open.map(|row| (row, operation_of(row))).collect();
@@ -61,6 +59,7 @@ pub(super) fn stage(page: &Governance, petition: &Petition, operation: &Id) -> S
     match (page.proposal(operation).map(|open| page.state(open)), page.outcome(operation)) {
         (Some(State::Ratified | State::Passed), _) => Stage::Accepted,
         (Some(State::Defeated | State::Faulty(_)), _) => Stage::Rejected,
+        (Some(_), _) if !page.is_wanted(operation) => Stage::Rejected,
         (Some(_), _) => Stage::Proposed,
         (None, Some(Outcome::Sealed(_))) => Stage::Final,
         (None, Some(_)) => Stage::Rejected,
@@ -84,12 +83,14 @@ fn is_open(page: &Governance, row: &Row, now: Timestamp) -> bool {
         }
 }
 
-pub(super) fn has_lost(page: &Governance, operation: &Id) -> bool {
+/// Whether an operation has failed, or its author has given it up.
+pub(crate) fn has_lost(page: &Governance, operation: &Id) -> bool {
     match page.proposal(operation) {
-        Some(open) => !matches!(
-            page.state(open),
-            State::Open | State::Ratified | State::Passed | State::Waiting
-        ),
+        Some(open) => match page.state(open) {
+            State::Open => page.is_abandoned(open),
+            State::Ratified | State::Passed | State::Waiting => false,
+            _ => true,
+        },
         None => !matches!(page.outcome(operation), None | Some(Outcome::Sealed(_))),
     }
 }
@@ -106,28 +107,23 @@ pub(super) fn changed_name(page: &Governance, petition: &Petition) -> Owner {
     given_up.filter(was_used).unwrap_or_else(|| asking.owner.clone())
 }
 
-fn cites(ballot: &Statement, request: &Request<Row>) -> bool {
-    let citation = ballot.as_ballot().and_then(|ballot| Citation::read(&ballot.reason));
-    citation.is_some_and(|(citation, _)| {
-        request.parts.iter().any(|row| row.petition.id() == citation.request)
-    })
+/// An unsealed operation on a petition's name with an approval that cites its request. An operation that has not lost comes first.
+pub(crate) fn citing_operation(page: &Governance, request: &Id, petition: &Petition) -> Option<Id> {
+    let register = Register::Entry(changed_name(page, petition));
+    let is_citing = |open: &&Proposal| open.citations().any(|cited| cited.request == *request);
+
+    let citing = page.proposals_on(&register).filter(is_citing).map(|open| open.statement().id());
+    citing.min_by_key(|operation| has_lost(page, operation))
 }
 
-/// An unsealed operation on the petition's name, whose proposer cites the request.
-fn open_operation(
-    page: &Governance,
-    request: &Request<Row>,
-    row: &Row,
-    name: &Owner,
-) -> Option<Id> {
-    let is_citing = |open: &&Proposal| {
-        open.cast_of(&open.statement().author()).is_some_and(|cast| cites(&cast.ballot, request))
-    };
-    let register = Register::Entry(name.clone());
-    let citing = page.proposals_on(&register).filter(is_citing).map(|open| open.statement().id());
+fn open_operation(page: &Governance, request: &Request<Row>, row: &Row) -> Option<Id> {
+    let operation = citing_operation(page, &request.id, &row.petition)?;
+    if !has_lost(page, &operation) {
+        return Some(operation);
+    }
+
     // Only a waiting petition is taken up by an operation that has lost already.
-    let best = citing.min_by_key(|operation| has_lost(page, operation));
-    best.filter(|operation| row.verdict.is_none() || !has_lost(page, operation))
+    row.verdict.is_none().then_some(operation)
 }
 
 /// The version of the petition's entry that was written for the request. The log is read once for each present version.
@@ -149,7 +145,7 @@ fn written(
     let is_citing = |version: &Id| {
         let change = node.inboxes.stored_changes.get(&node.store, &id, version);
         change.is_some_and(|change| {
-            request.parts.iter().any(|part| change.cited.contains(&part.petition.id()))
+            request.parts.iter().any(|part| change.cited.contains(&(*version, part.petition.id())))
         })
     };
     // The operation may be here before the petition, whose author's clock may be ahead.
@@ -160,6 +156,7 @@ fn written(
         // Two people may ask for the same records, but only one of them gets the name.
         // A refused request stays refused if its author asks again with success.
         let is_granted = row.refusal().is_none()
+            && inbox.objection(&petition.id()).is_none()
             && is_present(page, petition)
             && stored_at(node, &id, &present).is_some_and(|time| time > row.received)
             && owners::recorded_key(page, owner).is_none_or(|key| key == petition.author());
@@ -171,7 +168,7 @@ fn written(
 const CLOCKS_APART: u64 = crate::limits::PETITION_AHEAD_MAX.as_secs();
 
 /// Whether the page has what a petition requests.
-fn is_present(page: &Governance, petition: &Petition) -> bool {
+pub(crate) fn is_present(page: &Governance, petition: &Petition) -> bool {
     let asking = petition.asking();
     let present = page.ratified(&asking.owner).0.into_vec();
     match Words::read(asking).edit {

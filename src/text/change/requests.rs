@@ -6,18 +6,27 @@ use crate::{
         change::{EntryChange, RequestObjection, Requested, Requests},
         sentence::{Clause, Description, Note, Text, Word},
     },
-    governance::owners::{OwnerRecord, recorded_name},
+    governance::{
+        corrections::REPLACED,
+        owners::{OwnerRecord, recorded_name},
+    },
     key::{PublicKey, RawKey},
     limits::REVIEW_VALUES_MAX,
     page::{entry::RecordSets, name::Name},
-    text::sentence::{count, words},
+    text::{
+        request::zone_sender_note,
+        sentence::{count, words},
+    },
     util::plural::agree,
 };
 
 /// Adds a note for each request, and for the votes by rule.
 pub(super) fn describe(page: &Name, requests: &Requests, description: &mut Description) {
     description.notes.extend(requests.objections.iter().map(|it| objection(page, it)));
-    description.notes.extend(requests.listed.iter().map(|request| requested(page, request)));
+    for request in &requests.listed {
+        description.notes.push(requested(page, request));
+        description.notes.extend(request.zone_sender.map(zone_sender_note));
+    }
     if requests.more > 0 {
         description.note(format!("Not listed here: {}.", count(requests.more, "more request")));
     }
@@ -39,7 +48,9 @@ fn objection(page: &Name, objection: &RequestObjection) -> Note {
         Some(owner) => words![" for ", name(page, owner)],
         None => words![" to join"],
     };
-    let end = if refused_by == requester {
+    let end = if refused_by == requester && reason == REPLACED {
+        words![" was replaced by a later change."]
+    } else if refused_by == requester {
         words![" was withdrawn."]
     } else {
         words![" was refused by ", person(*refused_by), ": ", quoted(reason)]
@@ -50,7 +61,7 @@ fn objection(page: &Name, objection: &RequestObjection) -> Note {
 
 /// "Requested by zoe for shop.ourclub (from the owner, signature checked): “…”".
 fn requested(page: &Name, request: &Requested) -> Note {
-    let Requested { requester, names, words: message, from_owner, claimed_by } = request;
+    let Requested { requester, names, words: message, from_owner, claimed_by, .. } = request;
     let start = match claimed_by {
         None => words!["Requested by "],
         Some(voter) => words!["According to ", person(*voter), ", requested by "],

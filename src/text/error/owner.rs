@@ -29,6 +29,11 @@ impl fmt::Display for OwnerError {
                         "To prefer this request, first reject that proposal: `djdns vote {page} {} reject`",
                         proposal.short()
                     ),
+                    Obstacle::Rejected { proposal, .. } => format!(
+                        "To refuse it: `djdns request refuse {request} --reason TEXT`\n\
+                         A member can also change her vote: `djdns vote {page} {}`",
+                        proposal.short()
+                    ),
                     Obstacle::Linked { name, .. } => format!(
                         "Use `relink` or `unlink`, which need more votes: `djdns propose {page} unlink {}`",
                         typed(name)
@@ -118,6 +123,9 @@ fn cause(obstacle: &Obstacle) -> String {
         }
         Obstacle::Contested { name, proposal } => {
             format!("the open proposal {} gives `{name}` to another key", proposal.short())
+        }
+        Obstacle::Rejected { name, .. } => {
+            format!("the members have rejected this change of `{name}`")
         }
         Obstacle::Unchanged(name) => format!("`{name}` already has exactly these records"),
         Obstacle::Linked { name, subpage } => {

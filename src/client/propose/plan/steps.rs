@@ -120,7 +120,12 @@ fn settled_failures(edit: &NameEdit<'_>, draft: &EntryDraft, after: &Sets) -> Ve
 }
 
 /// The whole entry after an edit.
-fn result(page: &Name, owner: &Owner, draft: &EntryDraft, edit: EditFn<'_>) -> Result<Sets> {
+pub(super) fn result(
+    page: &Name,
+    owner: &Owner,
+    draft: &EntryDraft,
+    edit: EditFn<'_>,
+) -> Result<Sets> {
     let Some(pending) = &draft.pending else {
         return entry::edited(page, owner, &draft.ratified, edit);
     };

@@ -42,7 +42,7 @@ pub fn parse(form: &mut Submission<'_>) -> Parsed {
                 let options =
                     RequestOptions { key: form.key(), message: form.reason().unwrap_or_default() };
                 let petition = client.request(&page, &change, &options)?;
-                Ok(outcome::requested(client, &page, petition.id))
+                Ok(outcome::requested(client, &page, &petition))
             })
         }
         "delete" => {

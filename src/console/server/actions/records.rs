@@ -244,6 +244,10 @@ fn submit(
     let submitted = plan.submit(client, &target.owner, &|sets| match edit(sets) {
         Ok(_) => Ok(()),
         Err(Refusal { field: None, message }) => Err(ClientError::not_found(message)),
+        // The list of names lacks what she has only requested, so she corrects a request by adding its name again.
+        Err(Refusal { message, .. }) if plan.needs_request() => {
+            Err(ClientError::not_found(message))
+        }
         Err(Refusal { message, .. }) => Err(ClientError::refused(message)),
     });
     let submitted = submitted.map_err(|error| match error {
@@ -261,7 +265,7 @@ fn submit(
         }
         Submitted::Petition(petition) => {
             form.reason_option = "words";
-            ("request", outcome::requested(client, &target.page, petition.id))
+            ("request", outcome::requested(client, &target.page, &petition))
         }
     };
     if !words.is_empty() {

@@ -23,9 +23,12 @@ use crate::{
     limits::{REVIEW_CITING_VOTERS_MAX, REVIEW_REQUESTS_MAX},
     node::{
         Node,
-        petitions::inbox::{
-            self,
-            objections::{self, Objection},
+        petitions::{
+            inbox::{
+                self,
+                objections::{self, Objection},
+            },
+            zone_sender,
         },
     },
     page::{entry::RecordSet, name::Owner},
@@ -42,6 +45,8 @@ pub(super) struct Held {
     by_name: HashMap<(RawKey, Owner), Vec<Petition>>,
     /// The refusals and withdrawals of proposed requests, also of requests to join.
     objections: Vec<Objection>,
+    /// The author of the last granted zone file.
+    job: Option<PublicKey>,
 }
 
 impl Held {
@@ -52,7 +57,8 @@ impl Held {
             inbox::rows(node, &page.page().id(), true, node.timestamp()).unwrap_or_default();
         rows.retain(|row| !row.petition.has_joining_form());
         rows.order_by_key(|row| row.petition.asking().created);
-        let mut held = Held { objections, ..Held::default() };
+        let job = zone_sender::last_granted(page, &rows);
+        let mut held = Held { objections, job, ..Held::default() };
         for request in request::group(rows, |row| &row.petition) {
             if !request.is_whole {
                 continue;
@@ -273,6 +279,9 @@ impl Reviewer<'_> {
         });
         let claimed_by = if verified.is_some() { None } else { Some(voter?.raw()) };
         let words = verified.unwrap_or(citation.words);
-        Some(Requested { requester: requester.raw(), names, words, from_owner, claimed_by })
+        let zone_sender =
+            zone_sender::of(&words, requester, held.job).filter(|_| tense == Tense::Wants);
+        let requester = requester.raw();
+        Some(Requested { requester, names, words, from_owner, claimed_by, zone_sender })
     }
 }

@@ -10,7 +10,7 @@ use crate::{
     },
     id::Id,
     key::RawKey,
-    node::{Node, petitions::inbox::objections::is_outdated_zone_file},
+    node::{Node, petitions::inbox::objections::is_outdated_grant},
 };
 
 /// Rivals of an operation that are examined (choice: a name rarely has more than a few).
@@ -40,7 +40,7 @@ impl Coverage {
                 Some(Caution::Conflict { target: *target, rival })
             } else {
                 approved.add(&item);
-                coverage.add(page, &item);
+                coverage.add(node, page, &item);
                 continue;
             };
 
@@ -50,8 +50,8 @@ impl Coverage {
         coverage
     }
 
-    fn add(&mut self, page: &Governance, item: &AgendaItem<'_>) {
-        self.remainders.extend(item.remainder().map(|remainder| (item.id(), remainder)));
+    fn add(&mut self, node: &Node, page: &Governance, item: &AgendaItem<'_>) {
+        self.remainders.extend(remainder(node, page, item).map(|remainder| (item.id(), remainder)));
 
         let first = item
             .offered()
@@ -111,6 +111,17 @@ impl Approved {
     }
 }
 
+/// [`AgendaItem::remainder`] without the grants of replaced requests. The other requests of their batch stay.
+fn remainder(node: &Node, page: &Governance, item: &AgendaItem<'_>) -> Option<Vec<Id>> {
+    let wanted = item.remainder();
+    let all = || item.operations.iter().map(|operation| operation.statement().id()).collect();
+
+    let mut current: Vec<Id> = wanted.clone().unwrap_or_else(all);
+    let count = current.len();
+    current.retain(|id| page.proposal(id).is_none_or(|it| !is_outdated_grant(node, it)));
+    if current.len() < count && !current.is_empty() { Some(current) } else { wanted }
+}
+
 /// Whether a later change has replaced an operation, or all open operations of a batch. Their author may return to them.
 fn is_outdated(node: &Node, page: &Governance, target: &Id, voter: RawKey) -> bool {
     let batch = page.batch(target).and_then(|batch| batch.as_batch());
@@ -118,7 +129,7 @@ fn is_outdated(node: &Node, page: &Governance, target: &Id, voter: RawKey) -> bo
 
     let mut is_open = false;
     for proposal in ids.iter().filter_map(|id| page.proposal(id)) {
-        let is_replaced = proposal.is_replaced() || is_outdated_zone_file(node, proposal);
+        let is_replaced = proposal.is_replaced() || is_outdated_grant(node, proposal);
         if !is_replaced || proposal.operation().author == voter {
             return false;
         }

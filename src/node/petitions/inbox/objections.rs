@@ -11,6 +11,7 @@ use crate::{
     api::request::Failure,
     governance::{
         Governance, Proposal,
+        corrections::REPLACED,
         operation::Register,
         petition::{
             Petition, Refusal,
@@ -52,23 +53,32 @@ pub(crate) fn all(node: &Node, page: &Governance, now: Timestamp) -> Vec<Objecti
     found.unwrap_or_default()
 }
 
-/// Whether an operation takes up a zone file's request that its author has withdrawn, as she does for a later file.
-pub(crate) fn is_outdated_zone_file(node: &Node, proposal: &Proposal) -> bool {
-    let ballot = proposal.own_cast().and_then(|cast| cast.ballot.as_ballot());
-    let Some((citation, _)) = ballot.and_then(|ballot| Citation::read(&ballot.reason)) else {
-        return false;
-    };
-    if !is_zone_file(&citation.words) {
+/// Whether an operation takes up only requests that their authors have replaced by later changes.
+pub(crate) fn is_outdated_grant(node: &Node, proposal: &Proposal) -> bool {
+    let Some((own, _)) = proposal.own_citation() else { return false };
+    let page = proposal.statement().page();
+    if !is_replaced(node, &page, &own) {
         return false;
     }
 
-    let is_withdrawn = with_inbox(node, &proposal.statement().page(), |inbox| {
-        let refusal = inbox
-            .objection(&citation.request)
-            .or_else(|| row(inbox, &citation.request).ok()?.refusal());
-        Ok(refusal.is_some_and(|refusal| refusal.author() == citation.requester))
+    // Another participant may want the same change: for a later request, or as her own proposal.
+    let author = proposal.statement().author();
+    proposal.citations().all(|citation| is_replaced(node, &page, &citation))
+        && proposal.cast().all(|(voter, _)| *voter == author || !proposal.is_proposed_by(voter))
+}
+
+fn is_replaced(node: &Node, page: &Id, citation: &Citation) -> bool {
+    let found = with_inbox(node, page, |inbox| {
+        let refusal = inbox.objection(&citation.request);
+        let refusal = refusal.or_else(|| inbox.row(&citation.request)?.refusal());
+
+        // A job of version 0.6 replaces its request by an ordinary withdrawal.
+        Ok(refusal.is_some_and(|refusal| {
+            refusal.author() == citation.requester
+                && (refusal.words() == REPLACED || is_zone_file(&citation.words))
+        }))
     });
-    is_withdrawn.unwrap_or(false)
+    found.unwrap_or(false)
 }
 
 /// The objection to one petition.
@@ -114,12 +124,9 @@ pub(crate) fn receive(node: &Node, refusal: &Refusal, now: Timestamp) -> Result<
 
 /// Whether the page itself shows that an open operation takes up a petition. A proposal without a vote cites nothing.
 fn is_shown_by_page(page: &Governance, petition: &Petition, operation: &Id) -> bool {
-    let cast = page.proposal(operation).and_then(|open| open.cast_of(&open.statement().author()));
-    let ballot = cast.and_then(|cast| cast.ballot.as_ballot());
-    let citation = ballot.and_then(|ballot| Citation::read(&ballot.reason));
-
-    petition.has_joining_form()
-        || citation.is_some_and(|(citation, _)| citation.requester == petition.author())
+    let is_cited =
+        |open: &Proposal| open.citations().any(|citation| citation.requester == petition.author());
+    petition.has_joining_form() || page.proposal(operation).is_some_and(is_cited)
 }
 
 /// The refused requests to join among `rows` that are proposed or granted all the same, each with its operation.

@@ -1,0 +1,360 @@
+//! Sends the edits of a plan as a request, which includes and replaces the author's undecided requests for these names (G13).
+//!
+//! A request is withdrawn only as a whole. So the new request also takes over the other names of a replaced request.
+
+use super::{EditFn, Plan, steps};
+use crate::{
+    api::{
+        error::request::{RequestError, RequestNote},
+        petition::RequestDraft,
+        plan::EntryDraft,
+    },
+    client::{
+        Client, ClientError, NoteKind, Petition, Result,
+        propose::entry::{self, Sets},
+    },
+    clock,
+    governance::{
+        corrections::REPLACED,
+        petition::{
+            edit::Edit,
+            request::{PARTS_MAX, Wanted, is_zone_file},
+        },
+    },
+    id::Id,
+    key::SecretKey,
+    limits::REASON_BYTES_MAX,
+    page::{entry::RecordSet, name::Owner},
+    time::Timestamp,
+    util::sort::Order as _,
+};
+
+/// The bytes of an earlier message that a later request keeps. The rest of its words is for its part and its edit.
+const KEPT_MESSAGE_BYTES: usize = REASON_BYTES_MAX - 200;
+
+/// The requested change of one name.
+pub(crate) struct RequestEdit<'e> {
+    pub owner: Owner,
+    pub edit: EditFn<'e>,
+    /// Whether a new record set joins a set that appears while the request waits.
+    pub adds: bool,
+}
+
+/// An undecided request of the author.
+struct Earlier {
+    report: Petition,
+    /// The parts that are not in effect.
+    parts: Vec<Wanted>,
+}
+
+/// What an author has asked for so far, around some names.
+pub(super) struct Requesting<'a> {
+    plan: &'a Plan,
+    key: &'a SecretKey,
+    /// Has the served records of `names`.
+    draft: RequestDraft,
+    names: Vec<Owner>,
+    /// Oldest first.
+    earlier: Vec<Earlier>,
+}
+
+impl<'a> Requesting<'a> {
+    /// Reads the served records of these names, and the author's undecided requests for them.
+    pub fn load(
+        client: &mut Client,
+        plan: &'a Plan,
+        key: &'a SecretKey,
+        owners: &[Owner],
+    ) -> Result<Requesting<'a>> {
+        let mut undecided = client.own_petitions()?;
+        undecided.retain(|request| is_correctable(request, plan, key));
+
+        // The other names of a request may be in further requests.
+        let mut names = owners.to_vec();
+        let mut reports = Vec::new();
+        while let Some(place) = undecided.iter().position(|request| concerns(request, &names)) {
+            let report = undecided.swap_remove(place);
+            for part in &report.parts {
+                if !names.contains(&part.owner) {
+                    names.push(part.owner.clone());
+                }
+            }
+            reports.push(report);
+        }
+        reports.order_by_key(|report| report.created);
+
+        let draft = draft_all(client, plan, key, &names)?;
+        let mut requesting = Requesting { plan, key, draft, names, earlier: Vec::new() };
+        for report in reports {
+            let parts = requesting.open_parts(client, &report)?;
+            if !parts.is_empty() {
+                requesting.earlier.push(Earlier { report, parts });
+            }
+        }
+        Ok(requesting)
+    }
+
+    /// Requests changes of records. If they only take earlier changes back, returns a withdrawn request.
+    pub fn change(
+        mut self,
+        client: &mut Client,
+        edits: &[RequestEdit<'_>],
+        message: &str,
+    ) -> Result<Petition> {
+        // The change of a link needs more votes, and cannot share a request with records.
+        let mut earlier = std::mem::take(&mut self.earlier);
+        earlier.retain(|request| !self.changes_link(request));
+        self.earlier = earlier;
+
+        let mut wanted = Vec::new();
+        let mut is_repeated = true;
+        for RequestEdit { owner, edit, adds } in edits {
+            let mut history = self.history(owner);
+            let draft = EntryDraft {
+                pending: history.last().map(|part| part.sets.clone()),
+                ..EntryDraft::unchanged(Id::ZERO, self.served(owner).to_vec())
+            };
+            let sets = steps::result(&self.plan.page.name, owner, &draft, *edit)?;
+
+            is_repeated &= sets == draft.records();
+            let edit = Edit::between(draft.records(), &sets, *adds);
+            history.push(Wanted { owner: owner.clone(), sets, edit });
+            wanted.extend(self.combined(&history));
+        }
+        if wanted.len() > PARTS_MAX {
+            return Err(RequestError::TooManyNames(wanted.len()).into());
+        }
+
+        let mut requests = self.carried(edits);
+        let carried: usize = requests.iter().map(|(_, parts)| parts.len()).sum();
+        if wanted.len() + carried <= PARTS_MAX {
+            wanted.extend(requests.drain(..).flat_map(|(_, parts)| parts));
+        }
+        wanted.order_by_key(|part| part.owner.label_count());
+
+        if self.earlier.is_empty() && wanted.is_empty() {
+            let name = edits.first().map(|edit| edit.owner.to_string()).unwrap_or_default();
+            return Err(ClientError::Unchanged { name });
+        }
+        if is_repeated && let Some(request) = self.repeated(client, message) {
+            return Ok(request);
+        }
+
+        if !wanted.is_empty() {
+            requests.push((self.message(message), wanted));
+        }
+        self.replace(client, &requests)
+    }
+
+    /// Requests to replace or to remove a link, in place of the author's earlier requests to do so.
+    pub fn change_link(
+        mut self,
+        client: &mut Client,
+        wanted: Wanted,
+        message: &str,
+    ) -> Result<Petition> {
+        let mut earlier = std::mem::take(&mut self.earlier);
+        earlier.retain(|request| self.changes_link(request));
+        earlier.retain(|request| request.parts[0].owner == wanted.owner);
+        self.earlier = earlier;
+
+        let is_repeated = self.earlier.iter().all(|request| request.parts[0].sets == wanted.sets);
+        if is_repeated && let Some(request) = self.repeated(client, message) {
+            return Ok(request);
+        }
+
+        let requests = [(self.message(message), vec![wanted])];
+        self.replace(client, &requests)
+    }
+
+    fn served(&self, owner: &Owner) -> &[RecordSet] {
+        let place = self.names.iter().position(|name| name == owner);
+        place.and_then(|place| self.draft.entries.get(place)).map_or(&[], Vec::as_slice)
+    }
+
+    /// The parts of a request that are not granted, and would still change their names.
+    fn open_parts(&self, client: &mut Client, report: &Petition) -> Result<Vec<Wanted>> {
+        let (_, signed) = client.signed_request(&report.id.to_string())?;
+
+        let mut parts = Vec::new();
+        for (part, petition) in report.parts.iter().zip(&signed) {
+            let asking = petition.asking();
+            let served = self.served(&asking.owner);
+            let edit = Edit::read(asking).1;
+            let edit = edit.unwrap_or_else(|| Edit::between(served, &asking.sets, false));
+
+            if !part.is_granted() && edit.apply(&asking.sets, served) != served {
+                parts.push(Wanted { owner: asking.owner.clone(), sets: asking.sets.clone(), edit });
+            }
+        }
+        Ok(parts)
+    }
+
+    fn changes_link(&self, request: &Earlier) -> bool {
+        request.parts.iter().any(|part| {
+            let served = self.served(&part.owner);
+            let link = entry::linked(served);
+            link.is_some() && link != entry::linked(&part.edit.apply(&part.sets, served))
+        })
+    }
+
+    /// The earlier changes of a name. The last item has the served records with all of these changes.
+    fn history(&self, owner: &Owner) -> Vec<Wanted> {
+        let served = self.served(owner);
+        let mut history = Vec::new();
+        let mut pending = served.to_vec();
+
+        for part in self.earlier.iter().flat_map(|request| &request.parts) {
+            if part.owner != *owner {
+                continue;
+            }
+
+            // Of two changes that exclude each other, such as an alias and an address, the later change stays.
+            let merged = part.edit.apply(&part.sets, &pending);
+            pending = entry::checked(&self.plan.page.name, owner, served, merged)
+                .unwrap_or_else(|_| part.sets.clone());
+            history.push(part.clone());
+        }
+
+        if !history.is_empty() {
+            history.push(Wanted { owner: owner.clone(), sets: pending, edit: Edit::NONE });
+        }
+        history
+    }
+
+    /// One petition for all changes of a name. `None` if they end with the served records.
+    fn combined(&self, history: &[Wanted]) -> Option<Wanted> {
+        let Wanted { owner, sets, .. } = history.last()?.clone();
+        let served = self.served(&owner);
+        if sets == served {
+            return None;
+        }
+
+        let changes: Vec<(&Edit, &Sets)> =
+            history.iter().map(|part| (&part.edit, &part.sets)).collect();
+        let mut edit = Edit::combined(&changes, &sets);
+        if edit.apply(&sets, served) != sets {
+            edit = Edit::between(served, &sets, false);
+        }
+        Some(Wanted { owner, sets, edit })
+    }
+
+    /// The message of each earlier request, with its changes of the names that `edits` leave alone.
+    fn carried(&self, edits: &[RequestEdit<'_>]) -> Vec<(String, Vec<Wanted>)> {
+        let mut done: Vec<&Owner> = edits.iter().map(|edit| &edit.owner).collect();
+        let mut requests = Vec::new();
+
+        for request in &self.earlier {
+            let mut parts = Vec::new();
+            for Wanted { owner, .. } in &request.parts {
+                if !done.contains(&owner) {
+                    done.push(owner);
+                    parts.extend(self.combined(&self.history(owner)));
+                }
+            }
+            if !parts.is_empty() {
+                requests.push((kept_message(&request.report), parts));
+            }
+        }
+        requests
+    }
+
+    /// The only earlier request, unless the author has a new message. It keeps its place and its votes.
+    fn repeated(&self, client: &Client, message: &str) -> Option<Petition> {
+        let [Earlier { report, .. }] = &self.earlier[..] else { return None };
+        if !message.is_empty() && message != report.message {
+            return None;
+        }
+
+        client.note_of_kind(NoteKind::Result, RequestNote::Repeated(report.id));
+        Some(report.clone())
+    }
+
+    /// The author's message, or else the message of her latest request that has one.
+    fn message(&self, message: &str) -> String {
+        let latest = self.earlier.iter().rfind(|request| !request.report.message.is_empty());
+        match latest {
+            Some(request) if message.is_empty() => kept_message(&request.report),
+            _ => message.to_owned(),
+        }
+    }
+
+    /// Withdraws the earlier requests, and sends these. Returns the last request that it has sent, or else withdrawn.
+    fn replace(
+        mut self,
+        client: &mut Client,
+        requests: &[(String, Vec<Wanted>)],
+    ) -> Result<Petition> {
+        // An invalid request must not cost the author her earlier request.
+        let mut signed = Vec::new();
+        for (message, wanted) in requests {
+            let petitions = client.sign_request(&self.draft, self.key, message, wanted)?;
+            if let Some(petition) = petitions.first() {
+                self.draft.newest = Timestamp(petition.asking().created);
+            }
+            signed.push(petitions);
+        }
+
+        // The withdrawals come first, because an inbox holds only a few waiting requests of one key.
+        let mut result = Err(ClientError::UnexpectedResponse);
+        for request in &self.earlier {
+            result = Ok(client.withdraw_request_with(&request.report, self.key, REPLACED)?);
+        }
+
+        let withdrawn: Vec<Id> = self.earlier.iter().map(|request| request.report.id).collect();
+        for petitions in &signed {
+            result = client.send_request(&self.draft, petitions);
+            if result.is_err() {
+                if !withdrawn.is_empty() {
+                    client.warn(RequestNote::OnlyWithdrawn(withdrawn));
+                }
+                return result;
+            }
+        }
+
+        if !withdrawn.is_empty() {
+            let note = RequestNote::Replaced { withdrawn, sent: signed.len() };
+            client.note_of_kind(NoteKind::Result, note);
+        }
+        result
+    }
+}
+
+/// Whether a request of this author may still be granted as a whole. A job's request is replaced only by its next file.
+fn is_correctable(request: &Petition, plan: &Plan, key: &SecretKey) -> bool {
+    let is_own = request.page_id == plan.page.id && request.author == key.public();
+    let is_for_records = request.joins_as.is_none() && !is_zone_file(&request.message);
+
+    // A request whose vote is unknown here may have been decided long ago.
+    let is_undecided = match request.proposal {
+        Some(_) => request.is_undecided(),
+        None => clock::timestamp() < request.expires_at,
+    };
+    is_own && is_for_records && is_undecided && request.is_whole && request.can_be_withdrawn()
+}
+
+fn concerns(request: &Petition, names: &[Owner]) -> bool {
+    request.parts.iter().any(|part| names.contains(&part.owner))
+}
+
+fn draft_all(
+    client: &mut Client,
+    plan: &Plan,
+    key: &SecretKey,
+    names: &[Owner],
+) -> Result<RequestDraft> {
+    let mut parts = names.chunks(PARTS_MAX);
+    let first = parts.next().unwrap_or_default();
+    let mut draft = client.draft_request(&plan.page.selector, key, first.to_vec())?;
+
+    for part in parts {
+        let more = client.draft_request(&plan.page.selector, key, part.to_vec())?;
+        draft.entries.extend(more.entries);
+        draft.newest = draft.newest.max(more.newest);
+    }
+    Ok(draft)
+}
+
+fn kept_message(request: &Petition) -> String {
+    request.message[..request.message.floor_char_boundary(KEPT_MESSAGE_BYTES)].to_owned()
+}

@@ -1,0 +1,38 @@
+//! Tells the job that keeps a page in line with its zone file from a stranger who sends a zone file too (G13).
+//!
+//! Any key can mark its request as a zone file. The job is the key whose zone file the participants have granted last.
+
+use super::taken_up;
+use crate::{
+    api::petition::mark::ZoneSender,
+    governance::{
+        Governance,
+        petition::{
+            inbox::{Row, Verdict},
+            request::is_zone_file,
+        },
+    },
+    key::PublicKey,
+    sync::petition_stages::Stage,
+};
+
+/// The author of the newest granted zone file in a page's inbox.
+pub(crate) fn last_granted(page: &Governance, rows: &[Row]) -> Option<PublicKey> {
+    let is_granted = |row: &&Row| {
+        let Some(Verdict::TakenUp(operation)) = &row.verdict else { return false };
+        is_zone_file(&row.petition.asking().words)
+            && taken_up::stage(page, &row.petition, operation) >= Stage::Accepted
+    };
+
+    let newest = rows.iter().filter(is_granted).max_by_key(|row| row.received)?;
+    Some(newest.petition.author())
+}
+
+/// How the author of a request with this message stands to [`last_granted`]. `None` unless the request is a zone file.
+pub(crate) fn of(message: &str, author: PublicKey, job: Option<PublicKey>) -> Option<ZoneSender> {
+    is_zone_file(message).then_some(match job {
+        Some(job) if job == author => ZoneSender::Usual,
+        Some(job) => ZoneSender::InsteadOf(job),
+        None => ZoneSender::First,
+    })
+}

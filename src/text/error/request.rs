@@ -1,0 +1,96 @@
+//! The sentences of [`RequestError`] and [`RequestNote`].
+
+use std::fmt;
+
+use crate::{
+    api::error::request::{Objector, RequestError, RequestNote},
+    governance::petition::request::PARTS_MAX,
+    id::Id,
+    text::{plain_text::clean, shell_word::typed},
+    util::plural::agree,
+};
+
+/// The participants whose rejections are quoted (choice: a few lines).
+const OBJECTORS_SHOWN: usize = 5;
+
+impl fmt::Display for RequestError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            RequestError::TooManyNames(count) => write!(
+                f,
+                "one request can hold at most {PARTS_MAX} names, but {count} would change\n\
+                 Nothing was requested. Divide the names among several requests, or let a member apply them"
+            ),
+            RequestError::Rejected { page, name, proposal, objectors } => {
+                writeln!(
+                    f,
+                    "nothing was requested: the members have rejected this change of `{name}`"
+                )?;
+                for objector in objectors.iter().take(OBJECTORS_SHOWN) {
+                    writeln!(f, "Rejected by {objector}")?;
+                }
+                write!(
+                    f,
+                    "Take the change out of the file. A member can also change her vote: `djdns vote {} {}`",
+                    typed(page),
+                    proposal.short()
+                )
+            }
+            RequestError::Refused { request, objector } => write!(
+                f,
+                "nothing was requested: a member has refused the same changes in the request {}\n\
+                 Refused by {objector}\n\
+                 Change the file, or let a member import it with `djdns names import FILE`",
+                request.short()
+            ),
+        }
+    }
+}
+
+impl fmt::Display for Objector {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let line = match self.reason.as_str() {
+            "" => self.name.clone(),
+            reason => format!("{}: {reason}", self.name),
+        };
+        f.write_str(&clean(&line).replace('\n', " "))
+    }
+}
+
+impl fmt::Display for RequestNote {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            RequestNote::Repeated(request) => {
+                write!(f, "your request {} has this change already", request.short())
+            }
+            RequestNote::Replaced { withdrawn, sent: 0 } => {
+                write!(f, "withdrew {}. The records stay as they are", yours(withdrawn))
+            }
+            RequestNote::Replaced { withdrawn, sent: 1 } => {
+                write!(f, "this takes the place of {}", yours(withdrawn))
+            }
+            RequestNote::Replaced { withdrawn, sent } => write!(
+                f,
+                "{sent} requests take the place of {}, because one holds at most {PARTS_MAX} names",
+                yours(withdrawn)
+            ),
+            RequestNote::OnlyWithdrawn(withdrawn) => write!(
+                f,
+                "withdrew {}, but the correction is not sent\n\
+                 `djdns request status` shows the withdrawn changes. Request them again",
+                yours(withdrawn)
+            ),
+            RequestNote::ApprovalAdded { request, proposal } => write!(
+                f,
+                "another member has approved the request {} too. Your vote now counts for the proposal {}",
+                request.short(),
+                proposal.short()
+            ),
+        }
+    }
+}
+
+fn yours(requests: &[Id]) -> String {
+    let ids: Vec<String> = requests.iter().map(Id::short).collect();
+    format!("your {} {}", agree(ids.len(), "request", "requests"), ids.join(", "))
+}
