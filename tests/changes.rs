@@ -20,6 +20,7 @@ mod changes {
     mod name_lists;
     mod random_stories;
     mod references;
+    mod requests;
     mod subpages;
     mod zone_files;
 }

@@ -82,6 +82,17 @@ impl Club {
         String::from_utf8(self.succeed_on(machine, line).stdout).unwrap().trim().to_owned()
     }
 
+    /// Runs a command with arguments that contain spaces.
+    pub fn run_words_on(&mut self, machine: &str, words: &[&str]) {
+        self.commands.push(format!("djdns --data-dir {machine} '{}'", words.join("' '")));
+
+        let mut command = self.home.program(&program());
+        command.current_dir(self.path("")).envs(self.clock.environment());
+        assert!(
+            command.args(["--data-dir", machine]).args(words).output().unwrap().status.success()
+        );
+    }
+
     pub fn run(&mut self, line: &str) -> String {
         self.run_on("host", line)
     }

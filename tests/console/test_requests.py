@@ -5,7 +5,7 @@ from people import Person
 
 
 class Requests(lab.Test):
-    def test_a_second_request_keeps_the_first(self):
+    def test_a_second_request_includes_the_first(self):
         home = lab.Home("ann")
         lab.Club("ourclub", home)
         keys = {"DJDNS_KEYS": str(home.folder / "other-keys")}
@@ -14,16 +14,35 @@ class Requests(lab.Test):
         home.run("request", "ourclub", "set", "shop", "TXT", "hello", "--words", "For my shop", env=keys)
         ann = Person(home)
         ann.click("Votes")
-        ann.click("Propose it", near="192.0.2.7")
-        lab.wait_for(lambda: "192.0.2.7" in home.run("page", "export", "ourclub"), "the address")
-        ann.click("Votes")
-        ann.sees("For my shop")
+        ann.sees("For my shop", "192.0.2.7")
         for words in ("edit:", "remove"):
             self.assertNotIn(words, ann.text)
         ann.click("Propose it", near="For my shop")
         lab.wait_for(lambda: "hello" in home.run("page", "export", "ourclub"), "the text")
         self.assertIn("192.0.2.7", home.run("page", "export", "ourclub"))
         self.assertNotIn("waiting", home.run("requests", "ourclub"))
+
+    def test_a_person_without_a_vote_corrects_her_request(self):
+        home, second = lab.Home("eva"), lab.Home("zoe")
+        club = lab.Club("choir", home)
+        club.follow(second)
+        second.run("key", "new", "zoe")
+        zoe = Person(second)
+        for address in ("192.0.2.66", "192.0.2.7", "2001:db8::7"):
+            zoe.go("page?id=choir&show=add")
+            zoe.type("Name", "shop")
+            zoe.type("IP address", address)
+            zoe.click("Request the name")
+            zoe.sees("You asked")
+        zoe.go("inbox")
+        zoe.sees("replaced by your later change")
+
+        is_last = lambda rows: len(rows) == 1 and "2001:db8::7" in "".join(rows[0]["diff"])
+        lab.wait_for(lambda: is_last(home.json("requests", "choir")["petitions"]), "the last request")
+        home.run("requests", "choir", "--approve", "--yes")
+        zoe.sees("granted")
+        addresses = [line.split()[-1] for line in home.run("page", "export", "choir").splitlines() if line.startswith("shop\t")]
+        self.assertEqual(addresses, ["192.0.2.7", "2001:db8::7"])
 
     def test_one_click_decides_many_requests(self):
         home, second = lab.Home("cleo"), lab.Home("dan")
