@@ -1,6 +1,8 @@
 """Each of three clubs has one server, which only https reaches."""
 
 import os
+import re
+import signal
 
 import campus
 import homes
@@ -68,6 +70,39 @@ class EachPage(lab.Test):
         lab.wait_for(lambda: home.curl(f"http://site.{club.name}.localhost:8055/song.bin").body == song, "the file", 30)
         self.assertIn("packets 0 ", homes.shell("nft list table inet count", home.namespaces[-1]))
         home.stop()
+
+    def test_an_address_from_connect_outlasts_a_reload(self):
+        server = self.servers[1]
+        home = campus.Laptop("visitor", self.servers, ONLY_WEB, loss=0)
+        home.start()
+        home.run("connect", f"https://{server.domain}/djdns")
+
+        home.run("config", "set", "peers.contact", f'["https://{self.servers[0].domain}/djdns"]')
+        home.daemon.send_signal(signal.SIGHUP)
+        lab.wait_for(lambda: home.way_to(self.servers[0]), "the new contact")
+
+        server.stop()
+        server.start()
+        lab.wait_for(lambda: home.way_to(server), "the address from `connect`")
+        home.stop()
+
+    def test_an_invitation_has_the_gateway_on_the_founders_lan(self):
+        founder = lab.Home("founder", "filter")
+        club = lab.Club("ourhouse", founder)
+        router = founder.namespaces[0]
+
+        gateway = campus.Machine("gateway", kind=founder)
+        homes.shell("nft delete table ip campus", router)
+        gateway.configure('[gateway]\ndomain = "ourhouse.example"\npages = ["ourhouse"]\n')
+        gateway.start()
+
+        # The gateway's name leads to the router that both machines share.
+        public = re.search(r"inet ([\d.]+)", homes.shell("ip -4 address show eth0", router))[1]
+        founder.path("/etc/hosts").write_text(f"{public} ourhouse.example\n")
+        club.follow(gateway)
+        lab.wait_for(lambda: "WEB:ourhouse.example" in founder.run("page", "invite", club.name), "the gateway in the invitation")
+        gateway.stop()
+        founder.stop()
 
     def test_status_names_the_page_that_is_cut_off(self):
         self.assertNotIn("cut off", self.dan.says("status"))
