@@ -70,7 +70,7 @@ fn explain_says_who_removed_a_name() {
     let mut club = Club::new(2, &format!("{WWW}*.lab A 192.0.2.7\nnas.lab A 192.0.2.8\n"), "");
     let id = club.run("propose ourclub delete www --reason unused --as ben");
     club.run(&format!("vote ourclub {id} --as ann"));
-    club.says("explain www.ourclub", 1, "ben removed www.ourclub");
+    club.says("explain www.ourclub", 3, "ben removed www.ourclub");
 
     club.seal();
     let text = said(&mut club, "explain www.ourclub");
