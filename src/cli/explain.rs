@@ -123,6 +123,10 @@ impl Explain {
         if let Some(page) = &explanation.page {
             out += &resolve::page_text(page, style, false);
         }
+        let cards = Cards { known: &known, reviews: &Reviews::default(), style };
+        for last in timeline::last_changes(context, explanation) {
+            out.extend(last.row.map(|row| cards.final_change(&row)));
+        }
         if !explanation.operations.is_empty() {
             out += &proposals::render(&explanation.operations, &known, style, &Reviews::default());
         }

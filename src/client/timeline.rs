@@ -99,7 +99,7 @@ impl OlderCopy<'_> {
         }
 
         let known = Acquaintances::of(client);
-        let fact = words![self.subject, " would undo work of ", undone_work::people(&undone)];
+        let fact = words![self.subject, " would undo changes by ", undone_work::people(&undone)];
         let mut advice = Advice::from(fact.line(known.reader()));
         for work in undone_work::by_author(self.name, &undone) {
             advice = advice.then(&words!["It undoes ", work].line(known.reader()));

@@ -312,8 +312,8 @@ fn warn_of_undone_work(
 
     let page = client.page_name(&place.selector)?;
     let remedy = format!(
-        "If the folder is an older copy, get the served files with `djdns site get {} FOLDER`, make your \
-         change there, and publish that folder",
+        "If the folder is an older copy, get the served files with `djdns site get {} FOLDER`\n\
+         Then make your change there, and publish that folder",
         typed(name.to_host())
     );
     let copy = OlderCopy { subject: "this folder", remedy, page: place.page, name: &page, author };

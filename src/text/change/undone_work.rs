@@ -10,7 +10,7 @@ use crate::{
     limits::{REVIEW_PEOPLE_MAX, REVIEW_VALUES_MAX},
     page::name::Name,
     text::sentence::{count, words},
-    util::plural::agree,
+    util::{plural::agree, sort::Order as _},
 };
 
 /// The people that the first line of a warning names (choice: the line stays short).
@@ -40,7 +40,10 @@ pub(crate) fn by_author(page: &Name, undone: &[UndoneWork]) -> Vec<Text> {
 
     let mut texts = Vec::new();
     for author in authors.iter().take(REVIEW_PEOPLE_MAX) {
-        let own: Vec<&UndoneWork> = undone.iter().filter(|work| work.author == *author).collect();
+        let mut own: Vec<&UndoneWork> =
+            undone.iter().filter(|work| work.author == *author).collect();
+        own.order_by_key(|work| work.owner.to_string());
+
         let places = own.iter().take(REVIEW_VALUES_MAX).map(|work| place(page, work));
         texts.push(words![
             Word::Possessive(author.to_string()),
@@ -62,6 +65,10 @@ fn place(page: &Name, work: &UndoneWork) -> Text {
         return name.into();
     }
 
-    let files = Text::list(work.files.iter().map(|path| quoted(path)), work.more_files, "and");
+    let files = Text::list(
+        work.files.iter().map(|path| quoted(&format!("/{path}"))),
+        work.more_files,
+        "and",
+    );
     words![files, " at ", name]
 }
