@@ -37,6 +37,14 @@ impl<'r> Item<'r> {
         }
     }
 
+    /// The id that people vote with. For one change of a batch, it is the id of the batch.
+    pub fn voted_id(self) -> Id {
+        match self {
+            Item::Operation(operation) => operation.deciding_batch().unwrap_or(operation.id),
+            Item::Batch(_) | Item::Petition(_) => self.id(),
+        }
+    }
+
     /// `None` once it has ended.
     pub fn expires_in(self) -> Option<Duration> {
         match self {

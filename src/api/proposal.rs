@@ -86,7 +86,8 @@ pub struct Proposal {
     /// The batch by which people vote on it together with other names.
     #[serde(default)]
     pub(crate) batch: Option<Id>,
-    /// Whether it is no longer offered, because it would take a name from a batch that is in effect.
+    /// Whether it is no longer offered, because it would take a name from a batch that is in effect. The explanation of a
+    /// name also sets it if `batch` is no longer offered.
     #[serde(default)]
     pub(crate) is_stranded: bool,
 }
@@ -319,6 +320,11 @@ impl Proposal {
     /// Whether it is on track 1.
     pub(crate) fn changes_records(&self) -> bool {
         self.track == Track::One as u8
+    }
+
+    /// The batch that decides it, while it needs votes.
+    pub(crate) fn deciding_batch(&self) -> Option<Id> {
+        self.batch.filter(|_| self.state == ProposalState::Open)
     }
 
     /// The height of the seal at which it ended.

@@ -181,9 +181,8 @@ fn decision(context: &mut Context, explained: &Explained) -> Result<String> {
 
     // A change that is not final yet is no row of the timeline. A light copy has no reviews.
     let unsealed = served.filter(|_| explained.set_by().is_none());
-    let reviews = &context
-        .reviews(&page, waiting.iter().map(|proposal| proposal.id).chain(unsealed))
-        .unwrap_or_default();
+    let ids = waiting.iter().map(|proposal| proposal.deciding_batch().unwrap_or(proposal.id));
+    let reviews = &context.reviews(&page, ids.chain(unsealed)).unwrap_or_default();
     let cards = Cards { known: &context.people(), reviews, style: context.style };
     let mut out = match unsealed.map(|id| (id, reviews.get(id))) {
         Some((_, Some(review))) => cards.change(review) + &loans(review, cards.known),

@@ -32,6 +32,7 @@ fn lists_show_a_rename_as_one_proposal() {
         assert!(halves.iter().all(|half| !shown.contains(&half[..8])), "{shown}");
     }
     club.says("status", 0, "1 open proposal");
+    club.says("explain nas.ourclub", 0, "and storage.ourclub to point to 192.0.2.20");
 
     let status = club.json_on("host", "status");
     let mut rows: Vec<String> =
@@ -70,7 +71,9 @@ fn a_rename_that_lost_its_new_name_is_one_setback() {
         }
         assert_eq!(club.inbox("host", "ben"), (vec![], vec![]));
         assert_eq!(club.inbox("host", "ann"), (vec![], vec![rename.clone()]));
-        club.says("proposals ourclub", 0, "is no longer offered");
+        for line in ["proposals ourclub", "explain nas.ourclub"] {
+            club.says(line, 0, &format!("{} is no longer offered", &rename[..8]));
+        }
         club.says(&format!("vote ourclub {rename} --as ben"), 0, "got no vote");
         assert_eq!(club.zone(), format!("{NAS}storage A 192.0.2.77\n"));
 
@@ -267,8 +270,8 @@ fn a_retry_says_when_it_cannot_keep_the_winners_records() {
     let mut club = Club::new(3, NAS, "");
     let alias = club.run("propose ourclub set storage CNAME nas.ourclub --as ann");
     let deletion = club.run("delete nas.ourclub --as ann");
-    for line in [RIVAL, "set nas.ourclub 192.0.2.21 --as cleo"] {
-        let winner = club.run(line);
+    for line in ["set storage.ourclub www.example.com", "set nas.ourclub 192.0.2.21"] {
+        let winner = club.run(&format!("{line} --as cleo"));
         club.run(&format!("vote ourclub {winner} --as ben"));
     }
     club.seal();

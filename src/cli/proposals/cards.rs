@@ -49,34 +49,36 @@ impl Cards<'_> {
     ) -> Option<String> {
         let card = |item| match item {
             Item::Batch(batch) => self.batch(page, batch),
-            Item::Operation(operation) => self.operation_with(operation, &state(operation)),
+            Item::Operation(operation) => self.alone(operation),
             Item::Petition(petition) => self.petition(petition),
         };
         Item::all(batches, operations, petitions).into_iter().map(card).collect()
     }
 
-    /// The card of an operation outside a list. If it is a part of a batch, the card has the batch's id to vote with.
+    /// The card of an operation outside a list. If a batch decides it, the card has the batch's id, and its review if that is loaded.
     pub fn operation(&self, operation: &Proposal) -> Option<String> {
-        let last_line = match operation.batch {
-            Some(batch) if operation.state == ProposalState::Open => {
-                format!(
-                    "{} is the batch with this change. One vote decides all its changes",
-                    batch.short()
-                )
-            }
-            _ => state(operation),
+        let Some(batch) = operation.deciding_batch() else { return self.alone(operation) };
+        let review = self.reviews.get(batch).or(self.reviews.get(operation.id))?;
+
+        let state = if operation.is_stranded {
+            standing::INCOMPLETE
+        } else {
+            "is the batch with this change. One vote decides all its changes"
         };
-        self.operation_with(operation, &last_line)
+        Some(self.operation_with(operation, review, &format!("{} {state}", batch.short())))
     }
 
-    fn operation_with(&self, operation: &Proposal, last_line: &str) -> Option<String> {
-        let review = self.reviews.get(operation.id)?;
+    fn alone(&self, operation: &Proposal) -> Option<String> {
+        Some(self.operation_with(operation, self.reviews.get(operation.id)?, &state(operation)))
+    }
+
+    fn operation_with(&self, operation: &Proposal, review: &Review, last_line: &str) -> String {
         let mut out = self.change(review);
         if let Some(warning) = warning(operation, self.known) {
             out += &self.lines(Paint::Notice, &format!("Warning: {warning}"));
         }
         out += &self.conflicts(Item::Operation(operation));
-        Some(out + &self.lines(Paint::Dim, last_line))
+        out + &self.lines(Paint::Dim, last_line)
     }
 
     fn conflicts(&self, item: Item<'_>) -> String {

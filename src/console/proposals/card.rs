@@ -30,7 +30,8 @@ pub struct Cards<'c, 's> {
 impl Cards<'_, '_> {
     pub fn card(&self, item: Item<'_>) -> Markup {
         let (voice, people) = (Voice::of(self.console), self.console.people);
-        let (id, review) = (item.id(), self.reviews.get(item.id()));
+        let id = item.id();
+        let review = self.reviews.get(item.voted_id()).or(self.reviews.get(id));
         let (author, summary, diffs) = match item {
             Item::Operation(one) => {
                 (one.author, one.subject.named(people), vec![(one.id, &one.lines[..])])
@@ -87,13 +88,13 @@ impl Cards<'_, '_> {
                     Item::Petition(petition) => { (forms::decide(self.console, self.place, petition)) }
                     _ if item.is_stranded() => {
                         p .dim .small {
-                            "This " @if let Item::Batch(_) = item { (standing::INCOMPLETE) } @else { (standing::WOULD_SPLIT) }
+                            "This " @if matches!(item, Item::Operation(Proposal { batch: None, .. })) { (standing::WOULD_SPLIT) } @else { (standing::INCOMPLETE) }
                             ". Its author can propose it again."
                         }
                     }
                     Item::Operation(Proposal { batch: Some(batch), .. }) => {
                         p {
-                            "This is one change of a batch, and one vote decides all its changes. "
+                            "This is a batch, and one vote decides all its changes. "
                             a href={ (link("page", &[("id", self.place.id)])) "#p" (batch.short()) } { "See the whole proposal" }
                         }
                     }

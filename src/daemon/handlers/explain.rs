@@ -22,7 +22,7 @@ use crate::{
         referral::delegation,
         suffix,
     },
-    governance::{Governance, Proposal, State, operation::Register},
+    governance::{Governance, Proposal, State, agenda::AgendaItem, operation::Register},
     hooks::Features,
     node::{Node, forks, root_names, select::locate},
     page::{
@@ -195,6 +195,13 @@ fn explain_entry(api: Api<'_>, page: &Governance, owner: Owner, explained: &mut 
     let seats = Seats::of(page, &attendance);
     let report = |proposal: &Proposal| operations::operation(page, &seats, proposal);
     let mut operations: Vec<Reported> = entry().map(report).collect();
+
+    // Each report knows only its own operation.
+    for operation in &mut operations {
+        let batch = operation.batch.and_then(|batch| AgendaItem::find(page, &batch));
+        operation.is_stranded |= batch.is_some_and(|batch| batch.is_stranded());
+    }
+
     let is_contested = entry().any(|proposal| matches!(page.state(proposal), State::Outvoted(_)));
     let (status, reason) = entry_state(page, owner.clone(), is_contested);
     let is_live = |one: &Reported| matches!(one.state, ProposalState::Open | ProposalState::Passed);

@@ -19,7 +19,6 @@ use crate::{
         },
     },
     governance::{Governance, owners::direct},
-    id::Id,
     key::RawKey,
     limits::BALLOT_ROWS_MAX,
 };

@@ -2,6 +2,7 @@
 
 use super::start::admit_applicant;
 use crate::{
+    api::item::Item,
     client::{
         Choice, Client, FoundingState, Id, Result, Reverted, propose::revert::Revert,
         signing::Acquaintances, timeline::seen,
@@ -27,6 +28,11 @@ pub fn parse(form: &mut Submission<'_>) -> Parsed {
             };
             action(move |client, form| {
                 let tally = client.vote(&page, &[id], choice, &form.sign_options())?;
+                let items = Item::all(&tally.batches, &tally.proposals, &[]);
+                if choice == Choice::Approve && items.iter().any(|item| item.is_stranded()) {
+                    return Ok("Your vote was not cast.".to_owned());
+                }
+
                 let batch = tally.batches.first().map(|batch| batch.id);
                 let voted = batch.or(tally.proposals.first().map(|proposal| proposal.id));
                 Ok(outcome::voted(client, &page, voted.unwrap_or(Id::ZERO), choice))
