@@ -154,7 +154,7 @@ impl Client {
         wanted: &[Wanted],
     ) -> Result<Petition> {
         let petitions = self.sign_request(draft, key, message, wanted)?;
-        self.send_request(draft, &petitions)
+        self.submit_petitions(draft, &petitions)
     }
 
     /// Checks the subpages that a request links, and signs its petitions. `wanted` is not empty.
@@ -177,7 +177,7 @@ impl Client {
     }
 
     /// Submits the signed petitions of a request.
-    pub(crate) fn send_request(
+    pub(crate) fn submit_petitions(
         &mut self,
         draft: &RequestDraft,
         petitions: &[SignedPetition],

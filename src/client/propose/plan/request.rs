@@ -303,7 +303,7 @@ impl<'a> Requesting<'a> {
 
         let withdrawn: Vec<Id> = self.earlier.iter().map(|request| request.report.id).collect();
         for petitions in &signed {
-            result = client.send_request(&self.draft, petitions);
+            result = client.submit_petitions(&self.draft, petitions);
             if result.is_err() {
                 if !withdrawn.is_empty() {
                     client.warn(RequestNote::OnlyWithdrawn(withdrawn));
