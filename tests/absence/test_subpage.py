@@ -1,4 +1,4 @@
-"""Cleo moderates pages below her club. She changes her name, loses two laptops, and her pages follow her."""
+"""Cleo moderates a page below her club, which follows her to each new laptop. People and hosts get new names."""
 
 import lab
 from people import Person
@@ -54,9 +54,8 @@ class Subpage(lab.Test):
         self.change_becomes_final(second, "go")
 
     def test_a_script_may_still_name_each_page(self):
-        second = self.second
-        second.run("host", GAMES, "--old-node-lost")
-        self.change_becomes_final(second, "cards")
+        self.second.run("host", GAMES, "--old-node-lost")
+        self.change_becomes_final(self.second, "cards")
 
     def test_the_console_brings_the_page_too(self):
         self.second.stop()
@@ -77,27 +76,51 @@ class Subpage(lab.Test):
         self.change_becomes_final(third, "dice")
 
 
-class LaterPage(lab.Test):
-    """The page arrives after the answer."""
+class LaterPages(lab.Test):
+    """Dana's other pages arrive after her answer."""
+
+    @classmethod
+    def setUpClass(cls):
+        cls.ben, cls.old, cls.new = lab.Home("ben"), lab.Home("dana"), lab.Home("danas-new")
+        for name in ("choir", "quartet", "readers"):
+            lab.Club(name, cls.ben, cls.old).change("set", "www", "A", "192.0.2.1")
+
+        cls.old.run("found", "diary", "--alone")
+        cls.bundle = cls.new.folder / "bundle"
+        cls.bundle.write_bytes(cls.old.execute("djdns", "page", "export", "diary", "--format", "bundle", text=False).stdout)
+        cls.diary, code = cls.old.json("page", "show", "diary")["page_id"], cls.old.run("key", "code")
+        cls.old.stop()
+
+        cls.new.run("join", cls.ben.run("invite", "choir"), "--recover", "--old-machine-gone", input=code)
+        cls.node = cls.new.peers()["node"]
+
+    def has_moved(self, page):
+        self.new.run("status", check=False)
+        return any(seat["node"] == self.node for seat in self.new.json("page", "show", page)["roster"])
 
     def test_a_second_club_needs_no_second_answer(self):
-        ben, old, new = lab.Home("ben"), lab.Home("dana"), lab.Home("danas-new")
-        lines = []
-        for name in ("choir", "band"):
-            lab.Club(name, ben, old).change("set", "www", "A", "192.0.2.1")
-            lines.append(ben.run("invite", name))
-        code = old.run("key", "code")
-        old.stop()
+        self.new.run("join", self.ben.run("invite", "quartet"), "--only-follow")
+        lab.wait_for(lambda: self.has_moved("quartet"), "the second club on the new laptop", pause=0.5)
 
-        new.run("join", lines[0], "--recover", "--old-machine-gone", input=code)
-        new.run("join", lines[1], "--only-follow")
-        node = new.peers()["node"]
+    def test_a_copy_that_no_peer_confirms_needs_her_command(self):
+        self.new.run("page", "carry", self.bundle)
+        self.new.run("page", "join", "diary", self.diary)
+        self.assertIn("To take over now: `djdns host diary --old-node-lost`", says(self.new, "status"))
+        self.assertFalse(self.has_moved("diary"))
 
-        def has_moved():
-            new.run("status", check=False)
-            return any(seat["voting_node"] == node for seat in ben.json("page", "show", "band")["roster"])
+        self.new.run("host", "diary", "--old-node-lost")
+        self.assertNotIn("your lost machine", says(self.new, "status"))
 
-        lab.wait_for(has_moved, "the second club on the new laptop", pause=0.5)
+    def test_a_laptop_that_turns_up_keeps_its_pages(self):
+        self.old.start()
+        lab.wait_for(lambda: self.new.way_to(self.old), "the old laptop's connection")
+        self.new.run("status", check=False)
+        self.old.stop()
+
+        self.new.run("join", self.ben.run("invite", "readers"), "--only-follow")
+        lab.wait_for(lambda: (self.new.json("page", "show", "readers")["alongside"] or {}).get("in_step"), "the third club")
+        self.assertFalse(self.has_moved("readers"))
+        self.assertNotIn("your lost machine", says(self.new, "status"))
 
 
 class Names(lab.Test):
@@ -106,13 +129,13 @@ class Names(lab.Test):
         cls.eve, cls.fay = lab.Home("eve"), lab.Home("fay")
 
     def test_a_new_name_is_shown_on_her_machine_and_to_her_host(self):
-        self.eve.run("found", "garden", "--friends", "1", "--name", "eve")
+        self.eve.run("found", "gardeners", "--friends", "1", "--name", "eve")
         self.fay.run("join", self.eve.run("invite"), "--name", "fay")
-        wait_until_says(self.eve, ["admit", "garden"], "fay")
-        self.eve.run("admit", "garden", "fay")
+        wait_until_says(self.eve, ["admit", "gardeners"], "fay")
+        self.eve.run("admit", "gardeners", "fay")
         wait_until_says(self.fay, ["status"], "fay (you)")
 
-        lab.wait_for(lambda: self.fay.run("host", "garden", "--name", "Fatima", check=False), "her new name")
+        lab.wait_for(lambda: self.fay.run("host", "gardeners", "--name", "Fatima", check=False), "her new name")
         self.assertIn("Fatima (you)", says(self.fay, "status"))
         self.assertNotIn("fay", wait_until_says(self.eve, ["people"], "Fatima"))
 
