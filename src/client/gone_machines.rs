@@ -8,7 +8,6 @@ use std::time::Duration;
 use super::{
     Client, MemberMachine, MemberMachines, Result,
     attendance::is_users_page,
-    founding::newcomer::POLL_INTERVAL,
     keys::{ring::Keyring, standing::is_in_sync},
     pages::lookup,
     signing,
@@ -31,6 +30,8 @@ const PAGES_MAX: usize = 256;
 const CLOCK_TOLERANCE: Duration = Duration::from_secs(60);
 /// How long a new machine waits for the subpages of its club (choice: small pages take a few seconds).
 const SUBPAGE_PATIENCE: Duration = Duration::from_secs(10);
+/// The pause between two looks for these subpages (choice).
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
 /// A page that still lists a machine which is gone.
 struct Leftover {

@@ -22,11 +22,12 @@ use crate::{
 };
 
 /// What happens to the names of a list that end in one public domain.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug)]
 pub(crate) enum Ending {
-    /// Asks, if the user can answer. Otherwise as [`Ending::LeaveOut`].
-    #[default]
+    /// Asks, if the user can answer. Otherwise as [`Ending::Warn`].
     Ask,
+    /// Leaves the names out, and says how to replace their ending.
+    Warn,
     LeaveOut,
     /// The page's name takes the place of this domain.
     Replace(Name),
@@ -37,7 +38,7 @@ impl Ending {
     pub fn of(chosen: Option<Name>, skips_questions: bool) -> Ending {
         match chosen {
             Some(ending) => Ending::Replace(ending),
-            None if skips_questions => Ending::LeaveOut,
+            None if skips_questions => Ending::Warn,
             None => Ending::Ask,
         }
     }
@@ -65,8 +66,10 @@ pub(crate) fn to_zone(
     let mut remedy = String::new();
     if let Ending::Replace(chosen) = ending {
         endings.chosen = Some(chosen.clone());
-    } else if let Some(common) = common_ending(&lines.rows, page) {
-        if matches!(ending, Ending::LeaveOut) || !client.ui().can_confirm() {
+    } else if !matches!(ending, Ending::LeaveOut)
+        && let Some(common) = common_ending(&lines.rows, page)
+    {
+        if matches!(ending, Ending::Warn) || !client.ui().can_confirm() {
             remedy = format!("\n{}", text::ending_remedy(&common.ending, page, file));
         } else if client.confirm(&question(&common))? {
             endings.chosen = Some(common.ending);
