@@ -125,7 +125,7 @@ fn the_inbox_lists_each_unseen_change_once() {
 }
 
 #[test]
-fn a_newcomer_reads_only_later_changes_and_undoes_only_names() {
+fn a_newcomer_gets_no_earlier_change_and_no_command() {
     let mut club = Club::new(2, WWW, "");
     pass(&mut club, "propose ourclub set early A 192.0.2.2 --as ann", "ben");
     club.run("key new dan");
