@@ -18,7 +18,7 @@ use crate::{
     },
     governance::corrections::import_reason,
     page::{delta::set_of, entry::RecordSets, name::Owner, zonefile},
-    text::shell_word::typed_page,
+    text::change::undone_work,
     util::plural::{agree, texts},
 };
 
@@ -234,10 +234,7 @@ fn warn_of_undone_work(client: &mut Client, plan: &Plan, difference: &Difference
         return;
     }
 
-    let remedy = format!(
-        "If the file is an older copy, add that work to it. `djdns page export {}` prints the served records",
-        typed_page(&plan.page.selector)
-    );
+    let remedy = undone_work::file_remedy(&plan.page.selector);
     let (page, name) = (plan.page.id, &plan.page.name);
     let copy = OlderCopy { subject: "this file", remedy, page, name, author: plan.author() };
 

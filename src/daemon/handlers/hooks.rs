@@ -1,6 +1,6 @@
 //! What requests and reports need from features.
 
-use super::{Api, review::undoing::EarlierChange};
+use super::Api;
 use crate::{
     api::{
         change::{Change, EntryChange, Operations},
@@ -14,8 +14,10 @@ use crate::{
     control::server::Takeover,
     governance::Governance,
     hooks::Features,
+    id::Id,
+    key::PublicKey,
     node::{Node, Progress},
-    page::name::Name,
+    page::{entry::RecordSet, name::Name},
 };
 
 /// Implemented by [`crate::hooks::Features`].
@@ -63,6 +65,15 @@ impl FeatureSession {
     pub(crate) fn new(user: u32) -> FeatureSession {
         FeatureSession { user, takeover: None, state: Default::default() }
     }
+}
+
+/// A change of a name that has taken effect.
+pub(crate) struct EarlierChange {
+    pub id: Id,
+    pub author: PublicKey,
+    /// `None` if the log lacks these records.
+    pub before: Option<Vec<RecordSet>>,
+    pub after: Vec<RecordSet>,
 }
 
 /// What the review of a change needs from features.

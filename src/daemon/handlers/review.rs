@@ -9,7 +9,7 @@ mod remarks;
 mod requests;
 mod roster;
 pub(super) mod timeline;
-pub(crate) mod undoing;
+mod undoing;
 mod votes;
 
 use std::{

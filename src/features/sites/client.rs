@@ -38,12 +38,7 @@ use crate::{
         rdata::SiteRecord,
         record::RecordType,
     },
-    text::{
-        advice::advice,
-        bare,
-        plain_text::clean,
-        shell_word::{typed, typed_page},
-    },
+    text::{advice::advice, bare, plain_text::clean, shell_word::typed_page},
     util::plural::{counted, size},
 };
 
@@ -311,11 +306,7 @@ fn warn_of_undone_work(
     let entry = ProposedEntry { owner: place.owner.clone(), sets, files };
 
     let page = client.page_name(&place.selector)?;
-    let remedy = format!(
-        "If the folder is an older copy, get the served files with `djdns site get {} FOLDER`\n\
-         Then make your change there, and publish that folder",
-        typed(name.to_host())
-    );
+    let remedy = super::text::older_folder_remedy(name);
     let copy = OlderCopy { subject: "this folder", remedy, page: place.page, name: &page, author };
     copy.warn(client, [entry]);
     Ok(())

@@ -14,6 +14,7 @@ use super::{
 };
 use crate::{
     page::{
+        name::Name,
         rdata::{self, Style},
         record::RecordType,
     },
@@ -209,4 +210,13 @@ fn items<T>(all: &Excerpt<T>, describe: &dyn Fn(&T) -> String) -> String {
     let more = all.count().saturating_sub(SITE_NOTE_ITEMS_MAX);
     let lines = first.chain((more > 0).then(|| format!("and {more} more")));
     joined(lines.map(|line| "  ".to_owned() + &clean(&line).replace('\n', " ")), "\n")
+}
+
+/// What a publisher can do if her folder undoes another member's work.
+pub(crate) fn older_folder_remedy(name: &Name) -> String {
+    format!(
+        "If the folder is an older copy, get the served files with `djdns site get {} FOLDER`\n\
+         Then make your change there, and publish that folder",
+        typed(name.to_host())
+    )
 }

@@ -9,7 +9,10 @@ use crate::{
     key::PublicKey,
     limits::{REVIEW_PEOPLE_MAX, REVIEW_VALUES_MAX},
     page::name::Name,
-    text::sentence::{count, words},
+    text::{
+        sentence::{count, words},
+        shell_word::typed_page,
+    },
     util::{plural::agree, sort::Order as _},
 };
 
@@ -56,6 +59,14 @@ pub(crate) fn by_author(page: &Name, undone: &[UndoneWork]) -> Vec<Text> {
         texts.push(words!["the changes of ", more]);
     }
     texts
+}
+
+/// What the author of a zone file can do about undone work.
+pub(crate) fn file_remedy(page: &str) -> String {
+    format!(
+        "If the file is an older copy, add that work to it. `djdns page export {}` prints the served records",
+        typed_page(page)
+    )
 }
 
 /// The name, or the files of its site.

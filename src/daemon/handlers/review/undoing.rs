@@ -7,7 +7,10 @@ use std::{cell::LazyCell, collections::HashMap};
 
 use crate::{
     api::{change::UndoneWork, request::Failure, timeline::ProposedEntry},
-    daemon::handlers::{Api, hooks::ReviewHooks},
+    daemon::handlers::{
+        Api,
+        hooks::{EarlierChange, ReviewHooks},
+    },
     governance::{
         Governance, operation::Change, owners, petition::citation::Citation, statement::Statement,
     },
@@ -34,15 +37,6 @@ pub(super) struct Proposed {
     pub is_file: bool,
     /// Each entry with the version that it replaces.
     pub entries: Vec<(ProposedEntry, Id)>,
-}
-
-/// A change of a name that has taken effect.
-pub(crate) struct EarlierChange {
-    id: Id,
-    author: PublicKey,
-    /// `None` if the log lacks these records.
-    pub before: Option<Vec<RecordSet>>,
-    pub after: Vec<RecordSet>,
 }
 
 /// The undone work for each proposal.

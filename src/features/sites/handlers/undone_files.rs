@@ -7,7 +7,7 @@ use std::{
 
 use crate::{
     api::timeline::ProposedEntry,
-    daemon::handlers::{Api, review::undoing::EarlierChange},
+    daemon::handlers::{Api, hooks::EarlierChange},
     features::sites::{
         Index, Part, changes,
         daemon::OpenSite,
