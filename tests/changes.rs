@@ -1,9 +1,10 @@
 //! Changes of names do what their authors meant: in random stories, and in examples.
 //!
 //! ```sh
-//! cargo test --test changes                                           # a few seeds
-//! DJDNS_SEED=7 DJDNS_SEEDS=1 cargo test --test changes random         # one seed
-//! DJDNS_SEEDS=500 tests/run --test changes random                     # with the optimised program
+//! cargo test --test changes                                                    # a few seeds, without daemons
+//! DJDNS_SEED=7 DJDNS_SEEDS=1 cargo test --test changes without_daemons         # one seed
+//! DJDNS_SEEDS=500 cargo test --test changes without_daemons
+//! DJDNS_SEEDS=50 cargo test --test changes with_daemons -- --ignored
 //! ```
 //!
 //! Keys are new in each run, so a tie between two proposals can end either way. A failure prints its story as commands.
@@ -16,7 +17,6 @@ mod changes {
     mod corrections;
     mod history;
     mod members;
-    pub mod model;
     mod name_lists;
     mod random_stories;
     mod references;

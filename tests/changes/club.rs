@@ -182,24 +182,9 @@ impl Club {
         offered.len()
     }
 
-    /// The records that a machine serves. The data of a site is its version.
+    /// The records that a machine serves.
     pub fn records(&mut self, machine: &str) -> BTreeSet<Record> {
-        let mut records = BTreeSet::new();
-        for line in self.run_on(machine, "page export ourclub").lines() {
-            match line.trim_start_matches(";djdns ").split('\t').collect::<Vec<_>>()[..] {
-                ["@", ..] => continue,
-                [name, _, _, "TYPE65285", data] => {
-                    let digits: String = data.split(' ').skip(2).collect();
-                    let octets = HEXLOWER_PERMISSIVE.decode(digits.as_bytes()).unwrap();
-                    records.insert(
-                        [name, "SITE", str::from_utf8(&octets[1..65]).unwrap()].map(String::from),
-                    )
-                }
-                [name, _, _, rtype, data] => records.insert([name, rtype, data].map(String::from)),
-                _ => continue,
-            };
-        }
-        records
+        parse_records(&self.run_on(machine, "page export ourclub"))
     }
 
     /// The host's records as sorted lines.
@@ -214,6 +199,26 @@ impl Drop for Club {
             println!("{}", self.commands.join("\n"));
         }
     }
+}
+
+/// The records of an exported page. The data of a site is its version.
+pub fn parse_records(export: &str) -> BTreeSet<Record> {
+    let mut records = BTreeSet::new();
+    for line in export.lines() {
+        match line.trim_start_matches(";djdns ").split('\t').collect::<Vec<_>>()[..] {
+            ["@", ..] => continue,
+            [name, _, _, "TYPE65285", data] => {
+                let digits: String = data.split(' ').skip(2).collect();
+                let octets = HEXLOWER_PERMISSIVE.decode(digits.as_bytes()).unwrap();
+                records.insert(
+                    [name, "SITE", str::from_utf8(&octets[1..65]).unwrap()].map(String::from),
+                )
+            }
+            [name, _, _, rtype, data] => records.insert([name, rtype, data].map(String::from)),
+            _ => continue,
+        };
+    }
+    records
 }
 
 pub fn zone_text(records: &BTreeSet<Record>) -> String {

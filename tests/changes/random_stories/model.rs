@@ -1,0 +1,348 @@
+//! What each person meant. The model knows no operations, versions, slots or seals, and uses nothing of the library.
+
+use std::collections::BTreeSet;
+
+use crate::changes::club::Record;
+
+pub const TYPES: [&str; 3] = ["A", "AAAA", "TXT"];
+
+/// What a person wants for one type at one name.
+#[derive(Clone, Debug, PartialEq)]
+pub enum Wish {
+    /// Exactly these values. Without values, it is a deletion.
+    Set(BTreeSet<String>),
+    Add(String),
+    Remove(String),
+}
+
+#[derive(Clone, Copy, Debug, PartialEq)]
+enum Origin {
+    Command,
+    Import,
+    Rename,
+}
+
+#[derive(Clone, Debug)]
+struct Change {
+    author: usize,
+    step: usize,
+    name: String,
+    rtype: String,
+    wish: Wish,
+    origin: Origin,
+    /// The values that were served on its author's machine.
+    seen: BTreeSet<String>,
+    /// Whether its author has withdrawn or replaced it.
+    is_dropped: bool,
+    /// Whether another member may have approved it before that.
+    is_exposed: bool,
+    /// Whether its author was told that it failed.
+    is_told: bool,
+}
+
+#[derive(Clone)]
+pub struct Model {
+    initial: BTreeSet<Record>,
+    changes: Vec<Change>,
+    pub step: usize,
+    /// Whether a member has decided anything on a machine that was offline.
+    pub have_votes_crossed: bool,
+}
+
+pub fn values(records: &BTreeSet<Record>, name: &str, rtype: &str) -> BTreeSet<String> {
+    records
+        .iter()
+        .filter(|[n, t, _]| n == name && t == rtype)
+        .map(|[.., value]| value.clone())
+        .collect()
+}
+
+impl Change {
+    fn is_at(&self, name: &str, rtype: &str) -> bool {
+        self.name == name && self.rtype == rtype
+    }
+
+    fn may_count(&self) -> bool {
+        !self.is_dropped || self.is_exposed
+    }
+
+    /// It may take effect, but it does not have to.
+    fn make_optional(&mut self) {
+        self.is_dropped = true;
+        self.is_exposed = true;
+    }
+
+    fn brings(&self, value: &str) -> bool {
+        match &self.wish {
+            Wish::Set(values) => values.contains(value),
+            Wish::Add(added) => added == value,
+            Wish::Remove(_) => false,
+        }
+    }
+
+    fn removes(&self, value: &str) -> bool {
+        match &self.wish {
+            Wish::Set(values) => !values.contains(value),
+            Wish::Add(_) => false,
+            Wish::Remove(removed) => removed == value,
+        }
+    }
+}
+
+/// What people do.
+impl Model {
+    pub fn new(initial: BTreeSet<Record>) -> Model {
+        Model { initial, changes: Vec::new(), step: 0, have_votes_crossed: false }
+    }
+
+    fn push(
+        &mut self,
+        author: usize,
+        name: &str,
+        rtype: &str,
+        wish: Wish,
+        seen: &BTreeSet<Record>,
+    ) -> &mut Change {
+        self.changes.push(Change {
+            author,
+            step: self.step,
+            name: name.to_owned(),
+            rtype: rtype.to_owned(),
+            wish,
+            origin: Origin::Command,
+            seen: values(seen, name, rtype),
+            is_dropped: false,
+            is_exposed: false,
+            is_told: false,
+        });
+        self.changes.last_mut().unwrap()
+    }
+
+    fn changes_of(&mut self, author: usize) -> impl Iterator<Item = &mut Change> {
+        self.changes.iter_mut().filter(move |change| change.author == author)
+    }
+
+    /// Gives the changes of this step their origin.
+    fn mark(&mut self, origin: Origin) {
+        for change in self.changes.iter_mut().filter(|change| change.step == self.step) {
+            change.origin = origin;
+        }
+    }
+
+    /// `seen` are the records on the author's machine. If they are as she wishes, she only takes her earlier changes back.
+    pub fn wish(
+        &mut self,
+        author: usize,
+        name: &str,
+        rtype: &str,
+        wish: Wish,
+        seen: &BTreeSet<Record>,
+    ) {
+        if let Wish::Set(wanted) = &wish {
+            for earlier in self.changes_of(author) {
+                earlier.is_dropped |= earlier.is_at(name, rtype);
+            }
+            if *wanted == values(seen, name, rtype) {
+                return;
+            }
+        }
+        self.push(author, name, rtype, wish, seen);
+    }
+
+    /// A zone file replaces its author's earlier files, and her changes of the names at which it differs from `seen`.
+    pub fn import(&mut self, author: usize, file: &BTreeSet<Record>, seen: &BTreeSet<Record>) {
+        let mut names: BTreeSet<String> = file.union(seen).map(|[name, ..]| name.clone()).collect();
+        names.extend(self.changes_of(author).map(|change| change.name.clone()));
+
+        for name in &names {
+            if TYPES.iter().any(|rtype| values(file, name, rtype) != values(seen, name, rtype)) {
+                for rtype in TYPES {
+                    self.wish(author, name, rtype, Wish::Set(values(file, name, rtype)), seen);
+                }
+                continue;
+            }
+
+            let mut own: Vec<_> = self.changes_of(author).filter(|it| it.name == *name).collect();
+            let imported = own.iter().filter(|change| change.origin == Origin::Import).count();
+            if imported == own.len() {
+                own.iter_mut().for_each(|change| change.is_dropped = true);
+            } else if imported > 0 {
+                // One proposal has the file's change and a correction, and either may decide whether it stays.
+                own.iter_mut().for_each(|change| change.make_optional());
+            }
+        }
+        self.mark(Origin::Import);
+    }
+
+    /// A job asks for the records in which its file differs from `seen`, in place of its earlier files.
+    pub fn request_file(&mut self, job: usize, file: &BTreeSet<Record>, seen: &BTreeSet<Record>) {
+        for earlier in self.changes_of(job) {
+            earlier.is_dropped = true;
+        }
+
+        for record @ [name, rtype, value] in file.symmetric_difference(seen) {
+            // Its approval may also replace records of this type that have come since.
+            self.push(job, name, rtype, Wish::Set(values(file, name, rtype)), seen).make_optional();
+
+            let wish = if file.contains(record) { Wish::Add } else { Wish::Remove };
+            self.push(job, name, rtype, wish(value.clone()), seen);
+        }
+    }
+
+    /// A member proposes the job's request of this step. It then applies to the records of that moment.
+    pub fn take_up(&mut self, step: usize) {
+        self.changes.sort_by_key(|change| change.step == step);
+    }
+
+    /// `moved` are the records that the new name gets.
+    pub fn rename(&mut self, author: usize, old: &str, moved: &[Record], seen: &BTreeSet<Record>) {
+        for rtype in TYPES {
+            self.wish(author, old, rtype, Wish::Set([].into()), seen);
+        }
+        for [name, rtype, value] in moved {
+            self.push(author, name, rtype, Wish::Add(value.clone()), seen);
+        }
+        self.mark(Origin::Rename);
+    }
+
+    /// A retry may add only records that its author has added, and remove only records that she has removed.
+    pub fn retry(
+        &mut self,
+        author: usize,
+        names: &[String],
+        [added, removed]: [Vec<Record>; 2],
+        seen: &BTreeSet<Record>,
+    ) -> Result<(), String> {
+        let mut earlier: Vec<Change> = self.changes_of(author).map(|it| it.clone()).collect();
+        earlier.retain(|change| names.contains(&change.name));
+
+        // A site replaces its rival, and has no line of its own in the differences.
+        for change in earlier.iter().filter(|change| change.rtype == "SITE") {
+            self.push(author, &change.name, "SITE", change.wish.clone(), seen).make_optional();
+        }
+
+        for record @ [name, rtype, value] in &added {
+            if !earlier.iter().any(|it| it.is_at(name, rtype) && it.brings(value)) {
+                return Err(format!("the retry adds {record:?}, which its author never added"));
+            }
+            self.push(author, name, rtype, Wish::Add(value.clone()), seen);
+        }
+
+        for record @ [name, rtype, value] in &removed {
+            let is_own = earlier.iter().any(|it| it.is_at(name, rtype) && it.brings(value));
+            let cause = earlier.iter().rfind(|it| {
+                it.is_at(name, rtype) && it.removes(value) && (is_own || it.seen.contains(value))
+            });
+            let Some(cause) = cause else {
+                return Err(format!(
+                    "the retry removes {record:?}, which its author never removed"
+                ));
+            };
+            self.push(author, name, rtype, Wish::Remove(value.clone()), seen).origin = cause.origin;
+        }
+        Ok(())
+    }
+
+    pub fn withdraw(&mut self, author: usize, name: &str) {
+        for change in self.changes_of(author) {
+            change.is_dropped |= change.name == name;
+        }
+    }
+
+    /// The present changes may get votes.
+    pub fn expose(&mut self) {
+        for change in &mut self.changes {
+            change.is_exposed |= !change.is_dropped;
+        }
+    }
+
+    /// The changes of a name may be final, although votes for them were taken back.
+    pub fn allow(&mut self, name: &str) {
+        for change in self.changes.iter_mut().filter(|change| change.name == name) {
+            change.make_optional();
+        }
+    }
+
+    /// All votes for the changes of a name were taken back, so they must not become final.
+    pub fn forbid(&mut self, name: &str) {
+        for change in self.changes.iter_mut().filter(|change| change.name == name) {
+            change.is_dropped = true;
+            change.is_exposed = false;
+        }
+    }
+
+    /// The author has read that her proposal of this step has failed for a name. It includes her earlier changes of that name.
+    pub fn tell(&mut self, author: usize, step: usize, name: &str) {
+        for change in self.changes_of(author) {
+            change.is_told |= change.step <= step && change.name == name;
+        }
+    }
+}
+
+/// What has to hold after everyone has approved everything.
+impl Model {
+    pub fn faults(&self, served: &BTreeSet<Record>) -> Vec<String> {
+        let mut records: BTreeSet<Record> = self.initial.union(served).cloned().collect();
+        for change in &self.changes {
+            let wanted = match &change.wish {
+                Wish::Set(values) => Vec::from_iter(values),
+                Wish::Add(value) | Wish::Remove(value) => vec![value],
+            };
+            for value in wanted {
+                records.insert([&change.name, &change.rtype, value].map(String::clone));
+            }
+        }
+
+        let mut faults = Vec::new();
+        for record in &records {
+            faults.extend(self.faults_of(record, served.contains(record)));
+        }
+        for record in self.initial.iter().filter(|it| self.is_lost_in_rename(it, served)) {
+            faults.push(format!("a rename has lost {record:?}, although no votes have crossed"));
+        }
+        faults
+    }
+
+    /// Goes from the newest change back, until a change explains whether a record is served.
+    fn faults_of(&self, record: &Record, is_served: bool) -> Vec<String> {
+        let [name, rtype, value] = record;
+
+        let mut faults = Vec::new();
+        for change in self.changes.iter().rev().filter(|it| it.is_at(name, rtype) && it.may_count())
+        {
+            if !change.brings(value) && !change.removes(value) {
+                continue;
+            }
+            if change.brings(value) == is_served {
+                return faults;
+            }
+            if !change.is_dropped && !change.is_told {
+                faults.push(format!("lost in silence: {change:?}"));
+            }
+        }
+
+        if is_served != self.initial.contains(record) {
+            faults.push(format!("no one wanted to change {record:?}"));
+        }
+        faults
+    }
+
+    /// Whether no name has a founding record any more, although only renames have knowingly removed it.
+    fn is_lost_in_rename(&self, [_, rtype, value]: &Record, served: &BTreeSet<Record>) -> bool {
+        if self.have_votes_crossed || served.iter().any(|[_, t, v]| t == rtype && v == value) {
+            return false;
+        }
+
+        // An author also knows the records that she has moved to a name herself.
+        let has_known = |change: &Change| {
+            let is_own = |other: &Change| {
+                other.author == change.author && other.name == change.name && other.brings(value)
+            };
+            change.seen.contains(value) || self.changes.iter().any(is_own)
+        };
+        let removes = |it: &&Change| it.rtype == *rtype && it.may_count() && it.removes(value);
+        let mut removals =
+            self.changes.iter().filter(removes).filter(|it| has_known(it)).peekable();
+        removals.peek().is_some() && removals.all(|change| change.origin == Origin::Rename)
+    }
+}
