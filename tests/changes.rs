@@ -22,6 +22,7 @@ mod changes {
     mod references;
     mod requests;
     mod subpages;
+    mod taken_back;
     mod zone_files;
 }
 mod support;
