@@ -25,7 +25,7 @@ fn the_club_stays_the_default() {
     }
 
     club.run("found choir --alone --as ann");
-    club.says("invite", 1, "you are in several clubs");
+    club.says("invite", 2, "you are in several clubs");
 }
 
 #[test]
