@@ -4,7 +4,7 @@ use djdns::{limits::REASON_BYTES_MAX, system};
 
 use super::{Node, ZONE, back_off};
 
-/// Two hosts of a page. The second host has a key that is no participant.
+/// Two hosts of a page. The first host has keys that are no participants.
 fn hosts() -> (Node, Node) {
     let one = Node::start(&[]);
     let page = one.founds_with("ourclub", ZONE, &["--param", "seal_interval=1"]);
@@ -12,14 +12,21 @@ fn hosts() -> (Node, Node) {
     let two = Node::start(&[&one.reached_at]);
     two.types(&["page", "join", "ourclub", &page]);
     two.types(&["host", "ourclub", "--as", "demo:bob"]);
-    one.types(&["key", "new", "zoe"]);
+    for key in ["zoe", "max", "eve"] {
+        one.types(&["key", "new", key]);
+    }
     (one, two)
 }
 
 impl Node {
     fn requests(&self, change: &str, message: &str) -> String {
+        self.requests_as("zoe", change, message)
+    }
+
+    /// Only the requests of different keys wait together, because a later request replaces its author's earlier request.
+    fn requests_as(&self, key: &str, change: &str, message: &str) -> String {
         let mut words = vec!["request", "ourclub"];
-        words.extend(change.split(' ').chain(["--words", message, "--as", "zoe"]));
+        words.extend(change.split(' ').chain(["--words", message, "--as", key]));
         self.types(&words).trim().to_owned()
     }
 
@@ -41,9 +48,9 @@ impl Node {
 #[test]
 fn petitions_for_one_name_add_up() {
     let (one, two) = hosts();
-    let changes = ["set shop A 192.0.2.7", "set shop TXT hello"];
-    let petitions = changes.map(|change| one.requests(change, "please"));
-    let alias = one.requests("set shop CNAME www", "please");
+    let changes = [("zoe", "set shop A 192.0.2.7"), ("max", "set shop TXT hello")];
+    let petitions = changes.map(|(key, change)| one.requests_as(key, change, "please"));
+    let alias = one.requests_as("eve", "set shop CNAME www", "please");
     petitions.iter().for_each(|id| two.says(&["requests", "ourclub"], &id[..8]));
     one.approves(&petitions[0]);
     let listed = one.types(&["request", "status", &petitions[1]]);
@@ -63,8 +70,12 @@ fn history_shows_what_a_petition_without_edit_changes() {
     let (one, two) = hosts();
     // This message leaves no room for the edit.
     let message = "x".repeat(REASON_BYTES_MAX);
-    let changes = ["set shop A 192.0.2.7", "set shop TXT hello", "set shop A 192.0.2.8"];
-    let [first, text, rival] = changes.map(|change| one.requests(change, &message));
+    let changes = [
+        ("zoe", "set shop A 192.0.2.7"),
+        ("max", "set shop TXT hello"),
+        ("eve", "set shop A 192.0.2.8"),
+    ];
+    let [first, text, rival] = changes.map(|(key, change)| one.requests_as(key, change, &message));
     [&first, &text, &rival].iter().for_each(|id| two.says(&["requests", "ourclub"], &id[..8]));
     // Logs have times in seconds.
     let (received, begun) = (system::now(), system::ticks());
