@@ -291,6 +291,24 @@ mod tests {
         }
     }
 
+    /// G13 accepts: one edit for two changes in a row, on an entry that has changed since.
+    #[test]
+    fn a_combined_edit_does_what_its_edits_do_in_a_row() {
+        for (first, second, present, expect) in [
+            ("a13", "a123", "a4", "a234"),
+            ("a13", "a12", "a13", "a12"),
+            ("a2", "a23", "a4", "a23"),
+            ("a1 t1", "a2", "a1 t1", "a2"),
+        ] {
+            let (first, second) = (sets(first), sets(second));
+            let earlier = Edit::between(&sets("a1"), &first, false);
+            let later = Edit::between(&first, &second, false);
+
+            let edit = Edit::combined(&[(&earlier, &first), (&later, &second)], &second);
+            assert_eq!(edit.apply(&second, &sets(present)), sets(expect));
+        }
+    }
+
     #[test]
     fn a_malformed_edit_is_part_of_the_message() {
         for words in

@@ -205,6 +205,19 @@ fn a_new_stage_is_worth_a_question() {
     assert_eq!(outbox.next(&hosts, NOW), None);
 }
 
+#[test]
+fn only_the_host_that_claimed_an_acceptance_takes_it_back() {
+    let mut outbox = outbox();
+    let id = outbox.due(&[host(10)], &[], NOW)[0].petition;
+    outbox.staged(&id, &host(10), Stage::Accepted, NOW);
+
+    outbox.staged(&id, &host(11), Stage::Proposed, NOW);
+    assert_eq!(outbox.row(&id).unwrap().stage(), Some(Stage::Accepted));
+
+    outbox.staged(&id, &host(10), Stage::Rejected, NOW);
+    assert_eq!(outbox.row(&id).unwrap().stage(), Some(Stage::Rejected));
+}
+
 /// G13 accepts: a grant at one host after a refusal at another.
 #[test]
 fn a_refused_petition_can_still_be_granted() {
