@@ -72,14 +72,14 @@ class Corrections(lab.Test):
             self.assertEqual(home.json("inbox").get("setbacks", []), [])
 
     def test_further_votes_go_to_one_of_two_equal_proposals(self):
-        self.club.approve(self.ann.run("propose", "ourtown", "params", "min_voters=3", "-q"))
-        for row in offered(self.cleo):
-            self.cleo.run("vote", "ourtown", row)
+        rule = self.ann.run("propose", "ourtown", "params", "min_voters=3", "-q")
+        for home in (self.ben, self.cleo):
+            wait_for(lambda home=home: home.execute("djdns", "vote", "ourtown", rule, check=False).returncode == 0, "the vote")
         wait_for(lambda: not self.ann.json("proposals", "ourtown")["operations"], "the new rule")
 
         request = self.approve_apart("wiki", "192.0.2.9")
         wait_for(lambda: offered(self.ann) + offered(self.ben) == [] and len(offered(self.cleo)) == 1, "one proposal")
-        self.assertEqual(status(self.zoe, request)["operation_state"], "open")
+        wait_for(lambda: status(self.zoe, request)["operation_state"] == "open", "the news of the proposal that stays")
 
         self.cleo.run("vote", "ourtown", *offered(self.cleo))
         self.serves("wiki", "A", "192.0.2.9")
