@@ -11,7 +11,10 @@ use super::{
 use crate::{
     client::{
         ProposeOptions, Result, participant,
-        propose::{everyday::Verb, plan::Submitted},
+        propose::{
+            everyday::Verb,
+            plan::{Plan, Submitted},
+        },
     },
     page::name::Name,
 };
@@ -90,12 +93,20 @@ impl Delete {
         let Delete { name, value, below, casting } = self;
         let options = ProposeOptions { list_changes: !context.json, ..casting.options() };
         let (page, owner) = context.place_of(&name, &options)?;
-        if below || value.is_empty() && !participant::members(context, &page.selector)?.is_empty() {
+        if below || value.is_empty() && has_vote(context, &page.selector, &options)? {
             let whole = owner.at(&page.name).unwrap_or(name).to_string();
             return propose::removal::run(context, &page.selector, whole, below, &options);
         }
         NewValue { name, value, ttl: None, casting }.submit(context, Verb::Delete)
     }
+}
+
+/// Whether the user signs as a member. A machine with a member's key may also have a key that can only request.
+fn has_vote(context: &mut Context, page: &str, options: &ProposeOptions) -> Result<bool> {
+    if participant::members(context, page)?.is_empty() {
+        return Ok(false);
+    }
+    Ok(options.key.is_none() || Plan::dry_run(context, page, options)?.page.takes_part)
 }
 
 impl NewValue {

@@ -98,7 +98,7 @@ fn a_repeated_request_stays_and_its_opposite_withdraws_it() {
     club.says(&format!("request ourclub add shop TXT a --words {words} --as zoe"), 1, "not valid");
     assert_eq!(waiting(&mut club), [first]);
 
-    assert_eq!(ask(&mut club, "delete shop"), "");
+    assert_eq!(club.run("delete shop.ourclub --as zoe"), "");
     assert_eq!(waiting(&mut club), [""; 0]);
 }
 
