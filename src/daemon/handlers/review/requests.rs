@@ -175,6 +175,12 @@ impl Reviewer<'_> {
             all.listed.extend(self.requested(citation, None, (ids, Vec::new()), tense));
         }
         all.listed.order_by_key(|one| (one.from_owner != Some(false), one.names.first().cloned()));
+        // A later request can take over an operation of the request that it replaces.
+        all.listed.dedup_by(|one, other| {
+            (one.requester, one.claimed_by) == (other.requester, other.claimed_by)
+                && one.names == other.names
+                && one.words == other.words
+        });
         all.more = all.listed.len().saturating_sub(REVIEW_REQUESTS_MAX);
         all.listed.truncate(REVIEW_REQUESTS_MAX);
         if tense == Tense::Wants {
