@@ -40,7 +40,7 @@ class Requests(lab.Test):
         is_last = lambda rows: len(rows) == 1 and "2001:db8::7" in "".join(rows[0]["diff"])
         lab.wait_for(lambda: is_last(home.json("requests", "choir")["petitions"]), "the last request")
         home.run("requests", "choir", "--approve", "--yes")
-        zoe.sees("granted")
+        zoe.sees("Granted")
         addresses = [line.split()[-1] for line in home.run("page", "export", "choir").splitlines() if line.startswith("shop\t")]
         self.assertEqual(addresses, ["192.0.2.7", "2001:db8::7"])
 
