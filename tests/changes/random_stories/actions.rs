@@ -114,7 +114,7 @@ impl Story {
         self.note_proposal(member, &result);
         for rtype in TYPES.into_iter().chain(["SITE"]) {
             if only.is_empty() || rtype == only {
-                self.model.wish(member, self.name, rtype, Wish::Set([].into()), &seen);
+                self.model.delete(member, self.name, rtype, &seen);
             }
         }
     }

@@ -10,8 +10,9 @@ pub struct Bundles {
     club: Club,
     /// The people without a vote who have no key yet.
     keyless: BTreeSet<usize>,
-    /// The members who have a machine of their own, and those who use it now.
+    /// The members who have a machine of their own.
     owners: BTreeSet<usize>,
+    /// The members who use that machine now.
     away: BTreeSet<usize>,
 }
 

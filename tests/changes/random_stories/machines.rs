@@ -17,7 +17,7 @@ pub fn key_name(person: usize) -> &'static str {
     }
 }
 
-/// The machines of `ourclub`. Those that are online are in sync after [`Machines::sync`].
+/// The machines of `ourclub`. The machines that are online are in sync after [`Machines::sync`].
 pub trait Machines {
     /// Founds the page with a zone file and `min_voters`.
     fn found(members: usize, voters: usize, zone: &str) -> Self

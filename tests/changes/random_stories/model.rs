@@ -44,6 +44,8 @@ struct Change {
 pub struct Model {
     initial: BTreeSet<Record>,
     changes: Vec<Change>,
+    /// The values that the author of a rename has deleted at the new name, before they were served there.
+    given_up: BTreeSet<String>,
     pub step: usize,
     /// Whether a member has decided anything on a machine that was offline.
     pub have_votes_crossed: bool,
@@ -92,7 +94,13 @@ impl Change {
 /// What people do.
 impl Model {
     pub fn new(initial: BTreeSet<Record>) -> Model {
-        Model { initial, changes: Vec::new(), step: 0, have_votes_crossed: false }
+        Model {
+            initial,
+            changes: Vec::new(),
+            given_up: BTreeSet::new(),
+            step: 0,
+            have_votes_crossed: false,
+        }
     }
 
     fn push(
@@ -147,6 +155,19 @@ impl Model {
             }
         }
         self.push(author, name, rtype, wish, seen);
+    }
+
+    /// A member deletes the records of one type. That includes the records that her rename would bring.
+    pub fn delete(&mut self, author: usize, name: &str, rtype: &str, seen: &BTreeSet<Record>) {
+        for change in &self.changes {
+            if let (Origin::Rename, Wish::Add(value)) = (change.origin, &change.wish)
+                && change.author == author
+                && change.is_at(name, rtype)
+            {
+                self.given_up.insert(value.clone());
+            }
+        }
+        self.wish(author, name, rtype, Wish::Set([].into()), seen);
     }
 
     /// A zone file replaces its author's earlier files, and her changes of the names at which it differs from `seen`.
@@ -329,7 +350,8 @@ impl Model {
 
     /// Whether no name has a founding record any more, although only renames have knowingly removed it.
     fn is_lost_in_rename(&self, [_, rtype, value]: &Record, served: &BTreeSet<Record>) -> bool {
-        if self.have_votes_crossed || served.iter().any(|[_, t, v]| t == rtype && v == value) {
+        let is_served = served.iter().any(|[_, t, v]| t == rtype && v == value);
+        if is_served || self.have_votes_crossed || self.given_up.contains(value) {
             return false;
         }
 

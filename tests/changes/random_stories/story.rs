@@ -279,18 +279,28 @@ impl Story {
 
     /// The commands of a member that a proposal or batch stands for.
     pub fn parts_of(&mut self, member: usize, id: &str) -> Vec<Printed> {
-        // No command prints the batch that takes a correction along with the rest of an earlier batch.
-        if !self.printed.contains_key(id) && !self.batches.contains_key(id) {
-            let list =
-                self.machines.attempt(member, &format!("proposals ourclub --batch {id} --json"));
-            let list: Value = serde_json::from_slice(&list.stdout).unwrap_or_default();
-            let operations = items(&list["operations"]).iter().map(|it| text(&it["id"]));
-            self.batches.insert(id.to_owned(), operations.collect());
+        if !self.printed.contains_key(id) {
+            self.look_up_batch(member, id);
         }
 
         let operations = self.batches.get(id).into_iter().flatten().map(String::as_str);
         let printed = operations.chain([id]).filter_map(|id| self.printed.get(id)).flatten();
         printed.filter(|it| it.person == member).cloned().collect()
+    }
+
+    /// No command prints the batch that takes a correction along with the rest of an earlier batch.
+    fn look_up_batch(&mut self, member: usize, id: &str) {
+        let line = format!("proposals ourclub --batch {id} --json");
+        let list = self.machines.attempt(member, &line).stdout;
+        let list: Value = serde_json::from_slice(&list).unwrap_or_default();
+        let operations = items(&list["operations"]);
+
+        // The rest has new ids, so the correction gives the batch its step. A batch that grants a request has no correction.
+        let known = operations.iter().filter_map(|it| self.printed.get(&text(&it["id"]))).flatten();
+        let step = known.filter(|it| it.person == member).map(|it| it.step).max();
+        let names = operations.iter().map(|it| text(&it["owner"])).collect();
+        let printed = step.map(|step| Printed { person: member, step, names });
+        self.printed.insert(id.to_owned(), Vec::from_iter(printed));
     }
 
     pub fn read_inboxes(&mut self) {
@@ -398,6 +408,8 @@ impl Story {
 
             match (state.0.as_str(), state.1) {
                 ("taken up", Some("sealed" | "ratified")) => {}
+                // No inbox shows a request while the page has what it asks for. The model checks that the page has that.
+                ("waiting", _) => {}
                 // The requester competes with no one, so she must not lose to herself.
                 _ if printed.person == ZOE && !self.may_requests_fail => {}
                 // Her later request has to include a request that it replaces.
