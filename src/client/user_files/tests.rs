@@ -33,6 +33,7 @@ fn user(home: &Path) -> Client {
     client.write_user_file(UserFile::Approvals, approval.as_bytes()).unwrap();
     let removal = format!("{page} {page} {friend} {old}\n");
     client.write_user_file(UserFile::Removals, removal.as_bytes()).unwrap();
+    client.write_user_file(UserFile::Seen, format!("{page} {old} 3\n").as_bytes()).unwrap();
     for file in [UserFile::Dismissed, SENT] {
         client.write_user_file(file, &id_lines(&[page])).unwrap();
     }
