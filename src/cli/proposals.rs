@@ -216,7 +216,7 @@ fn first_changes(page: &str, batch: &Batch, style: Style, review: Option<&Review
         out += &format!("    and {more} more: `djdns proposals {page} --batch {id}`\n");
     }
     if batch.is_stranded {
-        let state = format!("{id} {}", INCOMPLETE);
+        let state = format!("{id} {INCOMPLETE}");
         out += &format!("    {}\n", style.paint(Paint::Notice, &state));
     } else if batch.expires_in.is_some() {
         let vote = format!("to vote on all of them: `djdns vote {page} {id}`");

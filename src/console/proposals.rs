@@ -22,7 +22,7 @@ use super::{
     ui::{Icon, back_link, command, icon, page_header},
 };
 use crate::{
-    api::report::PageSummary,
+    api::{proposal::Rival, report::PageSummary},
     client::{Batch, ClientError, Petition, Proposal, ProposalList, Result},
     hooks::Features,
     id::Id,
@@ -59,7 +59,7 @@ pub fn cards(console: &mut Console<'_>, place: Place<'_>, items: &[Item<'_>]) ->
     let ids: Vec<Id> = items
         .iter()
         .map(|item| item.voted_id())
-        .chain(rivals.map(|rival| rival.listed_id()))
+        .chain(rivals.map(Rival::listed_id))
         .collect();
     let reviews = console.load(|client| client.reviews_for(place.id, &ids, &viewers(place.seats)));
     reviewed_cards(console, place, items, &reviews)

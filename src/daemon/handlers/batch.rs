@@ -30,7 +30,7 @@ pub fn of_items<'i>(
     for item in items {
         match item.statement.as_batch() {
             Some(batch) => {
-                batches.push(report(node, page, seats, item.statement, &batch.operations))
+                batches.push(report(node, page, seats, item.statement, &batch.operations));
             }
             None => proposals.extend(operations::open_or_ended(node, page, seats, &item.id())),
         }

@@ -12,6 +12,7 @@ use crate::{
         statement::Statement,
     },
     id::Id,
+    page::entry::RecordSets,
 };
 
 /// The open operations that propose the changes with these fingerprints.
@@ -42,7 +43,7 @@ fn leave_out_removals(page: &Governance, operations: &mut [Option<Id>]) {
 
     for place in operations {
         let Some(operation) = place.and_then(|id| page.proposal(&id)) else { continue };
-        if !operation.sets().is_some_and(|sets| sets.is_empty())
+        if !operation.sets().is_some_and(RecordSets::is_empty)
             || operation.is_rejected_by_others()
         {
             continue;

@@ -64,9 +64,12 @@ fn remove_withdrawn(node: &Node, batch: &Statement, ids: &mut Vec<Id>) {
 /// The operation that took the place of a failed operation, if both have the same author.
 fn own_winner(node: &Node, page: &Governance, failed: &Statement) -> Option<Statement> {
     let open = page.proposal(&failed.id()).and_then(|open| page.hindrance(open));
-    let mut id = match (open, page.outcome(&failed.id())) {
-        (Some(Hindrance::Rival(by)), _) | (_, Some(Outcome::Superseded { by, .. })) => by,
-        _ => return None,
+    let mut id = match open {
+        Some(Hindrance::Rival(rival)) => rival,
+        _ => match page.outcome(&failed.id())? {
+            Outcome::Superseded { by, .. } => by,
+            _ => return None,
+        },
     };
 
     // A seal can apply a chain of operations, of which only the first is the rival.

@@ -13,6 +13,7 @@ use crate::{
         lineage::Hindrance,
         operation::Register,
         petition::citation::Citation,
+        statement::Statement,
     },
     id::Id,
     key::PublicKey,
@@ -88,7 +89,7 @@ pub(super) fn rest_of_batches(
     let mut batches = BTreeSet::new();
     for operation in replaced.iter().filter_map(|id| page.proposal(id)) {
         let batch = agenda::batch_of(page, operation).filter(|batch| batch.author() == *author);
-        batches.extend(batch.map(|batch| batch.id()));
+        batches.extend(batch.map(Statement::id));
     }
 
     let mut seen = BTreeSet::from_iter(replaced.iter().copied());

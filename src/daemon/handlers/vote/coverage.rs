@@ -7,6 +7,7 @@ use crate::{
     governance::{
         Governance,
         agenda::{self, AgendaItem},
+        statement::Statement,
     },
     id::Id,
     key::RawKey,
@@ -69,7 +70,7 @@ impl Coverage {
 
         for id in covered {
             let batch = page.proposal(id).and_then(|operation| agenda::batch_of(page, operation));
-            let Some(batch) = batch.map(|batch| batch.id()) else { continue };
+            let Some(batch) = batch.map(Statement::id) else { continue };
             if all.contains(&batch) || !seen.insert(batch) {
                 continue;
             }
