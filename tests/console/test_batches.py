@@ -43,7 +43,9 @@ class Rename(lab.Test):
         ann.click("Propose it again")
         ann.sees("You proposed")
 
-        offered = lambda: [batch["id"] for page in ben.json("inbox")["pages"] for batch in page["batches"]]
+        def offered():
+            return [batch["id"] for page in ben.json("inbox")["pages"] for batch in page["batches"]]
+
         ben.run("vote", "ourclub", *lab.wait_for(offered, "the new batch at ben's"))
         self.assertIn("192.0.2.20", ben.run("resolve", "storage.ourclub"))
         self.assertIn("192.0.2.77", ben.run("resolve", "storage.ourclub"))
