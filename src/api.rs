@@ -61,3 +61,4 @@ pub mod upstream;
 pub mod user_files;
 pub mod vote;
 pub mod vote_flow;
+pub(crate) mod zone_sender;

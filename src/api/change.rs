@@ -138,7 +138,7 @@ pub struct Requested {
     pub claimed_by: Option<RawKey>,
     /// Who the requester is, if the request is a zone file that needs votes.
     #[serde(default)]
-    pub zone_sender: Option<super::petition::mark::ZoneSender>,
+    pub zone_sender: Option<super::zone_sender::ZoneSender>,
 }
 
 /// The page that a change belongs to.

@@ -84,7 +84,7 @@ pub struct Petition {
     pub(crate) checked_links: Vec<super::links::CheckedLink>,
     /// Who has sent it, if it is a zone file. Only in a host's lists, while it waits.
     #[serde(default)]
-    pub(crate) zone_sender: Option<mark::ZoneSender>,
+    pub(crate) zone_sender: Option<super::zone_sender::ZoneSender>,
     /// A defeated proposal that has one of its changes. Only in a host's lists, while it waits.
     #[serde(default)]
     pub(crate) rejected_in: Option<Id>,

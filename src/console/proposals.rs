@@ -56,11 +56,8 @@ pub fn viewers(keys: &[OwnKey]) -> Vec<RawKey> {
 /// A card for each item.
 pub fn cards(console: &mut Console<'_>, place: Place<'_>, items: &[Item<'_>]) -> Markup {
     let rivals = items.iter().flat_map(|item| item.rivals());
-    let ids: Vec<Id> = items
-        .iter()
-        .map(|item| item.voted_id())
-        .chain(rivals.map(Rival::listed_id))
-        .collect();
+    let ids: Vec<Id> =
+        items.iter().map(|item| item.voted_id()).chain(rivals.map(Rival::listed_id)).collect();
     let reviews = console.load(|client| client.reviews_for(place.id, &ids, &viewers(place.seats)));
     reviewed_cards(console, place, items, &reviews)
 }

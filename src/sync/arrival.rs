@@ -1,32 +1,10 @@
-//! Pages that are being fetched: when queries and peers get them (N2), and what the driver asks about them, also for trees (N14).
+//! What the driver asks about pages that are being fetched: for queries that wait (N2), and for followed trees (N14).
 
 use super::{
-    AskId, Handed, Replica, engine::SyncEngine, light_copy::CopyPolicy, message::Request,
-    page::Page, page_lookup::PageLookup, peer_manager::PeerManager, proof_request::ProofRequest,
-    small_page::SmallPage,
+    AskId, Replica, engine::SyncEngine, light_copy::CopyPolicy, message::Request,
+    page_lookup::PageLookup, proof_request::ProofRequest, small_page::SmallPage,
 };
 use crate::id::Id;
-
-/// Withholds a fetched page from peers until it has its open statements.
-///
-/// A peer that fetched it earlier would be in step with this node, and would deny the names that are not final yet.
-pub(super) fn offer_when_complete(page: &Page, handed: &Handed, manager: &mut PeerManager) {
-    let id = page.context.id;
-    if page.context.lookup.is_some() {
-        handed.withheld().insert(id);
-        return;
-    }
-
-    let is_withheld = handed.withheld().contains(&id);
-    if !is_withheld || page.is_arriving(manager) {
-        return;
-    }
-
-    handed.withheld().remove(&id);
-    if let Some(follow) = page.follow_notice() {
-        manager.notify_all(&follow);
-    }
-}
 
 impl SyncEngine {
     /// Whether a page is being fetched, or has just arrived and lacks its open statements.

@@ -8,7 +8,6 @@ use std::{
 
 use super::{
     AskFailed, Event, How, Input, Moment, Output, Pace, PeerReport, Progress, Replica, Want, Wish,
-    arrival,
     book::Book,
     context::PageContext,
     dialling::Dialler,
@@ -544,7 +543,7 @@ impl SyncEngine {
     fn update_page(&mut self, id: &Id, replica: &dyn Replica) {
         let Some(page) = self.pages.get_mut(id) else { return };
         page.look(&mut self.manager, replica);
-        arrival::offer_when_complete(page, &self.handed, &mut self.manager);
+        page.offer_when_complete(&self.handed, &mut self.manager);
 
         let is_kept = page.has_policy() || page.light.is_held();
         let page = &page.context;

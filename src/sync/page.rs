@@ -22,6 +22,7 @@ use super::{
     peer_state::{LocalState, PeerState},
     reconcile::Reconciliation,
     rounds,
+    serve::Handed,
     small_page::SmallPage,
     snapshot::SnapshotSync,
     want_list::WantList,
@@ -391,8 +392,29 @@ impl Page {
         }
     }
 
+    /// Withholds a fetched page from peers until it has its open statements (N2).
+    ///
+    /// A peer that fetched it earlier would be in step with this node, and would deny the names that are not final yet.
+    pub fn offer_when_complete(&self, handed: &Handed, manager: &mut PeerManager) {
+        let id = self.context.id;
+        if self.context.lookup.is_some() {
+            handed.withheld().insert(id);
+            return;
+        }
+
+        let is_withheld = handed.withheld().contains(&id);
+        if !is_withheld || self.is_arriving(manager) {
+            return;
+        }
+
+        handed.withheld().remove(&id);
+        if let Some(follow) = self.follow_notice() {
+            manager.notify_all(&follow);
+        }
+    }
+
     /// The notice that this node holds the page. `None` if it does not.
-    pub fn follow_notice(&self) -> Option<Notice> {
+    fn follow_notice(&self) -> Option<Notice> {
         let live = self.context.policy.pace == Pace::Live;
         Some(Notice::Follow(Follow { live, standings: vec![self.context.standing()?] }))
     }

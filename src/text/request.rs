@@ -3,11 +3,9 @@
 use super::sentence::{number, words};
 use crate::{
     api::{
-        petition::{
-            Petition,
-            mark::{Mark, ZoneSender},
-        },
+        petition::{Petition, mark::Mark},
         sentence::{Note, Text, Word},
+        zone_sender::ZoneSender,
     },
     governance::{owners::Standing, petition::request::is_zone_file},
     key::PublicKey,

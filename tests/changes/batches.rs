@@ -42,7 +42,7 @@ fn lists_show_a_rename_as_one_proposal() {
 }
 
 #[test]
-fn a_large_batch_hides_no_other_proposal_in_the_status() {
+fn a_large_batch_hides_no_other_proposal() {
     let mut club = Club::new(3, NAS, "");
     let batch = import(&mut club, "ann", 1, 30);
     let single = club.run("propose ourclub set www A 192.0.2.1 --as ben");
@@ -87,7 +87,7 @@ fn a_rename_that_lost_its_new_name_is_one_setback() {
 }
 
 #[test]
-fn a_rename_that_lost_while_its_author_was_offline_is_not_offered() {
+fn a_rename_that_lost_offline_is_not_offered() {
     let mut club = Club::new(3, NAS, "");
     club.add_machine("laptop");
     let rename = club.run_on("laptop", RENAME);
@@ -221,7 +221,7 @@ fn a_vote_on_one_half_warns_and_the_author_is_told() {
 }
 
 #[test]
-fn a_retry_completes_a_batch_that_crossing_votes_have_split() {
+fn a_retry_completes_a_split_batch() {
     let mut club = Club::new(5, NAS, "");
     let rename = club.run(RENAME);
     let rival = club.run(RIVAL);
@@ -266,7 +266,7 @@ fn a_retry_keeps_the_winners_records() {
 }
 
 #[test]
-fn a_retry_says_when_it_cannot_keep_the_winners_records() {
+fn a_retry_says_when_it_replaces_the_winner() {
     let mut club = Club::new(3, NAS, "");
     let alias = club.run("propose ourclub set storage CNAME nas.ourclub --as ann");
     let deletion = club.run("delete nas.ourclub --as ann");

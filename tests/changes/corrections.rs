@@ -36,7 +36,7 @@ fn a_change_back_only_withdraws() {
 }
 
 #[test]
-fn a_rename_does_not_replace_the_proposal_of_its_new_name() {
+fn a_rename_spares_the_proposal_of_its_new_name() {
     let mut club = Club::new(2, WWW, "");
     club.run("set nas.ourclub 192.0.2.2 --as ann");
     club.says("names rename www.ourclub nas --as ann", 1, "`nas` exists already");

@@ -27,7 +27,7 @@ fn a_wildcard_stays_if_its_new_name_is_taken() {
 }
 
 #[test]
-fn author_and_voters_read_which_records_lose_their_target() {
+fn author_and_voters_read_of_dead_targets() {
     for command in ["delete nas.ourclub", "delete nas.ourclub A", "names rename nas.ourclub disks"]
     {
         let mut club = Club::new(2, &format!("{NAS}films CNAME nas\nmail MX 10 nas\n"), "");
@@ -41,7 +41,7 @@ fn author_and_voters_read_which_records_lose_their_target() {
 }
 
 #[test]
-fn an_alias_that_changes_with_its_target_causes_no_warning() {
+fn an_alias_that_moves_too_causes_no_warning() {
     let mut club = Club::new(2, &format!("{NAS}films CNAME nas\n"), "");
     club.write("zone", "disks A 192.0.2.1\nfilms CNAME disks\n");
 

@@ -54,7 +54,7 @@ fn a_later_change_includes_the_waiting_request() {
 }
 
 #[test]
-fn a_correction_replaces_a_request_that_is_being_voted_on() {
+fn a_correction_replaces_a_proposed_request() {
     let mut club = club(3);
     club.write("shop", "shop A 192.0.2.66\nwww.shop CNAME shop\n");
     let first = ask(&mut club, "apply shop");
@@ -88,7 +88,7 @@ fn a_correction_leaves_the_other_requests_of_a_batch() {
 }
 
 #[test]
-fn a_repeated_request_stays_and_its_opposite_withdraws_it() {
+fn a_request_is_repeated_or_withdrawn() {
     let mut club = club(2);
     let first = ask(&mut club, "set shop A 192.0.2.7");
     assert_eq!(ask(&mut club, "set shop A 192.0.2.7"), first);
@@ -103,7 +103,7 @@ fn a_repeated_request_stays_and_its_opposite_withdraws_it() {
 }
 
 #[test]
-fn additions_stay_additions_and_a_refused_change_is_not_included() {
+fn additions_add_up_without_a_refused_change() {
     let mut club = club(1);
     let refused = ask(&mut club, "add www TXT refused");
     club.run(&format!("requests ourclub {refused} --refuse --reason no --as ann"));
@@ -116,7 +116,7 @@ fn additions_stay_additions_and_a_refused_change_is_not_included() {
 }
 
 #[test]
-fn names_that_do_not_fit_into_the_correction_stay_requested() {
+fn names_beyond_a_correction_stay_requested() {
     let mut club = club(1);
     let hosts = |range: std::ops::Range<u8>, last: u8| -> String {
         range.map(|n| format!("n{n:02} A 10.0.0.{last}\n")).collect()

@@ -3,7 +3,7 @@
 use super::client::ClientError;
 use crate::{
     api::failure::Failure,
-    page::{name::Name, record::RecordType},
+    page::{name::Name, record::RecordType, relations::Reference},
 };
 
 #[derive(Debug)]
@@ -24,6 +24,15 @@ pub(crate) enum PlanError {
     },
     /// The change is stored, but no daemon sends it to the page's hosts.
     NotSent,
+}
+
+/// What a change of names leaves for its author to do.
+#[derive(Debug)]
+pub(crate) enum PlanNote {
+    /// A record of this page points to a name that loses its addresses.
+    DeadTarget(Name, Reference),
+    /// The names below a renamed name that have not moved, as a list.
+    NotRenamed { below: Name, names: String },
 }
 
 impl From<PlanError> for Failure {

@@ -27,17 +27,6 @@ pub struct Related {
     pub author: PublicKey,
 }
 
-/// How the author of a zone file stands to the zone files that a page has granted, as far as one host knows them.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum ZoneSender {
-    /// She has sent the last granted zone file.
-    Usual,
-    /// This other key has sent the last granted zone file.
-    InsteadOf(PublicKey),
-    /// No zone file was granted.
-    First,
-}
-
 impl Mark {
     pub(crate) const ALL: [Mark; 7] = [
         Mark::New,

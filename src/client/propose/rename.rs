@@ -8,6 +8,7 @@ use super::{
     typed::{self, Typist},
 };
 use crate::{
+    api::error::plan::PlanNote,
     client::{Client, ClientError, ProposeOptions, Result},
     governance::owners::recorded_name,
     page::{
@@ -64,11 +65,8 @@ pub(crate) fn rename(
     let batch = plan.change_all(client, &edits)?;
 
     if !staying.is_empty() {
-        client.warn(format!(
-            "names below {} keep their names: {}\nRename each of them with `djdns names rename`",
-            bare(&rename.old),
-            first_names(texts(&staying).iter().map(String::as_str))
-        ));
+        let names = first_names(texts(&staying).iter().map(String::as_str));
+        client.warn(PlanNote::NotRenamed { below: rename.old, names });
     }
     Ok(batch)
 }

@@ -43,8 +43,7 @@ fn leave_out_removals(page: &Governance, operations: &mut [Option<Id>]) {
 
     for place in operations {
         let Some(operation) = place.and_then(|id| page.proposal(&id)) else { continue };
-        if !operation.sets().is_some_and(RecordSets::is_empty)
-            || operation.is_rejected_by_others()
+        if !operation.sets().is_some_and(RecordSets::is_empty) || operation.is_rejected_by_others()
         {
             continue;
         }

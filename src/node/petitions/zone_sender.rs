@@ -4,7 +4,7 @@
 
 use super::taken_up;
 use crate::{
-    api::petition::mark::ZoneSender,
+    api::zone_sender::ZoneSender,
     governance::{
         Governance,
         petition::{

@@ -206,7 +206,7 @@ fn a_new_stage_is_worth_a_question() {
 }
 
 #[test]
-fn only_the_host_that_claimed_an_acceptance_takes_it_back() {
+fn only_its_host_takes_an_acceptance_back() {
     let mut outbox = outbox();
     let id = outbox.due(&[host(10)], &[], NOW)[0].petition;
     outbox.staged(&id, &host(10), Stage::Accepted, NOW);

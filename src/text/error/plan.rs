@@ -3,9 +3,9 @@
 use std::fmt;
 
 use crate::{
-    api::error::plan::PlanError,
-    page::record::RecordType,
-    text::{bare, shell_word::typed_page},
+    api::error::plan::{PlanError, PlanNote},
+    page::{record::RecordType, relations::Reference},
+    text::{bare, change::full_name, shell_word::typed_page},
 };
 
 impl fmt::Display for PlanError {
@@ -40,6 +40,26 @@ impl fmt::Display for PlanError {
             PlanError::NotSent => f.write_str(
                 "nothing was sent to the page's hosts, because no daemon runs\n\
                  The change is stored. `djdns serve --background` sends it",
+            ),
+        }
+    }
+}
+
+impl fmt::Display for PlanNote {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            PlanNote::DeadTarget(page, Reference { source, rtype, target }) => write!(
+                f,
+                "{} still points to {}, which this change leaves without an address\n\
+                 Change its {rtype} record with `djdns set`",
+                full_name(page, source),
+                full_name(page, target)
+            ),
+            PlanNote::NotRenamed { below, names } => write!(
+                f,
+                "names below {} keep their names: {names}\n\
+                 Rename each of them with `djdns names rename`",
+                bare(below)
             ),
         }
     }

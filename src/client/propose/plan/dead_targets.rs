@@ -2,10 +2,11 @@
 
 use super::Plan;
 use crate::{
+    api::error::plan::PlanNote,
     client::{Client, propose::diff::Differing},
     control::calls,
     page::relations::{Reference, loses_addresses, references},
-    text::{bare, change::full_name},
+    text::bare,
     util::{plural::counted, sort::Order as _},
 };
 
@@ -28,12 +29,8 @@ pub(super) fn warn(client: &mut Client, plan: &Plan, changes: &[&Differing]) {
     found.order();
 
     let page = &plan.page.name;
-    for Reference { source, rtype, target } in found.iter().take(WARNINGS_MAX) {
-        client.warn(format!(
-            "{} still points to {}, which this change leaves without an address\nChange its {rtype} record with `djdns set`",
-            full_name(page, source),
-            full_name(page, target)
-        ));
+    for reference in found.iter().take(WARNINGS_MAX) {
+        client.warn(PlanNote::DeadTarget(page.clone(), reference.clone()));
     }
     if found.len() > WARNINGS_MAX {
         let more = counted(found.len() - WARNINGS_MAX, "more record");
