@@ -17,7 +17,9 @@ class History(lab.Test):
         cls.cleo = Person(cleo, width=390)
 
     def wait_until_final(self, name):
-        status = lambda: self.cleo.home.execute("djdns", "explain", name, check=False).stdout.splitlines()[0]
+        def status():
+            return self.cleo.home.execute("djdns", "explain", name, check=False).stdout.splitlines()[0]
+
         lab.wait_for(lambda: "not final" not in status(), f"the seal of {name}")
 
     def change(self, action, name, *words):
