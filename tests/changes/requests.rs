@@ -76,7 +76,7 @@ fn a_correction_replaces_a_proposed_request() {
 }
 
 #[test]
-fn a_correction_leaves_the_other_requests_of_a_batch() {
+fn a_correction_leaves_the_rest_of_a_batch() {
     let mut club = club(2);
     let shop = ask(&mut club, "set shop A 192.0.2.66");
     let blog = ask(&mut club, "set blog A 192.0.2.8");
@@ -266,7 +266,7 @@ fn a_refused_commit_makes_the_job_fail() {
 }
 
 #[test]
-fn a_strangers_zone_file_does_not_look_like_the_jobs() {
+fn a_strangers_zone_file_gets_a_warning() {
     let mut club = club(2);
     let first = commit(&mut club, "www A 192.0.2.2\n");
     club.says("inbox --as ann", 0, "knows no granted zone file from this key");
