@@ -93,6 +93,14 @@ fn owed_vote(
         return None;
     }
 
+    // A proposal that is ahead stays, because the votes of other members would be lost with it.
+    let missing = |operations: &[&Proposal]| -> Option<usize> {
+        operations.iter().filter_map(|proposal| least_votes(page, proposal)).max()
+    };
+    if !decides && missing(&grant.operations) < missing(&equal) {
+        return None;
+    }
+
     Some(EqualGrant {
         page: page.page().id(),
         voter,
