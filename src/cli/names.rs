@@ -100,6 +100,11 @@ impl Names {
             Some(Action::Rename { old, new, casting }) => {
                 let options = ProposeOptions { list_changes, ..casting.options() };
                 let proposed = rename(context, &old, &new, &options)?;
+
+                // A rename back to the served name only withdraws, and the plan has said so.
+                if proposed.changes.is_empty() && !context.json {
+                    return Ok(());
+                }
                 batch::show(context, &proposed, false)
             }
             Some(Action::Import { file, dry_run, yes, prune, ending, casting }) => {

@@ -372,6 +372,11 @@ impl Proposing<'_> {
         }
 
         let result = match batch.proposals.is_empty() {
+            // The rest of a rename removes the old name.
+            true if !work.rest.is_empty() => {
+                let rest = counted(work.rest.len(), "other change");
+                format!("withdrew {earlier}. Your batch still proposes {rest}")
+            }
             true => {
                 format!("withdrew {earlier}. The records stay as they are, so no vote is needed")
             }
