@@ -44,7 +44,7 @@ fn a_later_change_includes_the_waiting_request() {
     club.says("set shop.ourclub 192.0.2.7 --as zoe", 0, "takes the place of your request");
     let last = club.run("add shop.ourclub 2001:db8::7 --as zoe");
 
-    assert_eq!(waiting(&mut club), [last.clone()]);
+    assert_eq!(waiting(&mut club), [last.as_str()]);
     club.says(&format!("request status {first}"), 0, "replaced by a later change");
     club.says(&format!("request status {last}"), 0, "zoe: bakery");
 

@@ -108,7 +108,10 @@ fn retry_names(
     proposer: &Proposer,
     changes: &[ProposedChange],
 ) -> Result<Retried> {
-    let plan = proposer.plan(client)?;
+    // On other records, the same change can have another result than she remembers.
+    let mut plan = proposer.plan(client)?;
+    plan.options.list_changes = true;
+
     let overridden = RefCell::new(BTreeSet::new());
     let edits = edits(changes, &overridden)?;
 

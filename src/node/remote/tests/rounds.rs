@@ -1,6 +1,7 @@
 //! Tests of seals that two nodes decide together, when the clock alone makes them due.
 
 use super::{network::TestNetwork, *};
+use crate::governance::height::OpenHeight;
 
 /// Two connected nodes that have sealed a page once. Neither has a quorum alone.
 fn sealing_pair() -> (TestNetwork, Id, Arc<AtomicU64>) {
@@ -90,7 +91,7 @@ fn prevoted_while_one_is_away() -> (TestNetwork, Id, Id, Arc<AtomicU64>) {
     pass_time(&mut network, &clock, 70);
 
     let first = &network.members[0].home;
-    assert!(first.node.state().of(&id).height.as_ref().is_some_and(|open| open.has_messages()));
+    assert!(first.node.state().of(&id).height.as_ref().is_some_and(OpenHeight::has_messages));
     (network, id, change, clock)
 }
 
@@ -126,7 +127,7 @@ fn a_returning_node_awaits_the_ballots_of_its_peer() {
     network.connect(2, 0);
     pass_time(&mut network, &clock, 2);
     let returned = &network.members[2].home.node;
-    assert!(returned.state().of(&id).height.as_ref().is_some_and(|open| open.awaits_sync()));
+    assert!(returned.state().of(&id).height.as_ref().is_some_and(OpenHeight::awaits_sync));
 
     network.release_open_sets();
     pass_time(&mut network, &clock, 20);
