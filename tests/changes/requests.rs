@@ -164,6 +164,18 @@ fn the_rule_approves_an_owners_correction() {
 }
 
 #[test]
+fn an_earlier_proposal_grants_an_equal_request() {
+    let mut club = club(2);
+    let proposal = club.run("set shop.ourclub 192.0.2.7 --as ann");
+    club.wait(10, &[]);
+    let request = ask(&mut club, "set shop A 192.0.2.7");
+
+    club.wait(10, &[]);
+    club.run(&format!("vote ourclub {proposal} --as ben"));
+    assert_eq!(club.json_on("host", &format!("request status {request}"))["state"], "taken up");
+}
+
+#[test]
 fn a_request_that_has_lost_is_not_called_final() {
     let mut club = club(2);
     let lost = ask(&mut club, "set www A 192.0.2.66");

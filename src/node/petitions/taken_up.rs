@@ -158,10 +158,25 @@ fn written(
         let is_granted = row.refusal().is_none()
             && inbox.objection(&petition.id()).is_none()
             && is_present(page, petition)
-            && stored_at(node, &id, &present).is_some_and(|time| time > row.received)
+            && is_ratified_after(node, page, &present, row.received)
             && owners::recorded_key(page, owner).is_none_or(|key| key == petition.author());
         is_granted.then_some(present)
     })
+}
+
+/// Whether an operation in effect was stored, got a vote, or was sealed after this time. Its proposal may be much older.
+fn is_ratified_after(node: &Node, page: &Governance, operation: &Id, time: u64) -> bool {
+    let is_later =
+        |statement: &Id| stored_at(node, &page.page().id(), statement).is_some_and(|at| at > time);
+    if is_later(operation) {
+        return true;
+    }
+
+    if let Some(open) = page.proposal(operation) {
+        return open.cast().any(|(_, cast)| is_later(&cast.ballot.id()));
+    }
+    let Some(outcome) = page.outcome(operation) else { return false };
+    page.known_seals().any(|head| head.height == outcome.height() && head.time > time)
 }
 
 /// Seconds by which the clocks of a requester and a host may differ.
