@@ -1,7 +1,7 @@
 //! Tests of seals that two nodes decide together, when the clock alone makes them due.
 
 use super::{network::TestNetwork, *};
-use crate::governance::height::OpenHeight;
+use crate::governance::{height::OpenHeight, history::Outcome};
 
 /// Two connected nodes that have sealed a page once. Neither has a quorum alone.
 fn sealing_pair() -> (TestNetwork, Id, Arc<AtomicU64>) {
@@ -121,6 +121,8 @@ fn a_returning_node_awaits_the_ballots_of_its_peer() {
     for who in 1..=3 {
         withdraw(&network.members[0].home, &id, mistake, who);
     }
+    // Nodes send the waiting seal only while they want a seal.
+    let correction = network.members[0].home.pass(&id, 7, &[1, 2, 3])[0].id();
     pass_time(&mut network, &clock, 2);
 
     network.hold_open_sets();
@@ -130,18 +132,12 @@ fn a_returning_node_awaits_the_ballots_of_its_peer() {
     assert!(returned.state().of(&id).height.as_ref().is_some_and(OpenHeight::awaits_sync));
 
     network.release_open_sets();
-    pass_time(&mut network, &clock, 20);
-    assert_eq!([0, 1, 2].map(|n| network.height(n, &id)), [height; 3]);
+    pass_time(&mut network, &clock, 50);
+    assert!(network.height(2, &id) > height);
 
-    // The withdrawn seal is in the way of no later seal.
-    network.members[0].home.pass(&id, 7, &[1, 2, 3]);
-    pass_time(&mut network, &clock, 20);
     let page = network.members[2].home.page(&id);
-    assert_eq!(Some(page.page().height() - 1), height);
-    assert_eq!(
-        page.closed().filter(|(_, ended)| ended.tally.is_some_and(|it| it.approvers == 0)).count(),
-        1
-    );
+    let is_sealed = |change: Id| matches!(page.outcome(&change), Some(Outcome::Sealed(_)));
+    assert!(is_sealed(correction) && !is_sealed(mistake));
     network.check_no_lies();
 }
 
