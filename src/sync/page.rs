@@ -4,6 +4,8 @@
 //! peers, not from a script with steps. So a lost or late answer leaves nothing stuck. The work itself is done by
 //! [`CatchUp`], [`SnapshotSync`], [`Reconciliation`] and [`WantList`].
 
+mod arriving;
+
 use super::{
     Beside, Event, LocalPage, Pace, Progress, Replica, Verdict, announce,
     catch_up::{CatchUp, Step},
@@ -15,14 +17,12 @@ use super::{
     fork_search, future_seals,
     light::{LightSync, NextStep, light_store},
     message::{
-        CertificatesRequest, Follow, News, Notice, OpenAnswer, Parts, Request, Standing,
-        StatementsRequest,
+        CertificatesRequest, News, Notice, OpenAnswer, Parts, Request, Standing, StatementsRequest,
     },
     peer_manager::PeerManager,
     peer_state::{LocalState, PeerState},
     reconcile::Reconciliation,
     rounds,
-    serve::Handed,
     small_page::SmallPage,
     snapshot::SnapshotSync,
     want_list::WantList,
@@ -95,29 +95,6 @@ impl Page {
     /// When the next timer of the page is due.
     pub fn wake_at(&self) -> Tick {
         self.context.look_at.min(self.meet_at).min(self.seat_calls.at)
-    }
-
-    /// Whether the page is being fetched, or has just arrived and a peer has more. If nodes with seats are connected, one of
-    /// them is enough, so that a silent stranger delays no answer.
-    pub fn is_arriving(&self, manager: &PeerManager) -> bool {
-        let page = &self.context;
-        if page.lookup.is_some() {
-            return true;
-        }
-        if self.arriving_until.max(self.awaits_host_until) <= manager.now.tick()
-            || page.peers.is_empty()
-        {
-            return false;
-        }
-
-        let seal = page.standing().map(|ours| ours.seal);
-        let mut hosts = page.peers.iter().filter(|(key, _)| manager.named.has_seat(&page.id, key));
-        let matches_host = hosts.any(|(key, state)| {
-            !self.unconfirmed.contains(key)
-                && Some(state.standing.seal) == seal
-                && page.is_matched(state, manager.now.unix)
-        });
-        !matches_host || !self.want_list.is_empty()
     }
 
     /// Whether the peers of this node get the changes of the page without delay.
@@ -373,50 +350,6 @@ impl Page {
             Some(before) if before.standing == standing => {}
             Some(before) => self.changed(&before, held, manager, source),
         }
-    }
-
-    /// Notifies peers that the page is held here from now on.
-    fn arrived(&mut self, manager: &mut PeerManager) {
-        self.stop();
-        let Some(follow) = self.follow_notice() else { return };
-        if self.context.lookup.take().is_none() {
-            return manager.notify_all(&follow);
-        }
-
-        self.arriving_until = manager.now.tick() + ARRIVAL_TIMEOUT;
-        manager.event(Event::Ready { page: self.context.id });
-
-        // The peers without the page are notified when it has its open statements.
-        for peer in self.context.peers.keys() {
-            manager.notify(peer, &follow);
-        }
-    }
-
-    /// Withholds a fetched page from peers until it has its open statements (N2).
-    ///
-    /// A peer that fetched it earlier would be in step with this node, and would deny the names that are not final yet.
-    pub fn offer_when_complete(&self, handed: &Handed, manager: &mut PeerManager) {
-        let id = self.context.id;
-        if self.context.lookup.is_some() {
-            handed.withheld().insert(id);
-            return;
-        }
-
-        let is_withheld = handed.withheld().contains(&id);
-        if !is_withheld || self.is_arriving(manager) {
-            return;
-        }
-
-        handed.withheld().remove(&id);
-        if let Some(follow) = self.follow_notice() {
-            manager.notify_all(&follow);
-        }
-    }
-
-    /// The notice that this node holds the page. `None` if it does not.
-    fn follow_notice(&self) -> Option<Notice> {
-        let live = self.context.policy.pace == Pace::Live;
-        Some(Notice::Follow(Follow { live, standings: vec![self.context.standing()?] }))
     }
 
     /// Notifies peers that follow the page of the new standing, with the ids of new statements.

@@ -1,0 +1,81 @@
+//! When a fetched page is complete, so that queries and peers may get it (N2).
+
+use super::Page;
+use crate::{
+    limits::ARRIVAL_TIMEOUT,
+    sync::{
+        Event, Pace,
+        message::{Follow, Notice},
+        peer_manager::PeerManager,
+        serve::Handed,
+    },
+};
+
+impl Page {
+    /// Whether the page is being fetched, or has just arrived and a peer has more. If nodes with seats are connected, one of
+    /// them is enough, so that a silent stranger delays no answer.
+    pub fn is_arriving(&self, manager: &PeerManager) -> bool {
+        let page = &self.context;
+        if page.lookup.is_some() {
+            return true;
+        }
+        if self.arriving_until.max(self.awaits_host_until) <= manager.now.tick()
+            || page.peers.is_empty()
+        {
+            return false;
+        }
+
+        let seal = page.standing().map(|ours| ours.seal);
+        let mut hosts = page.peers.iter().filter(|(key, _)| manager.named.has_seat(&page.id, key));
+        let matches_host = hosts.any(|(key, state)| {
+            !self.unconfirmed.contains(key)
+                && Some(state.standing.seal) == seal
+                && page.is_matched(state, manager.now.unix)
+        });
+        !matches_host || !self.want_list.is_empty()
+    }
+
+    /// Notifies peers that the page is held here from now on.
+    pub(super) fn arrived(&mut self, manager: &mut PeerManager) {
+        self.stop();
+        let Some(follow) = self.follow_notice() else { return };
+        if self.context.lookup.take().is_none() {
+            return manager.notify_all(&follow);
+        }
+
+        self.arriving_until = manager.now.tick() + ARRIVAL_TIMEOUT;
+        manager.event(Event::Ready { page: self.context.id });
+
+        // The peers without the page are notified when it has its open statements.
+        for peer in self.context.peers.keys() {
+            manager.notify(peer, &follow);
+        }
+    }
+
+    /// Withholds a fetched page from peers until it has its open statements (N2).
+    ///
+    /// A peer that fetched it earlier would be in step with this node, and would deny the names that are not final yet.
+    pub fn offer_when_complete(&self, handed: &Handed, manager: &mut PeerManager) {
+        let id = self.context.id;
+        if self.context.lookup.is_some() {
+            handed.withheld().insert(id);
+            return;
+        }
+
+        let is_withheld = handed.withheld().contains(&id);
+        if !is_withheld || self.is_arriving(manager) {
+            return;
+        }
+
+        handed.withheld().remove(&id);
+        if let Some(follow) = self.follow_notice() {
+            manager.notify_all(&follow);
+        }
+    }
+
+    /// The notice that this node holds the page. `None` if it does not.
+    fn follow_notice(&self) -> Option<Notice> {
+        let live = self.context.policy.pace == Pace::Live;
+        Some(Notice::Follow(Follow { live, standings: vec![self.context.standing()?] }))
+    }
+}
