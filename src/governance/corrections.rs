@@ -39,12 +39,15 @@ pub(crate) struct LastVote {
     pub sequence: u64,
     pub choice: Choice,
     pub is_coauthor: bool,
+    /// Whether she voted for another person's request (G13).
+    pub cites_request: bool,
 }
 
 impl LastVote {
     pub fn new(ballot: &Ballot, choice: Choice) -> LastVote {
         let is_coauthor = choice == Choice::Approve && ballot.reason.ends_with(COAUTHORED);
-        LastVote { sequence: ballot.sequence, choice, is_coauthor }
+        let cites_request = Citation::read(&ballot.reason).is_some();
+        LastVote { sequence: ballot.sequence, choice, is_coauthor, cites_request }
     }
 }
 

@@ -164,6 +164,19 @@ fn the_rule_approves_an_owners_correction() {
 }
 
 #[test]
+fn a_member_hears_of_a_loss_to_her_own_approval() {
+    let mut club = club(3);
+    let request = ask(&mut club, "delete www");
+    let lost = club.run("set www.ourclub 2001:db8::1 --as ann");
+    let deletion = approve(&mut club, &request, "ann");
+
+    club.run(&format!("vote ourclub {deletion} --as ben"));
+    assert_eq!(club.inbox("host", "ann").1, [lost.as_str()]);
+    club.seal();
+    assert_eq!(club.inbox("host", "ann").1, [lost.as_str()]);
+}
+
+#[test]
 fn an_earlier_proposal_grants_an_equal_request() {
     let mut club = club(2);
     let proposal = club.run("set shop.ourclub 192.0.2.7 --as ann");

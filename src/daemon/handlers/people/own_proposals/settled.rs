@@ -77,9 +77,16 @@ impl History<'_> {
 
             // An earlier change of hers that has won is no replacement.
             let since = own_vote.map_or(0, |vote| vote.sequence);
+            let is_for_request = own_vote.is_some_and(|vote| vote.cites_request);
             let mut later = Vec::new();
             for other in &successors {
                 let Some(vote) = vote(&other.id()) else { continue };
+
+                // A request that she has approved is the requester's change, and does not replace her own.
+                if vote.cites_request && !is_for_request {
+                    continue;
+                }
+
                 let is_own = other.author() == *author || vote.is_coauthor;
                 if is_own && vote.choice == Choice::Approve && vote.sequence > since {
                     later.push(other.id());
