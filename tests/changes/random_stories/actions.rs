@@ -269,15 +269,19 @@ impl Story {
 
     /// Proposes a request, or refuses it if that is not possible.
     fn grant(&mut self, member: usize, id: &str) {
+        let job_step = match self.printed.get(id).map(Vec::as_slice) {
+            Some([printed]) if printed.person == JOB => Some(printed.step),
+            _ => None,
+        };
+        let served = job_step.map(|_| self.records(member));
+
         self.model.expose();
         if self.act(member, &format!("propose ourclub --from-request {id}")).is_err() {
             return self.refuse(member, id);
         }
 
-        if let Some([printed]) = self.printed.get(id).map(Vec::as_slice)
-            && printed.person == JOB
-        {
-            self.model.take_up(printed.step);
+        if let Some((step, served)) = job_step.zip(served) {
+            self.model.take_up(step, &served);
         }
     }
 

@@ -210,9 +210,18 @@ impl Model {
         }
     }
 
-    /// A member proposes the job's request of this step. It then applies to the records of that moment.
-    pub fn take_up(&mut self, step: usize) {
+    /// A member proposes the job's request of this step. It then applies to `served`, the records of that moment.
+    pub fn take_up(&mut self, step: usize, served: &BTreeSet<Record>) {
         self.changes.sort_by_key(|change| change.step == step);
+
+        // A record that has lost its votes meanwhile needs no removal. If it passes again, that is a later decision.
+        for change in self.changes.iter_mut().filter(|change| change.step == step) {
+            if let Wish::Remove(value) = &change.wish
+                && !values(served, &change.name, &change.rtype).contains(value)
+            {
+                change.make_optional();
+            }
+        }
     }
 
     /// `moved` are the records that the new name gets.
