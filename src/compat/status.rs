@@ -26,7 +26,9 @@ use crate::{
 
 pub(crate) fn report(status: NodeStatus) -> Status {
     use ProblemArea::*;
-    let (root, waiting, problems) = (status.root(), status.waiting_operations(), &status.problems);
+    let root = status.root();
+    let waiting = status.waiting_operations();
+    let problems = &status.problems;
     let sentences = |areas: &[ProblemArea]| texts(in_areas(problems, areas));
     let anchor =
         |(name, id): &(Name, Id)| Anchor { name: name.to_string(), page_id: id.to_string() };

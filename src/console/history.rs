@@ -57,7 +57,8 @@ pub fn recent(console: &mut Console<'_>, page: &PageSummary, most: usize) -> Mar
 /// The rows that have set or removed a name, as items of a `ul.rows`.
 pub fn of_name(console: &mut Console<'_>, explained: &Explained, seats: &[OwnKey]) -> Markup {
     let Some(step) = &explained.page else { return html! {} };
-    let (id, name) = (step.page.to_string(), step.name.to_string());
+    let id = step.page.to_string();
+    let name = step.name.to_string();
     let place = Place { page: &name, id: &id, back: "", seats };
 
     let changes = timeline::last_changes(console.client, explained);
@@ -78,7 +79,8 @@ pub fn unseen(console: &mut Console<'_>) -> Markup {
 }
 
 fn unseen_card(console: &mut Console<'_>, page: &Unseen<Review>) -> Markup {
-    let (id, name) = (page.mark.page.to_string(), page.name.to_string());
+    let id = page.mark.page.to_string();
+    let name = page.name.to_string();
     let seats = console.seats(&id);
     let place = Place { page: &name, id: &id, back: "inbox", seats: &seats };
 

@@ -235,7 +235,8 @@ fn warn_of_undone_work(client: &mut Client, plan: &Plan, difference: &Difference
     }
 
     let remedy = undone_work::file_remedy(&plan.page.selector);
-    let (page, name) = (plan.page.id, &plan.page.name);
+    let page = plan.page.id;
+    let name = &plan.page.name;
     let copy = OlderCopy { subject: "this file", remedy, page, name, author: plan.author() };
 
     let proposed = |entry: &Differing| ProposedEntry {

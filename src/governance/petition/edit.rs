@@ -300,7 +300,8 @@ mod tests {
             ("a2", "a23", "a4", "a23"),
             ("a1 t1", "a2", "a1 t1", "a2"),
         ] {
-            let (first, second) = (sets(first), sets(second));
+            let first = sets(first);
+            let second = sets(second);
             let earlier = Edit::between(&sets("a1"), &first, false);
             let later = Edit::between(&first, &second, false);
 

@@ -71,7 +71,8 @@ fn owed_vote(
         operations.iter().map(|proposal| proposal.statement().id()).collect()
     };
     let equal = equal_operations(page, voter, grant)?;
-    let (own_ids, equal_ids) = (ids(&grant.operations), ids(&equal));
+    let own_ids = ids(&grant.operations);
+    let equal_ids = ids(&equal);
 
     // A person decides once a participant has rejected either proposal, or the request is refused or withdrawn.
     let is_undisputed =

@@ -141,7 +141,7 @@ fn earlier_changes(node: &Node, page: &Governance, mut version: Id) -> Vec<Earli
     changes
 }
 
-/// Fills in the records before the oldest change of each chain, which may be those of the founding.
+/// Fills in the records before the oldest change of each chain, which may be the founding records.
 fn add_first_records(
     node: &Node,
     page: &Governance,

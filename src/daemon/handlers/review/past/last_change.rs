@@ -67,7 +67,8 @@ fn row(
     page: &Governance,
     operation: Id,
 ) -> Result<Option<FinalChange<Change>>, Failure> {
-    let (node, page_id) = (api.node, page.page().id());
+    let node = api.node;
+    let page_id = page.page().id();
     let Some(statement) = node.stored_statement(&page_id, &operation) else { return Ok(None) };
 
     // The votes lie between the operation and its seal, however long ago that was.

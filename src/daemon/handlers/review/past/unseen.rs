@@ -80,7 +80,8 @@ impl Member<'_> {
         page: &Governance,
         count: usize,
     ) -> Result<Option<Unseen<Change>>, Failure> {
-        let (node, id) = (api.node, page.page().id());
+        let node = api.node;
+        let id = page.page().id();
         let mut tail = Tail::read(node, &id)?;
         for _ in 0..REVIEW_HISTORY_READS_MAX {
             if self.known_height(&tail).is_none() {
