@@ -23,6 +23,7 @@ MORE_FILES = {
     "music": "tests/music_files tests/music_albums",
     "install": "tests/platforms/install",
     "agents": "tests/agents/service tests/agents/programs/*",
+    "home_server": "tests/home_server/debian",
     "runner": "tests/support/test_run_all.py",
     "platforms": " ".join(
         f"tests/platforms/{name}" for name in "debs emulate files image install-as narrow native service stories wine wine-prefix".split()
@@ -39,6 +40,7 @@ MORE_INPUTS = {
     "files": "docs/internals/files.md",
     "guide": "docs/* README.md",
     "hierarchy": "docs/guide/*",
+    "home_server": "docs/*",
     "homes": "benches/homes.py",
     "package": "docs/* README.md CHANGELOG.md LICENSE",
     "phones": "docs/* src/protocol.md",
