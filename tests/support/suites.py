@@ -23,7 +23,7 @@ MORE_FILES = {
     "music": "tests/music_files tests/music_albums",
     "install": "tests/platforms/install",
     "agents": "tests/agents/service tests/agents/programs/*",
-    "home_server": "tests/home_server/debian",
+    "home_server": "tests/home_server/debian tests/home_server/household.py",
     "runner": "tests/support/test_run_all.py",
     "platforms": " ".join(
         f"tests/platforms/{name}" for name in "debs emulate files image install-as narrow native service stories wine wine-prefix".split()
