@@ -23,6 +23,7 @@ pub(crate) mod problem;
 pub(crate) mod record;
 mod resolvconf;
 mod resolved;
+mod rules;
 pub(crate) mod service;
 pub(crate) mod show;
 pub(crate) mod systemd;

@@ -44,3 +44,7 @@ pub const SERVICE_START_TIMEOUT: Duration = Duration::from_mins(5);
 pub const FORWARDER_PROBES: u32 = 10;
 /// Time after which dhclient has saved the lease for a resolv.conf that it has written (choice: its script ends within moments).
 pub const LEASE_DELAY: Duration = Duration::from_secs(2);
+/// Time for one run of `nft` (choice: an old version first reads all sets of a large firewall).
+pub const NFT_TIMEOUT: Duration = Duration::from_secs(20);
+/// Interval at which an nftables table is compared with its file (choice: a firewall's reload is noticed at once).
+pub const RULES_CHECK_INTERVAL: Duration = Duration::from_secs(30);
