@@ -3,6 +3,7 @@
 With DJDNS_0_5=PROGRAM, a machine of version 0.5 is updated too.
 """
 
+import json
 import os
 import pathlib
 import unittest
@@ -61,6 +62,72 @@ class Update(lab.Test):
         self.old.run("serve", "--restart")
         self.assertNotIn("djdns serve --restart", self.old.run("status", check=False))
         self.old.run("page", "verify", "ourclub", "--full")
+
+
+@unittest.skipUnless(RELEASED, "DJDNS_RELEASED names no program")
+class Disagreements(lab.Test):
+    """Batches, requests and the history, where one member and one requester run the released version."""
+
+    @classmethod
+    def setUpClass(cls):
+        cls.ben = lab.Home("ben")
+        cls.cleo = released_home("cleo", RELEASED)
+        cls.club = lab.Club("ourtown", cls.ben, cls.cleo)
+        cls.zoe = lab.Home("zoe")
+        cls.yan = released_home("yan", RELEASED)
+        for home in (cls.zoe, cls.yan):
+            cls.club.follow(home)
+            home.run("key", "new", home.name)
+
+    def everyone_serves(self, name, rtype, data):
+        for home in (self.ben, self.cleo, self.zoe, self.yan):
+            lab.wait_for(lambda home=home: data in home.run("resolve", f"{name}.ourtown", rtype, check=False), f"{name} at {home.name}'s")
+
+    def grant(self, request, member):
+        lab.wait_for(lambda: request[:8] in member.run("requests", "ourtown"), f"the request at {member.name}'s")
+        self.club.approve(member.run("requests", "ourtown", request, "--approve", "-q").split()[0], member)
+
+    def wait_for_seal(self, request, home):
+        state = lambda: json.loads(home.run("request", "status", request, "--json", check=False))["operation_state"]
+        lab.wait_for(lambda: state() == "sealed", f"the seal of {home.name}'s request")
+
+    def test_the_released_node_approves_a_whole_rename(self):
+        self.club.change("set", "cam", "A", "192.0.2.3")
+        self.club.approve(self.ben.run("names", "rename", "cam.ourtown", "door", "-q"))
+
+        self.everyone_serves("door", "A", "192.0.2.3")
+        lab.wait_for(lambda: "cam" not in self.cleo.run("page", "export", "ourtown"), "the end of the old name")
+
+    def test_the_released_node_grants_a_corrected_request(self):
+        self.zoe.run("set", "shop.ourtown", "192.0.2.7")
+        request = self.zoe.run("add", "shop.ourtown", "2001:db8::7", "-q")
+        self.grant(request, self.cleo)
+
+        self.everyone_serves("shop", "A", "192.0.2.7")
+        self.everyone_serves("shop", "AAAA", "2001:db8::7")
+        self.wait_for_seal(request, self.zoe)
+
+    def test_a_request_of_the_released_node_is_granted(self):
+        request = self.yan.run("set", "blog.ourtown", "192.0.2.8", "-q")
+        self.grant(request, self.ben)
+
+        self.everyone_serves("blog", "A", "192.0.2.8")
+        self.wait_for_seal(request, self.yan)
+
+    def test_the_history_names_the_released_member(self):
+        self.club.approve(self.cleo.run("propose", "ourtown", "delete", "door", "-q"), self.cleo)
+        lab.wait_for(lambda: "cleo" in self.ben.run("explain", "door.ourtown", check=False), "the removal in the history")
+
+    def test_each_client_reads_the_other_daemon(self):
+        self.ben.run("names", "rename", "shop.ourtown", "store")
+        lab.wait_for(lambda: "store" in self.cleo.run("inbox"), "the rename at cleo's")
+        commands = (["inbox"], ["names", "ourtown"], ["proposals", "ourtown"], ["explain", "shop.ourtown"], ["audit", "ourtown"])
+
+        (self.cleo.folder / "djdns").unlink()
+        for command in commands:
+            self.cleo.run(*command)
+            self.ben.execute(str(pathlib.Path(RELEASED).resolve()), *command)
+        self.assertIn("store", self.cleo.run("inbox"))
 
 
 @unittest.skipUnless(VERSION_0_5, "DJDNS_0_5 names no program")
