@@ -29,6 +29,7 @@ pub(crate) mod menu;
 pub(crate) mod nrpt;
 pub(crate) mod open_files;
 pub(crate) mod path_error;
+pub(crate) mod pending_file;
 pub(crate) mod permissions;
 pub(crate) mod platform;
 pub(crate) mod port_helper;

@@ -9,11 +9,11 @@ use std::{
 use super::output;
 use crate::{
     client::{ClientError, Result},
-    os::{file_system, path_error},
+    os::pending_file::{PendingFile, create_ordinary},
 };
 
 /// The destination of an output.
-pub enum Out {
+pub(crate) enum Out {
     Stdout,
     /// A pipe or device, which is written directly.
     Through {
@@ -22,14 +22,15 @@ pub enum Out {
     },
     /// A regular file, written under another name and renamed when it is complete.
     File {
-        partial: PathBuf,
         path: PathBuf,
-        file: BufWriter<File>,
+        file: BufWriter<PendingFile>,
+        /// Whether it may replace an earlier file.
+        replaces: bool,
     },
 }
 
 impl Out {
-    /// Opens standard output for none or `-`, or else this path.
+    /// Opens standard output for none or `-`, or else this path, which the user has named. An earlier file is replaced.
     ///
     /// # Errors
     /// When it cannot be written.
@@ -37,35 +38,28 @@ impl Out {
         let Some(path) = path.filter(|path| path.as_os_str() != "-") else {
             return Ok(Out::Stdout);
         };
-        let failed = |error: &io::Error| ClientError::file("written", path, error);
-        let present = match fs::metadata(path) {
-            Ok(present) => Some(present),
-            Err(error) if error.kind() == io::ErrorKind::NotFound => None,
-            Err(error) => return Err(failed(&error)),
-        };
-        if present
-            .as_ref()
-            .is_some_and(|present| present.is_file() && present.permissions().readonly())
-        {
-            return Err(failed(&io::Error::other("the file is write-protected")));
+        let failed = |error: io::Error| ClientError::file("written", path, &error);
+        match fs::metadata(path) {
+            Ok(present) if !present.is_file() => {
+                let file = OpenOptions::new().write(true).open(path).map_err(failed)?;
+                return Ok(Out::Through { path: path.to_owned(), file });
+            }
+            Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(failed(error)),
+            _ => {}
         }
-        if present.as_ref().is_some_and(|present| !present.is_file()) {
-            let file = OpenOptions::new().write(true).open(path).map_err(|e| failed(&e))?;
-            return Ok(Out::Through { path: path.to_owned(), file });
-        }
-        // Symbolic links are followed, so that the link itself stays.
-        let path = &followed(path).map_err(|error| failed(&error))?;
-        let mut partial = path.as_os_str().to_owned();
-        partial.push(format!(".{}.partial", std::process::id()));
-        let partial = PathBuf::from(partial);
-        let file = File::create(&partial)
-            .map_err(|error| failed(&path_error::explained(&partial, error)))?;
-        // Who may read and write it stays as it is. FAT refuses chmod, and has one mode for all files.
-        let mode = file.metadata().map_err(|error| failed(&error))?.permissions();
-        if let Some(present) = present.filter(|present| present.permissions() != mode) {
-            file.set_permissions(present.permissions()).map_err(|error| failed(&error))?;
-        }
-        Ok(Out::File { partial, path: path.to_owned(), file: BufWriter::new(file) })
+
+        let file = PendingFile::begin_version(path, create_ordinary).map_err(failed)?;
+        Ok(Out::File { path: path.to_owned(), file: BufWriter::new(file), replaces: true })
+    }
+
+    /// Begins a file whose name djdns has chosen. [`Out::finish`] fails if anything has that name.
+    ///
+    /// # Errors
+    /// When it cannot be written.
+    pub fn create_new(path: &Path) -> Result<Out> {
+        let file = PendingFile::begin(path, create_ordinary)
+            .map_err(|error| ClientError::file("written", path, &error))?;
+        Ok(Out::File { path: path.to_owned(), file: BufWriter::new(file), replaces: false })
     }
 
     /// Whether it is a terminal.
@@ -93,13 +87,13 @@ impl Out {
     ///
     /// # Errors
     /// The system's.
-    pub fn finish(mut self) -> Result<()> {
-        let Out::File { partial, path, file } = &mut self else { return Ok(()) };
-        let moved = file
-            .flush()
-            .and_then(|()| file_system::sync(file.get_ref()))
-            .and_then(|()| file_system::rename(partial, path));
-        moved.map_err(|error| ClientError::file("written", path, &error))
+    pub fn finish(self) -> Result<()> {
+        let Out::File { path, mut file, replaces } = self else { return Ok(()) };
+        let moved = file.flush().and_then(|()| match replaces {
+            true => file.get_ref().finish_replacing(),
+            false => file.get_ref().finish_new(),
+        });
+        moved.map_err(|error| ClientError::file("written", &path, &error))
     }
 }
 
@@ -112,28 +106,6 @@ impl Write for Out {
     /// [`Out::finish`] flushes the only buffer.
     fn flush(&mut self) -> io::Result<()> {
         Ok(())
-    }
-}
-
-/// The path that symbolic links lead to, which need not exist.
-fn followed(path: &Path) -> io::Result<PathBuf> {
-    let mut path = path.to_owned();
-    // The limit of Linux (path_resolution(7)), which also ends circles.
-    for _ in 0..40 {
-        match fs::read_link(&path) {
-            Ok(target) => path = path.parent().unwrap_or(Path::new("")).join(target),
-            Err(_) => return Ok(path),
-        }
-    }
-    Err(io::ErrorKind::InvalidInput.into())
-}
-
-impl Drop for Out {
-    fn drop(&mut self) {
-        if let Out::File { partial, .. } = self {
-            // After a successful export the file has been renamed.
-            let _ = fs::remove_file(partial);
-        }
     }
 }
 

@@ -97,7 +97,9 @@ impl Client {
         let unsaved_key = |path: &Path| earlier::unsaved_key(path, &written.keys, &known);
         let unsaved = unsaved_key(file);
         let beside = match written.is_damaged || unsaved.is_some() {
-            true => target.finish_beside(&|path| unsaved_key(path).is_none())?,
+            true => target.finish_beside(&|path| {
+                earlier::is_free_or_backup(path) && unsaved_key(path).is_none()
+            })?,
             false => target.finish().map(|()| None)?,
         };
         written.notes.iter().for_each(|note| self.note(note));

@@ -32,8 +32,9 @@ use self::portable as system;
 use self::unix as family;
 pub(crate) use self::{
     family::{
-        Version, changed_at, create_link, file_number, free_bytes, modified_at, open_to_sync,
-        open_without_blocking, path_from_bytes, stamp, sync_dir, try_lock, write_all_at,
+        Version, changed_at, create_link, file_number, free_bytes, has_other_names, modified_at,
+        open_to_sync, open_without_blocking, path_from_bytes, stamp, sync_dir, try_lock,
+        try_lock_dir, write_all_at,
     },
     system::{allocate, sync_all, sync_data, sync_tree},
 };
@@ -72,6 +73,27 @@ pub(crate) fn copy_label(from: &Path, to: &Path) {
     }
     #[cfg(not(target_os = "linux"))]
     let _ = (from, to);
+}
+
+/// Gives a file the access control list of the file that it is to replace (acl(5)). Only Linux can do that.
+pub(crate) fn copy_access_list(from: &Path, to: &Path) -> io::Result<()> {
+    #[cfg(target_os = "linux")]
+    {
+        use rustix::fs::{XattrFlags, getxattr, lremovexattr, lsetxattr};
+
+        const LIST: &str = "system.posix_acl_access";
+        // The largest value of an attribute (xattr(7)).
+        let mut list = vec![0_u8; 1 << 16];
+        if let Ok(length) = getxattr(from, LIST, &mut list[..]) {
+            lsetxattr(to, LIST, &list[..length], XattrFlags::empty())?;
+        } else {
+            // The new file may have inherited a list from its folder.
+            let _ = lremovexattr(to, LIST);
+        }
+    }
+    #[cfg(not(target_os = "linux"))]
+    let _ = (from, to);
+    Ok(())
 }
 
 /// Runs an operation on the file at `path`, and repeats it for up to [`BUSY_FILE_WAIT`] while the file is in use.

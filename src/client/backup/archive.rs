@@ -26,7 +26,7 @@ use crate::{
     limits::{BACKUP_CHUNK_BYTES, BACKUP_HEAD_BYTES_MAX},
 };
 
-const ABOUT: &str = "djdns-backup";
+pub(super) const ABOUT: &str = "djdns-backup";
 const CHECKSUM: &str = "checksum";
 pub const SETTINGS: &str = "settings/djdns.toml";
 /// The set-up of the machine that is not in its files, as JSON.

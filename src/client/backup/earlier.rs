@@ -1,6 +1,10 @@
 //! Finds the identity keys that would be lost with an earlier backup.
 
-use std::{fs::File, io::BufReader, path::Path};
+use std::{
+    fs::File,
+    io::{BufReader, Read},
+    path::Path,
+};
 
 use super::archive::{self, Member};
 use crate::{
@@ -24,6 +28,18 @@ pub(crate) fn key_in(member: &mut Member<'_>) -> Result<Option<(String, KeyFile)
 
     let text = member.text(TEXT_BYTES_MAX as usize)?;
     Ok(KeyFile::parse(&text).ok().map(|file| (name.to_owned(), file)))
+}
+
+/// Whether nothing is at this path, or a backup. A link or another file belongs to the user.
+pub(super) fn is_free_or_backup(path: &Path) -> bool {
+    let Ok(found) = path.symlink_metadata() else { return true };
+
+    // A tar archive begins with the name of its first file.
+    let expected = format!("{}\0", archive::ABOUT);
+    let mut start = vec![0_u8; expected.len()];
+    found.is_file()
+        && File::open(path).and_then(|mut file| file.read_exact(&mut start)).is_ok()
+        && start == expected.as_bytes()
 }
 
 /// A key of the backup at this path that is not among `saved`, and was neither replaced nor given up.

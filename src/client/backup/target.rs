@@ -9,7 +9,10 @@ use std::{
 use crate::{
     client::{ClientError, Result},
     limits::BACKUP_CHUNK_BYTES,
-    os::{file_system, path_error, permissions},
+    os::{
+        pending_file::{PendingFile, folder_of},
+        permissions,
+    },
     store::disk::sync_dir,
 };
 
@@ -18,12 +21,17 @@ const INCOMPLETE_MAX: usize = 9;
 
 /// An open destination.
 pub struct Target {
-    out: BufWriter<File>,
+    out: BufWriter<Sink>,
     path: PathBuf,
-    /// The file that gets its name when it is complete. None for a pipe or device.
-    partial: Option<PathBuf>,
     /// Whether it may replace an earlier file.
     replaces: bool,
+}
+
+enum Sink {
+    /// A file that gets its name when it is complete.
+    File(PendingFile),
+    /// A pipe or device.
+    Through(File),
 }
 
 impl Target {
@@ -33,10 +41,9 @@ impl Target {
     /// When the file exists and may not be replaced, another backup writes it, or the system refuses.
     pub fn open(path: &Path, replaces: bool) -> Result<Target> {
         let failed = |error: io::Error| ClientError::file("written", path, &error);
-        let target = |file, partial| Target {
-            out: BufWriter::with_capacity(BACKUP_CHUNK_BYTES, file),
+        let target = |sink| Target {
+            out: BufWriter::with_capacity(BACKUP_CHUNK_BYTES, sink),
             path: path.to_owned(),
-            partial,
             replaces,
         };
         match fs::metadata(path) {
@@ -48,17 +55,21 @@ impl Target {
             }
             Ok(found) if !found.is_file() => {
                 let out = OpenOptions::new().write(true).open(path).map_err(failed)?;
-                return Ok(target(out, None));
+                return Ok(target(Sink::Through(out)));
             }
             Ok(_) if !replaces => return Err(exists(path)),
             Err(error) if error.kind() != ErrorKind::NotFound => return Err(failed(error)),
             _ => {}
         }
-        let mut partial = path.as_os_str().to_owned();
-        partial.push(".partial");
-        let partial = PathBuf::from(partial);
-        let file = begin(&partial, path)?;
-        Ok(target(file, Some(partial)))
+
+        let file = PendingFile::begin(path, permissions::create_personal).map_err(failed)?;
+        if file.has_other_writer() {
+            return Err(ClientError::refused(format!(
+                "another backup is being written to {}. Wait until it is done",
+                path.display()
+            )));
+        }
+        Ok(target(Sink::File(file)))
     }
 
     /// Puts the complete file in its place, durably.
@@ -67,29 +78,24 @@ impl Target {
     /// The system's, or that a file of this name has appeared meanwhile.
     pub fn finish(mut self) -> Result<()> {
         self.out.flush().map_err(|error| self.failed(&error))?;
-        let Some(partial) = &self.partial else { return Ok(()) };
-        let synced = file_system::sync(self.out.get_ref());
-        let moved = synced.and_then(|()| match self.replaces {
-            true => file_system::rename(partial, &self.path),
-            false => file_system::rename_new(partial, &self.path),
-        });
+        let Sink::File(file) = self.out.get_ref() else { return Ok(()) };
+        let moved = if self.replaces { file.finish_replacing() } else { file.finish_new() };
         match moved {
             Err(error) if error.kind() == ErrorKind::AlreadyExists => {
                 return Err(exists(&self.path));
             }
             moved => moved.map_err(|error| self.failed(&error))?,
         }
-        let dir = self.path.parent().filter(|dir| !dir.as_os_str().is_empty());
-        sync_dir(dir.unwrap_or(Path::new("."))).map_err(|error| self.failed(&error))
+        sync_dir(folder_of(&self.path)).map_err(|error| self.failed(&error))
     }
 
     /// [`Target::finish`] that replaces no earlier backup. Returns the other path, if the file has got it.
-    /// An earlier incomplete backup is replaced only if `may_replace` allows it.
+    /// A file at the other path is replaced only if `may_replace` allows it.
     ///
     /// # Errors
     /// The system's, or that all other paths are taken.
     pub fn finish_beside(mut self, may_replace: &dyn Fn(&Path) -> bool) -> Result<Option<PathBuf>> {
-        if !self.replaces || self.partial.is_none() || !self.path.exists() {
+        if !self.replaces || !self.path.is_file() {
             return self.finish().map(|()| None);
         }
 
@@ -104,6 +110,9 @@ impl Target {
                 self.path.display()
             ))
         })?;
+        if let Sink::File(file) = self.out.get_mut() {
+            file.redirect(&beside);
+        }
         self.path.clone_from(&beside);
         self.finish().map(|()| Some(beside))
     }
@@ -124,12 +133,17 @@ impl Write for Target {
     }
 }
 
-impl Drop for Target {
-    fn drop(&mut self) {
-        if let Some(partial) = &self.partial {
-            // After a successful backup it has another name.
-            let _ = fs::remove_file(partial);
+impl Write for Sink {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        match self {
+            Sink::File(file) => file.write(bytes),
+            Sink::Through(file) => file.write(bytes),
         }
+    }
+
+    /// Files have no buffer.
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
     }
 }
 
@@ -158,33 +172,6 @@ fn exists(path: &Path) -> ClientError {
         "{} exists already. Choose another name, or replace it with --force",
         path.display()
     ))
-}
-
-/// Creates the unfinished file, in place of one that an interrupted backup left.
-fn begin(partial: &Path, path: &Path) -> Result<File> {
-    let failed = |error: io::Error| {
-        ClientError::file("written", path, &path_error::explained(partial, error))
-    };
-    let lock = |file: &File| match file.try_lock() {
-        Err(fs::TryLockError::WouldBlock) => Err(ClientError::refused(format!(
-            "another backup is being written to {}. Wait until it is done",
-            path.display()
-        ))),
-        // Not every file system has locks.
-        _ => Ok(()),
-    };
-    match File::open(partial) {
-        Ok(left) => {
-            lock(&left)?;
-            file_system::remove_file(partial).map_err(failed)?;
-        }
-        Err(error) if error.kind() == ErrorKind::NotFound => {}
-        Err(error) => return Err(failed(error)),
-    }
-    let file = permissions::create_personal(partial);
-    let file = file.map_err(failed)?;
-    lock(&file)?;
-    Ok(file)
 }
 
 #[cfg(test)]
@@ -221,7 +208,7 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("b");
         // Left by a backup that was killed.
-        fs::write(dir.path().join("b.partial"), "old").unwrap();
+        fs::write(dir.path().join("b.1-0.djdns-partial"), "old").unwrap();
         let first = Target::open(&path, false).unwrap();
         assert!(said(Target::open(&path, false)).contains("another backup"));
         fs::write(&path, "new").unwrap();

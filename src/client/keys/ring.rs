@@ -17,7 +17,12 @@ use super::{
 use crate::{
     client::{Client, ClientError, Result},
     key::PublicKey,
-    os::{file_names, file_system, path_error, permissions, platform::Platform},
+    os::{
+        file_names, file_system,
+        pending_file::{PendingFile, folder_of},
+        permissions,
+        platform::Platform,
+    },
     store::disk::sync_dir,
     text::shortened,
 };
@@ -302,9 +307,6 @@ fn check_file_name(platform: Platform, name: &str) -> Result<()> {
 /// # Errors
 /// `AlreadyExists`, or what the file system says.
 pub(crate) fn write_secret(path: &Path, text: &str) -> io::Result<()> {
-    let mut partial = path.as_os_str().to_owned();
-    partial.push(format!(".{}.partial", std::process::id()));
-    let partial = PathBuf::from(partial);
     if path.is_dir() {
         return Err(io::Error::new(io::ErrorKind::AlreadyExists, "it is a directory"));
     }
@@ -312,23 +314,11 @@ pub(crate) fn write_secret(path: &Path, text: &str) -> io::Result<()> {
     if let Some(reason) = file_names::refusal(Platform::CURRENT, &name) {
         return Err(io::Error::new(io::ErrorKind::InvalidFilename, reason));
     }
-    let written = write_new(&partial, text)
-        .map_err(|error| path_error::explained(&partial, error))
-        .and_then(|()| file_system::rename_new(&partial, path));
-    // The partial file holds the secret: it is removed after a failure, too.
-    let removed = match file_system::remove_file(&partial) {
-        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
-        removed => removed,
-    };
-    written.and(removed)?;
-    let dir = path.parent().filter(|dir| !dir.as_os_str().is_empty()).unwrap_or(Path::new("."));
-    sync_dir(dir)
-}
 
-fn write_new(path: &Path, text: &str) -> io::Result<()> {
-    let mut file = permissions::create_personal(path)?;
+    let mut file = PendingFile::begin(path, permissions::create_personal)?;
     file.write_all(text.as_bytes())?;
-    file_system::sync(&file)
+    file.finish_new()?;
+    sync_dir(folder_of(path))
 }
 
 /// Reads a secret file; `None` if it does not exist.

@@ -39,6 +39,18 @@ pub(crate) fn try_lock(file: &File) -> Result<(), TryLockError> {
     file.try_lock()
 }
 
+/// Takes the exclusive lock of a directory until the result is closed. It needs no write access.
+pub(crate) fn try_lock_dir(path: &Path) -> Result<File, TryLockError> {
+    let dir = File::open(path).map_err(TryLockError::Error)?;
+    dir.try_lock()?;
+    Ok(dir)
+}
+
+/// Whether a file has hard links.
+pub(crate) fn has_other_names(file: &Metadata) -> bool {
+    file.nlink() > 1
+}
+
 pub(super) fn read_some_at(file: &File, buffer: &mut [u8], offset: u64) -> io::Result<usize> {
     file.read_at(buffer, offset)
 }

@@ -22,8 +22,9 @@ use windows_sys::Win32::{
     },
     Storage::FileSystem::{
         FILE_ADD_FILE, FILE_ADD_SUBDIRECTORY, FILE_BASIC_INFO, FILE_FLAG_BACKUP_SEMANTICS,
-        FILE_READ_ATTRIBUTES, FILE_TYPE_PIPE, FileBasicInfo, GetDiskFreeSpaceExW,
-        GetFileInformationByHandleEx, GetFileType, LockFile, MoveFileExW, SECURITY_IDENTIFICATION,
+        FILE_FLAG_DELETE_ON_CLOSE, FILE_READ_ATTRIBUTES, FILE_TYPE_PIPE, FileBasicInfo,
+        GetDiskFreeSpaceExW, GetFileInformationByHandleEx, GetFileType, LockFile, MoveFileExW,
+        SECURITY_IDENTIFICATION,
     },
     System::{IO::DeviceIoControl, Ioctl::FSCTL_SET_SPARSE},
 };
@@ -136,6 +137,24 @@ pub(crate) fn try_lock(file: &File) -> Result<(), TryLockError> {
         Some(ERROR_LOCK_VIOLATION) => TryLockError::WouldBlock,
         _ => TryLockError::Error(error),
     })
+}
+
+/// Takes the exclusive lock of a directory until the result is closed. The lock is a file that exists only meanwhile.
+pub(crate) fn try_lock_dir(path: &Path) -> Result<File, TryLockError> {
+    let path = path.join(".djdns-lock");
+    let mut options = OpenOptions::new();
+    options.write(true).create(true).truncate(false);
+    options.share_mode(0).custom_flags(FILE_FLAG_DELETE_ON_CLOSE);
+
+    options.open(&path).map_err(|error| match is_busy(&error, &path) {
+        true => TryLockError::WouldBlock,
+        false => TryLockError::Error(error),
+    })
+}
+
+/// Whether a file has hard links. The standard library does not count them on Windows.
+pub(crate) fn has_other_names(_file: &Metadata) -> bool {
+    false
 }
 
 pub(super) fn read_some_at(file: &File, buffer: &mut [u8], offset: u64) -> io::Result<usize> {

@@ -1,0 +1,350 @@
+//! Writes a file outside the data directory without harm to the files that are already there.
+//!
+//! The bytes go to `NAME.PROCESS-COUNT.djdns-partial`, which gets its name when it is complete. The writer locks that file, so
+//! the next writer of `NAME` can tell what an interrupted command has left, and removes it.
+
+use std::{
+    fs::{self, File, Metadata, OpenOptions, TryLockError},
+    io::{self, ErrorKind, Write},
+    path::{Path, PathBuf},
+    process,
+    sync::atomic::{AtomicU32, Ordering},
+};
+
+use super::{file_system, path_error, permissions, platform::Platform};
+
+const PARTIAL_SUFFIX: &str = ".djdns-partial";
+/// Attempts to find a free name (choice: only a process with the same id in another container takes such a name).
+const NAME_TRIES_MAX: usize = 100;
+/// The limit of Linux (path_resolution(7)), which also ends circles.
+const LINKS_MAX: usize = 40;
+
+/// Creates a file that must not exist, and decides who may read it. An example is [`permissions::create_private`].
+pub(crate) type Create = fn(&Path) -> io::Result<File>;
+
+/// A file that is being written. Dropping it leaves the folder as it was.
+pub(crate) struct PendingFile {
+    file: File,
+    partial: PathBuf,
+    path: PathBuf,
+    has_other_writer: bool,
+}
+
+/// The [`Create`] for a file with the user's default permissions.
+pub(crate) fn create_ordinary(path: &Path) -> io::Result<File> {
+    File::create_new(path)
+}
+
+impl PendingFile {
+    /// Begins a file that inherits nothing from an earlier file at `path`.
+    pub(crate) fn begin(path: &Path, create: Create) -> io::Result<PendingFile> {
+        static COUNT: AtomicU32 = AtomicU32::new(0);
+
+        let has_other_writer = remove_leftovers(path);
+        for _ in 0..NAME_TRIES_MAX {
+            let count = COUNT.fetch_add(1, Ordering::Relaxed);
+            let mut partial = path.as_os_str().to_owned();
+            partial.push(format!(".{}-{count}{PARTIAL_SUFFIX}", process::id()));
+            let partial = PathBuf::from(partial);
+
+            let file = match create(&partial) {
+                Ok(file) => file,
+                Err(error) if error.kind() == ErrorKind::AlreadyExists => continue,
+                Err(error) => return Err(path_error::explained(&partial, error)),
+            };
+
+            // Until the file is locked, another writer may take it for a leftover. Not every file system has locks.
+            let is_taken = matches!(file_system::try_lock(&file), Err(TryLockError::WouldBlock));
+            if !is_taken && partial.exists() {
+                return Ok(PendingFile { file, partial, path: path.to_owned(), has_other_writer });
+            }
+        }
+        Err(io::Error::other("no name is free for the unfinished file"))
+    }
+
+    /// Begins the next version of the file at `path`, with its permissions and, if this user may give files away, its owner.
+    ///
+    /// Symbolic links are followed, so that the link itself stays. `create` applies only if there is no such file.
+    pub(crate) fn begin_version(path: &Path, create: Create) -> io::Result<PendingFile> {
+        let path = followed(path)?;
+        let Some(present) = replaceable(&path)? else { return PendingFile::begin(&path, create) };
+
+        // Another user must not open the file before it has its permissions. On Windows these come from the folder.
+        let create: Create = match Platform::CURRENT {
+            Platform::Windows => create_ordinary,
+            Platform::Linux | Platform::MacOs => permissions::create_private,
+        };
+        let pending = PendingFile::begin(&path, create)?;
+        pending.inherit(&present)?;
+        Ok(pending)
+    }
+
+    fn inherit(&self, present: &Metadata) -> io::Result<()> {
+        let own = self.file.metadata()?;
+        let (user, group) = permissions::owner(present);
+        if permissions::owner(&own) != (user, group)
+            && permissions::set_owner(&self.partial, (user, group)).is_err()
+        {
+            // Only root gives a file away, but a member of its group can keep the group.
+            let _ = permissions::set_owner(&self.partial, (permissions::owner(&own).0, group));
+        }
+
+        // FAT refuses chmod, and has one mode for all files.
+        if own.permissions() != present.permissions() {
+            self.file.set_permissions(present.permissions())?;
+        }
+        file_system::copy_access_list(&self.path, &self.partial)?;
+        file_system::copy_label(&self.path, &self.partial);
+        Ok(())
+    }
+
+    /// Whether another command was writing the same path when this file was begun.
+    pub(crate) fn has_other_writer(&self) -> bool {
+        self.has_other_writer
+    }
+
+    /// Chooses another path in the same folder.
+    pub(crate) fn redirect(&mut self, path: &Path) {
+        path.clone_into(&mut self.path);
+    }
+
+    /// Gives the file its name, unless anything has that name, even a broken link.
+    ///
+    /// # Errors
+    /// `AlreadyExists`, or the system's error.
+    pub(crate) fn finish_new(&self) -> io::Result<()> {
+        file_system::sync(&self.file)?;
+        file_system::rename_new(&self.partial, &self.path)?;
+
+        // The old name may remain as a hard link, and the file may hold a secret.
+        match file_system::remove_file(&self.partial) {
+            Err(error) if error.kind() == ErrorKind::NotFound => Ok(()),
+            removed => removed,
+        }
+    }
+
+    /// Gives the file its name, in place of an earlier file. Use this only for a file that the user has named, or that djdns wrote.
+    pub(crate) fn finish_replacing(&self) -> io::Result<()> {
+        file_system::sync(&self.file)?;
+        file_system::rename(&self.partial, &self.path)
+    }
+}
+
+impl Write for PendingFile {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        self.file.write(bytes)
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        self.file.flush()
+    }
+}
+
+impl Drop for PendingFile {
+    fn drop(&mut self) {
+        // A finished file has another name.
+        let _ = fs::remove_file(&self.partial);
+    }
+}
+
+/// Writes a file whose name djdns has chosen. It replaces only a text that `is_own` recognises as an earlier version.
+///
+/// # Errors
+/// `AlreadyExists` if another file has the name, or the system's error.
+pub(crate) fn write_generated(
+    path: &Path,
+    bytes: &[u8],
+    is_own: &dyn Fn(&str) -> bool,
+) -> io::Result<()> {
+    /// Larger files are not read (choice: far more than any manual page or icon).
+    const BYTES_MAX: u64 = 1 << 20;
+
+    if path.symlink_metadata().is_err() {
+        let mut pending = PendingFile::begin(path, create_ordinary)?;
+        pending.write_all(bytes)?;
+        return pending.finish_new();
+    }
+
+    let is_small = path.metadata().is_ok_and(|file| file.is_file() && file.len() <= BYTES_MAX);
+    if !is_small || !fs::read_to_string(path).is_ok_and(|text| is_own(&text)) {
+        let message = format!("{} exists, and is not as djdns wrote it", path.display());
+        return Err(io::Error::new(ErrorKind::AlreadyExists, message));
+    }
+
+    let mut pending = PendingFile::begin_version(path, create_ordinary)?;
+    pending.write_all(bytes)?;
+    pending.finish_replacing()
+}
+
+/// Changes the text of a file, and nothing else about it. `create` applies only if there is no such file.
+///
+/// The text is replaced in one step where a new file can take the place of the old file. Otherwise it is written in place.
+pub(crate) fn replace_text(path: &Path, text: &str, create: Create) -> io::Result<()> {
+    let Some(present) = replaceable(path)? else {
+        let mut pending = PendingFile::begin(&followed(path)?, create)?;
+        pending.write_all(text.as_bytes())?;
+        return pending.finish_new();
+    };
+
+    let is_renamed = || {
+        let mut pending = PendingFile::begin_version(path, create)?;
+        if permissions::owner(&pending.file.metadata()?) != permissions::owner(&present) {
+            return Ok(false);
+        }
+        pending.write_all(text.as_bytes())?;
+        pending.finish_replacing().map(|()| true)
+    };
+    let outcome: io::Result<bool> =
+        if file_system::has_other_names(&present) { Ok(false) } else { is_renamed() };
+
+    // A container's file is often a mount point, in a folder that cannot be written.
+    let prevents_only_rename = |error: &io::Error| {
+        matches!(
+            error.kind(),
+            ErrorKind::ResourceBusy
+                | ErrorKind::CrossesDevices
+                | ErrorKind::PermissionDenied
+                | ErrorKind::ReadOnlyFilesystem
+        )
+    };
+    match outcome {
+        Ok(true) => Ok(()),
+        Err(error) if !prevents_only_rename(&error) => Err(error),
+        _ => write_in_place(path, text),
+    }
+}
+
+fn write_in_place(path: &Path, text: &str) -> io::Result<()> {
+    let file = OpenOptions::new().write(true).open(path)?;
+    let old_length = file.metadata()?.len();
+    let new_length = text.len() as u64;
+
+    // Empty lines take the space first, so that a full disk leaves the old text whole.
+    let growth = vec![b'\n'; new_length.saturating_sub(old_length) as usize];
+    if let Err(error) = file_system::write_all_at(&file, &growth, old_length) {
+        let _ = file.set_len(old_length);
+        return Err(error);
+    }
+
+    // One write covers all of the old text, so that a reader finds no rest of it.
+    let mut bytes = text.as_bytes().to_vec();
+    bytes.resize(new_length.max(old_length) as usize, b'\n');
+    file_system::write_all_at(&file, &bytes, 0)?;
+    file.set_len(new_length)?;
+    file_system::sync(&file)
+}
+
+/// The metadata of the file at `path`. `None` if there is no file.
+fn replaceable(path: &Path) -> io::Result<Option<Metadata>> {
+    match fs::metadata(path) {
+        Ok(present) if present.permissions().readonly() => {
+            Err(io::Error::other("the file is write-protected"))
+        }
+        Ok(present) => Ok(Some(present)),
+        Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
+        Err(error) => Err(error),
+    }
+}
+
+/// Removes the unfinished versions of `path` that no command is writing. Returns whether a command is writing a version.
+fn remove_leftovers(path: &Path) -> bool {
+    let name = path.file_name().unwrap_or_default().to_string_lossy();
+    let mut has_writer = false;
+
+    for entry in fs::read_dir(folder_of(path)).into_iter().flatten().flatten() {
+        if !is_partial_of(&entry.file_name().to_string_lossy(), &name) {
+            continue;
+        }
+        let Ok(file) = file_system::open_unless_link(&entry.path()) else { continue };
+        match file_system::try_lock(&file) {
+            Err(TryLockError::WouldBlock) => has_writer = true,
+            // Without locks, removing a file that is in use only makes its writer fail.
+            _ => drop(fs::remove_file(entry.path())),
+        }
+    }
+    has_writer
+}
+
+fn is_partial_of(partial: &str, name: &str) -> bool {
+    let middle = partial.strip_prefix(name).and_then(|rest| rest.strip_suffix(PARTIAL_SUFFIX));
+    let numbers = middle.and_then(|middle| middle.strip_prefix('.')?.split_once('-'));
+
+    numbers.is_some_and(|(id, count)| id.parse::<u32>().is_ok() && count.parse::<u32>().is_ok())
+}
+
+/// The folder of a file. It is `.` for a bare name.
+pub(crate) fn folder_of(path: &Path) -> &Path {
+    path.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new("."))
+}
+
+/// The path that symbolic links lead to, which need not exist.
+pub(crate) fn followed(path: &Path) -> io::Result<PathBuf> {
+    let mut path = path.to_owned();
+    for _ in 0..LINKS_MAX {
+        match fs::read_link(&path) {
+            Ok(target) => path = path.parent().unwrap_or(Path::new("")).join(target),
+            Err(_) => return Ok(path),
+        }
+    }
+    Err(ErrorKind::InvalidInput.into())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn names(dir: &Path) -> Vec<String> {
+        let entries = fs::read_dir(dir).unwrap();
+        let mut names: Vec<String> =
+            entries.map(|entry| entry.unwrap().file_name().into_string().unwrap()).collect();
+        names.sort();
+        names
+    }
+
+    #[test]
+    fn only_leftovers_of_the_same_file_are_removed() {
+        let dir = tempfile::tempdir().unwrap();
+        let kept = ["a.1-0.partial", "a.b.1-0.djdns-partial", "a.djdns-partial", "a.partial"];
+        for name in kept.into_iter().chain(["a.1-0.djdns-partial"]) {
+            fs::write(dir.path().join(name), "old").unwrap();
+        }
+
+        let pending = PendingFile::begin(&dir.path().join("a"), create_ordinary).unwrap();
+        assert!(!pending.has_other_writer());
+        drop(pending);
+        assert_eq!(names(dir.path()), kept);
+    }
+
+    #[test]
+    fn the_second_writer_of_a_new_file_fails() {
+        let dir = tempfile::tempdir().unwrap();
+        let path = dir.path().join("a");
+        let mut first = PendingFile::begin(&path, create_ordinary).unwrap();
+        let mut second = PendingFile::begin(&path, create_ordinary).unwrap();
+        assert!(second.has_other_writer());
+
+        first.write_all(b"first").unwrap();
+        second.write_all(b"second").unwrap();
+        first.finish_new().unwrap();
+        assert_eq!(second.finish_new().unwrap_err().kind(), ErrorKind::AlreadyExists);
+
+        drop((first, second));
+        assert_eq!(fs::read(&path).unwrap(), b"first");
+        assert_eq!(names(dir.path()), ["a"]);
+    }
+
+    #[test]
+    #[cfg(unix)]
+    fn a_text_changes_under_all_its_names() {
+        let dir = tempfile::tempdir().unwrap();
+        let path = dir.path().join("a");
+        replace_text(&path, "middle", permissions::create_private).unwrap();
+        assert!(permissions::is_private(&path));
+        fs::hard_link(&path, dir.path().join("b")).unwrap();
+
+        for text in ["a longer text", "short", ""] {
+            replace_text(&path, text, create_ordinary).unwrap();
+            assert_eq!(fs::read_to_string(dir.path().join("b")).unwrap(), text);
+        }
+    }
+}
