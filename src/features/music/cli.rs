@@ -89,9 +89,12 @@ enum Action {
     Get {
         #[command(flatten)]
         which: Which,
-        /// Also write it to this file, or its files into this folder
+        /// Also write it to this file, or its files into this folder. No file in a folder is replaced
         #[arg(short, long, value_name = "FILE")]
         output: Option<PathBuf>,
+        /// Do not ask before the file of --output is replaced
+        #[arg(long)]
+        yes: bool,
     },
     /// Check stored tracks against their hashes.
     #[command(after_help = "EXAMPLE\n  djdns track verify")]
@@ -199,7 +202,7 @@ impl Track {
                 )
             }
             Action::List { page } => list::run(context, page.as_deref()),
-            Action::Get { which, output } => get::run(context, &which.name, output),
+            Action::Get { which, output, yes } => get::run(context, &which.name, output, yes),
             Action::Verify { name } => verify(context, name.as_deref()),
             Action::Forget { which } => {
                 let tracks = context.forget_music(&which.name)?;

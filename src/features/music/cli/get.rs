@@ -1,15 +1,36 @@
 //! `djdns track get`: fetches content, and writes it to files.
 
-use std::{fs, path::PathBuf};
+use std::{
+    fs::{self, File},
+    io::{self, BufRead, BufReader},
+    path::{Path, PathBuf},
+};
 
 use crate::{
     cli::{context::Context, out::Out, output},
     client::{ClientError, Result},
-    features::music::{api::Fetched, client::Selection},
+    features::music::{
+        api::Fetched,
+        client::{Selection, Track},
+    },
+    id::{Id, sha256::Hasher},
 };
 
-/// Fetches a track or album, and writes it to `output` if that is given.
-pub fn run(context: &mut Context, name: &str, output: Option<PathBuf>) -> Result<()> {
+/// Where a track is written.
+enum Destination {
+    /// Only into the data directory.
+    Store,
+    Stdout,
+    /// The file that the user has named, which may be replaced.
+    Named(PathBuf),
+    /// A free name in the folder that the user has named.
+    New(PathBuf),
+    /// This file already has the track's bytes.
+    Equal(PathBuf),
+}
+
+/// Fetches a track or album, and writes it to `output` if that is given. `yes` replaces a named file without a question.
+pub fn run(context: &mut Context, name: &str, output: Option<PathBuf>, yes: bool) -> Result<()> {
     let Selection { tracks, is_album, .. } = context.find_music(name)?;
     let is_stdout = output.as_ref().is_some_and(|path| path.as_os_str() == "-");
     if is_album && is_stdout {
@@ -17,36 +38,108 @@ pub fn run(context: &mut Context, name: &str, output: Option<PathBuf>) -> Result
             "an album cannot be written to standard output. Name a folder",
         ));
     }
-    let folder = output.as_ref().filter(|path| !is_stdout && (is_album || path.is_dir()));
-    if let Some(folder) = folder {
+
+    // All destinations are checked first, so that a refusal leaves no half album.
+    let mut destinations = Vec::new();
+    for track in &tracks {
+        destinations.push(match &output {
+            None => Destination::Store,
+            Some(_) if is_stdout => Destination::Stdout,
+            Some(folder) if is_album || folder.is_dir() => in_folder(folder, track)?,
+            Some(file) => named(context, file, track, yes)?,
+        });
+    }
+    if is_album && let Some(folder) = &output {
         fs::create_dir_all(folder).map_err(|error| ClientError::file("made", folder, &error))?;
     }
+
     let mut all = Vec::new();
-    for track in &tracks {
-        let fetched = context.fetch_track(track)?;
-        for (peer, count) in &fetched.faulty_peers {
-            context
-                .note(format!("{peer} sent {count} corrupt pieces, which were downloaded again"));
-        }
-        let path = match (&output, folder) {
-            (_, Some(folder)) => Some(folder.join(&track.file_name)),
-            (output, None) => output.clone(),
-        };
-        match path {
-            Some(path) => {
-                let mut out = Out::open(Some(&path))?;
-                context.read_track(track, &fetched, &mut |bytes| out.write(bytes))?;
-                out.finish()?;
-                if !is_stdout {
-                    context.note(format!("{} is written to {}", track.title, path.display()));
-                }
-            }
-            None => {
-                context
-                    .note(format!("{} is on this machine, and players can open it", track.title));
-            }
-        }
-        all.push(Fetched { size: fetched.size, liars: fetched.faulty_peers });
+    for (track, destination) in tracks.iter().zip(&destinations) {
+        all.push(get(context, track, destination)?);
     }
     if context.json && !is_stdout { output::print_json(&all) } else { Ok(()) }
+}
+
+fn get(context: &mut Context, track: &Track, destination: &Destination) -> Result<Fetched> {
+    let fetched = context.fetch_track(track)?;
+    for (peer, count) in &fetched.faulty_peers {
+        context.note(format!("{peer} sent {count} corrupt pieces, which were downloaded again"));
+    }
+
+    let out = match destination {
+        Destination::Store | Destination::Equal(_) => None,
+        Destination::Stdout => Some(Out::Stdout),
+        Destination::Named(path) => Some(Out::open(Some(path.as_path()))?),
+        Destination::New(path) => Some(Out::create_new(path)?),
+    };
+    if let Some(mut out) = out {
+        context.read_track(track, &fetched, &mut |bytes| out.write(bytes))?;
+        out.finish()?;
+    }
+
+    let title = &track.title;
+    match destination {
+        Destination::Stdout => {}
+        Destination::Store => {
+            context.note(format!("{title} is on this machine, and players can open it"));
+        }
+        Destination::Named(path) | Destination::New(path) => {
+            context.note(format!("{title} is written to {}", path.display()));
+        }
+        Destination::Equal(path) => {
+            context.note(format!("{title} is already in {}", path.display()));
+        }
+    }
+    Ok(Fetched { size: fetched.size, liars: fetched.faulty_peers })
+}
+
+/// The place of a track in a folder. The track's title gives the name, so a file with that name is never replaced.
+fn in_folder(folder: &Path, track: &Track) -> Result<Destination> {
+    let path = folder.join(&track.file_name);
+    if path.symlink_metadata().is_err() {
+        return Ok(Destination::New(path));
+    }
+    if has_track(&path, track) {
+        return Ok(Destination::Equal(path));
+    }
+
+    Err(ClientError::refused(format!(
+        "nothing was written, because the folder has another file with the name of a track\n\
+         Move {} away, or name another folder",
+        path.display()
+    )))
+}
+
+/// The file that the user has named. On a terminal, this asks before it loses other contents.
+fn named(context: &mut Context, path: &Path, track: &Track, yes: bool) -> Result<Destination> {
+    let has_bytes = path.metadata().is_ok_and(|file| file.is_file() && file.len() > 0);
+    if has_bytes && !yes && !has_track(path, track) {
+        let fact = format!("{} exists, and has other contents", path.display());
+        if !context.ui().can_confirm() {
+            context.warn(format!("{fact}, which will be replaced"));
+        } else if !context.confirm(&format!("{fact}. Replace it?"))? {
+            return Err(ClientError::refused("nothing was written"));
+        }
+    }
+    Ok(Destination::Named(path.to_owned()))
+}
+
+/// Whether a path leads to a regular file with the bytes of a track.
+fn has_track(path: &Path, track: &Track) -> bool {
+    path.metadata().is_ok_and(|file| file.is_file() && file.len() == track.size)
+        && hash_of(path).is_ok_and(|hash| hash == track.hash)
+}
+
+fn hash_of(path: &Path) -> io::Result<Id> {
+    let mut file = BufReader::new(File::open(path)?);
+    let mut hasher = Hasher::default();
+    loop {
+        let bytes = file.fill_buf()?;
+        if bytes.is_empty() {
+            return Ok(hasher.finish());
+        }
+        hasher.update(bytes);
+        let length = bytes.len();
+        file.consume(length);
+    }
 }
