@@ -10,7 +10,10 @@ use clap::{Args, Command, CommandFactory};
 use clap_complete::{Shell, env::Shells};
 
 use super::{Cli, complete, context::Context, output};
-use crate::client::{ClientError, Result};
+use crate::{
+    client::{ClientError, Result},
+    os::pending_file,
+};
 
 /// Print the completion script for a shell.
 ///
@@ -31,7 +34,7 @@ pub struct Completions {
     after_help = "EXAMPLE\n  djdns man | man -l -\n  djdns man --dir ~/.local/share/man/man1"
 )]
 pub struct Man {
-    /// Write djdns.1, djdns-page.1 and so on into this directory
+    /// Write djdns.1, djdns-page.1 and so on into this directory. This replaces only manual pages of djdns
     #[arg(long, value_name = "DIR")]
     dir: Option<PathBuf>,
 }
@@ -84,7 +87,13 @@ fn write_pages(command: Command, typed: String, dir: &Path) -> io::Result<()> {
     }
     // The usage line in the help of a command has no options, so it is replaced.
     let command = command.bin_name(typed).override_usage(Resettable::Reset);
-    clap_mangen::Man::new(command).generate_to(dir).map(drop)
+    let page = clap_mangen::Man::new(command);
+    let mut text = Vec::new();
+    page.render(&mut text)?;
+
+    // A rotated log or a backup may be named `djdns.1` too.
+    let is_page = |text: &str| text.lines().take(5).any(|line| line.starts_with(".TH djdns"));
+    pending_file::write_generated(&dir.join(page.get_filename()), &text, &is_page)
 }
 
 #[cfg(test)]

@@ -7,6 +7,7 @@ use std::{
 
 use crate::os::{
     autostart::{desktop_command, directory, home},
+    pending_file::write_generated,
     platform::Platform,
 };
 
@@ -32,11 +33,25 @@ pub(super) fn file(program: &Path) -> io::Result<PathBuf> {
 
 pub(super) fn write(file: &Path, program: &Path, icon: &str) -> io::Result<()> {
     let entry = ENTRY.replace("Exec=djdns ", &exec(program)?);
-    for (file, text) in [(&*icon_file(file), icon), (file, &*entry)] {
-        file.parent().map_or(Ok(()), fs::create_dir_all)?;
-        fs::write(file, text)?;
+    let icon_path = icon_file(file);
+    for path in [file, icon_path.as_path()] {
+        path.parent().map_or(Ok(()), fs::create_dir_all)?;
     }
-    Ok(())
+
+    // The entry of another copy of the program differs only in its command.
+    let is_own = |text: &str| lines_without_command(text) == lines_without_command(ENTRY);
+    write_generated(file, entry.as_bytes(), &is_own)?;
+
+    // The user's own icon serves the entry too.
+    match write_generated(&icon_path, icon.as_bytes(), &|text| text == icon) {
+        Err(error) if error.kind() == io::ErrorKind::AlreadyExists => Ok(()),
+        written => written,
+    }
+}
+
+fn lines_without_command(entry: &str) -> Vec<&str> {
+    let is_command = |line: &str| line.starts_with("Exec=") && line.ends_with(" menu --open");
+    entry.lines().filter(|line| !is_command(line)).collect()
 }
 
 pub(super) fn starts(file: &Path, program: &Path) -> bool {
