@@ -2,12 +2,13 @@
 
 use std::fmt::{self, Display, Formatter};
 
-use toml_edit::{Array, Document, DocumentMut, Item, TableLike, Value};
+use toml_edit::{Array, Document, DocumentMut, Item, TableLike, TomlError, Value};
 
 use super::{
-    errors,
+    errors, line, patterns,
     variables::{self, TABLES},
 };
+use crate::page::name::Name;
 
 /// A setting such as `dnssec` or `peers.lan`, or an entry such as `overrides.ads.example`.
 #[derive(Clone, Debug)]
@@ -58,8 +59,13 @@ impl SettingName {
 
     /// Whether a row of `config show` belongs to this setting.
     pub(crate) fn covers(&self, row: &str) -> bool {
-        is_same_key(&row.replace('"', ""), &self.to_string())
-            || self.is_table() && row.split('.').next() == Some(&self.key)
+        let row = row.replace('"', "");
+        let (section, key) = row.split_once('.').unwrap_or((row.as_str(), ""));
+        let is_in_section = self.section.as_deref() == Some(section);
+
+        is_same_key(&row, &self.to_string())
+            || self.is_table() && section == self.key
+            || is_in_section && self.overlaps(key)
     }
 
     /// The text with this value, which is written as in a variable.
@@ -68,17 +74,22 @@ impl SettingName {
         let is_entry = self.section.as_deref().is_some_and(|section| TABLES.contains(&section));
         // An entry is a list, as the upstreams are.
         let kind = if is_entry { "upstreams".to_owned() } else { self.to_string() };
-        let mut value: Value =
-            variables::parse(&kind, value)?.to_string().parse().map_err(syntax_error)?;
+        let written = variables::parse(&kind, value)?.to_string();
+        let mut value = written.parse::<Value>().map_err(|error| error.message().to_owned())?;
 
-        let mut document: DocumentMut = text.parse().map_err(syntax_error)?;
+        let mut document =
+            text.parse::<DocumentMut>().map_err(|error| syntax_error(text, &error))?;
         let table = match &self.section {
             Some(section) => document.entry(section).or_insert_with(toml_edit::table),
             None => document.as_item_mut(),
         };
         let table = table.as_table_like_mut().ok_or("its section is not a table")?;
         let key = self.key_in(table);
-        let item = table.entry(&key).or_insert(Item::None);
+        let mut item = table.entry(&key).or_insert(Item::None);
+        // The table of a public domain also has the fields of its SOA record, which stay.
+        if self.section.as_deref() == Some("public") && item.is_table_like() {
+            item = &mut item["nameservers"];
+        }
         if let Some(old) = item.as_value() {
             *value.decor_mut() = old.decor().clone();
             if let (Some(old), Some(new)) = (old.as_array(), value.as_array_mut()) {
@@ -97,7 +108,7 @@ impl SettingName {
     /// The text without this setting.
     pub(crate) fn unset(&self, text: &str) -> Result<String, String> {
         self.require_entry()?;
-        let document = Document::parse(text).map_err(syntax_error)?;
+        let document = Document::parse(text).map_err(|error| syntax_error(text, &error))?;
         let section =
             self.section.as_ref().map_or(Some(document.as_item()), |section| document.get(section));
         let found =
@@ -123,12 +134,33 @@ impl SettingName {
         }
     }
 
-    /// The key as a table spells it.
+    /// An entry of the text that applies to a name of this entry, such as a list of several domains.
+    pub(crate) fn overlapping_entry(&self, text: &str) -> Option<SettingName> {
+        let document = Document::parse(text).ok()?;
+        let table = document.get(self.section.as_deref()?)?.as_table_like()?;
+        let (key, _) = table.iter().find(|(key, _)| self.overlaps(key))?;
+
+        Some(SettingName { section: self.section.clone(), key: key.to_owned() })
+    }
+
+    /// Whether another key of this section shares a domain name with this entry.
+    fn overlaps(&self, key: &str) -> bool {
+        let own = self.names_of(&self.key);
+        self.names_of(key).iter().any(|name| own.contains(name))
+    }
+
+    fn names_of(&self, key: &str) -> Vec<Name> {
+        patterns::names_of(self.section.as_deref().unwrap_or_default(), key)
+    }
+
+    /// The key as a table spells it. A rule for `corp.example` may also be written as `*.corp.example`.
     fn key_in(&self, table: &dyn TableLike) -> String {
-        table
-            .iter()
-            .map(|(key, _)| key)
+        let keys = || table.iter().map(|(key, _)| key);
+        let own = self.names_of(&self.key);
+
+        keys()
             .find(|key| is_same_key(key, &self.key))
+            .or_else(|| keys().find(|key| !own.is_empty() && self.names_of(key) == own))
             .unwrap_or(&self.key)
             .to_owned()
     }
@@ -165,7 +197,10 @@ fn is_same_key(left: &str, right: &str) -> bool {
 }
 
 /// The whole error would quote a line, which may have a password.
-#[expect(clippy::needless_pass_by_value, reason = "it is passed to `map_err`")]
-fn syntax_error(error: toml_edit::TomlError) -> String {
-    format!("the file is not valid TOML: {}", error.message())
+fn syntax_error(text: &str, error: &TomlError) -> String {
+    let line = line(text, error.span().map_or(0, |span| span.start));
+    format!(
+        "line {line} is not valid TOML\n{}. Correct the line with an editor",
+        error.message().trim()
+    )
 }

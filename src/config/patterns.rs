@@ -112,6 +112,19 @@ fn by_name<V: Clone + PartialEq>(
     Ok(all)
 }
 
+/// The sorted names that a key of a section means. Empty for an invalid key, and for sections without patterns.
+pub(super) fn names_of(section: &str, key: &str) -> Vec<Name> {
+    let section = match section {
+        "rules" => Section::Rules,
+        "overrides" => Section::Overrides,
+        _ => return Vec::new(),
+    };
+
+    let mut names = read(section, key).map(|(_, names)| names).unwrap_or_default();
+    names.sort();
+    names
+}
+
 fn read(section: Section, key: &str) -> Result<(Form, Vec<Name>), String> {
     let literal = match section {
         Section::Rules => Domain::try_from(key.to_owned()).map(|domain| domain.0),
