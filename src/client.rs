@@ -112,6 +112,7 @@ mod restore;
 mod returning;
 pub(crate) mod review;
 pub(crate) mod session;
+pub(crate) mod settings_file;
 mod sign_options;
 pub(crate) mod signing;
 pub(crate) mod status;

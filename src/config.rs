@@ -23,6 +23,7 @@ pub mod dht;
 pub(crate) mod directories;
 pub(crate) mod dnssec;
 pub mod door;
+pub(crate) mod draft;
 pub(crate) mod edit;
 pub mod errors;
 pub(crate) mod fallback;

@@ -40,6 +40,7 @@ pub(crate) mod root_names;
 pub(crate) mod seats;
 pub mod secondaries;
 pub mod sentence;
+pub(crate) mod settings_file;
 pub(crate) mod shell_word;
 pub mod simulation;
 mod space;

@@ -39,7 +39,7 @@ enum Action {
     },
     /// Check a value, save it, and apply it to the running daemon.
     ///
-    /// The file keeps its comments. Write settings that need each other as several SETTING=VALUE. `overrides.NAME` answers
+    /// The file keeps its comments, owner and permissions. Write settings that need each other as several SETTING=VALUE. `overrides.NAME` answers
     /// a name on this machine only, and the address 0.0.0.0 blocks it. `overrides.+.NAME` includes
     /// the names below it. `rules.DOMAIN` forwards a domain to other servers.
     #[command(

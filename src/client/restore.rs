@@ -29,6 +29,7 @@ use crate::{
         pages::lookup,
         report_fields as field,
         session::environment,
+        settings_file::SettingsFile,
         signing::Acquaintances,
         user_files::SENT_LISTS_MAX,
     },
@@ -40,7 +41,7 @@ use crate::{
     key::PublicKey,
     limits::{BACKUP_KEYS_MAX, BACKUP_PEOPLE_BYTES_MAX, CONFIG_BYTES_MAX},
     node,
-    os::{file_names, permissions, platform::Platform, privileges},
+    os::{file_names, platform::Platform, privileges},
     page::name::Name,
     random,
     store::{
@@ -470,16 +471,7 @@ fn put_settings(
         true => config::directories::system_file(&environment),
         false => config::own_file(&environment).map_err(ClientError::refused)?,
     };
-    let failed = |error: io::Error| ClientError::file("written", &path, &error);
-    let folder = path.parent().unwrap_or(Path::new("/"));
-    let create =
-        if is_service { permissions::create_public_dirs } else { permissions::create_private_dirs };
-    create(folder).map_err(failed)?;
-    ring::write_secret(&path, settings).map_err(failed)?;
-    if is_service {
-        // The daemon reads it as another user.
-        permissions::make_public(&path).map_err(failed)?;
-    }
+    SettingsFile::open(&path)?.create(settings)?;
     let Location { data_dir: now, source } = client.location()?;
     if source != Source::Configuration
         && client.config()?.data_dir.is_some_and(|named| named != now)

@@ -62,7 +62,14 @@ pub(crate) fn load(
     config: &Config,
     env: Environment<'_>,
 ) -> Result<Option<Validation>, ConfigError> {
-    let source = Source::read(config.file.as_deref(), env)?;
+    load_from(&Source::read(config.file.as_deref(), env)?, env)
+}
+
+/// [`load`], for a text that need not be in its file yet.
+pub(super) fn load_from(
+    source: &Source,
+    env: Environment<'_>,
+) -> Result<Option<Validation>, ConfigError> {
     let written = source.parse(parse)?;
     if written.dnssec != Some(true) {
         return Ok(None);

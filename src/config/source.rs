@@ -54,12 +54,7 @@ impl Source {
             file::read_text(path).map_err(|error| ConfigError::Unreadable(path.to_owned(), error))
         };
         let file_text = file.map(read).transpose()?.unwrap_or_default();
-        let mut source = Source {
-            file: file.map(Path::to_owned),
-            text: file_text.clone(),
-            file_text,
-            places: Vec::new(),
-        };
+        let mut source = Source::with_text(file, file_text);
 
         let variables = variables::read(env)?;
         if variables.is_empty() {
@@ -75,6 +70,12 @@ impl Source {
 
         source.write(sections);
         Ok(source)
+    }
+
+    /// A file with this text, without variables.
+    pub fn with_text(file: Option<&Path>, file_text: String) -> Source {
+        let text = file_text.clone();
+        Source { file: file.map(Path::to_owned), file_text, text, places: Vec::new() }
     }
 
     /// The source of a configuration of this process. The released [`Config`] has no field for its variables.

@@ -28,7 +28,11 @@ impl Config {
     /// # Errors
     /// [`ConfigError::Wrong`], with the line or variable that has the address.
     pub fn check_reach(&self) -> Result<(), ConfigError> {
-        let source = Source::of(self)?;
+        self.check_reach_in(&Source::of(self)?)
+    }
+
+    /// [`Config::check_reach`], for the source of these settings.
+    pub(super) fn check_reach_in(&self, source: &Source) -> Result<(), ConfigError> {
         let OtherListeners { web, gateway } = source.parse(|text| toml::from_str(text))?;
         let http =
             |listen: Option<HttpListen>| Vec::from_iter(listen.and_then(HttpListen::address));

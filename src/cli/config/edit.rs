@@ -1,20 +1,17 @@
 //! `djdns config get`, `set` and `unset`.
 
-use std::{
-    fs,
-    io::{self, Write as _},
-    path::Path,
-    time::Duration,
-};
+use std::time::Duration;
 
-use super::environment;
 use crate::{
     api::problem::{ProblemKind, SettingProblem},
-    cli::{context::Context, out::Out, output},
-    client::{ClientError, Result},
+    cli::{context::Context, output},
+    client::{
+        ClientError, Result,
+        settings_file::{Change, SettingsFile},
+    },
     clock,
-    config::{self, Config, ConfigError, edit::SettingName, variables},
-    os::permissions,
+    config::{self, edit::SettingName},
+    text::shell_word::typed,
 };
 
 /// The time for the daemon to read its file again (measured: a few milliseconds).
@@ -79,7 +76,8 @@ pub(super) fn set(context: &mut Context, words: &[String]) -> Result<()> {
 
 pub(super) fn unset(context: &mut Context, names: &[String]) -> Result<()> {
     // `change` reports a file that cannot be read.
-    let text = config::file::read_text(&context.config_path()?).unwrap_or_default();
+    let path = context.config_path()?;
+    let text = config::file::read_text(&path).unwrap_or_default();
 
     let mut changes = Vec::new();
     for name in names {
@@ -88,83 +86,37 @@ pub(super) fn unset(context: &mut Context, names: &[String]) -> Result<()> {
         let is_in_file = spelt.unset(&text).is_ok_and(|changed| changed != text);
         changes.push((if is_in_file { spelt } else { setting(name)? }, None));
     }
-    change(context, &changes)
-}
+    change(context, &changes)?;
 
-fn change(context: &mut Context, changes: &[(SettingName, Option<&str>)]) -> Result<()> {
-    let path = context.config_path()?;
-    let before = match config::file::read_text(&path) {
-        Err(error) if error.kind() == io::ErrorKind::NotFound => String::new(),
-        text => text.map_err(|error| ClientError::file("read", &path, &error))?,
-    };
-
-    let mut text = before.clone();
-    for (name, value) in changes {
-        let changed = value.map_or_else(|| name.unset(&text), |value| name.set(&text, value));
-        text = changed.map_err(|why| {
-            ClientError::invalid(format!("{name} was not changed in {}: {why}", path.display()))
-        })?;
-        if let Some(variable) = variables::origin(&name.to_string(), &environment) {
-            context.warn(format!("{variable} overrides this setting"));
+    let text = config::file::read_text(&path).unwrap_or_default();
+    for (name, _) in &changes {
+        if let Some(entry) = name.overlapping_entry(&text) {
+            context.warn(format!(
+                "another entry still applies to {name}\nTo remove that entry: `djdns config unset {}`",
+                typed(entry)
+            ));
         }
-    }
-
-    if text == before {
-        context.note(format!("{} needs no change", path.display()));
-    } else {
-        save(&path, &text)?;
-        context.note(format!("saved in {}", path.display()));
-        apply(context)?;
-    }
-
-    if context.json {
-        output::print_json(
-            &serde_json::json!({ "file": path.display().to_string(), "changed": text != before }),
-        )?;
     }
     Ok(())
 }
 
-/// Replaces the file, unless the daemon would refuse the new text.
-fn save(path: &Path, text: &str) -> Result<()> {
-    let failed = |error: io::Error| ClientError::file("written", path, &error);
-    let folder = path.parent().filter(|folder| !folder.as_os_str().is_empty());
-    folder.map_or(Ok(()), permissions::create_private_dirs).map_err(failed)?;
+fn change(context: &mut Context, changes: &[Change<'_>]) -> Result<()> {
+    let path = context.config_path()?;
+    let is_changed = SettingsFile::open(&path)?.change(context, changes)?;
 
-    // Relative paths in the text need a file in the same folder.
-    let draft = path.with_extension(format!("{}.draft", std::process::id()));
-    let written =
-        permissions::create_private(&draft).and_then(|mut file| file.write_all(text.as_bytes()));
-    let checked = written.map_err(failed).and_then(|()| {
-        check(&draft).map_err(|why| {
-            let why = why.replace(&*draft.to_string_lossy(), &path.to_string_lossy());
-            ClientError::invalid(format!(
-                "nothing was changed, because {} would have an error: {why}",
-                path.display()
-            ))
-        })
-    });
-    let _ = fs::remove_file(&draft);
-    checked?;
+    if is_changed {
+        context.note(format!("saved in {}", path.display()));
+        apply(context)?;
+    } else {
+        context.note(format!("{} needs no change", path.display()));
+    }
 
-    let mut out = Out::open(Some(path))?;
-    out.write(text.as_bytes())?;
-    out.finish()
-}
-
-fn check(file: &Path) -> Result<(), String> {
-    // A variable must not hide a wrong value.
-    let overrides = variables::list(&environment);
-    let without_overrides =
-        |name: &str| environment(name).filter(|_| overrides.iter().all(|(set, _)| set != name));
-    let config = Config::load(Some(file), &without_overrides).map_err(|error| match error {
-        ConfigError::Wrong { message, .. } => message,
-        other => other.to_string(),
-    })?;
-
-    config.check_reach().map_err(|error| error.to_string())?;
-    config.transfer_rules().map_err(|error| error.to_string())?;
-    config::dnssec::load(&config, &without_overrides).map(drop).map_err(|error| error.to_string())
+    if context.json {
+        output::print_json(
+            &serde_json::json!({ "file": path.display().to_string(), "changed": is_changed }),
+        )?;
+    }
+    Ok(())
 }
 
 /// Makes a running daemon read the file, and says what has no effect yet.

@@ -1,0 +1,145 @@
+//! The only writer of the configuration file.
+//!
+//! Commands take turns, so that no command loses the settings of another. A change is checked before it is saved.
+
+mod checks;
+
+use std::{
+    fs::{File, TryLockError},
+    io::{self, ErrorKind},
+    path::{Path, PathBuf},
+    time::Duration,
+};
+
+use super::{Client, ClientError, Result, session::environment};
+use crate::{
+    clock,
+    config::{self, directories, edit::SettingName, variables},
+    os::{
+        file_system,
+        pending_file::{self, Create, folder_of},
+        permissions, privileges,
+    },
+};
+
+/// Attempts to get the lock, and the pause between them (choice: 30 s, for many commands that each sync a slow disk).
+const LOCK_TRIES_MAX: usize = 3000;
+const LOCK_PAUSE: Duration = Duration::from_millis(10);
+
+/// A setting with its new value, which is written as in a variable. `None` removes the setting.
+pub(crate) type Change<'a> = (SettingName, Option<&'a str>);
+
+/// A configuration file that no other command changes while this value exists. The file need not exist.
+pub(crate) struct SettingsFile {
+    path: PathBuf,
+    /// `None` if there is no file.
+    text: Option<String>,
+    /// Whether this is the machine's file, which the daemon reads as another user.
+    is_shared: bool,
+    _lock: Option<File>,
+}
+
+impl SettingsFile {
+    /// Creates the file's folder, waits for other commands, and reads the file.
+    pub(crate) fn open(path: &Path) -> Result<SettingsFile> {
+        let failed = |error: io::Error| ClientError::file("written", path, &error);
+        let is_shared = path == directories::system_file(&environment);
+        match is_shared {
+            true => permissions::create_public_dirs(folder_of(path)).map_err(failed)?,
+            false => permissions::create_private_dirs(folder_of(path)).map_err(failed)?,
+        }
+
+        // The file itself cannot hold the lock, because it is replaced.
+        let target = pending_file::followed(path).map_err(failed)?;
+        let _lock = lock_folder(folder_of(&target)).map_err(failed)?;
+
+        let text = match config::file::read_text(path) {
+            Ok(text) => Some(text),
+            Err(error) if error.kind() == ErrorKind::NotFound => None,
+            Err(error) => return Err(ClientError::file("read", path, &error)),
+        };
+        Ok(SettingsFile { path: path.to_owned(), text, is_shared, _lock })
+    }
+
+    /// Changes these settings, or none of them. Returns whether the file has changed.
+    ///
+    /// # Errors
+    /// If the daemon would not start with the new settings, or would start without its data.
+    pub(crate) fn change(self, client: &Client, changes: &[Change<'_>]) -> Result<bool> {
+        let before = self.text.as_deref().unwrap_or_default();
+
+        let mut text = before.to_owned();
+        for (name, value) in changes {
+            let changed = value.map_or_else(|| name.unset(&text), |value| name.set(&text, value));
+            text = changed.map_err(|why| {
+                let path = self.path.display();
+                ClientError::invalid(format!("{name} was not changed in {path}: {why}"))
+            })?;
+            if let Some(variable) = variables::origin(&name.to_string(), &environment) {
+                client.warn(format!("{variable} overrides this setting"));
+            }
+        }
+        if text == before {
+            return Ok(false);
+        }
+
+        let draft = checks::Draft { path: &self.path, before, text: &text, changes };
+        let config = draft.check(client)?;
+        self.save(&text)?;
+        draft.warn(client, &config, self.is_shared);
+        Ok(true)
+    }
+
+    /// Writes the first text of the file.
+    ///
+    /// # Errors
+    /// If the file exists, or cannot be written.
+    pub(crate) fn create(self, text: &str) -> Result<()> {
+        if self.text.is_some() {
+            let error = io::Error::new(ErrorKind::AlreadyExists, "it already exists");
+            return Err(ClientError::file("written", &self.path, &error));
+        }
+        self.save(text)
+    }
+
+    fn save(&self, text: &str) -> Result<()> {
+        let create: Create = if self.is_shared { create_shared } else { create_for_user };
+
+        pending_file::replace_text(&self.path, text, create)
+            .and_then(|()| file_system::sync_dir(folder_of(&self.path)))
+            .map_err(|error| ClientError::file("written", &self.path, &error))
+    }
+}
+
+/// Creates a file that every user can read, whatever the umask is.
+fn create_shared(path: &Path) -> io::Result<File> {
+    let file = permissions::create_public(path)?;
+    permissions::make_public(path)?;
+    Ok(file)
+}
+
+/// Creates a private file, because settings may include the password of a proxy.
+fn create_for_user(path: &Path) -> io::Result<File> {
+    let file = permissions::create_private(path)?;
+
+    // After `sudo`, the user whose folder this is has to be able to read the file.
+    let owner = permissions::owner(&folder_of(path).metadata()?);
+    if privileges::is_root() && owner.0 != permissions::owner(&file.metadata()?).0 {
+        // FAT and some network shares refuse this.
+        let _ = permissions::set_owner(path, owner);
+    }
+    Ok(file)
+}
+
+/// Waits for the lock of a folder. `None` if the folder cannot be locked.
+fn lock_folder(folder: &Path) -> io::Result<Option<File>> {
+    for _ in 0..LOCK_TRIES_MAX {
+        match file_system::try_lock_dir(folder) {
+            Ok(lock) => return Ok(Some(lock)),
+            Err(TryLockError::WouldBlock) => clock::pause(LOCK_PAUSE),
+            // Not every file system has locks. If the folder cannot be used at all, the change reports that.
+            Err(TryLockError::Error(_)) => return Ok(None),
+        }
+    }
+    Err(io::Error::new(ErrorKind::TimedOut, "another command is still changing it"))
+}

@@ -1,0 +1,206 @@
+//! Refuses settings with which the daemon would not start, or would start without its data.
+//!
+//! Certificates, listeners and the data directory are checked only if the change concerns them. So a disk that is not mounted
+//! at the moment prevents no other change.
+
+use std::{
+    fmt::Display,
+    net::SocketAddr,
+    path::{self, Path, PathBuf},
+};
+
+use super::Change;
+use crate::{
+    client::{Client, ClientError, Result, location::service_dir, session::environment},
+    clock,
+    config::{self, Config, ConfigError},
+    daemon::certificate,
+    limits::CONFIG_BYTES_MAX,
+    node,
+    os::{path_error, permissions, port_owner},
+    text::settings_file::{self as text, LeftData},
+};
+
+/// The next text of a configuration file.
+pub(super) struct Draft<'a> {
+    pub path: &'a Path,
+    pub before: &'a str,
+    pub text: &'a str,
+    pub changes: &'a [Change<'a>],
+}
+
+/// An address on which a setting makes the daemon listen.
+struct Listener {
+    setting: &'static str,
+    transport: &'static str,
+    address: SocketAddr,
+}
+
+impl Draft<'_> {
+    /// Returns the new settings, unless they are refused.
+    pub(super) fn check(&self, client: &Client) -> Result<Config> {
+        if self.text.len() as u64 > CONFIG_BYTES_MAX {
+            let limit = CONFIG_BYTES_MAX / 1024;
+            return Err(self.refusal(format!("it is longer than {limit} KiB")));
+        }
+
+        let config = match config::draft::load(self.path, self.text, &environment) {
+            Ok(config) => config,
+            Err(ConfigError::Wrong { line, message, .. }) => {
+                return Err(self.refusal(format!("line {line}: {message}")));
+            }
+            Err(error) => return Err(self.refusal(error)),
+        };
+        config.transfer_rules().map_err(|error| self.refusal(error))?;
+
+        self.check_listeners(&config)?;
+        if ["tls-cert", "tls-key", "dot", "doh", "doq"].iter().any(|name| self.sets(name))
+            && let Some(files) = config.tls_files()
+        {
+            certificate::look(&files, clock::now()).map_err(|error| self.refusal(error))?;
+        }
+        if self.changes.iter().any(|(name, _)| name.covers("data-dir")) {
+            self.check_data_dir(client, &config)?;
+        }
+        Ok(config)
+    }
+
+    /// Warns of faults that the user may be about to fix.
+    pub(super) fn warn(&self, client: &Client, config: &Config, is_shared: bool) {
+        let mut taken = Vec::new();
+        for Listener { setting, transport, address } in listeners(config) {
+            if !self.sets(setting) || address.port() == 0 || taken.contains(&address) {
+                continue;
+            }
+            // systemd passes its sockets to the daemon.
+            if let Some(holder) = port_owner::of(transport, address)
+                && !holder.name.starts_with("djdns")
+                && holder.name != "systemd"
+            {
+                client.warn(text::port_taken(address, &holder.to_string()));
+                taken.push(address);
+            }
+        }
+
+        let sets_password = self.changes.iter().any(|(name, value)| {
+            name.covers("peers.proxy") && value.is_some_and(|url| url.contains('@'))
+        });
+        let mode = permissions::exposed_mode(self.path).ok().flatten();
+        if sets_password && mode.is_some_and(|mode| mode & 0o004 != 0) {
+            let command = (!is_shared).then(|| permissions::private_command(self.path));
+            client.warn(text::exposed_password(self.path, command.as_deref()));
+        }
+    }
+
+    fn sets(&self, setting: &str) -> bool {
+        self.changes.iter().any(|(name, value)| value.is_some() && name.covers(setting))
+    }
+
+    fn refusal(&self, cause: impl Display) -> ClientError {
+        ClientError::invalid(text::refused(self.path, &cause.to_string()))
+    }
+
+    /// Refuses a new listener on the address of another listener.
+    fn check_listeners(&self, config: &Config) -> Result<()> {
+        let all = listeners(config);
+        // For port 0 the system chooses a free port each time.
+        for new in all.iter().filter(|new| self.sets(new.setting) && new.address.port() != 0) {
+            let rival = all.iter().find(|other| {
+                other.setting != new.setting
+                    && other.transport == new.transport
+                    && other.address == new.address
+            });
+            if let Some(rival) = rival {
+                let cause = text::shared_address(new.setting, rival.setting, new.address);
+                return Err(self.refusal(cause));
+            }
+        }
+        Ok(())
+    }
+
+    /// Refuses a data directory that cannot be created, or that lacks the node of the present directory.
+    fn check_data_dir(&self, client: &Client, config: &Config) -> Result<()> {
+        let Some(new) = self.data_dir(config.data_dir.clone()) else { return Ok(()) };
+        // An ordinary user cannot look into the service's directory.
+        let is_service = Some(new.as_path()) == service_dir();
+        let has_node = new.join("pages").is_dir() || is_service && !node::is_new(&new);
+        if !has_node && let Some(cause) = obstacle(&new) {
+            return Err(self.refusal(text::unusable_data_dir(&new, &cause)));
+        }
+
+        // A new file for `--config` sets up a further node.
+        if self.before.trim().is_empty() && client.options().config_file.is_some() {
+            return Ok(());
+        }
+
+        let named = config::data_dir_despite_errors(Some(self.path), &environment);
+        let Some(old) = self.data_dir(named) else { return Ok(()) };
+        let is_of_service = Some(old.as_path()) == service_dir();
+        let has_data = old.join("pages").is_dir() || is_of_service && !node::is_new(&old);
+        let is_same = old.canonicalize().is_ok_and(|old| new.canonicalize().ok() == Some(old));
+        // A user's own file does not affect the service.
+        if !has_data || is_same || is_of_service && !self.is_file_of_service() {
+            return Ok(());
+        }
+
+        if has_node {
+            client.warn(text::other_node(&old, &new));
+            return Ok(());
+        }
+        let left = LeftData {
+            old: &old,
+            new: &new,
+            new_exists: new.exists(),
+            is_of_service,
+            starts_at_login: client.login_entries().is_ok_and(|entries| !entries.is_empty()),
+        };
+        Err(ClientError::invalid(left))
+    }
+
+    /// The data directory that this file means, if its `data-dir` is `named`.
+    fn data_dir(&self, named: Option<PathBuf>) -> Option<PathBuf> {
+        let of_service = service_dir().filter(|dir| self.is_file_of_service() && dir.exists());
+        let dir = named
+            .or(of_service.map(Path::to_owned))
+            .or_else(|| config::default_data_dir(&environment).ok())?;
+
+        path::absolute(dir).ok()
+    }
+
+    fn is_file_of_service(&self) -> bool {
+        self.path == Path::new(config::SYSTEM_FILE)
+    }
+}
+
+/// The listeners for DNS. The daemon does not start without them.
+fn listeners(config: &Config) -> Vec<Listener> {
+    let lists = [
+        ("dns", "udp", &config.dns),
+        ("dns", "tcp", &config.dns),
+        ("dot", "tcp", &config.dot),
+        ("doh", "tcp", &config.doh),
+        ("doq", "udp", &config.doq),
+    ];
+
+    let mut listeners = Vec::new();
+    for (setting, transport, addresses) in lists {
+        for address in addresses {
+            listeners.push(Listener { setting, transport, address: *address });
+        }
+    }
+    listeners
+}
+
+/// Why this user cannot create a node in a directory, whose path is absolute.
+fn obstacle(dir: &Path) -> Option<String> {
+    if let Some(cause) = path_error::obstacle(dir) {
+        return Some(cause);
+    }
+
+    let existing = dir.ancestors().find(|above| above.exists())?;
+    if !existing.is_dir() {
+        return Some(format!("{} is not a directory", existing.display()));
+    }
+    (!permissions::is_writable(existing))
+        .then(|| format!("you cannot write to {}", existing.display()))
+}

@@ -1,0 +1,87 @@
+//! Refusals and warnings about a change of the configuration file.
+
+use std::{
+    fmt::{self, Display, Formatter},
+    net::SocketAddr,
+    path::Path,
+};
+
+use super::shell_word::typed;
+
+/// Why the new text of a file is not saved.
+pub(crate) fn refused(file: &Path, cause: &str) -> String {
+    format!("nothing was changed, because {} would have an error\n{cause}", file.display())
+}
+
+pub(crate) fn shared_address(setting: &str, other: &str, address: SocketAddr) -> String {
+    format!("`{setting}` and `{other}` both have the address {address}. Choose another port")
+}
+
+pub(crate) fn port_taken(address: SocketAddr, holder: &str) -> String {
+    format!(
+        "djdns cannot start while {holder} uses {address}\n\
+         Stop that program before the next start, or choose another address or port"
+    )
+}
+
+/// `command` makes the file private. The machine's file has no such command, because the daemon reads it as another user.
+pub(crate) fn exposed_password(file: &Path, command: Option<&str>) -> String {
+    let remedy = match command {
+        Some(command) => format!("Run {command}"),
+        None => "Give the file to the daemon's group, and let only that group read it".to_owned(),
+    };
+    format!("every user can read the proxy's password in {}\n{remedy}", file.display())
+}
+
+pub(crate) fn unusable_data_dir(dir: &Path, cause: &str) -> String {
+    format!("{} cannot be the data directory: {cause}", dir.display())
+}
+
+/// The new data directory has a node too, which may be a copy.
+pub(crate) fn other_node(old: &Path, new: &Path) -> String {
+    format!(
+        "commands now use the data in {}\n\
+         The data in {} stays there, and a running daemon uses it until you stop that daemon",
+        new.display(),
+        old.display()
+    )
+}
+
+/// A change of `data-dir` that would leave the node behind.
+pub(crate) struct LeftData<'a> {
+    pub old: &'a Path,
+    pub new: &'a Path,
+    pub new_exists: bool,
+    /// Whether `old` is the directory of the system's service, whose unit names it.
+    pub is_of_service: bool,
+    /// Whether djdns starts at login, with `old` as an argument.
+    pub starts_at_login: bool,
+}
+
+impl Display for LeftData<'_> {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        writeln!(f, "nothing was changed, because djdns would start without your pages")?;
+        writeln!(f, "They are in {}, and the setting does not move them", self.old.display())?;
+        if self.is_of_service {
+            return f.write_str(
+                "The system service always uses that directory. To use another disk, mount the disk there",
+            );
+        }
+
+        let old = typed(self.old.display());
+        let new = typed(self.new.display());
+        writeln!(f, "Move the data, and then repeat this command:")?;
+        if self.starts_at_login {
+            writeln!(f, "  djdns autostart --off")?;
+        }
+        writeln!(f, "  djdns serve --stop")?;
+        match self.new_exists {
+            true => write!(f, "  mv {old}/* {new}")?,
+            false => write!(f, "  mv {old} {new}")?,
+        }
+        if self.starts_at_login {
+            f.write_str("\nAfterwards, `djdns autostart` starts djdns at login again")?;
+        }
+        Ok(())
+    }
+}
