@@ -21,6 +21,9 @@ const DELEGATES_SINCE: u32 = 258;
 /// The suffix under which all names of pages resolve, too.
 const SUFFIX: &str = "djdns.alt";
 
+/// Firefox turns off its default secure DNS if the machine denies this name, which djdns does.
+pub const BROWSER_CANARY: &str = "use-application-dns.net";
+
 /// The built-in negative trust anchors of systemd-resolved.
 ///
 /// They apply only if none is configured (dnssec-trust-anchors.d(5)), so the file of djdns repeats
@@ -120,7 +123,9 @@ fn whole(found: &ResolverSetup, desired: &DesiredSetup, plan: &mut Plan) {
 ///
 /// Before version 258 the servers of all files are one list, so that those of earlier files would be asked as well.
 fn split(found: &ResolverSetup, desired: &DesiredSetup, plan: &mut Plan) -> Result<()> {
-    let (servers, routes) = (servers(desired), routes(desired));
+    let servers = servers(desired);
+    let routes = format!("{} ~{BROWSER_CANARY}", routes(desired));
+
     if has_delegates(found) {
         plan.put(DELEGATE, format!("{HEAD}[Delegate]\nDNS={servers}\nDomains={routes}\n"));
     } else if found.strict {

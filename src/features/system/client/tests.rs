@@ -191,8 +191,9 @@ fn each_manager_gets_its_own_files() {
 fn only_systemd_resolved_supports_split() {
     let old = planned(&resolved(), &desired(true));
     assert!(
-        old.contains("DNS=\n    DNS=127.0.0.1\n    Domains=~ct ~djdns.alt\n")
-            && old.contains("note: systemd before 258"),
+        old.contains(
+            "DNS=\n    DNS=127.0.0.1\n    Domains=~ct ~djdns.alt ~use-application-dns.net\n"
+        ) && old.contains("note: systemd before 258"),
         "{old}"
     );
     let new = resolved();
@@ -379,7 +380,11 @@ fn enabling_with_other_options_keeps_old_files() {
     assert!(enable_on(&root, false).unwrap().already);
     apply::enable(&root, &desired(true), false, &mut |_| Vec::new()).unwrap();
     let drop_in = text(dir.path(), "/etc/systemd/resolved.conf.d/zz-djdns.conf");
-    assert!(drop_in.contains("Domains=~ct ~djdns.alt\n") && !drop_in.contains("~."), "{drop_in}");
+    assert!(
+        drop_in.contains("Domains=~ct ~djdns.alt ~use-application-dns.net\n")
+            && !drop_in.contains("~."),
+        "{drop_in}"
+    );
     let record = Record::load(&root).unwrap().unwrap();
     assert!(record.changes.iter().all(|change| change.before == Thing::Absent));
 }

@@ -14,6 +14,7 @@ use crate::{
             detect::{Governor, ResolverSetup},
             files::Root,
             plan::DesiredSetup,
+            resolved::BROWSER_CANARY,
         },
         daemon::{COMMON_SUFFIX, write_public},
         limits::ROUTED_SUFFIXES_MAX,
@@ -121,8 +122,9 @@ fn has_only_fallback(root: &Root) -> bool {
 
 fn wanted(root: &Root, desired: &DesiredSetup) -> Settings {
     let mut domains = desired.domains.clone();
-    domains.retain(|domain| domain != COMMON_SUFFIX);
-    domains.push(COMMON_SUFFIX.to_owned());
+    let common = [COMMON_SUFFIX, BROWSER_CANARY];
+    domains.retain(|domain| !common.contains(&domain.as_str()));
+    domains.extend(common.map(str::to_owned));
     domains.truncate(ROUTED_SUFFIXES_MAX);
 
     let is_default_route = has_only_fallback(root) && !ResolvedConf::read(&root.at("/")).encrypted;
