@@ -247,6 +247,12 @@ pub(crate) enum Advice {
     FallbackQuestion,
     NoFallback,
     DaemonStopped,
+    Searches {
+        domains: Vec<String>,
+    },
+    SearchWithoutPage {
+        domain: String,
+    },
 
     // The service.
     ServiceStopped(Platform),
@@ -333,6 +339,8 @@ pub(crate) enum SystemError {
     WouldLoseTls,
     AddressBesideService,
     FallbackWithoutService,
+    SearchWithoutService,
+    SearchOutsidePages { domain: String },
     ServiceStopped,
     DataDirMissing { data_dir: PathBuf },
 

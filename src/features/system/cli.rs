@@ -96,6 +96,12 @@ struct Enable {
     /// only for a public domain that your pages may replace
     #[arg(long, value_name = "NAME", value_parser = domain)]
     domain: Vec<Name>,
+    /// Let programs find short names below this page name, so that `ssh nas` reaches nas.ourclub; may be repeated. Only on Linux
+    #[arg(long, value_name = "NAME", value_parser = domain)]
+    search: Vec<Name>,
+    /// Undo --search
+    #[arg(long, conflicts_with = "search")]
+    no_search: bool,
     /// Install no service, and use the daemon at this address; may be repeated. Only on Linux
     #[arg(long, value_name = "ADDR", value_parser = address)]
     address: Vec<SocketAddr>,
@@ -301,9 +307,20 @@ impl System {
                     false => output::print(&output::clean(&status.to_string())),
                 };
             }
-            Action::Enable(Enable { split, all, domain, address, fallback, force, dry_run }) => {
+            Action::Enable(Enable {
+                split,
+                all,
+                domain,
+                search,
+                no_search,
+                address,
+                fallback,
+                force,
+                dry_run,
+            }) => {
                 let nameserver = NameserverOptions { split, domains: domain, addresses: address };
-                let choices = ServiceChoices { fallback, all };
+                let search = (no_search || !search.is_empty()).then_some(search);
+                let choices = ServiceChoices { fallback, all, search };
                 if dry_run {
                     return show_plan(Some(context.plan_system_enable_with(
                         &nameserver,

@@ -80,16 +80,21 @@ pub struct NameserverOptions {
 }
 
 /// The options of `enable` for which the released [`NameserverOptions`] has no fields.
-#[derive(Clone, Copy, Default)]
+#[derive(Clone, Default)]
 pub(crate) struct ServiceChoices {
     /// Whether the previous nameservers may replace a stopped service.
     pub fallback: Option<bool>,
     /// Send all names to djdns, also where the pages' domains could be routed.
     pub all: bool,
+    /// The domains that programs append to a short name. `None` keeps the previous choice.
+    pub search: Option<Vec<Name>>,
 }
 
 impl ServiceChoices {
-    fn check(self, options: &SystemOptions) -> Result<()> {
+    fn check(&self, has_service: bool, options: &SystemOptions) -> Result<()> {
+        if self.search.is_some() && !has_service {
+            return Err(ClientError::invalid(SystemError::SearchWithoutService));
+        }
         if self.all && options.platform() != Platform::Linux {
             return Err(ClientError::invalid(
                 "--all works only on Linux. This system sends only page names to djdns",
@@ -248,7 +253,7 @@ impl Client {
         if choices.fallback.is_some() && !has_service {
             return Err(ClientError::invalid(SystemError::FallbackWithoutService));
         }
-        choices.check(options)?;
+        choices.check(has_service, options)?;
         if let Some(machine) = options.writable_machine()? {
             return service::enable(self, &machine, nameserver, options);
         }
@@ -302,12 +307,13 @@ impl Client {
         choices: ServiceChoices,
         options: &SystemOptions,
     ) -> Result<SystemPlan> {
-        choices.check(options)?;
+        let has_service = nameserver.wants_service(self, options)?;
+        choices.check(has_service, options)?;
         if let Some(machine) = options.machine()? {
             return service::plan_enable(self, &machine, nameserver, options);
         }
         let root = options.root();
-        if nameserver.wants_service(self, options)? {
+        if has_service {
             return systemd::plan_enable(self, &root, nameserver, choices, options);
         }
         let daemon = if root.is_real() { probe::daemon(self) } else { None };
@@ -599,6 +605,7 @@ impl NameserverOptions {
             },
             split: self.split,
             by_link: false,
+            search: Vec::new(),
             domains: if domains.is_empty() { served } else { domains },
         })
     }

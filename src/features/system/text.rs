@@ -125,6 +125,15 @@ impl Display for Advice {
                  They may lack your encryption or validation. To allow them, run `djdns system enable --fallback yes`".into()
             }
             DaemonStopped => "your daemon does not run now. To start it, run `djdns autostart`".into(),
+            Searches { domains } => format!(
+                "programs also look for short names below {}\n\
+                 To end that, run `djdns system enable --no-search`",
+                domains.join(", ")
+            ),
+            SearchWithoutPage { domain } => format!(
+                "programs do not look for short names below {domain}, because no page has that name\n\
+                 They will as soon as you join that page. To correct the name, give --search again"
+            ),
 
             ServiceStopped(platform) => {
                 format!("a service is not running. Start it with {}", enable(platform))
@@ -431,6 +440,14 @@ impl Display for SystemError {
             FallbackWithoutService => {
                 "--fallback applies only to the service on Linux\nThat needs systemd, and no --address".into()
             }
+            SearchWithoutService => {
+                "--search and --no-search apply only to the service on Linux\n\
+                 That needs systemd, and no --address. Otherwise add a search domain in the system's network settings".into()
+            }
+            SearchOutsidePages { domain } => format!(
+                "--search takes a page name, and {domain} is not in your pages\n\
+                 Add other search domains in the system's network settings"
+            ),
             ServiceStopped => {
                 "the pause has ended, but the service does not run\nStart it with `djdns system enable`".into()
             }

@@ -7,13 +7,20 @@ use super::{
     files::Thing,
     plan::{DesiredSetup, HEAD, Plan},
 };
-use crate::{client::Result, config::system_dns::REPLACED, features::system::api::Advice};
+use crate::{
+    client::Result,
+    config::{resolv_conf::ResolvConf, system_dns::REPLACED},
+    features::system::api::Advice,
+};
 
 /// The script of vpnc and OpenConnect restores its copy only over a file with this comment.
 pub const VPNC_MARK: &str = "#@VPNC_GENERATED@";
 
 /// Begins the comments that name the replaced servers.
 const WAS: &str = "# was: ";
+
+/// Precedes the last line, which adds the pages to the search list. Of several such lines only the last counts.
+const SEARCH_HEAD: &str = "# with --search:";
 
 pub fn plan(found: &ResolverSetup, desired: &DesiredSetup) -> Result<Plan> {
     let mut plan = Plan::default();
@@ -57,6 +64,13 @@ pub fn replacement(original: &str, desired: &DesiredSetup) -> Result<String> {
             text += &format!("{line}\n");
         }
     }
+
+    if !desired.search.is_empty() {
+        let mut search = ResolvConf::parse(original).search;
+        search.retain(|domain| domain != "." && !desired.search.contains(domain));
+        search.extend(desired.search.iter().cloned());
+        text += &format!("{SEARCH_HEAD}\nsearch {}\n", search.join(" "));
+    }
     Ok(text)
 }
 
@@ -68,7 +82,7 @@ pub fn original_of(replacement: &str) -> Option<String> {
     }
 
     let mut text = String::new();
-    for line in replacement.strip_prefix(HEAD)?.lines() {
+    for line in replacement.strip_prefix(HEAD)?.lines().take_while(|line| *line != SEARCH_HEAD) {
         if !line.starts_with("nameserver") {
             text += &format!("{}\n", line.trim_start_matches(WAS));
         }

@@ -28,6 +28,9 @@ pub struct DesiredSetup {
     /// Whether systemd-resolved routes these domains to a link of djdns. Only the service does that.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub by_link: bool,
+    /// The domains that programs append to a short name, after the network's own search domains.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub search: Vec<String>,
 }
 
 impl DesiredSetup {

@@ -10,6 +10,7 @@ use super::{
 use crate::client::Result;
 
 const PARTS_HEAD: &str = "/etc/resolvconf/resolv.conf.d/head";
+const PARTS_BASE: &str = "/etc/resolvconf/resolv.conf.d/base";
 const SETTINGS: &str = "/etc/resolvconf.conf";
 
 /// The plan for Debian's resolvconf.
@@ -23,6 +24,11 @@ pub fn plan_parts(sight: &Sight, desired: &DesiredSetup) -> Result<Plan> {
         .map(|address| format!("nameserver {address}\n"))
         .collect();
     plan.put(PARTS_HEAD, format!("{}{HEAD}{lines}", whole(sight.text(PARTS_HEAD)?)));
+    if !desired.search.is_empty() {
+        // resolvconf merges this file's search list with the lists of the networks.
+        let line = format!("search {}\n", desired.search.join(" "));
+        plan.put(PARTS_BASE, format!("{}{HEAD}{line}", whole(sight.text(PARTS_BASE)?)));
+    }
     plan.run("resolvconf -u");
     plan.note(
         "resolvconf also lists the network's nameservers, so programs query them when djdns fails",
@@ -36,8 +42,12 @@ pub fn plan_settings(sight: &Sight, desired: &DesiredSetup) -> Result<Plan> {
     let addresses: Vec<String> =
         desired.plain_addresses()?.iter().map(ToString::to_string).collect();
     // A shell reads the file, so the last value counts.
-    let line = format!("name_servers=\"{}\"\n", addresses.join(" "));
-    plan.put(SETTINGS, format!("{}{HEAD}{line}", whole(sight.text(SETTINGS)?)));
+    let mut lines = format!("name_servers=\"{}\"\n", addresses.join(" "));
+    if !desired.search.is_empty() {
+        let search = desired.search.join(" ");
+        lines += &format!("search_domains_append=\"$search_domains_append {search}\"\n");
+    }
+    plan.put(SETTINGS, format!("{}{HEAD}{lines}", whole(sight.text(SETTINGS)?)));
     plan.run("resolvconf -u");
     Ok(plan)
 }

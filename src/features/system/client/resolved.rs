@@ -160,8 +160,19 @@ fn domains(desired: &DesiredSetup) -> Vec<&str> {
     domains.filter(|domain| *domain != SUFFIX).chain([SUFFIX]).collect()
 }
 
+/// The search domains, and then the domains that are only routed, which have a `~`.
+pub fn route_list(desired: &DesiredSetup) -> Vec<String> {
+    let mut routes = desired.search.clone();
+    for domain in domains(desired) {
+        if !desired.search.iter().any(|searched| searched == domain) {
+            routes.push(format!("~{domain}"));
+        }
+    }
+    routes
+}
+
 fn routes(desired: &DesiredSetup) -> String {
-    domains(desired).iter().map(|domain| format!("~{domain}")).collect::<Vec<_>>().join(" ")
+    route_list(desired).join(" ")
 }
 
 /// Writes an address as `127.0.0.1` for port 53, or as `127.0.0.1:5300`.

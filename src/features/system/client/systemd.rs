@@ -53,6 +53,7 @@ use crate::{
     },
     node,
     os::{platform::Platform, systemd},
+    page::name::Name,
 };
 
 /// Whether this machine can have the service. The directory of a test cannot.
@@ -112,6 +113,11 @@ fn records(
         }
     }
 
+    let search = match choices.search {
+        Some(names) => search_domains(names, &domains)?,
+        None => previous.as_ref().map_or(Vec::new(), |previous| previous.search.clone()),
+    };
+
     let record = ServiceRecord {
         version: 1,
         is_complete: true,
@@ -127,10 +133,26 @@ fn records(
             && previous.as_ref().is_none_or(|previous| previous.keeps_tls),
         lasting_server: vpn::lasting_server(root, previous.as_ref(), options.force),
         domains,
+        search,
         fallback: choices.fallback.or(previous.as_ref().and_then(|previous| previous.fallback)),
         paused_until: None,
     };
     Ok((previous, record))
+}
+
+/// The domains of `--search`, each once. `allowed` has the public domains that pages may replace.
+fn search_domains(names: Vec<Name>, allowed: &[String]) -> Result<Vec<String>> {
+    let mut search = Vec::new();
+    for name in names {
+        let domain = name.to_host();
+        if !is_suffix(&domain) || !is_routable(&domain, allowed) {
+            return Err(ClientError::invalid(SystemError::SearchOutsidePages { domain }));
+        }
+        if !search.contains(&domain) {
+            search.push(domain);
+        }
+    }
+    Ok(search)
 }
 
 /// The machine's settings as far as they are known before the service runs.
@@ -393,6 +415,10 @@ fn report(
     client.hint(Advice::WhoDecides { account, is_limited: record.split && !record.is_automatic });
     if record.is_automatic && desired.split {
         client.hint(Advice::WidensWithSettings);
+    }
+
+    for advice in status::search_advice(record, desired) {
+        client.hint(advice);
     }
 
     // There is no plan while a VPN's file hides the manager.

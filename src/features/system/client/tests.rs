@@ -70,7 +70,13 @@ pub(super) fn machines() -> [tempfile::TempDir; 5] {
 
 fn desired(split: bool) -> DesiredSetup {
     let addresses = vec![([127, 0, 0, 1], 53).into()];
-    DesiredSetup { addresses, split, domains: vec!["ct".to_owned()], by_link: false }
+    DesiredSetup {
+        addresses,
+        split,
+        domains: vec!["ct".to_owned()],
+        by_link: false,
+        search: Vec::new(),
+    }
 }
 
 /// Every file, link and directory of a machine.

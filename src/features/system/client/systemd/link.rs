@@ -14,9 +14,9 @@ use crate::{
             detect::{Governor, ResolverSetup},
             files::Root,
             plan::DesiredSetup,
-            resolved::BROWSER_CANARY,
+            resolved::{BROWSER_CANARY, route_list},
         },
-        daemon::{COMMON_SUFFIX, write_public},
+        daemon::write_public,
         limits::ROUTED_SUFFIXES_MAX,
     },
     os::interfaces::INTERFACES_DIR,
@@ -34,7 +34,7 @@ const STATE_DIRS: [&str; 2] = ["/run/systemd/resolve/netif", "/run/systemd/netif
 #[derive(Debug, Default, PartialEq, Eq)]
 struct Settings {
     servers: Vec<String>,
-    /// Without `~`. The root stands for all names.
+    /// A domain that is no search domain has a `~`. The root stands for all names.
     domains: Vec<String>,
     is_default_route: bool,
 }
@@ -49,9 +49,7 @@ impl Settings {
                     "SERVERS" | "DNS" => {
                         settings.servers.extend(value.split('#').next().map(str::to_owned));
                     }
-                    "DOMAINS" | "ROUTE_DOMAINS" => {
-                        settings.domains.push(value.trim_start_matches('~').to_owned());
-                    }
+                    "DOMAINS" | "ROUTE_DOMAINS" => settings.domains.push(value.to_owned()),
                     "DEFAULT_ROUTE" => settings.is_default_route = value == "yes",
                     _ => {}
                 }
@@ -100,10 +98,11 @@ pub fn publish_others(root: &Root) -> std::io::Result<()> {
     let mut text = String::new();
     let mut domains = Vec::new();
     for link in other_links(root) {
-        if link.domains.iter().any(|domain| domain == ".") {
+        let routed = link.domains.iter().map(|domain| domain.trim_start_matches('~'));
+        if routed.clone().any(|domain| domain == ".") {
             text.extend(link.servers.iter().map(|server| format!("nameserver {server}\n")));
         }
-        domains.extend(link.domains.into_iter().filter(|domain| domain != "."));
+        domains.extend(routed.filter(|domain| *domain != ".").map(str::to_owned));
     }
     if !domains.is_empty() {
         text += &format!("search {}\n", domains.join(" "));
@@ -121,10 +120,11 @@ fn has_only_fallback(root: &Root) -> bool {
 }
 
 fn wanted(root: &Root, desired: &DesiredSetup) -> Settings {
-    let mut domains = desired.domains.clone();
-    let common = [COMMON_SUFFIX, BROWSER_CANARY];
-    domains.retain(|domain| !common.contains(&domain.as_str()));
-    domains.extend(common.map(str::to_owned));
+    let mut domains = route_list(desired);
+    let canary = format!("~{BROWSER_CANARY}");
+    if !domains.contains(&canary) {
+        domains.push(canary);
+    }
     domains.truncate(ROUTED_SUFFIXES_MAX);
 
     let is_default_route = has_only_fallback(root) && !ResolvedConf::read(&root.at("/")).encrypted;
@@ -163,7 +163,7 @@ pub fn apply(root: &Root, desired: &DesiredSetup) -> anyhow::Result<()> {
     // The server comes last, because a link without domains would get all names.
     let Settings { servers, domains, is_default_route } = wanted(root, desired);
     command(&format!("resolvectl default-route {NAME} {is_default_route}"))?;
-    command(&format!("resolvectl domain {NAME} ~{}", domains.join(" ~")))?;
+    command(&format!("resolvectl domain {NAME} {}", domains.join(" ")))?;
     command(&format!("resolvectl dnssec {NAME} no"))?;
     command(&format!("resolvectl dnsovertls {NAME} no"))?;
     command(&format!("resolvectl dns {NAME} {}", servers.join(" ")))

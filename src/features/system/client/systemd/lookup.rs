@@ -1,6 +1,10 @@
 //! Looks names up as a program does, and finds what stands between programs and a running service.
 
-use super::{fallback, record::ServiceRecord, reports, vpn};
+use super::{
+    fallback,
+    record::{ServiceRecord, is_at_or_below},
+    reports, vpn,
+};
 use crate::{
     config::{
         resolv_conf::ResolvConf,
@@ -136,8 +140,4 @@ fn has_full_vpn(root: &Root) -> bool {
 /// The domains that systemd-resolved routes to other links.
 fn link_domains(root: &Root) -> Vec<String> {
     ResolvConf::parse(&root.text(RESOLVED_LINKS).to_lowercase()).search
-}
-
-fn is_at_or_below(name: &str, domain: &str) -> bool {
-    name.strip_suffix(domain).is_some_and(|rest| rest.is_empty() || rest.ends_with('.'))
 }

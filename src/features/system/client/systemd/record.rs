@@ -52,6 +52,9 @@ pub struct ServiceRecord {
     pub lasting_server: Option<String>,
     /// The domains that the administrator has allowed, in addition to the suffixes that the daemon lists.
     pub domains: Vec<String>,
+    /// The domains that programs append to a short name, while the daemon has pages for them.
+    #[serde(default)]
+    pub search: Vec<String>,
     /// Whether the machine may use its previous nameservers while the daemon does not answer. `None` until the user has chosen.
     pub fallback: Option<bool>,
     /// In seconds since 1970 (UTC).
@@ -133,9 +136,17 @@ impl ServiceRecord {
             domains.push(COMMON_SUFFIX.to_owned());
         }
 
+        // Without its page, a search domain would send every short name to the upstreams.
+        let mut search = self.search.clone();
+        search.retain(|name| domains.iter().any(|domain| is_at_or_below(name, domain)));
+
         // Any account could take another port while the daemon is down.
         let split = self.is_split(list);
         let by_link = split && self.by_link && list.address.port() == 53;
-        DesiredSetup { addresses: vec![list.address], split, domains, by_link }
+        DesiredSetup { addresses: vec![list.address], split, domains, by_link, search }
     }
+}
+
+pub fn is_at_or_below(name: &str, domain: &str) -> bool {
+    name.strip_suffix(domain).is_some_and(|rest| rest.is_empty() || rest.ends_with('.'))
 }

@@ -10,7 +10,7 @@ use super::{
 use crate::{
     features::system::{
         api::{Advice, NameserverProblem, Outage, ServiceStatus, SystemState, SystemStatus},
-        client::{files::Root, probe, record::Record, service::is_routable},
+        client::{files::Root, plan::DesiredSetup, probe, record::Record, service::is_routable},
         daemon::ERROR_FILE,
         limits::{GUARD_PROBE_TIMEOUT, RESTART_NEWS_SECONDS},
     },
@@ -73,6 +73,18 @@ pub fn problem(root: &Root, record: &ServiceRecord, now: u64) -> Option<Nameserv
     is_news.then(|| NameserverProblem::Restarted { outage, at, unit: record.unit().to_owned() })
 }
 
+/// Says which search domains are in use, and which wait for their page.
+pub fn search_advice(record: &ServiceRecord, desired: &DesiredSetup) -> Vec<Advice> {
+    let mut advice = Vec::new();
+    if !desired.search.is_empty() {
+        advice.push(Advice::Searches { domains: desired.search.clone() });
+    }
+    for domain in record.search.iter().filter(|domain| !desired.search.contains(domain)) {
+        advice.push(Advice::SearchWithoutPage { domain: domain.clone() });
+    }
+    advice
+}
+
 /// Adds the service to the status of the machine's files.
 pub fn add_service(status: &mut SystemStatus, root: &Root, record: &ServiceRecord, now: u64) {
     let is_paused = record.is_paused(now);
@@ -109,6 +121,11 @@ pub fn add_service(status: &mut SystemStatus, root: &Root, record: &ServiceRecor
     if let Some(list) = &list {
         if !record.may_fall_back(list) {
             advice.push(Advice::NoFallback.to_string());
+        }
+
+        if !is_paused {
+            advice
+                .extend(search_advice(record, &record.desired(list)).iter().map(Advice::to_string));
         }
 
         let mut domains = list.suffixes.clone();

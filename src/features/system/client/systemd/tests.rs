@@ -29,6 +29,7 @@ fn record() -> ServiceRecord {
         keeps_tls: false,
         lasting_server: None,
         domains: Vec::new(),
+        search: Vec::new(),
         fallback: None,
         paused_until: None,
     }
@@ -294,4 +295,41 @@ fn only_an_automatic_choice_widens() {
         !automatic.is_split(&list("ct !all")) && !automatic.is_split(&list(&"ct ".repeat(300)))
     );
     assert!(with_tls.is_split(&list("ct !all")) && !with_tls.is_split(&list("ct !all !encrypted")));
+}
+
+#[test]
+fn a_search_domain_follows_its_page() {
+    let original = "nameserver 192.168.1.1\nsearch lan\n";
+    let dir = machine(&[("/etc/resolv.conf", original)]);
+    let root = Root::new(dir.path());
+    let record = ServiceRecord { search: vec!["ff.ct".to_owned()], ..record() };
+
+    turn(&root, &record, Some(&list("ourclub")));
+    assert!(resolv_conf(&root).ends_with("search lan\n"));
+
+    turn(&root, &record, Some(&list("ourclub ct")));
+    assert!(resolv_conf(&root).ends_with("search lan ff.ct\n"));
+    assert!(!turn(&root, &record, Some(&list("ourclub ct"))));
+
+    // A VPN may put this file back when nothing else has the original.
+    let recovered = super::super::plain::original_of(&resolv_conf(&root));
+    assert_eq!(recovered.as_deref(), Some(original));
+}
+
+#[test]
+fn every_manager_gets_and_loses_a_search_domain() {
+    let record = ServiceRecord { search: vec!["ff.ct".to_owned()], ..record() };
+
+    for dir in machines() {
+        let root = Root::new(dir.path());
+        fs::create_dir(root.at("/var/lib/djdns-system")).unwrap();
+        let before = picture(dir.path());
+
+        turn(&root, &record, Some(&list("ct")));
+        let changes = Record::load(&root).unwrap().unwrap().changes;
+        assert!(changes.iter().any(|change| root.text(&change.path).contains(" ff.ct")));
+
+        turn(&root, &record, None);
+        assert_eq!(picture(dir.path()), before);
+    }
 }
