@@ -17,7 +17,7 @@ use crate::{beacon::Beacon, os::refused_sends::Refusal, runtime, sync::How};
 
 pub(crate) use crate::os::interfaces::{NetworkChanges, Route, default_routes};
 pub use interfaces::own_addresses;
-pub(crate) use interfaces::{beacon_addresses, lasting_addresses, public_ipv6};
+pub(crate) use interfaces::{beacon_addresses, is_on_guest_bridge, lasting_addresses, public_ipv6};
 
 /// The parser of broadcast datagrams, for tests and fuzzing.
 pub use broadcast::packet::{Packet, PacketRefusal};

@@ -26,6 +26,7 @@ pub(crate) mod interfaces;
 pub(crate) mod launchd;
 pub(crate) mod launcher;
 pub(crate) mod menu;
+pub(crate) mod network_namespace;
 pub(crate) mod nrpt;
 pub(crate) mod open_files;
 pub(crate) mod path_error;

@@ -1,6 +1,9 @@
 //! Upstream resolvers that are configured and not used, and what their settings ask of the machine.
 
-use std::{net::SocketAddr, path::PathBuf};
+use std::{
+    net::{Ipv4Addr, SocketAddr},
+    path::PathBuf,
+};
 
 use serde::{Deserialize, Serialize};
 
@@ -12,6 +15,10 @@ pub struct LeftOut {
     #[serde(serialize_with = "crate::store::lossy_path")]
     pub file: PathBuf,
 }
+
+/// The containers' nameserver, which passes queries back to this machine's nameserver. No network uses 198.18.0.0/15 (RFC 2544),
+/// and proxies take their stand-in addresses from its first half.
+pub(crate) const RELAY_ADDRESS: Ipv4Addr = Ipv4Addr::new(198, 19, 0, 53);
 
 /// Why a server is not used.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -21,7 +21,7 @@ use super::{
 };
 pub use crate::api::upstream::{LeftOut, Reason};
 use crate::{
-    api::problem::SettingProblem,
+    api::{problem::SettingProblem, upstream::RELAY_ADDRESS},
     dns::Upstream,
     limits::CONFIG_BYTES_MAX,
     os::{interfaces, resolver_settings},
@@ -279,7 +279,26 @@ pub(super) fn unreadable(root: &Path, used: Option<&Path>) -> Vec<SettingProblem
     files.into_iter().filter_map(problem).collect()
 }
 
+/// The servers that programs ask by `/etc/resolv.conf`, also if they are djdns or the stub of systemd-resolved.
+pub(crate) fn listed_servers(root: &Path) -> Vec<SocketAddr> {
+    let mut servers = Vec::new();
+    for server in conf(root, &file(RESOLV_CONF)).unwrap_or_default().nameservers {
+        let (address, verdict) = judge(root, &server, &[]);
+        if verdict != Err(Reason::NoInterface) {
+            servers.push(address);
+        }
+    }
+    servers
+}
+
+/// Reads a source without the relay, which would only send a query back.
 fn conf(root: &Path, place: &Source) -> Option<ResolvConf> {
+    let mut conf = parse_source(root, place)?;
+    conf.nameservers.retain(|server| server.ip != RELAY_ADDRESS);
+    Some(conf)
+}
+
+fn parse_source(root: &Path, place: &Source) -> Option<ResolvConf> {
     let path = Path::new(place.path);
     let uplinks = || Some(ResolvConf::parse(&read(root, Path::new(UPLINKS))?));
     match place.kind {
@@ -481,6 +500,18 @@ pub(super) mod tests {
         // A VPN that has replaced the whole file gets all names.
         let alone = (RESOLV_CONF, "nameserver 10.8.0.1\n");
         check(machine(&[saved, alone]).path(), &["10.8.0.1"], RESOLV_CONF);
+    }
+
+    #[test]
+    fn the_relay_is_no_upstream() {
+        let listed = (RESOLV_CONF, "nameserver 127.0.0.1\nnameserver 198.19.0.53\n");
+        let root = machine(&[listed, (REPLACED, "nameserver 192.168.1.1\n")]);
+
+        check(root.path(), &["192.168.1.1"], REPLACED);
+        assert_eq!(listed_servers(root.path()), own()[..1]);
+
+        // A second daemon asks only the first, whose user may have refused the router.
+        assert_eq!(find(root.path(), &[]).unwrap().upstreams.len(), 1);
     }
 
     #[test]

@@ -60,6 +60,17 @@ pub(crate) fn lasting_addresses() -> Vec<IpAddr> {
     locals.iter().map(|local| local.ip).collect()
 }
 
+/// Whether an IPv4 address is in the subnet of a bridge to this machine's containers or virtual machines.
+pub(crate) fn is_on_guest_bridge(ip: IpAddr) -> bool {
+    let IpAddr::V4(ip) = ip else { return false };
+
+    up().iter().any(|interface| {
+        let IfAddr::V4(own) = &interface.addr else { return false };
+        let is_in_subnet = own.ip & own.netmask == ip & own.netmask;
+        is_in_subnet && link(&interface.name, interface.is_p2p(), false) == Link::Guests
+    })
+}
+
 /// An address of an interface.
 #[derive(Clone, Copy)]
 struct Local {

@@ -174,6 +174,12 @@ pub(crate) enum NameserverProblem {
         path: String,
     },
 
+    // Between containers and the service.
+    RelayStopped {
+        unit: String,
+    },
+    RelaySilent,
+
     // Without the service.
     /// The machine depends on this daemon, and could have the service.
     Fragile,
@@ -209,6 +215,14 @@ pub(crate) enum Outage {
     Hung,
     Killed { signal: String },
     Failed { cause: String },
+}
+
+/// A container engine. Each has its own settings, and its own way to restart.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Engine {
+    Docker,
+    DockerSnap,
+    Podman,
 }
 
 /// A next step for the user. The platform decides how a command gets its privileges.
@@ -252,6 +266,20 @@ pub(crate) enum Advice {
     },
     SearchWithoutPage {
         domain: String,
+    },
+
+    // Containers. `settings` is the engine's file.
+    ContainersFollow,
+    RestartContainers,
+    /// With `has_own`, the file names other servers.
+    EngineNeedsLine {
+        engine: Engine,
+        settings: &'static str,
+        has_own: bool,
+    },
+    EngineKeepsLine {
+        engine: Engine,
+        settings: &'static str,
     },
 
     // The service.

@@ -62,6 +62,8 @@ enum Action {
     #[command(hide = true)]
     Guard(Guard),
     #[command(hide = true)]
+    Relay(Relay),
+    #[command(hide = true)]
     Update(Update),
     #[command(hide = true)]
     Prepare(Prepare),
@@ -79,6 +81,8 @@ enum Action {
 ///
 /// On Linux the machine uses its previous nameservers whenever the service does not answer. The service needs
 /// systemd. Without it, the daemon has to run on port 53, and no name resolves while it is stopped.
+///
+/// With Docker or Podman, the service also gives containers the page names. It says if an engine needs a setting for that.
 ///
 /// Afterwards it offers `djdns system https` for your pages. It installs no certificate unless you agree.
 #[derive(Args)]
@@ -221,6 +225,11 @@ struct Routes {}
 #[command(after_help = "EXAMPLE\n  djdns system guard")]
 struct Guard {}
 
+/// Pass the queries of containers to this machine's nameserver. `djdns system enable` installs this as a service.
+#[derive(Args)]
+#[command(after_help = "EXAMPLE\n  djdns system relay")]
+struct Relay {}
+
 /// Give the service a copy of this program, and restart it. The installers and `djdns serve --restart` run this.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns system update")]
@@ -289,6 +298,7 @@ impl System {
                 return runner::run(Service::Routes, log, follow);
             }
             Action::Guard(_) => return systemd::run_guard(&options(false)),
+            Action::Relay(_) => return systemd::run_relay(&options(false)),
             Action::Update(_) => {
                 context.note(match context.system_update(&options(false))? {
                     true => "the service runs this version of djdns",

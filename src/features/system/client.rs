@@ -606,6 +606,7 @@ impl NameserverOptions {
             split: self.split,
             by_link: false,
             search: Vec::new(),
+            with_relay: false,
             domains: if domains.is_empty() { served } else { domains },
         })
     }

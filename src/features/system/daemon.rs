@@ -47,6 +47,9 @@ pub(crate) const SERVICE_DIR_VARIABLE: &str = "DJDNS_SERVICE_DIR";
 /// The lines for [`SuffixList::needs`]. They are no valid suffixes.
 const NEEDS: [&str; 3] = ["!protected", "!encrypted", "!all"];
 
+/// The line for [`SuffixList::with_relay`].
+const RELAY_LINE: &str = "!relay";
+
 /// The suffix below which all page names resolve, too.
 pub(crate) const COMMON_SUFFIX: &str = "djdns.alt";
 
@@ -58,6 +61,8 @@ pub(crate) struct SuffixList {
     /// Each passes [`is_suffix`].
     pub suffixes: Vec<String>,
     pub needs: ResolverNeeds,
+    /// Whether resolv.conf may list the containers' relay. A daemon before 0.7 would take the relay for its upstream.
+    pub with_relay: bool,
 }
 
 impl SuffixList {
@@ -74,9 +79,15 @@ impl SuffixList {
         let [is_protected, is_encrypted, wants_all_names] =
             NEEDS.map(|need| lines.clone().any(|line| line == need));
         let needs = ResolverNeeds { is_protected, is_encrypted, wants_all_names };
+        let with_relay = lines.clone().any(|line| line == RELAY_LINE);
 
         let suffixes = lines.filter(|line| is_suffix(line)).take(ROUTED_SUFFIXES_MAX);
-        Some(SuffixList { address, suffixes: suffixes.map(str::to_owned).collect(), needs })
+        Some(SuffixList {
+            address,
+            suffixes: suffixes.map(str::to_owned).collect(),
+            needs,
+            with_relay,
+        })
     }
 
     fn text(&self) -> String {
@@ -87,6 +98,9 @@ impl SuffixList {
             if is_set {
                 text += &format!("{line}\n");
             }
+        }
+        if self.with_relay {
+            text += &format!("{RELAY_LINE}\n");
         }
         text
     }
@@ -219,7 +233,7 @@ impl Writer {
             Some((list, seen)) if Arc::ptr_eq(seen, &view) => list.suffixes.clone(),
             _ => of_pages(&view, &self.node.anchors()),
         };
-        let list = SuffixList { address: self.address, suffixes, needs };
+        let list = SuffixList { address: self.address, suffixes, needs, with_relay: true };
 
         let is_written = self.current.take().is_some_and(|(written, _)| written == list);
         let result = match is_written && renew(&self.file).is_ok() {

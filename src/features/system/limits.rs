@@ -48,3 +48,13 @@ pub const LEASE_DELAY: Duration = Duration::from_secs(2);
 pub const NFT_TIMEOUT: Duration = Duration::from_secs(20);
 /// Interval at which an nftables table is compared with its file (choice: a firewall's reload is noticed at once).
 pub const RULES_CHECK_INTERVAL: Duration = Duration::from_secs(30);
+/// Time for which the containers' relay waits for one server (the default `timeout` of resolv.conf(5)).
+pub const RELAY_SERVER_TIMEOUT: Duration = Duration::from_secs(5);
+/// Queries over UDP for which the relay waits at once (choice: the limit of Docker's own resolver).
+pub const RELAY_QUERIES_MAX: usize = 1024;
+/// A datagram that the relay passes on (RFC 6891 section 6.2.5).
+pub const RELAY_DATAGRAM_BYTES_MAX: usize = 4096;
+/// TCP connections that the relay serves at once (choice: clients use TCP only for large answers).
+pub const RELAY_CONNECTIONS_MAX: usize = 128;
+/// Time after which the relay closes a connection (choice: longer than a client waits for three servers).
+pub const RELAY_CONNECTION_TIME_MAX: Duration = Duration::from_secs(30);

@@ -3,10 +3,11 @@
 use std::fmt::{self, Display, Formatter};
 
 use super::api::{
-    Advice, FileState, HttpsStatus, NameserverProblem, Outage, PauseEnd, RollBack, ServiceStatus,
-    SystemError, SystemState, SystemStatus,
+    Advice, Engine, FileState, HttpsStatus, NameserverProblem, Outage, PauseEnd, RollBack,
+    ServiceStatus, SystemError, SystemState, SystemStatus,
 };
 use crate::{
+    api::upstream::RELAY_ADDRESS,
     features::gateway::text::https_command,
     os::platform::Platform,
     text::{
@@ -133,6 +134,34 @@ impl Display for Advice {
             SearchWithoutPage { domain } => format!(
                 "programs do not look for short names below {domain}, because no page has that name\n\
                  They will as soon as you join that page. To correct the name, give --search again"
+            ),
+
+            ContainersFollow => {
+                "containers get the page names from their next start on".into()
+            }
+            RestartContainers => {
+                "containers that were started while djdns was the nameserver may resolve no names now\n\
+                 Restart them, as with `docker restart $(docker ps -q)` or `podman restart --running`".into()
+            }
+            EngineNeedsLine { engine, settings, has_own } => {
+                let (cause, verb) = match has_own {
+                    true => ("Its settings name other nameservers", "Replace them with this line"),
+                    false => ("It does not give them this machine's nameserver", "Add this line"),
+                };
+                format!(
+                    "{}'s containers do not get the page names in every network\n\
+                     {cause}. {verb} in {settings}, {}:\n    {}\n{}",
+                    engine.name(),
+                    engine.section(),
+                    engine.line(),
+                    engine.restart()
+                )
+            }
+            EngineKeepsLine { engine, settings } => format!(
+                "{}'s containers resolve no names, because they still ask djdns\n\
+                 Remove {RELAY_ADDRESS} from {settings}\n{}",
+                engine.name(),
+                engine.restart()
             ),
 
             ServiceStopped(platform) => {
@@ -321,6 +350,15 @@ impl NameserverProblem {
                 "Run `sudo chattr -i {}`", typed(path)
             ),
 
+            RelayStopped { unit } => advice!(
+                "containers may resolve no names, because their nameserver does not run";
+                "Start it with {ENABLE}. If that fails, read its log: {}", journal(unit)
+            ),
+            RelaySilent => advice!(
+                "containers may resolve no names, because their nameserver {RELAY_ADDRESS} does not answer";
+                "A firewall or a VPN's kill switch may block it. Allow port 53 of that address"
+            ),
+
             Fragile => advice!(
                 "this machine can lose all its names whenever the daemon stops";
                 "{ENABLE} installs a service that prevents this. Your pages and options stay"
@@ -340,6 +378,42 @@ impl NameserverProblem {
                     "{remedy}\n{DISABLE} restores the previous nameservers"
                 )
             }
+        }
+    }
+}
+
+impl Engine {
+    fn name(self) -> &'static str {
+        match self {
+            Engine::Docker | Engine::DockerSnap => "Docker",
+            Engine::Podman => "Podman",
+        }
+    }
+
+    /// Where [`Engine::line`] belongs in the settings.
+    fn section(self) -> &'static str {
+        match self {
+            Engine::Docker | Engine::DockerSnap => "between { and }",
+            Engine::Podman => "below [containers]",
+        }
+    }
+
+    fn line(self) -> String {
+        match self {
+            Engine::Docker | Engine::DockerSnap => format!("\"dns\": [\"{RELAY_ADDRESS}\"]"),
+            Engine::Podman => format!("dns_servers = [\"{RELAY_ADDRESS}\"]"),
+        }
+    }
+
+    fn restart(self) -> &'static str {
+        match self {
+            Engine::Docker => {
+                "Then run `sudo systemctl restart docker`, which stops the running containers"
+            }
+            Engine::DockerSnap => {
+                "Then run `sudo snap restart docker`, which stops the running containers"
+            }
+            Engine::Podman => "Then restart the containers",
         }
     }
 }

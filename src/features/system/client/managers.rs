@@ -52,7 +52,8 @@ pub fn plan(found: &ResolverSetup, sight: &Sight, desired: &DesiredSetup) -> Res
     } else if touches && found.container {
         plan.note("this is a container, and its next start may restore the old resolv.conf");
     }
-    if found.has_docker && (touches || found.manager == Governor::Openresolv) {
+    if found.has_docker && !desired.with_relay && (touches || found.manager == Governor::Openresolv)
+    {
         plan.note(
             "Docker now gives Google's nameservers to containers in its default network\n\
              To choose their servers, set `dns` in /etc/docker/daemon.json",

@@ -7,7 +7,10 @@ use std::net::{IpAddr, SocketAddr};
 use serde::{Deserialize, Serialize};
 
 use super::files::Thing;
-use crate::client::{ClientError, Result};
+use crate::{
+    api::upstream::RELAY_ADDRESS,
+    client::{ClientError, Result},
+};
 
 /// The first line of every file that djdns writes.
 pub const HEAD: &str =
@@ -31,6 +34,9 @@ pub struct DesiredSetup {
     /// The domains that programs append to a short name, after the network's own search domains.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub search: Vec<String>,
+    /// Whether resolv.conf lists the containers' relay after djdns. Only the service has the relay.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub with_relay: bool,
 }
 
 impl DesiredSetup {
@@ -44,7 +50,10 @@ impl DesiredSetup {
                 "resolv.conf supports only port 53, but djdns is at {address}\n\
                      Run djdns on port 53, for example as a service"
             ))),
-            None => Ok(self.addresses.iter().map(SocketAddr::ip).collect()),
+            None => {
+                let relay = self.with_relay.then_some(IpAddr::V4(RELAY_ADDRESS));
+                Ok(self.addresses.iter().map(SocketAddr::ip).chain(relay).collect())
+            }
         }
     }
 }

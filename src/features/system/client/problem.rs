@@ -61,6 +61,7 @@ fn of_service(root: &Root, record: &ServiceRecord, now: u64) -> Option<Nameserve
 /// Adds the advice for a machine that was pointed to a daemon for good.
 pub(super) fn add_without_service(client: &Client, status: &mut SystemStatus, root: &Root) {
     show::add_silence(status, probe::silence);
+    status.advice.extend(systemd::leftover_lines(root).iter().map(ToString::to_string));
     if status.points_to_djdns
         && systemd::is_available(root)
         && systemd::can_convert(client, &status.addresses)

@@ -7,7 +7,7 @@ use super::{
     detect::Sight,
     plan::{DesiredSetup, HEAD, Plan},
 };
-use crate::client::Result;
+use crate::{api::upstream::RELAY_ADDRESS, client::Result};
 
 const PARTS_HEAD: &str = "/etc/resolvconf/resolv.conf.d/head";
 const PARTS_BASE: &str = "/etc/resolvconf/resolv.conf.d/base";
@@ -43,6 +43,11 @@ pub fn plan_settings(sight: &Sight, desired: &DesiredSetup) -> Result<Plan> {
         desired.plain_addresses()?.iter().map(ToString::to_string).collect();
     // A shell reads the file, so the last value counts.
     let mut lines = format!("name_servers=\"{}\"\n", addresses.join(" "));
+    if desired.with_relay {
+        let default = "127.* 0.0.0.0 255.255.255.255 ::1";
+        lines +=
+            &format!("local_nameservers=\"${{local_nameservers:-{default}}} {RELAY_ADDRESS}\"\n");
+    }
     if !desired.search.is_empty() {
         let search = desired.search.join(" ");
         lines += &format!("search_domains_append=\"$search_domains_append {search}\"\n");

@@ -9,18 +9,22 @@ use std::{
 };
 
 mod commands;
+mod containers;
+mod engines;
 mod fallback;
 mod guard;
 mod install;
 mod link;
 mod lookup;
 mod record;
+mod relay;
 mod reports;
 mod setup;
 mod status;
 mod units;
 mod vpn;
 
+pub(super) use containers::leftover_lines;
 pub(super) use install::has_traces;
 pub(super) use lookup::obstacle_for;
 use record::Daemon;
@@ -166,7 +170,8 @@ fn expected(root: &Root, record: &ServiceRecord) -> DesiredSetup {
     suffixes.retain(|suffix| is_suffix(suffix));
 
     let address = SocketAddr::from((Ipv4Addr::LOCALHOST, 53));
-    record.desired(&SuffixList { address, suffixes, needs: ResolverNeeds::default() })
+    let with_relay = engines::is_any_installed(root);
+    record.desired(&SuffixList { address, suffixes, needs: ResolverNeeds::default(), with_relay })
 }
 
 /// Refuses what would fail, or would give up protection, before anything is changed.
@@ -241,6 +246,7 @@ pub(super) fn enable(
         previous.is_some()
             && edits.is_empty()
             && root.has(units::GUARD_DIR)
+            && !containers::lacks_relay(root)
             && install::is_installed(root, &record, record.program.as_ref())
     });
     let was_applied = running
@@ -263,6 +269,9 @@ pub(super) fn enable(
     let desired = record.desired(&list);
     if !already {
         report(client, root, &record, &desired, &list);
+    }
+    if !vpn::is_in_front(root, &record) {
+        containers::report(client, root, previous.is_none());
     }
     if let Some(problem) = lookup::taken_by_vpn(root, &record) {
         client.warn(problem);
@@ -298,6 +307,7 @@ fn install(
             commands::systemctl(&["start", units::GUARD])?;
         }
 
+        containers::start_relay();
         let list = install::start_daemon(client, root, record)?;
         // A machine that is offline can still be updated.
         if is_new {
@@ -449,6 +459,9 @@ pub(super) fn plan_enable(
         steps.push(format!("restart the daemon of {} as {}", record.data_dir, record.unit()));
         steps.push(format!("start {}, which changes the nameserver's files", units::GUARD));
     }
+    if containers::lacks_relay(root) {
+        steps.push(format!("start {}, which adds the link {}", units::RELAY, relay::LINK));
+    }
     if held.desired.by_link {
         steps.push(format!("route {} to the link {}", held.desired.domains.join(", "), link::NAME));
     }
@@ -473,6 +486,7 @@ pub(super) fn disable(
     starts_daemon: bool,
 ) -> Result<()> {
     let record = record_to_undo(root, force)?;
+    let had_relay = relay::is_running(root);
 
     let remove = || {
         // A full disk or a damaged record must not prevent the removal. The earlier script then runs.
@@ -490,6 +504,12 @@ pub(super) fn disable(
 
     if let Some(problem) = lookup::lost_original(root) {
         client.warn(problem);
+    }
+    for advice in leftover_lines(root) {
+        client.warn(advice);
+    }
+    if had_relay {
+        client.warn(Advice::RestartContainers);
     }
 
     let is_own = |record: &&ServiceRecord| matches!(record.daemon, Daemon::Own { .. });
@@ -596,6 +616,17 @@ pub(crate) fn first_address() -> Option<SocketAddr> {
 /// Runs the guard until it is killed.
 pub(crate) fn run_guard(options: &SystemOptions) -> Result<()> {
     guard::run(&options.writable_root()?)
+}
+
+/// Runs the containers' relay until it is killed.
+pub(crate) fn run_relay(options: &SystemOptions) -> Result<()> {
+    let root = options.root();
+    if !root.is_real() || ServiceRecord::load(&root)?.is_none() {
+        return Err(ClientError::refused(
+            "the relay has nothing to do, because the service is not set up",
+        ));
+    }
+    relay::run().map_err(refused)
 }
 
 fn refused(error: anyhow::Error) -> ClientError {

@@ -76,6 +76,7 @@ fn desired(split: bool) -> DesiredSetup {
         domains: vec!["ct".to_owned()],
         by_link: false,
         search: Vec::new(),
+        with_relay: false,
     }
 }
 

@@ -25,3 +25,10 @@ pub fn run(command: &mut Command) -> anyhow::Result<()> {
     }
     Ok(())
 }
+
+/// Runs a command whose arguments have no spaces.
+pub fn run_line(line: &str) -> anyhow::Result<()> {
+    let words: Vec<&str> = line.split(' ').collect();
+    run(Command::new(words[0]).args(&words[1..]))
+        .with_context(|| format!("`{} {}` failed", words[0], words[1]))
+}

@@ -4,13 +4,13 @@
 //! It reads nothing of the user but the daemon's list of suffixes. It can be killed at any point, because systemd then runs the
 //! script of [`fallback`].
 //!
-//! A second `nameserver` line would not do this job. musl asks all servers at once, so page names would fail at random. glibc asks
+//! The router as a second `nameserver` would not do this job. musl asks all servers at once, so page names would fail at random. glibc asks
 //! the next server after SERVFAIL, which defeats validation.
 
 use std::{fs, net::SocketAddr, time::SystemTime};
 
 use super::{
-    commands, fallback, link,
+    commands, containers, engines, fallback, link,
     record::ServiceRecord,
     reports::{self, Heartbeat, heartbeat},
     units::GUARD_DIR,
@@ -283,6 +283,7 @@ pub fn run(root: &Root) -> Result<()> {
     let mut monitor = Monitor::default();
     let mut forwarder = Forwarder::default();
     let mut is_ready = false;
+    let mut has_engine = engines::is_any_installed(root);
     // The goal that was not reached, and the checks since then.
     let mut failed: Option<(Goal, u32)> = None;
 
@@ -290,6 +291,12 @@ pub fn run(root: &Root) -> Result<()> {
         let record = load()?;
         if let Err(error) = link::publish_others(root) {
             tracing::debug!("cannot publish the links of systemd-resolved: {error}");
+        }
+
+        // An engine that is installed later needs the relay before its first container starts.
+        let had_engine = std::mem::replace(&mut has_engine, engines::is_any_installed(root));
+        if has_engine && !had_engine {
+            containers::start_relay();
         }
 
         let responds = |address| probe::responds_within(address, GUARD_PROBE_TIMEOUT);

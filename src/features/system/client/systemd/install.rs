@@ -10,7 +10,7 @@ use super::{
     record::{Daemon, ServiceRecord},
     reports::{self, daemon_error, guard_error, has_daemon_ended},
     setup::home,
-    units::{self, DAEMON_DIR, GUARD, PROGRAM},
+    units::{self, DAEMON_DIR, GUARD, PROGRAM, RELAY},
     vpn,
 };
 use crate::{
@@ -161,7 +161,8 @@ fn stop(root: &Root, unit: &str) -> anyhow::Result<()> {
 /// Removes the units, the program and the record. An interrupted removal can have left them without a record.
 pub fn remove(root: &Root, record: Option<&ServiceRecord>) -> anyhow::Result<()> {
     stop(root, USER_SERVICE)?;
-    for path in [GUARD, USER_SERVICE].into_iter().flat_map(units::paths) {
+    stop(root, RELAY)?;
+    for path in [GUARD, USER_SERVICE, RELAY].into_iter().flat_map(units::paths) {
         root.put(&path, &Thing::Absent)?;
     }
 
@@ -173,7 +174,7 @@ pub fn remove(root: &Root, record: Option<&ServiceRecord>) -> anyhow::Result<()>
 
     systemctl(&["daemon-reload"])?;
     // A failed unit would stay in systemd's lists. Mostly there is none.
-    let _ = systemctl(&["reset-failed", GUARD, USER_SERVICE]);
+    let _ = systemctl(&["reset-failed", GUARD, USER_SERVICE, RELAY]);
     if let Some(unit) = existing {
         // That daemon's own failure must not keep the service installed.
         let _ = systemctl(&["try-restart", unit]);
@@ -205,7 +206,7 @@ pub fn start_own_daemon(record: &ServiceRecord) -> bool {
 
 /// Whether `djdns system enable` has left a part of the service.
 pub fn has_traces(root: &Root) -> bool {
-    let mut units = [GUARD, USER_SERVICE].into_iter().flat_map(units::paths);
+    let mut units = [GUARD, USER_SERVICE, RELAY].into_iter().flat_map(units::paths);
     root.has(SERVICE_RECORD) || root.has(PROGRAM) || units.any(|path| root.has(&path))
 }
 

@@ -2,11 +2,9 @@
 //!
 //! systemd-resolved then handles all other names as before, and needs no changed file and no restart. The link carries no packets.
 
-use std::process::Command;
-
 use anyhow::Context;
 
-use super::commands::run;
+use super::commands::run_line;
 use crate::{
     config::{resolved_conf::ResolvedConf, system_dns::RESOLVED_LINKS},
     features::system::{
@@ -63,12 +61,12 @@ impl Settings {
 ///
 /// If a VPN's file hides the manager, a running systemd-resolved counts as the manager.
 pub fn is_possible(root: &Root, found: &ResolverSetup, is_hidden: bool) -> bool {
-    let runs = || command("systemctl is-active systemd-resolved").is_ok();
+    let runs = || run_line("systemctl is-active systemd-resolved").is_ok();
     (found.manager == Governor::Resolved || is_hidden && found.manager == Governor::Plain && runs())
         && !found.uplink
         && !(found.encrypted && has_only_fallback(root))
-        && command("ip link show lo").is_ok()
-        && command("resolvectl default-route").is_ok()
+        && run_line("ip link show lo").is_ok()
+        && run_line("resolvectl default-route").is_ok()
 }
 
 fn index(root: &Root) -> String {
@@ -147,31 +145,24 @@ pub fn apply(root: &Root, desired: &DesiredSetup) -> anyhow::Result<()> {
         return Ok(());
     }
     if !desired.by_link {
-        return command(&format!("ip link delete {NAME}"));
+        return run_line(&format!("ip link delete {NAME}"));
     }
 
     if index(root).is_empty() {
         // Small kernels lack dummy links.
-        let add = |kind| command(&format!("ip link add {NAME} type {kind}"));
+        let add = |kind| run_line(&format!("ip link add {NAME} type {kind}"));
         add("dummy")
             .or_else(|_| add("bridge"))
             .context("cannot add a network link. With --all, the service needs none")?;
     }
-    command(&format!("ip address replace {ADDRESS} scope global dev {NAME}"))?;
-    command(&format!("ip link set {NAME} multicast off up"))?;
+    run_line(&format!("ip address replace {ADDRESS} scope global dev {NAME}"))?;
+    run_line(&format!("ip link set {NAME} multicast off up"))?;
 
     // The server comes last, because a link without domains would get all names.
     let Settings { servers, domains, is_default_route } = wanted(root, desired);
-    command(&format!("resolvectl default-route {NAME} {is_default_route}"))?;
-    command(&format!("resolvectl domain {NAME} {}", domains.join(" ")))?;
-    command(&format!("resolvectl dnssec {NAME} no"))?;
-    command(&format!("resolvectl dnsovertls {NAME} no"))?;
-    command(&format!("resolvectl dns {NAME} {}", servers.join(" ")))
-}
-
-/// Runs a command whose arguments have no spaces.
-fn command(line: &str) -> anyhow::Result<()> {
-    let words: Vec<&str> = line.split(' ').collect();
-    run(Command::new(words[0]).args(&words[1..]))
-        .with_context(|| format!("`{} {}` failed", words[0], words[1]))
+    run_line(&format!("resolvectl default-route {NAME} {is_default_route}"))?;
+    run_line(&format!("resolvectl domain {NAME} {}", domains.join(" ")))?;
+    run_line(&format!("resolvectl dnssec {NAME} no"))?;
+    run_line(&format!("resolvectl dnsovertls {NAME} no"))?;
+    run_line(&format!("resolvectl dns {NAME} {}", servers.join(" ")))
 }

@@ -143,7 +143,8 @@ impl ServiceRecord {
         // Any account could take another port while the daemon is down.
         let split = self.is_split(list);
         let by_link = split && self.by_link && list.address.port() == 53;
-        DesiredSetup { addresses: vec![list.address], split, domains, by_link, search }
+        let with_relay = list.with_relay && !split;
+        DesiredSetup { addresses: vec![list.address], split, domains, by_link, search, with_relay }
     }
 }
 

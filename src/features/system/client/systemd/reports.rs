@@ -2,7 +2,10 @@
 
 use std::time::{SystemTime, UNIX_EPOCH};
 
-use super::units::{DAEMON_DIR, GUARD_DIR};
+use super::{
+    relay,
+    units::{DAEMON_DIR, GUARD_DIR},
+};
 use crate::{
     config::file,
     features::system::{
@@ -20,7 +23,10 @@ pub type Heartbeat = (SuffixList, SystemTime);
 /// `None` if the daemon does not run, or this user cannot read its directory.
 pub fn heartbeat(root: &Root) -> Option<Heartbeat> {
     let path = root.at(DAEMON_DIR).join(FILE);
-    let list = SuffixList::parse(&file::read_unless_link(&path, SUFFIX_LIST_BYTES_MAX).ok()?)?;
+    let mut list = SuffixList::parse(&file::read_unless_link(&path, SUFFIX_LIST_BYTES_MAX).ok()?)?;
+
+    // A dead address would leave the containers of the default bridge without any nameserver.
+    list.with_relay &= relay::is_running(root);
     Some((list, path.metadata().ok()?.modified().ok()?))
 }
 

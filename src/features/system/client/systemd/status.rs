@@ -1,7 +1,7 @@
 //! The state of the service on Linux, and what has happened to it. Needs no privileges.
 
 use super::{
-    fallback, lookup,
+    containers, fallback, lookup,
     record::ServiceRecord,
     reports::{self, daemon_error, guard_error, last_end},
     units::{DAEMON_DIR, GUARD_DIR, PROGRAM},
@@ -68,6 +68,10 @@ pub fn problem(root: &Root, record: &ServiceRecord, now: u64) -> Option<Nameserv
         return Some(problem);
     }
 
+    if let Some(problem) = containers::problem(root) {
+        return Some(problem);
+    }
+
     let (outage, at) = last_end(root)?;
     let is_news = outage != Outage::Stopped && now.saturating_sub(at) < RESTART_NEWS_SECONDS;
     is_news.then(|| NameserverProblem::Restarted { outage, at, unit: record.unit().to_owned() })
@@ -123,7 +127,8 @@ pub fn add_service(status: &mut SystemStatus, root: &Root, record: &ServiceRecor
             advice.push(Advice::NoFallback.to_string());
         }
 
-        if !is_paused {
+        if status.points_to_djdns {
+            advice.extend(containers::missing_lines(root).iter().map(Advice::to_string));
             advice
                 .extend(search_advice(record, &record.desired(list)).iter().map(Advice::to_string));
         }

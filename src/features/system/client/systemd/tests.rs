@@ -333,3 +333,52 @@ fn every_manager_gets_and_loses_a_search_domain() {
         assert_eq!(picture(dir.path()), before);
     }
 }
+
+/// Files of a machine whose relay runs.
+const RELAY_LINK: (&str, &str) = ("/sys/class/net/vethdjdns/ifindex", "9");
+const DOCKER: (&str, &str) = ("/usr/sbin/dockerd", "");
+
+#[test]
+fn the_relay_is_listed_only_while_it_can_work() {
+    let check = |lines, link: &[(&str, &str)], expect: &[&str]| {
+        let files = [
+            ("/etc/resolv.conf", "nameserver 192.168.1.1\n"),
+            ("/run/djdns-service/suffixes", lines),
+        ];
+        let dir = machine(&[&files[..], link].concat());
+        let root = Root::new(dir.path());
+
+        let (list, _) = reports::heartbeat(&root).unwrap();
+        turn(&root, &record(), Some(&list));
+        assert_eq!(nameservers(&resolv_conf(&root)), expect);
+    };
+
+    check("127.0.0.1:53\nct\n!relay\n", &[RELAY_LINK], &["127.0.0.1", "198.19.0.53"]);
+    check("127.0.0.1:53\nct\n!relay\n", &[], &["127.0.0.1"]);
+    // A daemon of 0.6.
+    check("127.0.0.1:53\nct\n", &[RELAY_LINK], &["127.0.0.1"]);
+}
+
+#[test]
+fn an_engine_gets_a_line_only_if_it_needs_one() {
+    let check = |files: &[(&str, &str)], expect: (usize, usize)| {
+        let dir = machine(&[&[RELAY_LINK][..], files].concat());
+        let root = Root::new(dir.path());
+        assert_eq!((containers::missing_lines(&root).len(), leftover_lines(&root).len()), expect);
+    };
+    let listed = ("/etc/resolv.conf", "nameserver 127.0.0.1\nnameserver 198.19.0.53\n");
+    let stub = ("/etc/resolv.conf", "nameserver 127.0.0.53\n");
+    let docker = |text| ("/etc/docker/daemon.json", text);
+    let podman = |text| ("/etc/containers/containers.conf", text);
+
+    check(&[stub], (0, 0));
+    check(&[DOCKER, listed], (0, 0));
+    check(&[DOCKER, listed, docker("{ damaged")], (0, 0));
+    check(&[DOCKER, listed, docker(r#"{"dns": ["9.9.9.9"]}"#)], (1, 0));
+    check(&[DOCKER, stub], (1, 0));
+    check(&[DOCKER, stub, docker(r#"{"dns": ["198.19.0.53"]}"#)], (0, 1));
+
+    let program = ("/usr/bin/podman", "");
+    check(&[program, stub, podman("[containers]\n# dns_servers = [\"198.19.0.53\"]")], (1, 0));
+    check(&[program, stub, podman("[containers]\ndns_servers = [\"198.19.0.53\"]")], (0, 1));
+}

@@ -1,8 +1,10 @@
 //! The units of the service on Linux, as text. Reads and writes nothing.
 
 use super::{
+    engines,
     fallback::SCRIPT,
     record::{Daemon, ServiceRecord},
+    relay::LINK,
 };
 use crate::{
     features::system::{
@@ -25,6 +27,9 @@ pub const PROGRAM: &str = "/usr/local/sbin/djdns-service";
 
 /// The unit that changes the machine's nameserver.
 pub const GUARD: &str = "djdns-guard.service";
+
+/// The unit of the containers' nameserver. The guard's unit starts it.
+pub const RELAY: &str = "djdns-containers.service";
 
 /// The directories that systemd creates for the daemon and for the guard.
 pub const DAEMON_DIR: &str = "/run/djdns-service";
@@ -62,6 +67,7 @@ pub fn files(record: &ServiceRecord) -> Vec<(String, Thing)> {
         Daemon::Existing { unit } => vec![(drop_in_path(unit), Thing::text(drop_in()))],
     };
     files.extend(enabled(GUARD, guard()));
+    files.push((format!("{UNIT_DIR}/{RELAY}"), Thing::text(relay())));
     files
 }
 
@@ -145,9 +151,9 @@ fn guard() -> String {
         "{HEAD}\
          [Unit]\n\
          Description=djdns: makes djdns the nameserver while it answers\n\
-         After={USER_SERVICE}\n\
+         After={USER_SERVICE} {RELAY}\n\
          Before=nss-lookup.target\n\
-         Wants=nss-lookup.target\n\
+         Wants=nss-lookup.target {RELAY}\n\
          StartLimitIntervalSec=5min\n\
          StartLimitBurst=30\n\
          \n\
@@ -172,6 +178,46 @@ fn guard() -> String {
          {RESTRICTIONS}\
          \n\
          {INSTALL}\n"
+    )
+}
+
+fn relay() -> String {
+    const RIGHTS: &str = "CAP_NET_ADMIN CAP_NET_BIND_SERVICE CAP_SYS_ADMIN";
+
+    let mut conditions = String::new();
+    for program in engines::programs() {
+        conditions += &format!("ConditionPathExists=|{program}\n");
+    }
+
+    format!(
+        "{HEAD}\
+         [Unit]\n\
+         Description=djdns: passes the queries of containers to the machine's nameserver\n\
+         {conditions}\
+         Before=docker.service podman-restart.service\n\
+         StartLimitIntervalSec=1min\n\
+         StartLimitBurst=20\n\
+         \n\
+         [Service]\n\
+         Type=notify\n\
+         ExecStart={PROGRAM} system relay\n\
+         # The kernel removes the link too, but only a moment later.\n\
+         ExecStopPost=-/bin/sh -c 'ip link delete {LINK} 2> /dev/null'\n\
+         TimeoutStartSec=20s\n\
+         Restart=always\n\
+         RestartSec=1s\n\
+         LimitNOFILE=4096\n\
+         OOMScoreAdjust=-500\n\
+         DynamicUser=yes\n\
+         # The program gives up these rights as soon as it has its network namespace.\n\
+         AmbientCapabilities={RIGHTS}\n\
+         CapabilityBoundingSet={RIGHTS}\n\
+         DevicePolicy=closed\n\
+         MemoryDenyWriteExecute=yes\n\
+         ProtectClock=yes\n\
+         ProtectHome=yes\n\
+         {RESTRICTIONS}\
+         RestrictNamespaces=net\n"
     )
 }
 

@@ -8,6 +8,7 @@
 
 use super::{commands::systemctl, fallback, record::ServiceRecord, units};
 use crate::{
+    api::upstream::RELAY_ADDRESS,
     client::Result,
     features::system::{
         client::{
@@ -133,7 +134,9 @@ impl Forwarder {
     pub fn check(&mut self, root: &Root, holder: Option<&str>, is_answering: bool) -> bool {
         // Debian's resolvconf lists a VPN's server after djdns.
         let text = root.text(RESOLV_CONF);
-        let listed = nameservers(&text).into_iter().find(|server| !server.starts_with("127."));
+        let relay = RELAY_ADDRESS.to_string();
+        let is_other = |server: &&str| !server.starts_with("127.") && *server != relay;
+        let listed = nameservers(&text).into_iter().find(is_other);
         let server = holder.or(listed).unwrap_or_default();
         if server != self.server {
             *self = Forwarder { server: server.to_owned(), ..Forwarder::default() };
@@ -162,8 +165,12 @@ pub fn own_file(held: &Record) -> Option<Thing> {
     if held.manager != Governor::Openresolv.name() {
         return Some(held.resolv_conf()?.after.clone());
     }
-    let server = held.desired.addresses.first()?.ip();
-    Some(Thing::text(format!("{OPENRESOLV_HEAD}\nnameserver {server}\n")))
+
+    let mut text = format!("{OPENRESOLV_HEAD}\n");
+    for server in held.desired.plain_addresses().ok()? {
+        text += &format!("nameserver {server}\n");
+    }
+    Some(Thing::text(text))
 }
 
 /// Restores the original if a VPN has put the file of djdns back after the set-up was undone.

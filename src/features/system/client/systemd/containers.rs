@@ -1,0 +1,102 @@
+//! Starts the [`relay`], and finds what keeps containers from asking it.
+//!
+//! djdns edits no engine's settings. Where an engine needs a line, the user gets that line.
+
+use super::{
+    commands::systemctl,
+    engines::{self, Installation},
+    relay,
+    units::RELAY,
+};
+use crate::{
+    api::upstream::RELAY_ADDRESS,
+    client::Client,
+    features::system::{
+        api::{Advice, NameserverProblem},
+        client::{
+            detect::{RESOLV_CONF, nameservers},
+            files::Root,
+            probe,
+        },
+        limits::GUARD_PROBE_TIMEOUT,
+    },
+};
+
+/// Whether the machine needs the relay, and it does not run.
+pub fn lacks_relay(root: &Root) -> bool {
+    engines::is_any_installed(root) && !relay::is_running(root)
+}
+
+/// Starts the relay, or restarts it with the present program. Its unit does nothing without an engine.
+///
+/// The machine itself works without the relay, so a failure stops nothing. [`problem`] reports it.
+pub fn start_relay() {
+    let _ = systemctl(&["reset-failed", RELAY]);
+    let _ = systemctl(&["restart", RELAY]).inspect_err(|error| tracing::debug!("{error:#}"));
+}
+
+/// Why containers do not reach the relay.
+pub fn problem(root: &Root) -> Option<NameserverProblem> {
+    if lacks_relay(root) {
+        return Some(NameserverProblem::RelayStopped { unit: RELAY.to_owned() });
+    }
+
+    // The relay is only as fast as the machine's nameserver, so one lost query proves nothing.
+    let address = (RELAY_ADDRESS, 53).into();
+    let is_silent = root.is_real()
+        && relay::is_running(root)
+        && !probe::responds_within(address, GUARD_PROBE_TIMEOUT)
+        && probe::silence(address).is_some();
+    is_silent.then_some(NameserverProblem::RelaySilent)
+}
+
+/// Tells the user of `enable` what containers get. `is_new` is false if the service was installed before.
+pub fn report(client: &Client, root: &Root, is_new: bool) {
+    if let Some(problem) = problem(root) {
+        client.warn(problem);
+        return;
+    }
+
+    let missing = missing_lines(root);
+    if is_new && missing.is_empty() && relay::is_running(root) {
+        client.hint(Advice::ContainersFollow);
+    }
+    for advice in missing {
+        client.hint(advice);
+    }
+}
+
+/// The lines that engines need in order to give the relay's address to their containers.
+pub fn missing_lines(root: &Root) -> Vec<Advice> {
+    let mut advice = Vec::new();
+    if !relay::is_running(root) {
+        return advice;
+    }
+
+    let relay = RELAY_ADDRESS.to_string();
+    let is_listed = nameservers(&root.text(RESOLV_CONF)).contains(&relay.as_str());
+    for installation in engines::installed(root) {
+        let Some(chosen) = installation.chosen_servers(root) else { continue };
+        if chosen.first().map_or(is_listed, |first| *first == relay) {
+            continue;
+        }
+
+        let Installation { engine, settings, .. } = installation;
+        advice.push(Advice::EngineNeedsLine { engine, settings, has_own: !chosen.is_empty() });
+    }
+    advice
+}
+
+/// The engines whose settings name the relay although it is gone.
+pub fn leftover_lines(root: &Root) -> Vec<Advice> {
+    let mut advice = Vec::new();
+
+    for installation in engines::installed(root) {
+        let chosen = installation.chosen_servers(root).unwrap_or_default();
+        if chosen.contains(&RELAY_ADDRESS.to_string()) {
+            let Installation { engine, settings, .. } = installation;
+            advice.push(Advice::EngineKeepsLine { engine, settings });
+        }
+    }
+    advice
+}
