@@ -546,7 +546,7 @@ impl Client {
 }
 
 /// Compares two versions by their numbers. A daemon of a later version still serves this client.
-fn is_older(version: &str, than: &str) -> bool {
+pub(crate) fn is_older(version: &str, than: &str) -> bool {
     let numbers = |version: &str| -> Vec<u64> {
         version.split(['.', '-', '+']).map_while(|part| part.parse().ok()).collect()
     };

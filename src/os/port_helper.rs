@@ -14,3 +14,11 @@ pub(crate) use windows::*;
 
 /// The name that marks the gateway's address on the loopback interface. Interface lists show it as an interface.
 pub(crate) const ADDRESS_LABEL: &str = "lo:djdns";
+
+/// The IPv4 address to which a client has connected, before a NAT rule changed it (SO_ORIGINAL_DST). Only Linux knows it.
+pub(crate) fn original_destination(stream: &tokio::net::TcpStream) -> Option<std::net::SocketAddr> {
+    #[cfg(target_os = "linux")]
+    return socket2::SockRef::from(stream).original_dst_v4().ok()?.as_socket();
+    #[cfg(not(target_os = "linux"))]
+    stream.local_addr().ok()
+}

@@ -8,9 +8,9 @@ mod portable;
 use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
 
 #[cfg(all(target_os = "linux", not(feature = "portable")))]
-pub(crate) use self::linux::{ListenerId, connected_user, is_orphan, listener};
+pub(crate) use self::linux::{ListenerId, connected_user, has_socket, is_orphan, listener};
 #[cfg(not(all(target_os = "linux", not(feature = "portable"))))]
-pub(crate) use self::portable::{ListenerId, connected_user, is_orphan, listener};
+pub(crate) use self::portable::{ListenerId, connected_user, has_socket, is_orphan, listener};
 
 /// The addresses of a port on this machine alone, IPv4 first.
 pub(crate) fn loopback(port: u16) -> [SocketAddr; 2] {

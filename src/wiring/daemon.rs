@@ -128,6 +128,6 @@ impl ListenerHooks for Features {
     }
 
     fn serves_https(daemon: &DaemonHandle) -> bool {
-        daemon.https().is_some_and(|https| !https.report().labels.is_empty())
+        daemon.https().is_some_and(Https::is_serving)
     }
 }

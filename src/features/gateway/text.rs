@@ -36,6 +36,15 @@ pub(crate) fn https_command(words: &str) -> String {
     }
 }
 
+/// The cause of [`HttpsProblem::PortsUnavailable`] if the daemon listens, but connections do not arrive.
+pub(crate) fn gateway_unreachable(destination: SocketAddr) -> String {
+    format!(
+        "connections to {destination} do not reach djdns\n\
+         Its address or its nftables rule is missing, or a firewall is in the way\n\
+         If you have a firewall, let it accept all traffic on the interface lo"
+    )
+}
+
 display_advice!(HttpsProblem);
 
 impl HttpsProblem {

@@ -336,6 +336,17 @@ pub(crate) enum Advice {
     HttpsPortsMissing {
         labels: Vec<String>,
     },
+    HttpsTakesPorts(NoRedirect),
+    HttpsHoldsPorts {
+        labels: Vec<String>,
+    },
+}
+
+/// Why the gateway on Linux cannot leave ports 80 and 443 to a web server. `Display` gives the remedy.
+pub(crate) enum NoRedirect {
+    NftMissing,
+    NftRefuses { cause: String },
+    OlderDaemon,
 }
 
 /// The event that ends a pause on Linux.

@@ -185,6 +185,8 @@ struct Resume {
 /// The daemon then serves these names on ports 80 and 443 of an address that only this machine can reach. It needs no
 /// restart. The daemon is yours, or else the system service; --data-dir chooses another.
 ///
+/// On Linux a web server can still listen on ports 80 and 443 of all addresses, if nftables is installed.
+///
 /// Browsers find the names once djdns is the nameserver: see `djdns system enable`.
 ///
 /// On Windows and macOS, run `djdns system enable` first. The root goes into the system's store, which the browsers
@@ -210,6 +212,9 @@ struct Https {
     /// Show every file and command, and change nothing
     #[arg(long)]
     dry_run: bool,
+    /// Do not ask before taking ports 80 and 443 on a machine that cannot share them
+    #[arg(long, conflicts_with = "off")]
+    yes: bool,
     /// Control the helper that opens ports 80 and 443 for the daemon
     #[arg(long, value_name = "ACTION", hide = true, conflicts_with_all = ["labels", "off", "address", "dry_run"])]
     ports: Option<Ports>,
@@ -396,7 +401,7 @@ impl Https {
         }
         let change = match self.off {
             true => context.system_https_off(&https.labels, options),
-            false => context.system_https(&https, options),
+            false => context.system_https_with(&https, options, !self.yes && !context.json),
         };
         match change {
             Ok(SystemChange::HttpsEnabled { labels, address, already }) if context.json => {

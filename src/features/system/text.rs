@@ -3,8 +3,8 @@
 use std::fmt::{self, Display, Formatter};
 
 use super::api::{
-    Advice, Engine, FileState, HttpsStatus, NameserverProblem, Outage, PauseEnd, RollBack,
-    ServiceStatus, SystemError, SystemState, SystemStatus,
+    Advice, Engine, FileState, HttpsStatus, NameserverProblem, NoRedirect, Outage, PauseEnd,
+    RollBack, ServiceStatus, SystemError, SystemState, SystemStatus,
 };
 use crate::{
     api::upstream::RELAY_ADDRESS,
@@ -242,7 +242,31 @@ impl Display for Advice {
                 "the gateway's address or its port helper is missing\nRun {}",
                 https(labels)
             ),
+            HttpsTakesPorts(cause) => format!(
+                "https takes ports 80 and 443, so a web server on all addresses cannot start\n{cause}"
+            ),
+            HttpsHoldsPorts { labels } => format!(
+                "https holds ports 80 and 443, so a web server on all addresses cannot start\n\
+                 To share the ports, install the package nftables and run {}",
+                https(labels)
+            ),
         })
+    }
+}
+
+impl Display for NoRedirect {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        match self {
+            NoRedirect::NftMissing => f.write_str(
+                "To share the ports, install the package nftables and run this command again",
+            ),
+            NoRedirect::NftRefuses { cause } => {
+                write!(f, "Sharing the ports needs an nftables rule, which this system refuses: {cause}")
+            }
+            NoRedirect::OlderDaemon => f.write_str(
+                "To share the ports, update the daemon with `djdns serve --restart` and run this command again",
+            ),
+        }
     }
 }
 

@@ -37,15 +37,45 @@ const FLAGS: (SendFlags, RecvFlags) = (SendFlags::empty(), RecvFlags::empty());
 
 /// Listens for connections from this machine. On Linux the address need not exist yet.
 pub(crate) fn listen_locally(address: SocketAddr) -> io::Result<TcpListener> {
+    listen(local_socket(address)?, address)
+}
+
+fn local_socket(address: SocketAddr) -> io::Result<Socket> {
     let socket = Socket::new(Domain::for_address(address), Type::STREAM, None)?;
-    socket.set_reuse_address(true)?;
     crate::os::sockets::allow_absent_address(&socket, address)?;
     // Before Linux 5.7 this needs CAP_NET_RAW. The daemon also checks the address of each client.
     #[cfg(target_os = "linux")]
     let _ = socket.bind_device(Some(b"lo"));
+    Ok(socket)
+}
+
+fn listen(socket: Socket, address: SocketAddr) -> io::Result<TcpListener> {
+    socket.set_reuse_address(true)?;
     socket.bind(&address.into())?;
     socket.listen(BACKLOG)?;
     Ok(socket.into())
+}
+
+/// Keeps other users from a port while nothing listens on it. Linux shares a port with SO_REUSEPORT only within one user.
+pub(crate) struct Reservation {
+    address: SocketAddr,
+    _bound: Socket,
+}
+
+impl Reservation {
+    pub fn new(address: SocketAddr) -> io::Result<Reservation> {
+        let socket = local_socket(address)?;
+        socket.set_reuse_port(true)?;
+        socket.bind(&address.into())?;
+        Ok(Reservation { address, _bound: socket })
+    }
+
+    /// [`listen_locally`] on the reserved port.
+    pub fn listen(&self) -> io::Result<TcpListener> {
+        let socket = local_socket(self.address)?;
+        socket.set_reuse_port(true)?;
+        listen(socket, self.address)
+    }
 }
 
 /// The helper's socket.

@@ -61,6 +61,19 @@ fn explain(address: SocketAddr, error: &io::Error) -> String {
     )
 }
 
+/// A port that is kept from other users. The type has no values.
+pub(crate) struct Reservation(Infallible);
+
+impl Reservation {
+    pub fn new(_: SocketAddr) -> io::Result<Reservation> {
+        refused()
+    }
+
+    pub fn listen(&self) -> io::Result<TcpListener> {
+        match self.0 {}
+    }
+}
+
 /// The helper's socket. The type has no values.
 pub(crate) struct Helper(Infallible);
 

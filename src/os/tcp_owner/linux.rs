@@ -42,10 +42,19 @@ impl ListenerId {
 /// The id of the user whose program has connected from `peer` to `local`. `None` if the peer is another machine, or has
 /// closed its socket.
 pub(crate) fn connected_user(peer: SocketAddr, local: SocketAddr) -> Option<u32> {
-    let (peer, local) = (canonical(peer), canonical(local));
-    let from_tables = || tables().ok()?.iter().find_map(|table| connected_in(table, peer, local));
-    let socket = look_up(peer, local).or_else(from_tables)?;
+    let socket = find(peer, local)?;
     (socket.inode != 0).then_some(socket.user)
+}
+
+/// Whether this machine has a socket with these two ends, also if its server has not accepted it yet.
+pub(crate) fn has_socket(local: SocketAddr, remote: SocketAddr) -> bool {
+    find(local, remote).is_some()
+}
+
+fn find(local: SocketAddr, remote: SocketAddr) -> Option<Socket> {
+    let (local, remote) = (canonical(local), canonical(remote));
+    let from_tables = || tables().ok()?.iter().find_map(|table| connected_in(table, local, remote));
+    look_up(local, remote).or_else(from_tables)
 }
 
 /// Whether the kernel still has the socket of a program that has connected from `peer` to `local`, and has closed it.

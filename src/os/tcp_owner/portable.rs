@@ -36,6 +36,12 @@ pub(crate) fn connected_user(peer: SocketAddr, local: SocketAddr) -> Option<User
     socket_table::tcp().ok()?.iter().find(|socket| (socket.local, socket.remote) == ends)?.user()
 }
 
+/// Whether this machine has a socket with these two ends.
+pub(crate) fn has_socket(local: SocketAddr, remote: SocketAddr) -> bool {
+    let ends = (canonical(local), Some(canonical(remote)));
+    socket_table::tcp().is_ok_and(|all| all.iter().any(|one| (one.local, one.remote) == ends))
+}
+
 /// Always false: the list does not tell a closed socket from the socket of a program that may not be inspected.
 pub(crate) fn is_orphan(_: SocketAddr, _: SocketAddr) -> bool {
     false

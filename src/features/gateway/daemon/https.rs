@@ -39,21 +39,24 @@ use crate::{
                 HTTPS_ACCEPT_RETRY, HTTPS_ADDRESS_INTERVAL, HTTPS_HANDSHAKE_TIMEOUT,
                 HTTPS_HANDSHAKES_MAX,
             },
+            text,
         },
         web::Lookup,
     },
     limits::TEXT_FILE_BYTES_MAX,
     node::Node,
-    os::{port_helper, sockets::is_address_missing},
+    os::{platform::Platform, port_helper, sockets::is_address_missing},
     page::name::Name,
     runtime,
     util::mutex::lock,
 };
 
 pub(crate) mod authority;
+pub(crate) mod endpoint;
 pub(crate) mod settings;
 
 use authority::{Authority, Signer};
+use endpoint::Endpoint;
 use settings::{HELPER_SOCKET, SETTINGS_NAME, Settings};
 
 /// The gateway's listeners and certificates.
@@ -67,8 +70,8 @@ pub(crate) struct Https {
 
 #[derive(Default)]
 struct State {
-    /// The address, and the tasks that accept connections on it. Dropping them closes the ports.
-    listening: Option<(Ipv4Addr, JoinSet<()>)>,
+    /// The ports, and the tasks that accept connections on them. Dropping them closes the ports.
+    listening: Option<(Endpoint, JoinSet<()>)>,
     /// The configured address, if its ports could not be opened.
     closed: Option<Ipv4Addr>,
     problems: Vec<HttpsProblem>,
@@ -108,13 +111,17 @@ impl Https {
         let mut signers: Vec<Signer> = authorities
             .filter_map(|one| load(dir.as_ref()?, one).map_err(|why| problems.push(why)).ok())
             .collect();
-        let address = settings.map(|settings| settings.address).filter(|_| !signers.is_empty());
-        if state.listening.as_ref().map(|(address, _)| *address) != address {
-            state.listening = address.and_then(|address| {
+        let endpoint = settings.map(|settings| settings.endpoint()).filter(|_| !signers.is_empty());
+        if state.listening.as_ref().map(|(endpoint, _)| *endpoint) != endpoint {
+            state.listening = endpoint.and_then(|endpoint| {
                 let label = &signers.first()?.authority.label;
-                Some((address, self.listen(address, label).map_err(|why| problems.push(why)).ok()?))
+                Some((
+                    endpoint,
+                    self.listen(endpoint, label).map_err(|why| problems.push(why)).ok()?,
+                ))
             });
         }
+        let address = endpoint.map(|endpoint| endpoint.address);
         state.closed = address.filter(|_| state.listening.is_none());
         if state.listening.is_none() {
             signers.clear();
@@ -138,13 +145,22 @@ impl Https {
 
     /// The address, the labels, and what needs attention.
     pub fn report(&self) -> HttpsReport {
-        let address = lock(&self.state).listening.as_ref().map(|(address, _)| *address);
+        let address = self.endpoint().map(|endpoint| endpoint.address);
         let signers = self.certificates.signers.load();
         HttpsReport {
             address,
             labels: signers.iter().map(|signer| signer.authority.label.clone()).collect(),
             problems: self.problems().iter().map(ToString::to_string).collect(),
         }
+    }
+
+    /// Whether the daemon has the ports, and a label to serve on them.
+    pub fn is_serving(&self) -> bool {
+        !self.certificates.signers.load().is_empty()
+    }
+
+    fn endpoint(&self) -> Option<Endpoint> {
+        lock(&self.state).listening.as_ref().map(|(endpoint, _)| *endpoint)
     }
 
     pub fn problems(&self) -> Vec<HttpsProblem> {
@@ -156,13 +172,25 @@ impl Https {
             label: one.label.clone(),
             expires: one.expires.0,
         }));
+
+        // On Linux a firewall or a container engine can lead the ports elsewhere at any time.
+        if Platform::CURRENT == Platform::Linux
+            && let Some(signer) = signers.first()
+            && let Some(destination) = self.endpoint().and_then(Endpoint::unreachable)
+        {
+            problems.push(HttpsProblem::PortsUnavailable {
+                label: signer.authority.label.clone(),
+                cause: text::gateway_unreachable(destination),
+            });
+        }
         problems
     }
 
-    fn listen(&self, address: Ipv4Addr, label: &str) -> Result<JoinSet<()>, HttpsProblem> {
-        let ports = port_helper::receive(Path::new(HELPER_SOCKET), address).map_err(|error| {
-            HttpsProblem::HelperSilent { label: label.to_owned(), cause: error.to_string() }
-        })?;
+    fn listen(&self, endpoint: Endpoint, label: &str) -> Result<JoinSet<()>, HttpsProblem> {
+        let ports =
+            port_helper::receive(Path::new(HELPER_SOCKET), endpoint.address).map_err(|error| {
+                HttpsProblem::HelperSilent { label: label.to_owned(), cause: error.to_string() }
+            })?;
         let ports = ports.map_err(|why| HttpsProblem::PortsUnavailable {
             label: label.to_owned(),
             cause: why.to_string(),
@@ -181,7 +209,7 @@ impl Https {
         for (listener, tls) in ports.into_iter().zip([None, Some(Arc::new(config).into())]) {
             listener.set_nonblocking(true).map_err(|error| failed(&error))?;
             let listener = TcpListener::from_std(listener).map_err(|error| failed(&error))?;
-            let port = Port { gateway: self.gateway.clone(), tls };
+            let port = Port { gateway: self.gateway.clone(), endpoint, tls };
             tasks.spawn(port.accept(listener, self.disconnect.clone()));
         }
         Ok(tasks)
@@ -273,6 +301,7 @@ impl ResolvesServerCert for Certificates {
 #[derive(Clone)]
 struct Port {
     gateway: Gateway,
+    endpoint: Endpoint,
     tls: Option<TlsAcceptor>,
 }
 
@@ -284,7 +313,9 @@ impl Port {
                 sleep(HTTPS_ACCEPT_RETRY).await;
                 continue;
             };
-            let Some(local) = stream.local_addr().ok().filter(|local| is_own(peer, *local)) else {
+            let Some(local) =
+                self.endpoint.destination_of(&stream).filter(|local| is_own(peer, *local))
+            else {
                 continue;
             };
             let serving = Box::pin(self.clone().serve(stream, peer, local, permit));

@@ -27,6 +27,8 @@ pub const HTTPS_HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
 pub const HTTPS_ACCEPT_RETRY: Duration = Duration::from_millis(100);
 /// How often a daemon that started without the gateway's address looks for it (choice: a look costs one system call).
 pub const HTTPS_ADDRESS_INTERVAL: Duration = Duration::from_secs(2);
+/// Timeout of the connection that checks the gateway's ports (choice: without a firewall the kernel answers at once).
+pub const HTTPS_PROBE_TIMEOUT: Duration = Duration::from_millis(300);
 
 /// Open streams of one HTTP/2 connection (RFC 9113 section 6.5.2 recommends no fewer).
 pub const HTTP2_STREAMS_MAX: u32 = 100;

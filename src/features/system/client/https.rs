@@ -9,6 +9,7 @@ use zeroize::Zeroizing;
 
 mod daemon;
 pub(crate) mod ports;
+mod redirect;
 mod transition;
 mod trust;
 
@@ -36,9 +37,11 @@ use crate::{
             },
             limits::https::HTTPS_LABELS_MAX,
         },
-        system::api::{Advice, ChangedFile, FileState, HttpsStatus, SystemError, SystemStatus},
+        system::api::{
+            Advice, ChangedFile, FileState, HttpsStatus, NoRedirect, SystemError, SystemStatus,
+        },
     },
-    os::privileges,
+    os::{platform::Platform, privileges},
     page::name::Name,
 };
 
@@ -61,6 +64,8 @@ pub(super) struct Wanted {
     pub keys: Keys,
     /// Why it would fail on this machine now.
     pub obstacle: Option<String>,
+    /// Why the gateway would take ports 80 and 443 from web servers, unless it has these ports already.
+    pub takes_ports: Option<NoRedirect>,
 }
 
 impl Wanted {
@@ -77,6 +82,9 @@ impl Client {
     /// and 443. A root can sign nothing outside its label. Also repairs an earlier setup. On Windows and macOS it needs the
     /// service of [`Client::system_enable`].
     ///
+    /// On Linux an nftables rule leaves the two ports to a web server on all addresses. Without that rule the user gets a
+    /// warning, or a question if the user interface can ask.
+    ///
     /// # Errors
     /// [`ClientError::RootRequired`]; for a label of the public DNS or a label without a page; if a port is in use; or if
     /// a file was edited or cannot be written.
@@ -85,6 +93,16 @@ impl Client {
         https: &HttpsOptions,
         options: &SystemOptions,
     ) -> Result<SystemChange> {
+        self.system_https_with(https, options, true)
+    }
+
+    /// [`Client::system_https`], which asks no question unless `asks` is set.
+    pub(crate) fn system_https_with(
+        &self,
+        https: &HttpsOptions,
+        options: &SystemOptions,
+        asks: bool,
+    ) -> Result<SystemChange> {
         let labels = labels(&https.labels)?;
         labels.iter().try_for_each(|label| check_label(label)).map_err(ClientError::invalid)?;
         if let Some(machine) = options.writable_machine()? {
@@ -92,7 +110,16 @@ impl Client {
         }
         let root = options.writable_root()?;
         let (wanted, transition) = self.enabling(&root, https, options)?;
-        let settings = wanted.without_obstacle()?.settings;
+        let Wanted { settings, takes_ports, .. } = wanted.without_obstacle()?;
+        if let Some(cause) = takes_ports {
+            let warning = Advice::HttpsTakesPorts(cause);
+            if !asks || !self.ui().can_confirm() {
+                self.warn(warning);
+            } else if !self.ui().confirm(&format!("{warning}\nTake the ports anyway?"))? {
+                return Err(ClientError::refused("nothing was changed"));
+            }
+        }
+
         let has_new_root = transition.plan.files.iter().any(|(path, _)| path.ends_with(".crt"));
         let mut done = self.apply_https(&root, &settings, transition)?;
         if has_new_root {
@@ -117,7 +144,11 @@ impl Client {
             return service::https::plan_enable(self, &machine, https, options);
         }
         let root = options.root();
-        let (Wanted { obstacle, .. }, transition) = self.enabling(&root, https, options)?;
+        let (Wanted { obstacle, takes_ports, .. }, mut transition) =
+            self.enabling(&root, https, options)?;
+        if let Some(cause) = takes_ports.filter(|_| obstacle.is_none()) {
+            transition.plan.note(Advice::HttpsTakesPorts(cause).to_string());
+        }
         Ok(SystemPlan { obstacle, ..shown(&root, transition) })
     }
 
@@ -260,12 +291,30 @@ impl Client {
             return Err(SystemError::TooManyLabels { max: HTTPS_LABELS_MAX }.into());
         }
         authorities.sort_by(|a, b| a.label.cmp(&b.label));
-        // The daemon may have the ports of the present address.
-        let is_to_check = root.is_real() && old.is_none_or(|old| old.address != address);
-        let obstacle = is_to_check.then(|| ports::obstacle(address)).flatten();
-        let settings =
-            Settings { address, data_dir: daemon.data_dir, owner: daemon.owner, authorities };
-        Ok(Wanted { settings, keys, obstacle })
+
+        // Only Linux keeps a server on all addresses and the gateway from sharing a port.
+        let is_linux = root.platform() == Platform::Linux;
+        let no_redirect = match is_linux {
+            true if daemon.predates_redirect => Some(NoRedirect::OlderDaemon),
+            true => redirect::check(root, address).err(),
+            false => None,
+        };
+        let settings = Settings {
+            address,
+            is_redirected: is_linux && no_redirect.is_none(),
+            data_dir: daemon.data_dir,
+            owner: daemon.owner,
+            authorities,
+        };
+
+        // The daemon may have the present ports.
+        let endpoint = settings.endpoint();
+        let is_to_check = root.is_real() && old.is_none_or(|old| old.endpoint() != endpoint);
+        let obstacle =
+            is_to_check.then(|| ports::obstacle(endpoint, no_redirect.as_ref())).flatten();
+        let takes_ports =
+            no_redirect.filter(|_| root.is_real() && old.is_none_or(|old| old.is_redirected));
+        Ok(Wanted { settings, keys, obstacle, takes_ports })
     }
 
     /// Applies a change, and makes the daemon follow it.
@@ -308,7 +357,7 @@ impl Client {
         };
         let mut plan = super::plan::Plan::default();
         if held.phase == Phase::Enabled && !running.systemd {
-            ports::start_commands(held.settings.address, running, options.program(), &mut plan);
+            ports::start_commands(held.settings.endpoint(), running, options.program(), &mut plan);
         }
         if plan.commands.is_empty() {
             return Ok(None);
@@ -430,6 +479,9 @@ pub(super) fn status(root: &Root) -> Result<Option<(HttpsStatus, Vec<String>)>> 
         advice.push(Advice::HttpsPortsMissing { labels: labels.clone() }.to_string());
     } else if root.is_real() {
         advice.extend(daemon_problems(data_dir));
+        if !held.settings.is_redirected {
+            advice.push(Advice::HttpsHoldsPorts { labels: labels.clone() }.to_string());
+        }
     }
     let (address, data_dir) = (*address, data_dir.clone());
     Ok(Some((HttpsStatus { labels, address, data_dir, changes }, advice)))

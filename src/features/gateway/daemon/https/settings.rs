@@ -11,7 +11,7 @@ use std::{
 
 use serde::{Deserialize, Serialize};
 
-use super::authority::Authority;
+use super::{authority::Authority, endpoint::Endpoint};
 use crate::{config::file, limits::TEXT_FILE_BYTES_MAX, os::platform::Platform};
 
 /// The directory of the files on Linux, and its name in the folder of the service on Windows and macOS.
@@ -38,6 +38,9 @@ pub(crate) fn dir() -> io::Result<PathBuf> {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Settings {
     pub address: Ipv4Addr,
+    /// Whether an nftables rule leads ports 80 and 443 of the address to other ports, so that a web server can have them.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_redirected: bool,
     /// The data directory of the daemon that serves the gateway, without symbolic links.
     pub data_dir: PathBuf,
     /// The ids of that daemon's user and group.
@@ -54,6 +57,10 @@ impl Settings {
             Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
             Err(error) => Err(error),
         }
+    }
+
+    pub fn endpoint(&self) -> Endpoint {
+        Endpoint { address: self.address, is_redirected: self.is_redirected }
     }
 
     pub fn labels(&self) -> Vec<String> {

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use crate::{
     client::{
         Client, ClientError, Result,
-        session::{SERVICE, call_daemon_at},
+        session::{SERVICE, call_daemon_at, is_older},
     },
     control::calls::Call,
     features::{gateway::api::https::HttpsReport, system::client::probe},
@@ -23,6 +23,8 @@ pub struct Daemon {
     pub owner: (u32, u32),
     /// The top-level labels of its pages. `None` if it is not running.
     pub labels: Option<Vec<String>>,
+    /// Whether it runs a version that would keep ports 80 and 443, and could not tell who connects through a rule.
+    pub predates_redirect: bool,
     answers_port_53: bool,
 }
 
@@ -33,6 +35,9 @@ impl Daemon {
         let on_53 = |address: &String| address.ends_with(":53");
         Some(Daemon {
             owner: permissions::owner(&data_dir.metadata().ok()?),
+            predates_redirect: running
+                .as_ref()
+                .is_some_and(|(status, _)| is_older(&status.version, "0.7.0")),
             answers_port_53: running
                 .as_ref()
                 .is_some_and(|(status, _)| status.dns.iter().any(on_53)),

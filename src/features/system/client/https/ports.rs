@@ -1,7 +1,8 @@
 //! The gateway's address on `lo`, and the helper that opens its ports 80 and 443 for the daemon (W3).
 //!
 //! The daemon drops all privileges when it starts, and a user's daemon never has any. The helper is a separate process
-//! that may bind the two ports, and passes them to the daemon's user on request.
+//! that may bind the two ports, and passes them to the daemon's user on request. With a [redirect](super::redirect) it opens the ports to
+//! which that leads.
 
 use std::{
     io::{self, ErrorKind},
@@ -11,7 +12,10 @@ use std::{
     time::Duration,
 };
 
-use super::daemon;
+use super::{
+    daemon,
+    redirect::{KEEPER_FILE, TABLE},
+};
 use crate::{
     beacon::scope::is_shared,
     client::{ClientError, Result},
@@ -20,10 +24,13 @@ use crate::{
     features::{
         gateway::{
             self,
-            daemon::https::settings::{self, HELPER_SOCKET, SETTINGS_NAME, Settings},
+            daemon::https::{
+                endpoint::Endpoint,
+                settings::{self, HELPER_SOCKET, SETTINGS_NAME, Settings},
+            },
         },
         system::{
-            api::SystemError,
+            api::{NoRedirect, SystemError},
             client::{
                 files::{Root, Target, Thing},
                 has_services,
@@ -34,8 +41,8 @@ use crate::{
     },
     os::{
         autostart,
-        port_helper::{self, ADDRESS_LABEL, Helper},
-        port_owner, process,
+        port_helper::{self, ADDRESS_LABEL, Helper, Reservation},
+        port_owner, privileges, process,
     },
 };
 
@@ -55,6 +62,8 @@ const START_POLL_INTERVAL: Duration = Duration::from_millis(20);
 pub struct Running {
     pub systemd: bool,
     pub helper: bool,
+    /// Whether the table of the redirect is loaded. Only root can check that.
+    pub table: bool,
     /// The address that djdns has added to `lo`.
     pub address: Option<Ipv4Addr>,
 }
@@ -65,10 +74,18 @@ impl Running {
         let systemd = has_services(root);
         if !root.is_real() {
             let address = settings.map(|settings| settings.address);
-            return Running { systemd, helper: address.is_some(), address };
+            return Running {
+                systemd,
+                helper: address.is_some(),
+                table: root.has(TABLE.file),
+                address,
+            };
         }
         let address = addresses().find(|(name, _)| name == ADDRESS_LABEL).map(|(_, ip)| ip);
-        Running { systemd, helper: port_helper::is_running(Path::new(HELPER_SOCKET)), address }
+        let helper = port_helper::is_running(Path::new(HELPER_SOCKET));
+        let table = settings.is_some_and(|settings| settings.is_redirected)
+            && (!privileges::is_root() || TABLE.is_loaded());
+        Running { systemd, helper, table, address }
     }
 }
 
@@ -98,7 +115,8 @@ pub fn check_address(address: Ipv4Addr) -> Result<()> {
 }
 
 /// Why the gateway cannot get this address and its ports now.
-pub fn obstacle(address: Ipv4Addr) -> Option<String> {
+pub fn obstacle(endpoint: Endpoint, no_redirect: Option<&NoRedirect>) -> Option<String> {
+    let address = endpoint.address;
     if let Some((name, _)) = addresses().find(|(name, ip)| *ip == address && name != ADDRESS_LABEL)
     {
         return Some(format!(
@@ -106,16 +124,32 @@ pub fn obstacle(address: Ipv4Addr) -> Option<String> {
         ));
     }
     // Without root, a dry run cannot try the ports.
-    let failure = open(address).err().filter(|(_, error)| error.kind() == ErrorKind::AddrInUse);
-    failure.map(|(address, error)| explain(address, &error))
+    let (taken, error) =
+        open(endpoint).err().filter(|(_, error)| error.kind() == ErrorKind::AddrInUse)?;
+    let explanation = explain(taken, &error);
+    Some(match no_redirect {
+        Some(cause) => format!("{explanation}\n{cause}"),
+        None => explanation,
+    })
 }
 
-fn open(ip: Ipv4Addr) -> Result<[TcpListener; 2], (SocketAddr, io::Error)> {
-    let listen = |port| {
-        let address = SocketAddr::from((ip, port));
-        port_helper::listen_locally(address).map_err(|error| (address, error))
+fn open(endpoint: Endpoint) -> Result<[TcpListener; 2], (SocketAddr, io::Error)> {
+    let listen = |address| port_helper::listen_locally(address).map_err(|error| (address, error));
+    let [http, https] = endpoint.listeners();
+    Ok([listen(http)?, listen(https)?])
+}
+
+/// Keeps other users from the ports to which the redirect leads, also while the daemon is stopped.
+fn reserve(endpoint: Endpoint) -> Result<[Reservation; 2]> {
+    let reserve = |address| {
+        Reservation::new(address).map_err(|error| ClientError::refused(explain(address, &error)))
     };
-    Ok([listen(80)?, listen(443)?])
+    let [http, https] = endpoint.listeners();
+    Ok([reserve(http)?, reserve(https)?])
+}
+
+fn open_reserved([http, https]: &[Reservation; 2]) -> io::Result<[TcpListener; 2]> {
+    Ok([http.listen()?, https.listen()?])
 }
 
 fn explain(address: SocketAddr, error: &io::Error) -> String {
@@ -127,7 +161,7 @@ fn explain(address: SocketAddr, error: &io::Error) -> String {
     let holder = holder.map_or("another program".to_owned(), |holder| holder.to_string());
     format!(
         "port {port} of {} is in use by {holder}\n\
-         A web server that listens on all addresses (0.0.0.0:{port} or [::]:{port}) blocks the gateway\n\
+         A server that listens on all addresses (0.0.0.0:{port} or [::]:{port}) blocks the gateway\n\
          Make it listen on this machine's own addresses only, or stop it",
         address.ip()
     )
@@ -158,11 +192,16 @@ pub fn unit(settings: &Settings, program: &Path, plan: &mut Plan) -> Result<()> 
     let (add, remove) = (add_address(settings.address), remove_address(settings.address));
     let (serve, (user, group)) =
         (autostart::unit_command(&helper_command(program, "serve")), settings.owner);
+    let keeper = match settings.is_redirected {
+        true => format!("Wants={0}\nAfter={0}\n", TABLE.unit_name()),
+        false => String::new(),
+    };
     let text = format!(
         "# Written by `djdns system https`; `djdns system https --off` removes it.\n\
          [Unit]\n\
          Description=djdns: opens ports 80 and 443 of the gateway for the daemon\n\
          Before=djdns.service systemd-user-sessions.service\n\
+         {keeper}\
          \n\
          [Service]\n\
          Type=notify\n\
@@ -189,31 +228,47 @@ pub fn unit(settings: &Settings, program: &Path, plan: &mut Plan) -> Result<()> 
          [Install]\n\
          WantedBy=multi-user.target\n"
     );
+    if settings.is_redirected {
+        plan.put(KEEPER_FILE, TABLE.unit());
+    }
     plan.put(UNIT_FILE, text);
     let target = Target::Text(UNIT_FILE.to_owned());
     plan.files.push((UNIT_LINK.to_owned(), Thing::Symlink { target }));
     Ok(())
 }
 
-/// The commands that stop the helper and remove the address.
+/// The commands that stop the helper, and remove the address and the redirect.
 pub fn stop_commands(root: &Root, running: Running, program: &Path) -> Vec<Vec<String>> {
     let mut plan = Plan::default();
     if running.systemd && root.has(UNIT_FILE) {
         plan.run(&format!("systemctl stop {UNIT}"));
-        return plan.commands;
+    } else {
+        plan.commands.extend(running.helper.then(|| helper_command(program, "stop")));
+        running.address.into_iter().for_each(|address| plan.run(&remove_address(address)));
     }
-    plan.commands.extend(running.helper.then(|| helper_command(program, "stop")));
-    running.address.into_iter().for_each(|address| plan.run(&remove_address(address)));
+
+    if running.systemd && root.has(KEEPER_FILE) {
+        plan.run(&format!("systemctl stop {}", TABLE.unit_name()));
+    } else if running.table {
+        plan.commands.push(TABLE.remove_command());
+    }
     plan.commands
 }
 
 /// Adds the commands that start what does not run yet.
-pub fn start_commands(address: Ipv4Addr, running: Running, program: &Path, plan: &mut Plan) {
+pub fn start_commands(endpoint: Endpoint, running: Running, program: &Path, plan: &mut Plan) {
+    let lacks_table = endpoint.is_redirected && !running.table;
+    if lacks_table && running.systemd {
+        plan.run(&format!("systemctl restart {}", TABLE.unit_name()));
+    } else if lacks_table {
+        plan.commands.push(TABLE.load_command());
+    }
+
     if running.systemd && !running.helper {
         return plan.run(&format!("systemctl restart {UNIT}"));
     }
-    if running.address != Some(address) {
-        plan.run(&add_address(address));
+    if running.address != Some(endpoint.address) {
+        plan.run(&add_address(endpoint.address));
     }
     plan.commands.extend((!running.helper).then(|| helper_command(program, "start")));
 }
@@ -223,9 +278,20 @@ pub fn serve() -> Result<()> {
     let file = &settings::dir().map_err(ClientError::refused)?.join(SETTINGS_NAME);
     let socket = Path::new(HELPER_SOCKET);
     let settings = Settings::load(file).map_err(|error| ClientError::file("read", file, &error))?;
-    let Some(Settings { address, data_dir, owner: (user, _), .. }) = settings else {
+    let Some(settings) = settings else {
         return Err(SystemError::HttpsNotSetUp.into());
     };
+    let endpoint = settings.endpoint();
+    let Settings { address, data_dir, owner: (user, _), .. } = settings;
+
+    let reserved = endpoint.is_redirected.then(|| reserve(endpoint)).transpose()?;
+    // Without systemd the helper runs as root, and no unit has started the keeper.
+    let needs_keeper = endpoint.is_redirected && !has_services(&Root::new(Path::new("/")));
+    let keeper = needs_keeper.then(|| TABLE.spawn_keeper()).transpose();
+    let _keeper = keeper.map_err(|error| {
+        ClientError::refused(format!("cannot start the keeper of the nftables rules: {error}"))
+    })?;
+
     let failed = |error| ClientError::file("written", socket, &error);
     let helper = Helper::bind(socket).map_err(failed)?;
     if let Some(machine) = service::Machine::of(Root::new(Path::new("/")))? {
@@ -235,7 +301,11 @@ pub fn serve() -> Result<()> {
     notify::ready(&format!("opening ports 80 and 443 of {address} for the daemon"));
     // A daemon that started first has no ports yet. It requests them before it responds.
     std::thread::spawn(move || daemon::call(&data_dir, gateway::calls::reload_https()));
-    let open = || open(address).map_err(|(address, error)| explain(address, &error));
+    let open = || match &reserved {
+        Some(reserved) => open_reserved(reserved)
+            .map_err(|error| format!("cannot listen on {address}: {error}\nRemove the cause")),
+        None => open(endpoint).map_err(|(address, error)| explain(address, &error)),
+    };
     helper.serve(user, &open).map_err(failed)
 }
 

@@ -10,6 +10,7 @@ use zeroize::Zeroizing;
 
 use super::{
     ports::{self, Running, UNIT_FILE},
+    redirect::{self, KEEPER_FILE, TABLE},
     trust::{self, FIREFOX_POLICIES},
 };
 use crate::{
@@ -185,6 +186,9 @@ impl Machine<'_> {
         trust::system_store(self.root, &settings.authorities, &mut plan);
         trust::chromium(self.root, &settings.authorities, &mut plan);
         trust::firefox(self.root, firefox_base, &settings.authorities, &mut plan)?;
+        if settings.is_redirected {
+            plan.put(TABLE.file, redirect::text(settings.address));
+        }
         match self.running.systemd {
             true => ports::unit(settings, self.program, &mut plan)?,
             false => plan.note(Advice::HttpsEndsWithReboot.to_string()),
@@ -207,21 +211,26 @@ impl Machine<'_> {
             .map(|change| &change.path)
             .filter(|path| is_unfinished || plan.files.iter().any(|(other, _)| other == *path))
             .collect();
-        let has_new_unit = touched.iter().any(|path| *path == UNIT_FILE);
-        // The helper keeps the address with which it started, also if that was removed from `lo`.
-        let earlier = self.held.as_ref().map(|held| held.settings.address);
-        let has_moved =
-            [self.running.address, earlier].iter().flatten().any(|old| *old != settings.address);
+        let has_new_unit =
+            touched.iter().any(|path| [UNIT_FILE, KEEPER_FILE].contains(&path.as_str()));
+        // The helper keeps the address and ports with which it started, also if the address was removed from `lo`.
+        let has_moved = self.running.address.is_some_and(|old| old != settings.address)
+            || self
+                .held
+                .as_ref()
+                .is_some_and(|held| held.settings.endpoint() != settings.endpoint());
+        // A keeper ends when its file is gone.
+        let has_new_table = touched.iter().any(|path| *path == TABLE.file);
         let (mut running, mut stop) = (self.running, Vec::new());
-        if kept.is_empty() || has_new_unit || has_moved {
+        if kept.is_empty() || has_new_unit || has_moved || has_new_table {
             stop = ports::stop_commands(self.root, running, self.program);
-            running = Running { helper: false, address: None, ..running };
+            running = Running { helper: false, table: false, address: None, ..running };
         }
         if has_new_unit && running.systemd {
             plan.run("systemctl daemon-reload");
         }
         if !kept.is_empty() {
-            ports::start_commands(settings.address, running, self.program, plan);
+            ports::start_commands(settings.endpoint(), running, self.program, plan);
         }
         // Removed files come first, and their command also applies additions.
         if let Some(command) =

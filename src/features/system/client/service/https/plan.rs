@@ -184,7 +184,13 @@ mod tests {
             }
         };
         let authorities = names.iter().map(authority).collect();
-        Settings { address: ADDRESS, data_dir: "/data".into(), owner: (501, 20), authorities }
+        Settings {
+            address: ADDRESS,
+            is_redirected: false,
+            data_dir: "/data".into(),
+            owner: (501, 20),
+            authorities,
+        }
     }
 
     fn whole(names: &[&str]) -> Present {

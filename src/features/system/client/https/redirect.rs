@@ -1,0 +1,63 @@
+//! The nftables table that leaves ports 80 and 443 to a web server on all addresses (W3).
+
+use std::net::Ipv4Addr;
+
+use crate::features::{
+    gateway::daemon::https::endpoint::Endpoint,
+    system::{
+        api::NoRedirect,
+        client::{
+            files::Root,
+            rules::{self, NFT, Table},
+        },
+    },
+};
+
+pub const TABLE: Table =
+    Table { name: "djdns-https", file: "/var/lib/djdns-system/https/redirect.nft" };
+
+/// The unit of the table's keeper.
+pub const KEEPER_FILE: &str = "/etc/systemd/system/djdns-https-rules.service";
+
+/// The text of the table's file.
+pub fn text(address: Ipv4Addr) -> String {
+    let endpoint = Endpoint { address, is_redirected: true };
+    let [http, https] = endpoint.listeners();
+    let redirects = format!(
+        "\t\tip daddr {address} tcp dport 80 dnat to {http}\n\
+         \t\tip daddr {address} tcp dport 443 dnat to {https}\n"
+    );
+
+    // The priority -110 comes before the rules for published ports of containers, which cover every local address.
+    TABLE.text(&format!(
+        "\tchain output {{\n\
+         \t\ttype nat hook output priority -110\n\
+         {redirects}\
+         \t}}\n\
+         \t# The gateway refuses containers and other machines. Without this chain the web server would answer them.\n\
+         \tchain prerouting {{\n\
+         \t\ttype nat hook prerouting priority -110\n\
+         {redirects}\
+         \t}}\n\
+         \t# The gateway finds a visitor's account by its source port. After a direct connection, NAT could change that port.\n\
+         \tchain direct {{\n\
+         \t\ttype filter hook output priority -300\n\
+         \t\tip daddr {address} tcp dport {{ {}, {} }} reject with tcp reset\n\
+         \t}}\n",
+        http.port(),
+        https.port()
+    ))
+}
+
+/// Checks that this machine can have the table. The directory of a test can if it has `nft`.
+pub fn check(root: &Root, address: Ipv4Addr) -> Result<(), NoRedirect> {
+    let checked = match root.is_real() {
+        true => rules::check(&text(address)),
+        false if root.has(NFT) => Ok(()),
+        false => Err(rules::Unavailable::Missing),
+    };
+    checked.map_err(|unavailable| match unavailable {
+        rules::Unavailable::Missing => NoRedirect::NftMissing,
+        rules::Unavailable::Refused(cause) => NoRedirect::NftRefuses { cause },
+    })
+}
