@@ -306,6 +306,15 @@ pub(crate) enum Advice {
         is_split: bool,
     },
 
+    // Firefox.
+    /// With `has_guard`, the policies follow the pages.
+    FirefoxLearnsNames {
+        has_guard: bool,
+    },
+    FirefoxPoliciesUnusable {
+        file: &'static str,
+    },
+
     // https.
     HttpsNeedsNameserver,
     HttpsEndsWithReboot,

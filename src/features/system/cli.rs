@@ -84,6 +84,9 @@ enum Action {
 ///
 /// With Docker or Podman, the service also gives containers the page names. It says if an engine needs a setting for that.
 ///
+/// On Linux it adds your pages' domains to the policies of Firefox, so that Firefox does not search for page names
+/// or send them to its secure DNS.
+///
 /// Afterwards it offers `djdns system https` for your pages. It installs no certificate unless you agree.
 #[derive(Args)]
 #[command(

@@ -12,6 +12,7 @@ use std::{
 mod apply;
 mod detect;
 mod files;
+mod firefox;
 pub(crate) mod https;
 mod later;
 mod managers;
@@ -223,6 +224,7 @@ impl Client {
             None if root.is_real() => problem::add_without_service(self, &mut status, &root),
             None => {}
         }
+        status.advice.extend(firefox::problem(&root).map(|advice| advice.to_string()));
         https::add_https(&mut status, &root)?;
         Ok(status)
     }
@@ -259,12 +261,15 @@ impl Client {
         }
         let root = options.writable_root()?;
         if has_service {
-            return systemd::enable(self, &root, nameserver, choices, options);
+            let change = systemd::enable(self, &root, nameserver, choices, options)?;
+            firefox::enable_and_report(self, &root, &systemd::page_domains(&root)?, true);
+            return Ok(change);
         }
 
         let daemon = if root.is_real() { probe::daemon(self) } else { None };
-        let served = daemon.as_ref().map(|(_, domains)| domains.clone());
-        let desired = nameserver.desired(&root, choices.all, served.unwrap_or_default())?;
+        let served = daemon.as_ref().map_or(Vec::new(), |(_, domains)| domains.clone());
+        let desired = nameserver.desired(&root, choices.all, served.clone())?;
+        let domains = [served, desired.domains.clone()].concat();
         if let Some((status, _)) = &daemon {
             check_port(nameserver, &desired, &status.dns, options)?;
         }
@@ -274,6 +279,7 @@ impl Client {
         }
 
         let change = enable(self, &root, desired, options.force)?;
+        firefox::enable_and_report(self, &root, &domains, false);
         if root.is_real() {
             self.warn(Advice::DependsOnDaemon { has_systemd: systemd::is_available(&root) });
         }
@@ -322,7 +328,8 @@ impl Client {
             choices.all,
             daemon.map(|(_, domains)| domains).unwrap_or_default(),
         )?;
-        let (record, plan) = apply::planned(&root, &desired)?;
+        let (record, mut plan) = apply::planned(&root, &desired)?;
+        plan.files.extend(firefox::plan_enable(&root, &desired.domains));
         let obstacle = may_enable(&root, &desired).err().map(|error| error.to_string());
         Ok(SystemPlan { obstacle, ..SystemPlan::of(&root, &record.manager, &plan) })
     }
@@ -363,6 +370,9 @@ impl Client {
         }
         let done = apply::disable(&root, options.force, &mut runner(self, &root))?;
         let https = self.turn_https_off(&root, &[], options);
+        if let Err(error) = firefox::disable(&root) {
+            self.warn(format!("the policies of Firefox were not restored\n{error}"));
+        }
         finish(self, &done)?;
         Ok(SystemChange::Disabled { already: done.already && !had_service, https: https? })
     }
@@ -390,11 +400,13 @@ impl Client {
             systemd::plan_disable(&root, options.force, plan.get_or_insert_default())?;
         }
 
-        if let Some(https) = self.plan_system_https_off(&[], options)? {
+        if let Some(https) = https::plan_disable(&root, options)? {
             let Some(plan) = &mut plan else { return Ok(Some(https)) };
             plan.files.extend(https.files);
             plan.commands.extend(https.commands);
             plan.notes.extend(https.notes);
+        } else if let Some(file) = firefox::plan_disable(&root) {
+            plan.get_or_insert_default().files.push(SystemPlan::file(&file));
         }
         Ok(plan)
     }
@@ -708,14 +720,15 @@ fn finish(client: &Client, done: &Done) -> Result<()> {
 }
 
 impl SystemPlan {
+    fn file((path, thing): &(String, Thing)) -> (PathBuf, Option<Vec<String>>) {
+        (PathBuf::from(path), (*thing != Thing::Absent).then(|| thing.lines()))
+    }
+
     fn of(root: &Root, manager: &str, plan: &Plan) -> SystemPlan {
-        let file = |(path, thing): &(String, Thing)| {
-            (PathBuf::from(path), (*thing != Thing::Absent).then(|| thing.lines()))
-        };
         let (commands, skipped) = plan::runnable(&plan.commands, has_services(root));
         SystemPlan {
             manager: manager.to_owned(),
-            files: plan.files.iter().map(file).collect(),
+            files: plan.files.iter().map(SystemPlan::file).collect(),
             commands,
             steps: Vec::new(),
             notes: plan.notes.iter().cloned().chain(skipped).collect(),

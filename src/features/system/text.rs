@@ -204,6 +204,17 @@ impl Display for Advice {
                 )
             }
 
+            FirefoxLearnsNames { has_guard: true } => {
+                "the pages' domains were added to the policies of Firefox, which reads them at its next start".into()
+            }
+            FirefoxLearnsNames { has_guard: false } => format!(
+                "{}\nRun `djdns system enable` again after you join a page with a new domain",
+                FirefoxLearnsNames { has_guard: true }
+            ),
+            FirefoxPoliciesUnusable { file } => format!(
+                "Firefox may search for page names or send them to its secure DNS\n\
+                 {file} is not a valid policy file. Correct or remove it, then run `djdns system enable`"
+            ),
             HttpsNeedsNameserver => {
                 "browsers find these names only if djdns is this machine's nameserver\nRun `djdns system enable`".into()
             }

@@ -21,7 +21,9 @@ use super::{
     SystemChange, SystemOptions, SystemPlan,
     apply::Done,
     files::Root,
-    finish, probe,
+    finish,
+    firefox::{self, policies::FIREFOX_POLICIES},
+    probe,
     record::{Phase, RECORD_DIR},
     runner, service, show,
 };
@@ -149,7 +151,7 @@ impl Client {
         if let Some(cause) = takes_ports.filter(|_| obstacle.is_none()) {
             transition.plan.note(Advice::HttpsTakesPorts(cause).to_string());
         }
-        Ok(SystemPlan { obstacle, ..shown(&root, transition) })
+        Ok(SystemPlan { obstacle, ..shown(&root, with_names(&root, transition)) })
     }
 
     /// Removes the roots and keys of these labels, or of all labels if none is given. With the last label the gateway's
@@ -184,7 +186,8 @@ impl Client {
             return service::https::plan_disable(&machine, &self::labels(labels)?, options.force);
         }
         let root = options.root();
-        Ok(disabling(&root, labels, options)?.map(|(_, transition, _)| shown(&root, transition)))
+        let planned = disabling(&root, labels, options)?;
+        Ok(planned.map(|(_, transition, _)| shown(&root, with_names(&root, transition))))
     }
 
     /// Returns the labels of the running daemon's pages for which https can be enabled and is not enabled yet. The public
@@ -440,6 +443,21 @@ fn disabling(
     let mut settings = held.settings.clone();
     settings.authorities.retain(|authority| !is_removed(&authority.label));
     Ok(Some((settings.clone(), machine.plan(settings, Vec::new())?, removed)))
+}
+
+/// Returns what `system disable` would change for https. The entries for page names leave Firefox's policies too.
+pub(super) fn plan_disable(root: &Root, options: &SystemOptions) -> Result<Option<SystemPlan>> {
+    Ok(disabling(root, &[], options)?.map(|(_, transition, _)| shown(root, transition)))
+}
+
+/// Adds the entries for page names to the planned policies of Firefox, for showing them as they would be written.
+fn with_names(root: &Root, mut transition: Transition) -> Transition {
+    for (path, thing) in &mut transition.plan.files {
+        if path.as_str() == FIREFOX_POLICIES {
+            *thing = firefox::with_names(root, thing.clone());
+        }
+    }
+    transition
 }
 
 fn shown(root: &Root, transition: Transition) -> SystemPlan {

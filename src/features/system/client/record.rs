@@ -13,6 +13,7 @@ use crate::{
     client::{ClientError, Result},
     config::system_dns::RESOLV_CONF,
     features::system::api::FileState,
+    os::permissions,
 };
 
 /// The directory of the record, which only root can write.
@@ -95,6 +96,18 @@ pub fn json(value: &impl Serialize) -> Result<Thing> {
         ))
     })?;
     Ok(Thing::text(text + "\n"))
+}
+
+/// Replaces a file. Browsers and the daemon can enter the directories that it needs, whatever root's umask is.
+pub fn put_public(root: &Root, path: &str, thing: &Thing) -> Result<()> {
+    let mut directories = root.missing_above(path);
+    root.put(path, thing)?;
+    directories.extend(path.starts_with(RECORD_DIR).then(|| RECORD_DIR.to_owned()));
+    for at in directories.iter().map(|directory| root.at(directory)).filter(|at| at.is_dir()) {
+        permissions::make_dir_public(&at)
+            .map_err(|error| ClientError::file("written", &at, &error))?;
+    }
+    Ok(())
 }
 
 impl Record {

@@ -36,6 +36,7 @@ use super::{
     NameserverOptions, ServiceChoices, SystemChange, SystemOptions, SystemPlan, apply,
     detect::{Governor, Sight, detect, nameservers},
     files::Root,
+    firefox,
     plan::DesiredSetup,
     probe,
     record::{Phase, RECORD, Record},
@@ -452,6 +453,8 @@ pub(super) fn plan_enable(
     let obstacle =
         check(root, previous.as_ref(), &record, options.force).err().map(|error| error.to_string());
 
+    plan.files.extend(firefox::plan_enable(root, &expected(root, &record).domains));
+
     let mut steps = Vec::new();
     if !install::is_installed(root, &record, record.program.as_ref()) {
         plan.files.splice(0..0, units::files(&record));
@@ -579,6 +582,11 @@ pub(super) fn resume(root: &Root, record: ServiceRecord, early: bool) -> Result<
     let desired = record.desired(&list);
     let domains = if desired.split { desired.domains } else { Vec::new() };
     Ok(SystemChange::Enabled { addresses: desired.addresses, domains, already: false })
+}
+
+/// The domains that the service's daemon may answer from its pages.
+pub(super) fn page_domains(root: &Root) -> Result<Vec<String>> {
+    Ok(ServiceRecord::load(root)?.map_or(Vec::new(), |record| expected(root, &record).domains))
 }
 
 pub(super) fn complete_record(root: &Root) -> Result<Option<ServiceRecord>> {

@@ -4,7 +4,7 @@ use std::fs;
 
 use serde_json::{Value, json};
 
-use super::{trust::FIREFOX_POLICIES, *};
+use super::*;
 use crate::{
     client::Options,
     features::system::client::tests::{machine, picture, text},
@@ -107,6 +107,31 @@ fn later_edits_of_firefox_policies_stay() {
     fixture.off(&[]).unwrap();
     let kept = json!({ "policies": { "DisableAppUpdate": true, "DisablePocket": true } });
     assert_eq!(fixture.json(FIREFOX_POLICIES), kept);
+}
+
+#[test]
+fn roots_and_names_in_firefox_are_undone_alone() {
+    for names_come_first in [true, false] {
+        let fixture = Fixture::with(&[("/usr/bin/firefox", "")]);
+        let root = fixture.options.root();
+        let before = picture(fixture.dir.path());
+        let add_names = || firefox::enable(&root, &["ourclub".to_owned()], true).unwrap();
+        let has = |policy: &str| fixture.json(FIREFOX_POLICIES)["policies"].get(policy).is_some();
+
+        if names_come_first {
+            add_names();
+        }
+        fixture.on("ourclub").unwrap();
+        add_names();
+        assert!(has("Certificates") && has("DNSOverHTTPS"));
+        let (https, _) = status(&root).unwrap().unwrap();
+        assert!(https.changes.iter().all(|file| file.state == FileState::AsWritten));
+
+        fixture.off(&[]).unwrap();
+        assert!(!has("Certificates") && has("DNSOverHTTPS"));
+        fixture.client.system_disable(&fixture.options).unwrap();
+        assert_eq!(picture(fixture.dir.path()), before);
+    }
 }
 
 #[test]

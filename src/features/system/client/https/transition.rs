@@ -11,7 +11,7 @@ use zeroize::Zeroizing;
 use super::{
     ports::{self, Running, UNIT_FILE},
     redirect::{self, KEEPER_FILE, TABLE},
-    trust::{self, FIREFOX_POLICIES},
+    trust,
 };
 use crate::{
     client::{ClientError, Result},
@@ -22,12 +22,12 @@ use crate::{
             client::{
                 apply::{Done, Run, refuse_differences},
                 files::{Content, Root, Thing},
+                firefox::{self, policies::FIREFOX_POLICIES},
                 plan::Plan,
-                record::{self, Change, Phase, RECORD_DIR},
+                record::{self, Change, Phase, RECORD_DIR, put_public},
             },
         },
     },
-    os::permissions,
 };
 
 /// The file of the [`HttpsRecord`].
@@ -94,6 +94,7 @@ fn present(root: &Root, change: &Change) -> Result<Thing> {
     match (is_key(&change.path), root.has(&change.path)) {
         (true, true) => Ok(change.after.clone()),
         (true, false) => Ok(Thing::Absent),
+        (false, _) if change.path == FIREFOX_POLICIES => firefox::read_without_names(root),
         (false, _) => root.read(&change.path),
     }
 }
@@ -249,18 +250,21 @@ impl Transition {
         if !is_needed {
             return Ok(Done { already: true, notes: plan.notes, failed: Vec::new() });
         }
-        put(root, HTTPS_RECORD, &record::json(&record)?)?;
+        put_public(root, HTTPS_RECORD, &record::json(&record)?)?;
         let mut failed = run(&stop);
         record.changes.iter().try_for_each(|change| root.sweep(&change.path))?;
         for (path, thing) in &plan.files {
             match (keys.iter().find(|(of, _)| of == path), thing) {
                 (Some((_, key)), Thing::File { mode, owner, .. }) => {
                     let content = Content::Text(key.to_string());
-                    put(root, path, &Thing::File { content, mode: *mode, owner: *owner })?;
+                    put_public(root, path, &Thing::File { content, mode: *mode, owner: *owner })?;
                 }
                 // A key that is missing stays missing, and the daemon reports it.
                 (None, Thing::File { .. }) if is_key(path) => {}
-                _ => put(root, path, thing)?,
+                _ if path == FIREFOX_POLICIES => {
+                    firefox::write_with_names(root, thing, &record.directories)?;
+                }
+                _ => put_public(root, path, thing)?,
             }
         }
         record.directories.iter().try_for_each(|directory| root.remove_empty(directory))?;
@@ -276,16 +280,4 @@ impl Transition {
         }
         Ok(Done { already: false, notes: plan.notes, failed })
     }
-}
-
-/// Replaces a file. Browsers and the daemon can enter the directories that it needs, whatever root's umask is.
-fn put(root: &Root, path: &str, thing: &Thing) -> Result<()> {
-    let mut directories = root.missing_above(path);
-    root.put(path, thing)?;
-    directories.extend(path.starts_with(RECORD_DIR).then(|| RECORD_DIR.to_owned()));
-    for at in directories.iter().map(|directory| root.at(directory)).filter(|at| at.is_dir()) {
-        permissions::make_dir_public(&at)
-            .map_err(|error| ClientError::file("written", &at, &error))?;
-    }
-    Ok(())
 }

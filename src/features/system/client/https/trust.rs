@@ -4,16 +4,18 @@ use serde_json::{Value, json};
 
 use crate::{
     client::{ClientError, Result},
-    config::file,
     features::{
         gateway::daemon::https::authority::Authority,
         system::client::{
-            files::{Content, Root, Thing},
+            files::{Root, Thing},
+            firefox::{
+                self,
+                policies::{FIREFOX_POLICIES, in_effect, replacement, text},
+            },
             plan::Plan,
             record::Change,
         },
     },
-    limits::TEXT_FILE_BYTES_MAX,
 };
 
 /// The stores of Debian, Fedora, Arch and openSUSE: the directory of added roots, and the commands that apply an
@@ -36,16 +38,8 @@ const CHROMIUMS: [(&str, &str); 2] = [
 ];
 const CHROMIUM_FILE: &str = "djdns.json";
 
-/// The one policy file of Firefox, which djdns shares with the administrator.
-pub const FIREFOX_POLICIES: &str = "/etc/firefox/policies/policies.json";
 /// How the paths of the roots for Firefox begin. Firefox in a snap can read only below /etc/firefox.
 const FIREFOX_ROOTS: &str = "/etc/firefox/policies/djdns-";
-/// Firefox reads these policies only while [`FIREFOX_POLICIES`] does not exist.
-const FIREFOX_DEFAULTS: [&str; 3] = [
-    "/usr/lib/firefox-esr/distribution/policies.json",
-    "/usr/lib/firefox/distribution/policies.json",
-    "/usr/lib64/firefox/distribution/policies.json",
-];
 
 /// Adds the roots to the system's store.
 pub fn system_store(root: &Root, authorities: &[Authority], plan: &mut Plan) {
@@ -124,7 +118,7 @@ pub fn firefox(
 ///
 /// This is the earlier file, byte for byte, unless the policies were edited since. Then the edits stay.
 pub fn firefox_base(root: &Root, change: Option<&Change>) -> Result<Thing> {
-    let now = root.read(FIREFOX_POLICIES)?;
+    let now = firefox::read_without_names(root)?;
     if let Some(change) = change.filter(|change| now.says_as(&change.after)) {
         return Ok(change.before.clone());
     }
@@ -141,25 +135,6 @@ pub fn firefox_base(root: &Root, change: Option<&Change>) -> Result<Thing> {
     Ok(change
         .filter(is_unedited)
         .map_or_else(|| replacement(&now, &rest), |old| old.before.clone()))
-}
-
-/// The policies that Firefox uses while its policy file is `thing`. `None` if they are not JSON.
-fn in_effect(root: &Root, thing: &Thing) -> Option<Value> {
-    let parse = |text: &str| match text.trim_start_matches('\u{feff}').trim() {
-        "" => Some(json!({})),
-        text => serde_json::from_str(text).ok(),
-    };
-    match thing {
-        Thing::File { content, .. } => parse(&String::from_utf8(content.bytes()).ok()?),
-        Thing::Symlink { target } => {
-            let target = std::path::Path::new(FIREFOX_POLICIES).with_file_name(target.to_string());
-            parse(&text(root, target.to_str()?).unwrap_or_default())
-        }
-        Thing::Absent => {
-            let default = FIREFOX_DEFAULTS.iter().find_map(|path| parse(&text(root, path)?));
-            Some(default.unwrap_or_else(|| json!({})))
-        }
-    }
 }
 
 /// The list `policies.Certificates.Install`, which is created if it is missing.
@@ -182,21 +157,4 @@ fn without_roots(mut policies: Value) -> Value {
         }
     }
     policies
-}
-
-/// A file with these policies, and the mode and owner of the file that it replaces.
-fn replacement(old: &Thing, policies: &Value) -> Thing {
-    let text = format!("{policies:#}\n");
-    match old {
-        Thing::File { mode, owner, .. } => {
-            Thing::File { content: Content::Text(text), mode: *mode, owner: *owner }
-        }
-        _ => Thing::text(text),
-    }
-}
-
-/// The text of a file. Follows symbolic links.
-fn text(root: &Root, path: &str) -> Option<String> {
-    let bytes = file::read(&root.at(path), TEXT_FILE_BYTES_MAX).ok()?;
-    Some(String::from_utf8_lossy(&bytes).into_owned())
 }

@@ -27,6 +27,7 @@ use crate::{
             apply::{self, Due},
             detect::RESOLV_CONF,
             files::{Root, Thing},
+            firefox::Follower,
             plan::DesiredSetup,
             probe,
             record::{Change, Phase, RECORD, Record},
@@ -282,6 +283,7 @@ pub fn run(root: &Root) -> Result<()> {
 
     let mut monitor = Monitor::default();
     let mut forwarder = Forwarder::default();
+    let mut firefox = Follower::default();
     let mut is_ready = false;
     let mut has_engine = engines::is_any_installed(root);
     // The goal that was not reached, and the checks since then.
@@ -318,6 +320,10 @@ pub fn run(root: &Root) -> Result<()> {
             }
             _ => (!reach_and_report(root, &goal)).then_some((goal, 0)),
         };
+
+        if let Some(list) = &answering {
+            firefox.check(root, record.desired(list).domains);
+        }
 
         // Services that wait for nss-lookup.target start now.
         if !std::mem::replace(&mut is_ready, true) {

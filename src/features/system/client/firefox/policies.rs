@@ -1,0 +1,73 @@
+//! Reads and formats the policy file of Firefox on Linux.
+
+use serde_json::{Value, json};
+
+use crate::{
+    config::file,
+    features::system::client::files::{Content, Root, Thing},
+    limits::TEXT_FILE_BYTES_MAX,
+};
+
+/// The one policy file of Firefox, which djdns shares with the administrator.
+pub const FIREFOX_POLICIES: &str = "/etc/firefox/policies/policies.json";
+
+/// Firefox reads these policies only while [`FIREFOX_POLICIES`] does not exist.
+const FIREFOX_DEFAULTS: [&str; 5] = [
+    "/usr/lib/firefox-esr/distribution/policies.json",
+    "/usr/lib/firefox/distribution/policies.json",
+    "/usr/lib64/firefox/distribution/policies.json",
+    "/opt/firefox/distribution/policies.json",
+    "/usr/local/lib/firefox/distribution/policies.json",
+];
+
+/// Any of these paths shows that Firefox is installed.
+const INSTALLATIONS: [&str; 8] = [
+    "/etc/firefox",
+    "/usr/bin/firefox",
+    "/usr/bin/firefox-esr",
+    "/usr/lib/firefox",
+    "/usr/lib/firefox-esr",
+    "/usr/local/bin/firefox",
+    "/opt/firefox",
+    "/snap/firefox",
+];
+
+pub fn has_firefox(root: &Root) -> bool {
+    INSTALLATIONS.iter().any(|path| root.has(path))
+}
+
+/// The policies that Firefox uses while its policy file is `thing`. `None` if they are not JSON.
+pub fn in_effect(root: &Root, thing: &Thing) -> Option<Value> {
+    let parse = |text: &str| match text.trim_start_matches('\u{feff}').trim() {
+        "" => Some(json!({})),
+        text => serde_json::from_str(text).ok(),
+    };
+    match thing {
+        Thing::File { content, .. } => parse(&String::from_utf8(content.bytes()).ok()?),
+        Thing::Symlink { target } => {
+            let target = std::path::Path::new(FIREFOX_POLICIES).with_file_name(target.to_string());
+            parse(&text(root, target.to_str()?).unwrap_or_default())
+        }
+        Thing::Absent => {
+            let default = FIREFOX_DEFAULTS.iter().find_map(|path| parse(&text(root, path)?));
+            Some(default.unwrap_or_else(|| json!({})))
+        }
+    }
+}
+
+/// A file with these policies, and the mode and owner of the file that it replaces.
+pub fn replacement(old: &Thing, policies: &Value) -> Thing {
+    let text = format!("{policies:#}\n");
+    match old {
+        Thing::File { mode, owner, .. } => {
+            Thing::File { content: Content::Text(text), mode: *mode, owner: *owner }
+        }
+        _ => Thing::text(text),
+    }
+}
+
+/// The text of a file. Follows symbolic links.
+pub fn text(root: &Root, path: &str) -> Option<String> {
+    let bytes = file::read(&root.at(path), TEXT_FILE_BYTES_MAX).ok()?;
+    Some(String::from_utf8_lossy(&bytes).into_owned())
+}
