@@ -7,7 +7,7 @@
 //! `nft list ruleset` would then contain the table, and could not be loaded again.
 
 use std::{
-    fmt, io,
+    io,
     path::Path,
     process::{Child, Command, Stdio},
 };
@@ -29,20 +29,10 @@ pub struct Table {
 }
 
 /// Why this machine cannot have a table.
-#[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Unavailable {
     Missing,
     /// With the first line of the error of `nft`.
     Refused(String),
-}
-
-impl fmt::Display for Unavailable {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Unavailable::Missing => f.write_str("the program nft is not installed"),
-            Unavailable::Refused(cause) => write!(f, "nft refuses the rules ({cause})"),
-        }
-    }
 }
 
 impl Table {
