@@ -44,6 +44,19 @@ pub(crate) struct ListedAlbum {
     pub id_title: String,
 }
 
+impl ListedAlbum {
+    /// The title that its files have, if the album's title was corrected since.
+    pub(crate) fn first_title(&self) -> Option<&str> {
+        let mut tags = self.items.iter().filter_map(|item| item.details.as_ref());
+        tags.find_map(|tags| tags.id_title.strip_prefix('='))
+    }
+
+    /// The titles by which added files may name it.
+    pub(crate) fn titles(&self) -> impl Iterator<Item = &str> {
+        [self.title.as_str()].into_iter().chain(self.first_title())
+    }
+}
+
 /// The tracks that an entry records.
 pub(super) fn tracks(sets: &[RecordSet]) -> Vec<Track> {
     data(sets, RecordType::TRACK).filter_map(Track::from_rdata).collect()
@@ -101,9 +114,8 @@ pub(super) fn read<'e, 's>(
     albums.extend(long.into_values().filter_map(join));
 
     for album in &mut albums {
-        let mut tags = album.items.iter().filter_map(|item| item.details.as_ref());
-        if let Some(title) = tags.find_map(|tags| tags.id_title.strip_prefix('=')) {
-            title.clone_into(&mut album.id_title);
+        if let Some(title) = album.first_title().map(str::to_owned) {
+            album.id_title = title;
         }
     }
     albums

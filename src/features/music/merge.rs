@@ -80,6 +80,12 @@ impl Page {
             self.strays.push(at);
         }
         self.by_title.entry(title_key(&album.title)).or_default().push(at);
+        // The files of a retitled album still have its first title.
+        if let Some(first) = album.first_title().map(title_key)
+            && first != title_key(&album.title)
+        {
+            self.by_title.entry(first).or_default().push(at);
+        }
         self.albums.push(Merged { album, ..Merged::default() });
         at
     }
@@ -117,7 +123,8 @@ impl Page {
         };
         let merged = &mut self.albums[at];
         merged.groups.push(group);
-        merged.take(files, &track_of, &is_listed);
+        let files = with_corrected_title(files, &merged.album);
+        merged.take(&files, &track_of, &is_listed);
     }
 
     /// If these are listed tracks without an album: the contents of all other such tracks, which are not listed twice.
@@ -204,6 +211,16 @@ impl Merged {
             album.date = date;
         }
     }
+}
+
+/// Gives the files the title to which their album was corrected, so that adding them does not undo the correction.
+fn with_corrected_title(files: &[File], album: &ListedAlbum) -> Vec<File> {
+    let mut files = files.to_vec();
+    let first = album.first_title().map(title_key);
+    for file in files.iter_mut().filter(|file| Some(title_key(&file.track.album)) == first) {
+        file.track.album.clone_from(&album.title);
+    }
+    files
 }
 
 /// Sorts tracks by place. A track without details stays after the track that it followed.

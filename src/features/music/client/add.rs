@@ -82,7 +82,7 @@ impl Client {
 
         let listing = Listing::read(self, page, &user)?;
         let listed = entries::albums(&listing.entries);
-        let titles = listed.iter().map(|album| title_key(&album.title)).collect_tree();
+        let titles = listed.iter().flat_map(ListedAlbum::titles).map(title_key).collect_tree();
         let mut found = folders::group(self, paths, files, &titles, now);
         storing::recognize(self, &mut found, &listed);
         forecast(self, &plan, &listing, &listed, &found)?;

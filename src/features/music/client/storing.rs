@@ -43,9 +43,10 @@ fn set_hashes(track: &mut Track, stored: Stored) {
 pub fn recognize(client: &mut Client, found: &mut Found, listed: &[ListedAlbum]) {
     let mut known: HashMap<(String, u64), Vec<&Track>> = HashMap::new();
     for album in listed {
-        let key = title_key(&album.title);
-        for item in &album.items {
-            known.entry((key.clone(), item.track.size)).or_default().push(&item.track);
+        for key in album.titles().map(title_key) {
+            for item in &album.items {
+                known.entry((key.clone(), item.track.size)).or_default().push(&item.track);
+            }
         }
     }
     let added = found.groups.iter().filter(|files| files.iter().any(|file| file.is_added));
