@@ -331,6 +331,14 @@ impl Agents {
         asked
     }
 
+    /// The stored inputs and results of all tasks that agents of this node gave or got.
+    pub(super) fn task_files(&self) -> Vec<Id> {
+        let given = self.asked.values().flat_map(|it| [it.input.as_ref(), it.result.as_ref()]);
+        let got = self.jobs.values().flat_map(|job| [Some(&job.order.input), job.result.as_ref()]);
+        let contents = given.chain(got).flatten().filter_map(Attachment::content);
+        contents.map(|content| content.content).collect()
+    }
+
     /// Removes a task, with its files.
     pub fn drop_asked(&mut self, id: &Id) {
         let Some(asked) = self.asked.remove(id) else { return };

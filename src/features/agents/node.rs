@@ -41,6 +41,9 @@ mod seal;
 #[cfg(test)]
 mod tests;
 
+/// How long the file of a task stays without a task (choice: far longer than any request takes).
+const STRAY_FILE_KEPT: Duration = Duration::from_secs(3600);
+
 /// The agents of a node.
 #[derive(Default)]
 pub struct AgentState {
@@ -217,11 +220,31 @@ impl Node {
         let refreshed = self.agent_state().refreshed.load(Ordering::Relaxed);
         if self.now().abs_diff(refreshed) >= CARDS_LOOKED_EVERY.as_secs() {
             self.refresh_agents()?;
+            self.remove_stray_task_files()?;
         }
         match self.with_agents(|agents| agents.has_open_tasks())? {
             true => self.advance_tasks(),
             false => Ok(()),
         }
+    }
+
+    /// Removes the files of tasks that no task names, as a crash can leave them. Nothing else frees their space.
+    fn remove_stray_task_files(&self) -> Result<(), Failure> {
+        let Ok(store) = self.content() else { return Ok(()) };
+        let named = self.with_agents(|agents| agents.task_files())?;
+        let now = self.expiry_time();
+        for (content, stored) in store.all() {
+            // A file is stored a moment before its task names it.
+            let is_old = now.since(Timestamp(stored.used)) > STRAY_FILE_KEPT;
+            if stored.pin == Pin::Task
+                && is_old
+                && !named.contains(&content)
+                && let Err(error) = store.forget(&content)
+            {
+                tracing::warn!(%error, "the file of a task could not be removed");
+            }
+        }
+        Ok(())
     }
 
     /// The time until [`Node::look_after_agents`] or a task is due, unless `work` is notified before.
