@@ -5,6 +5,7 @@
 //! `crate::peers` moves them.
 
 pub(crate) mod budget;
+pub(crate) mod claims;
 pub(crate) mod digest;
 pub mod fetch;
 pub mod message;

@@ -20,6 +20,7 @@ use super::{
 use crate::{
     api::transfer::{TransferAnswer, TransferRequest},
     features::agents::api::internal::{InternalAgentAnswer, InternalAgentRequest},
+    features::music::api::copies::{CopiesAnswer, CopiesRequest},
     id::Id,
     key::RawKey,
     page::entry::Rdata,
@@ -38,6 +39,8 @@ pub enum InternalRequest {
     CarryOver(super::carry_over::CarryRequest),
     /// Whose node each peer is, whether it is relayed, and whether this node can be reached.
     Connections,
+    /// Removes or limits the music on this machine.
+    Copies(CopiesRequest),
     /// Answers whether the machine that the data directory was copied from is gone.
     Copy(CopyRequest),
     /// A draft without names and slots for each page and author.
@@ -95,6 +98,7 @@ impl InternalRequest {
             | InternalRequest::Vote(VoteRequest::CountAwaited(_))
             | InternalRequest::Plan(super::plan::PlanRequest::RestOfBatches { .. })
             | InternalRequest::OverriddenVotes(_)
+            | InternalRequest::Copies(_)
             | InternalRequest::Timeline(_)
             | InternalRequest::Plan(super::plan::PlanRequest::EqualGrants(_))
             | InternalRequest::Transfer(TransferRequest::HostAddresses) => "0.7.0",
@@ -122,6 +126,7 @@ pub enum InternalAnswer {
     CarryOver(super::carry_over::CarryAnswer),
     /// `None` without a daemon, or if peers are off.
     Connections(Option<Connections>),
+    Copies(CopiesAnswer),
     Copy(CopyAnswer),
     Drafts(Vec<Result<Draft, Failure>>),
     Grants(Grants),

@@ -24,9 +24,15 @@ pub(crate) struct DiskUse {
     pub reserve: u64,
 }
 
+impl DiskUse {
+    pub(crate) fn is_low(&self) -> bool {
+        self.free < 2 * self.reserve
+    }
+}
+
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) enum CopyNote {
-    /// Tracks of which at most one running machine is known to have a copy.
+    /// Tracks that exactly one running machine is known to keep.
     SingleCopies { page: Name, tracks: usize },
     /// This machine has no space for its share.
     Full { page: Name },

@@ -226,6 +226,7 @@ impl Client {
         node.problems.extend(unused.into_iter().map(Problem::from));
         if node.daemon.is_some() {
             node.problems.extend(self.notice_problems());
+            node.problems.extend(Features::content_problems(self));
         }
         node.problems.extend(Features::machine_problems(node.data_dir.as_ref()));
         node.problems.sort_by_key(Problem::area);

@@ -1,7 +1,7 @@
 //! The rule by which downloads share the disk: sites, music and fetched pages (C2).
 //!
 //! Every download leaves a reserve for votes and seals. To make space, the lowest priority goes first, and within a priority
-//! the item that was used longest ago.
+//! the item that was used longest ago. A download displaces nothing above its own priority, and never a stored page.
 
 use crate::{
     id::Id,
@@ -19,10 +19,10 @@ pub(crate) enum Priority {
     /// It was played or visited.
     #[default]
     Cached,
-    /// A copy of a file that no page lists any more, or the file of a task.
-    Unlisted,
-    /// A page that was fetched for queries.
-    Queried,
+    /// It is no longer needed, but may be the last copy: a file that was withdrawn or is no longer kept, or a collected result.
+    Released,
+    /// A kept copy that can be fetched again from a member of its page.
+    Spare,
     /// An unused version of a site, which `revert` or a new proposal may need.
     Previous,
     /// The user or other nodes rely on it. It never gives way.
@@ -44,7 +44,6 @@ pub(crate) struct StoredItem {
 pub(crate) enum ItemKind {
     Content,
     SitePart,
-    Page,
 }
 
 /// A download would use the reserve.
@@ -96,11 +95,11 @@ mod tests {
     use super::{Priority::*, *};
 
     fn priority() -> impl Strategy<Value = Priority> {
-        select(vec![Cached, Unlisted, Queried, Previous, Needed])
+        select(vec![Cached, Released, Spare, Previous, Needed])
     }
 
     fn item() -> impl Strategy<Value = StoredItem> {
-        let kind = select(vec![ItemKind::Content, ItemKind::SitePart, ItemKind::Page]);
+        let kind = select(vec![ItemKind::Content, ItemKind::SitePart]);
         (priority(), kind, 0..9u64, any::<[u8; 32]>(), 1..100u64).prop_map(
             |(priority, kind, used, id, bytes)| StoredItem {
                 priority,

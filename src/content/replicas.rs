@@ -3,8 +3,12 @@
 //! All nodes that keep copies rank each other by a hash for every content. With the same view of who has what they choose
 //! the same nodes, and no one has to coordinate them.
 
-use std::collections::BTreeSet;
+pub(crate) mod share;
 
+use std::collections::{BTreeMap, BTreeSet};
+
+use self::share::{Capacity, File, Keeper};
+use super::claims::Claim;
 use crate::{id::Id, key::PublicKey};
 
 /// How many copies of a page's content there should be, and how much of it this node may hold.
@@ -33,34 +37,30 @@ pub fn missing<'i>(
     items: &'i [Item],
     keepers: &BTreeSet<PublicKey>,
 ) -> Vec<&'i Item> {
-    let mut free_bytes = keep.bytes_max;
-    items
-        .iter()
-        .filter(|item| item.is_here)
-        .for_each(|item| free_bytes = free_bytes.saturating_sub(item.size));
-    let mut chosen = Vec::new();
-    for item in items.iter().filter(|item| !item.is_here) {
-        let lacking = keep.copies.saturating_sub(item.holders.len());
-        let mine = rank(me, &item.root);
-        let before = keepers.iter().filter(|other| !item.holders.contains(other));
-        let before = before.filter(|other| rank(other, &item.root) < mine).count();
-        // Without a holder there is nothing to copy.
-        if before < lacking && item.size <= free_bytes && !item.holders.is_empty() {
-            free_bytes -= item.size;
-            chosen.push(item);
+    let mut own = Keeper::new(*me, keep.copies);
+    let mut peers = BTreeMap::new();
+    for key in keepers {
+        peers.insert(*key, Keeper { room: u64::MAX, ..Keeper::new(*key, keep.copies) });
+    }
+
+    let mut files = Vec::new();
+    for item in items {
+        files.push(File { root: item.root, size: item.size, is_cover: false, is_shared: false });
+        own.claims.extend(item.is_here.then_some((item.root, Claim::Copy)));
+        for key in &item.holders {
+            let peer = peers.entry(*key).or_insert_with(|| Keeper::new(*key, 0));
+            peer.claims.insert(item.root, Claim::Copy);
         }
     }
-    chosen
-}
 
-fn rank(node: &PublicKey, root: &Id) -> Id {
-    Id::hash(&[b"djdns/1/copy/", root.as_bytes(), node.as_bytes()])
+    let capacity = Capacity { limit: keep.bytes_max, disk: u64::MAX, disk_for_rare: u64::MAX };
+    let peers: Vec<Keeper> = peers.into_values().collect();
+    let taken = BTreeSet::from_iter(share::compute(&own, capacity, &files, &peers).take);
+    items.iter().filter(|item| taken.contains(&item.root)).collect()
 }
 
 #[cfg(test)]
 mod tests {
-    use std::collections::BTreeMap;
-
     use super::*;
     use crate::key::SecretKey;
 

@@ -19,7 +19,7 @@ use super::{
 };
 use crate::{
     api::{report::Kept, request::Failure},
-    content::budget::{ItemKind, Priority, StoredItem},
+    content::budget::Priority,
     governance::Governance,
     id::Id,
     limits::*,
@@ -208,34 +208,6 @@ impl Node {
         gone
     }
 
-    /// The pages that are kept only for queries, in the order of their removal.
-    pub(super) fn queried_pages(&self) -> Vec<StoredItem> {
-        self.select_trees_once();
-        if !self.are_choices_known() {
-            return Vec::new();
-        }
-
-        let mut rows = self.retention_rows(&self.state(), &BTreeSet::new());
-        for row in &mut rows {
-            row.stays |= row.is_hosted || self.state().page(&row.page).is_none();
-            row.queried_at = self.last_queried().of(&row.page).unwrap_or(u64::MAX);
-        }
-
-        let mut items = Vec::new();
-        for (used, id) in (0..).zip(policy::to_remove(&rows, Bounds { pages: 0, ..DEFAULT_BOUNDS }))
-        {
-            let bytes = self.store.bytes(&id).unwrap_or_default();
-            items.push(StoredItem {
-                priority: Priority::Queried,
-                kind: ItemKind::Page,
-                used,
-                id,
-                bytes,
-            });
-        }
-        items
-    }
-
     /// Makes space for more of a page's first download. A trusted page may use the reserve.
     pub(super) fn make_space_for_page(&self, id: &Id, bytes: usize) -> Result<(), Failure> {
         let state = self.state();
@@ -244,8 +216,9 @@ impl Node {
         }
         drop(state);
 
-        // A tree must not drive out the pages whose names are in use.
-        let highest = if self.is_in_tree(id) { Priority::Unlisted } else { Priority::Queried };
+        // Any query can start a download, so a page that the user did not ask to keep displaces only caches.
+        let is_needed = self.is_in_tree(id) || self.is_kept_subpage(id);
+        let highest = if is_needed { Priority::Spare } else { Priority::Cached };
         self.make_space(bytes as u64, highest).map(drop).map_err(Failure::refused)
     }
 

@@ -52,8 +52,7 @@ impl Node {
         let DiskUse { free, reserve, .. } = self.disk_use();
         let lacking = reserve.saturating_add(bytes).saturating_sub(free);
         if lacking > 0 {
-            let eviction =
-                budget::evict(self.stored_items(highest), highest, lacking, reserve / 16);
+            let eviction = budget::evict(self.stored_items(), highest, lacking, reserve / 16);
             if !eviction.is_enough {
                 return Err(NoSpace);
             }
@@ -62,8 +61,8 @@ impl Node {
         Ok(Some(guard))
     }
 
-    /// Frees as much of the reserve as items up to the priority `highest` can, after the user or another program has used it.
-    pub(crate) fn restore_reserve(&self, highest: Priority) {
+    /// Frees as much of the reserve as caches and released files can, after the user or another program has used it.
+    pub(crate) fn restore_reserve(&self) {
         if self.has_ample_space(0) || self.store.is_read_only() {
             return;
         }
@@ -71,34 +70,40 @@ impl Node {
         let _guard = lock(&self.content_store.allocation);
         let DiskUse { free, reserve, .. } = self.disk_use();
         if free < reserve {
-            let eviction =
-                budget::evict(self.stored_items(highest), highest, reserve - free, reserve / 16);
+            let eviction = budget::evict(
+                self.stored_items(),
+                Priority::Released,
+                reserve - free,
+                reserve / 16,
+            );
             self.remove_items(&eviction.items);
         }
     }
 
-    /// The space for further copies. They never give way, so they leave a second reserve for songs, sites and pages in use.
-    pub(crate) fn space_for_copies(&self) -> u64 {
-        let DiskUse { free, reserve, .. } = self.disk_use();
-        let eviction =
-            budget::evict(self.stored_items(Priority::Unlisted), Priority::Unlisted, u64::MAX, 0);
-        let evictable = eviction.items.iter().map(|item| item.bytes).sum();
-        free.saturating_add(evictable).saturating_sub(2 * reserve)
+    /// Whether the disk is so full that `status` advises to free space.
+    pub(super) fn is_disk_low(&self) -> bool {
+        !self.has_ample_space(0) && self.disk_use().is_low()
     }
 
-    fn stored_items(&self, highest: Priority) -> Vec<StoredItem> {
+    /// The space for a page's copies, which take `kept` bytes now, if items up to the priority `highest` give way.
+    ///
+    /// Copies leave a second reserve for the songs, sites and pages in use.
+    pub(crate) fn space_for_copies(&self, highest: Priority, kept: u64) -> u64 {
+        let DiskUse { free, reserve, .. } = self.disk_use();
+        let evictable = self.stored_items().into_iter().filter(|item| item.priority <= highest);
+        let evictable: u64 = evictable.map(|item| item.bytes).sum();
+        free.saturating_add(evictable).saturating_add(kept).saturating_sub(2 * reserve)
+    }
+
+    fn stored_items(&self) -> Vec<StoredItem> {
         let mut items = self.content().map(ContentStore::items).unwrap_or_default();
         items.extend(Features::stored_items(self));
-        if highest >= Priority::Queried {
-            items.extend(self.queried_pages());
-        }
         items
     }
 
     fn remove_items(&self, items: &[StoredItem]) {
         for item in items {
             match item.kind {
-                ItemKind::Page => _ = self.remove_unless_used(&item.id),
                 ItemKind::SitePart => Features::evict(self, &item.id),
                 ItemKind::Content => {
                     if let Ok(Err(error)) = self.content().map(|store| store.evict(&item.id)) {

@@ -17,6 +17,8 @@ use crate::{key::PublicKey, network::AskError};
 pub enum Family {
     /// Requests for content (C3).
     Content,
+    /// Requests for the files that a node has promised to keep (C2).
+    Claims,
     /// Introductions of nodes behind routers (N9).
     Meeting,
     /// Questions for the pages of keys (N10).

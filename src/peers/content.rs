@@ -27,7 +27,7 @@ use crate::{
     api::error::peer::PeerError,
     clock,
     content::{
-        budget::Priority,
+        claims::{self, Claim, Claims},
         fetch::{Ask, Fetch, Outcome},
         message::{Holding, HoldingOf, Inventory, InventoryOf, PieceAnswer, PieceOf, Request},
         pieces::Pieces,
@@ -40,7 +40,7 @@ use crate::{
     limits::*,
     page::{codec, entry::Rdata, rdata::Track},
     runtime::spawn_blocking,
-    store::content::{Partial, Pin},
+    store::content::{ContentStore, Damaged, Partial, Pin},
     time::{Tick, millis},
 };
 
@@ -223,10 +223,11 @@ impl Shared {
         let opened = spawn_blocking(move || {
             let store = shared.node.content().map_err(|failure| failure.message)?;
             let is_resumed = store.unfinished(&fetching.track.content).is_some();
-            let space =
-                (!is_resumed).then(|| shared.node.make_space(tree.size(), Priority::Unlisted));
+            let space = (!is_resumed)
+                .then(|| shared.node.make_space(tree.size(), fetching.pin.displaces()));
             let _space = space.transpose().map_err(|error| error.to_string())?;
-            store.fetch(&fetching.track.content, tree).map_err(|error| error.to_string())
+            let partial = store.fetch_as(&fetching.track.content, tree, fetching.pin);
+            partial.map_err(|error| error.to_string())
         });
         let partial = opened.await.map_err(|error| error.to_string())??;
         *lock(&transfer.plan) = Some(Fetch::new(partial.pieces()));
@@ -440,23 +441,46 @@ impl Shared {
 
     /// Answers a request for content. `None` if it is malformed.
     pub(super) fn serve_content(&self, peer: &PublicKey, request: &[u8]) -> Option<Vec<u8>> {
+        if let Some(files) = claims::decode_request(request) {
+            return Some(codec::encode(&self.own_claims(&files)));
+        }
+
         Some(match Request::decode(request)? {
             Request::Holding(HoldingOf { root, hashes }) => {
                 codec::encode(&self.holding(&root, hashes).unwrap_or_else(Holding::none))
             }
             Request::Piece(wanted) => self.pieces(peer, wanted).encode(),
-            Request::Inventory(InventoryOf { page, roots }) => {
-                let keeps = Features::keeps_content(&self.node, &page);
-                let (roots, _) = roots.0.as_chunks::<8>();
-                let mut held = Pieces::none(roots.len() as u32);
-                if let Ok(store) = self.node.content() {
-                    let have = store.heads();
-                    let here = roots.iter().enumerate().filter(|(_, root)| have.contains(*root));
-                    here.for_each(|(n, _)| held.insert(n as u32));
-                }
-                codec::encode(&Inventory { keeps, held: Rdata(held.bits().into()) })
-            }
+            Request::Inventory(files) => codec::encode(&self.inventory(&files)),
         })
+    }
+
+    fn own_claims(&self, files: &InventoryOf) -> Claims {
+        let offer = Features::content_offer(&self.node, &files.page);
+        let stored = self.node.content().map(ContentStore::claims).unwrap_or_default();
+        let stored = offer.with_declined(stored);
+
+        let (heads, _) = files.roots.0.as_chunks::<8>();
+        let claim = |head: &[u8; 8]| stored.get(head).copied().unwrap_or(Claim::Absent) as u8;
+        Claims {
+            copies: u32::try_from(offer.copies).unwrap_or(u32::MAX),
+            room: offer.room.min(CONTENT_BYTES_MAX),
+            claims: Rdata(heads.iter().map(claim).collect()),
+        }
+    }
+
+    /// A keeper before 0.7 names a page, and counts every file of the response as a copy. So it is not told of caches.
+    fn inventory(&self, files: &InventoryOf) -> Inventory {
+        let offer = Features::content_offer(&self.node, &files.page);
+        let stored = self.node.content().map(ContentStore::claims).unwrap_or_default();
+
+        let (heads, _) = files.roots.0.as_chunks::<8>();
+        let mut held = Pieces::none(heads.len() as u32);
+        for (position, head) in (0..).zip(heads) {
+            if stored.get(head).is_some_and(|claim| claim.is_promise() || files.page == Id::ZERO) {
+                held.insert(position);
+            }
+        }
+        Inventory { keeps: offer.copies > 0 && !offer.is_full, held: Rdata(held.bits().into()) }
     }
 
     fn holding(&self, root: &Id, hashes: bool) -> Option<Holding> {
@@ -479,7 +503,16 @@ impl Shared {
         if let Err(wait) = lock(&self.transfers.uploads).take(peer, bytes, clock::ticks()) {
             return PieceAnswer::Later(wait);
         }
-        let whole = self.node.content().ok().and_then(|store| store.pieces(&root, piece, count));
+        let whole = match self.node.content().map(|store| store.checked_pieces(&root, piece, count))
+        {
+            Ok(Ok(bytes)) => bytes,
+            Ok(Err(Damaged)) => {
+                // The check of the copies fetches the damaged pieces again.
+                self.transfers.copies.notify_one();
+                None
+            }
+            Err(_) => None,
+        };
         let bytes = whole.or_else(|| Features::read_piece(&self.node, root, size?)).or_else(|| {
             let arriving = self.arriving(&root)?;
             let partial = arriving.partial.get()?;

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use super::Shared;
 use crate::{
     beacon::web_address::WebAddress,
+    content::claims::Offer,
     governance::Governance,
     id::Id,
     key::PublicKey,
@@ -38,6 +39,6 @@ pub(crate) trait PeerHooks {
     /// The bytes of such a content.
     fn read_piece(node: &Node, root: Id, size: u32) -> Option<Vec<u8>>;
 
-    /// Whether the node keeps copies of a page's content.
-    fn keeps_content(node: &Node, page: &Id) -> bool;
+    /// What the node offers to keep of a page's content.
+    fn content_offer(node: &Node, page: &Id) -> Offer;
 }

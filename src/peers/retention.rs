@@ -6,8 +6,7 @@ use std::{collections::BTreeSet, sync::Arc};
 
 use super::Shared;
 use crate::{
-    clock, content::budget::Priority, limits::EVICTION_LOOKED_EVERY,
-    node::retention::policy::Bounds, runtime::spawn_blocking,
+    clock, limits::EVICTION_LOOKED_EVERY, node::retention::policy::Bounds, runtime::spawn_blocking,
 };
 
 impl Shared {
@@ -23,7 +22,7 @@ impl Shared {
     }
 
     fn evict(&self, bounds: Bounds) {
-        self.node.restore_reserve(Priority::Unlisted);
+        self.node.restore_reserve();
 
         let mut searching = BTreeSet::new();
         searching.extend(self.node.wanted_successors().into_iter().map(|(_, successor)| successor));

@@ -12,7 +12,7 @@
 use std::{
     collections::{BTreeMap, BTreeSet, HashMap, HashSet},
     fs::{self, File, FileTimes},
-    io::{self, Read, Seek, SeekFrom, Write},
+    io::{self, Read, Write},
     path::{Path, PathBuf},
     sync::{Arc, Mutex, MutexGuard, Weak},
     time::{Duration, UNIX_EPOCH},
@@ -22,15 +22,16 @@ mod batch;
 mod eviction;
 mod mend;
 mod pinned;
+mod serving;
 
 pub(crate) use batch::Batch;
 pub(crate) use pinned::lost_pinned;
 pub use pinned::{PinnedContent, pinned};
+pub(crate) use serving::Damaged;
 
 use super::disk::sync_dir;
 use crate::{
     content::{
-        budget::Priority,
         digest::Running,
         pieces::Pieces,
         tree::{Digested, Digester, Tree, count, length},
@@ -63,7 +64,7 @@ pub enum Pin {
     Person,
     /// This node keeps it for the others of its page.
     Copy,
-    /// The input or the result of an agent's task. It is removed when space is needed, and is in no list.
+    /// The input or the result of an agent's task. It stays until it is collected or its task expires, and is in no list.
     Task,
 }
 
@@ -93,7 +94,15 @@ struct Contents {
     /// Contents that a person wants here, and whose files are missing or have changed.
     lost: BTreeSet<Id>,
     /// The copies that this node no longer has to keep.
-    released: BTreeMap<Id, Priority>,
+    released: BTreeSet<Id>,
+    /// The copies that can be fetched again from another keeper.
+    spare: BTreeSet<Id>,
+    /// The copies that were found damaged or missing.
+    damaged: BTreeSet<Id>,
+    /// The results of tasks that their owners have read.
+    collected: BTreeSet<Id>,
+    /// The CRC-32 of each piece that was proved for a peer.
+    checksums: HashMap<Id, BTreeMap<u32, u32>>,
     /// The size of each unfinished download, and whether a [`Partial`] uses it.
     unfinished: BTreeMap<Id, (u64, Weak<()>)>,
     bytes: u64,
@@ -112,6 +121,10 @@ impl Contents {
     fn remove(&mut self, content: &Id) -> Option<StoredContent> {
         self.lost.remove(content);
         self.released.remove(content);
+        self.spare.remove(content);
+        self.damaged.remove(content);
+        self.collected.remove(content);
+        self.checksums.remove(content);
         self.unfinished.remove(content);
         let held = self.by_hash.remove(content)?;
         self.by_root.remove(&held.tree.root());
@@ -258,7 +271,14 @@ impl ContentStore {
     /// # Errors
     /// [`ContentError`].
     pub fn demote(&self, content: &Id) -> Result<(), ContentError> {
-        let Some(held) = self.lock().remove(content) else { return Ok(()) };
+        // Several peers may meet the damage at once, and a second removal would forget it.
+        let mut contents = self.lock();
+        let is_whole = contents.by_hash.contains_key(content);
+        let Some(held) = is_whole.then(|| contents.remove(content)).flatten() else {
+            return Ok(());
+        };
+        drop(contents);
+
         let path = self.path(content);
         // Only the tree may be damaged.
         if let Some(tree) = mend::rebuild_tree(&path, content, held.pin) {
@@ -266,28 +286,17 @@ impl ContentStore {
             return Ok(());
         }
         self.lock().lost.extend((held.pin == Pin::Person).then_some(*content));
+        self.lock().damaged.extend((held.pin == Pin::Copy).then_some(*content));
         let all = Pieces::all(count(held.tree.size()));
         let have = [&encode_tree(&held.tree, Pin::None)[..], all.bits()].concat();
         replace(&path.with_extension("have"), &have)?;
         let _ = fs::remove_file(path.with_extension("tree"));
         match file_system::rename(&path, &path.with_extension("part")) {
-            Err(error) if error.kind() != io::ErrorKind::NotFound => Err(failed(&path)(error)),
-            _ => Ok(()),
+            Ok(()) => _ = self.lock().unfinished.insert(*content, (held.tree.size(), Weak::new())),
+            Err(error) if error.kind() == io::ErrorKind::NotFound => {}
+            Err(error) => return Err(failed(&path)(error)),
         }
-    }
-
-    /// Some pieces of the whole content with this root, as far as it has them.
-    pub fn pieces(&self, root: &Id, first: u32, count: u32) -> Option<Vec<u8>> {
-        let (content, held) = self.by_root(root)?;
-        let mut file = File::open(self.path(&content)).ok()?;
-        let size = held.tree.size();
-        let length: usize =
-            (first..first.saturating_add(count)).map(|piece| length(size, piece)).sum();
-        file.seek(SeekFrom::Start(u64::from(first) * CONTENT_PIECE_BYTES as u64)).ok()?;
-        // The kind of the answer is added to it.
-        let mut bytes = Vec::with_capacity(length + 1);
-        file.take(length as u64).read_to_end(&mut bytes).ok()?;
-        (length > 0 && bytes.len() == length).then_some(bytes)
+        Ok(())
     }
 
     /// Begins to add a file. `seed` makes its temporary name.
@@ -392,7 +401,12 @@ impl ContentStore {
         if self.get(content).is_none() {
             return Err(ContentError::Absent(*content));
         }
-        Ok(hash_file(&self.path(content), on_progress)? == *content)
+        match hash_file(&self.path(content), on_progress) {
+            Err(ContentError::Io { error, .. }) if error.kind() == io::ErrorKind::NotFound => {
+                Ok(false)
+            }
+            hashed => Ok(hashed? == *content),
+        }
     }
 
     /// Begins or continues to fetch a content.
@@ -400,12 +414,22 @@ impl ContentStore {
     /// # Errors
     /// [`ContentError`].
     pub fn fetch(&self, content: &Id, tree: Tree) -> Result<Partial, ContentError> {
+        self.fetch_as(content, tree, Pin::None)
+    }
+
+    /// [`ContentStore::fetch`] for a content that will have this pin, which decides what gives way.
+    pub(crate) fn fetch_as(
+        &self,
+        content: &Id,
+        tree: Tree,
+        pin: Pin,
+    ) -> Result<Partial, ContentError> {
         let path = self.path(content);
         make_dir(&self.dir)?;
         make_dir(path.parent().unwrap_or(&self.dir))?;
         let in_use = Arc::new(());
         self.lock().unfinished.entry(*content).and_modify(|row| row.1 = Arc::downgrade(&in_use));
-        self.make_room(tree.size())?;
+        self.make_room_for(tree.size(), pin)?;
         let (part, have) = (path.with_extension("part"), path.with_extension("have"));
         let noted = read_tree_file(&have).ok().and_then(|bytes| read_have(&bytes, &tree));
         let mut options = permissions::private_options();
@@ -462,6 +486,9 @@ impl ContentStore {
             let _ = fs::remove_file(&partial.have);
             return Ok(false);
         }
+        // A mended content is kept for the same reason as before.
+        let earlier = self.pin_before_damage(&partial.content).filter(|_| pin != Pin::Person);
+        let pin = earlier.unwrap_or(pin);
         *lock(&partial.saved) = None;
         replace(&partial.have, &encode_tree(&partial.tree, pin))?;
         self.settle(&partial.part, &partial.content, partial.tree.clone(), pin, now)?;

@@ -7,7 +7,7 @@
 pub(crate) enum RequestKind {
     /// Pages, petitions and the rounds of seals: `sync::message` (N3 to N5, G13, S9).
     Sync,
-    /// Pieces of files: `content::message` (C3).
+    /// Pieces of files: `content::message` and `content::claims` (C3).
     Content,
     /// `sync::introduction` (N9).
     Introduction,
@@ -49,7 +49,7 @@ impl RequestKind {
 
         Some(match tag {
             1..=13 => RequestKind::Sync,
-            14..=16 => RequestKind::Content,
+            14..=16 | 43 => RequestKind::Content,
             17 | 18 => RequestKind::Introduction,
             19 => RequestKind::DhtNodes,
             20 => RequestKind::Membership,

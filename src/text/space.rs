@@ -17,7 +17,7 @@ impl SpaceReport {
     /// What every user should see.
     pub(crate) fn notes(&self) -> Vec<String> {
         let mut notes = Vec::new();
-        if let Some(disk) = self.disk.filter(|disk| disk.free < 2 * disk.reserve) {
+        if let Some(disk) = self.disk.filter(DiskUse::is_low) {
             notes.push(format!(
                 "the disk has {} free, and downloads leave {} for votes and seals. In use: {}\n  \
                  To free space: `djdns track forget ALBUM`, `djdns track keep PAGE --copies 0` or `djdns page follow PAGE --no-tree`",

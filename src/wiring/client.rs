@@ -43,6 +43,10 @@ impl ClientHooks for Features {
         system::client::problem::find(data_dir)
     }
 
+    fn content_problems(client: &mut Client) -> Vec<Problem> {
+        client.missing_music_problems()
+    }
+
     fn end_local_grant(client: &mut Client, grant: &Grant) -> Result<bool> {
         match (&grant.right, grant.holder) {
             (Right::Gateway { service, .. }, Holder::Node(node)) => {

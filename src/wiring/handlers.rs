@@ -52,6 +52,9 @@ impl HandlerHooks for Features {
                     request,
                 )?))
             }
+            Request::Internal(InternalRequest::Copies(request)) => Answer::Internal(
+                InternalAnswer::Copies(music::handlers::copies::handle(api, request)?),
+            ),
             Request::Content(request) => Answer::Content(music::handlers::handle(
                 api,
                 &mut session.state,

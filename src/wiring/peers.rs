@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use crate::{
     beacon::web_address::WebAddress,
+    content::claims::Offer,
     features::{services, sites},
     governance::Governance,
     hooks::{Extensions, Features},
@@ -74,7 +75,7 @@ impl PeerHooks for Features {
         node.read_site_part(&sites::Part { root, size })
     }
 
-    fn keeps_content(node: &Node, page: &Id) -> bool {
-        node.takes_copies(page)
+    fn content_offer(node: &Node, page: &Id) -> Offer {
+        node.copy_offer(page)
     }
 }

@@ -68,7 +68,7 @@ pub(super) fn unfollow(context: &mut Context, page: &str) -> Result<()> {
     }
 
     output::print(
-        "the tree is no longer followed. Its pages stay until other pages need the space\n",
+        "the tree is no longer followed. Its pages stay as queried pages, unless the disk is nearly full\n",
     )
 }
 

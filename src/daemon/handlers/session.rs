@@ -269,7 +269,7 @@ fn respond_internal(
 ) -> Result<Answer, Failure> {
     Ok(Answer::Internal(match request {
         InternalRequest::Hello { .. } => return Ok(hello()),
-        InternalRequest::Agents(_) => {
+        InternalRequest::Agents(_) | InternalRequest::Copies(_) => {
             return Features::handle(api, features, Request::Internal(request), progress);
         }
         InternalRequest::Review(request) => return super::review::respond(api, request),

@@ -1,5 +1,6 @@
 //! Requests about content, and their answers: plain data with stable field names.
 
+pub(crate) mod copies;
 mod error;
 mod problem;
 pub(crate) mod review;

@@ -1,12 +1,21 @@
 //! The calls about stored content: music, and the attachments of tasks.
 
-use super::api::*;
+use super::api::{
+    copies::{CopiesAnswer, CopiesRequest, Forgotten, KeepResult, LastCopies},
+    *,
+};
 use crate::{
-    api::request::{Answer, Request},
+    api::{
+        internal::{InternalAnswer, InternalRequest},
+        request::{Answer, Request},
+    },
     control::calls::declare_calls,
     id::Id,
     key::RawKey,
-    page::{entry::Rdata, name::Owner},
+    page::{
+        entry::Rdata,
+        name::{Name, Owner},
+    },
 };
 
 declare_calls! {
@@ -32,4 +41,15 @@ declare_calls! {
     pin(content: Id, pin: bool) -> () = ContentRequest::Pin { content, pin }, ContentAnswer::Done => ();
     keep(page: &str, copies: usize, bytes_max: u64) -> ()
         = ContentRequest::Keep { page: page.into(), copies, bytes_max }, ContentAnswer::Done => ();
+}
+
+declare_calls! {
+    internal;
+    forget_all(contents: Vec<Id>, last: LastCopies) -> Forgotten = InternalRequest::Copies(CopiesRequest::Forget { contents, last }),
+        InternalAnswer::Copies(CopiesAnswer::Forgotten(forgotten)) => forgotten;
+    choose_copies(page: &str, copies: Option<usize>, bytes_max: Option<u64>, last: LastCopies) -> KeepResult
+        = InternalRequest::Copies(CopiesRequest::Keep { page: page.into(), copies, bytes_max, last }),
+        InternalAnswer::Copies(CopiesAnswer::Kept(result)) => result;
+    missing() -> Vec<(Name, usize)> = InternalRequest::Copies(CopiesRequest::Missing),
+        InternalAnswer::Copies(CopiesAnswer::Missing(pages)) => pages;
 }

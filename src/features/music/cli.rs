@@ -9,7 +9,10 @@ use clap::{Args, Subcommand};
 use serde::Serialize;
 
 use super::{
-    api::Player,
+    api::{
+        Player,
+        copies::{KeepResult, LastCopies},
+    },
     client::{AddOptions, PlayerLogin, Verification},
 };
 use crate::{
@@ -24,7 +27,7 @@ use crate::{
     daemon::certificate::machine_addresses,
     features::music::correction::Correction,
     hooks::Features,
-    util::plural::agree,
+    util::plural::{agree, size},
 };
 
 mod get;
@@ -104,10 +107,15 @@ enum Action {
         name: Option<String>,
     },
     /// Remove a track or an album from this machine.
+    ///
+    /// A machine that keeps the page's music takes no copy of it again, until `djdns track get` fetches it.
     #[command(after_help = "EXAMPLE\n  djdns track forget \"Blue Train\"")]
     Forget {
         #[command(flatten)]
         which: Which,
+        /// Do not ask before deleting a last copy
+        #[arg(long)]
+        yes: bool,
     },
     /// Protect a track or an album from deletion when disk space is needed.
     #[command(after_help = "EXAMPLE\n  djdns track pin \"Blue Train\"")]
@@ -155,17 +163,22 @@ enum Action {
     ///
     /// While this node runs, it downloads the tracks that have too few copies among the connected nodes. A host of a page
     /// does that by default, with 3 copies and 2G.
+    ///
+    /// An omitted option stays as you last set it. Copies beyond a lower limit are deleted at once, except last copies.
     #[command(after_help = "EXAMPLE\n  djdns track keep music.ct --copies 3 --max-size 50G")]
     Keep {
         /// The page: its name, or the first digits of its id
         #[arg(value_name = "PAGE", value_parser = args::page)]
         page: PageSelector,
-        /// The number of copies on all nodes together; 0 stops keeping copies
-        #[arg(long, value_name = "N", default_value_t = 3)]
-        copies: usize,
+        /// The number of copies on all nodes together; 0 stops keeping copies [default: 3]
+        #[arg(long, value_name = "N")]
+        copies: Option<usize>,
         /// The most disk space that this node uses for the copies, such as 50G [default: 20G]
         #[arg(long, value_name = "S", value_parser = args::size)]
         max_size: Option<u64>,
+        /// Delete last copies beyond the limit too, without asking
+        #[arg(long)]
+        yes: bool,
     },
     /// Show how players sign in, by Subsonic or by a playlist.
     #[command(after_help = "EXAMPLE\n  djdns track player")]
@@ -204,8 +217,8 @@ impl Track {
             Action::List { page } => list::run(context, page.as_deref()),
             Action::Get { which, output, yes } => get::run(context, &which.name, output, yes),
             Action::Verify { name } => verify(context, name.as_deref()),
-            Action::Forget { which } => {
-                let tracks = context.forget_music(&which.name)?;
+            Action::Forget { which, yes } => {
+                let tracks = context.forget_music_asking(&which.name, yes)?;
                 show_changed(context, &tracks, "is removed from this machine")
             }
             Action::Pin { which, off } => {
@@ -233,7 +246,9 @@ impl Track {
                 let proposed = context.unlist_music(&which.name, &casting.options())?;
                 batch::show(context, &proposed, false)
             }
-            Action::Keep { page, copies, max_size } => keep(context, page, copies, max_size),
+            Action::Keep { page, copies, max_size, yes } => {
+                keep(context, page, copies, max_size, yes)
+            }
             Action::Player => player(context),
         }
     }
@@ -302,19 +317,31 @@ fn verify(context: &mut Context, name: Option<&str>) -> Result<()> {
 fn keep(
     context: &mut Context,
     page: PageSelector,
-    copies: usize,
+    copies: Option<usize>,
     max_size: Option<u64>,
+    yes: bool,
 ) -> Result<()> {
-    let bytes_max = context.keep_music(&page, copies, max_size)?;
+    let policy = match context.ui().can_confirm() {
+        _ if yes => LastCopies::Delete,
+        true => LastCopies::Stop,
+        false => LastCopies::Leave,
+    };
+    let KeepResult { copies, bytes_max, freed, .. } =
+        context.choose_copies(&page, copies, max_size, policy)?;
     if context.json {
         let kept = serde_json::json!({ "page": page, "copies": copies, "max_size": bytes_max });
         return output::print_json(&kept);
     }
+
+    if freed > 0 {
+        context.note(format!("deleted {} of copies", size(freed)));
+    }
+    let limit = if bytes_max == u64::MAX { "none".to_owned() } else { size(bytes_max) };
     context.note(match copies {
         0 => format!("this node no longer keeps copies of the music of {page} for other nodes"),
         copies => format!(
             "this node helps to keep {copies} copies of the music of {page} while `djdns serve` runs\n\
-             `djdns track list {page}` shows which tracks are on this machine"
+             Size limit: {limit}. `djdns track list {page}` shows which tracks are on this machine"
         ),
     });
     Ok(())

@@ -4,6 +4,7 @@
 
 mod add;
 pub(crate) mod catalog;
+mod copies;
 mod file_name;
 mod files;
 mod folders;
@@ -15,7 +16,7 @@ pub(crate) mod tags;
 mod unlist;
 mod walk;
 
-use std::net::SocketAddr;
+use std::{collections::BTreeSet, net::SocketAddr};
 
 pub use add::AddOptions;
 pub use catalog::{Album, Catalog, Selection, Track, TrackState};
@@ -24,7 +25,6 @@ use crate::{
     client::{Client, ClientError, Result},
     control::calls::Call,
     id::Id,
-    limits::CONTENT_STORE_BYTES,
 };
 
 /// The result of downloading a track.
@@ -116,22 +116,17 @@ impl Client {
             return Err(absent(name));
         }
         let mut verification = Verification::default();
+        let mut damaged = BTreeSet::new();
         for track in tracks {
-            if self.call(super::calls::verify(track.hash))? {
+            // A damaged file is set aside, and another album may list it too.
+            if !damaged.contains(&track.hash) && self.call(super::calls::verify(track.hash))? {
                 verification.correct.push(track);
             } else {
+                damaged.insert(track.hash);
                 verification.damaged.push(track);
             }
         }
         Ok(verification)
-    }
-
-    /// Deletes an album or track from this machine. Returns the deleted tracks.
-    ///
-    /// # Errors
-    /// As [`Client::find_music`], or if it is not on this machine.
-    pub fn forget_music(&mut self, name: &str) -> Result<Vec<Track>> {
-        self.for_stored_tracks(name, super::calls::forget)
     }
 
     /// Pins or unpins an album or track. Pinned tracks are kept when disk space is needed. Returns the affected tracks.
@@ -155,22 +150,6 @@ impl Client {
         }
         tracks.iter().try_for_each(|track| self.call(call(track.hash)))?;
         Ok(tracks)
-    }
-
-    /// Makes this node help to keep `copies` copies of a page's music among the connected nodes. 0 copies ends that.
-    ///
-    /// `max_size` limits the bytes that this node stores for it; 0 means no limit. Returns the limit that applies.
-    ///
-    /// # Errors
-    /// If the page is not on this machine.
-    pub fn keep_music(&mut self, page: &str, copies: usize, max_size: Option<u64>) -> Result<u64> {
-        let bytes_max = match max_size {
-            None => CONTENT_STORE_BYTES,
-            Some(0) => u64::MAX,
-            Some(bytes) => bytes,
-        };
-        self.call(super::calls::keep(page, copies, bytes_max))?;
-        Ok(bytes_max)
     }
 
     /// Returns how a music player signs in.

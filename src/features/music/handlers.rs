@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use super::{
     api::{
         AlbumDetails, AlbumRow, Albums, ContentAnswer, ContentRequest, Fetched, MusicError,
-        MusicProblem, Player, Stored, TrackRow, Unlisted,
+        MusicProblem, Player, Stored, TrackRow, Unlisted, copies::LastCopies,
     },
     http::subsonic::USER,
     library::{Listed, Release, is_audio},
@@ -16,19 +16,19 @@ use crate::{
         report::peers::ARE_OFF,
         request::Failure,
     },
-    content::{budget::Priority, replicas::Keep},
     daemon::{handle::DaemonHandle, handlers::Api},
     id::Id,
     limits::{CONTENT_PIECE_BYTES, CONTENT_SOURCE_PATIENCE},
     node::{Node, Progress},
     page::{entry::Rdata, rdata::Track},
     peers::{Peers, content::download::DownloadError},
-    store::content::Pin,
+    store::content::{ContentError, Pin},
     util::collect::CollectTree as _,
 };
 use import::Importing;
 
 pub(crate) mod albums;
+pub(crate) mod copies;
 pub(crate) mod grants;
 pub(crate) mod import;
 pub(crate) mod review;
@@ -75,7 +75,7 @@ pub fn handle(
             ContentAnswer::Stored(Stored { content: stored.content, size, root })
         }
         ContentRequest::Import(request) => {
-            node.restore_reserve(Priority::Unlisted);
+            node.restore_reserve();
             importing.handle(node, request)?
         }
         ContentRequest::Fetch { content, pin } => {
@@ -84,12 +84,14 @@ pub fn handle(
                 if pin == Pin::Person {
                     store.pin(&content, pin).map_err(Failure::refused)?;
                 }
+                node.accept_copy(&held.tree.root());
                 let (size, liars) = (held.tree.size(), Vec::new());
                 return Ok(ContentAnswer::Fetched(Fetched { size, liars }));
             }
             let track = listed(node, &content)?.track;
             let peers = peers(api)?;
             let fetched = fetch(peers, &track, pin, progress)?;
+            node.accept_copy(&track.root);
             // A player may have begun the download.
             if pin == Pin::Person {
                 store.pin(&content, pin).map_err(Failure::refused)?;
@@ -101,6 +103,10 @@ pub fn handle(
             let bytes = store.proved_piece(&content, piece, now).map_err(Failure::refused)?;
             let bytes = bytes.unwrap_or_default();
             let from = ((at % CONTENT_PIECE_BYTES as u64) as usize).min(bytes.len());
+            let end = at.saturating_add((bytes.len() - from) as u64);
+            if store.get(&content).is_some_and(|held| held.tree.size() == end) {
+                store.note_collected(content);
+            }
             ContentAnswer::Bytes(Rdata(bytes[from..].into()))
         }
         ContentRequest::Verify { content } => {
@@ -109,14 +115,17 @@ pub fn handle(
             let is_right = store.verify(&content, &mut on_progress).map_err(Failure::refused)?;
             if !is_right {
                 store.demote(&content).map_err(Failure::refused)?;
+                copies::check_copies(api);
             }
             ContentAnswer::Verified(is_right)
         }
         ContentRequest::Forget { content } => {
-            if let Some(peers) = api.peers() {
-                peers.cancel_content(&content);
+            let is_coming = api.peers().is_some_and(|peers| peers.transfer(&content).is_some());
+            let is_stored = store.get(&content).is_some() || store.unfinished(&content).is_some();
+            if !is_stored && !is_coming && store.pin_before_damage(&content).is_none() {
+                return Err(Failure::refused(ContentError::Absent(content)));
             }
-            store.forget(&content).map_err(Failure::refused)?;
+            copies::forget(api, &[content])?;
             ContentAnswer::Done
         }
         ContentRequest::Pin { content, pin } => {
@@ -125,10 +134,7 @@ pub fn handle(
             ContentAnswer::Done
         }
         ContentRequest::Keep { page, copies, bytes_max } => {
-            let page = api.select(&page)?.page().id();
-            node.set_keep(&page, Some(Keep { copies, bytes_max }))?;
-            let peers = api.peers();
-            peers.inspect(|peers| peers.transfers().copies.notify_one());
+            copies::keep(api, &page, Some(copies), Some(bytes_max), LastCopies::Leave)?;
             ContentAnswer::Done
         }
         ContentRequest::Player => ContentAnswer::Player(Player {
@@ -170,9 +176,7 @@ pub(crate) fn carry_keep(api: Api<'_>, old: &Id, new: &Id) -> Result<(), Failure
     }
     api.node.set_keep(old, None)?;
 
-    if let Some(peers) = api.peers() {
-        peers.transfers().copies.notify_one();
-    }
+    copies::check_copies(api);
     Ok(())
 }
 

@@ -52,3 +52,7 @@ pub(crate) const MUSIC_TAGS_BYTES_MAX: u64 = 2 * CONTENT_PICTURE_BYTES_MAX as u6
 pub(crate) const REVIEW_SONGS_MAX: usize = 40;
 /// The largest cover that is shown. Showing a proposal downloads it without a click (choice: a large photo).
 pub(crate) const REVIEW_COVER_BYTES_MAX: u64 = 8 * MIB as u64;
+/// The copies of each file that the keepers of a page aim at (choice: two are left while one is replaced).
+pub(crate) const MUSIC_COPIES_DEFAULT: usize = 3;
+/// Removed files of which a keeper takes no copy. The oldest entry is dropped first (choice: a thousand albums, in 740 kB).
+pub(crate) const MUSIC_DECLINED_MAX: usize = 10_000;

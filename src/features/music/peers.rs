@@ -6,10 +6,11 @@ use std::{
     collections::{BTreeMap, BTreeSet},
     mem,
     net::SocketAddr,
-    sync::Arc,
+    sync::{Arc, atomic::Ordering},
     time::Duration,
 };
 
+use futures_util::{StreamExt, stream};
 use tokio::{
     task::JoinSet,
     time::{sleep, timeout},
@@ -18,8 +19,10 @@ use tokio::{
 use crate::{
     clock,
     content::{
+        claims::{self, Claim, Claims},
         message::{Inventory, InventoryOf, Request},
         pieces::Pieces,
+        replicas::share::{COPIES_PER_CHECK, Keeper},
     },
     features::music::{library::Shelf, node::copies::KeptMusic},
     id::Id,
@@ -34,13 +37,14 @@ use crate::{
     util::{backoff::Backoff, collect::CollectTree as _, mutex::lock, sort::Order as _},
 };
 
-/// The files that are fetched before the peers are asked again (choice: a few albums).
-const COPIES_PER_CHECK: usize = 64;
+/// The peers that are asked for their claims at a time (choice: the hosts of a large club).
+const ASKED_AT_ONCE: usize = 16;
 
 /// The content of a page that the peers had when they were asked last.
 #[derive(Default)]
 struct Known {
-    peers: BTreeMap<PublicKey, Had>,
+    /// Each peer, with the time of its last response.
+    peers: BTreeMap<PublicKey, (Tick, Keeper)>,
     /// The files whose download has failed.
     failed: BTreeSet<Id>,
     /// The number of all copies at the last check, and the pause since then.
@@ -48,29 +52,22 @@ struct Known {
     pause: Duration,
 }
 
-#[derive(Clone)]
-struct Had {
-    at: Tick,
-    keeps: bool,
-    roots: BTreeSet<Id>,
-}
-
 impl Peers {
     /// The connected peers, their addresses, and how many of these tracks each has.
     pub async fn available(&self, tracks: Vec<Track>) -> Vec<(PublicKey, SocketAddr, usize)> {
         let peers = self.shared.connected_peers();
-        let (able, tracks) = (self.shared.able_peers(Family::Content), Arc::new(tracks));
+        let able = self.shared.able_peers(Family::Content);
+        let roots: Arc<[Id]> = tracks.iter().map(|track| track.root).collect();
         let mut asking = JoinSet::new();
         for PeerLook { key, address, .. } in peers {
-            let (shared, tracks, is_able) =
-                (self.shared.clone(), tracks.clone(), able.contains(&key));
+            let (shared, roots, is_able) =
+                (self.shared.clone(), roots.clone(), able.contains(&key));
             // The runtime of the peers drives their connections.
             asking.spawn_on(
                 async move {
-                    let asked =
-                        timeout(CONTENT_ASKED_EVERY, shared.ask_inventory(&key, Id::ZERO, &tracks));
+                    let asked = timeout(CONTENT_ASKED_EVERY, shared.ask_inventory(key, &roots));
                     let had = if is_able { asked.await.ok().flatten() } else { None };
-                    (key, address, had.map_or(0, |had| had.roots.len()))
+                    (key, address, had.map_or(0, |had| had.claims.len()))
                 },
                 &self.shared.runtime,
             );
@@ -79,6 +76,11 @@ impl Peers {
         all.order();
         all
     }
+
+    /// Asks the connected peers which of these files they keep, and waits a few seconds for their responses.
+    pub(crate) fn survey(&self, roots: &[Id]) -> Vec<Keeper> {
+        self.shared.runtime.block_on(self.shared.ask_keepers(Id::ZERO, roots, CONTENT_ASKED_EVERY))
+    }
 }
 
 impl Shared {
@@ -86,6 +88,7 @@ impl Shared {
     pub(crate) async fn keep_copies(self: Arc<Self>) {
         let mut known: BTreeMap<Id, Known> = BTreeMap::new();
         loop {
+            let revision = self.node.copy_state().revision.load(Ordering::Relaxed);
             let node = self.node.clone();
             let Ok((shelf, plan)) =
                 spawn_blocking(move || (node.shelf(), node.plan_copies())).await
@@ -98,7 +101,7 @@ impl Shared {
             let mut pause = IDLE_LOOK_INTERVAL;
             for music in plan {
                 let known = known.entry(music.page).or_default();
-                pause = pause.min(self.keep_page(music, known).await);
+                pause = pause.min(self.keep_page(music, known, revision).await);
             }
 
             tokio::select! {
@@ -128,28 +131,36 @@ impl Shared {
         }
     }
 
+    /// Whether the user has changed what this node keeps since a plan was made.
+    fn is_outdated(&self, revision: usize) -> bool {
+        self.node.copy_state().revision.load(Ordering::Relaxed) != revision
+    }
+
     /// Returns the time until the page needs another check.
-    async fn keep_page(self: &Arc<Self>, music: KeptMusic, known: &mut Known) -> Duration {
+    async fn keep_page(
+        self: &Arc<Self>,
+        music: KeptMusic,
+        known: &mut Known,
+        revision: usize,
+    ) -> Duration {
         let begun = clock::tick();
-        for peer in self.able_peers(Family::Content) {
-            if let Some(had) = self.ask_inventory(&peer, music.page, &music.files).await {
-                known.peers.insert(peer, had);
-            }
+        let roots: Vec<Id> = music.files.iter().map(|file| file.root).collect();
+        known.peers.retain(|_, (at, _)| begun < *at + CONTENT_GONE);
+        known.peers.values_mut().for_each(|(_, peer)| peer.is_online = false);
+        for peer in self.ask_keepers(music.page, &roots, CONTENT_PATIENCE).await {
+            known.peers.insert(peer.key, (begun, peer));
         }
-        known.peers.retain(|_, had| begun < had.at + CONTENT_GONE);
+        if self.is_outdated(revision) {
+            return CONTENT_COPIES_REST;
+        }
 
         let node = self.node.clone();
-        let peers = known.peers.clone();
-        let Ok(Some(share)) = spawn_blocking(move || share::compute(&node, &music, &peers)).await
+        let peers: Vec<Keeper> = known.peers.values().map(|(_, peer)| peer.clone()).collect();
+        let Ok(Some(share)) = spawn_blocking(move || share::apply(&node, &music, peers)).await
         else {
             return CONTENT_COPIES_EVERY;
         };
-
-        let mut missing = share.missing;
-        missing.retain(|file| {
-            known.peers.values().any(|had| had.at >= begun && had.roots.contains(&file.root))
-        });
-        if self.fetch_copies(missing, &mut known.failed).await {
+        if self.fetch_copies(share.files, &mut known.failed, revision).await {
             return CONTENT_COPIES_REST;
         }
 
@@ -157,7 +168,7 @@ impl Shared {
         if mem::replace(&mut known.copies, share.copies) != share.copies {
             known.pause = Duration::ZERO;
         }
-        let has_all_peers = known.peers.values().all(|had| had.at >= begun);
+        let has_all_peers = known.peers.values().all(|(_, peer)| peer.is_online);
         let pause_max = if has_all_peers { CONTENT_GONE / 2 } else { CONTENT_COPIES_EVERY };
         known.pause = Backoff::new(CONTENT_ASKED_EVERY, pause_max).after(known.pause);
         known.pause
@@ -168,6 +179,7 @@ impl Shared {
         self: &Arc<Self>,
         mut files: Vec<Track>,
         failed: &mut BTreeSet<Id>,
+        revision: usize,
     ) -> bool {
         let wanted: BTreeSet<Id> = files.iter().map(|file| file.content).collect_tree();
         failed.retain(|content| wanted.contains(content));
@@ -177,6 +189,9 @@ impl Shared {
         let mut has_fetched = false;
         // The other places stay free for players.
         for batch in files.chunks(CONTENT_FETCHES_MAX / 2) {
+            if self.is_outdated(revision) {
+                break;
+            }
             let downloads: Vec<Download> =
                 batch.iter().map(|file| self.download(file, Pin::Copy)).collect();
             for download in downloads {
@@ -189,19 +204,73 @@ impl Shared {
         has_fetched
     }
 
-    /// Asks a peer which of these contents it has.
-    async fn ask_inventory(&self, peer: &PublicKey, page: Id, tracks: &[Track]) -> Option<Had> {
-        let mut had = Had { at: clock::tick(), keeps: false, roots: BTreeSet::new() };
-        for part in tracks.chunks(CONTENT_INVENTORY_MAX) {
-            let roots = part.iter().flat_map(|track| track.root.as_bytes()[..8].to_vec()).collect();
-            let request = Request::Inventory(InventoryOf { page, roots: Rdata(roots) });
-            let answer = self.ask_content(peer, &request).await?;
+    /// The claims of the peers that respond within `patience`.
+    async fn ask_keepers(
+        self: &Arc<Self>,
+        page: Id,
+        roots: &[Id],
+        patience: Duration,
+    ) -> Vec<Keeper> {
+        let roots: Arc<[Id]> = roots.into();
+        let (shared, peers) = (self.clone(), self.able_peers(Family::Content));
+        let ask = move |peer: PublicKey| {
+            let (asker, roots) = (shared.clone(), roots.clone());
+            shared.runtime.spawn(async move {
+                let asked = async {
+                    match asker.ask_claims(peer, page, &roots).await {
+                        Some(keeper) => Some(keeper),
+                        None => asker.ask_inventory(peer, &roots).await,
+                    }
+                };
+                timeout(patience, asked).await.ok().flatten()
+            })
+        };
+
+        let mut responses = stream::iter(peers).map(ask).buffer_unordered(ASKED_AT_ONCE);
+        let mut keepers = Vec::new();
+        while let Some(response) = responses.next().await {
+            keepers.extend(response.ok().flatten());
+        }
+        keepers
+    }
+
+    /// Asks a peer which of these files it keeps. `None` for a peer before 0.7.
+    async fn ask_claims(&self, peer: PublicKey, page: Id, roots: &[Id]) -> Option<Keeper> {
+        let mut keeper = Keeper::new(peer, 0);
+        for part in roots.chunks(CONTENT_INVENTORY_MAX) {
+            let request = claims::encode_request(inventory_of(page, part));
+            let most = claims::RESPONSE_BYTES_MAX;
+            let bytes =
+                self.ask_newer(&peer, Family::Claims, request, most, CONTENT_PATIENCE).await?;
+            let response: Claims = codec::decode(&bytes, most).ok()?;
+            if response.claims.0.len() != part.len() {
+                return None;
+            }
+
+            keeper.copies = response.copies as usize;
+            keeper.room = response.room;
+            let all = part.iter().zip(&response.claims.0);
+            let all = all.map(|(root, octet)| (*root, Claim::from_octet(*octet)));
+            keeper.claims.extend(all.filter(|(_, claim)| *claim != Claim::Absent));
+        }
+        Some(keeper)
+    }
+
+    /// Asks a peer of any version which of these files it has. No share is left to such a peer, since it may count caches as copies.
+    async fn ask_inventory(&self, peer: PublicKey, roots: &[Id]) -> Option<Keeper> {
+        let mut keeper = Keeper::new(peer, 0);
+        for part in roots.chunks(CONTENT_INVENTORY_MAX) {
+            let request = Request::Inventory(inventory_of(Id::ZERO, part));
+            let answer = self.ask_content(&peer, &request).await?;
             let answer: Inventory = codec::decode(&answer, request.answer_bytes_max()).ok()?;
             let held = Pieces::read(&answer.held.0, part.len() as u32)?;
-            had.keeps = answer.keeps;
             let here = part.iter().enumerate().filter(|(n, _)| held.has(*n as u32));
-            had.roots.extend(here.map(|(_, track)| track.root));
+            keeper.claims.extend(here.map(|(_, root)| (*root, Claim::Unspecified)));
         }
-        Some(had)
+        Some(keeper)
     }
+}
+
+fn inventory_of(page: Id, roots: &[Id]) -> InventoryOf {
+    InventoryOf { page, roots: Rdata(roots.iter().flat_map(claims::head).collect()) }
 }

@@ -20,7 +20,7 @@ use crate::{
         hooks::Consequences,
         plain_text::clean,
         sentence::{count, words},
-        shell_word::typed,
+        shell_word::{typed, typed_page},
     },
     util::plural::{agree, counted},
 };
@@ -29,6 +29,7 @@ use crate::{
 pub(crate) const FILE_LOSSES: Consequences = &[
     (&["player-password"], "Players cannot log in with the earlier password. `djdns track player` shows the password"),
     (&["keeps"], "No further music is copied for other nodes, until you run `djdns track keep` again"),
+    (&["unlisted-copies"], "These files stay for another 30 days"),
     (&["player-stars"], "Music players show no earlier stars and ratings"),
     (&["player-history"], "Music players show no earlier play counts"),
     (&["player-playlists"], "Music players show no earlier playlists"),
@@ -133,6 +134,13 @@ impl MusicProblem {
                 "Give the directory `content` in the data directory to the user that runs djdns"
             )
             .quote(cause),
+            MusicProblem::NoCopy { page, tracks } => advice!(
+                "{} of {} {} no known copy",
+                counted(*tracks, "track"), crate::text::bare(page), agree(*tracks, "has", "have");
+                "No connected machine keeps this music. Start a machine that has it, or add the files again with `djdns track add`\n\
+                 `djdns track list {}` shows what this machine lacks",
+                typed_page(page)
+            ),
             MusicProblem::FilesLost { count, first } => advice!(
                 "{} that you added or pinned {} missing or damaged, such as {}",
                 counted(*count, "music file"), agree(*count, "is", "are"), first.short();
@@ -176,6 +184,22 @@ impl Display for MusicNote {
                     f,
                     "listed apart from an album of the same title, because the date or the tracks differ: {titles}\n\
                      To keep only one of them, remove the other with `djdns track unlist`"
+                );
+            }
+            MusicNote::StillKeeps { page } => {
+                return write!(
+                    f,
+                    "this machine still keeps other music of {page}, which may use the free space\n\
+                     To limit that: `djdns track keep {page} --max-size SIZE`"
+                );
+            }
+            MusicNote::LastCopiesStay { count } => {
+                return write!(
+                    f,
+                    "{} beyond the limit {} not deleted, because no connected machine keeps a copy\n\
+                     To delete last copies too, run the command again with --yes",
+                    counted(*count, "file"),
+                    agree(*count, "was", "were")
                 );
             }
             MusicNote::PartlyProposed { page, proposals } => {

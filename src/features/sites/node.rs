@@ -128,7 +128,9 @@ impl Node {
         part: Part,
         bytes: &[u8],
     ) -> Result<(), SiteStoreError> {
-        let _space = self.make_space(bytes.len() as u64, Priority::Unlisted)?;
+        // An earlier version of a site gives way only within the limit for sites.
+        let highest = self.site_store().priority(&part.root).min(Priority::Spare);
+        let _space = self.make_space(bytes.len() as u64, highest)?;
         self.write_site_part(part, bytes)
     }
 
@@ -318,7 +320,7 @@ impl Node {
     pub(crate) fn add_site_part(&self, bytes: &[u8]) -> Result<(), Failure> {
         let part = Part::of(bytes).filter(|part| self.site_store().is_kept(&part.root));
         let part = part.ok_or_else(|| Failure::refused("the data is no part of a known site"))?;
-        self.restore_reserve(Priority::Unlisted);
+        self.restore_reserve();
         self.write_site_part(part, bytes).map_err(Failure::refused)
     }
 }

@@ -144,6 +144,11 @@ impl PartStore {
         if state.is_planned { state.items() } else { Vec::new() }
     }
 
+    /// Why a part is kept, or would be kept.
+    pub(crate) fn priority(&self, root: &Id) -> Priority {
+        lock(&self.state).priority(root)
+    }
+
     /// Removes a part, unless it has become needed since it was selected.
     pub(crate) fn evict(&self, root: &Id) {
         let mut state = lock(&self.state);

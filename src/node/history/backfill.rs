@@ -185,7 +185,7 @@ fn rewrite(
     rebuild.extend(records)?;
 
     let bytes: usize = rebuild.log.records.iter().map(|record| record.bytes.len()).sum();
-    let _space = node.make_space(bytes as u64, Priority::Unlisted)?;
+    let _space = node.make_space(bytes as u64, Priority::Spare)?;
 
     let mut state = node.state();
     let served = state.page(id).filter(|_| !state.is_in_repair(id)).context("the page is busy")?;

@@ -14,7 +14,6 @@ use crate::{
         request::Failure,
         tree::{Storage, TreeSummary},
     },
-    content::budget::Priority,
     dns::Lacking,
     id::Id,
     limits::TREES_MAX,
@@ -75,11 +74,15 @@ impl Node {
     }
 
     /// Follows the tree at a name. `None` stops following it, and its pages then count as fetched for queries.
+    /// On a nearly full disk they are deleted, because the user then stops following a tree to free space.
     pub(crate) fn set_tree_limit(
         &self,
         name: &Name,
         bytes_max: Option<u64>,
     ) -> Result<(), Failure> {
+        self.select_trees_once();
+        let before = lock(&self.trees.kept).clone().unwrap_or_default();
+
         let mut stored = lock(&self.trees.limits);
         let mut limits = stored.clone().unwrap_or_else(|| self.read_tree_limits());
         match bytes_max {
@@ -96,11 +99,10 @@ impl Node {
         drop(stored);
 
         self.select_trees();
-        self.restore_reserve(if bytes_max.is_none() {
-            Priority::Queried
-        } else {
-            Priority::Unlisted
-        });
+        if bytes_max.is_none() && self.is_disk_low() {
+            self.remove_unneeded(&before);
+        }
+        self.restore_reserve();
         self.retry_saving(saved)
     }
 
@@ -135,13 +137,20 @@ impl Node {
         cache.sizes.extend(&dropped);
         drop(cache);
 
-        if !dropped.is_empty() && self.are_choices_known() {
-            let reasons = self.all_kept();
-            for id in dropped.keys().filter(|id| reasons.get(id) == Some(&Kept::Asked)) {
-                self.remove_unless_used(id);
-            }
-        }
+        self.remove_unneeded(&dropped.into_keys().collect_tree());
         plan
+    }
+
+    /// Removes the pages among `pages` that have no reason to stay but queries.
+    fn remove_unneeded(&self, pages: &BTreeSet<Id>) {
+        if pages.is_empty() || !self.are_choices_known() {
+            return;
+        }
+
+        let reasons = self.all_kept();
+        for id in pages.iter().filter(|id| reasons.get(*id) == Some(&Kept::Asked)) {
+            self.remove_unless_used(id);
+        }
     }
 
     /// Notes that the download of a page has exceeded its limit, and deletes the download.

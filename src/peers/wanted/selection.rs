@@ -64,7 +64,7 @@ fn select_trees(shared: &Shared) -> bool {
     }
 
     let is_missing = !demands.is_empty();
-    if is_missing && shared.node.make_space(0, Priority::Unlisted).is_err() {
+    if is_missing && shared.node.make_space(0, Priority::Spare).is_err() {
         demands.clear();
     }
     shared.change_wanted(|wanted| wanted.select(Reason::Tree, demands, clock::tick()));

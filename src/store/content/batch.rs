@@ -30,7 +30,8 @@ pub(crate) struct Batch {
 }
 
 impl ContentStore {
-    /// Puts a complete file into a batch, and stores the batch if it is full. A content that is here already is pinned.
+    /// Puts a complete file into a batch, and stores the batch if it is full. A content that is here already is pinned, or
+    /// replaced if it is damaged.
     ///
     /// # Errors
     /// [`ContentError`]. Files of the batch may have been dropped.
@@ -42,6 +43,10 @@ impl ContentStore {
     ) -> Result<Digested, ContentError> {
         let digested = std::mem::take(&mut incoming.digester).finish().ok_or(ContentError::Size)?;
         let (content, size) = (digested.content, digested.tree.size());
+        if self.get(&content).is_some() && !self.verify(&content, &mut |_| {}).unwrap_or(false) {
+            self.demote(&content)?;
+        }
+
         if self.get(&content).is_some() {
             self.pin(&content, Pin::Person)?;
         } else if !batch.files.contains_key(&content) {
@@ -80,9 +85,27 @@ impl ContentStore {
         settle(&RealDisk, &self.dir, &moves.collect::<Vec<_>>())?;
         for (content, (_incoming, tree)) in files {
             let stored = StoredContent { tree: Arc::new(tree), pin: Pin::Person, used: now };
+            self.remove_unfinished(&content);
             self.lock().insert(content, stored);
         }
         Ok(())
+    }
+
+    /// Removes what is left of a damaged or half fetched content, unless a download is using it.
+    fn remove_unfinished(&self, content: &Id) {
+        let contents = self.lock();
+        let is_left = match contents.unfinished.get(content) {
+            Some((_, user)) => user.strong_count() == 0,
+            None => contents.lost.contains(content) || contents.damaged.contains(content),
+        };
+        drop(contents);
+
+        if is_left {
+            for ending in ["part", "have"] {
+                // Opening the store removes a file that stays.
+                let _ = RealDisk.remove(&self.path(content).with_extension(ending));
+            }
+        }
     }
 }
 

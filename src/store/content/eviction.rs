@@ -1,12 +1,27 @@
-//! Applies the rule of [`budget`] to the stored contents (C2).
+//! Says why each content is kept, and applies the rule of [`budget`] to the contents (C2).
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeSet, HashMap};
 
 use super::{ContentError, ContentStore, Contents, Pin};
 use crate::{
-    content::budget::{self, ItemKind, Priority, StoredItem},
+    content::{
+        budget::{self, ItemKind, Priority, StoredItem},
+        claims::{self, Claim},
+    },
     id::Id,
 };
+
+impl Pin {
+    /// The highest priority that gives way to a download with this pin.
+    pub(crate) fn displaces(self) -> Priority {
+        match self {
+            Pin::None => Priority::Cached,
+            // Copies that displaced each other would be fetched in a loop.
+            Pin::Copy => Priority::Released,
+            Pin::Person | Pin::Task => Priority::Spare,
+        }
+    }
+}
 
 impl Contents {
     /// The unfinished downloads that nothing continues.
@@ -23,6 +38,16 @@ impl Contents {
             bytes: *bytes,
         })
     }
+
+    fn priority(&self, content: &Id, pin: Pin) -> Priority {
+        match pin {
+            Pin::None => Priority::Cached,
+            Pin::Task if self.collected.contains(content) => Priority::Released,
+            Pin::Copy if self.released.contains(content) => Priority::Released,
+            Pin::Copy if self.spare.contains(content) => Priority::Spare,
+            Pin::Task | Pin::Copy | Pin::Person => Priority::Needed,
+        }
+    }
 }
 
 impl ContentStore {
@@ -31,14 +56,8 @@ impl ContentStore {
         let contents = self.lock();
         let mut items: Vec<StoredItem> = contents.abandoned().collect();
         for (id, stored) in &contents.by_hash {
-            let priority = match stored.pin {
-                Pin::None => Priority::Cached,
-                Pin::Task => Priority::Unlisted,
-                Pin::Copy => contents.released.get(id).copied().unwrap_or(Priority::Needed),
-                Pin::Person => Priority::Needed,
-            };
             items.push(StoredItem {
-                priority,
+                priority: contents.priority(id, stored.pin),
                 kind: ItemKind::Content,
                 used: stored.used,
                 id: *id,
@@ -48,21 +67,55 @@ impl ContentStore {
         items
     }
 
+    /// What this node tells peers about each whole content, by the head of its root.
+    pub(crate) fn claims(&self) -> HashMap<[u8; 8], Claim> {
+        let contents = self.lock();
+        let mut all = HashMap::new();
+        for (id, stored) in &contents.by_hash {
+            let claim = match stored.pin {
+                Pin::Person => Claim::Pinned,
+                Pin::Copy if !contents.released.contains(id) => Claim::Copy,
+                _ => Claim::Cached,
+            };
+            all.insert(claims::head(&stored.tree.root()), claim);
+        }
+        all
+    }
+
     /// The bytes of all contents, also of unfinished contents.
     pub(crate) fn disk_bytes(&self) -> u64 {
         let contents = self.lock();
         contents.bytes + contents.unfinished.values().map(|(bytes, _)| bytes).sum::<u64>()
     }
 
-    /// The bytes that the configured limit leaves beside the contents that never give way.
-    pub(crate) fn available_bytes(&self) -> u64 {
-        let needed = self.items().into_iter().filter(|item| item.priority == Priority::Needed);
-        self.room().1.saturating_sub(needed.map(|item| item.bytes).sum())
+    /// The bytes that the configured limit leaves if items up to the priority `highest` give way, and `reused` more bytes.
+    pub(crate) fn available_bytes(&self, highest: Priority, reused: u64) -> u64 {
+        let staying = self.items().into_iter().filter(|item| item.priority > highest);
+        let staying: u64 = staying.map(|item| item.bytes).sum();
+        self.room().1.saturating_add(reused).saturating_sub(staying)
     }
 
-    /// Lets exactly these copies give way. Writes nothing, so it works on a full disk.
-    pub(crate) fn release(&self, copies: BTreeMap<Id, Priority>) {
+    /// Ends the promise to keep exactly these copies. Writes nothing, so it works on a full disk.
+    pub(crate) fn release(&self, copies: BTreeSet<Id>) {
         self.lock().released = copies;
+    }
+
+    /// Says whether a copy can be fetched again from another keeper.
+    pub(crate) fn set_spare(&self, content: Id, is_spare: bool) {
+        let mut contents = self.lock();
+        if is_spare {
+            contents.spare.insert(content);
+        } else {
+            contents.spare.remove(&content);
+        }
+    }
+
+    /// Notes that a content was read to its end. If it is the result of a task, its owner now has it.
+    pub(crate) fn note_collected(&self, content: Id) {
+        let mut contents = self.lock();
+        if contents.by_hash.get(&content).is_some_and(|stored| stored.pin == Pin::Task) {
+            contents.collected.insert(content);
+        }
     }
 
     /// Removes what was not used for the longest time, until this many bytes fit. Returns what was removed.
@@ -70,6 +123,11 @@ impl ContentStore {
     /// # Errors
     /// [`ContentError::NoRoom`], and nothing is removed.
     pub fn make_room(&self, wanted: u64) -> Result<Vec<Id>, ContentError> {
+        self.make_room_for(wanted, Pin::Person)
+    }
+
+    /// [`ContentStore::make_room`] for a content with this pin.
+    pub(super) fn make_room_for(&self, wanted: u64, pin: Pin) -> Result<Vec<Id>, ContentError> {
         let (held, max) = self.room();
         let abandoned: u64 = self.lock().abandoned().map(|item| item.bytes).sum();
         let lacking = (held + abandoned).saturating_add(wanted).saturating_sub(max);
@@ -77,7 +135,7 @@ impl ContentStore {
             return Ok(Vec::new());
         }
 
-        let eviction = budget::evict(self.items(), Priority::Unlisted, lacking, 0);
+        let eviction = budget::evict(self.items(), pin.displaces(), lacking, 0);
         if !eviction.is_enough {
             return Err(ContentError::NoRoom { wanted, held, max });
         }
@@ -87,14 +145,24 @@ impl ContentStore {
         Ok(leaving)
     }
 
-    /// Removes a content, unless it was pinned since it was selected.
+    /// Removes a content, unless it has become needed since it was selected.
     pub(crate) fn evict(&self, content: &Id) -> Result<(), ContentError> {
-        let pin = self.get(content).map(|stored| stored.pin);
-        if pin == Some(Pin::Person)
-            || pin == Some(Pin::Copy) && !self.lock().released.contains_key(content)
-        {
+        let pin = self.get(content).map_or(Pin::None, |stored| stored.pin);
+        if self.lock().priority(content, pin) == Priority::Needed {
             return Ok(());
         }
+        self.forget_if_present(content)
+    }
+
+    /// Removes a copy that was kept for other nodes, unless the user has pinned it since it was selected.
+    pub(crate) fn drop_copy(&self, root: &Id) -> Result<(), ContentError> {
+        match self.by_root(root) {
+            Some((content, stored)) if stored.pin == Pin::Copy => self.forget_if_present(&content),
+            _ => Ok(()),
+        }
+    }
+
+    pub(crate) fn forget_if_present(&self, content: &Id) -> Result<(), ContentError> {
         match self.forget(content) {
             Err(ContentError::Absent(_)) => Ok(()),
             result => result,

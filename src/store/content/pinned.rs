@@ -66,4 +66,13 @@ impl ContentStore {
     pub(crate) fn lost(&self) -> BTreeSet<Id> {
         self.lock().lost.clone()
     }
+
+    /// Why a content was kept that has been found missing or changed. `None` if it needs no repair.
+    pub(crate) fn pin_before_damage(&self, content: &Id) -> Option<Pin> {
+        let contents = self.lock();
+        if contents.lost.contains(content) {
+            return Some(Pin::Person);
+        }
+        contents.damaged.contains(content).then_some(Pin::Copy)
+    }
 }

@@ -72,6 +72,73 @@ fn changed_bytes_and_a_full_store_are_found() {
     );
 }
 
+/// C2 refuses: to send a damaged piece, also if the piece was right when it was last sent.
+#[test]
+fn a_damaged_copy_is_not_served_and_keeps_its_pin() {
+    let dir = tempfile::tempdir().unwrap();
+    let store = ContentStore::open(dir.path(), 10 << 20, NOW).unwrap();
+    let bytes = sample(1, 100_000);
+    let Digested { content, tree } = add(&store, &bytes, 1).unwrap();
+    store.pin(&content, Pin::Copy).unwrap();
+    assert_eq!(store.pieces(&tree.root(), 0, 1), Some(bytes.clone()));
+
+    fs::write(store.path(&content), sample(2, 100_000)).unwrap();
+    assert!(store.checked_pieces(&tree.root(), 0, 1).is_err());
+    store.demote(&content).unwrap();
+
+    let partial = store.fetch(&content, tree).unwrap();
+    assert!(partial.put(0, &bytes).unwrap());
+    assert!(store.finish_fetch(&partial, Pin::None, 2).unwrap());
+    assert_eq!(store.get(&content).unwrap().pin, Pin::Copy);
+}
+
+#[test]
+fn adding_the_original_mends_a_content() {
+    let dir = tempfile::tempdir().unwrap();
+    let store = ContentStore::open(dir.path(), 10 << 20, NOW).unwrap();
+    let bytes = sample(1, 100_000);
+    let content = add(&store, &bytes, 1).unwrap().content;
+
+    for is_missing in [false, true] {
+        match is_missing {
+            true => fs::remove_file(store.path(&content)).unwrap(),
+            false => fs::write(store.path(&content), sample(2, 100_000)).unwrap(),
+        }
+        assert!(!store.verify(&content, &mut |_| {}).unwrap());
+
+        add(&store, &bytes, 2).unwrap();
+        assert!(store.verify(&content, &mut |_| {}).unwrap());
+        assert_eq!((files(dir.path()), store.lost().len()), (2, 0));
+    }
+}
+
+/// C2 refuses: a download that displaces something above its own priority.
+#[test]
+fn a_download_displaces_nothing_above_itself() {
+    let dir = tempfile::tempdir().unwrap();
+    let store = ContentStore::open(dir.path(), 100, NOW).unwrap();
+    let displaced_by = |pin: Pin| store.make_room_for(100, pin).is_ok();
+    let stored_as = |pin: Pin| {
+        let content = add(&store, &sample(1, 100), 1).unwrap().content;
+        store.pin(&content, pin).unwrap();
+        content
+    };
+
+    let result = stored_as(Pin::Task);
+    assert!(!displaced_by(Pin::Person));
+    store.note_collected(result);
+    assert!(!displaced_by(Pin::None) && displaced_by(Pin::Copy));
+
+    let withdrawn = stored_as(Pin::Copy);
+    store.release(BTreeSet::from([withdrawn]));
+    assert!(!displaced_by(Pin::None) && displaced_by(Pin::Copy));
+
+    let spare = stored_as(Pin::Copy);
+    assert!(!displaced_by(Pin::Person));
+    store.set_spare(spare, true);
+    assert!(!displaced_by(Pin::Copy) && displaced_by(Pin::Person));
+}
+
 /// C3 accepts: pieces in any order, which are still there after an interruption.
 #[test]
 fn a_fetch_continues_after_an_interruption() {

@@ -28,9 +28,11 @@ impl From<MusicError> for Failure {
     }
 }
 
-/// Notes on added music that name a command. The lists are shortened for one line.
+/// Notes on added or removed music that name a command. The lists are shortened for one line.
 pub(crate) enum MusicNote {
     ListedApart { titles: String },
+    StillKeeps { page: String },
+    LastCopiesStay { count: usize },
     PartlyProposed { page: String, proposals: String },
     BuildsOnProposals { page: String, proposals: String },
 }

@@ -4,7 +4,7 @@ use std::net::SocketAddr;
 
 use serde::{Deserialize, Serialize};
 
-use crate::{api::problem::BindFailure, id::Id};
+use crate::{api::problem::BindFailure, id::Id, page::name::Name};
 
 /// Why music cannot be stored or played.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -18,4 +18,6 @@ pub enum MusicProblem {
     StoreUnreadable { cause: String },
     /// Listed files that a person added or pinned are missing or have changed. `first` is the hash of one of them.
     FilesLost { count: usize, first: Id },
+    /// No running machine is known to keep this many tracks of a page that this node hosts or keeps.
+    NoCopy { page: Name, tracks: usize },
 }

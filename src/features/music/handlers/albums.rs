@@ -15,7 +15,7 @@ use crate::{
     key::RawKey,
     limits::CONTROL_PART_BYTES,
     page::{name::Owner, record::RecordType},
-    store::content::ContentStore,
+    store::content::{ContentStore, Pin},
     util::sort::Order as _,
 };
 
@@ -63,7 +63,7 @@ pub(crate) fn proposed(
         bytes += data.map(|data| data.0.len()).sum::<usize>();
         entries.push(entry);
     }
-    let free_bytes = store.available_bytes();
+    let free_bytes = store.available_bytes(Pin::Person.displaces(), 0);
     ProposedMusic { entries, has_more: chains.next().is_some(), free_bytes }
 }
 

@@ -2,7 +2,10 @@
 
 use std::{
     collections::{BTreeMap, BTreeSet},
-    sync::Mutex,
+    sync::{
+        Mutex,
+        atomic::{AtomicUsize, Ordering},
+    },
     time::Duration,
 };
 
@@ -11,30 +14,40 @@ use tokio::sync::Notify;
 use super::Track;
 use crate::{
     api::{request::Failure, space::CopyNote},
-    content::{budget::Priority, replicas::Keep},
-    features::music::{api::MusicError, store::KEEPS},
+    content::{
+        claims::Offer,
+        replicas::{Keep, share::File},
+    },
+    features::music::{
+        api::MusicError,
+        library::is_audio,
+        limits::{MUSIC_COPIES_DEFAULT, MUSIC_DECLINED_MAX},
+        store::{KEEPS, UNLISTED_COPIES},
+    },
     id::Id,
     limits::{MIB, WISHES_MAX},
     node::Node,
-    page::name::Name,
+    page::{codec, name::Name},
     store::content::Pin,
     time::Timestamp,
     util::{collect::CollectTree as _, mutex::lock},
 };
 
 /// What a host keeps of a page, unless its user has chosen (choice: about twenty albums).
-const HOST_KEEP: Keep = Keep { copies: 3, bytes_max: 2048 * MIB as u64 };
+const HOST_KEEP: Keep = Keep { copies: MUSIC_COPIES_DEFAULT, bytes_max: 2048 * MIB as u64 };
 /// How long a copy stays that no page lists, so that a revert finds it (choice: a holiday).
 const UNLISTED_KEPT: Duration = Duration::from_secs(30 * 86_400);
-/// How often a listed copy counts as used. Its last use then says since when it is unlisted.
-const TOUCH_INTERVAL: Duration = Duration::from_secs(86_400);
 /// The line of the file that stands for [`KeepChoices::keeps_hosted`]. Earlier versions skip it.
 const HOSTED_LINE: &str = "hosted";
+/// How a line of [`KeepChoices::declined`] begins. Earlier versions skip it.
+const DECLINED_PREFIX: &str = "declined ";
 
 #[derive(Default)]
 pub(crate) struct CopyState {
     /// Held while the choices are changed.
     choosing: Mutex<()>,
+    /// Counts the changes of the choices, so that downloads for an earlier choice stop.
+    pub revision: AtomicUsize,
     /// The result of the last comparison with the peers.
     pub coverage: Mutex<BTreeMap<Id, Coverage>>,
     pub page_changed: Notify,
@@ -43,17 +56,36 @@ pub(crate) struct CopyState {
 /// How well the music of a page is kept.
 pub(crate) struct Coverage {
     pub name: Name,
+    /// The tracks that no known machine keeps.
+    pub without_copy: usize,
     pub single_copies: usize,
+    /// The bytes that this node has free for further copies.
+    pub room: u64,
     /// Whether this node has no space for its share.
     pub is_full: bool,
 }
 
-/// A page with music that this node keeps or hosts.
+/// A page with music, and what this node keeps of it.
 pub(crate) struct KeptMusic {
     pub page: Id,
     pub name: Name,
     pub keep: Keep,
     pub files: Vec<Track>,
+    /// The contents that this node keeps for another page too.
+    shared: BTreeSet<Id>,
+}
+
+impl KeptMusic {
+    /// The files as the rule for copies sees them.
+    pub(crate) fn planned_files(&self) -> Vec<File> {
+        let planned = |file: &Track| File {
+            root: file.root,
+            size: file.size,
+            is_cover: !is_audio(&file.media_type),
+            is_shared: self.shared.contains(&file.content),
+        };
+        self.files.iter().map(planned).collect()
+    }
 }
 
 /// The content of the file `keeps`: lines of page id, copies and bytes. No copies means that the user has declined.
@@ -62,6 +94,8 @@ struct KeepChoices {
     pages: BTreeMap<Id, Keep>,
     /// Whether hosted pages are kept without a choice.
     keeps_hosted: bool,
+    /// The roots of the files that the user removed from kept pages, with the oldest first.
+    declined: Vec<Id>,
 }
 
 impl KeepChoices {
@@ -72,7 +106,9 @@ impl KeepChoices {
             let copies = words.next()?.parse().ok()?;
             Some((page, Keep { copies, bytes_max: words.next()?.parse().ok()? }))
         };
+        let parse_declined = |line: &str| Id::from_hex(line.strip_prefix(DECLINED_PREFIX)?);
         KeepChoices {
+            declined: text.lines().filter_map(parse_declined).collect(),
             pages: text.lines().filter_map(parse_line).collect_tree(),
             keeps_hosted: text.lines().any(|line| line == HOSTED_LINE),
         }
@@ -84,7 +120,8 @@ impl KeepChoices {
             .iter()
             .map(|(page, keep)| format!("{page} {} {}\n", keep.copies, keep.bytes_max));
         let hosted = self.keeps_hosted.then(|| format!("{HOSTED_LINE}\n"));
-        pages.chain(hosted).collect::<String>().into_bytes()
+        let declined = self.declined.iter().map(|root| format!("{DECLINED_PREFIX}{root}\n"));
+        pages.chain(hosted).chain(declined).collect::<String>().into_bytes()
     }
 }
 
@@ -117,21 +154,63 @@ impl Node {
     }
 
     /// The user's choice, or else a host's default. A machine from before 0.6 has no default.
-    fn effective_keep(&self, page: &Id) -> Option<Keep> {
-        let mut choices = self.keep_choices();
+    fn effective_keep(&self, choices: &KeepChoices, page: &Id) -> Option<Keep> {
         let has_default =
             choices.keeps_hosted || self.store.is_since_0_6() && !self.store.is_lost(KEEPS);
         choices
             .pages
-            .remove(page)
+            .get(page)
+            .copied()
             .or_else(|| (has_default && self.hosts_page(page)).then_some(HOST_KEEP))
     }
 
-    /// Whether peers may leave a share of a page's music to this node.
-    pub(crate) fn takes_copies(&self, page: &Id) -> bool {
-        let is_full =
-            lock(&self.copy_state().coverage).get(page).is_some_and(|coverage| coverage.is_full);
-        !is_full && self.effective_keep(page).is_some_and(|keep| keep.copies > 0)
+    /// What peers may leave to this node of a page's music.
+    pub(crate) fn copy_offer(&self, page: &Id) -> Offer {
+        let choices = self.keep_choices();
+        let Some(keep) = self.effective_keep(&choices, page).filter(|keep| keep.copies > 0) else {
+            return Offer::default();
+        };
+
+        let all = lock(&self.copy_state().coverage);
+        let coverage = all.get(page);
+        Offer {
+            copies: keep.copies,
+            room: coverage.map_or(keep.bytes_max, |coverage| coverage.room),
+            is_full: coverage.is_some_and(|coverage| coverage.is_full),
+            declined: choices.declined.into_iter().collect_tree(),
+        }
+    }
+
+    /// Takes no copy of the files with these roots from now on. The choice is in effect even if it could not be written.
+    pub(crate) fn decline_copies(&self, roots: &[Id]) -> Result<(), Failure> {
+        if roots.is_empty() {
+            return Ok(());
+        }
+
+        let _guard = lock(&self.copy_state().choosing);
+        let mut choices = self.keep_choices();
+        choices.declined.retain(|root| !roots.contains(root));
+        choices.declined.extend(roots);
+        let excess = choices.declined.len().saturating_sub(MUSIC_DECLINED_MAX);
+        choices.declined.drain(..excess);
+        self.save_choices(&choices)
+    }
+
+    /// Lets this node take a copy of a file again, because the user has fetched it.
+    pub(crate) fn accept_copy(&self, root: &Id) {
+        let _guard = lock(&self.copy_state().choosing);
+        let mut choices = self.keep_choices();
+        if choices.declined.contains(root) {
+            choices.declined.retain(|declined| declined != root);
+            // It is written when the disk allows.
+            let _ = self.save_choices(&choices);
+        }
+    }
+
+    fn save_choices(&self, choices: &KeepChoices) -> Result<(), Failure> {
+        let saved = self.save_closing(KEEPS, &choices.encode());
+        self.copy_state().revision.fetch_add(1, Ordering::Relaxed);
+        saved
     }
 
     /// Stores or removes the user's choice for a page. On a full disk, the copies that are no longer kept make space for it.
@@ -148,30 +227,48 @@ impl Node {
         if choices.pages.len() > WISHES_MAX {
             return Err(MusicError::TooManyKeptPages.into());
         }
-        let saved = self.save_closing(KEEPS, &choices.encode());
+        let saved = self.save_choices(&choices);
         drop(guard);
 
         // A page that is carried to its successor must free nothing in between.
         if keep.is_some_and(|keep| keep.copies == 0) {
             self.plan_copies();
-            self.restore_reserve(Priority::Unlisted);
+            self.restore_reserve();
         }
         self.retry_saving(saved)
     }
 
+    /// All pages with music.
+    pub(crate) fn listed_music(&self) -> Vec<KeptMusic> {
+        self.wait_until_loaded();
+        let choices = self.keep_choices();
+
+        let mut all = Vec::new();
+        let mut keeping_pages: BTreeMap<Id, usize> = BTreeMap::new();
+        for (page, files) in self.files_by_page() {
+            let Some(stored) = self.page(&page) else { continue };
+            let name = stored.page().name().clone();
+            let keep =
+                self.effective_keep(&choices, &page).unwrap_or(Keep { copies: 0, bytes_max: 0 });
+            for file in files.iter().filter(|_| keep.copies > 0) {
+                *keeping_pages.entry(file.content).or_default() += 1;
+            }
+            all.push(KeptMusic { page, name, keep, files, shared: BTreeSet::new() });
+        }
+
+        for music in &mut all {
+            let own = usize::from(music.keep.copies > 0);
+            let is_shared = |content: &Id| keeping_pages.get(content).is_some_and(|n| *n > own);
+            music.shared =
+                music.files.iter().map(|file| file.content).filter(is_shared).collect_tree();
+        }
+        all
+    }
+
     /// The pages with music that this node keeps or hosts. All other copies may give way from now on.
     pub(crate) fn plan_copies(&self) -> Vec<KeptMusic> {
-        self.wait_until_loaded();
-
-        let mut plan = Vec::new();
-        for (page, files) in self.files_by_page() {
-            let keep = self.effective_keep(&page).unwrap_or(Keep { copies: 0, bytes_max: 0 });
-            if let Some(stored) =
-                self.page(&page).filter(|_| keep.copies > 0 || self.hosts_page(&page))
-            {
-                plan.push(KeptMusic { page, name: stored.page().name().clone(), keep, files });
-            }
-        }
+        let mut plan = self.listed_music();
+        plan.retain(|music| music.keep.copies > 0 || self.hosts_page(&music.page));
 
         if !plan.is_empty() {
             self.save_host_default();
@@ -197,7 +294,7 @@ impl Node {
             && self.damage_problems().is_empty()
             && self.too_large_pages().is_empty();
         if !is_known {
-            return store.release(BTreeMap::new());
+            return store.release(BTreeSet::new());
         }
 
         let kept = plan.iter().filter(|music| music.keep.copies > 0);
@@ -206,32 +303,50 @@ impl Node {
         let shelf = self.shelf();
         let now = self.expiry_time();
 
-        let mut released = BTreeMap::new();
-        for (content, stored) in
-            store.all().into_iter().filter(|(_, stored)| stored.pin == Pin::Copy)
-        {
-            let idle = now.since(Timestamp(stored.used));
-            if needed.contains(&content) {
-                if idle > TOUCH_INTERVAL {
-                    drop(store.read(&content, now.0));
-                }
-            } else if shelf.track(&content).is_some() {
-                released.insert(content, Priority::Cached);
-            } else if idle <= UNLISTED_KEPT + TOUCH_INTERVAL || store.forget(&content).is_err() {
-                released.insert(content, Priority::Unlisted);
+        let saved = self.store.load(UNLISTED_COPIES);
+        let earlier: Vec<(Id, u64)> = codec::decode(&saved, saved.len()).unwrap_or_default();
+        let unlisted_since: BTreeMap<Id, u64> = earlier.iter().copied().collect_tree();
+
+        let mut released = BTreeSet::new();
+        let mut unlisted = Vec::new();
+        for (content, stored) in store.all() {
+            if stored.pin != Pin::Copy || needed.contains(&content) {
+                continue;
             }
+            if shelf.track(&content).is_none() {
+                // A date in the future would keep the copy for too long.
+                let since = unlisted_since.get(&content).map_or(now.0, |since| now.0.min(*since));
+                if now.since(Timestamp(since)) > UNLISTED_KEPT && store.forget(&content).is_ok() {
+                    continue;
+                }
+                unlisted.push((content, since));
+            }
+            released.insert(content);
         }
         store.release(released);
+
+        if unlisted != earlier {
+            // The next plan tries again, and the copies stay longer.
+            let _ = self.store.save(UNLISTED_COPIES, &codec::encode(&unlisted));
+        }
+    }
+
+    /// The pages with tracks that no known machine keeps, each with the number of these tracks.
+    pub(crate) fn music_without_copy(&self) -> Vec<(Name, usize)> {
+        let all = lock(&self.copy_state().coverage);
+        let lacking = all.values().filter(|coverage| coverage.without_copy > 0);
+        lacking.map(|coverage| (coverage.name.clone(), coverage.without_copy)).collect()
     }
 
     pub(crate) fn music_copy_notes(&self) -> Vec<CopyNote> {
+        let choices = self.keep_choices();
         let mut notes = Vec::new();
         for (id, coverage) in &*lock(&self.copy_state().coverage) {
             let page = || coverage.name.clone();
             if coverage.single_copies > 0 {
                 notes.push(CopyNote::SingleCopies { page: page(), tracks: coverage.single_copies });
             }
-            if self.effective_keep(id).is_none() && self.hosts_page(id) {
+            if self.effective_keep(&choices, id).is_none() && self.hosts_page(id) {
                 notes.push(CopyNote::NotAgreed { page: page() });
             } else if coverage.is_full {
                 notes.push(CopyNote::Full { page: page() });
@@ -248,9 +363,12 @@ mod tests {
     #[test]
     fn choices_are_read_as_written() {
         let pages = BTreeMap::from([(Id::hash(&[b"a"]), Keep { copies: 3, bytes_max: 50 << 30 })]);
-        let text = KeepChoices { pages: pages.clone(), keeps_hosted: true }.encode();
+        let declined = vec![Id::hash(&[b"b"])];
+        let choices =
+            KeepChoices { pages: pages.clone(), keeps_hosted: true, declined: declined.clone() };
+        let text = choices.encode();
         let read = KeepChoices::parse(str::from_utf8(&text).unwrap());
-        assert_eq!((read.pages, read.keeps_hosted), (pages, true));
+        assert_eq!((read.pages, read.keeps_hosted, read.declined), (pages, true, declined));
         assert_eq!(KeepChoices::parse("x\n\n1 2 3\n").pages, BTreeMap::new());
     }
 }

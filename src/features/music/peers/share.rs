@@ -1,82 +1,118 @@
-//! Compares a page's music with the peers' inventories, and finds this node's share (C2).
+//! Applies the rule of [`share`] to the stored files of a page (C2).
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{Had, Track};
 use crate::{
-    content::replicas::{self, Item, Keep},
+    content::{
+        budget::Priority,
+        claims::{self, Claim},
+        replicas::share::{self, Capacity, Keeper},
+    },
     features::music::{
         library::is_audio,
         node::copies::{Coverage, KeptMusic},
     },
     id::Id,
-    key::PublicKey,
     node::Node,
-    store::content::Pin,
+    page::rdata::Track,
+    store::content::{ContentStore, Pin},
     util::{collect::CollectTree as _, mutex::lock},
 };
 
-pub(super) struct Share {
-    /// The files to fetch, with the covers first.
-    pub missing: Vec<Track>,
+/// The work that needs the peers.
+pub(super) struct Downloads {
+    /// The files to fetch: damaged files first, and then the rarest.
+    pub files: Vec<Track>,
     /// The number of copies of all files on all nodes.
     pub copies: usize,
 }
 
-/// Also protects the played songs that belong to the share, and notes the page's coverage. Waits for the disk.
-pub(super) fn compute(
-    node: &Node,
-    music: &KeptMusic,
-    peers: &BTreeMap<PublicKey, Had>,
-) -> Option<Share> {
+/// Drops the copies that give way, keeps the played songs that belong to the share, and notes the page's coverage. Waits for the disk.
+pub(super) fn apply(node: &Node, music: &KeptMusic, mut peers: Vec<Keeper>) -> Option<Downloads> {
     let store = node.content().ok()?;
-    let keepers: BTreeSet<PublicKey> =
-        peers.iter().filter(|(_, had)| had.keeps).map(|(key, _)| *key).collect_tree();
+    let page = node.page(&music.page)?;
+    for peer in &mut peers {
+        peer.is_member = page.is_named(&peer.key);
+    }
 
-    let mut copies = 0;
-    let mut single_copies = 0;
-    let mut kept_bytes = 0u64;
-    let mut absent = Vec::new();
+    // A damaged file is mended whatever this node's rank is, so it is left out of the share.
+    let mut me = own_claims(node, store, music);
+    let mut downloads = Vec::new();
+    let mut mended_bytes: u64 = 0;
     for file in &music.files {
-        let holders = peers.iter().filter(|(_, had)| had.roots.contains(&file.root));
-        let holders: BTreeSet<PublicKey> = holders.map(|(key, _)| *key).collect_tree();
-        let pin = store.get(&file.content).map(|stored| stored.pin);
-
-        let count = holders.len() + usize::from(pin.is_some());
-        copies += count;
-        single_copies += usize::from(count <= 1 && is_audio(&file.media_type));
-
-        match pin {
-            Some(Pin::Copy) => kept_bytes += file.size,
-            Some(Pin::Person) => {}
-            Some(_) if holders.is_empty() && music.keep.copies > 0 => {
-                // The last known copy stays, also beyond the limit. The next check repeats a failed write.
-                let _ = store.pin(&file.content, Pin::Copy);
-            }
-            _ => absent.push(Item { root: file.root, size: file.size, holders, is_here: false }),
+        let Some(pin) = store.pin_before_damage(&file.content) else { continue };
+        let has_source = peers.iter().any(|it| it.is_online && it.claim(&file.root).has_file());
+        if has_source && (pin == Pin::Person || music.keep.copies > 0) {
+            me.claims.insert(file.root, Claim::Declined);
+            mended_bytes += if pin == Pin::Copy { file.size } else { 0 };
+            downloads.push(file.clone());
         }
     }
 
-    let within = |bytes_max: u64| -> BTreeSet<Id> {
-        let keep = Keep { bytes_max, ..music.keep };
-        replicas::missing(&node.key(), keep, &absent, &keepers)
-            .iter()
-            .map(|item| item.root)
-            .collect_tree()
+    let files = music.planned_files();
+    let kept = me.kept_bytes(&files);
+    let disk = |highest: Priority| {
+        let bytes = store.available_bytes(highest, kept).min(node.space_for_copies(highest, kept));
+        bytes.saturating_sub(mended_bytes)
     };
-    let allowed = music.keep.bytes_max.saturating_sub(kept_bytes);
-    let fitting = within(allowed.min(store.available_bytes()).min(node.space_for_copies()));
-    let is_full = fitting.len() < within(u64::MAX).len();
-    lock(&node.copy_state().coverage)
-        .insert(music.page, Coverage { name: music.name.clone(), single_copies, is_full });
+    let capacity = Capacity {
+        limit: music.keep.bytes_max.saturating_sub(mended_bytes),
+        disk: disk(Priority::Cached),
+        disk_for_rare: disk(Pin::Copy.displaces()),
+    };
+    let decided = share::compute(&me, capacity, &files, &peers);
 
-    let mut missing = Vec::new();
-    for file in music.files.iter().filter(|file| fitting.contains(&file.root)) {
+    let spare: BTreeSet<Id> = decided.spare.iter().copied().collect_tree();
+    for file in &music.files {
+        store.set_spare(file.content, spare.contains(&file.root));
+    }
+    for root in &decided.drop {
+        if let Err(error) = store.drop_copy(root) {
+            tracing::warn!(%error, "a spare copy could not be removed");
+        }
+    }
+    let by_root: BTreeMap<Id, &Track> =
+        music.files.iter().map(|file| (file.root, file)).collect_tree();
+    for file in decided.take.iter().filter_map(|root| by_root.get(root).copied()) {
         match store.get(&file.content).map(|stored| stored.pin) {
-            None => missing.push(file.clone()),
+            None => downloads.push(file.clone()),
             Some(Pin::Person) => {}
+            // The next check repeats a failed write.
             Some(_) => drop(store.pin(&file.content, Pin::Copy)),
         }
     }
-    Some(Share { missing, copies })
+
+    let mut coverage = Coverage {
+        name: music.name.clone(),
+        without_copy: 0,
+        single_copies: 0,
+        room: decided.room,
+        is_full: decided.is_full,
+    };
+    let mut copies = 0;
+    peers.push(own_claims(node, store, music));
+    for file in &music.files {
+        let count = share::known_copies(&file.root, &peers);
+        copies += count;
+        if is_audio(&file.media_type) {
+            coverage.without_copy += usize::from(count == 0);
+            coverage.single_copies += usize::from(count == 1);
+        }
+    }
+    lock(&node.copy_state().coverage).insert(music.page, coverage);
+    Some(Downloads { files: downloads, copies })
+}
+
+/// This node, as its peers see it.
+fn own_claims(node: &Node, store: &ContentStore, music: &KeptMusic) -> Keeper {
+    let offer = node.copy_offer(&music.page);
+    let stored = offer.with_declined(store.claims());
+
+    let mut me = Keeper::new(node.key(), offer.copies);
+    for file in &music.files {
+        if let Some(claim) = stored.get(&claims::head(&file.root)) {
+            me.claims.insert(file.root, *claim);
+        }
+    }
+    me
 }

@@ -1,0 +1,293 @@
+//! A keeper's share of a page's files: which copies it takes, and which it drops (C2).
+//!
+//! Two rules make this safe without coordination, also when the keepers' views are out of date:
+//!
+//! - A keeper drops a copy only if a member has pinned the file, or keeps it and ranks before the keeper. So the first holder in
+//!   the ranking never drops a file.
+//! - A copy gives way only to a file that ends up with no more copies than the dropped file has left. So the rarest files only
+//!   gain, and the exchanges come to an end.
+
+use std::{
+    cmp::Reverse,
+    collections::{BTreeMap, VecDeque},
+};
+
+use crate::{content::claims::Claim, id::Id, key::PublicKey, util::sort::Order as _};
+
+/// The files that are fetched before the peers are asked again (choice: a few albums).
+pub(crate) const COPIES_PER_CHECK: usize = 64;
+/// A file with fewer copies is rare: the loss of one machine would lose the file.
+const RARE_BELOW: usize = 2;
+
+/// A file that the page lists.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct File {
+    pub root: Id,
+    pub size: u64,
+    pub is_cover: bool,
+    /// Whether this node keeps the file for another page too. It is then never dropped, since that page would fetch it again.
+    pub is_shared: bool,
+}
+
+/// This node or a peer, with its claims about the page's files.
+#[derive(Clone, Debug)]
+pub(crate) struct Keeper {
+    pub key: PublicKey,
+    /// The number of copies that it aims at. 0 if it keeps none.
+    pub copies: usize,
+    /// The bytes that it has free for further copies.
+    pub room: u64,
+    /// Whether it responded just now. The copies of a peer that restarts are not replaced, but nothing is dropped for them.
+    pub is_online: bool,
+    /// Whether the page names it. A stranger's false claim must not delete a last copy.
+    pub is_member: bool,
+    /// By root. Absent files may be left out.
+    pub claims: BTreeMap<Id, Claim>,
+}
+
+/// How many bytes this node's copies of the page may take in all.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Capacity {
+    /// The user's limit.
+    pub limit: u64,
+    /// What the disk allows if caches give way.
+    pub disk: u64,
+    /// What the disk allows if released copies give way too. Only a rare file is worth that.
+    pub disk_for_rare: u64,
+}
+
+/// What a keeper does next. Files are named by their roots.
+#[derive(Debug, Default)]
+pub(crate) struct Share {
+    /// The copies to delete, before any file is taken.
+    pub drop: Vec<Id>,
+    /// The files to keep from now on, with the rarest first.
+    pub take: Vec<Id>,
+    /// The copies that can be fetched again from a member.
+    pub spare: Vec<Id>,
+    /// The bytes that are free before the files are taken.
+    pub room: u64,
+    /// Whether a part of the share does not fit.
+    pub is_full: bool,
+}
+
+/// The copies that exceed a limit which the user has just lowered.
+#[derive(Debug, Default)]
+pub(crate) struct Excess {
+    /// The copies of files that a peer has too.
+    pub replicated: Vec<Id>,
+    /// The copies that may be the last.
+    pub last: Vec<Id>,
+}
+
+/// A file of which this node should keep a copy.
+struct Wanted {
+    file: File,
+    /// The copies that exist, or that keepers with a better rank are about to make.
+    copies: usize,
+    /// The same with all keepers that have free space, whatever their rank.
+    copies_without_exchange: usize,
+    /// The peers that have the file without a promise.
+    other_holders: usize,
+}
+
+/// A copy on this node that can be fetched again from a member.
+#[derive(Clone, Copy)]
+struct Spare {
+    file: File,
+    /// The promised copies on online peers.
+    others: usize,
+    /// Whether this node ranks last among the keepers of the file.
+    is_last_in_rank: bool,
+}
+
+impl Keeper {
+    /// An online node without files and without free space.
+    pub(crate) fn new(key: PublicKey, copies: usize) -> Keeper {
+        Keeper { key, copies, room: 0, is_online: true, is_member: false, claims: BTreeMap::new() }
+    }
+
+    pub(crate) fn claim(&self, root: &Id) -> Claim {
+        self.claims.get(root).copied().unwrap_or(Claim::Absent)
+    }
+
+    /// The bytes of its copies. Pinned files do not count.
+    pub(crate) fn kept_bytes(&self, files: &[File]) -> u64 {
+        let kept = files.iter().filter(|file| self.claim(&file.root) == Claim::Copy);
+        kept.fold(0, |sum, file| sum.saturating_add(file.size))
+    }
+
+    /// Whether it would take a file that has this many copies, if it were its turn.
+    fn would_take(&self, file: &File, copies: usize) -> bool {
+        self.is_online
+            && copies < self.copies
+            && file.size <= self.room
+            && matches!(self.claim(&file.root), Claim::Absent | Claim::Cached)
+    }
+}
+
+/// The copies of a file on these nodes, as users are told. A file on an older node counts, because most such files are kept.
+pub(crate) fn known_copies(root: &Id, nodes: &[Keeper]) -> usize {
+    let claims = nodes.iter().map(|node| node.claim(root));
+    claims.filter(|claim| claim.is_promise() || *claim == Claim::Unspecified).count()
+}
+
+/// Decides what this node does next.
+pub(crate) fn compute(me: &Keeper, capacity: Capacity, files: &[File], peers: &[Keeper]) -> Share {
+    let mut share = Share::default();
+    let mut kept = me.kept_bytes(files);
+
+    // The most common files give way first.
+    let mut spares: Vec<Spare> = files.iter().filter_map(|file| spare(me, file, peers)).collect();
+    spares.order_by_key(|spare| Reverse(spare.others));
+
+    let mut exchangeable = VecDeque::new();
+    for spare in spares {
+        if kept > capacity.limit {
+            kept = kept.saturating_sub(spare.file.size);
+            share.drop.push(spare.file.root);
+            continue;
+        }
+        share.spare.push(spare.file.root);
+        if spare.is_last_in_rank && spare.others >= RARE_BELOW {
+            exchangeable.push_back(spare);
+        }
+    }
+    share.room = capacity.limit.min(capacity.disk).saturating_sub(kept);
+
+    let mut queue: Vec<Wanted> = Vec::new();
+    for file in files {
+        let is_only_here = me.claim(&file.root) == Claim::Cached
+            && !peers.iter().any(|peer| peer.claim(&file.root).has_file());
+        if is_only_here && me.copies > 0 {
+            // The last known copy stays, also beyond the limit.
+            kept = kept.saturating_add(file.size);
+            share.take.push(file.root);
+        } else {
+            queue.extend(wanted(me, file, peers));
+        }
+    }
+    // Keepers that start together break ties differently, so they take different files.
+    queue.sort_by_cached_key(|wanted| {
+        (wanted.copies, !wanted.file.is_cover, wanted.other_holders, rank(me, &wanted.file))
+    });
+
+    for wanted in queue {
+        let disk = if wanted.copies < RARE_BELOW { capacity.disk_for_rare } else { capacity.disk };
+        let size = wanted.file.size;
+        let lacking = kept.saturating_add(size).saturating_sub(capacity.limit.min(disk));
+        if lacking > 0 {
+            // The source may leave, so no copy is dropped long before its space is used.
+            let count = count_to_drop(&exchangeable, &wanted, lacking);
+            let Some(count) = count.filter(|_| share.take.len() < COPIES_PER_CHECK) else {
+                share.is_full = true;
+                continue;
+            };
+            for spare in exchangeable.drain(..count) {
+                kept = kept.saturating_sub(spare.file.size);
+                share.drop.push(spare.file.root);
+            }
+        }
+        kept = kept.saturating_add(size);
+        share.take.push(wanted.file.root);
+    }
+    share
+}
+
+/// Selects the copies to delete so that the rest fits in `limit` bytes. The most common files go first.
+pub(crate) fn excess(me: &Keeper, limit: u64, files: &[File], peers: &[Keeper]) -> Excess {
+    let mut copies = Vec::new();
+    for file in files.iter().filter(|file| me.claim(&file.root) == Claim::Copy && !file.is_shared) {
+        copies.push((known_copies(&file.root, peers), file));
+    }
+    copies.order_by_key(|(others, file)| (Reverse(*others), file.is_cover));
+
+    let mut excess = Excess::default();
+    let mut kept = me.kept_bytes(files);
+    for (others, file) in copies {
+        if kept <= limit {
+            break;
+        }
+        kept = kept.saturating_sub(file.size);
+        match others {
+            0 => excess.last.push(file.root),
+            _ => excess.replicated.push(file.root),
+        }
+    }
+    excess
+}
+
+/// `None` if this node has promised the file, cannot get it, or leaves it to other keepers.
+fn wanted(me: &Keeper, file: &File, peers: &[Keeper]) -> Option<Wanted> {
+    let has_source = match me.claim(&file.root) {
+        Claim::Cached => true,
+        Claim::Absent => {
+            peers.iter().any(|peer| peer.is_online && peer.claim(&file.root).has_file())
+        }
+        _ => false,
+    };
+    let promised = peers.iter().filter(|peer| peer.claim(&file.root).is_promise()).count();
+    if !has_source || promised >= me.copies {
+        return None;
+    }
+
+    let own_rank = rank(me, file);
+    let takers = || peers.iter().filter(|peer| peer.would_take(file, promised));
+    let copies = promised + takers().filter(|peer| rank(peer, file) < own_rank).count();
+    if copies >= me.copies {
+        return None;
+    }
+
+    let holders = peers.iter().filter(|peer| peer.claim(&file.root).has_file()).count();
+    Some(Wanted {
+        file: *file,
+        copies,
+        copies_without_exchange: promised + takers().count(),
+        other_holders: holders - promised,
+    })
+}
+
+/// `None` unless this node has a copy of the file, and may drop it.
+fn spare(me: &Keeper, file: &File, peers: &[Keeper]) -> Option<Spare> {
+    if me.claim(&file.root) != Claim::Copy || file.is_shared {
+        return None;
+    }
+
+    let own_rank = rank(me, file);
+    let mut spare = Spare { file: *file, others: 0, is_last_in_rank: true };
+    let mut stays_with_member = false;
+    for peer in peers {
+        let claim = peer.claim(&file.root);
+        if !peer.is_online || !claim.is_promise() {
+            continue;
+        }
+        let stays_longer = claim == Claim::Pinned || rank(peer, file) < own_rank;
+        spare.others += 1;
+        spare.is_last_in_rank &= stays_longer;
+        stays_with_member |= stays_longer && peer.is_member;
+    }
+    stays_with_member.then_some(spare)
+}
+
+/// How many of the first copies give way to free `lacking` bytes for a file. `None` if that is not possible, or gains nothing.
+fn count_to_drop(spares: &VecDeque<Spare>, wanted: &Wanted, lacking: u64) -> Option<usize> {
+    let mut freed: u64 = 0;
+    for (position, spare) in spares.iter().enumerate() {
+        if spare.others <= wanted.copies_without_exchange {
+            return None;
+        }
+        freed = freed.saturating_add(spare.file.size);
+        if freed >= lacking {
+            return Some(position + 1);
+        }
+    }
+    None
+}
+
+/// The lower hash comes first.
+fn rank(keeper: &Keeper, file: &File) -> Id {
+    Id::hash(&[b"djdns/1/copy/", file.root.as_bytes(), keeper.key.as_bytes()])
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,127 @@
+//! Removes and limits the music on this machine, and asks before a last copy is deleted.
+
+use super::{Track, TrackState, absent};
+use crate::{
+    api::problem::Problem,
+    client::{Client, ClientError, Result, propose::batch::first_names},
+    features::music::{
+        api::{
+            MusicNote, MusicProblem,
+            copies::{KeepResult, LastCopies},
+        },
+        calls,
+        limits::MUSIC_COPIES_DEFAULT,
+    },
+    id::Id,
+    limits::CONTENT_STORE_BYTES,
+    text::{plain_text::clean, shell_word::typed_page},
+    util::plural::counted,
+};
+
+impl Client {
+    /// Deletes an album or track from this machine, also if it is the last copy. Returns the deleted tracks.
+    ///
+    /// A machine that keeps the page's music takes no copy of these tracks, until [`Client::fetch_track`] fetches them.
+    ///
+    /// # Errors
+    /// As [`Client::find_music`], or if it is not on this machine.
+    pub fn forget_music(&mut self, name: &str) -> Result<Vec<Track>> {
+        self.forget_music_asking(name, true)
+    }
+
+    /// [`Client::forget_music`], which asks before a last copy unless `yes` is set or the user cannot reply.
+    pub(crate) fn forget_music_asking(&mut self, name: &str, yes: bool) -> Result<Vec<Track>> {
+        // The absent tracks of an album must not take the space of its deleted tracks.
+        let mut tracks = self.find_music(name)?.tracks;
+        let contents: Vec<Id> = tracks.iter().map(|track| track.hash).collect();
+        tracks.retain(|track| track.state != TrackState::Absent);
+        if tracks.is_empty() {
+            return Err(absent(name));
+        }
+        if !self.knows_last_copies() {
+            return self.for_stored_tracks(name, calls::forget);
+        }
+
+        let asks = !yes && self.ui().can_confirm();
+        let policy = if asks { LastCopies::Stop } else { LastCopies::Delete };
+        let mut forgotten = self.call(calls::forget_all(contents.clone(), policy))?;
+
+        let last = tracks.iter().filter(|track| forgotten.last.contains(&track.hash));
+        let titles: Vec<String> = last.map(|track| format!("`{}`", clean(&track.title))).collect();
+        let titles = first_names(titles.iter().map(String::as_str));
+        if !forgotten.last.is_empty() && asks {
+            self.confirm_last_copies(&titles)?;
+            forgotten = self.call(calls::forget_all(contents, LastCopies::Delete))?;
+        } else if !forgotten.last.is_empty() {
+            self.warn(format!("no connected machine keeps a copy of {titles}"));
+        }
+
+        if let Some(page) = forgotten.kept_page {
+            self.note(MusicNote::StillKeeps { page: typed_page(page) });
+        }
+        Ok(tracks)
+    }
+
+    /// Makes this node help to keep `copies` copies of a page's music among the connected nodes. 0 copies ends that.
+    ///
+    /// `max_size` limits the bytes that this node stores for it; 0 means no limit, and `None` the limit that was chosen before. Copies
+    /// beyond the limit are deleted if a peer has them too. Returns the limit that applies.
+    ///
+    /// # Errors
+    /// If the page is not on this machine.
+    pub fn keep_music(&mut self, page: &str, copies: usize, max_size: Option<u64>) -> Result<u64> {
+        Ok(self.choose_copies(page, Some(copies), max_size, LastCopies::Leave)?.bytes_max)
+    }
+
+    /// [`Client::keep_music`], which asks about last copies with [`LastCopies::Stop`].
+    pub(crate) fn choose_copies(
+        &mut self,
+        page: &str,
+        copies: Option<usize>,
+        max_size: Option<u64>,
+        policy: LastCopies,
+    ) -> Result<KeepResult> {
+        let bytes_max = max_size.map(|bytes| if bytes == 0 { u64::MAX } else { bytes });
+        if !self.knows_last_copies() {
+            let copies = copies.unwrap_or(MUSIC_COPIES_DEFAULT);
+            let bytes_max = bytes_max.unwrap_or(CONTENT_STORE_BYTES);
+            self.call(calls::keep(page, copies, bytes_max))?;
+            return Ok(KeepResult { copies, bytes_max, freed: 0, last: 0 });
+        }
+
+        let result = self.call(calls::choose_copies(page, copies, bytes_max, policy))?;
+        if result.last > 0 && policy == LastCopies::Stop {
+            self.confirm_last_copies(&format!(
+                "{} beyond the limit",
+                counted(result.last, "file")
+            ))?;
+            return self.call(calls::choose_copies(page, copies, bytes_max, LastCopies::Delete));
+        }
+        if result.last > 0 && policy == LastCopies::Leave {
+            self.warn(MusicNote::LastCopiesStay { count: result.last });
+        }
+        Ok(result)
+    }
+
+    /// A problem for each page with tracks that no known machine keeps. The daemon cannot report these itself, because a client of
+    /// 0.6 could not decode them.
+    pub(crate) fn missing_music_problems(&mut self) -> Vec<Problem> {
+        let pages = self.call_if_possible(calls::missing()).unwrap_or_default().into_iter();
+        pages.map(|(page, tracks)| Problem::from(MusicProblem::NoCopy { page, tracks })).collect()
+    }
+
+    /// False for a daemon of 0.6, which serves only the released requests.
+    fn knows_last_copies(&mut self) -> bool {
+        self.call_if_possible(calls::missing()).is_some()
+    }
+
+    fn confirm_last_copies(&mut self, files: &str) -> Result<()> {
+        let question = format!(
+            "No connected machine keeps a copy of {files}.\nDelete what may be the last copy?"
+        );
+        match self.confirm(&question)? {
+            true => Ok(()),
+            false => Err(ClientError::refused("nothing was changed")),
+        }
+    }
+}
