@@ -34,6 +34,9 @@ pub(crate) struct CarriedTree {
     pub unlinked: usize,
     /// Why parts of the file were not taken.
     pub problems: Vec<String>,
+    /// Whether the file is cut off or damaged. Other problems, such as a full disk, would also stop an intact copy.
+    #[serde(skip)]
+    pub is_damaged: bool,
 }
 
 /// Writes a page and the stored pages below it.
@@ -84,6 +87,7 @@ pub(crate) fn carry(client: &mut Client, file: &[u8]) -> Result<CarriedTree> {
     while let Some((part, after)) = bundle::split_first(rest) {
         let offset = file.len() - rest.len();
         rest = after;
+        let problems_before = tree.problems.len();
         match carry_part(client, part, offset == 0, &mut linked, &mut tree) {
             Ok(true) if rest.is_empty() => return Ok(tree),
             Ok(_) => {}
@@ -91,8 +95,12 @@ pub(crate) fn carry(client: &mut Client, file: &[u8]) -> Result<CarriedTree> {
             Err(_) if tree.problems.len() == PROBLEMS_MAX => {}
             Err(error) => tree.problems.push(format!("at byte {offset}: {error}")),
         }
+        if tree.problems.len() > problems_before {
+            tree.is_damaged |= bundle::records(part).is_err();
+        }
     }
 
+    tree.is_damaged = true;
     tree.problems.push(format!("it is cut off or damaged after byte {}", file.len() - rest.len()));
     Ok(tree)
 }

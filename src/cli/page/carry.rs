@@ -71,7 +71,8 @@ fn carry_tree(context: &mut Context, file: &[u8], replaces: bool) -> Result<()> 
             output::print(&(line + "\n"))?;
         }
     }
-    if tree.unlinked > 0 {
+    // The pages below a refused page are skipped because of that refusal.
+    if tree.unlinked > 0 && (tree.problems.is_empty() || tree.is_damaged) {
         context.note(format!(
             "skipped {} that no page above links to",
             counted(tree.unlinked, "page")
@@ -92,8 +93,9 @@ fn carry_tree(context: &mut Context, file: &[u8], replaces: bool) -> Result<()> 
         return Ok(());
     }
     let taken = counted(tree.pages.len(), "page");
+    let remedy = if tree.is_damaged { "\nCopy the whole file again" } else { "" };
     Err(ClientError::refused(format!(
-        "only {taken} of the file could be taken\n{}\nCopy the whole file again",
+        "only {taken} of the file could be taken\n{}{remedy}",
         tree.problems.join("\n")
     )))
 }
