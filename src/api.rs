@@ -18,6 +18,7 @@ pub mod freshness;
 pub(crate) mod grants;
 pub mod history;
 pub mod inbox;
+pub(crate) mod increment;
 pub mod internal;
 pub(crate) mod item;
 pub(crate) mod light;

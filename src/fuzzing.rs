@@ -28,6 +28,7 @@ targets! {
     delegated_response => dns::forward::bailiwick,
     light_copy => sync::light_copy,
     dyndns_request => features::updates::http,
+    incremental_bundle => governance::increment,
     music_file => features::music::client::tags,
 }
 

@@ -78,6 +78,7 @@
 //! | S7 | `governance::solo`, `node::seal` | built |
 //! | S8 | `governance::solo`, `daemon::handlers::problems`, `daemon::handlers::seal_progress`, `sync::last_heard` | built |
 //! | S9 | `governance::height::carried`, `node::carrying`, `simulation::laptops` | built |
+//! | S10 | `governance::increment`, `governance::route`, `node::visit` | built |
 //! | T1 | `governance::chain`, `governance::chain::certificate_chain`, `node::verify` | built |
 //! | T2 | `node::anchors`, `node::add_page`, `node::name_source`, `daemon::handlers::trust`, `peers::wanted`, `dns::view` | built |
 //! | T3 | `governance::snapshot`, `node::import`, `node::repair`, `node::resolve_fork` | built |

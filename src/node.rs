@@ -122,6 +122,7 @@ mod sync_wait;
 mod task_failures;
 pub(crate) mod transferred;
 pub(crate) mod verify;
+pub(crate) mod visit;
 mod watchlists;
 
 #[doc(hidden)]

@@ -14,6 +14,7 @@ pub mod founding;
 pub(crate) mod grants;
 mod history;
 pub(crate) mod hooks;
+pub(crate) mod increment;
 pub mod links;
 pub mod lookup;
 pub mod machines;

@@ -4,6 +4,7 @@ pub mod action;
 pub mod claim;
 pub mod client;
 pub mod daemon;
+pub(crate) mod increment;
 pub mod link;
 pub mod note;
 pub mod owner;

@@ -94,6 +94,9 @@ impl InternalRequest {
     pub(crate) fn since(&self) -> &'static str {
         match self {
             InternalRequest::Trust(_)
+            | InternalRequest::Transfer(
+                TransferRequest::ExportIncrement(..) | TransferRequest::ImportIncrement(_),
+            )
             | InternalRequest::Plan(super::plan::PlanRequest::References(..))
             | InternalRequest::Vote(VoteRequest::CountAwaited(_))
             | InternalRequest::Plan(super::plan::PlanRequest::RestOfBatches { .. })

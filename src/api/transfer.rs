@@ -1,8 +1,12 @@
-//! Requests about the ways on which pages leave a machine: the network, and the file of a tree.
+//! Requests about the ways on which pages leave a machine: the network, the file of a tree, and incremental bundles.
 
 use serde::{Deserialize, Serialize};
 
-use crate::{api::problem::PeerProblem, id::Id, page::entry::Rdata};
+use crate::{
+    api::{increment::VisitReport, problem::PeerProblem},
+    id::Id,
+    page::entry::Rdata,
+};
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[non_exhaustive]
@@ -15,6 +19,9 @@ pub enum TransferRequest {
     /// What the file of a tree needs beside the bundle of a stored page.
     Branch(Id),
     AddAttestations(Id, Vec<Rdata>),
+    /// An incremental bundle of a page, with what follows this height (S10).
+    ExportIncrement(String, u64),
+    ImportIncrement(Rdata),
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -27,4 +34,6 @@ pub enum TransferAnswer {
     /// The linked pages, each with whether it is stored whole, and the page's attestations.
     Branch(Vec<(Id, bool)>, Vec<Rdata>),
     Added,
+    Exported(Rdata, Box<VisitReport>),
+    Imported(Box<VisitReport>),
 }

@@ -24,6 +24,7 @@ pub mod light;
 mod renew;
 pub(super) mod successors;
 mod tree;
+mod visit;
 
 /// Show, found, copy and trust pages.
 ///

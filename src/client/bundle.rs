@@ -1,11 +1,14 @@
-//! Imports a bundle: a page with its history, in one file.
+//! Imports a bundle, which is a page with its history in one file. Also writes and imports incremental bundles.
 
 use super::{Client, ClientError, Result, input, pages::stage, parse, report_fields as field};
 use crate::{
     api::{
-        error::action::ActionError,
+        error::{action::ActionError, increment::IncrementError},
+        increment::VisitReport,
         report::{Carried, states::CarryOutcome},
     },
+    control::calls::transfer,
+    governance::increment::Increment,
     id::{Id, Kind},
     limits::FOUNDING_ENTRIES_MAX,
     node::log::replay,
@@ -58,11 +61,23 @@ impl Client {
     /// Verifies a bundle and imports its page. Creates the data directory if it is missing.
     ///
     /// With `page` (a name, or the first digits of an id), a bundle of any other page is refused. An import does
-    /// not make the page trusted.
+    /// not make the page trusted. After an incremental bundle, the node signs what it can of the page's next seal.
     ///
     /// # Errors
     /// If the bundle is invalid, or has another page.
     pub fn import_bundle(&mut self, bundle: &[u8], page: Option<&str>) -> Result<ImportedBundle> {
+        if Increment::is_in(bundle) {
+            let report = carry_increment(self, bundle, page)?;
+            let received = report.received.unwrap_or_default();
+            let is_new = received.seals + received.statements + received.signatures > 0;
+            return Ok(ImportedBundle {
+                page_id: report.page,
+                outcome: if is_new { ImportOutcome::Newer } else { ImportOutcome::Nothing },
+                statements: received.statements,
+                seals: received.seals,
+            });
+        }
+
         let report = self.import_report(bundle, page)?;
         Ok(ImportedBundle {
             page_id: field::id(&report.page.page_id)?,
@@ -92,6 +107,56 @@ pub fn carry(
     let own = |bytes: &[u8]| Rdata(bytes.into());
     let said = parts.said.into_iter().map(|(kind, bytes)| (kind, own(bytes)));
     stage::carry(client, own(parts.genesis), parts.entries, said)
+}
+
+/// Sends an incremental bundle to the node (S10). With `page`, a name or the first digits of an id, a file of any other page is
+/// refused.
+pub(crate) fn carry_increment(
+    client: &mut Client,
+    file: &[u8],
+    page: Option<&str>,
+) -> Result<VisitReport> {
+    // A damaged file is refused before the data directory is opened.
+    let found = page_in(file)?;
+    if let Some(page) = page {
+        check_id(file, field::id(&client.page_report(page)?.summary.page_id)?)?;
+    }
+    if !client.daemon_runs()? && crate::node::is_new(&client.data_dir()?) {
+        return Err(ClientError::refused(IncrementError::NoPage { page: found }));
+    }
+    client.call(transfer::import_increment(file))
+}
+
+/// An incremental bundle with what follows the height `since` (S10).
+pub(crate) fn export_increment(
+    client: &mut Client,
+    page: &str,
+    since: u64,
+) -> Result<(Vec<u8>, VisitReport)> {
+    let (file, report) = client.call(transfer::export_increment(page, since))?;
+    Ok((file.0.into_vec(), report))
+}
+
+/// Refuses a file whose page, or whose first page, has another id.
+pub(crate) fn check_id(file: &[u8], expected: Id) -> Result<()> {
+    let found = page_in(file)?;
+    if found != expected {
+        return Err(ClientError::refused(IncrementError::OtherPage { expected, found }));
+    }
+    Ok(())
+}
+
+/// The id of the page in a bundle, or of the first page in the file of a tree.
+fn page_in(file: &[u8]) -> Result<Id> {
+    if Increment::is_in(file) {
+        let increment = Increment::read(file).map_err(IncrementError::from);
+        return Ok(increment.map_err(ClientError::refused)?.page());
+    }
+
+    let first = bundle::split_first(file).map_or(file, |(first, _)| first);
+    let mut records = bundle::records(first).map_err(ClientError::refused)?;
+    let (_, genesis) = records.find(|(kind, _)| *kind == Kind::Genesis as u8).unwrap_or_default();
+    Ok(Genesis::decode(genesis).map_err(ClientError::refused)?.id())
 }
 
 /// The contents of a bundle.

@@ -158,7 +158,7 @@ impl Node {
 
     /// The height above the newest seal: as it was left, as stored before a restart, or a new one. None if this node
     /// must not vote there.
-    fn take_height(&self, state: &mut State, page: &Governance) -> Option<OpenHeight> {
+    pub(super) fn take_height(&self, state: &mut State, page: &Governance) -> Option<OpenHeight> {
         let id = page.page().id();
         let is_decided = state.forks_of(&id).decided(page.page().height() + 1).is_some();
         if is_decided || state.is_forked(&id) || state.is_in_repair(&id) {

@@ -298,6 +298,18 @@ fn add_new(
         return Err(Failure::refused(words));
     }
     let (seals, statements) = (pending.seals, pending.records.len() - pending.seals);
+    store_new(node, state, pending)?;
+    node.take_late(state, &id, operations);
+    Ok((CarryOutcome::Newer, statements, seals))
+}
+
+/// Appends what a bundle has brought to the page's log, and shows the page.
+pub(super) fn store_new(
+    node: &Node,
+    state: &mut State,
+    pending: PendingAppend,
+) -> Result<(), Failure> {
+    let id = pending.page.page().id();
     let note = Note::new(node.now(), Cause::Carried);
     let records: Vec<Record> =
         [note.record()].into_iter().chain(pending.records.iter().cloned()).collect();
@@ -312,8 +324,7 @@ fn add_new(
             node.show_seal(state, pending.page, (&seal, &certificate), &pending.changed);
         }
     }
-    node.take_late(state, &id, operations);
-    Ok((CarryOutcome::Newer, statements, seals))
+    Ok(())
 }
 
 /// Refuses seals at heights where the operator chose another (T4).

@@ -19,6 +19,8 @@ pub(crate) struct PagePeers {
     nodes: BTreeSet<PublicKey>,
     /// Whether the sync engine reports them. A wrapper of the node that was written for an older version does not.
     pub is_tracked: bool,
+    /// Whether a file stands in for a peer during the present step (S10).
+    pub has_file: bool,
     /// Since when there has been a peer without a break.
     connected_since: Timestamp,
     /// When the last meeting began. None before the first peer.
@@ -64,12 +66,13 @@ impl PagePeers {
     /// The nodes that are online: peers, and nodes that have signed something while this node had peers.
     pub fn online(&self, attestations: &Attestations, now: Clocks) -> Online {
         if self.nodes.is_empty() {
-            return Online::default();
+            let is_by_file = self.has_file;
+            return Online { is_settled: is_by_file, is_by_file, ..Online::default() };
         }
         let since = self.connected_since.max(Timestamp(now.unix) - ONLINE_SIGNAL_LIFE);
         let nodes = self.nodes.iter().chain(attestations.online_since(since.0));
         let is_settled = self.settles_at().is_some_and(|at| at <= Tick(now.ticks));
-        Online { nodes: nodes.map(PublicKey::raw).collect_tree(), is_settled }
+        Online { nodes: nodes.map(PublicKey::raw).collect_tree(), is_settled, is_by_file: false }
     }
 
     /// Returns whether a node that stalls is to show now that it is online. The pauses grow.

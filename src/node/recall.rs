@@ -114,6 +114,11 @@ impl Node {
 }
 
 impl State {
+    /// Whether the vote journal of a page may be outdated, after a restore or a copy.
+    pub(super) fn is_journal_in_doubt(&self, page: &Id) -> bool {
+        self.recall.pages.contains_key(page)
+    }
+
     /// Whether this node may not vote on a page yet, because it was restored.
     pub(super) fn is_restored(&self, page: &Id) -> bool {
         self.recall.pages.get(page).is_some_and(|doubt| doubt.is_restored)

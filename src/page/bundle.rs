@@ -122,6 +122,11 @@ pub fn is_bundle(bytes: &[u8]) -> bool {
     bytes.starts_with(MAGIC)
 }
 
+/// The kind of a bundle's first record, without any check of the rest.
+pub(crate) fn first_kind(bytes: &[u8]) -> Option<u8> {
+    bytes.strip_prefix(MAGIC)?.first().copied()
+}
+
 /// Reads a whole bundle.
 ///
 /// # Errors

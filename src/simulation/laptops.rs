@@ -203,7 +203,7 @@ impl World {
             return;
         }
         let mut online =
-            Online { nodes: self.on.iter().copied().map(key).collect_tree(), is_settled: false };
+            Online { nodes: self.on.iter().copied().map(key).collect_tree(), ..Online::default() };
         self.talk(&honest, &liars, &online, now);
         online.is_settled = true;
         while now < end && !honest.iter().any(|n| self.machines[*n].has_seal) {

@@ -30,6 +30,8 @@ pub(crate) enum PageFile {
     Rivals,
     /// A skipped seal that does not follow from its votes (N18).
     FalseSeal,
+    /// The machines that incremental bundles have visited (S10).
+    Visits,
 }
 
 impl PageFile {
@@ -42,6 +44,7 @@ impl PageFile {
             PageFile::Reported => ("reported", *b"djdnsrp1"),
             PageFile::Rivals => ("rivals", *b"djdnsrv1"),
             PageFile::FalseSeal => ("false-seal", *b"djdnsfs1"),
+            PageFile::Visits => ("visits", *b"djdnsvi1"),
         }
     }
 }

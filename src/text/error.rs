@@ -6,6 +6,7 @@ pub mod client;
 pub mod daemon;
 pub mod files;
 pub mod governance;
+mod increment;
 pub mod link;
 pub mod note;
 pub mod owner;

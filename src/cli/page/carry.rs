@@ -1,13 +1,21 @@
-//! `djdns page carry`: imports a bundle (N8).
+//! `djdns page carry`: imports a bundle (N8), which may be incremental (S10).
 
 use std::path::PathBuf;
 
 use clap::Args;
 
+use super::visit;
 use crate::{
     api::report::{Carried, PageSummary, states::CarryOutcome},
     cli::{anchor, context::Context, output, zone},
-    client::{ClientError, Result, pages::anchor::NewAnchor, tree_file},
+    client::{
+        ClientError, Result,
+        bundle::{carry_increment, check_id},
+        pages::anchor::NewAnchor,
+        petition::page_id,
+        tree_file,
+    },
+    governance::increment::Increment,
     id::Id,
     page::{bundle, name::Name},
     text::shell_word::typed,
@@ -22,6 +30,9 @@ use crate::{
 ///
 /// An imported page is not trusted. If its name comes from another page, that page stays in use unless you give
 /// --replace, and the command shows which of that page's participants have signed anything on the imported page.
+///
+/// A file from `djdns page export --since` also has the signatures of the next seal. This machine adds its own, and the command
+/// says whose machine the file should visit next. In this way a club decides without any network.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns page carry ct.bundle")]
 pub struct Carry {
@@ -30,6 +41,9 @@ pub struct Carry {
     /// Also trust the page for its name, in place of the page that the name comes from now
     #[arg(long)]
     replace: bool,
+    /// Refuse the file unless its page has this whole id. Any page can have the same name
+    #[arg(long, value_name = "PAGE-ID", value_parser = page_id)]
+    id: Option<Id>,
 }
 
 impl Carry {
@@ -41,6 +55,19 @@ impl Carry {
                 self.file.display()
             )));
         };
+        if let Some(expected) = self.id {
+            check_id(&bytes, expected)?;
+        }
+
+        if Increment::is_in(&bytes) {
+            if self.replace {
+                return Err(ClientError::invalid(
+                    "--replace needs a whole bundle, and this file has only the newest changes\nOmit --replace",
+                ));
+            }
+            let report = carry_increment(context, &bytes, None)?;
+            return visit::report_import(context, &report, &self.file);
+        }
         if tree_file::is_tree(&bytes) {
             return carry_tree(context, &bytes, self.replace);
         }

@@ -2,12 +2,13 @@
 
 use std::path::PathBuf;
 
-use clap::{Args, ValueEnum};
+use clap::{Args, ValueEnum, builder::ArgPredicate};
 
+use super::visit;
 use crate::{
     api::request::PageSelector,
     cli::{args, context::Context, out::Out},
-    client::{ClientError, ExportFormat, ExportOptions, Result, tree_file},
+    client::{ClientError, ExportFormat, ExportOptions, Result, bundle, tree_file},
 };
 
 /// Write a page to a file.
@@ -18,17 +19,26 @@ use crate::{
 ///
 /// --height writes the records as an earlier seal made them final. `djdns page history` shows the heights.
 /// To restore these records, propose the file with `djdns names PAGE import FILE`.
+///
+/// --since writes a small bundle with only the later seals, the open proposals and votes, and the signatures of the next seal.
+/// With such files and `djdns page carry`, a club makes changes final without any network.
 #[derive(Args)]
 #[command(
     after_help = "EXAMPLE\n  djdns page export ff.ct > ff.ct.zone\n  djdns page export ff.ct \
-                  --format bundle -o ff.ct.bundle\n  djdns page export ff.ct --height 41 -o before.zone"
+                  --format bundle -o ff.ct.bundle\n  djdns page export ff.ct --height 41 -o before.zone\n  \
+                  djdns page export ff.ct --since 0 -o news.bundle"
 )]
 pub struct Export {
     /// The page: its name, or the first digits of its id
     #[arg(value_name = "PAGE", value_parser = args::page)]
     page: PageSelector,
     /// The file format
-    #[arg(long, default_value = "zone", default_value_if("tree", "true", "bundle"))]
+    #[arg(
+        long,
+        default_value = "zone",
+        default_value_if("tree", "true", "bundle"),
+        default_value_if("since", ArgPredicate::IsPresent, "bundle")
+    )]
     format: Format,
     /// Write the records as they were at this height [default: the current records]
     #[arg(long, value_name = "N")]
@@ -36,6 +46,9 @@ pub struct Export {
     /// Also write all stored pages below the page, as bundles or snapshots. `djdns page carry` reads the file
     #[arg(long, conflicts_with = "height")]
     tree: bool,
+    /// Write a bundle with only what follows this height, for a machine that has the page up to there
+    #[arg(long, value_name = "HEIGHT", conflicts_with_all = ["height", "tree"])]
+    since: Option<u64>,
     /// Write to this file instead of standard output
     #[arg(short, long, value_name = "FILE")]
     output: Option<PathBuf>,
@@ -68,11 +81,21 @@ impl Export {
                 "a tree is written as bundles or snapshots. Omit --format and --json",
             ));
         }
+        if self.since.is_some() && format != ExportFormat::Bundle {
+            return Err(ClientError::invalid("--since writes a bundle. Omit --format and --json"));
+        }
         let mut out = Out::open(self.output.as_deref())?;
         if matches!(format, ExportFormat::Bundle | ExportFormat::Snapshot) && out.is_terminal() {
             return Err(ClientError::refused(
                 "a bundle is binary and cannot be shown on a terminal\nWrite it to a file with `-o FILE`",
             ));
+        }
+        if let Some(since) = self.since {
+            let (file, report) = bundle::export_increment(context, &self.page, since)?;
+            out.write(&file)?;
+            out.finish()?;
+            visit::report_export(context, &report);
+            return Ok(());
         }
         if self.tree {
             tree_file::export(context, &self.page, &options, &mut out)?;

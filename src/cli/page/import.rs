@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use clap::Args;
 
-use super::carry;
+use super::{carry, visit};
 use crate::{
     api::request::PageSelector,
     cli::{
@@ -15,8 +15,10 @@ use crate::{
     },
     client::{
         ApplyOptions, ProposeOptions, Result,
+        bundle::carry_increment,
         propose::{apply, hosts::Ending},
     },
+    governance::increment::Increment,
     page::bundle,
 };
 
@@ -49,6 +51,10 @@ pub struct Import {
 impl Import {
     pub fn run(self, context: &mut Context) -> Result<()> {
         let bytes = zone::read(&self.file)?;
+        if Increment::is_in(&bytes) {
+            let report = carry_increment(context, &bytes, Some(&self.page))?;
+            return visit::report_import(context, &report, &self.file);
+        }
         if bundle::is_bundle(&bytes) {
             let imported = context.import_report(&bytes, Some(&self.page))?;
             return carry::report(context, &imported);

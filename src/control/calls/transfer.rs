@@ -2,6 +2,7 @@
 
 use crate::{
     api::{
+        increment::VisitReport,
         internal::{InternalAnswer, InternalRequest},
         problem::PeerProblem,
         transfer::{TransferAnswer, TransferRequest},
@@ -24,4 +25,10 @@ declare_calls! {
         = InternalRequest::Transfer(TransferRequest::Branch(page)), InternalAnswer::Transfer(TransferAnswer::Branch(links, signed)) => (links, signed);
     add_attestations(page: Id, signed: Vec<Rdata>) -> ()
         = InternalRequest::Transfer(TransferRequest::AddAttestations(page, signed)), InternalAnswer::Transfer(TransferAnswer::Added) => ();
+    export_increment(page: &str, since: u64) -> (Rdata, VisitReport)
+        = InternalRequest::Transfer(TransferRequest::ExportIncrement(page.to_owned(), since)),
+          InternalAnswer::Transfer(TransferAnswer::Exported(file, report)) => (file, *report);
+    import_increment(file: &[u8]) -> VisitReport
+        = InternalRequest::Transfer(TransferRequest::ImportIncrement(Rdata(file.into()))),
+          InternalAnswer::Transfer(TransferAnswer::Imported(report)) => *report;
 }

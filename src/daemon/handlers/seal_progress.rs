@@ -97,8 +97,11 @@ mod tests {
 
     /// The line of node 0, with numbers in place of keys.
     fn line(percent: u64, awaited: Awaited, online: Option<&[u8]>) -> String {
-        let online = online
-            .map(|on| Online { nodes: on.iter().copied().map(node).collect(), is_settled: true });
+        let online = online.map(|on| Online {
+            nodes: on.iter().copied().map(node).collect(),
+            is_settled: true,
+            is_by_file: false,
+        });
         let has_quorum_online = online.as_ref().is_some_and(|online| online.nodes.len() >= 6);
         let progress = Progress { percent, awaited };
         let report =

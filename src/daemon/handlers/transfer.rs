@@ -1,4 +1,4 @@
-//! Reports whether statements can leave this machine, and serves the export and import of trees.
+//! Reports whether statements can leave this machine, and serves the export and import of trees and incremental bundles.
 
 use crate::{
     api::{
@@ -8,7 +8,7 @@ use crate::{
     },
     daemon::handlers::Api,
     id::Id,
-    node::links::all_links,
+    node::{links::all_links, visit},
     page::entry::Rdata,
     peers::Peers,
     sync::Replica as _,
@@ -41,6 +41,13 @@ pub(super) fn handle(api: Api<'_>, request: TransferRequest) -> Result<TransferA
             // They are verified like a peer's attestations. Without them the page is only stale.
             node.admit(&id, &node.key(), signed.into_iter().map(|bytes| bytes.0.into()).collect());
             TransferAnswer::Added
+        }
+        TransferRequest::ExportIncrement(page, since) => {
+            let (file, report) = visit::export(node, node.select(&page)?.page().id(), since)?;
+            TransferAnswer::Exported(Rdata(file.into()), Box::new(report))
+        }
+        TransferRequest::ImportIncrement(file) => {
+            TransferAnswer::Imported(Box::new(visit::import(node, &file.0)?))
         }
     })
 }

@@ -1,4 +1,4 @@
-//! The messages of an open height that a node stores to pass them on after a restart (S9).
+//! The messages of an open height that a node stores to pass them on after a restart (S9), or writes to a file (S10).
 //!
 //! Unlike the journal they may be lost: their signers still have them.
 
@@ -9,12 +9,14 @@ use serde::{Deserialize, Serialize};
 use super::OpenHeight;
 use crate::{
     governance::{
-        rounds::{messages::RoundMessages, waiting::Wait},
+        rounds::{Vote, messages::RoundMessages, waiting::Wait},
+        sealing::Lookup,
         statement::Statement,
     },
     id::Id,
     limits::{CARRIED_BYTES_MAX, CARRIED_VOTES_MAX},
     page::{codec, entry::Rdata},
+    util::collect::CollectTree as _,
 };
 
 #[derive(Serialize, Deserialize)]
@@ -50,6 +52,11 @@ impl OpenHeight {
         proposals.find(|proposal| proposal.node == self.rounds.me()).map(|own| own.round)
     }
 
+    /// The newest vote of this node.
+    pub(crate) fn own_vote(&self) -> Option<Vote> {
+        self.votes.values().rfind(|vote| vote.node == self.rounds.me())?.vote()
+    }
+
     /// The revision of the state to store. `None` if there is nothing to store.
     pub(crate) fn revision(&self) -> Option<Revision> {
         let wait = self.rounds.wait();
@@ -65,11 +72,26 @@ impl OpenHeight {
         })
     }
 
-    /// The bytes to store. If not everything fits, newer votes and proposed seals come first.
+    /// The bytes to store.
     pub(crate) fn carried(&self) -> Vec<u8> {
+        let (mut messages, statements) = self.portable();
+        messages.votes.retain(|vote| vote.node != self.rounds.me());
+
+        let round = self.rounds.round();
+        let wait = self.rounds.wait().into_iter().collect();
+        codec::encode(&Carried { messages, statements, round, wait })
+    }
+
+    /// The messages for an incremental bundle (S10). The caller has stored the journal.
+    pub(crate) fn all_messages(&self) -> RoundMessages {
+        self.portable().0
+    }
+
+    /// All messages, and the listed statements that the page does not keep. If not everything fits, newer votes and proposed
+    /// seals come first.
+    fn portable(&self) -> (RoundMessages, Vec<Rdata>) {
         let mut messages = RoundMessages::new(self.place);
-        let votes = self.votes.values().rev().filter(|vote| vote.node != self.rounds.me());
-        messages.votes = votes.take(CARRIED_VOTES_MAX).cloned().collect();
+        messages.votes = self.votes.values().rev().take(CARRIED_VOTES_MAX).cloned().collect();
         messages.votes.reverse();
         messages.proposals = self.proposals.values().cloned().collect();
         messages.objections = self.objections.iter().cloned().collect();
@@ -96,10 +118,37 @@ impl OpenHeight {
             messages.values.push(candidate.value.clone());
             statements.extend(listed.into_iter().map(|statement| Rdata(statement.into())));
         }
+        (messages, statements)
+    }
 
-        let round = self.rounds.round();
-        let wait = self.rounds.wait().into_iter().collect();
-        codec::encode(&Carried { messages, statements, round, wait })
+    /// Records the messages of an incremental bundle, and keeps the statements that only the file has. Returns the number of new
+    /// messages. The file is no response of a peer (S5).
+    pub(crate) fn take_file(
+        &mut self,
+        messages: &RoundMessages,
+        listed: &[Statement],
+        find: Lookup,
+    ) -> usize {
+        if messages.place != self.place {
+            return 0;
+        }
+
+        // The reader of the file has checked all signatures, so none is refused here.
+        let known: BTreeSet<u64> = self.marks().collect_tree();
+        let mut is_new = self.record_messages(messages).unwrap_or(true);
+
+        // Only a few seals are kept before a message names them.
+        for value in &messages.values {
+            is_new |= self.add_candidate(value.clone());
+        }
+        for statement in listed.iter().filter(|statement| find(&statement.id()).is_none()) {
+            self.take_listed(statement);
+        }
+
+        if is_new {
+            self.version += 1;
+        }
+        self.marks().filter(|mark| !known.contains(mark)).count()
     }
 
     /// Restores the stored messages, after the journal. Returns false if they are damaged or about another height.

@@ -271,7 +271,7 @@ fn apart_online() -> Online {
 }
 
 fn all_online(electorate: &Electorate) -> Online {
-    Online { nodes: electorate.power.keys().copied().collect(), is_settled: true }
+    Online { nodes: electorate.power.keys().copied().collect(), ..apart_online() }
 }
 
 /// The sets of messages that may reach a node together: the votes of one step in every mixture, and any proposal that refers to them.

@@ -208,11 +208,18 @@ impl Rounds {
         }
 
         let proposed = self.proposed.get(&self.round);
-        match proposed.and_then(|proposed| self.judged.get(&proposed.seal)) {
-            Some(Judgement::Replays) => Some(ROUND_DISPUTE_TIME),
-            _ if self.has_missed_turn(electorate) => Some(ROUND_ABSENT_TIME),
-            _ => None,
+        let timeout = match proposed.and_then(|proposed| self.judged.get(&proposed.seal)) {
+            Some(Judgement::Replays) => ROUND_DISPUTE_TIME,
+            _ if self.has_missed_turn(electorate) => ROUND_ABSENT_TIME,
+            _ => return None,
+        };
+
+        // Both timers wait for messages in transit, and a file has brought all of its messages (S10).
+        let is_by_file = self.online.as_ref().is_some_and(|online| online.is_by_file);
+        if is_by_file && self.round < ROUNDS_ENDED_BY_FILE_MAX {
+            return Some(Duration::ZERO);
         }
+        Some(timeout)
     }
 
     /// Whether this round's proposer has sent nothing at this height, while the proposer of another round has.

@@ -13,6 +13,8 @@ pub(crate) struct Online {
     pub nodes: BTreeSet<RawKey>,
     /// Whether the node has peers, and has had time to sync with them.
     pub is_settled: bool,
+    /// Whether its only peer is a file that it has read to the end, so that nothing is in transit (S10).
+    pub is_by_file: bool,
 }
 
 /// The wait in one step. It lasts across restarts.

@@ -363,6 +363,7 @@ mod clocks;
 mod covered;
 mod demonstration;
 mod evicted;
+mod files;
 mod forks;
 mod history;
 mod known_seals;

@@ -69,6 +69,7 @@ files! {
     "pages/*/heard" Cache Own, Always, "when each node of the page was last online";
     "pages/*/late" Cache Own, Never, "proposals that arrived after they had ended";
     "pages/*/listened" Cache Own, Never, "the last days on which this node listened for the page's nodes";
+    "pages/*/visits" Cache Own, Never, "the machines that the page's incremental bundles have visited";
     "pages/*/reported" Cache Own, Never, "when your failed proposals were first shown";
     "pages/*/rivals" Cache Own, Never, "seals of other histories that are ignored";
     "pages/*/false-seal" Cache Own, Never, "the alarm about a seal that does not follow from its votes";

@@ -67,6 +67,7 @@ const CONSEQUENCES: Consequences = &[
     (&["pages/*/carried"], "They are collected again"),
     (&["pages/*/heard"], "The times are requested from peers, and no node counts as lost for a week"),
     (&["pages/*/listened"], "The advice to remove absent members can come a week later"),
+    (&["pages/*/visits"], "A file may be sent to a machine that does not need it"),
     (&["pages/*/late"], "They are requested from peers"),
     (&["pages/*/reported"], "They are shown for eight more days"),
     (&["pages/*/rivals"], "They are shown again when a peer sends them"),

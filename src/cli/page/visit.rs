@@ -1,0 +1,115 @@
+//! Prints the result of reading or writing an incremental bundle, for `djdns page carry` and `djdns page export --since` (S10).
+
+use std::path::Path;
+
+use serde::Serialize;
+
+use crate::{
+    api::increment::VisitReport,
+    cli::{context::Context, output},
+    client::Result,
+    governance::route::Errand,
+    text::{increment as text, shell_word::typed},
+};
+
+/// The result of an import as JSON.
+#[derive(Serialize)]
+struct Imported {
+    page: String,
+    page_id: String,
+    height: u64,
+    /// What was new in the file.
+    seals: usize,
+    statements: usize,
+    signatures: usize,
+    /// Whether this machine has voted on the next seal.
+    signed: bool,
+    /// The best stop first.
+    next: Vec<NextStop>,
+    /// The value of `--since` for the next file.
+    since: u64,
+}
+
+#[derive(Serialize)]
+struct NextStop {
+    participant: String,
+    name: Option<String>,
+    purpose: &'static str,
+}
+
+/// Prints what an import has changed, and how to go from there. The next file is meant to replace `file`.
+pub(super) fn report_import(
+    context: &mut Context,
+    report: &VisitReport,
+    file: &Path,
+) -> Result<()> {
+    let known = context.people();
+    if let Some(silence) = text::silence(report) {
+        context.warn(silence);
+    }
+
+    if context.json {
+        let mut next = Vec::new();
+        for stop in &report.route.stops {
+            let participant = stop.member.to_string();
+            let name = known.people().known(&participant).map(str::to_owned);
+            next.push(NextStop { participant, name, purpose: purpose(stop.errand) });
+        }
+
+        let received = report.received.unwrap_or_default();
+        return output::print_json(&Imported {
+            page: report.name.to_string(),
+            page_id: report.page.to_string(),
+            height: report.height,
+            seals: received.seals,
+            statements: received.statements,
+            signatures: received.signatures,
+            signed: report.signed.is_some(),
+            next,
+            since: report.route.since,
+        });
+    }
+
+    let mut lines = text::changes(report);
+    if report.route.lacks_own_vote {
+        lines.push(
+            "A proposal waits for your vote. Before you write the file, run: djdns inbox"
+                .to_owned(),
+        );
+    }
+    lines.extend(text::next_stops(report, known.people()));
+
+    let mut command = text::export_command(report);
+    if file.as_os_str() != "-" {
+        command += &format!(" -o {}", typed(file.display()));
+    }
+    let is_idle = report.route.stops.is_empty() && report.next_seal.is_none();
+    lines.push(match is_idle {
+        true => format!("After the next change, write the file with: {command}"),
+        false => format!("Write the file with: {command}"),
+    });
+    output::print(&(lines.join("\n") + "\n"))
+}
+
+/// Says on standard error where a written file should go. A vote since the import may have changed that.
+pub(super) fn report_export(context: &mut Context, report: &VisitReport) {
+    let known = context.people();
+    if let Some(silence) = text::silence(report) {
+        context.warn(silence);
+    }
+
+    let mut lines = text::changes(report);
+    lines.extend(text::next_stops(report, known.people()));
+    context.note(lines.join("\n"));
+}
+
+fn purpose(errand: Errand) -> &'static str {
+    match errand {
+        Errand::Propose => "propose",
+        Errand::Sign => "sign",
+        Errand::Host => "host",
+        Errand::Vote => "vote",
+        Errand::CatchUp => "catch-up",
+        Errand::PassOn => "pass-on",
+    }
+}

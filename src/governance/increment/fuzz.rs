@@ -1,0 +1,45 @@
+//! The fuzz target for incremental bundles.
+
+use super::*;
+
+/// The bytes are the file's record, because no changed file would get past its hash. A record has only one encoding.
+pub(crate) fn run(bytes: &[u8]) {
+    let Ok(file) = bundle::write([(KIND, bytes)]) else { return };
+    let Ok(increment) = Increment::read(&file) else { return };
+
+    assert_eq!(increment.write(), Some(file));
+    drop(increment.verify(&KnownKeys::default()));
+}
+
+#[cfg(test)]
+pub(crate) fn seeds() -> Vec<Vec<u8>> {
+    use crate::{
+        governance::{
+            presence::Presence,
+            rounds::{Vote, messages::SignedVote, place::PageHeight},
+            seal::Step,
+            statement::Body,
+        },
+        key::SecretKey,
+    };
+
+    let key = SecretKey::from_seed(&[1; 32]);
+    let node = key.public().raw();
+    let place = PageHeight { page: Id::hash(&[b"page"]), height: 3, previous: Id::ZERO };
+    let presence = Statement::sign(&place.page, Body::Presence(Presence::new(node, 1)), &key);
+
+    let mut messages = RoundMessages::new(place);
+    let vote = Vote { round: 0, step: Step::Prevote, seal: None };
+    messages.votes.push(SignedVote::sign(&place, &vote, &key));
+
+    vec![codec::encode(&Increment {
+        since: 2,
+        writer: node,
+        time: Timestamp(1),
+        visits: vec![Visit { node, height: 2, time: Timestamp(1) }],
+        seals: Vec::new(),
+        open: vec![Rdata(presence.unwrap().bytes().into())],
+        messages,
+        listed: Vec::new(),
+    })]
+}

@@ -1,0 +1,425 @@
+//! Reads and writes incremental bundles, and lets such a file stand in for a meeting with a peer (S10).
+//!
+//! A visit adds the file's seals and statements, and then takes the same step as after a peer's messages. So the journal and the
+//! rules of the rounds alone decide what this node signs. The node stays locked from the first change to the last signature,
+//! so no timer fires before the whole file is read.
+
+mod seals;
+
+use std::collections::HashSet;
+
+use super::{
+    Node, State,
+    append_seal::{AppendError, SealOrigin},
+    flow,
+    import::{not_due, store_new},
+    log::{
+        append::PendingAppend,
+        replay::{Cause, Note},
+    },
+    sentence,
+    submit::check_not_forked,
+};
+use crate::{
+    api::{
+        error::increment::IncrementError,
+        increment::{OwnVote, PendingSeal, Received, Silence, VisitReport},
+        request::Failure,
+    },
+    governance::{
+        Governance,
+        height::OpenHeight,
+        increment::{Increment, Verified, has_other_seal},
+        rounds::{messages::RoundMessages, progress::Awaited},
+        route::Visits,
+        seal::SealRecord,
+        sealing::Unready,
+        statement::Statement,
+    },
+    id::Id,
+    os::platform::Platform,
+    page::entry::Rdata,
+    store::page_files::PageFile,
+    sync::Verdict,
+    time::Timestamp,
+};
+
+/// How often the messages of a file are offered to the rounds (choice: a node keeps only messages near its own round, and
+/// gets there in one or two steps).
+const PASSES_MAX: usize = 8;
+
+/// Takes an incremental bundle, and signs what this node can.
+///
+/// # Errors
+/// If the file is invalid or does not fit the page, or the disk fails. Valid seals before an invalid seal are kept.
+pub(crate) fn import(node: &Node, file: &[u8]) -> Result<VisitReport, Failure> {
+    let increment = Increment::read(file).map_err(IncrementError::from)?;
+    let id = increment.page();
+    let page = node.page(&id).ok_or(IncrementError::NoPage { page: id })?;
+    let verified = increment.verify(&node.known_keys()).map_err(IncrementError::from)?;
+    check_fit(node, &page, &increment, &verified)?;
+
+    // Other nodes have the page, so a restored node that seals alone has to wait for them (S5).
+    node.note_any_peer();
+    let is_own = increment.writer == node.key().raw();
+    if !is_own {
+        // A machine that was off for days would find every new proposal dated ahead of its seal clock (S6).
+        node.seal_clock().note_peer_time(increment.time.0);
+    }
+
+    let mut state = node.state();
+    let mut visit = Visitor::begin(node, &mut state, id)?;
+    let seals = visit.add_seals(&verified.seals)?;
+    let statements = visit.add_open(&verified.open)?;
+
+    // Only another node's view of the open height can show votes that this node has forgotten.
+    let is_meeting = !is_own && increment.height() == visit.page()?.page().height();
+
+    // A proposed seal may list a statement that is open for the writer, and replaced here.
+    let brought = [verified.open, verified.listed].concat();
+    let signatures = visit.sign(is_meeting, Some((&increment.messages, &brought[..])))?;
+
+    let page = visit.page()?;
+    visit.visits.add(&increment.visits, &page, &node.key(), visit.now);
+    if is_meeting {
+        visit.visits.note_read(&page, visit.now);
+    }
+    let stored = visit.visits.encode();
+    node.store.set_page_file(&id, PageFile::Visits, Some(&stored[..])).map_err(sentence)?;
+
+    let received = Received { height: increment.height(), seals, statements, signatures };
+    tracing::debug!(page = %id, is_meeting, ?received, "read an incremental bundle");
+    let report = visit.report(increment.since, Some(received))?;
+    let start_height = visit.start_height;
+    drop(state);
+
+    node.continue_repair(&id);
+    complete(node, &page, start_height, report)
+}
+
+/// Writes what follows the height `since`. During a visit, the node first signs what new votes of its members have made possible.
+///
+/// # Errors
+/// If the node lacks these seals, the file would be too large, or the disk fails.
+pub(crate) fn export(node: &Node, id: Id, since: u64) -> Result<(Vec<u8>, VisitReport), Failure> {
+    let page = node.page(&id).ok_or(IncrementError::NoPage { page: id })?;
+    let name = page.page().name().clone();
+    if since > page.page().height() {
+        return Err(IncrementError::NoSuchHeight { name, height: page.page().height() }.into());
+    }
+    node.note_any_peer();
+
+    let mut state = node.state();
+    let mut visit = Visitor::begin(node, &mut state, id)?;
+    let is_meeting = visit.visits.is_lasting(&page, visit.now);
+    visit.sign(is_meeting, None)?;
+
+    let page = visit.page()?;
+    visit.visits.add(&[], &page, &node.key(), visit.now);
+    let mut increment = visit.unsealed_part(&page, since);
+    let report = visit.report(since, None)?;
+    let start_height = visit.start_height;
+    drop(state);
+
+    // The log may be long, so it is read without the lock.
+    for (record, listed) in seals::above(node, &page, since)? {
+        increment
+            .seals
+            .push((Rdata(record.encode().into()), listed.iter().map(bytes_of).collect()));
+    }
+    let file = increment.write().ok_or(IncrementError::TooLarge { name })?;
+
+    tracing::debug!(page = %id, is_meeting, since, bytes = file.len(), "wrote an incremental bundle");
+    Ok((file, complete(node, &page, start_height, report)?))
+}
+
+/// Refuses a file that does not continue the page.
+fn check_fit(
+    node: &Node,
+    page: &Governance,
+    increment: &Increment,
+    verified: &Verified,
+) -> Result<(), Failure> {
+    let name = page.page().name().clone();
+    let height = page.page().height();
+    if page.page().is_demonstration() {
+        return Err(IncrementError::Demonstration.into());
+    }
+    if increment.since > height {
+        return Err(IncrementError::TooHigh { name, since: increment.since, height }.into());
+    }
+
+    for (record, _) in &verified.seals {
+        let seal = &record.seal;
+        if has_other_seal(page, seal.height - 1, seal.previous) {
+            return Err(IncrementError::OtherHistory { name }.into());
+        }
+        if has_other_seal(page, seal.height, seal.id()) {
+            // With a valid certificate the seal proves a fork, and is kept (T4).
+            return Err(match node.take_evidence(&seal.page, record) {
+                Verdict::Fault(cause) => IncrementError::Forged { cause }.into(),
+                _ => IncrementError::OtherHistory { name }.into(),
+            });
+        }
+        if let Some(why) = not_due(seal, node.now()) {
+            return Err(Failure::refused(format!(
+                "{why}\nSet the clock, or import the file again when the seal is due"
+            )));
+        }
+    }
+
+    if has_other_seal(page, increment.height(), increment.messages.place.previous) {
+        return Err(IncrementError::OtherHistory { name }.into());
+    }
+    Ok(())
+}
+
+/// Adds the parts of a report that need the node unlocked.
+fn complete(
+    node: &Node,
+    page: &Governance,
+    start_height: u64,
+    mut report: VisitReport,
+) -> Result<VisitReport, Failure> {
+    let named = node.select(&report.name.to_string());
+    report.is_named = named.is_ok_and(|named| named.page().id() == report.page);
+
+    if page.page().height() > start_height {
+        report.sealed = Some(seals::changes(page, &seals::above(node, page, start_height)?));
+    }
+    Ok(report)
+}
+
+fn bytes_of(statement: &Statement) -> Rdata {
+    Rdata(statement.bytes().into())
+}
+
+/// The visit of a file at one page of a locked node.
+struct Visitor<'a> {
+    node: &'a Node,
+    state: &'a mut State,
+    id: Id,
+    now: Timestamp,
+    start_height: u64,
+    visits: Visits,
+    /// The newest vote that this node has cast during the visit, at the open height.
+    signed: Option<OwnVote>,
+}
+
+impl<'a> Visitor<'a> {
+    fn begin(node: &'a Node, state: &'a mut State, id: Id) -> Result<Visitor<'a>, Failure> {
+        check_not_forked(state, &id)?;
+        let page = state.page(&id).ok_or(IncrementError::NoPage { page: id })?;
+        let start_height = page.page().height();
+
+        let stored = node.store.page_file(&id, PageFile::Visits);
+        let visits = stored.as_deref().map(Visits::decode).unwrap_or_default();
+        Ok(Visitor { node, state, id, now: node.timestamp(), start_height, visits, signed: None })
+    }
+
+    fn page(&self) -> Result<Governance, Failure> {
+        let page = self.state.page(&self.id).cloned();
+        page.ok_or_else(|| IncrementError::NoPage { page: self.id }.into())
+    }
+
+    /// Appends the seals above the page's height, and returns their number.
+    fn add_seals(&mut self, seals: &[(SealRecord, Vec<Statement>)]) -> Result<usize, Failure> {
+        let note = Note::new(self.now.0, Cause::Carried);
+
+        let mut count = 0;
+        for (record, listed) in seals {
+            if record.seal.height <= self.start_height {
+                continue;
+            }
+
+            let origin = SealOrigin::Received(listed.clone());
+            match self.node.append_seal(self.state, &self.id, record, origin, &note) {
+                Ok(()) => count += 1,
+                Err(AppendError::Refused(refusal)) => {
+                    return Err(IncrementError::Forged { cause: refusal.to_string() }.into());
+                }
+                Err(error) => return Err(Failure::refused(error)),
+            }
+        }
+        Ok(count)
+    }
+
+    /// Stores the open statements that count here, and returns their number.
+    fn add_open(&mut self, open: &[Statement]) -> Result<usize, Failure> {
+        let page = self.page()?;
+        let certificates = self.state.certificates(&page);
+        let mut pending = PendingAppend::new(page, certificates);
+
+        let mut stored = Vec::new();
+        let mut refused = Vec::new();
+        for statement in open {
+            match pending.statement(statement, false) {
+                Ok(()) => stored.push(statement.clone()),
+                Err(_) => refused.push(statement.bytes()),
+            }
+        }
+
+        if !pending.records.is_empty() {
+            store_new(self.node, self.state, pending)?;
+            flow::statements_stored(&self.id, &stored);
+        }
+        self.node.take_late(self.state, &self.id, refused.into_iter());
+        Ok(stored.len())
+    }
+
+    /// Records the messages of a file, and takes every step that is possible then. Returns the number of new messages.
+    ///
+    /// `is_meeting`: the file counts as a peer that has responded and is in sync.
+    fn sign(
+        &mut self,
+        is_meeting: bool,
+        file: Option<(&RoundMessages, &[Statement])>,
+    ) -> Result<usize, Failure> {
+        let node = self.node;
+        let id = self.id;
+        // An untracked node assumes that all nodes are online, and would time out within seconds (S3).
+        self.state.of(&id).peers.is_tracked = true;
+
+        let mut signatures = 0;
+        let mut must_step = true;
+        for _ in 0..PASSES_MAX {
+            let page = self.page()?;
+            let Some(mut height) = node.take_height(self.state, &page) else { break };
+
+            let mut taken = 0;
+            if let Some((messages, listed)) = file {
+                taken = height.take_file(messages, listed, &node.logged_statements(&page));
+            }
+            // Any old file can be shown to a restored node, so no file ends its wait (S5).
+            if is_meeting && !self.state.is_journal_in_doubt(&id) {
+                height.note_recalled();
+            }
+
+            let vote_before = height.own_vote();
+            self.state.of(&id).height = Some(height);
+            signatures += taken;
+            if taken == 0 && !must_step {
+                break;
+            }
+
+            let is_due = page.check_ready(node.seal_time(&page, self.now).0).is_ok();
+            self.state.of(&id).peers.has_file = is_meeting;
+            let is_sealed = node.step_height(self.state, &id, is_due, self.now);
+            self.state.of(&id).peers.has_file = false;
+
+            // The seal above a new seal may be due at once.
+            must_step = is_sealed;
+            match self.state.of(&id).height.as_ref().map(OpenHeight::own_vote) {
+                _ if is_sealed => self.signed = None,
+                None => {
+                    let is_disk_full = node.store.is_full() || node.store.has_no_free_space();
+                    return Err(IncrementError::NotStored { is_disk_full }.into());
+                }
+                Some(Some(vote)) if Some(vote) != vote_before => {
+                    let is_for_seal = vote.seal.is_some();
+                    self.signed =
+                        Some(if is_for_seal { OwnVote::Seal } else { OwnVote::NextRound });
+                }
+                Some(_) => {}
+            }
+        }
+
+        // A command ends before the daemon's next tick would store these.
+        let entry = self.state.of(&id);
+        node.store_carried(&mut entry.carried, &id, entry.height.as_ref());
+        node.save_clock(self.state);
+        node.notify_change(&id);
+        Ok(signatures)
+    }
+
+    fn open_height(&self) -> Option<&OpenHeight> {
+        self.state.pages.get(&self.id)?.height.as_ref()
+    }
+
+    /// A file with everything but its seals.
+    fn unsealed_part(&self, page: &Governance, since: u64) -> Increment {
+        let me = self.node.key();
+        let messages = match self.open_height() {
+            Some(height) => height.all_messages(),
+            None => OpenHeight::new(page, &me).all_messages(),
+        };
+
+        let mut written = HashSet::new();
+        let open = page.open_set().into_iter().filter(|statement| written.insert(statement.id()));
+        let open = open.map(bytes_of).collect();
+
+        // A proposed seal may list a ballot that a newer ballot has replaced since (S4).
+        let logged = self.node.logged_statements(page);
+        let mut listed = Vec::new();
+        for wanted in messages.values.iter().flat_map(|value| value.contents.ids()) {
+            if written.insert(*wanted) {
+                let statement = self.state.unlogged(&self.id, wanted).or_else(|| logged(wanted));
+                listed.extend(statement.as_ref().map(bytes_of));
+            }
+        }
+
+        let visits = self.visits.rows().to_vec();
+        let writer = me.raw();
+        Increment {
+            since,
+            writer,
+            time: self.now,
+            visits,
+            seals: Vec::new(),
+            open,
+            messages,
+            listed,
+        }
+    }
+
+    /// The report, without the parts that [`complete`] adds.
+    fn report(&self, since: u64, received: Option<Received>) -> Result<VisitReport, Failure> {
+        let page = self.page()?;
+        let me = self.node.key();
+        let lag = self.node.clock_lag(&page);
+        let ready = page.check_ready((self.now - lag).0);
+
+        // A node that must not vote has no open height, and knows of no votes.
+        let unopened = OpenHeight::new(&page, &me);
+        let height = self.open_height().unwrap_or(&unopened);
+        let progress = height.progress();
+        let is_wanted = ready != Err(Unready::Nothing) || height.is_open();
+
+        let next_seal = is_wanted.then(|| PendingSeal {
+            percent: Some(progress.percent).filter(|percent| *percent > 0),
+            due: match ready {
+                Err(Unready::TooEarly(due)) => Some(Timestamp(due) + lag),
+                _ => None,
+            },
+            turn_ends: match &progress.awaited {
+                Awaited::Proposal { until, .. } => until.map(|until| until + lag),
+                Awaited::Votes(_) => None,
+            },
+            silence: self.silence(height),
+        });
+
+        Ok(VisitReport {
+            page: self.id,
+            name: page.page().name().clone(),
+            is_named: false,
+            height: page.page().height(),
+            received,
+            sealed: None,
+            signed: self.signed,
+            next_seal,
+            route: self.visits.route(&page, &me, since, is_wanted.then_some(&progress.awaited)),
+        })
+    }
+
+    fn silence(&self, height: &OpenHeight) -> Option<Silence> {
+        let has_seat = height.electorate().power.contains_key(&self.node.key().raw());
+        if has_seat && !height.may_vote() && self.state.is_journal_in_doubt(&self.id) {
+            let is_assumed =
+                Platform::CURRENT == Platform::Windows && !self.state.is_restored(&self.id);
+            return Some(if is_assumed { Silence::MayBeCopy } else { Silence::Restored });
+        }
+
+        let problem = self.state.pages.get(&self.id)?.held_back.clone()?;
+        Some(Silence::HeldBack(Box::new(problem)))
+    }
+}

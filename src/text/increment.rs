@@ -1,0 +1,121 @@
+//! Says what an incremental bundle has changed, and where the next file should go (S10).
+
+use super::{bare_ascii, page_title, people::People, shell_word::typed_page};
+use crate::{
+    api::increment::{OwnVote, PendingSeal, Received, SealedChanges, Silence, VisitReport},
+    governance::route::{Errand, Stop},
+    util::plural::{counted, joined},
+};
+
+/// What has happened on this machine, one fact on each line.
+pub(crate) fn changes(report: &VisitReport) -> Vec<String> {
+    let mut lines = Vec::new();
+    lines.extend(report.received.map(|received| news(report, received)));
+    lines.extend(report.sealed.as_ref().map(|sealed| final_changes(sealed, report.height)));
+
+    lines.extend(report.signed.map(|vote| match vote {
+        OwnVote::Seal => "this machine has signed the next seal".to_owned(),
+        OwnVote::NextRound => {
+            "this machine has voted to let another machine propose the seal".to_owned()
+        }
+    }));
+    if let Some(PendingSeal { percent, due, .. }) = &report.next_seal {
+        lines.extend(percent.map(|percent| format!("the seal has {percent} % of its signatures")));
+        lines.extend(due.map(|due| format!("the next seal cannot be proposed before {due}")));
+    }
+    lines
+}
+
+fn news(report: &VisitReport, received: Received) -> String {
+    let page = page_title(&report.name);
+    let counts = [
+        (received.seals, "seal"),
+        (received.statements, "statement"),
+        (received.signatures, "signature"),
+    ];
+
+    let mut parts = Vec::new();
+    for (count, noun) in counts {
+        if count > 0 {
+            parts.push(counted(count, noun));
+        }
+    }
+
+    if !parts.is_empty() {
+        format!("new for {page}: {}", parts.join(", "))
+    } else if received.height < report.height && report.sealed.is_none() {
+        format!("nothing is new: {page} is newer on this machine than in the file")
+    } else {
+        format!("nothing is new: {page} already has all of this file")
+    }
+}
+
+fn final_changes(sealed: &SealedChanges, height: u64) -> String {
+    let mut parts: Vec<String> = sealed.names.iter().map(bare_ascii).collect();
+    if sealed.more_names > 0 {
+        parts.push(counted(sealed.more_names, "more name"));
+    }
+    if sealed.has_roster_change {
+        parts.push("a change of members or rules".to_owned());
+    }
+
+    if parts.is_empty() {
+        return format!("the seal at height {height} is complete");
+    }
+    format!("final at height {height}: {}", parts.join(", "))
+}
+
+/// Why this machine has not signed, and what helps.
+pub(crate) fn silence(report: &VisitReport) -> Option<String> {
+    let cause = match report.next_seal.as_ref()?.silence.as_ref()? {
+        Silence::HeldBack(problem) => return Some(problem.to_string()),
+        Silence::Restored => {
+            "Its data was restored or copied, so it may have forgotten what it has signed"
+        }
+        Silence::MayBeCopy => {
+            "Windows cannot show whether its data is an old copy, which may lack what it has signed"
+        }
+    };
+    Some(format!(
+        "this machine passes signatures on, but signs no seal from a file\n\
+         {cause}\n\
+         It signs again once djdns runs here and connects to other machines of {}",
+        page_title(&report.name)
+    ))
+}
+
+/// Whose machine the file should visit next, and its substitutes.
+pub(crate) fn next_stops(report: &VisitReport, people: &People) -> Vec<String> {
+    let Some((Stop { member, errand }, substitutes)) = report.route.stops.split_first() else {
+        return vec!["No other machine needs a file now".to_owned()];
+    };
+
+    let purpose = match errand {
+        Errand::Propose => "to propose the seal".to_owned(),
+        Errand::Sign => "to sign the seal".to_owned(),
+        Errand::Host => format!("to run `djdns host {}` there", selector(report)),
+        Errand::Vote => "for a vote".to_owned(),
+        Errand::CatchUp => "which lacks the newest seal".to_owned(),
+        Errand::PassOn => "to continue the seal".to_owned(),
+    };
+    let mut lines = vec![format!("Next: the machine of {}, {purpose}", people.person(member))];
+
+    if !substitutes.is_empty() {
+        let names = joined(substitutes.iter().map(|stop| people.person(&stop.member)), ", ");
+        lines.push(format!("If that machine is not available: {names}"));
+    }
+    let turn_ends = report.next_seal.as_ref().and_then(|seal| seal.turn_ends);
+    if let Some(end) = turn_ends.filter(|_| *errand == Errand::Propose) {
+        lines.push(format!("Without it, the other machines can take over after {end}"));
+    }
+    lines
+}
+
+/// The command that writes the next file, without its destination.
+pub(crate) fn export_command(report: &VisitReport) -> String {
+    format!("djdns page export {} --since {}", selector(report), report.route.since)
+}
+
+fn selector(report: &VisitReport) -> String {
+    if report.is_named { typed_page(&report.name) } else { report.page.short() }
+}
