@@ -88,7 +88,9 @@ class Disagreements(lab.Test):
         self.club.approve(member.run("requests", "ourtown", request, "--approve", "-q").split()[0], member)
 
     def wait_for_seal(self, request, home):
-        state = lambda: json.loads(home.run("request", "status", request, "--json", check=False))["operation_state"]
+        def state():
+            return json.loads(home.run("request", "status", request, "--json", check=False))["operation_state"]
+
         lab.wait_for(lambda: state() == "sealed", f"the seal of {home.name}'s request")
 
     def test_the_released_node_approves_a_whole_rename(self):
