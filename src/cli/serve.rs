@@ -2,7 +2,7 @@
 
 use std::{
     env,
-    net::SocketAddr,
+    net::{Ipv4Addr, SocketAddr},
     path::{Path, PathBuf},
 };
 
@@ -10,7 +10,7 @@ use clap::Args;
 
 use super::{Global, beginning, context::Context, hooks::CliHooks};
 use crate::{
-    api::report::Status,
+    api::{files::SERVICE_DATA_DIR, report::Status},
     client::{
         ClientError, Options, Result, background,
         hooks::ClientHooks,
@@ -47,8 +47,8 @@ use crate::{
 /// `djdns config reload` it reads its configuration again without losing a query.
 ///
 /// If port 53 is taken or not permitted, the daemon uses port 5300. That is enough for djdns's own commands and for sites.
-/// `djdns system enable` makes every program use djdns. To get a taken port 53, stop the program that has it, or
-/// choose another address, such as `--dns 127.0.0.2:53`.
+/// `djdns system enable` makes every program use djdns. On Linux, port 53 stays with a server that had it once, also while that
+/// server is stopped. To take the port, give `--dns 127.0.0.1:53`.
 ///
 /// DNS over TLS, HTTPS and QUIC have to be turned on. `djdns status --details` shows their certificate. Peers,
 /// which are other nodes that exchange pages with this one, connect on UDP port 31415.
@@ -288,6 +288,24 @@ impl Serve {
         })
     }
 
+    /// The ports that this daemon leaves to other programs.
+    fn ports(&self, config: &Config, data_dir: &Path) -> Ports {
+        let mut ports = Ports::load(data_dir);
+
+        // The service and the package's socket unit add port 53 to any configured addresses.
+        let is_service = self.service.is_some();
+        let is_default = self.dns.is_empty() && config.dns.is_empty();
+        if is_default || is_service || data_dir == Path::new(SERVICE_DATA_DIR) {
+            ports.port_53.find_other_servers(data_dir);
+        }
+
+        // The machine's nameserver needs port 53. Behind another server, it keeps the port to which that server forwards.
+        if is_service && !ports.port_53.is_left(Ipv4Addr::LOCALHOST.into()) {
+            ports.forget(ports::DNS);
+        }
+        ports
+    }
+
     fn serve(self, context: &Context) -> Result<()> {
         let data_dir = data_dir(context)?;
         check_none_runs(&data_dir)?;
@@ -302,11 +320,7 @@ impl Serve {
         }
 
         let mut listeners = self.listeners(&config, &data_dir)?;
-        let mut ports = Ports::load(&data_dir);
-        if self.service.is_some() {
-            // The machine's nameserver needs port 53.
-            ports.forget(ports::DNS);
-        }
+        let mut ports = self.ports(&config, &data_dir);
         ports.assign(&mut listeners);
 
         config.content.argument = listeners.content;
@@ -315,7 +329,7 @@ impl Serve {
         let public_address = PublicAddressSetting { argument: self.public_address, configured };
         let mut dns = if self.dns.is_empty() { config.dns.clone() } else { self.dns };
         if self.service.is_some() {
-            Features::add_service_addresses(&mut dns);
+            Features::add_service_addresses(&mut dns, &ports.port_53);
         }
         let or = |said: Vec<SocketAddr>, configured: &[SocketAddr]| match said.is_empty() {
             true => configured.to_vec(),

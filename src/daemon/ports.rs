@@ -8,6 +8,8 @@ use std::{
     path::Path,
 };
 
+use serde::{Serialize, de::DeserializeOwned};
+
 use crate::{
     api::{
         files::SERVICE_DATA_DIR,
@@ -28,9 +30,13 @@ use crate::{
     store::{
         Store, atomic_file,
         disk::RealDisk,
-        files::{Format, PORTS},
+        files::{Declared, Format, PORTS},
     },
 };
+
+mod port_53;
+
+pub(crate) use port_53::{Port53, SECOND_LOOPBACK};
 
 /// The names of the core's listeners. Each is the name of its setting.
 pub(crate) const DNS: &str = "dns";
@@ -79,6 +85,7 @@ pub(crate) struct Ports {
     start: Option<u16>,
     /// The listeners that have moved at this start, each with the port that was taken.
     moved: Vec<(&'static str, u16)>,
+    pub port_53: Port53,
 }
 
 /// The addresses of the core's listeners, except DNS. `None` stands for a default that may move.
@@ -124,24 +131,19 @@ impl Configured {
 impl Ports {
     /// Reads the ports of a data directory, which need not exist. After damage, the ports are chosen again.
     pub(crate) fn load(data_dir: &Path) -> Ports {
-        let stored = match PORTS.format {
-            Format::Framed(magic) => {
-                atomic_file::read(&RealDisk, &data_dir.join(PORTS.name), &magic).ok().flatten()
-            }
-            _ => None,
-        };
-        let by_listener = stored.and_then(|bytes| serde_json::from_slice(&bytes).ok());
         let hash = Id::hash(&[data_dir.as_os_str().as_encoded_bytes()]);
 
         Ports {
-            by_listener: by_listener.unwrap_or_default(),
+            by_listener: read_json(data_dir, PORTS),
             start: Some((hash.as_bytes()[0] % STARTS).into()),
             moved: Vec::new(),
+            port_53: Port53::load(data_dir),
         }
     }
 
     /// Logs and stores the ports that have moved at this start.
     pub(crate) fn save(&self, store: &Store) {
+        self.port_53.save(store);
         if self.moved.is_empty() {
             return;
         }
@@ -150,10 +152,7 @@ impl Ports {
             let port = self.get(listener).unwrap_or(*taken);
             tracing::warn!("port {taken} is taken, so `{listener}` has port {port} from now on");
         }
-        let content = serde_json::to_vec(&self.by_listener).unwrap_or_default();
-        if let Err(error) = store.save(PORTS, &content) {
-            tracing::warn!("cannot save the ports: {:#}", anyhow::Error::from(error));
-        }
+        save_json(store, PORTS, &self.by_listener);
     }
 
     /// The port that a listener has in place of its default.
@@ -256,6 +255,21 @@ impl Ports {
             self.moved.push((listener, taken));
         }
         self.get(listener)
+    }
+}
+
+/// The content of a file, or the default if the file is missing or damaged.
+fn read_json<T: DeserializeOwned + Default>(data_dir: &Path, file: &Declared) -> T {
+    let Format::Framed(magic) = file.format else { return T::default() };
+    let stored = atomic_file::read(&RealDisk, &data_dir.join(file.name), &magic).ok().flatten();
+
+    stored.and_then(|bytes| serde_json::from_slice(&bytes).ok()).unwrap_or_default()
+}
+
+fn save_json(store: &Store, file: &'static Declared, content: &impl Serialize) {
+    let content = serde_json::to_vec(content).unwrap_or_default();
+    if let Err(error) = store.save(file, &content) {
+        tracing::warn!("cannot save the ports: {:#}", anyhow::Error::from(error));
     }
 }
 

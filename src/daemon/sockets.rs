@@ -24,7 +24,7 @@ use crate::{
     dns::{Access, Encrypted, ListenError, Listeners, is_present},
     hooks::Features,
     http::Http,
-    os::{platform::Platform, privileges, service_manager},
+    os::{platform::Platform, port_owner, privileges, service_manager},
     peers::sockets::PeerSockets,
     text::problem::at_start,
 };
@@ -145,21 +145,8 @@ impl BoundSockets {
         }
     }
 
-    /// Sockets for plain DNS that lack port 53 of `wanted`, and answer on `instead`.
-    fn instead_of(
-        wanted: SocketAddr,
-        error: &ListenError,
-        listeners: Listeners,
-        instead: SocketAddr,
-    ) -> BoundSockets {
-        let (reason, is_udp) = match error {
-            ListenError::Taken { holder, transport, .. } => {
-                (BindReason::Taken(holder.clone()), *transport == "udp")
-            }
-            ListenError::NotAllowed(_) => (BindReason::NotAllowed, true),
-            _ => (BindReason::Other, true),
-        };
-        let failure = BindFailure { address: wanted, is_udp, reason, cause: sentence(error) };
+    /// Sockets for plain DNS that lack port 53 of an address, and answer on `instead`.
+    fn instead_of(failure: BindFailure, listeners: Listeners, instead: SocketAddr) -> BoundSockets {
         let problems = vec![Problem::new(ProblemKind::DefaultPortUnavailable { failure, instead })];
         BoundSockets { problems, ..BoundSockets::dns_only(listeners) }
     }
@@ -192,35 +179,58 @@ impl BoundSockets {
 
         let [v4, v6] = [IpAddr::V4(Ipv4Addr::LOCALHOST), IpAddr::V6(Ipv6Addr::LOCALHOST)]
             .map(|ip| SocketAddr::new(ip, 53));
+        if ports.port_53.was_left(v4.ip()) {
+            return BoundSockets::bind_fallback(left_to_other_server(v4), ports);
+        }
         let listeners = match Listeners::bind(&[v4]) {
             Ok(listeners) => listeners,
-            Err(error) => return BoundSockets::bind_fallback(v4, &error, ports),
+            Err(error) => return BoundSockets::bind_fallback(failure(v4, &error), ports),
         };
+
+        if ports.port_53.was_left(v6.ip()) {
+            return Ok(BoundSockets::instead_of(left_to_other_server(v6), listeners, v4));
+        }
         Ok(match Listeners::bind(&[v6]) {
             Ok(more) => BoundSockets::dns_only(listeners.and(more)),
             // Without IPv6 on this machine, IPv4 is enough.
             Err(ListenError::NoSuchAddress(_)) => BoundSockets::dns_only(listeners),
-            Err(error) => BoundSockets::instead_of(v6, &error, listeners, v4),
+            Err(error) => BoundSockets::instead_of(failure(v6, &error), listeners, v4),
         })
     }
 
-    /// Another port in place of `wanted`. Beside another daemon that is the normal state, and no problem.
-    fn bind_fallback(
-        wanted: SocketAddr,
-        error: &ListenError,
-        ports: &mut Ports,
-    ) -> anyhow::Result<BoundSockets> {
+    /// Another port in place of port 53. Beside another daemon that is the normal state, and no problem.
+    fn bind_fallback(failure: BindFailure, ports: &mut Ports) -> anyhow::Result<BoundSockets> {
         if let Some(moved) = ports.choose(ports::DNS, Transport::Dns, &[DNS_FALLBACK]) {
             return Ok(BoundSockets::dns_only(bind(&moved)?));
         }
 
-        let listeners = bind(&[DNS_FALLBACK]).with_context(|| sentence(error))?;
+        let listeners = bind(&[DNS_FALLBACK]).with_context(|| failure.cause.clone())?;
         if ports.is_second_daemon() {
             ports.keep_dns(DNS_FALLBACK.port());
             return Ok(BoundSockets::dns_only(listeners));
         }
-        Ok(BoundSockets::instead_of(wanted, error, listeners, DNS_FALLBACK))
+        Ok(BoundSockets::instead_of(failure, listeners, DNS_FALLBACK))
     }
+}
+
+/// Why a default address cannot be bound.
+fn failure(address: SocketAddr, error: &ListenError) -> BindFailure {
+    let (reason, is_udp) = match error {
+        ListenError::Taken { holder, transport, .. } => {
+            (BindReason::Taken(holder.clone()), *transport == "udp")
+        }
+        ListenError::NotAllowed(_) => (BindReason::NotAllowed, true),
+        _ => (BindReason::Other, true),
+    };
+    BindFailure { address, is_udp, reason, cause: sentence(error) }
+}
+
+/// Why a default address is not even tried. The other server may not run yet.
+fn left_to_other_server(address: SocketAddr) -> BindFailure {
+    let holder = port_owner::of("udp", address);
+    let cause = format!("{address} is left to the server that had it before");
+
+    BindFailure { address, is_udp: true, reason: BindReason::Taken(holder), cause }
 }
 
 /// Binds these addresses, and explains a conflict.

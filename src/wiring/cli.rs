@@ -14,6 +14,7 @@ use crate::{
         hooks::CliHooks,
     },
     client::{Client, Result, status::UserStatus},
+    daemon::ports::Port53,
     features::{agents, gateway, music, services, sites, system, updates},
     hooks::Features,
     mcp::tools::{Tool, ToolHooks},
@@ -68,8 +69,8 @@ impl CliHooks for Features {
         std::env::var_os(system::daemon::SERVICE_DIR_VARIABLE).map(PathBuf::from)
     }
 
-    fn add_service_addresses(dns: &mut Vec<SocketAddr>) {
-        system::cli::runner::add_port_53(dns);
+    fn add_service_addresses(dns: &mut Vec<SocketAddr>, port_53: &Port53) {
+        system::cli::runner::add_port_53(dns, port_53);
     }
 
     fn serve_for_service(

@@ -56,6 +56,7 @@ const CONSEQUENCES: Consequences = &[
     (&["addresses"], "`djdns status` does not report names with an earlier address"),
     (&["port"], "The router may forward another port"),
     (&["ports"], "The daemon takes the default ports, or else finds free ports again"),
+    (&["port-53-taken"], "The daemon takes port 53 if it is free at the next start"),
     (&["beacon"], "After a wrong clock, peers may keep this node's old addresses"),
     (&["inventory"], "It is written again. A file that is deleted together with it is not missed"),
     (&["dns-cert.pem", "dns-cert.previous.pem"], "A new certificate is made, with the same pin"),

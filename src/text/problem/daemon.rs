@@ -230,7 +230,7 @@ pub(super) fn fallback_line(platform: Platform, failure: &BindFailure, port: u16
     let why = match &failure.reason {
         BindReason::NotAllowed => "port 53 is not permitted".to_owned(),
         BindReason::Taken(Some(holder)) => format!("port 53 is taken by {}", holder.name),
-        BindReason::Taken(None) => "port 53 is taken".to_owned(),
+        BindReason::Taken(None) => "port 53 belongs to another server".to_owned(),
         _ => failure.cause.clone(),
     };
     let step = match platform {
@@ -294,6 +294,10 @@ fn remedies_elsewhere(
     free.into_iter().chain([other]).collect()
 }
 
+/// How a user asks for a port 53 that another server had.
+pub(crate) const TAKE_PORT_53: &str =
+    "set `dns = [\"127.0.0.1:53\"]` in the configuration, and run `djdns serve --restart`";
+
 fn remedies(failure: &BindFailure, second: SocketAddr) -> Vec<String> {
     let mut ways = vec![format!(
         "keep {second}. `djdns system enable` makes this machine's programs use djdns"
@@ -313,6 +317,7 @@ fn remedies(failure: &BindFailure, second: SocketAddr) -> Vec<String> {
             failure.owner_command(Platform::Linux)
         ),
     });
+    ways.push(format!("once the port is free for good, take it: {TAKE_PORT_53}"));
     ways.push(
         "answer on another address of this machine, where port 53 may be free: `--dns \
          127.0.0.2:53`"

@@ -9,7 +9,11 @@ use std::{
 use crate::{
     client::{ClientError, Result},
     clock,
-    daemon::{log_output, systemd::notify},
+    daemon::{
+        log_output,
+        ports::{Port53, SECOND_LOOPBACK},
+        systemd::notify,
+    },
     features::system::{
         api::SystemError,
         client::{
@@ -23,7 +27,7 @@ use crate::{
 };
 
 /// The addresses at which the service on Linux tries to get port 53. The second is for a machine with another local resolver.
-const PORT_53_ADDRESSES: [Ipv4Addr; 2] = [Ipv4Addr::LOCALHOST, Ipv4Addr::new(127, 0, 0, 153)];
+const PORT_53_ADDRESSES: [Ipv4Addr; 2] = [Ipv4Addr::LOCALHOST, SECOND_LOOPBACK];
 
 /// Runs the daemon. `dir` gets its log, or on Linux the cause of its failure.
 pub fn run_daemon(dir: &Path, serve: impl FnOnce() -> Result<()> + Send + 'static) -> Result<()> {
@@ -66,7 +70,7 @@ fn wait_for_data_dir(report: &Path, cause: SystemError) -> Result<()> {
 }
 
 /// Adds port 53 to the service's addresses for DNS, because resolv.conf can name no other port.
-pub fn add_port_53(dns: &mut Vec<SocketAddr>) {
+pub fn add_port_53(dns: &mut Vec<SocketAddr>, port_53: &Port53) {
     let is_usable = |address: &SocketAddr| {
         address.port() == 53 && (address.ip().is_loopback() || address.ip().is_unspecified())
     };
@@ -77,7 +81,9 @@ pub fn add_port_53(dns: &mut Vec<SocketAddr>) {
     }
 
     let is_free = |address: &SocketAddr| {
-        UdpSocket::bind(address).is_ok() && TcpListener::bind(address).is_ok()
+        !port_53.is_left(address.ip())
+            && UdpSocket::bind(address).is_ok()
+            && TcpListener::bind(address).is_ok()
     };
     let mut candidates = PORT_53_ADDRESSES.map(|ip| SocketAddr::from((ip, 53)));
     if systemd::first_address() == Some(candidates[1]) {
