@@ -53,7 +53,7 @@ use crate::{
 /// DNS over TLS, HTTPS and QUIC have to be turned on. `djdns status --details` shows their certificate. Peers,
 /// which are other nodes that exchange pages with this one, connect on UDP port 31415.
 ///
-/// If another daemon on this machine has a default port, this daemon takes a free port and keeps it. `djdns config show`
+/// If another program on this machine has a default port, this daemon takes a free port and keeps it. `djdns config show`
 /// lists the ports.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns serve --dns 127.0.0.1:5300 --peer 192.0.2.7:31415")]
@@ -273,8 +273,8 @@ impl Serve {
     }
 
     /// The addresses that the options or else the configuration give.
-    fn listeners(&self, config: &Config, data_dir: &Path) -> Result<Configured> {
-        let configured = Configured::new(config, data_dir, &environment);
+    fn listeners(&self, config: &Config) -> Result<Configured> {
+        let configured = Configured::new(config, &environment);
         let peers = match &self.listen[..] {
             [] => configured.peers,
             given => Some(PeerListen::of(given).map_err(ClientError::invalid)?),
@@ -319,7 +319,7 @@ impl Serve {
             return start_in_background(context, &data_dir);
         }
 
-        let mut listeners = self.listeners(&config, &data_dir)?;
+        let mut listeners = self.listeners(&config)?;
         let mut ports = self.ports(&config, &data_dir);
         ports.assign(&mut listeners);
 

@@ -160,7 +160,7 @@ impl Client {
 /// This node's beacon.
 fn own(client: &mut Client, letters: usize) -> Result<BeaconReport> {
     let data_dir = client.data_dir()?;
-    let port = match Configured::new(&client.config()?, &data_dir, &environment).peers {
+    let port = match Configured::new(&client.config()?, &environment).peers {
         Some(listen) => listen.addresses().first().map(SocketAddr::port),
         None => Ports::load(&data_dir).get(ports::PEERS),
     };

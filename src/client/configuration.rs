@@ -150,10 +150,10 @@ impl Client {
     }
 }
 
-/// Replaces the default ports that the daemon has left to another daemon.
+/// Replaces the default ports that the daemon has left to another program.
 fn show_moved_ports(settings: &mut [Setting], config: &config::Config, data_dir: &Path) {
     let ports = Ports::load(data_dir);
-    let configured = Configured::new(config, data_dir, &environment);
+    let configured = Configured::new(config, &environment);
     let default = Origin::Default.to_string();
 
     for setting in settings {

@@ -1,4 +1,4 @@
-//! Finds free ports for a daemon whose default ports belong to another daemon, and keeps them across restarts.
+//! Finds free ports for a daemon whose default ports belong to another program, and keeps them across restarts.
 //!
 //! Only defaults move. A port that the user has configured is used as it is, and reported if it is taken.
 
@@ -11,10 +11,7 @@ use std::{
 use serde::{Serialize, de::DeserializeOwned};
 
 use crate::{
-    api::{
-        files::SERVICE_DATA_DIR,
-        problem::{BindFailure, BindReason},
-    },
+    api::problem::{BindFailure, BindReason},
     config::{
         Config, Environment, content,
         dht::{self, DhtListen},
@@ -25,7 +22,6 @@ use crate::{
     dns::{ListenError, Listeners},
     http::Http,
     id::Id,
-    os::port_owner::Holder,
     peers,
     store::{
         Store, atomic_file,
@@ -67,16 +63,6 @@ pub(crate) enum Transport {
     Dns,
 }
 
-/// Whether a listener can have an address.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Use {
-    /// Not in use. Binding can still fail, and is reported then.
-    Free,
-    /// In use by djdns, or by a program of another user, whose name the system does not show.
-    ByDaemon,
-    ByOtherProgram,
-}
-
 /// The ports that a node uses in place of the defaults.
 #[derive(Debug, Default)]
 pub(crate) struct Ports {
@@ -99,10 +85,9 @@ pub(crate) struct Configured {
 impl Configured {
     /// The settings of a configuration.
     ///
-    /// The package's file for all users spells out the defaults. A user's own node reads it too, but that user has chosen nothing.
-    pub(crate) fn new(config: &Config, data_dir: &Path, env: Environment<'_>) -> Configured {
-        let is_shared = config.file == Some(directories::system_file(env))
-            && data_dir != Path::new(SERVICE_DATA_DIR);
+    /// The package's file for all users spells out the defaults, so these values are no choice of a user.
+    pub(crate) fn new(config: &Config, env: Environment<'_>) -> Configured {
+        let is_shared = config.file == Some(directories::system_file(env));
         let is_chosen = |is_default: bool| !(is_shared && is_default);
 
         Configured {
@@ -189,9 +174,8 @@ impl Ports {
         }
         // The other daemon binds the DHT's port only while it uses the DHT.
         self.choose_by(DHT, dht::USUAL.port(), |port| match port == dht::USUAL.port() {
-            true if have_peers_moved => Use::ByDaemon,
-            true => Use::Free,
-            false => probe(Transport::Udp, SocketAddr::new((*dht::USUAL.ip()).into(), port)),
+            true => have_peers_moved,
+            false => is_taken(Transport::Udp, SocketAddr::new((*dht::USUAL.ip()).into(), port)),
         });
     }
 
@@ -224,33 +208,30 @@ impl Ports {
         defaults: &[SocketAddr],
     ) -> Option<Vec<SocketAddr>> {
         let at = |port| defaults.iter().map(move |default| SocketAddr::new(default.ip(), port));
-        let use_of = |port| {
-            let mut uses = at(port).map(|address| probe(transport, address));
-            uses.find(|found| *found != Use::Free).unwrap_or(Use::Free)
-        };
+        let is_in_use = |port| at(port).any(|address| is_taken(transport, address));
 
-        let port = self.choose_by(listener, defaults.first()?.port(), use_of)?;
+        let port = self.choose_by(listener, defaults.first()?.port(), is_in_use)?;
         Some(at(port).collect())
     }
 
-    /// The port of a listener in place of `default`. If the user's own program has the default, she is told and decides.
+    /// The port of a listener in place of `default`.
     fn choose_by(
         &mut self,
         listener: &'static str,
         default: u16,
-        use_of: impl Fn(u16) -> Use,
+        is_in_use: impl Fn(u16) -> bool,
     ) -> Option<u16> {
         let start = self.start?;
         let taken = match self.get(listener) {
-            Some(kept) if use_of(kept) == Use::Free => return Some(kept),
+            Some(kept) if !is_in_use(kept) => return Some(kept),
             Some(kept) => kept,
-            None if use_of(default) == Use::ByDaemon => default,
+            None if is_in_use(default) => default,
             None => return None,
         };
 
         let mut candidates =
             (0..CANDIDATES).map(|n| default + FIRST_OFFSET + (start + n) % CANDIDATES * STEP);
-        if let Some(port) = candidates.find(|port| use_of(*port) == Use::Free) {
+        if let Some(port) = candidates.find(|port| !is_in_use(*port)) {
             self.by_listener.insert(listener.to_owned(), port);
             self.moved.push((listener, taken));
         }
@@ -273,8 +254,8 @@ fn save_json(store: &Store, file: &'static Declared, content: &impl Serialize) {
     }
 }
 
-/// Binds an address as its listener would, and closes it again.
-fn probe(transport: Transport, address: SocketAddr) -> Use {
+/// Binds an address as its listener would, and closes it again. The listener reports any other failure.
+fn is_taken(transport: Transport, address: SocketAddr) -> bool {
     let reason = match transport {
         Transport::Tcp => {
             Http::bind(address).err().map(|error| BindFailure::of_tcp(address, &error).reason)
@@ -288,13 +269,7 @@ fn probe(transport: Transport, address: SocketAddr) -> Use {
         },
     };
 
-    match reason {
-        Some(BindReason::Taken(Some(Holder { name, .. }))) if !name.starts_with("djdns") => {
-            Use::ByOtherProgram
-        }
-        Some(BindReason::Taken(_)) => Use::ByDaemon,
-        _ => Use::Free,
-    }
+    matches!(reason, Some(BindReason::Taken(_)))
 }
 
 #[cfg(test)]
@@ -308,26 +283,25 @@ mod tests {
     }
 
     /// Chooses the port for HTTP while these ports are in use.
-    fn choose(ports: &mut Ports, taken: &[u16], by: Use) -> Option<u16> {
-        ports.choose_by(HTTP, 8053, |port| if taken.contains(&port) { by } else { Use::Free })
+    fn choose(ports: &mut Ports, taken: &[u16]) -> Option<u16> {
+        ports.choose_by(HTTP, 8053, |port| taken.contains(&port))
     }
 
     #[test]
-    fn a_default_moves_only_for_another_daemon() {
-        assert_eq!(choose(&mut ports(0), &[], Use::ByDaemon), None);
-        assert_eq!(choose(&mut ports(0), &[8053], Use::ByOtherProgram), None);
-        assert_eq!(choose(&mut ports(0), &[8053, 8153], Use::ByDaemon), Some(8163));
-        assert_eq!(choose(&mut ports(3), &[8053], Use::ByDaemon), Some(8183));
-        assert_eq!(choose(&mut Ports::default(), &[8053], Use::ByDaemon), None);
+    fn a_default_moves_only_if_it_is_taken() {
+        assert_eq!(choose(&mut ports(0), &[]), None);
+        assert_eq!(choose(&mut ports(0), &[8053, 8153]), Some(8163));
+        assert_eq!(choose(&mut ports(3), &[8053]), Some(8183));
+        assert_eq!(choose(&mut Ports::default(), &[8053]), None);
     }
 
     #[test]
     fn a_port_is_kept_until_it_is_taken() {
         let mut ports = ports(0);
-        assert_eq!(choose(&mut ports, &[8053], Use::ByDaemon), Some(8153));
+        assert_eq!(choose(&mut ports, &[8053]), Some(8153));
 
-        assert_eq!(choose(&mut ports, &[], Use::ByDaemon), Some(8153));
-        assert_eq!(choose(&mut ports, &[8153], Use::ByOtherProgram), Some(8163));
+        assert_eq!(choose(&mut ports, &[]), Some(8153));
+        assert_eq!(choose(&mut ports, &[8153]), Some(8163));
         assert_eq!(ports.moved, [(HTTP, 8053), (HTTP, 8153)]);
     }
 
@@ -348,19 +322,18 @@ mod tests {
     #[test]
     fn defaults_in_the_shared_file_are_no_choice() {
         let mut config = Config::parse(crate::config::EXAMPLE).unwrap();
-        let defaults = |config: &Config, dir: &str| {
-            let configured = Configured::new(config, Path::new(dir), &|_| None);
+        let defaults = |config: &Config| {
+            let configured = Configured::new(config, &|_| None);
             [HTTP, CONTENT, PEERS, DHT].map(|listener| configured.is_default(listener))
         };
 
         config.file = Some("own.toml".into());
-        assert_eq!(defaults(&config, "own"), [false; 4]);
+        assert_eq!(defaults(&config), [false; 4]);
 
         config.file = Some(directories::system_file(&|_| None));
-        assert_eq!(defaults(&config, "own"), [true; 4]);
-        assert_eq!(defaults(&config, SERVICE_DATA_DIR), [false; 4]);
+        assert_eq!(defaults(&config), [true; 4]);
 
         config.http = Some(HttpListen::Off);
-        assert_eq!(defaults(&config, "own"), [false, true, true, true]);
+        assert_eq!(defaults(&config), [false, true, true, true]);
     }
 }

@@ -240,9 +240,17 @@ class Gateway(lab.Test):
             home.stop()
         self.assertIn("other machines can reach", home.execute("djdns", "serve", "--web", "0.0.0.0:8055", check=False).stderr)
         with home.network(), socket.create_server(("::1", 8055), family=socket.AF_INET6):
-            home.start()
+            home.start("--web", "[::1]:8055")
             self.assertIn("[::1]:8055 is taken", home.run("status"))
             self.assertIn("192.0.2.42", home.run("resolve", "brickwindows.ff.ct"))
+            home.stop()
+            home.start()
+            home.stop()
+
+        # The default stays with the other program, also while that is stopped.
+        home.start()
+        self.assertFalse(answers(8055))
+        self.assertEqual(home.execute("djdns", "open", "djdns", "--print", check=False).returncode, 0)
 
 
 lab.main()

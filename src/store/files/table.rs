@@ -53,7 +53,7 @@ files! {
     CLOCK = "clock" Cache Framed(*b"djdnscl1"), Never, "the last trusted time";
     ADDRESSES = "addresses" Cache Framed(*b"djdnsad1"), Never, "this machine's earlier addresses";
     PORT = "port" Cache Framed(*b"djdnspo1"), Never, "the port that the router forwarded last";
-    PORTS = "ports" Cache Framed(*b"djdnsps1"), Never, "the ports in place of defaults that another daemon has";
+    PORTS = "ports" Cache Framed(*b"djdnsps1"), Never, "the ports in place of defaults that another program had";
     PORT_53 = "port-53-taken" Cache Framed(*b"djdnspt1"), Never, "the addresses whose port 53 another server had";
     BEACON = "beacon" Cache Framed(*b"djdnsbe1"), Never, "when the last beacon expires";
     INVENTORY = "inventory" Cache Own, Never, "which of the files above exist, and which were lost";
