@@ -8,7 +8,7 @@ mod pages;
 mod peers;
 mod storage;
 
-pub(crate) use daemon::no_host_name;
+pub(crate) use daemon::{TAKE_PORT_53, no_host_name};
 pub(crate) use headlines::headline;
 
 use std::{

@@ -9,6 +9,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::{api::error::client::ClientError, os::platform::Platform};
 
+pub(crate) mod other_server;
+
 /// The nameservers of this machine. Serializes as in `djdns system status --json`; `Display` gives the text.
 #[derive(Clone, Debug, Serialize)]
 #[non_exhaustive]
@@ -170,6 +172,7 @@ pub(crate) enum NameserverProblem {
     },
     SharedWithVpn,
     SettingsNeedTls,
+    OtherServer(other_server::OtherServerProblem),
     FallbackBlocked {
         path: String,
     },
@@ -257,6 +260,7 @@ pub(crate) enum Advice {
         is_limited: bool,
     },
     WidensWithSettings,
+    BehindOtherServer,
     RestoredAfterVpn,
     FallbackQuestion,
     NoFallback,

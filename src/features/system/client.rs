@@ -17,6 +17,7 @@ pub(crate) mod https;
 mod later;
 mod managers;
 mod network_manager;
+mod other_server;
 mod plain;
 mod plan;
 mod probe;
@@ -270,7 +271,14 @@ impl Client {
         let served = daemon.as_ref().map_or(Vec::new(), |(_, domains)| domains.clone());
         let desired = nameserver.desired(&root, choices.all, served.clone())?;
         let domains = [served, desired.domains.clone()].concat();
-        if let Some((status, _)) = &daemon {
+        if let Some((status, served)) = &daemon {
+            // The other server would pass for djdns at the default address.
+            if nameserver.addresses.is_empty()
+                && !root.has(record::RECORD)
+                && let Some(problem) = other_server::in_place_of(&root, status, served)
+            {
+                return Err(ClientError::refused(problem));
+            }
             check_port(nameserver, &desired, &status.dns, options)?;
         }
         may_enable(&root, &desired)?;

@@ -19,6 +19,8 @@ use crate::{
     util::plural::joined,
 };
 
+mod other_server;
+
 /// How the user runs a subcommand of `djdns system`. Except on Windows, the command itself asks for the password.
 fn command(platform: Platform, words: &str) -> String {
     match platform {
@@ -112,6 +114,10 @@ impl Display for Advice {
             WidensWithSettings => {
                 "other names go where they went before, also with a VPN\n\
                  djdns takes them as soon as you set upstreams, rules, overrides, validation or the query log".into()
+            }
+            BehindOtherServer => {
+                "another DNS server has port 53, so this machine's nameserver stays as it is\n\
+                 The real run prints the lines with which that server gets page names from djdns".into()
             }
             RestoredAfterVpn => {
                 "another program, probably a VPN, keeps resolv.conf for now\n\
@@ -380,6 +386,7 @@ impl NameserverProblem {
                 "your settings for other names have no effect, because they would end the machine's DNS over TLS";
                 "List tls://… servers in `upstreams`, or give up TLS with `djdns system enable --force`"
             ),
+            OtherServer(problem) => problem.advice(),
             FallbackBlocked { path } => advice!(
                 "the machine would lose its names if the service stopped, because {path} is immutable";
                 "Run `sudo chattr -i {}`", typed(path)

@@ -24,13 +24,18 @@ use crate::{
     control::{calls, client::Client as Connection},
     features::system::{api::SystemError, daemon::COMMON_SUFFIX, limits::GUARD_PROBE_TIMEOUT},
     os::users,
+    page::record::RecordType,
     random,
 };
 
 /// Response codes (RFC 1035 section 4.1.1).
-const NOERROR: u8 = 0;
+pub const NOERROR: u8 = 0;
 const SERVFAIL: u8 = 2;
 const NXDOMAIN: u8 = 3;
+
+/// Classes (RFC 1035 section 3.2.4).
+const INTERNET: u16 = 1;
+const CHAOS: u16 = 3;
 
 /// Timeout for an answer from this machine (choice: far longer than an answer takes).
 const PATIENCE: Duration = Duration::from_secs(2);
@@ -221,28 +226,53 @@ pub fn has_address(address: SocketAddr, name: &str) -> bool {
     query(address, name, PATIENCE).is_ok_and(|(rcode, answers)| rcode == NOERROR && answers > 0)
 }
 
+/// Queries the SOA record of a domain and returns the response code. dnsmasq may not forward a single label's query for A records.
+pub fn ask_soa(address: SocketAddr, domain: &str) -> std::io::Result<u8> {
+    Ok(exchange(address, domain, RecordType::SOA, INTERNET, PATIENCE)?[3] & 0x0f)
+}
+
+/// A server's response to the customary query for its version, as text. `None` if it does not respond.
+pub fn version(address: SocketAddr) -> Option<String> {
+    let response = exchange(address, "version.bind", RecordType::TXT, CHAOS, PATIENCE).ok()?;
+    Some(String::from_utf8_lossy(&response).into_owned())
+}
+
 /// The response code, and the number of answers.
 fn query(address: SocketAddr, name: &str, timeout: Duration) -> std::io::Result<(u8, u16)> {
+    let response = exchange(address, name, RecordType::A, INTERNET, timeout)?;
+    Ok((response[3] & 0x0f, u16::from_be_bytes([response[6], response[7]])))
+}
+
+/// Sends a query, and returns the response, which has at least a header.
+fn exchange(
+    address: SocketAddr,
+    name: &str,
+    rtype: RecordType,
+    class: u16,
+    timeout: Duration,
+) -> std::io::Result<Vec<u8>> {
     let any: SocketAddr =
         if address.is_ipv4() { ([0, 0, 0, 0], 0).into() } else { ([0u16; 8], 0).into() };
     let socket = UdpSocket::bind(any)?;
     socket.connect(address)?;
     socket.set_read_timeout(Some(timeout))?;
     let id: [u8; 2] = random::bytes();
-    // RFC 1035, 4.1: recursion desired, one question, of type A and class IN.
+    // RFC 1035, 4.1: recursion desired, one question.
     let mut query = [&id[..], &[1, 0, 0, 1, 0, 0, 0, 0, 0, 0]].concat();
     for label in name.split('.').filter(|label| !label.is_empty()) {
         query.push(label.len().min(63) as u8);
         query.extend(label.bytes().take(63));
     }
-    query.extend([0, 0, 1, 0, 1]);
+    query.push(0);
+    query.extend(rtype.0.to_be_bytes());
+    query.extend(class.to_be_bytes());
     socket.send(&query)?;
     let mut answer = [0; 512];
     let length = socket.recv(&mut answer)?;
     if length < 12 || answer[..2] != id || answer[2] & 0x80 == 0 {
         return Err(std::io::Error::new(ErrorKind::InvalidData, "the response is not valid DNS"));
     }
-    Ok((answer[3] & 0x0f, u16::from_be_bytes([answer[6], answer[7]])))
+    Ok(answer[..length].to_vec())
 }
 
 /// Runs commands one after the other, and returns a sentence for each that failed.

@@ -4,7 +4,7 @@
 //! machine's files, and [`fallback`] changes them back. This file has the actions.
 
 use std::{
-    net::{Ipv4Addr, SocketAddr},
+    net::SocketAddr,
     path::{Path, PathBuf},
 };
 
@@ -13,6 +13,7 @@ mod containers;
 mod engines;
 mod fallback;
 mod guard;
+mod household;
 mod install;
 mod link;
 mod lookup;
@@ -37,7 +38,7 @@ use super::{
     detect::{Governor, Sight, detect, nameservers},
     files::Root,
     firefox,
-    plan::DesiredSetup,
+    plan::{DesiredSetup, Plan},
     probe,
     record::{Phase, RECORD, Record},
     resolved, runner,
@@ -170,7 +171,7 @@ fn expected(root: &Root, record: &ServiceRecord) -> DesiredSetup {
     let mut suffixes = served.unwrap_or_default();
     suffixes.retain(|suffix| is_suffix(suffix));
 
-    let address = SocketAddr::from((Ipv4Addr::LOCALHOST, 53));
+    let address = household::expected_address(root, record);
     let with_relay = engines::is_any_installed(root);
     record.desired(&SuffixList { address, suffixes, needs: ResolverNeeds::default(), with_relay })
 }
@@ -182,8 +183,12 @@ fn check(
     record: &ServiceRecord,
     force: bool,
 ) -> Result<()> {
+    let desired = expected(root, record);
+    if household::is_behind(root, desired.addresses[0]) {
+        return Ok(());
+    }
     if vpn::holder(root, record)?.is_none() {
-        apply::planned(root, &expected(root, record))?;
+        apply::planned(root, &desired)?;
     }
     if force {
         return Ok(());
@@ -258,7 +263,10 @@ pub(super) fn enable(
         Some(list) => list,
         None => install(client, root, previous.as_ref(), &record)?,
     };
-    ask_about_fallback(client, &mut record, &list)?;
+    let is_behind = household::is_behind(root, list.address);
+    if !is_behind {
+        ask_about_fallback(client, &mut record, &list)?;
+    }
     record.address.get_or_insert(list.address);
 
     let already = was_applied && is_unchanged;
@@ -267,10 +275,18 @@ pub(super) fn enable(
     }
     install::await_guard(root, &record, &list).map_err(refused)?;
 
+    if is_behind {
+        report_service(client, &record);
+        let change = household::report(client, root, &record, &list, is_unchanged);
+        containers::report(client, root, previous.is_none());
+        return Ok(change);
+    }
+
     let desired = record.desired(&list);
     if !already {
         report(client, root, &record, &desired, &list);
     }
+    household::report(client, root, &record, &list, already);
     if !vpn::is_in_front(root, &record) {
         containers::report(client, root, previous.is_none());
     }
@@ -311,14 +327,15 @@ fn install(
         containers::start_relay();
         let list = install::start_daemon(client, root, record)?;
         // A machine that is offline can still be updated.
-        if is_new {
+        let is_checked = is_new && !household::is_behind(root, list.address);
+        if is_checked {
             probe::check(&record.desired(&list))?;
         }
 
         install::stop_guard(root)?;
         discard_edits(client, root)?;
         install::start_guard(root, record, &list)?;
-        if is_new
+        if is_checked
             && !vpn::is_in_front(root, record)
             && let Err(cause) = probe::by_system(&record.desired(&list))
         {
@@ -405,6 +422,15 @@ fn ask_about_fallback(
     Ok(())
 }
 
+fn report_service(client: &Client, record: &ServiceRecord) {
+    client.note(format!("{} starts at boot, with the pages in {}", record.unit(), record.data_dir));
+    if let Daemon::Own { options, .. } = &record.daemon
+        && !options.is_empty()
+    {
+        client.note(format!("it has the daemon's options: {}", options.join(" ")));
+    }
+}
+
 fn report(
     client: &Client,
     root: &Root,
@@ -412,12 +438,7 @@ fn report(
     desired: &DesiredSetup,
     list: &SuffixList,
 ) {
-    client.note(format!("{} starts at boot, with the pages in {}", record.unit(), record.data_dir));
-    if let Daemon::Own { options, .. } = &record.daemon
-        && !options.is_empty()
-    {
-        client.note(format!("it has the daemon's options: {}", options.join(" ")));
-    }
+    report_service(client, record);
 
     let account = match &record.daemon {
         Daemon::Own { user, .. } => format!("the account {}", setup::account_name(*user)),
@@ -449,7 +470,15 @@ pub(super) fn plan_enable(
     options: &SystemOptions,
 ) -> Result<SystemPlan> {
     let (previous, record) = records(client, root, nameserver, choices, options)?;
-    let (held, mut plan) = apply::planned(root, &expected(root, &record))?;
+    let desired = expected(root, &record);
+    let (manager, mut plan) = if household::is_behind(root, desired.addresses[0]) {
+        let mut plan = Plan::default();
+        plan.note(Advice::BehindOtherServer.to_string());
+        (String::new(), plan)
+    } else {
+        let (held, plan) = apply::planned(root, &desired)?;
+        (held.manager, plan)
+    };
     let obstacle =
         check(root, previous.as_ref(), &record, options.force).err().map(|error| error.to_string());
 
@@ -465,10 +494,10 @@ pub(super) fn plan_enable(
     if containers::lacks_relay(root) {
         steps.push(format!("start {}, which adds the link {}", units::RELAY, relay::LINK));
     }
-    if held.desired.by_link {
-        steps.push(format!("route {} to the link {}", held.desired.domains.join(", "), link::NAME));
+    if desired.by_link {
+        steps.push(format!("route {} to the link {}", desired.domains.join(", "), link::NAME));
     }
-    Ok(SystemPlan { obstacle, steps, ..SystemPlan::of(root, &held.manager, &plan) })
+    Ok(SystemPlan { obstacle, steps, ..SystemPlan::of(root, &manager, &plan) })
 }
 
 /// Gives the service a copy of `program`, and restarts it. All choices stay, and so does a pause.

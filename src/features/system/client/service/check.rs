@@ -3,7 +3,10 @@
 //! A route that exists need not be in effect: Windows does not always reload the NRPT, some versions of macOS ignore the port of a
 //! route, and a VPN can override the routes.
 
-use std::{net::SocketAddr, path::Path};
+use std::{
+    net::{Ipv4Addr, SocketAddr},
+    path::Path,
+};
 
 use data_encoding::HEXLOWER;
 
@@ -21,7 +24,7 @@ use crate::{
             limits::{RESOLVER_CHECK_NAMES_MAX, RESOLVER_CHECK_TRIES, ROUTES_INTERVAL},
         },
     },
-    page::{name::Name, record::RecordType},
+    page::{entry::RecordSet, name::Name, record::RecordType},
     random,
 };
 
@@ -57,10 +60,21 @@ pub fn missed_name(
     suffixes: &[String],
     https_labels: &[String],
 ) -> Option<String> {
+    let system_finds = |name: &str| probe::system_addresses(name).is_some_and(|it| !it.is_empty());
+    missed_by(data_dir, address, suffixes, https_labels, &system_finds)
+}
+
+/// [`missed_name`] for any resolver.
+pub fn missed_by(
+    data_dir: &Path,
+    address: SocketAddr,
+    suffixes: &[String],
+    https_labels: &[String],
+    finds: &dyn Fn(&str) -> bool,
+) -> Option<String> {
     let hosts = hosts(data_dir, suffixes, https_labels);
     let names = samples(&HEXLOWER.encode(&random::bytes::<6>()), suffixes, &hosts);
-    let system_finds = |name: &str| probe::system_addresses(name).is_some_and(|it| !it.is_empty());
-    first_missed(names, address, &probe::has_address, &system_finds)
+    first_missed(names, address, &probe::has_address, finds)
 }
 
 /// Names of the pages that have an address: first the sites and services below the labels of https.
@@ -79,13 +93,25 @@ fn hosts(data_dir: &Path, suffixes: &[String], https_labels: &[String]) -> Vec<S
     {
         let contents = call_daemon_at(data_dir, calls::contents(&page.to_string(), None, None));
         let Some(Ok((part, _))) = contents else { continue };
-        let entries = part
-            .entries
-            .iter()
-            .filter(|(_, sets)| sets.iter().any(|set| set.rtype == RecordType::A));
-        hosts.extend(entries.filter_map(|(owner, _)| Some(owner.at(&page).ok()?.to_host())));
+
+        // Private addresses come first, because rebind protection drops only these.
+        let mut public = Vec::new();
+        for (owner, sets) in &part.entries {
+            let Some(set) = sets.iter().find(|set| set.rtype == RecordType::A) else { continue };
+            let Ok(name) = owner.at(&page) else { continue };
+            match has_private_address(set) {
+                true => hosts.push(name.to_host()),
+                false => public.push(name.to_host()),
+            }
+        }
+        hosts.append(&mut public);
     }
     hosts
+}
+
+fn has_private_address(set: &RecordSet) -> bool {
+    let mut addresses = set.rdata.iter().filter_map(|data| <[u8; 4]>::try_from(&data.0[..]).ok());
+    addresses.any(|octets| Ipv4Addr::from(octets).is_private())
 }
 
 /// The names to ask for: a new name that no cache has, then a host for each of the first suffixes.

@@ -10,7 +10,7 @@
 use std::{fs, net::SocketAddr, time::SystemTime};
 
 use super::{
-    commands, containers, engines, fallback, link,
+    commands, containers, engines, fallback, household, link,
     record::ServiceRecord,
     reports::{self, Heartbeat, heartbeat},
     units::GUARD_DIR,
@@ -303,16 +303,14 @@ pub fn run(root: &Root) -> Result<()> {
 
         let responds = |address| probe::responds_within(address, GUARD_PROBE_TIMEOUT);
         let answering = monitor.check(heartbeat(root), responds);
+        // Behind another server, the machine cannot use the daemon.
+        let usable = answering.as_ref().filter(|list| !household::is_behind(root, list.address));
         let holder = vpn::holder(root, &record).unwrap_or_default();
         if let Err(error) = vpn::remember(root, holder.is_some()) {
             tracing::debug!("{error}");
         }
-        let forwards = forwarder.check(root, holder.as_deref(), answering.is_some());
-        let goal = goal(&record, answering.as_ref(), clock::now()).beside_vpn(
-            root,
-            holder.is_some(),
-            forwards,
-        );
+        let forwards = forwarder.check(root, holder.as_deref(), usable.is_some());
+        let goal = goal(&record, usable, clock::now()).beside_vpn(root, holder.is_some(), forwards);
 
         failed = match failed {
             Some((last, checks)) if last == goal && checks < GUARD_RETRY_INTERVALS => {

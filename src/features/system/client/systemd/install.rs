@@ -6,7 +6,7 @@ use anyhow::{Context, bail};
 
 use super::{
     commands::{run, systemctl},
-    fallback, guard, link,
+    fallback, guard, household, link,
     record::{Daemon, ServiceRecord},
     reports::{self, daemon_error, guard_error, has_daemon_ended},
     setup::home,
@@ -127,7 +127,10 @@ pub fn start_guard(root: &Root, record: &ServiceRecord, list: &SuffixList) -> an
 }
 
 pub fn await_guard(root: &Root, record: &ServiceRecord, list: &SuffixList) -> anyhow::Result<()> {
-    if record.is_paused(clock::now()) || vpn::is_in_front(root, record) {
+    if record.is_paused(clock::now())
+        || vpn::is_in_front(root, record)
+        || household::is_behind(root, list.address)
+    {
         return Ok(());
     }
 

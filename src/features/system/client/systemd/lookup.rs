@@ -2,6 +2,7 @@
 
 use super::{
     fallback,
+    household::{self, Check},
     record::{ServiceRecord, is_at_or_below},
     reports, vpn,
 };
@@ -27,6 +28,9 @@ use crate::{
 /// The first obstacle. Known obstacles come before the lookup of a page name, which would send that name to another server.
 pub fn problem(root: &Root, record: &ServiceRecord) -> Option<NameserverProblem> {
     let (list, _) = reports::heartbeat(root).filter(|_| root.is_real())?;
+    if let Some(problem) = household::problem(root, record, &list, Check::IfSetUp) {
+        return Some(NameserverProblem::OtherServer(problem));
+    }
     if !probe::has_other_names() {
         let servers = nameservers(&root.text(RESOLV_CONF)).join(", ");
         let is_taken = vpn::holder(root, record).is_ok_and(|holder| holder.is_some());

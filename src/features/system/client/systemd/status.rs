@@ -1,7 +1,9 @@
 //! The state of the service on Linux, and what has happened to it. Needs no privileges.
 
 use super::{
-    containers, fallback, lookup,
+    containers, fallback,
+    household::{self, Check},
+    lookup,
     record::ServiceRecord,
     reports::{self, daemon_error, guard_error, last_end},
     units::{DAEMON_DIR, GUARD_DIR, PROGRAM},
@@ -117,18 +119,33 @@ pub fn add_service(status: &mut SystemStatus, root: &Root, record: &ServiceRecor
         routes_follow: root.has(GUARD_DIR),
     });
 
-    let mut advice: Vec<String> =
-        problem(root, record, now).iter().map(ToString::to_string).collect();
+    let mut problem = problem(root, record, now);
+    let is_behind = list.as_ref().is_some_and(|list| household::is_behind(root, list.address));
+    if let Some(list) = list.as_ref().filter(|_| problem.is_none() && !is_paused) {
+        if is_behind {
+            status.points_to_djdns = true;
+            status.split = true;
+            status.addresses = vec![list.address];
+            status.domains = household::domains(record, list);
+        } else {
+            let of_household = household::problem(root, record, list, Check::Always);
+            problem = of_household.map(NameserverProblem::OtherServer);
+        }
+    }
+
+    let mut advice: Vec<String> = problem.iter().map(ToString::to_string).collect();
     if is_paused {
         advice.push(Advice::Paused(Platform::Linux).to_string());
     }
     if let Some(list) = &list {
-        if !record.may_fall_back(list) {
+        if !is_behind && !record.may_fall_back(list) {
             advice.push(Advice::NoFallback.to_string());
         }
 
         if status.points_to_djdns {
             advice.extend(containers::missing_lines(root).iter().map(Advice::to_string));
+        }
+        if status.points_to_djdns && !is_behind {
             advice
                 .extend(search_advice(record, &record.desired(list)).iter().map(Advice::to_string));
         }

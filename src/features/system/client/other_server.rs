@@ -1,0 +1,283 @@
+//! Finds another DNS server on this machine, such as a Pi-hole, and checks that it answers page names.
+//!
+//! djdns never edits that server's settings. It only reports the lines that are missing.
+
+use std::{
+    io::ErrorKind,
+    net::{IpAddr, Ipv4Addr, SocketAddr},
+    path::Path,
+};
+
+use super::{
+    files::Root,
+    probe::{self, NOERROR},
+    service::{check, is_routable},
+};
+use crate::{
+    api::report::Status,
+    features::system::{
+        api::other_server::{Forwarding, OtherServerProblem, ServerProgram},
+        daemon::{COMMON_SUFFIX, is_suffix},
+    },
+    os::{interfaces, port_owner},
+};
+
+const DNSMASQ_MAIN: &str = "/etc/dnsmasq.conf";
+const DNSMASQ_PART: &str = "/etc/dnsmasq.d/djdns.conf";
+const UNBOUND_MAIN: &str = "/etc/unbound/unbound.conf";
+/// `djdns.conf` in this directory belongs to the changes that `disable` undoes.
+const UNBOUND_PART: &str = "/etc/unbound/unbound.conf.d/djdns-pages.conf";
+
+/// The daemon, as the other server needs it.
+pub struct Target<'a> {
+    pub data_dir: &'a Path,
+    /// Its loopback address.
+    pub address: SocketAddr,
+    /// All its addresses for DNS.
+    listeners: Vec<SocketAddr>,
+    /// The domains that it answers without an upstream.
+    pub domains: Vec<String>,
+}
+
+impl<'a> Target<'a> {
+    /// `allowed` has the public domains that the administrator has given to pages.
+    pub fn new(
+        data_dir: &'a Path,
+        address: SocketAddr,
+        suffixes: &[String],
+        allowed: &[String],
+    ) -> Target<'a> {
+        let dns = probe::status_at(data_dir).map_or(Vec::new(), |status| status.dns);
+        let listeners = dns.iter().filter_map(|address| address.parse().ok()).collect();
+
+        // The other server mostly has the reverse names of the household's own devices.
+        let is_reverse = |it: &str| it.ends_with(".in-addr.arpa") || it.ends_with(".ip6.arpa");
+        let mut domains = suffixes.to_vec();
+        domains.retain(|it| is_suffix(it) && is_routable(it, allowed) && !is_reverse(it));
+        domains.retain(|domain| domain != COMMON_SUFFIX);
+        domains.sort();
+        domains.dedup();
+
+        Target { data_dir, address, listeners, domains }
+    }
+}
+
+/// A DNS server on port 53 of this machine that is not djdns.
+pub struct OtherServer {
+    pub address: SocketAddr,
+    pub program: ServerProgram,
+}
+
+impl OtherServer {
+    /// The server that has displaced djdns from port 53, or else a known server on the machine's LAN address.
+    ///
+    /// Other addresses do not count. libvirt and container engines have servers there, which serve no household.
+    pub fn find(root: &Root, target: &Target<'_>) -> Option<OtherServer> {
+        let is_displaced = target.address.port() != 53;
+        let localhost = is_displaced.then_some(Ipv4Addr::LOCALHOST);
+
+        for ip in localhost.into_iter().chain(lan_address()) {
+            let address = SocketAddr::from((ip, 53));
+            if target.listeners.contains(&address) {
+                continue;
+            }
+
+            let process = port_owner::of("udp", address).map(|holder| holder.name);
+            let version = probe::version(address);
+            if process.is_none() && version.is_none() {
+                continue;
+            }
+
+            let program = identify(root, process, &version.unwrap_or_default());
+            if is_displaced || !matches!(program, ServerProgram::Unknown { .. }) {
+                return Some(OtherServer { address, program });
+            }
+        }
+        None
+    }
+
+    /// Whether the user has begun to forward names to djdns. This sends no page name to the server's upstreams.
+    pub fn is_set_up(&self, root: &Root, target: &Target<'_>) -> bool {
+        !listed_domains(root, &self.forwarding(root, target)).is_empty()
+            || probe::forwards_to_djdns(&self.address.ip().to_string())
+    }
+
+    /// What is wrong with the way from this server to djdns.
+    pub fn problem(&self, root: &Root, target: &Target<'_>) -> Option<OtherServerProblem> {
+        let forwarding = Box::new(self.forwarding(root, target));
+
+        let names = self.missed_names(target);
+        if !names.is_empty() {
+            return Some(OtherServerProblem::NotForwarded { names, forwarding });
+        }
+
+        // The user may have added reverse zones, or names below a page.
+        let is_answered = |domain: &String| {
+            let covers = |page: &String| format!(".{domain}").ends_with(&format!(".{page}"));
+            domain.ends_with(".arpa") || forwarding.domains.iter().any(covers)
+        };
+        let mut domains = listed_domains(root, &forwarding);
+        domains.retain(|domain| !is_answered(domain));
+        (!domains.is_empty()).then_some(OtherServerProblem::Outdated { domains, forwarding })
+    }
+
+    /// The domains that djdns knows and this server does not. If there is none, a host whose address this server drops.
+    fn missed_names(&self, target: &Target<'_>) -> Vec<String> {
+        let mut missed = Vec::new();
+        for domain in &target.domains {
+            if !matches!(probe::ask_soa(target.address, domain), Ok(NOERROR)) {
+                continue;
+            }
+            match probe::ask_soa(self.address, domain) {
+                Ok(NOERROR) => {}
+                Ok(_) => missed.push(domain.clone()),
+                // Each further domain could take as long.
+                Err(_) => return [missed, vec![domain.clone()]].concat(),
+            }
+        }
+
+        if missed.is_empty() {
+            let finds = |name: &str| probe::has_address(self.address, name);
+            let domains = &target.domains;
+            missed.extend(check::missed_by(target.data_dir, target.address, domains, &[], &finds));
+        }
+        missed
+    }
+
+    fn forwarding(&self, root: &Root, target: &Target<'_>) -> Forwarding {
+        let file = settings_file(root, &self.program);
+
+        // A server without local settings probably runs in a container, which has a loopback of its own.
+        let reachable = |address: &SocketAddr| match address.ip() {
+            ip if ip.is_loopback() => None,
+            ip if ip.is_unspecified() => Some(SocketAddr::from((lan_address()?, address.port()))),
+            _ => Some(*address),
+        };
+        let outside = target.listeners.iter().filter(|_| file.is_none()).find_map(reachable);
+
+        let mut domains = target.domains.clone();
+        domains.push(COMMON_SUFFIX.to_owned());
+        Forwarding {
+            program: self.program.clone(),
+            file: file.map(str::to_owned),
+            to: outside.unwrap_or(target.address),
+            domains,
+        }
+    }
+}
+
+/// The problem of a daemon without the service, if another server has its port 53. `served` has the daemon's domains.
+pub fn in_place_of(root: &Root, daemon: &Status, served: &[String]) -> Option<OtherServerProblem> {
+    let dns: Vec<SocketAddr> = daemon.dns.iter().filter_map(|it| it.parse().ok()).collect();
+    if dns.iter().any(|address| address.port() == 53) {
+        return None;
+    }
+
+    let address = dns.into_iter().find(|address| address.ip().is_loopback())?;
+    let target = Target::new(Path::new(&daemon.data_dir), address, served, &[]);
+    let server = OtherServer::find(root, &target).filter(|it| it.address.ip().is_loopback())?;
+    server.problem(root, &target)
+}
+
+/// Whether a socket receives the queries to port 53 of an address, also if it ignores them. This needs no privileges.
+pub fn has_port_53(ip: IpAddr) -> bool {
+    let response = probe::ask(SocketAddr::new(ip, 53), "localhost");
+    !response.is_err_and(|error| error.kind() == ErrorKind::ConnectionRefused)
+}
+
+fn lan_address() -> Option<Ipv4Addr> {
+    let [ipv4, _] = interfaces::default_routes();
+    ipv4?.source
+}
+
+/// Recognises a program by its process, or by the version that it reports. Pi-hole contains dnsmasq, and reports both names.
+fn identify(root: &Root, process: Option<String>, version: &str) -> ServerProgram {
+    let names = format!("{} {version}", process.as_deref().unwrap_or_default()).to_lowercase();
+
+    if names.contains("pihole") || names.contains("pi-hole") {
+        ServerProgram::PiHole { is_version_6: root.has("/etc/pihole/pihole.toml") }
+    } else if names.contains("dnsmasq") {
+        ServerProgram::Dnsmasq
+    } else if names.contains("unbound") {
+        ServerProgram::Unbound
+    } else {
+        ServerProgram::Unknown { process }
+    }
+}
+
+/// The file that the program reads, and that suits the lines for djdns.
+fn settings_file(root: &Root, program: &ServerProgram) -> Option<&'static str> {
+    let has_setting = |file: &str, words: &str| {
+        root.text(file).lines().any(|line| !line.trim().starts_with('#') && line.contains(words))
+    };
+
+    match program {
+        ServerProgram::PiHole { .. } => root.has("/etc/pihole").then_some(DNSMASQ_PART),
+        // Debian names the directory on the command line.
+        ServerProgram::Dnsmasq
+            if has_setting("/etc/default/dnsmasq", "CONFIG_DIR=/etc/dnsmasq.d")
+                || has_setting(DNSMASQ_MAIN, "conf-dir=/etc/dnsmasq.d") =>
+        {
+            Some(DNSMASQ_PART)
+        }
+        ServerProgram::Dnsmasq => root.has(DNSMASQ_MAIN).then_some(DNSMASQ_MAIN),
+        ServerProgram::Unbound if has_setting(UNBOUND_MAIN, "unbound.conf.d/") => {
+            Some(UNBOUND_PART)
+        }
+        ServerProgram::Unbound => root.has(UNBOUND_MAIN).then_some(UNBOUND_MAIN),
+        ServerProgram::Unknown { .. } => None,
+    }
+}
+
+/// The domains that the file for djdns forwards to it now.
+fn listed_domains(root: &Root, forwarding: &Forwarding) -> Vec<String> {
+    let text = forwarding.file.as_ref().map_or(String::new(), |file| root.text(file));
+    forwarded_domains(&text, forwarding.to)
+}
+
+/// The domains that settings of dnsmasq or Unbound forward to an address, in the form that djdns prints.
+fn forwarded_domains(settings: &str, to: SocketAddr) -> Vec<String> {
+    let of_dnsmasq = format!("/{}#{}", to.ip(), to.port());
+    let of_unbound = format!("forward-addr: {}@{}", to.ip(), to.port());
+
+    let mut domains = Vec::new();
+    let mut zone = "";
+    for line in settings.lines().map(str::trim) {
+        if let Some(rule) = line.strip_prefix("server=/") {
+            domains.extend(rule.strip_suffix(of_dnsmasq.as_str()).unwrap_or_default().split('/'));
+        } else if let Some(name) = line.strip_prefix("name:") {
+            zone = name.trim_matches([' ', '"', '.']);
+        } else if line == of_unbound {
+            domains.push(zone);
+        }
+    }
+    domains.into_iter().filter(|domain| is_suffix(domain)).map(str::to_owned).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_domains_that_go_to_djdns_are_listed() {
+        let settings = "server=/a/b/127.0.0.1#5300\n#server=/off/127.0.0.1#5300\nserver=/lan/192.0.2.1\n\
+                        forward-zone:\n name: \".\"\n forward-addr: 192.0.2.1\n\
+                        forward-zone:\n name: \"c.\"\n forward-addr: 127.0.0.1@5300\n";
+        assert_eq!(forwarded_domains(settings, "127.0.0.1:5300".parse().unwrap()), ["a", "b", "c"]);
+    }
+
+    #[test]
+    fn a_program_is_known_by_process_or_version() {
+        let dir = tempfile::tempdir().unwrap();
+        let root = Root::new(dir.path());
+        let name = |process: Option<&str>, version: &str| {
+            identify(&root, process.map(str::to_owned), version).to_string()
+        };
+
+        assert_eq!(name(Some("pihole-FTL"), ""), "Pi-hole");
+        assert_eq!(name(Some("docker-proxy"), "dnsmasq-pi-hole-v2.92"), "Pi-hole");
+        assert_eq!(name(None, "dnsmasq-2.90"), "dnsmasq");
+        assert_eq!(name(Some("unbound"), ""), "Unbound");
+        assert_eq!(name(Some("named"), "9.18"), "named");
+    }
+}

@@ -1,0 +1,150 @@
+//! The service beside another DNS server on this machine, which answers the household.
+//!
+//! If that server has port 53 of all addresses, the service runs behind it. The machine's nameserver then stays as it is, and
+//! page names arrive through that server.
+
+use std::net::{Ipv4Addr, SocketAddr};
+
+use super::record::ServiceRecord;
+use crate::{
+    client::Client,
+    config::{resolved_conf::ResolvedConf, system_dns::asks_resolved},
+    daemon::ports::{DNS_FALLBACK, SECOND_LOOPBACK},
+    features::system::{
+        api::other_server::OtherServerProblem,
+        client::{
+            SystemChange,
+            detect::{Governor, RESOLV_CONF, Sight, detect, nameservers},
+            files::Root,
+            other_server::{OtherServer, Target, has_port_53},
+            probe,
+            record::Record,
+            service::check::missed_name,
+        },
+        daemon::{COMMON_SUFFIX, SuffixList},
+    },
+    os::interfaces,
+};
+
+/// Whether this machine's programs cannot ask djdns at this address. Only systemd-resolved can use another port than 53.
+pub fn is_behind(root: &Root, address: SocketAddr) -> bool {
+    address.port() != 53 && !programs_ask_resolved(root)
+}
+
+fn programs_ask_resolved(root: &Root) -> bool {
+    let held = Record::load(root).unwrap_or_default();
+    let Ok(found) = detect(root, &Sight::new(root, held.as_ref())) else { return false };
+    if found.manager != Governor::Resolved {
+        return false;
+    }
+
+    // Without the stub, resolv.conf lists the servers of `DNS=`. It would lose them when djdns replaces that setting.
+    nameservers(&found.text).contains(&"127.0.0.53")
+        || (asks_resolved(&root.text("/etc/nsswitch.conf"))
+            && ResolvedConf::read(&root.at("/")).servers.is_empty())
+}
+
+/// The address that a service will get when it starts for the first time.
+pub fn expected_address(root: &Root, record: &ServiceRecord) -> SocketAddr {
+    let dns = probe::status_at(record.data_dir.as_ref()).map_or(Vec::new(), |status| status.dns);
+    let is_own = dns.iter().any(|address| address.ends_with(":53"));
+    let candidates = [Ipv4Addr::LOCALHOST, SECOND_LOOPBACK];
+
+    match root.is_real() && !is_own && candidates.into_iter().all(|ip| has_port_53(ip.into())) {
+        true => DNS_FALLBACK,
+        false => SocketAddr::from((Ipv4Addr::LOCALHOST, 53)),
+    }
+}
+
+/// When to check a server on which this machine does not depend.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Check {
+    Always,
+    /// Only after the user has begun to forward names. She may not want page names in the household.
+    IfSetUp,
+}
+
+/// Why the household, or this machine behind the other server, does not get page names.
+pub fn problem(
+    root: &Root,
+    record: &ServiceRecord,
+    list: &SuffixList,
+    check: Check,
+) -> Option<OtherServerProblem> {
+    if !root.is_real() {
+        return None;
+    }
+    let target = target(record, list);
+
+    problem_of(root, &target, OtherServer::find(root, &target).as_ref(), check)
+}
+
+fn target<'a>(record: &'a ServiceRecord, list: &SuffixList) -> Target<'a> {
+    Target::new(record.data_dir.as_ref(), list.address, &list.suffixes, &record.domains)
+}
+
+fn problem_of(
+    root: &Root,
+    target: &Target<'_>,
+    server: Option<&OtherServer>,
+    check: Check,
+) -> Option<OtherServerProblem> {
+    let is_behind = is_behind(root, target.address);
+    let Some(server) = server else {
+        return is_behind.then_some(OtherServerProblem::Stopped { address: target.address });
+    };
+
+    if is_behind {
+        return server.problem(root, target).or_else(|| not_asked(root, target, server));
+    }
+    if check == Check::IfSetUp && !server.is_set_up(root, target) {
+        return None;
+    }
+    server.problem(root, target)
+}
+
+/// The problem of a machine that asks another machine, such as the router. That machine may in turn ask this server.
+fn not_asked(root: &Root, target: &Target<'_>, server: &OtherServer) -> Option<OtherServerProblem> {
+    let text = root.text(RESOLV_CONF);
+    let servers = nameservers(&text);
+    if interfaces::is_local(servers.first()?.split('%').next()?.parse().ok()?) {
+        return None;
+    }
+
+    // With this suffix, the first query has no name of a page.
+    let mut suffixes = target.domains.clone();
+    suffixes.push(COMMON_SUFFIX.to_owned());
+    missed_name(target.data_dir, target.address, &suffixes, &[])?;
+
+    Some(OtherServerProblem::NotAsked {
+        program: server.program.clone(),
+        address: server.address.ip(),
+        servers: servers.join(", "),
+    })
+}
+
+/// Tells the user of `enable` what the other server needs, or that it works. Returns the result for a service behind that server.
+pub fn report(
+    client: &Client,
+    root: &Root,
+    record: &ServiceRecord,
+    list: &SuffixList,
+    already: bool,
+) -> SystemChange {
+    let target = target(record, list);
+    let server = OtherServer::find(root, &target);
+
+    if let Some(problem) = problem_of(root, &target, server.as_ref(), Check::Always) {
+        client.warn(problem);
+        return SystemChange::Enabled { addresses: Vec::new(), domains: Vec::new(), already };
+    }
+    if let Some(server) = server {
+        client.note(format!("the clients of {} get the page names too", server.program));
+    }
+    SystemChange::Enabled { addresses: vec![list.address], domains: target.domains, already }
+}
+
+/// The domains that the other server forwards when all is well.
+pub fn domains(record: &ServiceRecord, list: &SuffixList) -> Vec<String> {
+    target(record, list).domains
+}

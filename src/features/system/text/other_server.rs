@@ -1,0 +1,156 @@
+//! The sentences about another DNS server on this machine, and the lines for its settings.
+
+use std::fmt::{self, Display, Formatter};
+
+use crate::{
+    features::system::api::other_server::{Forwarding, OtherServerProblem, ServerProgram},
+    text::{
+        advice::{Advice, advice, display_advice},
+        plain_text::clean,
+        problem::TAKE_PORT_53,
+    },
+};
+
+/// The domains that Unbound answers itself, before it looks at forwarded zones (unbound.conf(5), "default local zones").
+const UNBOUND_LOCAL_ZONES: [&str; 2] = [".home.arpa", ".test"];
+
+impl Display for ServerProgram {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        match self {
+            ServerProgram::PiHole { .. } => f.write_str("Pi-hole"),
+            ServerProgram::Dnsmasq => f.write_str("dnsmasq"),
+            ServerProgram::Unbound => f.write_str("Unbound"),
+            ServerProgram::Unknown { process: Some(name) } => f.write_str(&clean(name)),
+            ServerProgram::Unknown { process: None } => f.write_str("another DNS server"),
+        }
+    }
+}
+
+display_advice!(OtherServerProblem);
+
+impl OtherServerProblem {
+    pub(crate) fn advice(&self) -> Advice {
+        match self {
+            OtherServerProblem::NotForwarded { names, forwarding } => advice!(
+                "{} has port 53 on this machine, and its clients do not get all page names", forwarding.program;
+                "It does not find {}\n{}", names.join(", "), forwarding.steps()
+            ),
+            OtherServerProblem::Outdated { domains, forwarding } => advice!(
+                "{} forwards a domain to djdns that has no page on this machine", forwarding.program;
+                "Queries for {} can go in a circle, and then time out\n{}", domains.join(", "), forwarding.steps()
+            ),
+            OtherServerProblem::NotAsked { program, address, servers } => advice!(
+                "{program} answers page names, but this machine's own programs do not ask it";
+                "They ask {servers}. Make {address} the first nameserver in the machine's network settings, \
+                 or in /etc/resolv.conf"
+            ),
+            OtherServerProblem::Stopped { address } => advice!(
+                "programs get no page names, because the DNS server that had port 53 does not answer";
+                "djdns leaves the port to that server, and answers at {address}. Start that server\n\
+                 If it is gone for good, {TAKE_PORT_53}"
+            ),
+        }
+    }
+}
+
+impl Forwarding {
+    /// What the user writes where, and runs afterwards.
+    fn steps(&self) -> String {
+        let (lines, restart) = match self.program {
+            ServerProgram::PiHole { is_version_6: true } => (
+                self.dnsmasq_lines(),
+                "`sudo pihole-FTL --config misc.etc_dnsmasq_d true` and `sudo systemctl restart pihole-FTL`",
+            ),
+            ServerProgram::PiHole { .. } => {
+                (self.dnsmasq_lines(), "`sudo systemctl restart pihole-FTL`")
+            }
+            ServerProgram::Dnsmasq => (self.dnsmasq_lines(), "`sudo systemctl restart dnsmasq`"),
+            ServerProgram::Unbound => (self.unbound_lines(), "`sudo systemctl restart unbound`"),
+            ServerProgram::Unknown { ref process } => {
+                let hint = match process {
+                    Some(_) => "",
+                    None => "\n`djdns system enable` names the program",
+                };
+                return format!(
+                    "Let it forward only these domains to {}: {}\n\
+                     Exempt them from its DNSSEC validation and its rebind protection{hint}",
+                    self.to,
+                    self.domains.join(", ")
+                );
+            }
+        };
+        let lines = format!("    {}", lines.join("\n    "));
+
+        if let Some(file) = &self.file {
+            return format!(
+                "Put these lines into {file}, in place of any earlier lines for djdns:\n{lines}\nThen run {restart}"
+            );
+        }
+        let mut steps = format!("Add these lines to its settings, and restart it:\n{lines}");
+        if self.to.ip().is_loopback() {
+            steps += "\nA container reaches that address only with the host's network. Otherwise add this machine's \
+                      LAN address to `dns` in the configuration of djdns, and the container's network to `allow`";
+        }
+        steps
+    }
+
+    /// Only the pages' domains are forwarded, because the program may be the upstream of djdns.
+    fn dnsmasq_lines(&self) -> Vec<String> {
+        let mut lines = Vec::new();
+        for domain in &self.domains {
+            lines.push(format!("server=/{domain}/{}#{}", self.to.ip(), self.to.port()));
+            lines.push(format!("rebind-domain-ok=/{domain}/"));
+        }
+        lines
+    }
+
+    fn unbound_lines(&self) -> Vec<String> {
+        let mut lines = vec!["server:".to_owned(), "    do-not-query-localhost: no".to_owned()];
+        for domain in &self.domains {
+            lines.push(format!("    domain-insecure: \"{domain}\""));
+            lines.push(format!("    private-domain: \"{domain}\""));
+            if UNBOUND_LOCAL_ZONES.iter().any(|zone| format!(".{domain}").ends_with(zone)) {
+                lines.push(format!("    local-zone: \"{domain}\" transparent"));
+            }
+        }
+
+        for domain in &self.domains {
+            lines.push("forward-zone:".to_owned());
+            lines.push(format!("    name: \"{domain}\""));
+            lines.push(format!("    forward-addr: {}@{}", self.to.ip(), self.to.port()));
+        }
+        lines
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn steps(program: ServerProgram, file: Option<&str>) -> String {
+        let forwarding = Forwarding {
+            program,
+            file: file.map(str::to_owned),
+            to: "127.0.0.1:5300".parse().unwrap(),
+            domains: vec!["ourclub".to_owned(), "attic.home.arpa".to_owned()],
+        };
+        forwarding.steps()
+    }
+
+    #[test]
+    fn only_pi_hole_6_has_to_enable_the_directory() {
+        let file = Some("/etc/dnsmasq.d/djdns.conf");
+        for is_version_6 in [false, true] {
+            let steps = steps(ServerProgram::PiHole { is_version_6 }, file);
+            assert!(steps.contains("\n    server=/ourclub/127.0.0.1#5300\n"), "{steps}");
+            assert_eq!(steps.contains("misc.etc_dnsmasq_d true"), is_version_6);
+        }
+    }
+
+    #[test]
+    fn unbound_gives_up_only_its_own_local_zones() {
+        let steps = steps(ServerProgram::Unbound, None);
+        assert!(steps.contains("local-zone: \"attic.home.arpa\" transparent"), "{steps}");
+        assert!(!steps.contains("local-zone: \"ourclub\""), "{steps}");
+    }
+}
