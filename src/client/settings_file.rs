@@ -44,10 +44,7 @@ impl SettingsFile {
     pub(crate) fn open(path: &Path) -> Result<SettingsFile> {
         let failed = |error: io::Error| ClientError::file("written", path, &error);
         let is_shared = path == directories::system_file(&environment);
-        match is_shared {
-            true => permissions::create_public_dirs(folder_of(path)).map_err(failed)?,
-            false => permissions::create_private_dirs(folder_of(path)).map_err(failed)?,
-        }
+        create_folder(folder_of(path), is_shared).map_err(failed)?;
 
         // The file itself cannot hold the lock, because it is replaced.
         let target = pending_file::followed(path).map_err(failed)?;
@@ -109,6 +106,19 @@ impl SettingsFile {
             .and_then(|()| file_system::sync_dir(folder_of(&self.path)))
             .map_err(|error| ClientError::file("written", &self.path, &error))
     }
+}
+
+fn create_folder(folder: &Path, is_shared: bool) -> io::Result<()> {
+    if folder.is_dir() {
+        return Ok(());
+    }
+    if !is_shared {
+        return permissions::create_private_dirs(folder);
+    }
+
+    // The umask must not lock the daemon out.
+    permissions::create_public_dirs(folder)?;
+    permissions::make_dir_public(folder)
 }
 
 /// Creates a file that every user can read, whatever the umask is.
