@@ -47,13 +47,24 @@ pub(crate) fn other_node(old: &Path, new: &Path) -> String {
     )
 }
 
+/// What is at the place of a new data directory.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum DirState {
+    MissingParent,
+    Missing,
+    Empty,
+    HasFiles,
+}
+
 /// A change of `data-dir` that would leave the node behind.
 pub(crate) struct LeftData<'a> {
     pub old: &'a Path,
     pub new: &'a Path,
-    pub new_exists: bool,
+    pub new_state: DirState,
     /// Whether `old` is the directory of the system's service, whose unit names it.
     pub is_of_service: bool,
+    /// Whether the service of `djdns system enable` has `old` as an argument.
+    pub starts_at_boot: bool,
     /// Whether djdns starts at login, with `old` as an argument.
     pub starts_at_login: bool,
 }
@@ -68,16 +79,30 @@ impl Display for LeftData<'_> {
             );
         }
 
+        // Moving the data there could replace the user's files.
+        if self.new_state == DirState::HasFiles {
+            return write!(f, "{} has other files. Name a new directory", self.new.display());
+        }
+
         let old = typed(self.old.display());
         let new = typed(self.new.display());
         writeln!(f, "Move the data, and then repeat this command:")?;
+        if self.starts_at_boot {
+            writeln!(f, "  djdns system disable")?;
+        }
         if self.starts_at_login {
             writeln!(f, "  djdns autostart --off")?;
         }
         writeln!(f, "  djdns serve --stop")?;
-        match self.new_exists {
-            true => write!(f, "  mv {old}/* {new}")?,
-            false => write!(f, "  mv {old} {new}")?,
+        if self.new_state == DirState::MissingParent {
+            writeln!(f, "  mkdir -p {new}")?;
+        }
+        match self.new_state {
+            DirState::Missing => write!(f, "  mv {old} {new}")?,
+            _ => write!(f, "  mv {old}/* {new}")?,
+        }
+        if self.starts_at_boot {
+            f.write_str("\nAfterwards, `djdns system enable` sets up the service again")?;
         }
         if self.starts_at_login {
             f.write_str("\nAfterwards, `djdns autostart` starts djdns at login again")?;

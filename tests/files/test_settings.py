@@ -117,16 +117,32 @@ class Settings(lab.Test):
         self.ann.run("found", "mylab", "--alone", "--name", "ann")
         self.ann.run("set", "nas.mylab", "192.0.2.20")
         (self.ann.folder / "empty disk").mkdir()
+        self.assertIn("has other files", self.refused("set", "data-dir", "~"))
 
-        for words in [["set", "data-dir", "~/new disk"], ["set", "data-dir", "~/empty disk"], ["unset", "data-dir"]]:
+        places = ["~/new disk", "~/empty disk", "~/deep/below"]
+        for words in [*(["set", "data-dir", place] for place in places), ["unset", "data-dir"]]:
             with self.subTest(words):
                 steps = [line.strip() for line in self.refused(*words).splitlines() if line.startswith("  ")]
-                self.assertEqual(len(steps), 2)
                 self.ann.execute("sh", "-ec", "\n".join(steps))
                 self.config(*words)
 
                 self.ann.start()
                 self.assertIn("192.0.2.20", self.ann.run("resolve", "nas.mylab"))
+
+    def test_the_advice_covers_the_start_at_login(self):
+        self.ann.start()
+        self.ann.run("autostart")
+        said = self.refused("set", "data-dir", "~/disk")
+        self.ann.execute("sh", "-ec", "\n".join(line for line in said.splitlines() if line.startswith("  ")))
+        self.config("set", "data-dir", "~/disk")
+
+        entries = self.ann.json("autostart")["entries"]
+        self.addCleanup(self.ann.run, "serve", "--stop", check=False)
+        self.assertIn("disk", self.ann.path(entries[0]).read_text())
+
+    def test_the_data_of_the_system_service_stays(self):
+        self.ann.execute("sh", "-c", "mkdir -p /var/lib/djdns/pages /etc/djdns && echo 'hosts = true' > /etc/djdns/djdns.toml")
+        self.assertIn("mount the disk there", self.refused("set", "data-dir", "/var/lib/other"))
 
     def test_a_data_directory_that_loses_nothing_is_accepted(self):
         self.config("set", "data-dir", "~/first")

@@ -5,6 +5,7 @@
 
 use std::{
     fmt::Display,
+    fs,
     net::SocketAddr,
     path::{self, Path, PathBuf},
 };
@@ -17,8 +18,8 @@ use crate::{
     daemon::certificate,
     limits::CONFIG_BYTES_MAX,
     node,
-    os::{path_error, permissions, port_owner},
-    text::settings_file::{self as text, LeftData},
+    os::{path_error, permissions, port_owner, systemd},
+    text::settings_file::{self as text, DirState, LeftData},
 };
 
 /// The next text of a configuration file.
@@ -150,8 +151,9 @@ impl Draft<'_> {
         let left = LeftData {
             old: &old,
             new: &new,
-            new_exists: new.exists(),
+            new_state: state_of(&new),
             is_of_service,
+            starts_at_boot: systemd::has_user_service(Path::new("/"), &old),
             starts_at_login: client.login_entries().is_ok_and(|entries| !entries.is_empty()),
         };
         Err(ClientError::invalid(left))
@@ -189,6 +191,17 @@ fn listeners(config: &Config) -> Vec<Listener> {
         }
     }
     listeners
+}
+
+fn state_of(dir: &Path) -> DirState {
+    let Ok(entries) = fs::read_dir(dir) else {
+        let has_parent = dir.parent().is_some_and(Path::is_dir);
+        return if has_parent { DirState::Missing } else { DirState::MissingParent };
+    };
+
+    // A newly formatted disk has this folder.
+    let has_files = entries.flatten().any(|entry| entry.file_name() != "lost+found");
+    if has_files { DirState::HasFiles } else { DirState::Empty }
 }
 
 /// Why this user cannot create a node in a directory, whose path is absolute.
