@@ -43,15 +43,19 @@ class OwnFiles(lab.Test):
             with self.subTest(name):
                 make()
                 before = second.lstat()
-                for music in ["Album", "Second"]:
-                    self.assertIn(str(second), self.refused("track", "get", music, "-o", self.out, "--yes"))
+                self.assertIn(str(second), self.refused("track", "get", "Album", "-o", self.out, "--yes"))
                 self.assertEqual((os.listdir(self.out), second.lstat().st_ctime_ns), ([second.name], before.st_ctime_ns))
                 self.assertFalse(elsewhere.exists())
                 second.unlink()
 
+    def test_a_track_replaces_nothing_in_a_folder(self):
+        (self.out / "Second.wav").write_bytes(MINE)
+        self.refused("track", "get", "Second", "-o", self.out)
+        self.assertEqual((self.out / "Second.wav").read_bytes(), MINE)
+
     def test_an_album_is_completed(self):
         first, second = self.out / "01 First.wav", self.out / "02 Second.wav"
-        self.ann.run("track", "get", "First", "-o", self.out)
+        self.ann.run("track", "get", "First", "-o", first)
         before = first.stat().st_ctime_ns
 
         self.assertEqual(len(self.ann.json("track", "get", "Album", "-o", self.out)), 2)
