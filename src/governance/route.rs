@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use super::{Governance, Proposal, agenda, rounds::progress::Awaited};
 use crate::{
     key::{PublicKey, RawKey},
-    limits::{ROUTE_STOPS_MAX, VISIT_TIME, VISITS_MAX},
+    limits::{FILE_VISIT_TIME, FILE_VISITS_MAX, ROUTE_STOPS_MAX},
     page::codec,
     time::Timestamp,
     util::sort::Order as _,
@@ -88,14 +88,14 @@ impl Visits {
             page.is_named(&node) || page.seating().listing(&node).next().is_some()
         };
 
-        self.rows.extend(listed.iter().take(VISITS_MAX));
+        self.rows.extend(listed.iter().take(FILE_VISITS_MAX));
         self.rows
             .retain(|row| row.node != me.raw() && PublicKey::admit(row.node).is_ok_and(is_members));
 
         // A false row must not outrank the true rows for long.
         for row in &mut self.rows {
             row.height = row.height.min(height);
-            row.time = row.time.min(now + VISIT_TIME);
+            row.time = row.time.min(now + FILE_VISIT_TIME);
         }
 
         let mut seen = BTreeSet::new();
@@ -105,7 +105,7 @@ impl Visits {
         // The order of the visits has to be right even if this machine's clock is slow.
         let time = self.rows.first().map_or(now, |newest| now.max(newest.time.next()));
         self.rows.insert(0, Visit { node: me.raw(), height, time });
-        self.rows.truncate(VISITS_MAX);
+        self.rows.truncate(FILE_VISITS_MAX);
     }
 
     /// Notes that this node has read a file with another node's view of the open height.
@@ -116,7 +116,7 @@ impl Visits {
     /// Whether the visit of that file still lasts. A member votes between reading a file and writing the next file.
     pub fn is_lasting(&self, page: &Governance, now: Timestamp) -> bool {
         self.read.first().is_some_and(|(height, time)| {
-            *height == page.page().height() && now.distance(*time) < VISIT_TIME
+            *height == page.page().height() && now.distance(*time) < FILE_VISIT_TIME
         })
     }
 

@@ -78,9 +78,9 @@ pub(crate) const ROUNDS_CARRIED_EVERY: Duration = Duration::from_secs(1800);
 pub(crate) const INCREMENT_BYTES_MAX: usize = 32 * MIB;
 /// For how long after reading an incremental bundle a node may sign when it writes the next one (choice: a member may take
 /// the evening to vote).
-pub(crate) const VISIT_TIME: Duration = DAY;
+pub(crate) const FILE_VISIT_TIME: Duration = DAY;
 /// The machines whose last visits a file lists (choice: 42 bytes each, and more than one stick visits).
-pub(crate) const VISITS_MAX: usize = 64;
+pub(crate) const FILE_VISITS_MAX: usize = 64;
 /// The machines that are named for the next visit (choice: one line).
 pub(crate) const ROUTE_STOPS_MAX: usize = 6;
 /// The rounds that a file may end without a pause (choice: a bound on the work for one file).
