@@ -39,6 +39,8 @@ RESOLVER = ROOT / "docs/guide/resolver.md"
 OWN_MACHINES = ROOT / "docs/guide/own-machines.md"
 # test_zone_in_git.py follows this page.
 ZONE_IN_GIT = ROOT / "docs/guide/zone-in-git.md"
+# tests/home_server takes the steps of this page.
+HOME_SERVER = ROOT / "docs/guide/home-server.md"
 README = ROOT / "README.md"
 
 COMMENT = r"<!-- (?P<kind>test|not run): (?P<comment>[^\n]+) -->\n"
