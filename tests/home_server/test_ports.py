@@ -109,7 +109,7 @@ class PackageBesideDnsmasq(Case):
         self.follow(self.djdns("status"))
         self.assertEqual(laptop_finds("nas.second"), NAS)
 
-        self.server.run("page", "forget", "second", "--yes", user="root")
+        self.server.run("page", "forget", "second", "--untrust", "--yes", user="root")
         self.eventually(lambda: "Queries for second" in self.djdns("status"), True)
         self.follow(self.djdns("status"))
         self.assert_household_works()
