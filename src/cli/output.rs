@@ -194,11 +194,14 @@ pub fn print_paged_parts(parts: impl Iterator<Item = Result<String>>) -> Result<
 }
 
 fn page_through(write: &mut dyn FnMut(&mut dyn Write) -> io::Result<()>) -> io::Result<()> {
-    let pager = std::env::var("PAGER").unwrap_or_else(|_| "less".to_owned());
-    if pager.trim().is_empty() || pager == "cat" {
-        return Err(ErrorKind::NotFound.into());
-    }
-    let mut command = process::from_command_line(&pager);
+    let mut command = match std::env::var("PAGER") {
+        Ok(pager) if pager.trim().is_empty() || pager == "cat" => {
+            return Err(ErrorKind::NotFound.into());
+        }
+        Ok(pager) => process::from_command_line(&pager),
+        // Servers often lack `less`, and a shell would print an error about that.
+        Err(_) => std::process::Command::new("less"),
+    };
     command.stdin(Stdio::piped());
     if std::env::var_os("LESS").is_none() {
         // Quit if all fits on one screen, keep colours, do not clear the screen.
