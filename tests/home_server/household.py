@@ -45,6 +45,7 @@ NAS, PRINTER, PUBLIC = "192.168.1.20", "192.168.1.30", "192.88.99.80"
 # Engines fall back on these resolvers. Here they are addresses of the router, which do not know printer.lan.
 PUBLIC_RESOLVERS = ["8.8.8.8", "8.8.4.4"]
 IMAGE = "localhost/box"
+DEBIAN = pathlib.Path(os.environ["DEBIAN_ROOT"])
 
 # The pairs (resolver's address, name) of all queries that have left the server or the laptop.
 queries = []
@@ -232,7 +233,7 @@ class Server(lab.Home):
             mount -t tmpfs tmpfs {self.disk}
             cd {self.disk}
             mkdir upper work root
-            mount -t overlay overlay -o lowerdir="$DEBIAN_ROOT",upperdir=upper,workdir=work root
+            mount -t overlay overlay -o lowerdir={shlex.quote(str(DEBIAN))},upperdir=upper,workdir=work root
 
             # The engines' overlays cannot be stored on an overlay.
             for directory in var/lib/docker var/lib/containers mnt; do
@@ -353,7 +354,7 @@ class Server(lab.Home):
         home = "/root" if user == "root" else f"/home/{user}"
         # Debian gives only root the directories sbin.
         path = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin" if user == "root" else f"{home}/.local/bin:/usr/local/bin:/usr/bin"
-        environment = {"HOME": home, "USER": user, "PATH": path, "LANG": "C.UTF-8", **(env or {})}
+        environment = {"HOME": home, "USER": user, "PATH": path, "LANG": "C.UTF-8", "PAGER": "cat", **(env or {})}
 
         inside = ["nsenter", "--target", self.init, "--all", "--root", f"--wdns={home}"]
         account = ["/usr/bin/setpriv", "--reuid", user, "--regid", user, "--init-groups"]
