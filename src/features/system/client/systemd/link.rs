@@ -161,7 +161,10 @@ pub fn apply(root: &Root, desired: &DesiredSetup) -> anyhow::Result<()> {
     // The server comes last, because a link without domains would get all names.
     let Settings { servers, domains, is_default_route } = wanted(root, desired);
     run_line(&format!("resolvectl default-route {NAME} {is_default_route}"))?;
-    run_line(&format!("resolvectl domain {NAME} {}", domains.join(" ")))?;
+    // systemd-resolved saves no list in which only a `~` has changed, so the last domain comes in a second step.
+    for count in [domains.len() - 1, domains.len()] {
+        run_line(&format!("resolvectl domain {NAME} {}", domains[..count].join(" ")))?;
+    }
     run_line(&format!("resolvectl dnssec {NAME} no"))?;
     run_line(&format!("resolvectl dnsovertls {NAME} no"))?;
     run_line(&format!("resolvectl dns {NAME} {}", servers.join(" ")))
