@@ -268,6 +268,9 @@ pub(crate) enum Advice {
     Searches {
         domains: Vec<String>,
     },
+    SearchBehindOtherServer {
+        domains: Vec<String>,
+    },
     SearchWithoutPage {
         domain: String,
     },

@@ -137,6 +137,11 @@ impl Display for Advice {
                  To end that, run `djdns system enable --no-search`",
                 domains.join(", ")
             ),
+            SearchBehindOtherServer { domains } => format!(
+                "--search has no effect, because djdns leaves resolv.conf alone behind another DNS server\n\
+                 Add {} to the search domains in this machine's network settings",
+                domains.join(" and ")
+            ),
             SearchWithoutPage { domain } => format!(
                 "programs do not look for short names below {domain}, because no page has that name\n\
                  They will as soon as you join that page. To correct the name, give --search again"

@@ -278,7 +278,10 @@ pub(super) fn enable(
     if is_behind {
         report_service(client, &record);
         let change = household::report(client, root, &record, &list, is_unchanged);
-        containers::report(client, root, previous.is_none());
+        containers::report(client, root, false);
+        if !record.search.is_empty() {
+            client.warn(Advice::SearchBehindOtherServer { domains: record.search.clone() });
+        }
         return Ok(change);
     }
 

@@ -2,6 +2,8 @@
 //!
 //! djdns edits no engine's settings. Where an engine needs a line, the user gets that line.
 
+use std::net::IpAddr;
+
 use super::{
     commands::systemctl,
     engines::{self, Installation},
@@ -50,7 +52,7 @@ pub fn problem(root: &Root) -> Option<NameserverProblem> {
     is_silent.then_some(NameserverProblem::RelaySilent)
 }
 
-/// Tells the user of `enable` what containers get. `is_new` is false if the service was installed before.
+/// Tells the user of `enable` what containers get. With `is_new`, the machine has just begun to ask djdns.
 pub fn report(client: &Client, root: &Root, is_new: bool) {
     if let Some(problem) = problem(root) {
         client.warn(problem);
@@ -73,11 +75,17 @@ pub fn missing_lines(root: &Root) -> Vec<Advice> {
         return advice;
     }
 
+    // An engine passes on the servers of resolv.conf, except those at a loopback address.
     let relay = RELAY_ADDRESS.to_string();
-    let is_listed = nameservers(&root.text(RESOLV_CONF)).contains(&relay.as_str());
+    let text = root.text(RESOLV_CONF);
+    let servers = nameservers(&text);
+    let is_loopback = |server: &&str| server.parse::<IpAddr>().is_ok_and(|ip| ip.is_loopback());
+    let is_passed_on =
+        servers.contains(&relay.as_str()) || !servers.first().is_some_and(is_loopback);
+
     for installation in engines::installed(root) {
         let Some(chosen) = installation.chosen_servers(root) else { continue };
-        if chosen.first().map_or(is_listed, |first| *first == relay) {
+        if chosen.first().map_or(is_passed_on, |first| *first == relay) {
             continue;
         }
 

@@ -376,6 +376,7 @@ fn an_engine_gets_a_line_only_if_it_needs_one() {
     check(&[DOCKER, listed, docker("{ damaged")], (0, 0));
     check(&[DOCKER, listed, docker(r#"{"dns": ["9.9.9.9"]}"#)], (1, 0));
     check(&[DOCKER, stub], (1, 0));
+    check(&[DOCKER, ("/etc/resolv.conf", "nameserver 192.168.1.2\n")], (0, 0));
     check(&[DOCKER, stub, docker(r#"{"dns": ["198.19.0.53"]}"#)], (0, 1));
 
     let program = ("/usr/bin/podman", "");
