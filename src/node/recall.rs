@@ -114,9 +114,9 @@ impl Node {
 }
 
 impl State {
-    /// Whether the vote journal of a page may be outdated, after a restore or a copy.
-    pub(super) fn is_journal_in_doubt(&self, page: &Id) -> bool {
-        self.recall.pages.contains_key(page)
+    /// Whether this node may have forgotten what it has signed on a page, after a restore, a copy or a loss in its log.
+    pub(super) fn may_have_forgotten(&self, page: &Id) -> bool {
+        self.recall.pages.contains_key(page) || self.behind.has(page)
     }
 
     /// Whether this node may not vote on a page yet, because it was restored.

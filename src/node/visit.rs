@@ -291,7 +291,7 @@ impl<'a> Visitor<'a> {
                 taken = height.take_file(messages, listed, &node.logged_statements(&page));
             }
             // Any old file can be shown to a restored node, so no file ends its wait (S5).
-            if is_meeting && !self.state.is_journal_in_doubt(&id) {
+            if is_meeting && !self.state.may_have_forgotten(&id) {
                 height.note_recalled();
             }
 
@@ -413,9 +413,10 @@ impl<'a> Visitor<'a> {
 
     fn silence(&self, height: &OpenHeight) -> Option<Silence> {
         let has_seat = height.electorate().power.contains_key(&self.node.key().raw());
-        if has_seat && !height.may_vote() && self.state.is_journal_in_doubt(&self.id) {
-            let is_assumed =
-                Platform::CURRENT == Platform::Windows && !self.state.is_restored(&self.id);
+        if has_seat && !height.may_vote() && self.state.may_have_forgotten(&self.id) {
+            let is_assumed = Platform::CURRENT == Platform::Windows
+                && !self.state.is_restored(&self.id)
+                && !self.state.behind.has(&self.id);
             return Some(if is_assumed { Silence::MayBeCopy } else { Silence::Restored });
         }
 

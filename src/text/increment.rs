@@ -67,21 +67,22 @@ fn final_changes(sealed: &SealedChanges, height: u64) -> String {
 
 /// Why this machine has not signed, and what helps.
 pub(crate) fn silence(report: &VisitReport) -> Option<String> {
-    let cause = match report.next_seal.as_ref()?.silence.as_ref()? {
+    let page = page_title(&report.name);
+    let explanation = match report.next_seal.as_ref()?.silence.as_ref()? {
         Silence::HeldBack(problem) => return Some(problem.to_string()),
-        Silence::Restored => {
-            "Its data was restored or copied, so it may have forgotten what it has signed"
-        }
-        Silence::MayBeCopy => {
-            "Windows cannot show whether its data is an old copy, which may lack what it has signed"
-        }
+        Silence::Restored => format!(
+            "Its data was restored or copied, so it may have forgotten what it has signed\n\
+             It signs again once djdns runs here and connects to other machines of {page}\n\
+             If that is impossible and the old machine is gone, import the whole page into a new data directory, \
+             and run `djdns host {} --old-node-lost` there",
+            selector(report)
+        ),
+        Silence::MayBeCopy => format!(
+            "Windows cannot show whether its data is an old copy, which may lack what it has signed\n\
+             It signs while djdns runs here, once it has connected to another machine of {page}"
+        ),
     };
-    Some(format!(
-        "this machine passes signatures on, but signs no seal from a file\n\
-         {cause}\n\
-         It signs again once djdns runs here and connects to other machines of {}",
-        page_title(&report.name)
-    ))
+    Some(format!("this machine passes signatures on, but signs no seal from a file\n{explanation}"))
 }
 
 /// Whose machine the file should visit next, and its substitutes.

@@ -14,3 +14,9 @@ pub(crate) struct Uncompared {
     /// False only if this node is known never to have had a peer.
     pub(super) has_had_peer: bool,
 }
+
+impl Uncompared {
+    pub(crate) fn has(&self, page: &Id) -> bool {
+        self.pages.contains_key(page)
+    }
+}
