@@ -165,9 +165,10 @@ impl Visits {
             candidates.push((rank, time, Stop { member: *member, errand }));
         }
 
-        // Members without a machine come first only if the seal cannot do without them.
+        // Members without a machine come first if the seal cannot do without them, and at the founding, which they would miss.
         let named_power: u64 = electorate.power.values().sum();
-        let needs_hosts = named_power < electorate.quorum
+        let needs_hosts = height == 0
+            || named_power < electorate.quorum
             || matches!(seal, Some(Awaited::Proposal { node: None, .. }));
         let mut with_machine: BTreeSet<&PublicKey> = BTreeSet::new();
         with_machine.extend(machines.values());

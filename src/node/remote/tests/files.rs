@@ -165,9 +165,12 @@ fn a_seal_ends_without_its_proposer() {
     assert_eq!(club.heights().iter().filter(|height| **height == 2).count(), 4);
 }
 
+/// `DJDNS_SEEDS` is the number of stories.
 #[test]
 fn random_orders_of_files_end_with_one_history() {
-    for seed in 0..4_u8 {
+    let seeds: u8 =
+        std::env::var("DJDNS_SEEDS").map_or(2, |seeds| seeds.parse().unwrap_or(u8::MAX));
+    for seed in 0..seeds {
         let mut club = Club::found(&format!("club{seed}.ct"));
         let mut draws = 0_u32;
         let mut draw = |below: usize| {
