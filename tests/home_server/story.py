@@ -135,7 +135,9 @@ class Story:
         self.snapshots["without djdns"] = snapshot(self.server)
 
     def test_install(self):
-        self.assertNotIn("Could not execute", self.server.install_package())
+        said = self.server.install_package()
+        self.assertNotIn("Could not execute", said)
+        self.assertEqual("Port 53 stays" in said, self.has_dnsmasq, said)
         self.check_as_before()
 
         self.ann_types("sudo usermod -aG djdns ann")
@@ -163,8 +165,12 @@ class Story:
         self.assertNotRegex(self.ann_types("djdns status; djdns system status"), r"warning|Put these lines|this line")
 
     def test_djdns_does_not_answer_the_lan(self):
-        listed = re.findall(r"\b198\.1[89]\.\d+\.\d+", self.server.sh("ip address; ip route"))
-        for address in set(listed):
+        # dnsmasq answers on each address of the server's own links.
+        listing = "ip route" if self.has_dnsmasq else "ip route; ip address"
+        addresses = set(re.findall(r"\b198\.1[89]\.\d+\.53\b", self.server.sh(listing)))
+        self.assertTrue(addresses)
+
+        for address in addresses:
             household.on_laptop(f"ip route replace {address} via {SERVER}")
             self.assertIsNone(household.laptop_finds("nas.ourclub", address), address)
         if not self.has_dnsmasq:
