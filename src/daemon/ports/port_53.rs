@@ -43,6 +43,10 @@ impl Port53 {
         if Platform::CURRENT != Platform::Linux {
             return;
         }
+        // The sockets that systemd has passed would look like another server.
+        if std::env::var_os("LISTEN_FDS").is_some() {
+            return;
+        }
         let is_package = data_dir == Path::new(SERVICE_DATA_DIR);
 
         for ip in ADDRESSES {
