@@ -338,6 +338,9 @@ pub const FORWARD_UNMEASURED_MAX: u32 = 50;
 /// Consecutive failures of an upstream before users are warned (choice: each query is sent twice, and
 /// a datagram may be lost).
 pub const FORWARD_FAILURES_TOLD: u32 = 2;
+/// Further probes of a silent resolver on this machine, and the pause before each (choice: it starts within two minutes of a boot).
+pub(crate) const LOCAL_UPSTREAM_PROBES: u32 = 40;
+pub(crate) const LOCAL_UPSTREAM_PAUSE: Duration = Duration::from_secs(3);
 /// Consecutive failures of every upstream after which names outside the pages count as unavailable
 /// (choice: three queries, each sent twice). Failures of only one or two domains stay below it.
 pub const FORWARD_FAILURES_OUTAGE: u32 = 6;

@@ -10,7 +10,7 @@ use std::{
 };
 
 use arc_swap::ArcSwap;
-use tokio::runtime::Handle;
+use tokio::{runtime::Handle, time::sleep};
 
 use super::{
     certificate::Certificate, hourly_counts::Hours, log_buffer::LogBuffer, log_output,
@@ -37,9 +37,14 @@ use crate::{
         transfer::secondary::SecondaryState,
     },
     hooks::{Extensions, Features},
-    limits::{FORWARD_FAILURES_OUTAGE, FORWARD_FAILURES_TOLD},
+    limits::{
+        FORWARD_FAILURES_OUTAGE, FORWARD_FAILURES_TOLD, LOCAL_UPSTREAM_PAUSE, LOCAL_UPSTREAM_PROBES,
+    },
     node::Node,
-    os::firewall::{self, BlockRule},
+    os::{
+        firewall::{self, BlockRule},
+        interfaces,
+    },
     page::name::Name,
     peers::{Peers, handle::PeersHandle},
     runtime::Spawner,
@@ -179,7 +184,24 @@ impl DaemonHandle {
     /// Checks in the background whether an upstream resolver sends queries back to djdns.
     pub fn find_loops(&self) {
         let forward = self.forward.clone();
-        self.dns_runtime.spawn(async move { forward.find_loops().await });
+        self.dns_runtime.spawn(async move {
+            forward.find_loops().await;
+
+            // A Pi-hole may start after the daemon. It sends only page names, so no later query would show that it works.
+            let is_awaited = |server: &Server| {
+                server.failures > 0
+                    && server.round_trip.is_none()
+                    && server.address.port() == 53
+                    && interfaces::is_local(server.address.ip())
+            };
+            for _ in 0..LOCAL_UPSTREAM_PROBES {
+                if !forward.upstreams().iter().any(is_awaited) {
+                    break;
+                }
+                sleep(LOCAL_UPSTREAM_PAUSE).await;
+                forward.find_loops().await;
+            }
+        });
     }
 
     pub(crate) fn add_socket_problems(&self, problems: Vec<Problem>) {
