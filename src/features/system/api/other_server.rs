@@ -39,6 +39,8 @@ pub(crate) enum OtherServerProblem {
     Outdated { domains: Vec<String>, forwarding: Box<Forwarding> },
     /// The other server at `address` answers page names, but resolv.conf lists `servers`.
     NotAsked { program: ServerProgram, address: IpAddr, servers: String },
+    /// The service is removed, and the other server still forwards to it.
+    Leftover { program: ServerProgram, file: String },
     /// No server has port 53 now, and djdns answers at `address`.
     Stopped { address: SocketAddr },
 }

@@ -468,6 +468,11 @@ fn shown(root: &Root, transition: Transition) -> SystemPlan {
 
 /// Advice if this machine does not send the labels' names to djdns.
 fn nameserver_advice(root: &Root, settings: &Settings) -> Option<String> {
+    // The names then come through another server, which `status` checks.
+    if super::systemd::is_service_behind(root) {
+        return None;
+    }
+
     let status = show::status(root, clock::now()).ok()?;
     let is_sent = |label: &String| status.sends_label(label);
     let dns = probe::status_at(&settings.data_dir).map_or(Vec::new(), |daemon| daemon.dns);

@@ -121,6 +121,15 @@ impl OtherServer {
         (!domains.is_empty()).then_some(OtherServerProblem::Outdated { domains, forwarding })
     }
 
+    /// The lines for djdns that are still in this server's settings.
+    pub fn leftover(&self, root: &Root, target: &Target<'_>) -> Option<OtherServerProblem> {
+        let forwarding = self.forwarding(root, target);
+        if listed_domains(root, &forwarding).is_empty() {
+            return None;
+        }
+        Some(OtherServerProblem::Leftover { program: forwarding.program, file: forwarding.file? })
+    }
+
     /// The domains that djdns knows and this server does not. If there is none, a host whose address this server drops.
     fn missed_names(&self, target: &Target<'_>) -> Vec<String> {
         let mut missed = Vec::new();

@@ -26,6 +26,7 @@ mod units;
 mod vpn;
 
 pub(super) use containers::leftover_lines;
+pub(super) use household::is_service_behind;
 pub(super) use install::has_traces;
 pub(super) use lookup::obstacle_for;
 use record::Daemon;
@@ -522,6 +523,7 @@ pub(super) fn disable(
 ) -> Result<()> {
     let record = record_to_undo(root, force)?;
     let had_relay = relay::is_running(root);
+    let leftover = record.as_ref().and_then(|record| household::leftover(root, record));
 
     let remove = || {
         // A full disk or a damaged record must not prevent the removal. The earlier script then runs.
@@ -538,6 +540,9 @@ pub(super) fn disable(
     })?;
 
     if let Some(problem) = lookup::lost_original(root) {
+        client.warn(problem);
+    }
+    if let Some(problem) = leftover {
         client.warn(problem);
     }
     for advice in leftover_lines(root) {

@@ -26,6 +26,18 @@ impl Display for ServerProgram {
     }
 }
 
+impl ServerProgram {
+    /// The command after which the program uses changed settings.
+    fn restart(&self) -> &'static str {
+        match self {
+            ServerProgram::PiHole { .. } => "`sudo systemctl restart pihole-FTL`",
+            ServerProgram::Dnsmasq => "`sudo systemctl restart dnsmasq`",
+            ServerProgram::Unbound => "`sudo systemctl restart unbound`",
+            ServerProgram::Unknown { .. } => "its command for a restart",
+        }
+    }
+}
+
 display_advice!(OtherServerProblem);
 
 impl OtherServerProblem {
@@ -33,7 +45,7 @@ impl OtherServerProblem {
         match self {
             OtherServerProblem::NotForwarded { names, forwarding } => advice!(
                 "{} has port 53 on this machine, and its clients do not get all page names", forwarding.program;
-                "It does not find {}\n{}", names.join(", "), forwarding.steps()
+                "For example, it does not find {}\n{}", names.join(", "), forwarding.steps()
             ),
             OtherServerProblem::Outdated { domains, forwarding } => advice!(
                 "{} forwards a domain to djdns that has no page on this machine", forwarding.program;
@@ -43,6 +55,10 @@ impl OtherServerProblem {
                 "{program} answers page names, but this machine's own programs do not ask it";
                 "They ask {servers}. Make {address} the first nameserver in the machine's network settings, \
                  or in /etc/resolv.conf"
+            ),
+            OtherServerProblem::Leftover { program, file } => advice!(
+                "{program} still forwards page names to djdns, and they fail while no daemon answers";
+                "To end that, remove the lines for djdns from {file}, and run {}", program.restart()
             ),
             OtherServerProblem::Stopped { address } => advice!(
                 "programs get no page names, because the DNS server that had port 53 does not answer";
@@ -56,17 +72,10 @@ impl OtherServerProblem {
 impl Forwarding {
     /// What the user writes where, and runs afterwards.
     fn steps(&self) -> String {
-        let (lines, restart) = match self.program {
-            ServerProgram::PiHole { is_version_6: true } => (
-                self.dnsmasq_lines(),
-                "`sudo pihole-FTL --config misc.etc_dnsmasq_d true` and `sudo systemctl restart pihole-FTL`",
-            ),
-            ServerProgram::PiHole { .. } => {
-                (self.dnsmasq_lines(), "`sudo systemctl restart pihole-FTL`")
-            }
-            ServerProgram::Dnsmasq => (self.dnsmasq_lines(), "`sudo systemctl restart dnsmasq`"),
-            ServerProgram::Unbound => (self.unbound_lines(), "`sudo systemctl restart unbound`"),
-            ServerProgram::Unknown { ref process } => {
+        let lines = match &self.program {
+            ServerProgram::PiHole { .. } | ServerProgram::Dnsmasq => self.dnsmasq_lines(),
+            ServerProgram::Unbound => self.unbound_lines(),
+            ServerProgram::Unknown { process } => {
                 let hint = match process {
                     Some(_) => "",
                     None => "\n`djdns system enable` names the program",
@@ -82,8 +91,15 @@ impl Forwarding {
         let lines = format!("    {}", lines.join("\n    "));
 
         if let Some(file) = &self.file {
+            let switch = match self.program {
+                ServerProgram::PiHole { is_version_6: true } => {
+                    "`sudo pihole-FTL --config misc.etc_dnsmasq_d true` and "
+                }
+                _ => "",
+            };
+            let restart = self.program.restart();
             return format!(
-                "Put these lines into {file}, in place of any earlier lines for djdns:\n{lines}\nThen run {restart}"
+                "Put these lines into {file}, in place of any earlier lines for djdns:\n{lines}\nThen run {switch}{restart}"
             );
         }
         let mut steps = format!("Add these lines to its settings, and restart it:\n{lines}");

@@ -5,7 +5,7 @@
 
 use std::net::{Ipv4Addr, SocketAddr};
 
-use super::record::ServiceRecord;
+use super::{record::ServiceRecord, reports};
 use crate::{
     client::Client,
     config::{resolved_conf::ResolvedConf, system_dns::asks_resolved},
@@ -29,6 +29,11 @@ use crate::{
 /// Whether this machine's programs cannot ask djdns at this address. Only systemd-resolved can use another port than 53.
 pub fn is_behind(root: &Root, address: SocketAddr) -> bool {
     address.port() != 53 && !programs_ask_resolved(root)
+}
+
+/// Whether the service runs, and is behind another server.
+pub fn is_service_behind(root: &Root) -> bool {
+    reports::heartbeat(root).is_some_and(|(list, _)| is_behind(root, list.address))
 }
 
 fn programs_ask_resolved(root: &Root) -> bool {
@@ -142,6 +147,14 @@ pub fn report(
         client.note(format!("the clients of {} get the page names too", server.program));
     }
     SystemChange::Enabled { addresses: vec![list.address], domains: target.domains, already }
+}
+
+/// What the other server keeps of the service after its removal.
+pub fn leftover(root: &Root, record: &ServiceRecord) -> Option<OtherServerProblem> {
+    let address = reports::heartbeat(root).map(|(list, _)| list.address).or(record.address)?;
+    let target = Target::new(record.data_dir.as_ref(), address, &[], &[]);
+
+    OtherServer::find(root, &target)?.leftover(root, &target)
 }
 
 /// The domains that the other server forwards when all is well.
