@@ -10,10 +10,13 @@ import unittest
 
 import household
 from household import NAS, PUBLIC, ROUTER, SERVER, laptop_finds
+from nodes import poll
 
 RELEASED = os.environ.get("DJDNS_RELEASED")
 # The units and scripts of version 0.6.
 RELEASED_COMMIT = "1f7d2501"
+# A validating server rejects the names of the DHT's nodes, which the router does not sign.
+WITHOUT_DHT = '[peers]\ndht = "off"\n'
 WARNING = "do not get all page names"
 
 
@@ -48,12 +51,13 @@ class Case(household.Test):
         self.eventually(lambda: "no daemon" in self.djdns("status"), False)
         self.assertEqual(self.server.sh("systemctl --failed --no-legend"), "", self.server.journal())
 
-    def assert_household_works(self):
+    def assert_household_works(self, status="all is well"):
         self.eventually(lambda: laptop_finds("nas.ourclub"), NAS)
         self.assertEqual(laptop_finds("*.example.com"), PUBLIC)
         self.assertEqual(self.server.finds("nas.ourclub"), NAS)
         self.assertEqual(self.server.finds("*.example.com"), PUBLIC)
-        self.assertIn("all is well", self.djdns("status"))
+        poll(lambda: status in self.djdns("status"), 10, pause=1)
+        self.assertIn(status, self.djdns("status"))
 
 
 class PackageBesideDnsmasq(Case):
@@ -65,7 +69,9 @@ class PackageBesideDnsmasq(Case):
     def setUpClass(cls):
         cls.server = household.Server("dnsmasq", nameserver="127.0.0.1")
         # The router signs nothing. A server for single domains is not validated.
-        settings = f"stop-dns-rebind\ndomain-needed\nlocal=//\nbogus-priv\ndnssec\nserver=/example.com/{ROUTER}\n"
+        validation = f"dnssec\ntrust-anchor=.,20326,8,2,{64 * 'A'}\nserver=/example.com/{ROUTER}\n"
+        settings = "stop-dns-rebind\ndomain-needed\nlocal=//\nbogus-priv\n" + validation
+        cls.server.write("/etc/djdns/djdns.toml", WITHOUT_DHT)
         cls.server.write("/etc/dnsmasq.d/protections.conf", settings)
         start_late(cls.server, "dnsmasq")
         cls.server.boot()
@@ -90,7 +96,7 @@ class PackageBesideDnsmasq(Case):
     def test_status_notices_the_rebind_protection(self):
         self.follow(self.djdns("status"), without="rebind")
         self.assertIsNone(laptop_finds("nas.ourclub"))
-        self.assertRegex(self.djdns("status"), r"It does not find \S+\.\w+")
+        self.assertRegex(self.djdns("status"), r"it does not find \S+\.\w+")
 
     def test_the_printed_lines_work_also_after_a_boot(self):
         self.follow(self.djdns("system enable"))
@@ -105,7 +111,7 @@ class PackageBesideDnsmasq(Case):
 
     def test_status_follows_the_pages(self):
         self.server.found("second", user="root")
-        self.eventually(lambda: "It does not find second" in self.djdns("status"), True)
+        self.eventually(lambda: "it does not find second" in self.djdns("status"), True)
         self.follow(self.djdns("status"))
         self.assertEqual(laptop_finds("nas.second"), NAS)
 
@@ -143,6 +149,7 @@ class OwnDaemonBesideUnbound(Case):
     def setUpClass(cls):
         cls.server = household.Server("unbound")
         cls.server.write("/etc/unbound/unbound.conf.d/rebind.conf", "server:\n    private-address: 192.168.0.0/16\n")
+        cls.server.write("/etc/djdns/djdns.toml", WITHOUT_DHT)
         start_late(cls.server, "unbound")
         cls.server.boot().install_program()
         cls.server.run("serve", "--background")
@@ -170,7 +177,7 @@ class OwnDaemonBesideUnbound(Case):
         self.assert_household_works()
 
     def test_disable_leaves_the_household_working(self):
-        self.server.type("djdns system disable")
+        self.assertIn("/etc/unbound/unbound.conf.d/djdns-pages.conf", self.server.type("djdns system disable"))
         self.assert_household_works()
         self.assertFalse(self.server.path("/var/lib/djdns-system").exists())
 
@@ -221,9 +228,40 @@ class OnOwnAddresses(Case):
         self.assertEqual([laptop_finds("*.example.com") for _ in range(3)], [PUBLIC] * 3)
 
         self.follow(message)
-        self.assert_household_works()
+        self.assert_household_works(status="127.0.0.1 sends queries back to djdns")
         self.reboot()
-        self.assert_household_works()
+        self.assert_household_works(status="127.0.0.1 sends queries back to djdns")
+
+
+class InAContainer(Case):
+    """dnsmasq stands in for a Pi-hole in Docker's bridge."""
+
+    def test_a_container_is_told_an_address_that_it_reaches(self):
+        self.server = household.Server("docker").boot()
+        self.server.install_program()
+        self.server.run("serve", "--background")
+        self.server.found()
+        self.server.container("first")
+        self.server.sh("""set -e
+            mkdir /mnt/box
+            cp /usr/sbin/dnsmasq /mnt/box/dnsmasq
+            cp $(ldd /usr/sbin/dnsmasq | grep -o '/[^ ]*') /mnt/box/
+            touch /mnt/box/lines
+        """, user="root")
+        self.server.sh(f"""docker run --detach --name pihole --init -p 53:53/udp -p 53:53 -v /mnt/box:/box -e LD_LIBRARY_PATH=/box \
+            {household.IMAGE} /box/dnsmasq -d -C /box/lines --no-resolv --server {ROUTER} --stop-dns-rebind""")
+        self.eventually(lambda: laptop_finds("*.example.com"), PUBLIC)
+        self.assertIn("A container reaches that address only", self.server.type("djdns system enable"))
+
+        # The guide's steps.
+        self.server.type(f"""djdns config set allow 172.16.0.0/12
+            djdns config set dns 127.0.0.1:5300 {SERVER}:5300
+            djdns serve --restart""")
+        lines = re.findall(r"(?:server|rebind-domain-ok)=.*", self.djdns("status"))
+        self.server.write("/mnt/box/lines", "\n".join(lines) + "\n")
+        self.server.sh("docker restart pihole")
+        self.eventually(lambda: laptop_finds("nas.ourclub"), NAS)
+        self.assertNotIn(WARNING, self.djdns("status"))
 
 
 class StartAtLogin(Case):
@@ -265,6 +303,9 @@ class Package(Case):
         self.server.write("/etc/unbound/unbound.conf.d/household.conf", household.UNBOUND.replace("0.0.0.0\n", "127.0.0.1\n"))
         self.server.boot().install_package()
         self.assertNotIn("djdns", self.server.sh("ss -Hlnpu 'sport = :53'", user="root"))
+
+        self.server.sh("dpkg --purge djdns", user="root")
+        self.assertEqual(self.server.sh("find /etc/systemd -name 'djdns*'"), "")
 
     def test_settings_and_other_ports_are_no_exception(self):
         self.server = household.Server("dnsmasq", "nginx")
