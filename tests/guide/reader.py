@@ -41,6 +41,8 @@ OWN_MACHINES = ROOT / "docs/guide/own-machines.md"
 ZONE_IN_GIT = ROOT / "docs/guide/zone-in-git.md"
 # tests/home_server takes the steps of this page.
 HOME_SERVER = ROOT / "docs/guide/home-server.md"
+# This page has no commands.
+IDEAS = ROOT / "docs/guide/ideas.md"
 README = ROOT / "README.md"
 
 COMMENT = r"<!-- (?P<kind>test|not run): (?P<comment>[^\n]+) -->\n"
