@@ -8,7 +8,9 @@ import tomllib
 
 import lab
 
-NOBODY = pwd.getpwnam("nobody").pw_uid
+# An account without privileges that every Debian has.
+ACCOUNT = "games"
+ACCOUNT_ID = pwd.getpwnam(ACCOUNT).pw_uid
 ACCESS_LIST = "system.posix_acl_access"
 
 
@@ -50,7 +52,7 @@ class Settings(lab.Test):
     def test_the_owner_the_permissions_and_the_links_stay(self):
         real = self.ann.folder / "dotfile"
         real.write_text("hosts = true\n")
-        os.chown(real, NOBODY, 1234)
+        os.chown(real, ACCOUNT_ID, 1234)
         # The owner may write, and the user 4321 and the group may read (acl(5)).
         entries = [(1, 6, -1), (2, 4, 4321), (4, 4, -1), (16, 4, -1), (32, 0, -1)]
         access = struct.pack("<I", 2) + b"".join(struct.pack("<HHi", *entry) for entry in entries)
@@ -59,7 +61,7 @@ class Settings(lab.Test):
         self.file.symlink_to(real)
 
         self.config("set", "hosts", "false")
-        self.assertEqual((identity(real), os.getxattr(real, ACCESS_LIST)), ((NOBODY, 1234, 0o640), access))
+        self.assertEqual((identity(real), os.getxattr(real, ACCESS_LIST)), ((ACCOUNT_ID, 1234, 0o640), access))
         self.assertEqual(real.read_text(), "hosts = false\n")
 
         os.link(real, self.ann.folder / "second name")
@@ -68,20 +70,20 @@ class Settings(lab.Test):
 
     def test_a_user_does_not_take_over_the_file_of_another(self):
         self.write("hosts = true\n")
-        os.chown(self.file.parent, NOBODY, 0)
-        done = self.ann.execute("djdns", "config", "set", "hosts", "false", user="nobody", check=False)
+        os.chown(self.file.parent, ACCOUNT_ID, 0)
+        done = self.ann.execute("djdns", "config", "set", "hosts", "false", user=ACCOUNT, check=False)
         self.assertEqual((done.returncode, self.file.read_text()), (1, "hosts = true\n"))
 
         self.file.chmod(0o666)
-        self.config("set", "hosts", "false", user="nobody")
+        self.config("set", "hosts", "false", user=ACCOUNT)
         self.assertEqual((identity(self.file), self.file.read_text()), ((0, 0, 0o666), "hosts = false\n"))
 
     def test_a_new_file_of_a_user_is_private(self):
         self.file.parent.mkdir(parents=True)
-        os.chown(self.file.parent, NOBODY, 1234)
+        os.chown(self.file.parent, ACCOUNT_ID, 1234)
         proxy = ["set", "peers.proxy", "http://ann:secret@127.0.0.1:3128"]
         self.assertNotIn("every user", self.config(*proxy))
-        self.assertEqual(identity(self.file), (NOBODY, 1234, 0o600))
+        self.assertEqual(identity(self.file), (ACCOUNT_ID, 1234, 0o600))
 
         self.write("")
         self.file.chmod(0o644)
@@ -89,7 +91,7 @@ class Settings(lab.Test):
 
     def test_the_service_can_read_a_new_file_of_the_machine(self):
         self.ann.execute("sh", "-c", "umask 077 && djdns --config /etc/djdns/djdns.toml config set hosts false")
-        self.assertEqual(self.ann.execute("cat", "/etc/djdns/djdns.toml", user="nobody").stdout, "hosts = false\n")
+        self.assertEqual(self.ann.execute("cat", "/etc/djdns/djdns.toml", user=ACCOUNT).stdout, "hosts = false\n")
 
     def test_a_mounted_file_is_changed(self):
         for name, folder_options in [("writable", "rw"), ("read-only", "ro")]:
