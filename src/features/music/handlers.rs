@@ -84,14 +84,14 @@ pub fn handle(
                 if pin == Pin::Person {
                     store.pin(&content, pin).map_err(Failure::refused)?;
                 }
-                node.accept_copy(&held.tree.root());
+                copies::accept(api, &held.tree.root());
                 let (size, liars) = (held.tree.size(), Vec::new());
                 return Ok(ContentAnswer::Fetched(Fetched { size, liars }));
             }
             let track = listed(node, &content)?.track;
             let peers = peers(api)?;
             let fetched = fetch(peers, &track, pin, progress)?;
-            node.accept_copy(&track.root);
+            copies::accept(api, &track.root);
             // A player may have begun the download.
             if pin == Pin::Person {
                 store.pin(&content, pin).map_err(Failure::refused)?;

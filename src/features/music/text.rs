@@ -196,10 +196,11 @@ impl Display for MusicNote {
             MusicNote::LastCopiesStay { count } => {
                 return write!(
                     f,
-                    "{} beyond the limit {} not deleted, because no connected machine keeps a copy\n\
-                     To delete last copies too, run the command again with --yes",
+                    "{} beyond the limit may be the last {}, and {} while the disk has space\n\
+                     No connected machine keeps this music. To delete it anyway, run the command again with --yes",
                     counted(*count, "file"),
-                    agree(*count, "was", "were")
+                    agree(*count, "copy", "copies"),
+                    agree(*count, "stays", "stay")
                 );
             }
             MusicNote::PartlyProposed { page, proposals } => {

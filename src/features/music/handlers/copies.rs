@@ -144,6 +144,13 @@ pub(super) fn keep(
     Ok(result)
 }
 
+/// Undoes the removal of a file that the user has fetched again.
+pub(super) fn accept(api: Api<'_>, root: &Id) {
+    if api.node.accept_copy(root) {
+        check_copies(api);
+    }
+}
+
 /// Makes the daemon compare its copies with the peers soon.
 pub(super) fn check_copies(api: Api<'_>) {
     if let Some(peers) = api.peers() {

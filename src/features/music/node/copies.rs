@@ -196,15 +196,17 @@ impl Node {
         self.save_choices(&choices)
     }
 
-    /// Lets this node take a copy of a file again, because the user has fetched it.
-    pub(crate) fn accept_copy(&self, root: &Id) {
+    /// Lets this node take a copy of a file again, because the user has fetched it. Returns whether it was declined.
+    pub(crate) fn accept_copy(&self, root: &Id) -> bool {
         let _guard = lock(&self.copy_state().choosing);
         let mut choices = self.keep_choices();
-        if choices.declined.contains(root) {
+        let was_declined = choices.declined.contains(root);
+        if was_declined {
             choices.declined.retain(|declined| declined != root);
             // It is written when the disk allows.
             let _ = self.save_choices(&choices);
         }
+        was_declined
     }
 
     fn save_choices(&self, choices: &KeepChoices) -> Result<(), Failure> {
@@ -303,31 +305,24 @@ impl Node {
         let shelf = self.shelf();
         let now = self.expiry_time();
 
+        let mut released = BTreeSet::new();
+        for (content, stored) in store.all() {
+            if stored.pin == Pin::Copy && !needed.contains(&content) {
+                released.insert(content);
+            }
+        }
+
         let saved = self.store.load(UNLISTED_COPIES);
         let earlier: Vec<(Id, u64)> = codec::decode(&saved, saved.len()).unwrap_or_default();
-        let unlisted_since: BTreeMap<Id, u64> = earlier.iter().copied().collect_tree();
-
-        let mut released = BTreeSet::new();
-        let mut unlisted = Vec::new();
-        for (content, stored) in store.all() {
-            if stored.pin != Pin::Copy || needed.contains(&content) {
-                continue;
-            }
-            if shelf.track(&content).is_none() {
-                // A date in the future would keep the copy for too long.
-                let since = unlisted_since.get(&content).map_or(now.0, |since| now.0.min(*since));
-                if now.since(Timestamp(since)) > UNLISTED_KEPT && store.forget(&content).is_ok() {
-                    continue;
-                }
-                unlisted.push((content, since));
-            }
-            released.insert(content);
-        }
+        let unlisted = released.iter().filter(|content| shelf.track(content).is_none());
+        let mut dates = unlisting_dates(unlisted.copied(), &earlier, now);
+        dates
+            .retain(|(content, since)| !has_expired(*since, now) || store.forget(content).is_err());
         store.release(released);
 
-        if unlisted != earlier {
+        if dates != earlier {
             // The next plan tries again, and the copies stay longer.
-            let _ = self.store.save(UNLISTED_COPIES, &codec::encode(&unlisted));
+            let _ = self.store.save(UNLISTED_COPIES, &codec::encode(&dates));
         }
     }
 
@@ -356,9 +351,39 @@ impl Node {
     }
 }
 
+/// Since when each of these copies is unlisted, in seconds since 1970. A copy that was listed again in between starts afresh.
+fn unlisting_dates(
+    unlisted: impl Iterator<Item = Id>,
+    earlier: &[(Id, u64)],
+    now: Timestamp,
+) -> Vec<(Id, u64)> {
+    let earlier: BTreeMap<Id, u64> = earlier.iter().copied().collect_tree();
+    // A date in the future would keep the copy for too long.
+    let since = |content: &Id| earlier.get(content).map_or(now.0, |since| now.0.min(*since));
+    unlisted.map(|content| (content, since(&content))).collect()
+}
+
+fn has_expired(unlisted_since: u64, now: Timestamp) -> bool {
+    now.since(Timestamp(unlisted_since)) > UNLISTED_KEPT
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn thirty_days_count_from_the_unlisting() {
+        let day = |number: u64| Timestamp(number * 86_400);
+        let [old, new, relisted] = [1u8, 2, 3].map(|number| Id::hash(&[&[number]]));
+
+        let dates = unlisting_dates([old, relisted].into_iter(), &[], day(100));
+        let dates = unlisting_dates([old, new].into_iter(), &dates, day(120));
+        let dates = unlisting_dates([old, new, relisted].into_iter(), &dates, day(125));
+        assert_eq!(dates, [(old, day(100).0), (new, day(120).0), (relisted, day(125).0)]);
+
+        assert!(!has_expired(day(100).0, day(130)));
+        assert!(has_expired(day(100).0, day(131)));
+    }
 
     #[test]
     fn choices_are_read_as_written() {
