@@ -65,6 +65,40 @@ class Update(lab.Test):
 
 
 @unittest.skipUnless(RELEASED, "DJDNS_RELEASED names no program")
+class Keepers(lab.Test):
+    """A keeper of the released version beside a new keeper and a new listener."""
+
+    @classmethod
+    def setUpClass(cls):
+        cls.band, cls.fan, cls.new = (lab.Home(name) for name in ("band", "fan", "newer"))
+        cls.old = released_home("older", RELEASED)
+        cls.club = lab.Club("label", cls.band)
+        for home in cls.fan, cls.old, cls.new:
+            cls.club.follow(home)
+        cls.club.approve(cls.band.run("track", "add", album(cls.band, "First", ["Harbour", "Lantern", "Meadow", "Orchard"]), "-q"))
+        for home, peer in (cls.old, cls.fan), (cls.new, cls.fan), (cls.new, cls.old):
+            home.run("connect", peer.ipv4)
+
+    def copies(self, home):
+        return {track["title"] for track in tracks(home) if track["state"] == "copy"}
+
+    def test_the_released_keeper_does_not_count_a_new_listeners_cache(self):
+        self.fan.run("track", "get", "First")
+        self.old.run("track", "keep", "label", "--copies", "2", "--max-size", "3M")
+        lab.wait_for(lambda: len(self.copies(self.old)) == 2, "the released keeper's copies", pause=1)
+
+    def test_a_new_keeper_takes_the_other_songs(self):
+        self.new.run("track", "keep", "label", "--copies", "2", "--max-size", "3M")
+        lab.wait_for(lambda: len(self.copies(self.old) | self.copies(self.new)) == 4, "a second copy of each song", pause=1)
+
+    def test_new_commands_free_space_with_the_released_daemon(self):
+        (self.old.folder / "djdns").unlink()
+        self.assertEqual(self.old.json("track", "keep", "label", "--copies", "0")["copies"], 0)
+        self.old.run("track", "forget", "First")
+        self.assertEqual(self.copies(self.old), set())
+
+
+@unittest.skipUnless(RELEASED, "DJDNS_RELEASED names no program")
 class Disagreements(lab.Test):
     """Batches, requests and the history, where one member and one requester run the released version."""
 
