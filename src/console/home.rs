@@ -14,7 +14,7 @@ use super::{
 };
 use crate::{
     api::report::{PageReport, PageSummary, Participant, machines::MachinesOf},
-    client::{Result, pages::lookup},
+    client::{Result, hooks::ClientHooks, pages::lookup},
     hooks::Features,
 };
 
@@ -28,6 +28,7 @@ const CHANGES_SHOWN: usize = 5;
 
 pub fn view(console: &mut Console<'_>) -> Result<View> {
     let mut report = console.client.node_status()?;
+    report.problems.extend(Features::content_problems(console.client));
     let reader_news = super::reader_news::take_from(console, &mut report.problems);
     let portal = super::portal::take_from(console, &mut report.problems);
     let pages = lookup::current(console.client)?;
