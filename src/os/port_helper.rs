@@ -15,6 +15,12 @@ pub(crate) use windows::*;
 /// The name that marks the gateway's address on the loopback interface. Interface lists show it as an interface.
 pub(crate) const ADDRESS_LABEL: &str = "lo:djdns";
 
+/// Whether this is the address that djdns has added to `lo` on Linux.
+pub(crate) fn is_gateway(address: std::net::IpAddr) -> bool {
+    let interfaces = if_addrs::get_if_addrs().unwrap_or_default();
+    interfaces.iter().any(|interface| interface.name == ADDRESS_LABEL && interface.ip() == address)
+}
+
 /// The IPv4 address to which a client has connected, before a NAT rule changed it (SO_ORIGINAL_DST). Only Linux knows it.
 pub(crate) fn original_destination(stream: &tokio::net::TcpStream) -> Option<std::net::SocketAddr> {
     #[cfg(target_os = "linux")]

@@ -34,7 +34,7 @@ use crate::{
     http::upload_socket::UploadSocket,
     node::Node,
     os::{
-        interfaces, sockets,
+        interfaces, port_helper, sockets,
         tcp_owner::{self, ListenerId},
     },
     page::{name::Name, record::RecordType},
@@ -163,6 +163,10 @@ impl Connector {
     }
 
     async fn is_port_of_djdns(&self, address: SocketAddr) -> io::Result<bool> {
+        // The gateway of another daemon on this machine has no listener at its address, because a rule redirects its ports.
+        if !address.ip().is_loopback() && port_helper::is_gateway(address.ip()) {
+            return Ok(true);
+        }
         // A program that serves a single connection has closed its listener by now.
         let Some(listener) = tcp_owner::listener(address)? else { return Ok(false) };
         let known = lock(&self.checked).get(&address).copied();
