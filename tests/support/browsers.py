@@ -7,6 +7,7 @@
 
 import dataclasses
 import fcntl
+import contextlib
 import itertools
 import json
 import os
@@ -125,11 +126,13 @@ class Chromium(Browser):
 class Firefox(Browser):
     """Driven by Marionette, on the machine's port 2828."""
 
-    def __init__(self, home):
+    def __init__(self, home, preferences=None):
         super().__init__(home)
+        with open(f"{self.profile}/user.js", "w") as file:
+            file.writelines(f"user_pref({json.dumps(name)}, {json.dumps(value)});\n" for name, value in (preferences or {}).items())
         # Firefox refuses to run as root in another user's home directory.
         self.process = home.spawn("firefox-esr", "--headless", "--marionette", "--profile", self.profile,
-                                  env={"HOME": self.profile}, **self.options)
+                                  env={"HOME": self.profile, "MOZ_REMOTE_ALLOW_SYSTEM_ACCESS": "1"}, **self.options)
 
         def connect():
             try:
@@ -168,6 +171,30 @@ class Firefox(Browser):
         except BrowserError as error:
             return str(error)
         return None
+
+    @contextlib.contextmanager
+    def own_window(self):
+        """Meanwhile commands go to the browser's window, not to the page."""
+        self.command("Marionette:SetContext", value="chrome")
+        try:
+            yield
+        finally:
+            self.command("Marionette:SetContext", value="content")
+
+    def type_address(self, text):
+        """Types into the address bar, and presses Enter. Does not wait for the page."""
+        with self.own_window():
+            (field,) = self.evaluate("(gURLBar.value = '', gURLBar.inputField)").values()
+            self.command("WebDriver:ElementSendKeys", id=field, text=text + "\ue007")
+
+    def address(self):
+        """The URL of the tab, also while it shows an error."""
+        with self.own_window():
+            return self.evaluate("gBrowser.currentURI.spec")
+
+    def quit(self):
+        self.command("Marionette:Quit")
+        self.process.wait()
 
     def evaluate(self, promise):
         if (value := self.command("WebDriver:ExecuteScript", script=f"return {promise}", args=[])["value"]) is None:

@@ -97,6 +97,7 @@ class Trust(lab.Test):
     def test_enable_only_offers_it(self):
         said = self.ann.execute("djdns", "system", "enable")
         self.assertIn("djdns system https ourclub", said.stderr)
+        type(self).policies_without_roots = self.ann.path(FIREFOX_POLICIES).read_text()
         self.assertEqual(self.trust(), self.trust_before)
         self.assertEqual(self.address_of("www.ourclub"), "")
 
@@ -105,9 +106,9 @@ class Trust(lab.Test):
         self.assertIn("no page has names below `ourclbu`", refusal(self.ann, "system", "https", "ourclbu"))
         self.assertIn("already an address", refusal(self.ann, "system", "https", "ourclub", "--address", self.ann.ipv4))
         self.assertRegex(refusal(self.ann, "system", "https", "ourclub", user="daemon"), "Run: (sudo|su -c) .*system https ourclub")
-        with self.ann.network(), socket.create_server(("0.0.0.0", 443)):
+        with self.ann.network(), socket.create_server(("0.0.0.0", 30)):
             said = refusal(self.ann, "system", "https", "ourclub")
-        self.assertRegex(said, r"port 443 of 198.18.0.53 is in use by python3 \(pid 1\)\s+A web server .*0.0.0.0:443")
+        self.assertRegex(said, r"port 30 of 198.18.0.53 is in use by python3 \(pid 1\)\s+A server .*0.0.0.0:30")
         self.assertEqual(self.trust(), self.trust_before)
 
     def test_the_dry_run_shows_every_file(self):
@@ -185,17 +186,16 @@ class Trust(lab.Test):
         self.assertIn("https is off for ourclub", self.ann.run("system", "https", "--off"))
         self.assertEqual(self.trust(), self.trust_before)
         self.assertEqual(self.ann.path("/etc/ssl/certs/ca-certificates.crt").read_bytes(), self.bundle_before)
-        self.assertEqual(self.ann.path(FIREFOX_POLICIES).read_text(), ADMINISTRATORS_POLICIES)
+        self.assertEqual(self.ann.path(FIREFOX_POLICIES).read_text(), self.policies_without_roots)
         self.assertFalse(self.ann.path(STATE).exists() or self.ann.path("/run/djdns-https").exists())
-        self.assertNotIn(GATEWAY, self.ann.execute("sh", "-c", "ip address; ss -ltn").stdout)
+        self.assertNotIn(GATEWAY, self.ann.execute("sh", "-c", "ip address; ss -ltn; nft list ruleset").stdout)
         self.assertEqual(self.address_of("www.ourclub"), "")
         self.assertIn("unable to get local issuer", self.ann.curl(self.control).error)
         is_refused = lambda: self.ann.chromium.open(self.control).error == "net::ERR_CERT_AUTHORITY_INVALID"
         lab.wait_for(is_refused, "the running Chromium to drop the root")
         # An old profile of Firefox keeps the root, for which no key exists any more.
         self.assertIsNotNone(self.ann.firefox.open("https://www.ourclub/?again").error)
-        self.ann.firefox.command("Marionette:Quit")
-        self.ann.firefox.process.wait()
+        self.ann.firefox.quit()
         self.assertIn("insecure certificate", lab.browsers.Firefox(self.ann).open(self.control).error or "")
 
     def test_other_chromium_policies_stay_in_effect(self):
@@ -223,6 +223,7 @@ class Trust(lab.Test):
         self.assertIn("remove /usr/local/share/ca-certificates/djdns-ourclub.crt", self.ann.run("system", "disable", "--dry-run"))
         self.assertIn("https is off for ourclub", self.ann.run("system", "disable"))
         self.assertFalse(self.ann.path("/var/lib/djdns-system").exists())
+        self.assertEqual(self.ann.path(FIREFOX_POLICIES).read_text(), ADMINISTRATORS_POLICIES)
         self.assertEqual(self.ann.path("/etc/ssl/certs/ca-certificates.crt").read_bytes(), self.bundle_before)
 
 
@@ -272,15 +273,18 @@ except ConnectionError:
     print(0, "ports")"""
         self.assertEqual(self.eve.execute("/usr/bin/python3", "-c", ask, user="daemon").stdout, "0 ports\n")
 
-    def test_a_web_server_that_starts_first_is_reported(self):
+    def test_a_web_server_may_start_first(self):
         self.eve.stop()
         with self.eve.network():
             server = socket.create_server(("0.0.0.0", 443))
         with server:
             self.eve.start()
-            self.assertIn("https is off: port 443 of 198.18.0.53 is in use", self.eve.run("status"))
-        self.sudo("system", "https", "ourband")
-        self.assertEqual(self.fetch().status, 200)
+            self.assertEqual(self.fetch().status, 200)
+            self.assertNotIn("https is off", self.eve.run("status"))
+
+    def test_the_rule_is_restored_without_systemd(self):
+        self.eve.execute("nft", "delete", "table", "ip", "djdns-https", user="root")
+        lab.wait_for(lambda: self.fetch().status == 200, "the rule")
 
     def test_the_address_is_a_setting(self):
         self.sudo("system", "https", "--address", "198.19.0.6")
@@ -295,6 +299,7 @@ except ConnectionError:
         self.eve.stop()
         self.sudo("system", "https", "--ports", "stop")
         self.eve.execute("ip", "address", "del", "198.19.0.7/32", "dev", "lo", user="root")
+        self.eve.execute("nft", "delete", "table", "ip", "djdns-https", user="root")
         self.eve.start()
         self.assertIn("port helper is missing", self.eve.run("system", "status"))
         self.sudo("system", "resume")
