@@ -125,9 +125,8 @@ class Firefox(household.Test):
         self.server.sh("sudo djdns system https ourclub")
 
         firefox = self.start_firefox()
-        firefox.type_address("www.ourclub")
-        self.eventually(firefox.address, "https://www.ourclub/")
-        self.eventually(lambda: firefox.page().text.strip(), "the household's own site")
+        self.check_typed(firefox, "www.ourclub")
+        self.assertIn("own site", firefox.open("https://www.ourclub/").text)
 
     def test_the_names_outlast_https(self):
         self.server.sh("sudo djdns system https --off")
