@@ -106,14 +106,15 @@ impl Table {
 
     /// The script that loads the file whenever the file or the table differs from the last load. It ends when the file is gone.
     ///
-    /// It compares after each deletion of a table, and at intervals, which cover single rules and a monitor that has failed.
+    /// It compares whenever a table is added or deleted, and at intervals, which cover single rules and a failed monitor.
+    /// The filter `destroy` of the monitor is a syntax error in nft 1.1.
     fn keeper(self) -> String {
         let Table { name, file } = self;
         let nft = program();
         let seconds = RULES_CHECK_INTERVAL.as_secs();
 
         format!(
-            "{{ {nft} monitor destroy tables & sleep 1; while echo; do sleep {seconds}; done; }} | \
+            "{{ {nft} monitor tables & sleep 1; while echo; do sleep {seconds}; done; }} | \
              while read -r event; do \
              text=$(cat {file}) || kill 0; \
              table=$({nft} list table ip {name} 2>/dev/null) && [ \"$text$table\" = \"$loaded\" ] && continue; \
