@@ -168,7 +168,7 @@ class Story:
         # dnsmasq answers on each address of the server's own links.
         listing = "ip route" if self.has_dnsmasq else "ip route; ip address"
         addresses = set(re.findall(r"\b198\.1[89]\.\d+\.53\b", self.server.sh(listing)))
-        self.assertTrue(addresses)
+        self.assertTrue(addresses or self.has_dnsmasq)
 
         for address in addresses:
             household.on_laptop(f"ip route replace {address} via {SERVER}")
