@@ -139,6 +139,25 @@ fn a_withdrawn_new_name_leaves_no_half() {
 
     assert_eq!(club.approve_all("host", "ben"), 0);
     club.says("inbox --as ann", 0, "One of its changes was withdrawn");
+
+    // The notice offers the rename again, and not the removal alone.
+    club.run("retry --as ann");
+    assert_eq!(club.approve_all("host", "ben"), 1);
+    assert_eq!(club.zone(), "storage A 192.0.2.20\n");
+}
+
+#[test]
+fn a_retry_after_a_withdrawn_correction_is_whole() {
+    let mut club = Club::new(3, NAS, "");
+    let rename = club.run(RENAME);
+    let rival = club.run(RIVAL);
+    club.run(&format!("vote ourclub {rival} --as ben"));
+    let correction = club.run("propose ourclub set storage A 192.0.2.22 --as ann");
+    club.run(&format!("vote ourclub {correction} --withdraw --as ann"));
+
+    club.run(&format!("retry {rename} --as ann"));
+    assert_eq!(club.approve_all("host", "ben"), 1);
+    assert_eq!(club.zone(), "storage A 192.0.2.20\nstorage A 192.0.2.77\n");
 }
 
 #[test]

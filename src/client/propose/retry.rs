@@ -70,10 +70,7 @@ impl Client {
     pub(crate) fn retry(&mut self, failed: &OwnProposal, key: Option<&str>) -> Result<Retried> {
         let page = failed.page.to_string();
         let mut changes = self.call(people::proposed_changes(failed.page, failed.change.id))?;
-        let settled = BTreeSet::from_iter(&failed.parts.settled);
-        changes.retain(
-            |it| !matches!(it, ProposedChange::Entry(entry) if settled.contains(&entry.owner)),
-        );
+        drop_settled(&mut changes, &failed.parts.settled);
 
         let name = match &changes[..] {
             [ProposedChange::Roster(RosterChange::Add(_) | RosterChange::Replace(_))] => {
@@ -100,6 +97,29 @@ impl Client {
         };
         Ok(Retried::Operation(Box::new(operation)))
     }
+}
+
+/// Leaves out the changes of names that need no retry. The new name of a rename stays, or the retry would only delete its records.
+fn drop_settled(changes: &mut Vec<ProposedChange>, settled: &[Owner]) {
+    let settled = BTreeSet::from_iter(settled);
+
+    let mut removed = Vec::new();
+    for change in changes.iter() {
+        if let ProposedChange::Entry(entry) = change
+            && entry.after.is_empty()
+            && !settled.contains(&entry.owner)
+            && recorded_name(&entry.owner).is_none()
+        {
+            removed.extend(entry.before.clone().filter(|before| !before.is_empty()));
+        }
+    }
+
+    changes.retain(|change| match change {
+        ProposedChange::Entry(entry) => {
+            !settled.contains(&entry.owner) || removed.contains(&entry.after)
+        }
+        _ => true,
+    });
 }
 
 /// Makes changes of names again, on the present records.
