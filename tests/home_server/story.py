@@ -79,6 +79,11 @@ class Story:
         cls.containers = [cls.server.container(network, f"--network={network}") for network in NETWORKS]
         cls.snapshots, cls.own_files = {}, []
 
+    def run(self, result):
+        # Each step builds on the previous steps.
+        result.failfast = True
+        return super().run(result)
+
     def ann_types(self, line, reply="n"):
         said = self.server.type(line, reply)
         if "SHOW" in os.environ:
