@@ -206,8 +206,13 @@ impl Governance {
     /// Whether a seal made at `clock` would change anything: statements to apply, or a window that
     /// closes (S6).
     fn has_something_to_seal(&self, clock: u64) -> bool {
-        let ends = self.ends.get_min().is_some_and(|(until, _)| *until <= clock);
-        ends || self.expiring(clock).next().is_some() && !self.would_expire_recent(clock, clock)
+        self.expiring(clock).next().is_some() && !self.would_expire_recent(clock, clock)
+            || self.has_changes_to_seal(clock)
+    }
+
+    /// Whether a seal made at `clock` would do more than expire operations.
+    pub(crate) fn has_changes_to_seal(&self, clock: u64) -> bool {
+        self.ends.get_min().is_some_and(|(until, _)| *until <= clock)
             || !self.presences.is_empty()
             || self.registers.keys().any(|register| !self.walk_to_seal(register).is_empty())
     }

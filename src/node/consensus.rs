@@ -71,7 +71,12 @@ impl Node {
         let behind = is_alone.then(|| self.behind_problem(state, &page)).flatten();
         let is_delayed = || behind.is_some() || self.must_wait_to_seal(id);
 
-        if is_due && power > 0 && !(is_alone && is_delayed()) {
+        // A machine that was off for a month gives a new proposal an old date. By file, a seal that only expires operations
+        // would end that proposal before its voters have seen it (S10).
+        let is_by_file = state.of(id).online.is_by_file;
+        if is_by_file && !page.has_changes_to_seal(clocks.unix) {
+            height.rest();
+        } else if is_due && power > 0 && !(is_alone && is_delayed()) {
             height.start(self.tick().0);
         } else if page.check_ready(clocks.unix) == Err(Unready::Nothing) {
             height.rest();

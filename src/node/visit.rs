@@ -383,7 +383,8 @@ impl<'a> Visitor<'a> {
         let unopened = OpenHeight::new(&page, &me);
         let height = self.open_height().unwrap_or(&unopened);
         let progress = height.progress();
-        let is_wanted = ready != Err(Unready::Nothing) || height.is_open();
+        let has_begun = height.is_open() && height.has_messages();
+        let is_wanted = has_begun || page.has_changes_to_seal((self.now - lag).0);
 
         let next_seal = is_wanted.then(|| PendingSeal {
             percent: Some(progress.percent).filter(|percent| *percent > 0),

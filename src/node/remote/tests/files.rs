@@ -154,6 +154,19 @@ fn a_change_is_final_everywhere_within_15_visits() {
 }
 
 #[test]
+fn an_old_date_costs_no_seal_by_file() {
+    let mut club = Club::found("club.ct");
+    club.homes[0].pass(&club.id, 7, &[1]);
+    club.wait(100 * DAY);
+
+    for n in 0..10 {
+        let (file, report) = club.export(n % 5, 1);
+        assert!(report.next_seal.is_none());
+        assert_eq!(club.import((n + 1) % 5, &file).unwrap().signed, None);
+    }
+}
+
+#[test]
 fn a_seal_ends_without_its_proposer() {
     let mut club = Club::found("club.ct");
     let absent = club.proposer();
