@@ -43,6 +43,8 @@ ZONE_IN_GIT = ROOT / "docs/guide/zone-in-git.md"
 HOME_SERVER = ROOT / "docs/guide/home-server.md"
 # This page has no commands.
 IDEAS = ROOT / "docs/guide/ideas.md"
+# tests/offline follows this page.
+NO_NETWORK = ROOT / "docs/guide/no-network.md"
 README = ROOT / "README.md"
 
 COMMENT = r"<!-- (?P<kind>test|not run): (?P<comment>[^\n]+) -->\n"

@@ -42,6 +42,7 @@ MORE_INPUTS = {
     "hierarchy": "docs/guide/*",
     "home_server": "docs/*",
     "homes": "benches/homes.py",
+    "offline": "docs/guide/no-network.md",
     "package": "docs/* README.md CHANGELOG.md LICENSE",
     "phones": "docs/* src/protocol.md",
     "registry": "docs/guide/*",
