@@ -169,7 +169,7 @@ class Keepers(lab.Test):
         self.assertIn("5 tracks of label have only one known copy", status)
         self.assertNotIn("all is well", status)
         self.assertIn("no known copy", self.ben.run("status", "--json"))
-        self.assertIn("no known copy", self.ben.curl("http://djdns.localhost:8055/", "-L").text)
+        self.assertIn("no known copy", self.ben.curl("http://127.0.0.1:8053/", "-L", "-H", "Accept: text/html").text)
 
 
 class SmallDisks(lab.Test):

@@ -90,7 +90,7 @@ class Band(lab.Test):
             host.run("track", "keep", "ourband", "--copies", "0")
         self.ann.start()
         self.decide("add", album(self.ann, "Second", ["Away", "Near"]), "--page", "ourband")
-        lab.wait_for(lambda: "2 tracks of ourband have only one known copy" in self.ann.run("status"), "the count")
+        lab.wait_for(lambda: "6 tracks of ourband have only one known copy" in self.ann.run("status"), "the count")
         self.zoe.run("track", "get", "Near")
         self.ann.stop()
 
