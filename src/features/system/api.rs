@@ -277,7 +277,9 @@ pub(crate) enum Advice {
 
     // Containers. `settings` is the engine's file.
     ContainersFollow,
-    RestartContainers,
+    RestartContainers {
+        engines: Vec<Engine>,
+    },
     /// With `has_own`, the file names other servers.
     EngineNeedsLine {
         engine: Engine,

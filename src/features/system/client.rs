@@ -11,6 +11,7 @@ use std::{
 
 mod apply;
 mod detect;
+mod engines;
 mod files;
 mod firefox;
 pub(crate) mod https;

@@ -150,10 +150,11 @@ impl Display for Advice {
             ContainersFollow => {
                 "containers get the page names from their next start on".into()
             }
-            RestartContainers => {
+            RestartContainers { engines } => format!(
                 "containers that were started while djdns was the nameserver may resolve no names now\n\
-                 Restart them, as with `docker restart $(docker ps -q)` or `podman restart --running`".into()
-            }
+                 Restart them{}",
+                joined(engines.iter().map(|engine| format!(" with `{}`", engine.restart_containers())), ", and")
+            ),
             EngineNeedsLine { engine, settings, has_own } => {
                 let (cause, verb) = match has_own {
                     true => ("Its settings name other nameservers", "Replace them with this line"),
@@ -449,6 +450,13 @@ impl Engine {
         match self {
             Engine::Docker | Engine::DockerSnap => format!("\"dns\": [\"{RELAY_ADDRESS}\"]"),
             Engine::Podman => format!("dns_servers = [\"{RELAY_ADDRESS}\"]"),
+        }
+    }
+
+    fn restart_containers(self) -> &'static str {
+        match self {
+            Engine::Docker | Engine::DockerSnap => "docker restart $(docker ps -q)",
+            Engine::Podman => "podman restart --running",
         }
     }
 

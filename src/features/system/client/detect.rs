@@ -3,6 +3,7 @@
 //! Runs no commands. Files that djdns has changed are read from the record, as they were before.
 
 use super::{
+    engines,
     files::{Root, Thing},
     record::Record,
 };
@@ -138,7 +139,7 @@ pub fn detect(root: &Root, sight: &Sight) -> Result<ResolverSetup> {
         manager,
         original: sight.read(RESOLV_CONF)?,
         text: current_text(root, sight, manager.name())?,
-        has_docker: root.has("/var/lib/docker"),
+        has_docker: engines::has_docker(root),
         immutable: root.is_immutable(RESOLV_CONF),
         mounted: mounts.lines().any(|line| line.split(' ').nth(4) == Some(RESOLV_CONF)),
         container: root.has("/.dockerenv") || root.has("/run/.containerenv"),

@@ -10,7 +10,6 @@ use std::{
 
 mod commands;
 mod containers;
-mod engines;
 mod fallback;
 mod guard;
 mod household;
@@ -37,6 +36,7 @@ pub(super) use vpn::repair;
 use super::{
     NameserverOptions, ServiceChoices, SystemChange, SystemOptions, SystemPlan, apply,
     detect::{Governor, Sight, detect, nameservers},
+    engines,
     files::Root,
     firefox,
     plan::{DesiredSetup, Plan},
@@ -545,12 +545,7 @@ pub(super) fn disable(
     if let Some(problem) = leftover {
         client.warn(problem);
     }
-    for advice in leftover_lines(root) {
-        client.warn(advice);
-    }
-    if had_relay {
-        client.warn(Advice::RestartContainers);
-    }
+    containers::report_removal(client, root, had_relay);
 
     let is_own = |record: &&ServiceRecord| matches!(record.daemon, Daemon::Own { .. });
     if let Some(record) = record.as_ref().filter(is_own) {

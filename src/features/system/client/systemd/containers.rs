@@ -4,12 +4,7 @@
 
 use std::net::IpAddr;
 
-use super::{
-    commands::systemctl,
-    engines::{self, Installation},
-    relay,
-    units::RELAY,
-};
+use super::{commands::systemctl, relay, units::RELAY};
 use crate::{
     api::upstream::RELAY_ADDRESS,
     client::Client,
@@ -17,6 +12,7 @@ use crate::{
         api::{Advice, NameserverProblem},
         client::{
             detect::{RESOLV_CONF, nameservers},
+            engines::{self, Installation},
             files::Root,
             probe,
         },
@@ -107,4 +103,20 @@ pub fn leftover_lines(root: &Root) -> Vec<Advice> {
         }
     }
     advice
+}
+
+/// Tells the user of `disable` what each engine needs, now that the relay is gone.
+pub fn report_removal(client: &Client, root: &Root, had_relay: bool) {
+    let lines = leftover_lines(root);
+    let engines = engines::installed(root);
+
+    // The advice about a line ends with a restart.
+    let needs_restart = had_relay && (lines.is_empty() || lines.len() < engines.len());
+    for advice in lines {
+        client.warn(advice);
+    }
+    if needs_restart {
+        let engines = engines.into_iter().map(|installation| installation.engine).collect();
+        client.warn(Advice::RestartContainers { engines });
+    }
 }

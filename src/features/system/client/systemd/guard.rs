@@ -10,7 +10,7 @@
 use std::{fs, net::SocketAddr, time::SystemTime};
 
 use super::{
-    commands, containers, engines, fallback, household, link,
+    commands, containers, fallback, household, link,
     record::ServiceRecord,
     reports::{self, Heartbeat, heartbeat},
     units::GUARD_DIR,
@@ -26,6 +26,7 @@ use crate::{
         client::{
             apply::{self, Due},
             detect::RESOLV_CONF,
+            engines,
             files::{Root, Thing},
             firefox::Follower,
             plan::DesiredSetup,

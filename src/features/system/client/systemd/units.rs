@@ -1,7 +1,6 @@
 //! The units of the service on Linux, as text. Reads and writes nothing.
 
 use super::{
-    engines,
     fallback::SCRIPT,
     record::{Daemon, ServiceRecord},
     relay::LINK,
@@ -10,6 +9,7 @@ use crate::{
     features::system::{
         client::{
             detect::RESOLV_CONF,
+            engines,
             files::{Target, Thing},
             plan::HEAD,
             record::RECORD,

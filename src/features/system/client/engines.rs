@@ -1,6 +1,7 @@
 //! Finds the machine's container engines, and reads the nameservers in their settings.
 
-use crate::features::system::{api::Engine, client::files::Root};
+use super::files::Root;
+use crate::features::system::api::Engine;
 
 /// An engine as a package installs it.
 pub struct Installation {
@@ -71,4 +72,8 @@ pub fn is_any_installed(root: &Root) -> bool {
 pub fn installed(root: &Root) -> Vec<Installation> {
     let is_present = |it: &Installation| it.programs.iter().any(|program| root.has(program));
     INSTALLATIONS.into_iter().filter(is_present).collect()
+}
+
+pub fn has_docker(root: &Root) -> bool {
+    installed(root).iter().any(|installation| installation.engine != Engine::Podman)
 }
