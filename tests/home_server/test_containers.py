@@ -160,6 +160,23 @@ class Resolved(Story):
         self.follow("podman", "/etc/containers/containers.conf", lambda line: f"[containers]\npids_limit = 0\n{line}\n")
 
 
+class BehindDnsmasq(Story):
+    def test_the_printed_lines_work(self):
+        server = with_club("docker", "dnsmasq", nameserver="127.0.0.1")
+        said = server.type("djdns system enable --search ourclub")
+        self.assertIn("--search has no effect", said)
+
+        lines = [line.strip() for line in said.splitlines()]
+        server.write("/etc/dnsmasq.d/djdns.conf", "".join(f"{line}\n" for line in lines if line.startswith("server=")))
+        server.write("/etc/docker/daemon.json", f"{{ {next(line for line in lines if RELAY in line)} }}")
+        server.sh("sudo systemctl restart dnsmasq docker")
+
+        containers = start_containers(server)
+        self.check(containers)
+        server.sh("sudo systemctl stop djdns-user")
+        self.assertEqual([container.finds("*.printer.lan") for container in containers], [PRINTER] * 3)
+
+
 class Podman(Story):
     def test_an_engine_that_is_installed_later(self):
         server = with_club("podman")
