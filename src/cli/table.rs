@@ -1,7 +1,7 @@
 //! Text tables with aligned columns.
 //!
 //! On a narrow terminal keys are shortened, empty columns are left out, and cells are wrapped. In a pipe
-//! each row is one line. One character counts as one column, since names are shown in ASCII.
+//! each row is one line.
 
 use super::{
     output::{Paint, Style, clean},
@@ -232,6 +232,15 @@ z6MkvvpL…  7  demo:bob 60 %,
         assert_eq!(table.render(Style::narrow(30)), expect);
         // Words are never broken, even if they are too long.
         assert!(table.render(Style::narrow(10)).lines().all(|line| line.chars().count() <= 26));
+    }
+
+    #[test]
+    fn wide_characters_and_accents_stay_aligned() {
+        let mut table = Table::new(["NAME", "N"]);
+        table.row([text("山田花子"), text("1")]);
+        table.row([text("Zoe\u{308}"), text("2")]);
+        let expect = "NAME      N\n山田花子  1\nZoe\u{308}       2\n";
+        assert_eq!(table.render(Style::plain()), expect);
     }
 
     #[test]

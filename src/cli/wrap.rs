@@ -3,19 +3,20 @@
 //! A terminal itself breaks lines anywhere, also inside an id that a user wants to copy. Output to a
 //! pipe is not wrapped.
 
-/// The number of visible characters: all but colour codes.
+use unicode_width::UnicodeWidthStr as _;
+
+/// The number of columns that a text takes. Colour codes and combining accents take none, and a wide character takes two.
 pub fn seen(text: &str) -> usize {
-    let mut is_colour = false;
-    text.chars()
-        .filter(|c| {
-            let is_seen = !is_colour && *c != '\x1b';
-            is_colour = *c == '\x1b' || (is_colour && *c != 'm');
-            is_seen
-        })
-        .count()
+    let mut parts = text.split('\x1b');
+    let mut width = parts.next().unwrap_or_default().width();
+    for part in parts {
+        // A colour code ends with `m`.
+        width += part.split_once('m').map_or(0, |(_, rest)| rest.width());
+    }
+    width
 }
 
-/// Splits text into lines of at most `width` characters; longer words stay whole.
+/// Splits text into lines of at most `width` columns; longer words stay whole.
 pub fn words(text: &str, width: usize) -> Vec<String> {
     let mut lines = vec![String::new()];
     for word in text.split(' ') {
