@@ -88,7 +88,7 @@ mod machines;
 mod maintenance;
 pub(crate) mod moderation;
 mod monitoring;
-pub(crate) mod name_list;
+mod name_list;
 mod names;
 mod notes;
 pub(crate) mod notices;
@@ -213,6 +213,7 @@ pub use keys::{
 pub use lookup::{Explanation, ProvenPage, Resolution};
 pub use machines::{AddMachineOptions, RemoveMachineOptions};
 pub use monitoring::{Log, LogLevel, LogLine, Stats};
+pub use name_list::{ListedName, ListedRecord, NameList, NamesOptions};
 pub use names::{Claim, ClaimOptions, ClaimedName, Release, ReleaseOptions};
 pub use peers::{Connected, Peer, Peers};
 pub use status::Status;

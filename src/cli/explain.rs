@@ -138,14 +138,16 @@ impl Explain {
 fn answer(context: &mut Context, explained: &Explained, lookup: &Lookup) -> String {
     let sets = context.entry_records(explained);
     let mut table = Table::new(["", "", ""]);
+    let mut records = Vec::new();
     // A site or a service has a note of its own.
     for set in
         sets.iter().filter(|set| !matches!(set.rtype, RecordType::SITE | RecordType::SERVICE))
     {
-        for record in set.rdata.iter().filter_map(|data| record_kinds::describe(set.rtype, &data.0))
-        {
-            table.row([text(""), text(record.label.to_lowercase()), text(clean(&record.value))]);
-        }
+        records
+            .extend(set.rdata.iter().filter_map(|data| record_kinds::describe(set.rtype, &data.0)));
+    }
+    for record in record_kinds::in_list_order(records.iter()) {
+        table.row([text(""), text(record.label.to_lowercase()), text(clean(&record.in_full()))]);
     }
     for record in lookup.records.iter().filter(|record| {
         sets.iter().all(|set| set.rtype != record.rtype) || record.name != lookup.name

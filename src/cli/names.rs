@@ -15,10 +15,8 @@ use super::{
     zone,
 };
 use crate::{
-    api::excerpt::{ExcerptOf, Subject},
     client::{
-        ApplyOptions, ClientError, ProposeOptions, Result,
-        name_list::ListedName,
+        ApplyOptions, ListedName, NameList, NamesOptions, ProposeOptions, Result,
         propose::{apply::Import, hosts::Ending, rename::rename},
     },
     page::name::Name,
@@ -139,20 +137,12 @@ fn list(context: &mut Context, page: Option<String>, find: &str) -> Result<()> {
     let mut out = String::new();
     let mut reports = Vec::new();
     for page in pages {
-        let of = ExcerptOf {
-            find: find.to_owned(),
-            names: NAMES_SHOWN,
-            ..ExcerptOf::only(&page, Subject::Overview)
-        };
-        let excerpt = context.excerpt(of)?;
-        let summary = excerpt.page.ok_or(ClientError::UnexpectedResponse)?.summary;
-        let origin = Name::parse(&summary.name).map_err(ClientError::refused)?;
-        let names =
-            context.describe_names(&summary, &excerpt.names, find.is_empty() && excerpt.more == 0);
+        let options = NamesOptions::default().find(find).limit(NAMES_SHOWN);
+        let NameList { page: origin, names, more, page_id } = context.names(&page, &options)?;
 
         if context.json {
-            let names: Vec<Value> = names.iter().map(|name| report(&origin, name)).collect();
-            reports.push(json!({ "page": summary.name, "page_id": summary.page_id, "names": names, "more": excerpt.more }));
+            let names: Vec<Value> = names.iter().map(report).collect();
+            reports.push(json!({ "page": origin.to_string(), "page_id": page_id, "names": names, "more": more }));
         } else if names.is_empty() && find.is_empty() {
             context.note(format!(
                 "{0} has no names yet. To add a name: `djdns set NAME.{0} ADDRESS`",
@@ -161,27 +151,23 @@ fn list(context: &mut Context, page: Option<String>, find: &str) -> Result<()> {
         } else if names.is_empty() {
             context.note(format!("no name of {} has `{find}`", bare(&origin)));
         } else {
-            out += &table(context, &page, &origin, &names)?;
-            if excerpt.more > 0 {
-                out += &format!("and {} more, which --find searches too\n", excerpt.more);
+            out += &table(context, &page, &names)?;
+            if more > 0 {
+                out += &format!("and {more} more, which --find searches too\n");
             }
         }
     }
     if context.json { output::print_json(&reports) } else { context.print_paged(&out) }
 }
 
-fn whole(origin: &Name, name: &ListedName) -> Name {
-    name.owner.at(origin).unwrap_or_else(|_| origin.clone())
-}
-
-fn report(origin: &Name, name: &ListedName) -> Value {
+fn report(name: &ListedName) -> Value {
     let records: Vec<Value> = name
         .records
         .iter()
-        .map(|record| json!({ "type": record.rtype.to_string(), "leads_to": record.value }))
+        .map(|record| json!({ "type": record.rtype.to_string(), "leads_to": record.description.value }))
         .collect();
     json!({
-        "name": whole(origin, name).to_string(),
+        "name": name.name.to_string(),
         "records": records,
         "more": name.more,
         "final": name.is_final,
@@ -190,7 +176,7 @@ fn report(origin: &Name, name: &ListedName) -> Value {
     })
 }
 
-fn table(context: &mut Context, page: &str, origin: &Name, names: &[ListedName]) -> Result<String> {
+fn table(context: &mut Context, page: &str, names: &[ListedName]) -> Result<String> {
     let mut ids: Vec<_> = names.iter().flat_map(|name| name.proposals.clone()).collect();
     ids.sort_unstable();
     ids.dedup();
@@ -201,9 +187,9 @@ fn table(context: &mut Context, page: &str, origin: &Name, names: &[ListedName])
     for name in names {
         let state = if name.is_final { "" } else { " (not final yet)" };
         let mut lines: Vec<(String, String)> = name
-            .records
+            .descriptions()
             .iter()
-            .map(|record| (record.label.to_lowercase(), format!("{}{state}", record.value)))
+            .map(|record| (record.label.to_lowercase(), format!("{}{state}", record.in_full())))
             .collect();
         if name.more > 0 {
             lines.push((String::new(), format!("and {} more", name.more)));
@@ -219,7 +205,7 @@ fn table(context: &mut Context, page: &str, origin: &Name, names: &[ListedName])
         }
 
         for (kind, value) in lines {
-            table.row([text(bare(whole(origin, name))), text(kind), text(output::clean(&value))]);
+            table.row([text(bare(&name.name)), text(kind), text(output::clean(&value))]);
         }
     }
     Ok(table.render(context.style))

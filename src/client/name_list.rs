@@ -1,10 +1,14 @@
-//! The names of a page as the terminal and the console list them: what they lead to, what waits for votes, and what is dead.
+//! The names of a page as the library, the terminal and the console list them: what they lead to, what waits for votes, and what is dead.
 
 use std::collections::BTreeMap;
 
-use super::{Client, ResponseCode};
+use super::{Client, ClientError, ResponseCode, Result};
 use crate::{
-    api::{excerpt::NameRow, item::Item, report::PageSummary},
+    api::{
+        excerpt::{ExcerptOf, NameRow, Subject},
+        item::Item,
+        report::PageSummary,
+    },
     control::calls,
     id::Id,
     page::{
@@ -18,21 +22,113 @@ use crate::{
     },
 };
 
+/// The most names in one response (choice: it stays well below the limit of a message).
+const NAMES_ASKED: usize = 2000;
+
+/// Which names [`Client::names`] lists. The default is all names of the page.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct NamesOptions {
+    /// Only names that contain this text, or whose records do. Upper and lower case are the same.
+    pub find: Option<String>,
+    /// The most served names to list. A limit of 0 counts as 1.
+    pub limit: Option<usize>,
+}
+
+impl NamesOptions {
+    /// Sets the text to find.
+    #[must_use]
+    pub fn find(self, text: impl Into<String>) -> NamesOptions {
+        NamesOptions { find: Some(text.into()), ..self }
+    }
+
+    /// Sets the limit.
+    #[must_use]
+    pub fn limit(self, names: usize) -> NamesOptions {
+        NamesOptions { limit: Some(names), ..self }
+    }
+}
+
+/// The result of [`Client::names`].
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct NameList {
+    /// The page's name.
+    pub page: Name,
+    /// The served names, in the order of a zone. In a list of the whole page, the names that are only proposed come first.
+    pub names: Vec<ListedName>,
+    /// The number of names beyond the limit.
+    pub more: usize,
+    pub(crate) page_id: String,
+}
+
 /// A name that is served or proposed.
-pub(crate) struct ListedName {
-    pub owner: Owner,
-    /// Empty if the name is only proposed.
-    pub records: Vec<Description>,
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct ListedName {
+    /// The whole name.
+    pub name: Name,
+    /// The first few records of each type. Empty if the name is only proposed. [`Client::resolve`] returns all records of a type.
+    pub records: Vec<ListedRecord>,
     /// The number of records that are left out.
     pub more: usize,
+    /// Whether the records are final.
     pub is_final: bool,
-    /// The proposals and batches that wait for votes.
+    /// The proposals and batches that would change the name, and wait for votes.
     pub proposals: Vec<Id>,
-    /// Why the name leads nowhere.
+    /// Why the name leads nowhere, in words for people.
     pub fault: Option<String>,
+    pub(crate) owner: Owner,
+}
+
+/// A record of a [`ListedName`].
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct ListedRecord {
+    /// The record type.
+    pub rtype: RecordType,
+    /// The data as in a zone file. Songs without an album are listed as one record without data.
+    pub data: String,
+    pub(crate) description: Description,
+}
+
+impl ListedName {
+    /// The records as people read them.
+    pub(crate) fn descriptions(&self) -> Vec<&Description> {
+        record_kinds::in_list_order(self.records.iter().map(|record| &record.description))
+    }
 }
 
 impl Client {
+    /// Lists the names of a page with their records, as `djdns names` does.
+    ///
+    /// # Errors
+    /// If the page is not on this machine, or the node cannot be reached.
+    pub fn names(&mut self, page: &str, options: &NamesOptions) -> Result<NameList> {
+        let find = options.find.clone().unwrap_or_default();
+        let limit = options.limit.unwrap_or(usize::MAX).max(1);
+
+        // A large page needs several responses.
+        let mut served: Vec<NameRow> = Vec::new();
+        let (summary, more) = loop {
+            let excerpt = *self.excerpt(ExcerptOf {
+                find: find.clone(),
+                after: served.last().map(|row| row.owner.clone()),
+                names: NAMES_ASKED.min(limit - served.len()),
+                ..ExcerptOf::only(page, Subject::Overview)
+            })?;
+            let is_last = excerpt.more == 0 || excerpt.names.is_empty();
+            served.extend(excerpt.names);
+            if is_last || served.len() >= limit {
+                break (excerpt.page.ok_or(ClientError::UnexpectedResponse)?.summary, excerpt.more);
+            }
+        };
+
+        let page = Name::parse(&summary.name).map_err(ClientError::refused)?;
+        let names = self.describe_names(&summary, &served, find.is_empty() && more == 0);
+        Ok(NameList { page, names, more, page_id: summary.page_id })
+    }
+
     /// Describes served names. With `with_new`, the names that are only proposed come first, so `served` has to be complete.
     pub(crate) fn describe_names(
         &mut self,
@@ -51,6 +147,7 @@ impl Client {
 
         let new = proposed.into_iter().filter(|_| with_new);
         let new = new.map(|(owner, proposals)| ListedName {
+            name: whole(&origin, &owner),
             owner,
             records: Vec::new(),
             more: 0,
@@ -63,6 +160,7 @@ impl Client {
 
     fn describe_name(&mut self, origin: &Name, row: &NameRow) -> ListedName {
         let mut name = ListedName {
+            name: whole(origin, &row.owner),
             owner: row.owner.clone(),
             records: Vec::new(),
             more: row.more,
@@ -73,7 +171,9 @@ impl Client {
         for record in &row.records {
             let Ok(rtype) = record.rtype.parse() else { continue };
             let Ok(data) = rdata::parse_text(rtype, &record.data, &Name::root()) else { continue };
-            name.records.extend(record_kinds::describe(rtype, &data));
+            if let Some(description) = record_kinds::describe(rtype, &data) {
+                name.records.push(ListedRecord { rtype, data: record.data.clone(), description });
+            }
             if rtype == RecordType::TRACK {
                 name.more = 0;
             }
@@ -90,10 +190,16 @@ impl Client {
         }
 
         if name.records.is_empty() {
-            name.records.push(Description {
+            let description = Description {
                 rtype: RecordType::TRACK,
                 label: "Music".to_owned(),
                 value: "Songs without an album".to_owned(),
+                detail: String::new(),
+            };
+            name.records.push(ListedRecord {
+                rtype: RecordType::TRACK,
+                data: String::new(),
+                description,
             });
         }
         name
@@ -141,4 +247,8 @@ impl Client {
         }
         self.call_if_possible(calls::vote::count_awaited(&page.page_id)).unwrap_or(estimate)
     }
+}
+
+fn whole(origin: &Name, owner: &Owner) -> Name {
+    owner.at(origin).unwrap_or_else(|_| origin.clone())
 }

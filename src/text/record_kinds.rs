@@ -113,6 +113,26 @@ pub struct Description {
     pub rtype: RecordType,
     pub label: String,
     pub value: String,
+    /// What a list adds to the value, so that two records never look the same. It may be empty.
+    pub detail: String,
+}
+
+impl Description {
+    /// The value with its detail.
+    pub fn in_full(&self) -> String {
+        if self.detail.is_empty() {
+            return self.value.clone();
+        }
+        format!("{}, {}", self.value, self.detail)
+    }
+}
+
+/// The records of one name as a list shows them. The order of types would part IPv6 from IPv4 addresses, so addresses come first.
+pub fn in_list_order<'d>(records: impl Iterator<Item = &'d Description>) -> Vec<&'d Description> {
+    let (mut addresses, rest): (Vec<_>, Vec<_>) =
+        records.partition(|record| matches!(record.rtype, RecordType::A | RecordType::AAAA));
+    addresses.extend(rest);
+    addresses
 }
 
 /// Describes a record. `None` for the records that only add details to an album.
@@ -131,6 +151,7 @@ pub fn describe(rtype: RecordType, data: &[u8]) -> Option<Description> {
         (Kind::Mail, _) if target == "." => ("Mail", "Accepts no mail".to_owned()),
         (Kind::Mail, _) => ("Mail", format!("{target}, priority {}", field("priority"))),
         (Kind::Server, _) => ("Server", format!("{target}, port {}", field("port"))),
+        (_, RecordType::TXT) => ("Text", field("data").to_owned()),
         (_, RecordType::SITE) => {
             let files =
                 |site: SiteRecord| format!("{}, {}", counted(site.files, "file"), size(site.bytes));
@@ -146,10 +167,14 @@ pub fn describe(rtype: RecordType, data: &[u8]) -> Option<Description> {
         (_, RecordType::BEACON) => ("Beacon", "Leads to a member's machine".to_owned()),
         _ => {
             let (label, value) = (rtype.to_string(), field("data").to_owned());
-            return Some(Description { rtype, label, value });
+            return Some(Description { rtype, label, value, detail: String::new() });
         }
     };
-    Some(Description { rtype, label: label.to_owned(), value })
+    let detail = match kind {
+        Kind::Server => format!("priority {}, weight {}", field("priority"), field("weight")),
+        _ => String::new(),
+    };
+    Some(Description { rtype, label: label.to_owned(), value, detail })
 }
 
 /// The zone of the /24 or /64 network, if this is the reverse name of one address.
@@ -196,17 +221,21 @@ mod tests {
     fn records_are_described_in_words() {
         let check = |rtype, text: &str, expect: &str| {
             let found = describe(rtype, &data(rtype, text)).unwrap();
-            assert_eq!(format!("{}: {}", found.label, found.value), expect);
+            assert_eq!(format!("{}: {}", found.label, found.in_full()), expect);
         };
         check(RecordType::AAAA, "2001:db8::1", "Address: 2001:db8::1");
         check(RecordType::CNAME, "club.", "Alias: club");
         check(RecordType::MX, "0 .", "Mail: Accepts no mail");
-        check(RecordType::SRV, "0 5 25565 nas.club.", "Server: nas.club, port 25565");
+        check(
+            RecordType::SRV,
+            "0 5 25565 nas.club.",
+            "Server: nas.club, port 25565, priority 0, weight 5",
+        );
         check(RecordType::TXT, r#""F\195\188nf \"x\"""#, "Text: Fünf \"x\"");
         // A text field would join these strings, or lose a character.
-        check(RecordType::TXT, "a b", r#"TXT: "a" "b""#);
-        check(RecordType::TXT, r#""a\010b""#, r#"TXT: "a\010b""#);
-        check(RecordType::TXT, r#""""#, r#"TXT: """#);
+        check(RecordType::TXT, "a b", r#"Text: "a" "b""#);
+        check(RecordType::TXT, r#""a\010b""#, r#"Text: "a\010b""#);
+        check(RecordType::TXT, r#""""#, r#"Text: """#);
     }
 
     #[test]

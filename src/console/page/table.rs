@@ -5,7 +5,7 @@ use maud::{Markup, html};
 use super::OpenPage;
 use crate::{
     api::excerpt::NameRow,
-    client::name_list::ListedName,
+    client::ListedName,
     console::{
         Console, Fields,
         hooks::{NameButtons, ViewHooks},
@@ -146,8 +146,8 @@ fn table_row(
         tr id={ "name-" (owner) } {
             th scope="row" { (name_cell(page, &owner)) }
             td {
-                @for one in row.records.iter().take(RECORDS_SHOWN) {
-                    div .record { span .kind { (icon(record_icon(one.rtype))) (one.label) } " " (plain(&one.value)) }
+                @for one in row.descriptions().iter().take(RECORDS_SHOWN) {
+                    div .record { span .kind { (icon(record_icon(one.rtype))) (one.label) } " " (plain(&one.in_full())) }
                 }
                 @if let Some(fault) = &row.fault { div .small { (badge(Tone::Notice, "Leads nowhere")) " " (plain(fault)) } }
                 @if unlisted > 0 { div .dim .small { "and " (number(unlisted)) " more" } }
