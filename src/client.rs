@@ -1,4 +1,4 @@
-//! Every action of the `djdns` command as a library: typed, and without printing.
+//! The jobs of the `djdns` command as a library: typed, and without printing.
 //!
 //! A [`Client`] talks to the running daemon or, if no daemon runs, opens the data directory itself. It signs with the user's
 //! identity keys, which the daemon never sees. Passphrases, confirmations and remarks go through a [`Ui`]. The command line and
@@ -8,7 +8,8 @@
 //! |---|---|
 //! | look up a name | [`Client::resolve`], [`Client::explain`] |
 //! | begin with friends | [`Client::found`], [`Client::join`], [`Client::admit`], [`Client::host`] |
-//! | change names | [`Client::propose`], [`Client::vote`], [`Client::proposals`], [`Client::inbox`] |
+//! | list and change names | [`Client::names`], [`Client::set`], [`Client::add`], [`Client::delete`] |
+//! | decide together | [`Client::propose`], [`Client::vote`], [`Client::proposals`], [`Client::inbox`] |
 //! | keep a name current | [`Client::claim_name`], [`Client::follow_name`], [`Client::release_name`] |
 //! | follow a page | [`Client::trust_page`], [`Client::page`], [`Client::watch_page`] |
 //! | share a service | [`Client::share`], [`Client::unshare`], [`Client::pipe`] |
@@ -173,6 +174,8 @@ pub use propose::{
     apply::ApplyOptions,
     batch::{NameChange, ProposedBatch},
     change::{Change, NewRecord},
+    everyday::SetOptions,
+    plan::Submitted,
     revert::Reverted,
 };
 pub use sign_options::{KeyRef, ProposeOptions, SignOptions};

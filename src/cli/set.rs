@@ -10,11 +10,7 @@ use super::{
 };
 use crate::{
     client::{
-        ProposeOptions, Result, participant,
-        propose::{
-            everyday::Verb,
-            plan::{Plan, Submitted},
-        },
+        Client, ProposeOptions, Result, SetOptions, Submitted, participant, propose::plan::Plan,
     },
     page::name::Name,
 };
@@ -78,13 +74,13 @@ pub struct Delete {
 
 impl Set {
     pub fn run(self, context: &mut Context) -> Result<()> {
-        self.change.submit(context, Verb::Set)
+        self.change.submit(context, Client::set)
     }
 }
 
 impl Add {
     pub fn run(self, context: &mut Context) -> Result<()> {
-        self.change.submit(context, Verb::Add)
+        self.change.submit(context, Client::add)
     }
 }
 
@@ -97,7 +93,9 @@ impl Delete {
             let whole = owner.at(&page.name).unwrap_or(name).to_string();
             return propose::removal::run(context, &page.selector, whole, below, &options);
         }
-        NewValue { name, value, ttl: None, casting }.submit(context, Verb::Delete)
+
+        let submitted = context.delete(&name, &words(&value), &casting.options())?;
+        show(context, &page.selector, submitted)
     }
 }
 
@@ -109,13 +107,25 @@ fn has_vote(context: &mut Context, page: &str, options: &ProposeOptions) -> Resu
     Ok(options.key.is_none() || Plan::dry_run(context, page, options)?.page.takes_part)
 }
 
+/// [`Client::set`] or [`Client::add`].
+type Edit = fn(&mut Client, &Name, &[&str], &SetOptions) -> Result<Submitted>;
+
 impl NewValue {
-    fn submit(self, context: &mut Context, verb: Verb) -> Result<()> {
-        let options = self.casting.options();
-        let (page, owner) = context.place_of(&self.name, &options)?;
-        match context.change_name((&page, &owner), verb, &self.value, self.ttl, &options)? {
-            Submitted::Proposal(proposal) => propose::show(context, &page.selector, &proposal),
-            Submitted::Petition(petition) => request::show_sent(context, &petition),
-        }
+    fn submit(self, context: &mut Context, edit: Edit) -> Result<()> {
+        let options = SetOptions { propose: self.casting.options(), ttl: self.ttl };
+        let (page, _) = context.place_of(&self.name, &options.propose)?;
+        let submitted = edit(context, &self.name, &words(&self.value), &options)?;
+        show(context, &page.selector, submitted)
+    }
+}
+
+fn words(value: &[String]) -> Vec<&str> {
+    value.iter().map(String::as_str).collect()
+}
+
+fn show(context: &mut Context, page: &str, submitted: Submitted) -> Result<()> {
+    match submitted {
+        Submitted::Proposal(proposal) => propose::show(context, page, &proposal),
+        Submitted::Petition(petition) => request::show_sent(context, &petition),
     }
 }

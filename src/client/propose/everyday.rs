@@ -23,13 +23,74 @@ use crate::{
 type Record = (RecordType, Rdata);
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Verb {
+enum Verb {
     Set,
     Add,
     Delete,
 }
 
+/// The options of [`Client::set`] and [`Client::add`].
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct SetOptions {
+    /// The key that signs, and the proposer's own vote.
+    pub propose: ProposeOptions,
+    /// The time to live in seconds. Default: the TTL of the current records of this type, or one hour.
+    pub ttl: Option<u32>,
+}
+
+impl SetOptions {
+    /// Sets the signing key.
+    #[must_use]
+    pub fn key(self, key: impl Into<String>) -> SetOptions {
+        SetOptions { propose: self.propose.key(key), ..self }
+    }
+
+    /// Sets the time to live in seconds.
+    #[must_use]
+    pub fn ttl(self, seconds: u32) -> SetOptions {
+        SetOptions { ttl: Some(seconds), ..self }
+    }
+}
+
 impl Client {
+    /// Makes a whole name point to a value, as `djdns set` does. The value replaces the name's values of the same kind.
+    ///
+    /// `value` has addresses, such as `["192.0.2.1", "2001:db8::1"]`, or one name, which makes an alias, or a record type with
+    /// its data, such as `["MX", "10", "mail.example.org"]`. A member proposes the change and votes for it. Any other key sends a
+    /// request to the members.
+    ///
+    /// # Errors
+    /// If the name is in none of this machine's pages, if the value is invalid or could never be served, or if the page refuses
+    /// the change.
+    pub fn set(&mut self, name: &Name, value: &[&str], options: &SetOptions) -> Result<Submitted> {
+        self.change_name(name, Verb::Set, value, options.ttl, &options.propose)
+    }
+
+    /// Adds a value to a name and keeps the name's other values, as `djdns add` does. See [`Client::set`] for `value`.
+    ///
+    /// # Errors
+    /// As [`Client::set`].
+    pub fn add(&mut self, name: &Name, value: &[&str], options: &SetOptions) -> Result<Submitted> {
+        self.change_name(name, Verb::Add, value, options.ttl, &options.propose)
+    }
+
+    /// Deletes a value of a name, as `djdns delete` does. The names below the name stay.
+    ///
+    /// `value` is as for [`Client::set`]. A record type alone deletes all records of that type, and an empty `value` deletes all
+    /// records of the name.
+    ///
+    /// # Errors
+    /// As [`Client::set`], and if the name has no such record.
+    pub fn delete(
+        &mut self,
+        name: &Name,
+        value: &[&str],
+        options: &ProposeOptions,
+    ) -> Result<Submitted> {
+        self.change_name(name, Verb::Delete, value, None, options)
+    }
+
     /// The name that the user means. A single label that only the demonstration's root could have is in the user's only club.
     pub(crate) fn name_in_club(&mut self, name: &Name) -> Name {
         let mut in_club = || {
@@ -63,27 +124,30 @@ impl Client {
     }
 
     /// Changes a name by the plan. `words` are addresses, or a name, or a type with its data.
-    pub(crate) fn change_name(
+    fn change_name(
         &mut self,
-        (page, owner): (&Place, &Owner),
+        name: &Name,
         verb: Verb,
-        words: &[String],
+        words: &[&str],
         ttl: Option<u32>,
         options: &ProposeOptions,
     ) -> Result<Submitted> {
+        let (page, owner) = self.place_of(name, options)?;
+        let words: Vec<String> = words.iter().map(|word| (*word).to_owned()).collect();
+
         let only_type =
             words.first().filter(|_| words.len() == 1).and_then(|word| word.parse().ok());
         if verb == Verb::Delete && (words.is_empty() || only_type.is_some()) {
             return Plan::on_page(self, &page.selector, options)?
-                .submit(self, owner, &|sets| entry::delete(sets, only_type));
+                .submit(self, &owner, &|sets| entry::delete(sets, only_type));
         }
 
-        let records = parse(words, &page.name)?;
+        let records = parse(&words, &page.name)?;
         let plan = Plan::on_page(self, &page.selector, options)?;
         for (rtype, data) in records.iter().filter(|_| verb != Verb::Delete) {
-            typed::check(self, &plan, owner, *rtype, data, Typist::Person)?;
+            typed::check(self, &plan, &owner, *rtype, data, Typist::Person)?;
         }
-        plan.submit(self, owner, &|sets| apply(sets, verb, &records, ttl))
+        plan.submit(self, &owner, &|sets| apply(sets, verb, &records, ttl))
     }
 }
 

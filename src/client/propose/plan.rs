@@ -60,9 +60,13 @@ enum Way {
     DryRun(Option<PublicKey>),
 }
 
-/// The result of [`Plan::submit`].
-pub(crate) enum Submitted {
+/// What a change of a name has become.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub enum Submitted {
+    /// The user is a member, or this machine has claimed the name. The state tells whether the change still needs votes.
     Proposal(Box<Proposal>),
+    /// The user has no vote, and has sent a request to the members.
     Petition(Box<Petition>),
 }
 
