@@ -42,7 +42,7 @@ fn expect_none(refusals: Vec<String>) {
 #[test]
 fn imports_go_to_the_same_or_a_lower_layer() {
     expect_none(layers::check_imports(&SRC));
-    expect_none(layers::check_map(&source::read("src/lib.rs")));
+    expect_none(layers::check_map(&source::read("docs/internals/layers.md")));
 }
 
 #[test]
@@ -105,7 +105,7 @@ fn no_work_is_unfinished_and_no_test_skipped() {
 #[test]
 fn every_built_rule_is_indexed_and_tested_both_ways() {
     let protocol = source::read("src/protocol.md");
-    let index = source::read("src/lib.rs");
+    let index = source::read("docs/internals/layers.md");
     expect_none(rules::check(&protocol, &index, &ALL));
 }
 

@@ -125,17 +125,17 @@ fn refusal(from: &str, to: &str) -> Option<String> {
     }
 }
 
-/// Refuses a map in the crate's documentation that differs from [`LAYERS`].
-pub fn check_map(lib: &str) -> Vec<String> {
+/// Refuses a map in `docs/internals/layers.md` that differs from [`LAYERS`].
+pub fn check_map(text: &str) -> Vec<String> {
     let mut drawn: [BTreeSet<&str>; 9] = Default::default();
     let mut layer = None;
     let is_layer = |line: &str| {
-        let number = line.strip_prefix("//! layer ");
+        let number = line.strip_prefix("layer ");
         number.is_some_and(|rest| rest.starts_with(|c: char| c.is_ascii_digit()))
     };
-    let map = lib.lines().skip_while(|line| !is_layer(line));
-    for line in map.take_while(|line| !line.starts_with("//! ```")) {
-        let mut columns = line[3..].split("  ").map(str::trim).filter(|column| !column.is_empty());
+    let map = text.lines().skip_while(|line| !is_layer(line));
+    for line in map.take_while(|line| !line.starts_with("```")) {
+        let mut columns = line.split("  ").map(str::trim).filter(|column| !column.is_empty());
         let mut modules = columns.next().unwrap_or_default();
         if let Some(number) = modules.strip_prefix("layer ") {
             layer = number.parse::<usize>().ok();
@@ -148,7 +148,7 @@ pub fn check_map(lib: &str) -> Vec<String> {
     let both = drawn.iter().zip(LAYERS).enumerate();
     both.filter(|(_, (drawn, modules))| **drawn != BTreeSet::from_iter(modules.iter().copied()))
         .map(|(layer, (drawn, modules))| {
-            format!("src/lib.rs: the map has {drawn:?} on layer {layer}, LAYERS has {modules:?}")
+            format!("layers.md: the map has {drawn:?} on layer {layer}, LAYERS has {modules:?}")
         })
         .collect()
 }
@@ -309,13 +309,13 @@ mod tests {
     #[test]
     fn a_map_that_differs_from_the_layers_is_refused() {
         let row = |(n, modules): (usize, &&[&str])| {
-            format!("//! layer {n}  {}  text\n", modules.join(",  a\n//!  "))
+            format!("layer {n}  {}  text\n", modules.join(",  a\n  "))
         };
         let map: String = LAYERS.iter().enumerate().map(row).collect();
-        assert_eq!(check_map(&format!("//! Text.\n{map}//! ```\n//! layer 1  other\n")), [""; 0]);
+        assert_eq!(check_map(&format!("Text.\n{map}```\nlayer 1  other\n")), [""; 0]);
         assert_eq!(check_map(&map.replace("cli,", ",")).len(), 1);
         assert_eq!(check_map(&map.replace("governance", "government")).len(), 1);
-        assert_eq!(check_map("//! No map.").len(), LAYERS.len());
+        assert_eq!(check_map("No map.").len(), LAYERS.len());
     }
 
     #[test]

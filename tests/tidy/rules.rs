@@ -17,10 +17,10 @@ struct Row {
     status: String,
 }
 
-/// Compares the protocol, the rule index in `lib.rs` and the sources.
-pub fn check(protocol: &str, lib: &str, sources: &[Source]) -> Vec<String> {
+/// Compares the protocol, the rule index in `docs/internals/layers.md` and the sources.
+pub fn check(protocol: &str, layers: &str, sources: &[Source]) -> Vec<String> {
     let defined = defined(protocol);
-    let index = index(lib);
+    let index = index(layers);
     let mut refusals = Vec::new();
     refusals.extend(check_index(&defined, &index, sources));
     refusals.extend(check_cited(&defined, sources));
@@ -36,9 +36,9 @@ fn defined(protocol: &str) -> Vec<String> {
         .collect()
 }
 
-/// The rows of the index: table rows of the crate's documentation that begin with an id.
-fn index(lib: &str) -> Vec<Row> {
-    let rows = lib.lines().filter_map(|line| line.strip_prefix("//! |"));
+/// The rows of the index: table rows that begin with an id.
+fn index(text: &str) -> Vec<Row> {
+    let rows = text.lines().filter_map(|line| line.strip_prefix('|'));
     rows.filter_map(|row| {
         let cells: Vec<&str> = row.trim_end_matches('|').split('|').map(str::trim).collect();
         let [rule, modules, status] = cells[..] else { return None };
@@ -54,7 +54,7 @@ fn index(lib: &str) -> Vec<Row> {
 
 fn check_index(defined: &[String], index: &[Row], sources: &[Source]) -> Vec<String> {
     let mut refusals = Vec::new();
-    let mut refuse = |text: String| refusals.push(format!("src/lib.rs: {text}"));
+    let mut refuse = |text: String| refusals.push(format!("layers.md: {text}"));
     for rule in defined {
         match index.iter().filter(|row| row.rule == *rule).count() {
             0 => refuse(format!("{rule} is missing from the rule index (`later` if not built)")),
@@ -164,7 +164,7 @@ mod tests {
     use super::*;
 
     const PROTOCOL: &str = "# P9 is no definition\n- **P1 Encoding.** See P7.\n- **G5b Batch** = x\n- **N1** QUIC\n- **Bold** P3\n";
-    const INDEX: &str = "//! Map.\n//! | rule | in | status |\n//! |--|--|--|\n//! | P1 | [`page::codec`] | built |\n//! | G5b | | later |\n//! | N1 | | later |\n";
+    const INDEX: &str = "Map.\n| rule | in | status |\n|--|--|--|\n| P1 | [`page::codec`] | built |\n| G5b | | later |\n| N1 | | later |\n";
     const CODEC: &str = "//! Strict (P1).\n/// P1 accepts: x\n#[test]\nfn a() {}\n/// P1 refuses: x\n#[test]\nfn b() {}\n";
 
     #[track_caller]
