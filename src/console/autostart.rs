@@ -5,9 +5,11 @@ use maud::{Markup, html};
 use super::{
     Console,
     form::Input,
-    proposals::hidden,
+    markup::Tone,
+    proposals::{advice, hidden},
     ui::{self, command},
 };
+use crate::api::problem::Problem;
 
 /// The user's settings for notices.
 #[derive(Clone, Debug)]
@@ -16,6 +18,8 @@ pub struct NoticeState {
     pub is_on: bool,
     /// The address of an ntfy topic, or empty.
     pub url: String,
+    /// Why notices do not arrive, although they are on.
+    pub problems: Vec<Problem>,
 }
 
 /// The fold in the card of this machine.
@@ -32,9 +36,11 @@ pub fn fold(console: &Console<'_>) -> Markup {
     let body = html! {
         form .stack method="post" action="do" {
             (form.marker()) (hidden("act", "notices"))
-            p {
-                @if state.is_on { "You get a notice on this desktop when something waits for you." }
-                @else { "djdns can start each time you log in, and show a notice when something waits for you." }
+            @for problem in &state.problems { (advice(Tone::Notice, &problem.advice(console.people))) }
+            @if !state.is_on {
+                p { "djdns can start each time you log in, and show a notice when something waits for you." }
+            } @else if state.problems.is_empty() {
+                p { "You get a notice on this desktop when something waits for you." }
             }
             (form.input(url))
             (form.input(token))
@@ -47,10 +53,10 @@ pub fn fold(console: &Console<'_>) -> Markup {
             }
         }
     };
-    let summary = if state.is_on {
-        "Desktop and phone notices: on"
-    } else {
-        "Desktop and phone notices: off"
+    let summary = match state.is_on {
+        true if state.problems.is_empty() => "Desktop and phone notices: on",
+        true => "Desktop and phone notices: failing",
+        false => "Desktop and phone notices: off",
     };
     if form.is_refused() { body } else { ui::fold(summary, html! { div .stack { (body) } }) }
 }

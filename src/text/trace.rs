@@ -17,6 +17,18 @@ impl ServiceMachine {
         }
     }
 
+    /// Why the service does not open, in a few words for a list. `None` if no reason is known.
+    pub fn short_trouble(&self) -> Option<String> {
+        Some(match self.state {
+            MachineState::Here { is_shared: false, .. } => "no longer shared".to_owned(),
+            MachineState::Here { is_listening: false, .. } => {
+                "its program is not running".to_owned()
+            }
+            MachineState::Away { .. } => format!("{} is off", self.title()),
+            _ => return None,
+        })
+    }
+
     /// Why the service does not open, and what helps, as sentences. `None` if no reason is known.
     pub fn trouble(&self) -> Option<String> {
         Some(match self.state {

@@ -44,7 +44,7 @@ class Login(lab.Test):
     def test_the_console_adds_a_phone(self):
         ben = self.ben
         ben.go()
-        ben.click("Desktop and phone notices: on")
+        ben.click("Desktop and phone notices:")
         ben.type("Address for your phone", "my phone")
         ben.click("Save the address")
         ben.sees("not the address of an ntfy topic")
@@ -61,7 +61,7 @@ class Login(lab.Test):
     def test_the_console_turns_notices_off_and_on(self):
         ben = self.ben
         ben.go()
-        ben.click("Desktop and phone notices: on")
+        ben.click("Desktop and phone notices:")
         ben.click("Do not start djdns and notices at login")
         ben.sees("notices are off")
         self.assertEqual(entries(ben.home), [])

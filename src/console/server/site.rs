@@ -107,6 +107,7 @@ impl ConsoleSite {
             (path.is_empty() && !keys.is_empty()).then(|| crate::console::NoticeState {
                 is_on: client.watches_at_login(),
                 url: client.notice_settings().without_secrets().url.unwrap_or_default(),
+                problems: client.notice_problems(),
             });
         let dht_entered_at = *lock(&self.dht_entered_at);
         let mut console = Console {

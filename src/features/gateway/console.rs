@@ -71,8 +71,24 @@ fn open_link(name: &Name, port: Option<u16>) -> Markup {
     }
 }
 
+/// Why a service does not open. `None` for a site, and if no reason is known.
+fn service_trouble(console: &mut Console<'_>, link: &WebLink) -> Option<String> {
+    if !link.is_service {
+        return None;
+    }
+    match console.client.web_of(&Name::from_host(&link.host)?).ok()??.kind {
+        WebKind::Service(machine) => machine.short_trouble(),
+        WebKind::Site { .. } => None,
+    }
+}
+
+fn tiles(console: &mut Console<'_>, links: &[&WebLink]) -> Markup {
+    html! { ul .launch { @for link in links.iter().take(LINKS_FOLDED) { (web_row(console, link)) } } }
+}
+
 /// A site or a service, with its link if this browser can open it.
-fn web_row(console: &Console<'_>, link: &WebLink) -> Markup {
+fn web_row(console: &mut Console<'_>, link: &WebLink) -> Markup {
+    let trouble = service_trouble(console, link);
     let label = link.host.rsplit('.').next().unwrap_or_default();
     let has_https = console
         .machine
@@ -95,9 +111,9 @@ fn web_row(console: &Console<'_>, link: &WebLink) -> Markup {
         }
     };
     ui::row(
-        ui::tile(symbol, Tone::Good),
+        ui::tile(symbol, if trouble.is_some() { Tone::Notice } else { Tone::Good }),
         title,
-        html! { (kind) },
+        html! { (kind) @if let Some(trouble) = &trouble { ": " (plain(trouble)) } },
         html! { @if !link.is_service { (versions_link(&link.host)) } },
     )
 }
@@ -115,7 +131,7 @@ pub(crate) fn home_section(
 
 /// The sites and services of all clubs, club by club. Sites come before services.
 fn sites(
-    console: &Console<'_>,
+    console: &mut Console<'_>,
     clubs: &[(&PageSummary, Vec<OwnKey>)],
     links: &[WebLink],
 ) -> Markup {
@@ -126,9 +142,6 @@ fn sites(
         all.extend(sites.into_iter().chain(services));
     }
     let (first, more) = all.split_at(all.len().min(LINKS_SHOWN));
-    let tiles = |links: &[&WebLink]| {
-        html! { ul .launch { @for link in links.iter().take(LINKS_FOLDED) { (web_row(console, link)) } } }
-    };
     // With several clubs, each club has its own button.
     let add = match clubs {
         [(club, seats)] => add_site(club, seats),
@@ -141,10 +154,10 @@ fn sites(
                 ul .card .rows {
                     (ui::row(ui::tile(Icon::Globe, Tone::Dim), html! { "No site yet" }, html! { "A folder with an index.html is enough." }, html! {}))
                 }
-            } @else { (tiles(first)) }
+            } @else { (tiles(console, first)) }
             @if !more.is_empty() {
                 (ui::fold(&format!("{} more", more.len()), html! {
-                    (tiles(more))
+                    (tiles(console, more))
                     @if more.len() > LINKS_FOLDED { p { a href="pages" { "Find the rest among the names of a club" } } }
                 }))
             }
