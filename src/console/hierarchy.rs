@@ -1,4 +1,6 @@
-//! The hierarchy of pages, with what is stored and how fresh it is.
+//! The pages that links lead to, as a hierarchy with what is stored and how fresh it is.
+
+use std::collections::BTreeSet;
 
 use maud::{Markup, html};
 
@@ -16,11 +18,26 @@ use crate::{
 /// The most pages that are listed (choice: a readable number).
 const ROWS_SHOWN: usize = 200;
 
-/// A card with the pages whose names contain `find`. Empty unless a real page links to another page.
-pub(super) fn card(hierarchy: &Hierarchy, find: &str, now: Timestamp) -> Markup {
-    let real = || hierarchy.pages.iter().filter(|row| !row.is_demonstration);
-    let rows: Vec<&TreeRow> = real().filter(|row| row.name.to_string().contains(find)).collect();
-    if rows.is_empty() || hierarchy.trees.is_empty() && real().all(|row| row.depth == 0) {
+/// The pages whose names contain `find`, without the ids that are listed `elsewhere`. Empty unless a real page links to another page.
+pub(super) fn rows<'h>(
+    hierarchy: &'h Hierarchy,
+    find: &str,
+    elsewhere: &BTreeSet<&str>,
+) -> Vec<&'h TreeRow> {
+    let mut rows: Vec<&TreeRow> =
+        hierarchy.pages.iter().filter(|row| !row.is_demonstration).collect();
+    if hierarchy.trees.is_empty() && rows.iter().all(|row| row.depth == 0) {
+        return Vec::new();
+    }
+
+    rows.retain(|row| row.name.to_string().contains(find));
+    rows.retain(|row| !elsewhere.contains(row.page.to_string().as_str()));
+    rows
+}
+
+/// A card with these [`rows`] of the hierarchy. Empty without rows.
+pub(super) fn card(hierarchy: &Hierarchy, rows: &[&TreeRow], now: Timestamp) -> Markup {
+    if rows.is_empty() {
         return html! {};
     }
 
@@ -30,7 +47,7 @@ pub(super) fn card(hierarchy: &Hierarchy, find: &str, now: Timestamp) -> Markup 
         @if rows.len() > ROWS_SHOWN { p .dim { "The first " (ROWS_SHOWN) " of " (number(rows.len())) ". Search for the other pages." } }
         (command(&["page", "list", "--tree"]))
     };
-    ui::card("Hierarchy", html! {}, body)
+    ui::card("Linked pages", html! {}, body)
 }
 
 /// Nested lists. In `rows`, each page is followed by the pages below it.

@@ -1,5 +1,7 @@
 //! The list of pages: the user's own pages first, the demonstration last.
 
+use std::collections::BTreeSet;
+
 use maud::{Markup, html};
 
 use super::{
@@ -125,12 +127,23 @@ pub fn view(console: &mut Console<'_>, query: &Fields) -> Result<View> {
     };
     let (own, rest): (Vec<_>, Vec<_>) =
         pages.iter().filter(is_meant).partition(|page| is_own(page));
-    let (demonstration, fetched): (Vec<_>, Vec<_>) =
+    let (demonstration, mut fetched): (Vec<_>, Vec<_>) =
         rest.into_iter().partition(|page| page.demonstration);
     let copies = console.client.light_reports(None).unwrap_or_default();
     let light: Vec<&LightReport> = copies.iter().filter(|copy| is_meant(&&copy.summary)).collect();
+
+    // Each page is listed once. The hierarchy has the linked pages, unless another list says more about them.
+    let mut elsewhere: BTreeSet<&str> = BTreeSet::new();
+    for page in pages.iter().filter(|page| is_own(page) || copy_state(page).is_some()) {
+        elsewhere.insert(&page.page_id);
+    }
+    elsewhere.extend(copies.iter().map(|copy| copy.summary.page_id.as_str()));
     let linked = console.client.hierarchy()?;
-    let hierarchy = hierarchy::card(&linked, &find, console.now);
+    let rows = hierarchy::rows(&linked, &find, &elsewhere);
+    let in_hierarchy: BTreeSet<String> = rows.iter().map(|row| row.page.to_string()).collect();
+    fetched.retain(|page| !in_hierarchy.contains(&page.page_id));
+    let hierarchy = hierarchy::card(&linked, &rows, console.now);
+
     let begin = html! {
         a .button href="found" { (icon(Icon::Plus)) "Found a club" }
         a .button .secondary href="join" { "Join a club" }

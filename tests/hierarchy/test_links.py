@@ -113,7 +113,9 @@ class Links(lab.Test):
 
         fay = Person(self.fay)
         fay.click("Clubs")
-        fay.sees("Hierarchy", "5 pages stored", "hill.farms.ourtown", "stored: not yet", "fresh, changed")
+        fay.sees("Linked pages", "5 pages stored", "hill.farms.ourtown", "stored: not yet", "fresh, changed")
+        titles = fay.js("return [...document.querySelectorAll('.row-title')].map(title => title.innerText)")
+        self.assertEqual(sorted(titles), sorted(set(titles)), "each page is listed once")
 
     def test_a_restored_tree_serves_other_readers_without_any_host(self):
         self.fay.run("backup", "tree.backup")
