@@ -2,7 +2,7 @@
 
 use super::{Result, signing};
 use crate::{
-    api::{error::action::ActionError, request::Draft},
+    api::{error::action::ActionError, machines::MemberMachine, request::Draft},
     governance::{
         machines::{Lane, Machine, MachineList},
         presence::Presence,
@@ -61,6 +61,16 @@ pub(super) fn unlist_machine(presence: &mut Presence, node: &RawKey) {
     let mut list = MachineList::of(presence);
     list.remove(node, presence.sequence);
     list.write(presence);
+}
+
+impl MemberMachine {
+    /// Whether the member has not chosen a name for it yet.
+    pub(crate) fn is_unnamed(&self) -> bool {
+        // A second machine of the same kind has a number after the default name.
+        let stem =
+            self.name.trim_end_matches(|letter: char| letter.is_ascii_digit() || letter == '-');
+        self.added.is_none() || stem == default_name()
+    }
 }
 
 /// The host name is not used, because anyone who has the page can read the names of machines.

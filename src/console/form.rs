@@ -60,6 +60,11 @@ impl Console<'_> {
             refused: refused.filter(|form| form.input.get("form") == name),
         }
     }
+
+    /// The name of the form that was just refused.
+    pub(super) fn refused_form(&self) -> Option<&str> {
+        Some(self.report.as_ref()?.refused.as_ref()?.input.get("form"))
+    }
 }
 
 impl Form {

@@ -94,7 +94,10 @@ pub fn notices(console: &mut Console<'_>) -> Markup {
 /// The parts of a page's view of its people.
 pub struct Parts {
     pub absences: Markup,
+    /// The user's loans, with the buttons that end them.
     pub own_vote: Markup,
+    /// The fold that lends the user's vote.
+    pub lend: Markup,
     pub chart: Markup,
 }
 
@@ -113,9 +116,12 @@ pub fn parts(console: &mut Console<'_>, page: &PageReport, seats: &[OwnKey]) -> 
         (chart(Voice::of(console), &carriers))
         (command(&["people", bare(&page.summary.name), "lending"]))
     };
+    let can_lend = !seats.is_empty() && page.roster.len() > 1;
+    let form = LoanForm { console, page, seats, form: console.form("lend") };
     Parts {
         absences: warning.unwrap_or_default(),
-        own_vote: html! { @if !seats.is_empty() && page.roster.len() > 1 { (own_vote(console, page, seats, standing.as_ref())) } },
+        own_vote: html! { @if can_lend { (own_vote(console, page, seats, standing.as_ref())) } },
+        lend: html! { @if can_lend { (form.fold()) } },
         chart: html! { @if carriers.lenders > 0 { (card("Who carries the votes", html! {}, carried)) } },
     }
 }
@@ -163,7 +169,6 @@ fn own_vote(
                 button .secondary name="act" value="take-back" { "Take my vote back" }
             }
         }
-        (LoanForm { console, page, seats, form: console.form("lend") }.fold())
     }
 }
 

@@ -1,10 +1,10 @@
-//! The user's machines in a club, with the forms that add this machine and remove another.
+//! The user's machines in a club, with the forms that add or name this machine and remove another.
 
 use maud::{Markup, html};
 
 use super::{
     Console, OwnKey,
-    form::Input,
+    form::{Form, Input},
     markup::{Tone, badge, bare, plain},
     proposals::hidden,
     ui::{Icon, command, notice, row, tile},
@@ -18,28 +18,80 @@ use crate::{
     text::{capitalized, machines as text},
 };
 
-/// A fold for each of the user's keys that is a member.
-pub fn folds(console: &mut Console<'_>, page: &PageSummary, seats: &[OwnKey]) -> Markup {
-    let mut folds = Vec::new();
+/// The parts of a page's view of its people.
+#[derive(Default)]
+pub struct Parts {
+    /// A fold for each of the user's keys that is a member.
+    pub folds: Vec<Markup>,
+    /// Whether a fold is open because the user has to do something there.
+    pub needs_attention: bool,
+    /// The offer to name this machine, while it has its default name.
+    pub naming: Markup,
+}
+
+pub fn parts(console: &mut Console<'_>, page: &PageSummary, seats: &[OwnKey]) -> Parts {
+    let mut parts = Parts::default();
     for own in seats.iter().filter(|_| !page.demonstration) {
         let member = own.public;
         let Ok(draft) = drafted(console.client, &page.page_id, &member, Vec::new(), 0) else {
             continue;
         };
+        let list = MemberMachines::of(&draft, member);
+        if parts.naming.0.is_empty() {
+            parts.naming = naming(console, &list, own);
+        }
+
         let title = if seats.len() == 1 {
             "Your machines".to_owned()
         } else {
             format!("Machines of {}", own.name)
         };
-        let list = MemberMachines::of(&draft, member);
         let needs_attention =
             list.this_machine().is_none() || console.unmerged.contains(&list.page);
-        let has_refusal = console.report.as_ref().is_some_and(|report| report.refused.is_some());
-        folds.push(html! {
+        let has_refusal = console.refused_form().is_some_and(is_form_of_fold);
+        parts.needs_attention |= needs_attention;
+        parts.folds.push(html! {
             details .fold open[needs_attention || has_refusal] { summary { (title) } div { (body(console, &list, own)) } }
         });
     }
-    html! { @for fold in folds { (fold) } }
+    parts
+}
+
+/// Whether the form with this name is in the fold of the user's machines.
+pub fn is_form_of_fold(name: &str) -> bool {
+    ["add-machine-", "remove-machine-", "merge-machines-", "host-on-"]
+        .iter()
+        .any(|start| name.starts_with(start))
+}
+
+/// The notice that offers to name this machine. Empty once it has a name.
+fn naming(console: &Console<'_>, list: &MemberMachines, own: &OwnKey) -> Markup {
+    let Some(machine) = list.this_machine().filter(|machine| machine.is_unnamed()) else {
+        return html! {};
+    };
+
+    let form = console.form(&format!("name-machine-{}", own.name));
+    let body = html! {
+        p { "The members see this machine as " (plain(&machine.name)) ". A name such as “laptop” tells it from other machines." }
+        details .fold open[form.is_refused()] {
+            summary { "Name this machine" }
+            div { (name_form(&form, list, own, "", "Save the machine's name")) }
+        }
+    };
+    console.dismissible(&format!("unnamed machine {}", list.page_id), notice(Tone::Dim, "", body))
+}
+
+/// The form that lists this machine under a name.
+fn name_form(form: &Form, list: &MemberMachines, own: &OwnKey, name: &str, button: &str) -> Markup {
+    html! {
+        form method="post" action="do" {
+            (hidden("page", &list.page_id.to_string())) (form.marker())
+            (form.input(Input::new("name", "Name of this machine").value(name).hint("The name is public.")))
+            (form.signature(std::slice::from_ref(own)))
+            button name="act" value="add-machine" { (button) }
+        }
+        (command(&["machines", "add", bare(&list.page.to_string()), "--name", "NAME"]))
+    }
 }
 
 fn body(console: &Console<'_>, list: &MemberMachines, own: &OwnKey) -> Markup {
@@ -78,15 +130,8 @@ fn merging(console: &Console<'_>, list: &MemberMachines, own: &OwnKey) -> Markup
 fn adding(console: &Console<'_>, list: &MemberMachines, own: &OwnKey) -> Markup {
     let form = console.form(&format!("add-machine-{}", own.name));
     let name = list.this_machine().map(|machine| machine.name.as_str());
-    let fields = html! {
-        form method="post" action="do" {
-            (hidden("page", &list.page_id.to_string())) (form.marker())
-            (form.input(Input::new("name", "Name of this machine").value(name.unwrap_or_default()).hint("The name is public.")))
-            (form.signature(std::slice::from_ref(own)))
-            button name="act" value="add-machine" { @if name.is_some() { "Save the machine's name" } @else { "Add this machine" } }
-        }
-        (command(&["machines", "add", bare(&list.page.to_string()), "--name", "NAME"]))
-    };
+    let button = if name.is_some() { "Save the machine's name" } else { "Add this machine" };
+    let fields = name_form(&form, list, own, name.unwrap_or_default(), button);
     html! {
         @if name.is_some() {
             details .fold open[form.is_refused()] { summary { "Rename this machine" } div { (fields) } }

@@ -1,4 +1,4 @@
-//! The table of a page's members, with their machines and the actions at each person.
+//! The list of a page's members, with their machines. The actions of each person are behind one button.
 
 use maud::{Markup, html};
 
@@ -6,6 +6,7 @@ use super::{
     Console, OwnKey, founding, lending,
     machines::{self, Network},
     markup::{bare, counted, link, number, plain},
+    own_machines,
     proposals::hidden,
     ui::{Icon, card, command, copy_box, icon},
 };
@@ -27,9 +28,10 @@ pub fn section(console: &mut Console<'_>, page: &PageReport, seats: &[OwnKey]) -
     let keys: Vec<PublicKey> =
         members.iter().filter_map(|member| PublicKey::parse(&member.key).ok()).collect();
     let states = console.client.machine_states(&summary.page_id, &keys);
-    let own_machines = super::own_machines::folds(console, summary, seats);
-    let (concentration, own_seat) = super::seats::parts(console, &summary.page_id, seats);
-    let lending::Parts { absences, own_vote, chart } = lending::parts(console, page, seats);
+    let user_machines = own_machines::parts(console, summary, seats);
+    let super::seats::Parts { warnings, own_seat, before_leaving } =
+        super::seats::parts(console, &summary.page_id, seats);
+    let lending::Parts { absences, own_vote, lend, chart } = lending::parts(console, page, seats);
     let console = &*console;
     // A founder's large power is only a means of the founding, which has its own notice.
     let is_equal = roster.iter().all(|one| one.power == roster[0].power)
@@ -41,29 +43,51 @@ pub fn section(console: &mut Console<'_>, page: &PageReport, seats: &[OwnKey]) -
         }
     };
 
-    let own_actions =
-        html! { (own_vote) (own_seat) (own_machines) (membership::leave(console, page, seats)) };
+    // A menu is open if the user has to correct a form in it.
+    let refused = console.refused_form().unwrap_or_default();
+    let is_own_open = user_machines.needs_attention
+        || matches!(refused, "lend" | "leave")
+        || own_machines::is_form_of_fold(refused);
+    let own_actions = html! {
+        (lend)
+        @for fold in &user_machines.folds { (fold) }
+        (before_leaving)
+        (membership::leave(console, page, seats))
+    };
+    let own_loans = html! { @if !own_vote.0.is_empty() || !own_seat.0.is_empty() { div .member-loans { (own_vote) (own_seat) } } };
     let is_own = |member: &Participant| seats.iter().any(|own| own.key == member.key);
     let people = html! {
-        // A large page may not list the user.
-        @if !roster.iter().any(is_own) { div .member-actions { (own_actions) } }
-        table .members {
-            thead { tr { th { "Member" } th { "Machine" } th { span .visually-hidden { "State" } } } }
+        ul .rows .members {
+            // A large page may not list the user.
+            @if !seats.is_empty() && !roster.iter().any(is_own) {
+                li .member {
+                    div .member-head { (avatar(&seats[0].name)) div .row-title { "You" } }
+                    (menu("you", is_own_open, &own_actions))
+                    (own_loans)
+                }
+            }
             @for (n, member) in members.iter().enumerate() {
-                @let (state, about) = network.machine(member, console.now);
-                tbody id={ "member-" (member.key) } {
-                    tr {
-                        th scope="rowgroup" { (avatar(&console.people.name(&member.key))) " " (machines::title(console, member)) }
-                        td .dim { (about) (vote(console, member, is_equal)) }
-                        td .actions { (state) }
-                    }
-                    tr { td colspan="3" {
-                        (machine_line(&states, member))
-                        div .member-actions {
-                            @if n == 0 && is_own(member) { (own_actions) }
-                            (actions(console, page, member, seats))
+                @let (state, connection) = network.machine(member, console.now);
+                @let name = console.people.name(&member.key);
+                @let member_actions = actions(console, page, member, seats);
+                @let is_open = refused.ends_with(member.key.as_str());
+                li .member id={ "member-" (member.key) } {
+                    div .member-head {
+                        (avatar(&name))
+                        div .row-text {
+                            div .row-title { (machines::title(console, member)) }
+                            div .row-details {
+                                div { (state) " · " (connection) (vote(console, member, is_equal)) }
+                                (machine_lines(&states, member))
+                            }
                         }
-                    } }
+                    }
+                    @if n == 0 && is_own(member) {
+                        (menu("you", is_own_open || is_open, &html! { (own_actions) (member_actions) }))
+                        (own_loans)
+                    } @else {
+                        (menu(&name, is_open, &member_actions))
+                    }
                 }
             }
         }
@@ -77,18 +101,31 @@ pub fn section(console: &mut Console<'_>, page: &PageReport, seats: &[OwnKey]) -
     html! {
         (founding::dismissible_notice(console, page))
         (absences)
-        (concentration)
-        // A long table would hide the chart.
+        (warnings)
+        (user_machines.naming)
+        // A long list would hide the chart.
         @if is_long { (chart) }
         (card(&counted(summary.participants, "member"), invite, people))
         @if !is_long { (chart) }
     }
 }
 
-fn machine_line(states: &[MachineStatus], member: &Participant) -> Markup {
+/// The button that shows the actions of one person. Empty without actions.
+fn menu(person: &str, is_open: bool, actions: &Markup) -> Markup {
+    html! {
+        @if !actions.0.is_empty() {
+            details .member-menu open[is_open] {
+                summary .button .secondary .small { "Actions" span .visually-hidden { " for " (plain(person)) } }
+                div .member-actions { (actions) }
+            }
+        }
+    }
+}
+
+fn machine_lines(states: &[MachineStatus], member: &Participant) -> Markup {
     html! {
         @for status in states.iter().filter(|status| status.member.to_string() == member.key) {
-            p .dim .small { (plain(&status.machine.name)) @if let Some(state) = status.state() { ": " (state) } }
+            p { (icon(Icon::Machine)) " " (plain(&status.machine.name)) @if let Some(state) = status.state() { ": " (state) } }
         }
     }
 }

@@ -18,10 +18,20 @@ use crate::{
 pub(super) const DEPARTURE: &str = "departure";
 pub(super) const VANISHED: &str = "vanished";
 
-/// The warnings about powerful nodes, and the actions for the user's lent and borrowed seats.
-pub fn parts(console: &mut Console<'_>, page: &str, keys: &[OwnKey]) -> (Markup, Markup) {
+/// The parts of a page's view of its people.
+#[derive(Default)]
+pub struct Parts {
+    /// The warnings about powerful nodes.
+    pub warnings: Markup,
+    /// The user's lent and borrowed seats, with the buttons that take a seat back.
+    pub own_seat: Markup,
+    /// What a delegate has to know before leaving.
+    pub before_leaving: Markup,
+}
+
+pub fn parts(console: &mut Console<'_>, page: &str, keys: &[OwnKey]) -> Parts {
     let Some(overview) = console.load(|client| client.seat_overview(page).map(Some)) else {
-        return Default::default();
+        return Parts::default();
     };
     let mut departures: Vec<Departure> = Vec::new();
     for own in keys {
@@ -44,7 +54,7 @@ pub fn parts(console: &mut Console<'_>, page: &str, keys: &[OwnKey]) -> (Markup,
             }
         }
     };
-    let actions = html! {
+    let own_seat = html! {
         @if let Some(borrowed) = text::borrowed_here(&overview) { (lines(&borrowed)) }
         @for loan in &overview.own {
             (lines(&text::own_loan(loan, &overview, people)))
@@ -60,6 +70,8 @@ pub fn parts(console: &mut Console<'_>, page: &str, keys: &[OwnKey]) -> (Markup,
             p { "Your seat is still on a machine that was not seen for a week." }
             (sign_here(own))
         }
+    };
+    let before_leaving = html! {
         @for departure in &departures {
             (super::ui::fold("Before you leave or lend in turn", html! {
                 (lines(&text::departure(departure, people).to_string()))
@@ -72,7 +84,7 @@ pub fn parts(console: &mut Console<'_>, page: &str, keys: &[OwnKey]) -> (Markup,
         }
     };
 
-    (warnings, actions)
+    Parts { warnings, own_seat, before_leaving }
 }
 
 fn lines(text: &str) -> Markup {
