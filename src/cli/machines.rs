@@ -233,23 +233,29 @@ fn listing(context: &mut Context, lists: &[MemberMachines], now: Timestamp) -> R
         let label = |machine: &MemberMachine| {
             format!("{}{}", machine.name, if machine.is_this { " (this machine)" } else { "" })
         };
-        let width =
-            list.machines.iter().map(|machine| label(machine).chars().count()).max().unwrap_or(0);
+        let width = list
+            .machines
+            .iter()
+            .map(|machine| super::wrap::seen(&label(machine)))
+            .max()
+            .unwrap_or(0);
         for machine in &list.machines {
             let state = all
                 .iter()
                 .find(|(_, status)| status.machine.node == machine.node)
                 .and_then(|(_, status)| status.state());
             let state = state.map(|state| format!("; {state}")).unwrap_or_default();
-            lines.push(format!(
-                "  {:width$}  {}{state}",
-                label(machine),
-                text::about(machine, now)
-            ));
+            let label = label(machine);
+            let padding = " ".repeat(width - super::wrap::seen(&label));
+            lines.push(format!("  {label}{padding}  {}{state}", text::about(machine, now)));
             lines.extend(details.then(|| format!("    {}", machine.node)));
         }
         if list.this_machine().is_none() {
             lines.push(format!("this machine is not listed. To open the club's services here, run `djdns machines add {club}`"));
+        }
+        if list.this_machine().is_some_and(MemberMachine::is_unnamed) && context.ui().can_confirm()
+        {
+            lines.push(format!("to name this machine: `djdns machines add {club} --name NAME`"));
         }
 
         let mut table = Table::new(["", "", "", ""]);
