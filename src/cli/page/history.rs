@@ -200,7 +200,7 @@ impl Listing<'_> {
             ];
             // The last column moves no other column.
             for (widest, cell) in widest.iter_mut().zip(&cells).take(4) {
-                if cell.chars().count() > widest.chars().count() {
+                if crate::cli::wrap::seen(cell) > crate::cli::wrap::seen(widest) {
                     widest.clone_from(cell);
                 }
             }
