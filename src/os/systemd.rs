@@ -21,6 +21,11 @@ pub(crate) fn is_running() -> bool {
     Platform::CURRENT == Platform::Linux && Path::new(MANAGER_SOCKET).exists()
 }
 
+/// Whether a system unit runs. systemd keeps a link for each such unit.
+pub(crate) fn is_active(unit: &str) -> bool {
+    Path::new(&format!("/run/systemd/units/invocation:{unit}")).is_symlink()
+}
+
 /// The directories of systemd's units below the root, by falling priority.
 const UNIT_DIRS: [&str; 5] = [
     "etc/systemd/system",

@@ -295,8 +295,7 @@ fn remedies_elsewhere(
 }
 
 /// How a user asks for a port 53 that another server had.
-pub(crate) const TAKE_PORT_53: &str =
-    "run `djdns config set dns 127.0.0.1:53` and `djdns serve --restart`";
+pub(crate) const TAKE_PORT_53: &str = "run `djdns config set dns 127.0.0.1:53` and `djdns serve --restart`, for the Debian package with sudo";
 
 fn remedies(failure: &BindFailure, second: SocketAddr) -> Vec<String> {
     let mut ways = vec![format!(

@@ -19,7 +19,7 @@ use crate::{
         api::other_server::{Forwarding, OtherServerProblem, ServerProgram},
         daemon::{COMMON_SUFFIX, is_suffix},
     },
-    os::{interfaces, port_owner},
+    os::{interfaces, port_owner, systemd},
 };
 
 const DNSMASQ_MAIN: &str = "/etc/dnsmasq.conf";
@@ -219,6 +219,17 @@ fn settings_file(root: &Root, program: &ServerProgram) -> Option<&'static str> {
     let has_setting = |file: &str, words: &str| {
         root.text(file).lines().any(|line| !line.trim().starts_with('#') && line.contains(words))
     };
+
+    // The files of an installed but stopped program say nothing about a server in a container.
+    let unit = match program {
+        ServerProgram::PiHole { .. } => "pihole-FTL.service",
+        ServerProgram::Dnsmasq => "dnsmasq.service",
+        ServerProgram::Unbound => "unbound.service",
+        ServerProgram::Unknown { .. } => return None,
+    };
+    if systemd::is_running() && !systemd::is_active(unit) {
+        return None;
+    }
 
     match program {
         ServerProgram::PiHole { .. } => root.has("/etc/pihole").then_some(DNSMASQ_PART),

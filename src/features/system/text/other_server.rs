@@ -104,8 +104,9 @@ impl Forwarding {
         }
         let mut steps = format!("Add these lines to its settings, and restart it:\n{lines}");
         if self.to.ip().is_loopback() {
-            steps += "\nA container reaches that address only with the host's network. Otherwise add this machine's \
-                      LAN address to `dns` in the configuration of djdns, and the container's network to `allow`";
+            steps += "\nA container reaches that address only with the host's network. Otherwise first add its network to \
+                      the setting `allow` of djdns, and this machine's LAN address with a port to `dns`\n\
+                      After `djdns serve --restart`, `djdns status` prints lines with that address";
         }
         steps
     }
