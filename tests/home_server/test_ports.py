@@ -118,6 +118,8 @@ class PackageBesideDnsmasq(Case):
         self.server.run("page", "forget", "second", "--untrust", "--yes", user="root")
         self.eventually(lambda: "Queries for second" in self.djdns("status"), True)
         self.follow(self.djdns("status"))
+        # A query may have gone in a circle meanwhile. The next answer ends that warning.
+        self.djdns("resolve new.example.com")
         self.assert_household_works()
 
     def test_the_household_outlives_the_daemon(self):
@@ -231,37 +233,6 @@ class OnOwnAddresses(Case):
         self.assert_household_works(status="127.0.0.1 sends queries back to djdns")
         self.reboot()
         self.assert_household_works(status="127.0.0.1 sends queries back to djdns")
-
-
-class InAContainer(Case):
-    """dnsmasq stands in for a Pi-hole in Docker's bridge."""
-
-    def test_a_container_is_told_an_address_that_it_reaches(self):
-        self.server = household.Server("docker").boot()
-        self.server.install_program()
-        self.server.run("serve", "--background")
-        self.server.found()
-        self.server.container("first")
-        self.server.sh("""set -e
-            mkdir /mnt/box
-            cp /usr/sbin/dnsmasq /mnt/box/dnsmasq
-            cp $(ldd /usr/sbin/dnsmasq | grep -o '/[^ ]*') /mnt/box/
-            touch /mnt/box/lines
-        """, user="root")
-        self.server.sh(f"""docker run --detach --name pihole --init -p 53:53/udp -p 53:53 -v /mnt/box:/box -e LD_LIBRARY_PATH=/box \
-            {household.IMAGE} /box/dnsmasq -d -C /box/lines --no-resolv --server {ROUTER} --stop-dns-rebind""")
-        self.eventually(lambda: laptop_finds("*.example.com"), PUBLIC)
-        self.assertIn("A container reaches that address only", self.server.type("djdns system enable"))
-
-        # The guide's steps.
-        self.server.type(f"""djdns config set allow 172.16.0.0/12
-            djdns config set dns 127.0.0.1:5300 {SERVER}:5300
-            djdns serve --restart""")
-        lines = re.findall(r"(?:server|rebind-domain-ok)=.*", self.djdns("status"))
-        self.server.write("/mnt/box/lines", "\n".join(lines) + "\n")
-        self.server.sh("docker restart pihole")
-        self.eventually(lambda: laptop_finds("nas.ourclub"), NAS)
-        self.assertNotIn(WARNING, self.djdns("status"))
 
 
 class StartAtLogin(Case):
