@@ -399,6 +399,13 @@ impl<'a> Visitor<'a> {
             silence: self.silence(height),
         });
 
+        // The last vote may be cast before the next file is written. That file then has to begin the seal.
+        let mut route =
+            self.visits.route(&page, &me, since, is_wanted.then_some(&progress.awaited));
+        if received.is_some() && route.lacks_own_vote && route.stops.is_empty() {
+            route = self.visits.route(&page, &me, since, Some(&progress.awaited));
+        }
+
         Ok(VisitReport {
             page: self.id,
             name: page.page().name().clone(),
@@ -408,7 +415,7 @@ impl<'a> Visitor<'a> {
             sealed: None,
             signed: self.signed,
             next_seal,
-            route: self.visits.route(&page, &me, since, is_wanted.then_some(&progress.awaited)),
+            route,
         })
     }
 
