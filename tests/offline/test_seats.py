@@ -17,15 +17,20 @@ class Seats(lab.Test):
     def test_a_member_is_admitted(self):
         club = self.club
         dan = club.new_machine("dan")
-        key = re.search(r"did:key:\w+", dan.run("key", "new", "dan"))[0]
-        club.wait(DAY)
-        club.travel("ann", club.ann.run("propose", "ourclub", "participant", "add", key, "-q"))
-        self.assert_one_seal(2)
-
-        club.machines["dan"] = dan
+        dan.run("key", "new", "dan")
         club.ann.run("page", "export", "ourclub", "--format", "bundle", "-o", club.stick)
         dan.run("page", "carry", club.stick, "--id", club.id)
         dan.run("page", "join", "ourclub", club.id)
+
+        accepted = dan.execute("page", "accept", "ourclub")
+        line = re.search(r"djdns (propose .*)", accepted.stdout + accepted.stderr)[1]
+        club.wait(DAY)
+        club.travel("ann", club.ann.run(*line.split(), "-q"))
+        self.assert_one_seal(2)
+
+        club.machines["dan"] = dan
+        club.write("ann", since=1)
+        club.read("dan")
         dan.run("host", "ourclub")
         club.travel("dan")
         self.assert_one_seal(3)
