@@ -4,7 +4,10 @@ use serde::{Deserialize, Serialize};
 
 use super::change::{Change, EntryChange};
 use crate::{
-    governance::operation::{RosterChange, SetLink},
+    governance::{
+        operation::{RosterChange, SetLink},
+        owners::recorded_name,
+    },
     id::Id,
     key::RawKey,
     page::name::Owner,
@@ -101,6 +104,34 @@ pub enum ProposedChange {
     Entry(EntryChange),
     Link(SetLink),
     Roster(RosterChange),
+}
+
+impl ProposedChange {
+    /// The changes that a retry makes again. Each change comes with whether its author still wants it.
+    ///
+    /// The new name of a rename always stays, or the retry would only delete the name's records.
+    pub(crate) fn for_retry(parts: Vec<(ProposedChange, bool)>) -> Vec<ProposedChange> {
+        let mut removed = Vec::new();
+        for (change, is_wanted) in &parts {
+            if let ProposedChange::Entry(entry) = change
+                && *is_wanted
+                && entry.after.is_empty()
+                && recorded_name(&entry.owner).is_none()
+            {
+                removed.extend(entry.before.clone().filter(|before| !before.is_empty()));
+            }
+        }
+
+        let mut changes = Vec::new();
+        for (change, is_wanted) in parts {
+            let is_new_name =
+                matches!(&change, ProposedChange::Entry(entry) if removed.contains(&entry.after));
+            if is_wanted || is_new_name {
+                changes.push(change);
+            }
+        }
+        changes
+    }
 }
 
 impl OwnProposal {

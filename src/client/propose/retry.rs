@@ -69,8 +69,14 @@ impl Client {
     /// `key` is the argument of [`Client::setbacks`].
     pub(crate) fn retry(&mut self, failed: &OwnProposal, key: Option<&str>) -> Result<Retried> {
         let page = failed.page.to_string();
-        let mut changes = self.call(people::proposed_changes(failed.page, failed.change.id))?;
-        drop_settled(&mut changes, &failed.parts.settled);
+        let settled = BTreeSet::from_iter(&failed.parts.settled);
+        let mut parts = Vec::new();
+        for change in self.call(people::proposed_changes(failed.page, failed.change.id))? {
+            let is_settled =
+                matches!(&change, ProposedChange::Entry(entry) if settled.contains(&entry.owner));
+            parts.push((change, !is_settled));
+        }
+        let changes = ProposedChange::for_retry(parts);
 
         let name = match &changes[..] {
             [ProposedChange::Roster(RosterChange::Add(_) | RosterChange::Replace(_))] => {
@@ -97,29 +103,6 @@ impl Client {
         };
         Ok(Retried::Operation(Box::new(operation)))
     }
-}
-
-/// Leaves out the changes of names that need no retry. The new name of a rename stays, or the retry would only delete its records.
-fn drop_settled(changes: &mut Vec<ProposedChange>, settled: &[Owner]) {
-    let settled = BTreeSet::from_iter(settled);
-
-    let mut removed = Vec::new();
-    for change in changes.iter() {
-        if let ProposedChange::Entry(entry) = change
-            && entry.after.is_empty()
-            && !settled.contains(&entry.owner)
-            && recorded_name(&entry.owner).is_none()
-        {
-            removed.extend(entry.before.clone().filter(|before| !before.is_empty()));
-        }
-    }
-
-    changes.retain(|change| match change {
-        ProposedChange::Entry(entry) => {
-            !settled.contains(&entry.owner) || removed.contains(&entry.after)
-        }
-        _ => true,
-    });
 }
 
 /// Makes changes of names again, on the present records.

@@ -29,10 +29,11 @@ pub(super) fn changes(
     let parent = |id: &Id| Some(versions.operation(id)?.change.parent());
     ids.order_by_key(|id| std::iter::successors(Some(*id), parent).count());
 
+    let mut withdrawn = BTreeSet::new();
     if statement.as_batch().is_some() {
         // A change that took effect may have been undone since, and must not come back with the rest of the batch.
         ids.retain(|id| !is_in_effect(page, id));
-        remove_withdrawn(node, &statement, &mut ids);
+        withdrawn = withdrawn_parts(node, &statement, &ids);
     }
 
     let change = |id: &Id| {
@@ -47,18 +48,30 @@ pub(super) fn changes(
             Change::SetRoster(set) => ProposedChange::Roster(set.change.clone()),
         })
     };
-    ids.iter().map(|id| change(id).ok_or_else(missing)).collect()
+
+    let mut parts = Vec::new();
+    for id in &ids {
+        let is_wanted = !withdrawn.contains(id);
+        match change(id) {
+            Some(change) => parts.push((change, is_wanted)),
+            None if is_wanted => return Err(missing()),
+            None => {}
+        }
+    }
+    Ok(ProposedChange::for_retry(parts))
 }
 
-/// Leaves out the operations that the author has withdrawn. If she has withdrawn all, a co-author is asking.
-fn remove_withdrawn(node: &Node, batch: &Statement, ids: &mut Vec<Id>) {
+/// The operations that the author has withdrawn. Empty if she has withdrawn all, because then a co-author is asking.
+fn withdrawn_parts(node: &Node, batch: &Statement, ids: &[Id]) -> BTreeSet<Id> {
     let all = BTreeSet::from_iter(ids.iter().copied());
     let votes = last_choices(node, &batch.page(), &batch.author(), &all);
 
-    let is_wanted = |id: &Id| votes.get(id).is_none_or(|vote| vote.choice != Choice::Withdraw);
-    if ids.iter().any(is_wanted) {
-        ids.retain(is_wanted);
+    let mut withdrawn = all.clone();
+    withdrawn.retain(|id| votes.get(id).is_some_and(|vote| vote.choice == Choice::Withdraw));
+    if withdrawn == all {
+        withdrawn.clear();
     }
+    withdrawn
 }
 
 /// The operation that took the place of a failed operation, if both have the same author.
