@@ -43,11 +43,11 @@ class Https(household.Test):
 
     def check_clubs_site(self):
         for url in ("https://www.ourclub/", "http://www.ourclub/"):
-            self.eventually(lambda: self.fetch(url), CLUBS_SITE)
+            self.eventually(lambda url=url: self.fetch(url), CLUBS_SITE)
 
     def check_own_site(self, schemes=("http", "https")):
         for scheme in schemes:
-            self.eventually(lambda: household.on_laptop(f"curl -sk -m 5 {scheme}://{SERVER}/"), OWN_SITE)
+            self.eventually(lambda scheme=scheme: household.on_laptop(f"curl -sk -m 5 {scheme}://{SERVER}/"), OWN_SITE)
             self.assertEqual(self.fetch(f"-k {scheme}://127.0.0.1/"), OWN_SITE)
 
     def advice(self):
@@ -118,8 +118,8 @@ class NginxFirst(Https):
         self.check_clubs_site()
 
     def test_status_says_when_a_firewall_is_in_the_way(self):
-        self.server.sh("sudo nft add rule inet filter input tcp dport 30 drop")
-        self.assertIn(f"connections to {GATEWAY}:443 do not reach djdns", self.advice())
+        self.server.sh("sudo systemctl reload nftables && sudo nft add rule inet filter input tcp dport 30 drop")
+        self.eventually(lambda: f"connections to {GATEWAY}:443 do not reach djdns" in self.advice(), True)
         self.server.sh("sudo systemctl reload nftables")
         self.eventually(self.advice, "")
 
