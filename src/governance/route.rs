@@ -67,6 +67,18 @@ pub struct Route {
     pub lacks_own_vote: bool,
 }
 
+impl Route {
+    /// Adds the stops of another route as further substitutes.
+    pub(crate) fn append(&mut self, other: Route) {
+        for stop in other.stops {
+            if self.stops.iter().all(|known| known.member != stop.member) {
+                self.stops.push(stop);
+            }
+        }
+        self.stops.truncate(ROUTE_STOPS_MAX);
+    }
+}
+
 impl Visits {
     /// Reads the stored form. A damaged form counts as empty.
     pub fn decode(stored: &[u8]) -> Visits {

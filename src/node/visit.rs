@@ -402,8 +402,8 @@ impl<'a> Visitor<'a> {
         // The last vote may be cast before the next file is written. That file then has to begin the seal.
         let mut route =
             self.visits.route(&page, &me, since, is_wanted.then_some(&progress.awaited));
-        if received.is_some() && route.lacks_own_vote && route.stops.is_empty() {
-            route = self.visits.route(&page, &me, since, Some(&progress.awaited));
+        if received.is_some() && route.lacks_own_vote && !is_wanted {
+            route.append(self.visits.route(&page, &me, since, Some(&progress.awaited)));
         }
 
         Ok(VisitReport {
