@@ -34,6 +34,7 @@ MORE_FILES = {
 SHARED_INPUTS = "tests/* pages/* packaging/* systemd/*"
 MORE_INPUTS = {
     "absence": "docs/guide/*",
+    "agents": "examples/league/*",
     "blocked": "docs/reference/without-udp.md",
     "club": "src/api/grants.rs",
     "domain": "docs/reference/*",
