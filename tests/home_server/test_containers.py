@@ -25,8 +25,8 @@ class Story(household.Test):
     def check(self, containers, has_pages=True):
         for container in containers:
             with self.subTest(network=container.name):
-                self.eventually(lambda: container.finds("*.printer.lan"), PRINTER)
-                self.eventually(lambda: container.finds("nas.ourclub"), NAS if has_pages else None)
+                self.eventually(lambda it=container: it.finds("*.printer.lan"), PRINTER)
+                self.eventually(lambda it=container: it.finds("nas.ourclub"), NAS if has_pages else None)
                 self.assertEqual(container.finds("*.example.com"), PUBLIC)
 
     def check_outage(self, server, containers):
