@@ -20,13 +20,16 @@ def open_proposals(home):
     return {row["id"] for row in home.json("proposals", "ourclub")["operations"] if row["state"] == "open"}
 
 
+def names(home):
+    return [line for line in home.run("page", "export", "ourclub").splitlines() if "SOA" not in line and line[:1] != ";"]
+
+
 def approve_all(voter):
     """Approves every open proposal, also if only its author's machine has it yet."""
     for proposal in set().union(*map(open_proposals, homes.values())):
         lab.wait_for(lambda id=proposal: id in open_proposals(voter), f"{proposal} at {voter.name}'s")
         voter.run("vote", "ourclub", proposal)
     lab.wait_for(lambda: not any(map(open_proposals, homes.values())), "the votes at every home")
-    names = lambda home: [line for line in home.run("page", "export", "ourclub").splitlines() if "SOA" not in line and line[:1] != ";"]
     lab.wait_for(lambda: all(names(home) == names(voter) for home in homes.values()), "the same names at every home")
 
 
