@@ -44,6 +44,7 @@ class Lending(lab.Test):
     def test_one_form_splits_a_vote(self):
         dan = self.console
         dan.go(f"page?id={CLUB}&show=people")
+        dan.click("Actions for you")
         dan.click("Lend your vote")
         dan.choose("Lend to", "ann")
         dan.type("Percent", "70")
@@ -75,6 +76,7 @@ class Lending(lab.Test):
         ann.sees(carries)
 
         ann.go(f"page?id={CLUB}&show=people")
+        ann.click("Actions for you")
         ann.click("Leave the club")
         ann.click("Propose to leave")
         ann.sees("lent to ann", "would remain", "Continue all the same")
@@ -130,6 +132,7 @@ class Lending(lab.Test):
         self.assertEqual(self.dans_node(), own_node)
 
         dan.go(f"page?id={CLUB}&show=people")
+        dan.click("Actions for you")
         dan.click("Lend your vote")
         dan.sees("more trust than a vote")
         dan.choose("Lend to", "ann")
@@ -188,6 +191,7 @@ class LargePage(lab.Test):
         console.sees("Your vote decides")
         console.go("page?id=crowd&show=people")
         console.sees("24 of 300 members lend their votes", "zoe (you) 29.15 %", "274 more members")
+        console.click("Actions for you")
         console.click("Lend your vote")
         console.type("Lend to", "max")
         console.click("Lend", near="Until")

@@ -165,6 +165,7 @@ class Seats(lab.Test):
     def test_a_removed_delegate_keeps_only_the_seat(self):
         ann = Person(self.ann.home, width=390)
         ann.go("page?id=ourclub&show=people")
+        ann.click("Actions for ben")
         ann.click("Remove ben")
         ann.click("Propose the removal")
         ann.sees("of the seats would remain")

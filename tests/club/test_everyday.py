@@ -145,7 +145,9 @@ class Friends(lab.Test):
         for width in [1280, 390]:
             ben = Person(self.ben, width=width)
             ben.go("page?id=ourclub&show=people")
-            ben.sees("Cleo's MacBook Pro: on at", "Remove cleo", "Who carries the votes")
+            ben.sees("Cleo's MacBook Pro: on at", "Who carries the votes")
+            ben.click("Actions for cleo")
+            ben.sees("Remove cleo")
             self.assertEqual(ben.faults(), [])
             ben.screenshot(f"people-{width}")
             ben.leave()

@@ -335,6 +335,7 @@ class Removal(Event):
     def test_the_console_shows_the_list(self):
         ann = Person(self.ann, width=390)
         ann.go("page?id=ourclub&show=people")
+        ann.click("Actions for eve")
         ann.click("What eve holds")
         ann.sees("the claimed name nas.ourclub", "access to films.ourclub for the gateway eve.example")
         self.assertEqual(ann.faults(), [])

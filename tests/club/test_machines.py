@@ -154,6 +154,7 @@ class Machines(lab.Test):
         ann.click("Add this machine")
         ann.sees("This is your machine attic in ourclub.")
         ann.go(f"page?id={self.club.id}&show=people")
+        ann.click("Actions for you")
         ann.click("Your machines")
         ann.sees("attic This machine Votes and opens services")
         self.opens(self.second, 200)

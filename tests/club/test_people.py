@@ -22,6 +22,7 @@ class People(lab.Test):
     def test_a_dropped_proposal_is_made_again_with_a_button(self):
         ben = Person(self.ben, width=390)
         ben.go("page?id=ourclub&show=people")
+        ben.click("Actions for cleo")
         ben.click("Remove cleo")
         self.assertEqual(ben.faults(), [])
         ben.click("Afterwards, propose to end")
@@ -41,6 +42,7 @@ class People(lab.Test):
         [removal] = self.ben.json("people")["proposals"]
 
         ben.go("page?id=ourclub&show=people")
+        ben.click("Actions for you")
         ben.click("Leave the club")
         ben.click("Propose to leave")
         ben.sees("You proposed to leave ourclub")

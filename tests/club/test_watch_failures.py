@@ -10,6 +10,7 @@ import threading
 
 import lab
 from desktop import Desktop
+from people import Person
 
 TOKEN = "tk_k3v9q2x7m4"
 TOPIC = "http://127.0.0.1:9100/ann"
@@ -72,6 +73,10 @@ class Failures(lab.Test):
     def test_a_dead_watcher_is_named(self):
         os.kill(self.watcher(), signal.SIGKILL)
         lab.wait_for(lambda: "the watcher is not running" in self.status(), "the problem")
+        console = Person(self.ann)
+        console.click("Desktop and phone notices: failing")
+        console.sees("the watcher is not running")
+        console.leave()
 
         self.ann.run("autostart")
         self.assertNotIn("notices", self.status())

@@ -138,6 +138,7 @@ class Console:
 
     def leave(self, home):
         with visit(home, club("people")) as person:
+            person.click("Actions for you")
             person.click("Leave the club")
             person.click("Propose to leave")
             person.sees("You proposed to leave ourclub")
@@ -171,6 +172,7 @@ class Console:
 
     def seal_on(self, home, node):
         with visit(home, club("people")) as person:
+            person.click("Actions for you")
             person.click("Your machines")
             person.click("Use an always-on machine")
             person.type("Key of the always-on machine", node)

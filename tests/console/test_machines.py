@@ -33,13 +33,14 @@ class Machines(lab.Test):
         ben.stop()
         self.club.change("set", "nas", "A", "192.0.2.10")
         ann.click("People and lending")
-        ann.sees("ben Last seen", "1 change is not final yet", "% of the signatures", "Waiting for ben's machine")
+        ann.sees("ben Off · Last seen", "1 change is not final yet", "% of the signatures", "Waiting for ben's machine")
         self.look_at("people")
         ben.start()
         ann.sees("All accepted changes are final")
 
     def test_a_lent_vote_counts_in_the_tally(self):
         ann, cleo = self.ann, self.homes[0]
+        ann.click("Actions for you")
         ann.click("Lend your vote")
         ann.choose("Lend to", "cleo")
         ann.type("Percent", "120")
@@ -58,6 +59,39 @@ class Machines(lab.Test):
         ann.go("page?id=ourclub&show=people")
         ann.click("Take my vote back")
         ann.sees("Your vote on ourclub is no longer lent.")
+
+    def test_each_person_has_one_button(self):
+        ann = self.ann
+        ann.go("page?id=ourclub&show=people")
+        controls = "return [...document.querySelectorAll('.members :is(a, button, summary)')].filter(e => e.checkVisibility()).length"
+        self.assertEqual(ann.js(controls), 3)
+
+        ann.click("Actions for ben")
+        ann.sees("Remove ben", "What ben holds")
+        self.look_at("actions")
+
+        # A refused form stays in sight.
+        ann.click("Rename ben")
+        ann.click("Save the name")
+        ann.until("the error", "return document.querySelector('.member-menu [aria-invalid=true]')?.checkVisibility()")
+
+    def test_a_machine_gets_a_name(self):
+        ann = self.ann
+        ann.go("page?id=ourclub&show=people")
+        ann.sees("The members see this machine as linux-pc")
+        ann.click("Name this machine")
+        ann.type("Name of this machine", "laptop")
+        ann.click("Save the machine's name")
+        ann.sees("laptop: on")
+        ann.no_longer_sees("The members see this machine as")
+
+    def test_home_says_why_a_service_does_not_open(self):
+        ann, ben = self.ann, self.homes[2]
+        self.club.approve(ben.run("share", "8096", "--at", "films.ourclub", "-q"), ben)
+        ben.stop()
+        ann.go()
+        ann.sees("films.ourclub Service: ben's machine is off")
+        self.look_at("service-off")
 
 
 lab.main()
