@@ -5,7 +5,7 @@ import pathlib
 import sys
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "tests/support"))
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "tests/phones"))
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "tests/suites/phones"))
 
 import lab
 from crowd import Album, Crowd, shape

@@ -13,7 +13,7 @@ import sys
 import time
 
 TESTS = pathlib.Path(__file__).resolve().parents[1] / "tests"
-sys.path[:0] = [str(TESTS / "support"), str(TESTS / "blocked")]
+sys.path[:0] = [str(TESTS / "support"), str(TESTS / "suites/blocked")]
 
 import campus  # noqa: E402
 import lab  # noqa: E402

@@ -5,7 +5,7 @@
 //! has to wait. `TRYCMD=overwrite cargo test --test cli` writes the output into the documents: read the diff.
 //!
 //! `DJDNS_TEST_PROGRAM` names another program, which has to be called `djdns`, and `DJDNS_DIFFERENCES` names the
-//! lists of what that program does differently. `tests/platforms/stories` sets both.
+//! lists of what that program does differently. `tests/suites/platforms/stories` sets both.
 
 #![cfg(target_os = "linux")]
 

@@ -87,7 +87,7 @@ jobs:
         run: |
           program=/usr/local/bin/djdns
           [ "$RUNNER_OS" != Windows ] || program=$LOCALAPPDATA/Programs/djdns/djdns.exe
-          python tests/platforms/native.py "$program"
+          python tests/suites/platforms/native.py "$program"
       - name: Load and run the image
         if: runner.os == 'Linux'
         run: |

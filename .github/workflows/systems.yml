@@ -50,14 +50,14 @@ jobs:
         run: cargo build --release --locked
       - name: Test
         if: matrix.part == 'tests'
-        run: bash tests/platforms/native
+        run: bash tests/suites/platforms/native
       - name: Enable and disable the service
         if: ${{ !cancelled() && matrix.part == 'tests' && steps.build.outcome == 'success' }}
-        run: bash tests/platforms/service "$PROGRAM"
+        run: bash tests/suites/platforms/service "$PROGRAM"
       - name: Free port 80, which the web server of the runner's image holds
         if: matrix.part == 'story' && runner.os == 'Windows'
         shell: pwsh
         run: Stop-Service -Force W3SVC -ErrorAction SilentlyContinue; exit 0
       - name: Install, found a club, start at login, enable the names and https, and uninstall
         if: matrix.part == 'story'
-        run: python tests/platforms/native.py "$PROGRAM"
+        run: python tests/suites/platforms/native.py "$PROGRAM"

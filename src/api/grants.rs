@@ -1,6 +1,6 @@
 //! The list of what each person and machine holds. It is derived from the pages and this machine's settings, and never stored.
 //!
-//! Removal, key replacement, restore and renewal all work from this list. `tests/club/test_grants.py` needs a row for each [`Right`].
+//! Removal, key replacement, restore and renewal all work from this list. `tests/suites/club/test_grants.py` needs a row for each [`Right`].
 
 use serde::{Deserialize, Serialize};
 

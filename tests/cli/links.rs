@@ -55,7 +55,7 @@ fn links_lead_to_files_and_headings() {
     let (mut count, mut broken) = (0, Vec::new());
     for file in places.split(' ').flat_map(|place| files(&root.join(place))) {
         // Its sample sites have a folder `docs` of their own.
-        if file.ends_with("tests/generators/sites.py") {
+        if file.ends_with("tests/suites/generators/sites.py") {
             continue;
         }
         let Ok(text) = fs::read_to_string(&file) else { continue };

@@ -88,7 +88,7 @@ fn a_program_inherits_no_descriptor_of_the_daemon() {
 }
 
 /// A7 accepts: a program that reads its own folder and writes the task's, although the node's data lie next to it.
-/// `tests/agents` tries all that is forbidden.
+/// `tests/suites/agents` tries all that is forbidden.
 #[test]
 #[ignore = "needs Landlock: tests/run namespaces"]
 #[cfg(not(feature = "portable"))]

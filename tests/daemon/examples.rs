@@ -21,7 +21,7 @@ const ELSEWHERE: &[&str] = &[
     "--passphrase",
     "--follow",
     "djdns serve",
-    // This needs a shared port: tests/web/test_services.py runs it.
+    // This needs a shared port: tests/suites/web/test_services.py runs it.
     "djdns unshare",
     // These need a daemon.
     "djdns stats",
@@ -46,19 +46,19 @@ const ELSEWHERE: &[&str] = &[
     "--height 41",
     "gpg",
     "djdns restore",
-    // This needs a lost file: tests/files runs it.
+    // This needs a lost file: tests/suites/files runs it.
     "djdns repair --from",
     // Demonstration pages never leave their machine.
     "djdns page invite",
     "djdns page carry-over",
     "djdns page renew",
-    // This needs an endorsed successor: tests/absence runs it.
+    // This needs an endorsed successor: tests/suites/absence runs it.
     "djdns page switch",
     "djdns page ask-parent",
     // These need a user with one key, and friends: `lan::founding` runs them.
     "djdns found",
     "djdns admit",
-    // These need a club: tests/club and tests/cli run them.
+    // These need a club: tests/suites/club and tests/cli run them.
     "djdns invite",
     "djdns people",
     "djdns retry",
@@ -67,7 +67,7 @@ const ELSEWHERE: &[&str] = &[
     "djdns key code",
     "djdns key replace",
     "www.ourclub",
-    // This needs a delegate with a machine: tests/absence runs it.
+    // This needs a delegate with a machine: tests/suites/absence runs it.
     "djdns delegate ourclub",
     // This needs an owned name: tests/cli/owners.md runs it.
     "give-up",

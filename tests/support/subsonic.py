@@ -1,4 +1,4 @@
-"""A node with plain requests to its Subsonic API, for tests/players and benches/players.py."""
+"""A node with plain requests to its Subsonic API, for tests/suites/players and benches/players.py."""
 
 import json
 import urllib.error

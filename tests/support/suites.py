@@ -17,16 +17,16 @@ IGNORED = ["heavy", "timed", "servers", "namespaces", "slow"]
 # The suites that compile the source.
 COMPILED = ["rust", "examples", *IGNORED]
 
-# A suite has tests/NAME, or tests/NAME/run and the test_*.py beside it. It also has these files, or calls them.
+# A suite has tests/suites/NAME, or tests/suites/NAME/run and the test_*.py beside it. It also has these files, or calls them.
 MORE_FILES = {
     "rust": "tests/cli/mock-macos",
-    "music": "tests/music_files tests/music_albums",
-    "install": "tests/platforms/install",
-    "agents": "tests/agents/service tests/agents/programs/*",
-    "home_server": "tests/home_server/debian tests/home_server/household.py",
+    "music": "tests/suites/music_files tests/suites/music_albums",
+    "install": "tests/suites/platforms/install",
+    "agents": "tests/suites/agents/service tests/suites/agents/programs/*",
+    "home_server": "tests/suites/home_server/debian tests/suites/home_server/household.py",
     "runner": "tests/support/test_run_all.py",
     "platforms": " ".join(
-        f"tests/platforms/{name}" for name in "debs emulate files image install-as narrow native service stories wine wine-prefix".split()
+        f"tests/suites/platforms/{name}" for name in "debs emulate files image install-as narrow native service stories wine wine-prefix".split()
     ),
 }
 
@@ -68,9 +68,9 @@ def matches(file: str, patterns: str) -> bool:
 
 
 def belongs_to(root: pathlib.Path, file: str, suite: str) -> bool:
-    if file in (f"tests/{suite}", f"tests/{suite}/run") or matches(file, MORE_FILES.get(suite, "")):
+    if file in (f"tests/suites/{suite}", f"tests/suites/{suite}/run") or matches(file, MORE_FILES.get(suite, "")):
         return True
-    return (root / "tests" / suite / "run").exists() and re.fullmatch(rf"tests/{suite}/test_[^/]*\.py", file) is not None
+    return (root / "tests/suites" / suite / "run").exists() and re.fullmatch(rf"tests/suites/{suite}/test_[^/]*\.py", file) is not None
 
 
 def is_test(root: pathlib.Path, file: str) -> bool:

@@ -24,7 +24,7 @@ class RunAll(unittest.TestCase):
         subprocess.run(["git", "init", "-q", self.root], check=True)
         self.write(".gitignore", "/target\n")
         self.write("tests/run", RUN).chmod(0o755)
-        for file in ("target/djdns", "tests/web/run", "tests/web/test_a.py", "tests/club/run", "tests/support/lab.py"):
+        for file in ("target/djdns", "tests/suites/web/run", "tests/suites/web/test_a.py", "tests/suites/club/run", "tests/support/lab.py"):
             self.write(file)
         for name in ("run_all.py", "suites.py"):
             shutil.copy(pathlib.Path(__file__).with_name(name), self.root / "tests/support")
@@ -50,7 +50,7 @@ class RunAll(unittest.TestCase):
         self.check("web club timed")
         self.check("")
         for file, started in [
-            ("tests/web/test_a.py", "web timed"),
+            ("tests/suites/web/test_a.py", "web timed"),
             ("tests/support/lab.py", "web club timed"),
             ("target/djdns", "web club timed"),
             ("target/suites/club.json", "club"),
@@ -78,13 +78,13 @@ class RunAll(unittest.TestCase):
 
     def test_a_test_without_a_suite_is_named(self):
         self.write("tests/new/test_a.py")
-        self.write("tests/web/deeper/test_b.py")
-        self.write("tests/web/story.py", "lab.main()")
+        self.write("tests/suites/web/deeper/test_b.py")
+        self.write("tests/suites/web/story.py", "lab.main()")
         self.write("tests/script").chmod(0o755)
         self.write("src/a.rs", '#[ignore = "why: tests/run other"]\n')
         process = self.start("suites.py")
         named = [line.split()[0] for line in process.communicate()[0].splitlines()[1:-1]]
-        self.assertEqual(named, ["src/a.rs:", "tests/new/test_a.py", "tests/script", "tests/web/deeper/test_b.py", "tests/web/story.py"])
+        self.assertEqual(named, ["src/a.rs:", "tests/new/test_a.py", "tests/script", "tests/suites/web/deeper/test_b.py", "tests/suites/web/story.py"])
         self.assertEqual(process.returncode, 1)
 
 

@@ -1,4 +1,4 @@
-"""The programs of tests/vpns that run on its booted machine.
+"""The programs of tests/suites/vpns that run on its booted machine.
 
   vpn_servers.py NAME ADDRESS DOMAIN...   a resolver that knows these domains, and logs each query in /run/queries
   vpn_servers.py tunnel INTERFACE         keeps a TUN device up

@@ -1,4 +1,4 @@
-"""The test that tests/players runs: main.py PROGRAM [OPENAPI]."""
+"""The test that tests/suites/players runs: main.py PROGRAM [OPENAPI]."""
 
 import json
 import pathlib
@@ -18,7 +18,7 @@ openapi = pathlib.Path(sys.argv[2]) if len(sys.argv) > 2 else None
 
 
 def say(text):
-    print(f"tests/players: {text}", flush=True)
+    print(f"tests/suites/players: {text}", flush=True)
 
 
 def compare(client, rows):

@@ -1,4 +1,4 @@
-//! Verifies small zones that are signed here. `tests/dnssec` compares whole hierarchies with Unbound.
+//! Verifies small zones that are signed here. `tests/suites/dnssec` compares whole hierarchies with Unbound.
 
 use data_encoding::BASE32_DNSSEC;
 use ed25519_dalek::{Signer, SigningKey};

@@ -1,4 +1,4 @@
-//! Tests of the decisions on passes. `tests/phones` uses passes in a browser.
+//! Tests of the decisions on passes. `tests/suites/phones` uses passes in a browser.
 
 use std::time::Duration;
 

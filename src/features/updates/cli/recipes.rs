@@ -1,4 +1,4 @@
-//! The lines that `djdns name secret` prints for each client. `tests/updaters` runs the clients with them.
+//! The lines that `djdns name secret` prints for each client. `tests/suites/updaters` runs the clients with them.
 
 use std::{
     net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr},

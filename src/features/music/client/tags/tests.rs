@@ -1,4 +1,4 @@
-//! Tests of reading tags. `tests/music_files` does the same with files from ffmpeg.
+//! Tests of reading tags. `tests/suites/music_files` does the same with files from ffmpeg.
 
 use std::{fs, io::Write};
 

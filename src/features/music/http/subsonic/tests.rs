@@ -1,4 +1,4 @@
-//! Tests of the Subsonic API with a small shelf. `tests/players` checks the schemas, and runs real clients.
+//! Tests of the Subsonic API with a small shelf. `tests/suites/players` checks the schemas, and runs real clients.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
