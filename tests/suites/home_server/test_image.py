@@ -45,8 +45,10 @@ class Image(household.Test):
             cls.server.sh(f"cd {cls.server.folder} && {command}", timeout=3 * PATIENCE)
 
     def test_with_compose(self):
+        def in_folder(line, **options):
+            return self.server.sh(f"cd {self.server.folder} && {line}", **options)
+
         start, join = commands("With Compose")
-        in_folder = lambda line, **options: self.server.sh(f"cd {self.server.folder} && {line}", **options)
         in_folder(start, timeout=3 * PATIENCE)
         self.addCleanup(in_folder, "docker compose down")
         self.eventually(lambda: self.server.sh("dig +short -p 5300 @127.0.0.1 printer.lan", check=False), PRINTER)
