@@ -7,6 +7,7 @@ The console uses the system's font. A server has only DejaVu, so this script giv
 
 import os
 import pathlib
+import socket
 import subprocess
 import sys
 import tempfile
@@ -75,8 +76,10 @@ ann = user_of(club.ann)
 # Fewer waiting proposals leave space for the rest of Home.
 for proposal in ("delete", "params", "participant"):
     club.ann.run("vote", "ourclub", club.open[proposal])
+# Home would say that the program of the service is not running.
+with club.ann.network():
+    films = socket.create_server(("127.0.0.1", 8096))
 ann.go()
-ann.click("Dismiss this notice", near="no program listens")
 ann.click("Do not remind me")
 ann.go()
 save(ann, "home", 1010)
