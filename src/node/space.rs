@@ -61,7 +61,9 @@ impl Node {
         Ok(Some(guard))
     }
 
-    /// Frees as much of the reserve as caches and released files can, after the user or another program has used it.
+    /// Frees as much of the reserve as caches can, after the user or another program has used it.
+    ///
+    /// Released files stay, because they may be last copies.
     pub(crate) fn restore_reserve(&self) {
         if self.has_ample_space(0) || self.store.is_read_only() {
             return;
@@ -70,12 +72,8 @@ impl Node {
         let _guard = lock(&self.content_store.allocation);
         let DiskUse { free, reserve, .. } = self.disk_use();
         if free < reserve {
-            let eviction = budget::evict(
-                self.stored_items(),
-                Priority::Released,
-                reserve - free,
-                reserve / 16,
-            );
+            let eviction =
+                budget::evict(self.stored_items(), Priority::Cached, reserve - free, reserve / 16);
             self.remove_items(&eviction.items);
         }
     }

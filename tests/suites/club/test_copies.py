@@ -1,6 +1,7 @@
 """Machines with little space keep a label's music, and lose nothing that cannot be fetched again."""
 
 import hashlib
+import os
 import pathlib
 import random
 import shutil
@@ -200,6 +201,12 @@ class SmallDisks(lab.Test):
         dan.stop()
         dan.run("track", "keep", "valley", "--copies", "0")
         self.assertEqual(dates.read_bytes(), before)
+
+        # Another program uses most of the reserve.
+        disk = os.statvfs(dates)
+        dan.execute("sh", "-c", f"head -c {disk.f_bavail * disk.f_frsize - (128 << 10)} /dev/zero > .local/share/filler")
+        dan.run("track", "keep", "valley", "--copies", "0")
+        self.assertEqual(len(dan.json("track", "list")["unlisted"]), 4)
 
     def test_copies_of_music_leave_the_result_of_a_task(self):
         eve = with_disk("eve", "9M")
