@@ -74,7 +74,7 @@ pub(crate) struct Share {
 /// The copies that exceed a limit which the user has just lowered.
 #[derive(Debug, Default)]
 pub(crate) struct Excess {
-    /// The copies of files that a peer has too.
+    /// The copies of files that a member keeps too.
     pub replicated: Vec<Id>,
     /// The copies that may be the last.
     pub last: Vec<Id>,
@@ -130,6 +130,11 @@ impl Keeper {
 pub(crate) fn known_copies(root: &Id, nodes: &[Keeper]) -> usize {
     let claims = nodes.iter().map(|node| node.claim(root));
     claims.filter(|claim| claim.is_promise() || *claim == Claim::Unspecified).count()
+}
+
+/// The copies of a file that members have promised to keep. Only these allow a deletion without a question.
+pub(crate) fn member_copies(root: &Id, peers: &[Keeper]) -> usize {
+    peers.iter().filter(|peer| peer.is_member && peer.claim(root).is_promise()).count()
 }
 
 /// Decides what this node does next.
@@ -198,7 +203,7 @@ pub(crate) fn compute(me: &Keeper, capacity: Capacity, files: &[File], peers: &[
 pub(crate) fn excess(me: &Keeper, limit: u64, files: &[File], peers: &[Keeper]) -> Excess {
     let mut copies = Vec::new();
     for file in files.iter().filter(|file| me.claim(&file.root) == Claim::Copy && !file.is_shared) {
-        copies.push((known_copies(&file.root, peers), file));
+        copies.push((member_copies(&file.root, peers), file));
     }
     copies.order_by_key(|(others, file)| (Reverse(*others), file.is_cover));
 

@@ -197,7 +197,7 @@ impl Display for MusicNote {
                 return write!(
                     f,
                     "{} beyond the limit may be the last {}, and {} while the disk has space\n\
-                     No connected machine keeps this music. To delete it anyway, run the command again with --yes",
+                     No connected member keeps this music. To delete it anyway, run the command again with --yes",
                     counted(*count, "file"),
                     agree(*count, "copy", "copies"),
                     agree(*count, "stays", "stay")

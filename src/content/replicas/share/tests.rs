@@ -257,3 +257,13 @@ fn a_lower_limit_deletes_last_copies_last() {
     assert_eq!((some.replicated, some.last), (vec![files[2].root], vec![]));
     assert_eq!(excess(&me, 0, &files, &peers).last.len(), 2);
 }
+
+#[test]
+fn a_copy_is_the_last_unless_a_member_has_promised_another() {
+    let files = files(&[1]);
+    let me = claiming(keeper(0, 3), &files, Claim::Copy);
+    let stranger = Keeper { is_member: false, ..claiming(keeper(1, 3), &files, Claim::Pinned) };
+    let older_node = claiming(keeper(2, 3), &files, Claim::Unspecified);
+
+    assert_eq!(excess(&me, 0, &files, &[stranger, older_node]).last, [files[0].root]);
+}

@@ -53,7 +53,7 @@ impl Client {
             self.confirm_last_copies(&titles)?;
             forgotten = self.call(calls::forget_all(contents, LastCopies::Delete))?;
         } else if !forgotten.last.is_empty() {
-            self.warn(format!("no connected machine keeps a copy of {titles}"));
+            self.warn(format!("no connected member keeps a copy of {titles}"));
         }
 
         if let Some(page) = forgotten.kept_page {
@@ -117,7 +117,7 @@ impl Client {
 
     fn confirm_last_copies(&mut self, files: &str) -> Result<()> {
         let question = format!(
-            "No connected machine keeps a copy of {files}.\nDelete what may be the last copy?"
+            "No connected member keeps a copy of {files}.\nDelete what may be the last copy?"
         );
         match self.confirm(&question)? {
             true => Ok(()),

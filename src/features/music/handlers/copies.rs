@@ -34,12 +34,19 @@ pub(crate) fn handle(api: Api<'_>, request: CopiesRequest) -> Result<CopiesAnswe
     })
 }
 
-/// The claims of the connected peers about these roots.
-fn ask_peers(api: Api<'_>, roots: &[Id]) -> Vec<Keeper> {
-    match api.peers() {
+/// The claims of the connected peers about these roots. A peer is a member if any of the pages names it.
+fn ask_peers(api: Api<'_>, roots: &[Id], pages: &[Id]) -> Vec<Keeper> {
+    let mut keepers = match api.peers() {
         Some(peers) if !roots.is_empty() => peers.survey(roots),
         _ => Vec::new(),
+    };
+
+    for page in pages.iter().filter_map(|id| api.node.page(id)) {
+        for keeper in &mut keepers {
+            keeper.is_member |= page.is_named(&keeper.key);
+        }
     }
+    keepers
 }
 
 fn forget_checked(
@@ -53,8 +60,16 @@ fn forget_checked(
         stored.extend(store.get(content).map(|file| (*content, file.tree.root())));
     }
     let roots: Vec<Id> = stored.iter().map(|(_, root)| *root).collect();
-    let peers = ask_peers(api, &roots);
-    stored.retain(|(_, root)| share::known_copies(root, &peers) == 0);
+
+    let mut pages = Vec::new();
+    for music in api.node.listed_music() {
+        if music.files.iter().any(|file| roots.contains(&file.root)) {
+            pages.push(music.page);
+        }
+    }
+
+    let peers = ask_peers(api, &roots, &pages);
+    stored.retain(|(_, root)| share::member_copies(root, &peers) == 0);
     let last: Vec<Id> = stored.into_iter().map(|(content, _)| content).collect();
 
     if policy == LastCopies::Stop && !last.is_empty() {
@@ -121,7 +136,8 @@ pub(super) fn keep(
         }
     }
     let roots: Vec<Id> = me.claims.keys().copied().collect();
-    let peers = if me.kept_bytes(&files) > limit { ask_peers(api, &roots) } else { Vec::new() };
+    let peers =
+        if me.kept_bytes(&files) > limit { ask_peers(api, &roots, &[page]) } else { Vec::new() };
     let excess = share::excess(&me, limit, &files, &peers);
 
     let mut result = KeepResult { copies, bytes_max, freed: 0, last: excess.last.len() };
