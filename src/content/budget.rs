@@ -19,7 +19,7 @@ pub(crate) enum Priority {
     /// It was played or visited.
     #[default]
     Cached,
-    /// It is no longer needed, but may be the last copy: a file that was withdrawn or is no longer kept, or a collected result.
+    /// It is no longer needed, but may be the last copy: a file that was withdrawn or is no longer kept.
     Released,
     /// A kept copy that can be fetched again from a member of its page.
     Spare,

@@ -64,7 +64,7 @@ pub enum Pin {
     Person,
     /// This node keeps it for the others of its page.
     Copy,
-    /// The input or the result of an agent's task. It stays until it is collected or its task expires, and is in no list.
+    /// The input or the result of an agent's task. It stays until its task expires, and is in no list.
     Task,
 }
 
@@ -99,8 +99,6 @@ struct Contents {
     spare: BTreeSet<Id>,
     /// The copies that were found damaged or missing.
     damaged: BTreeSet<Id>,
-    /// The results of tasks that their owners have read.
-    collected: BTreeSet<Id>,
     /// The CRC-32 of each piece that was proved for a peer.
     checksums: HashMap<Id, BTreeMap<u32, u32>>,
     /// The size of each unfinished download, and whether a [`Partial`] uses it.
@@ -123,7 +121,6 @@ impl Contents {
         self.released.remove(content);
         self.spare.remove(content);
         self.damaged.remove(content);
-        self.collected.remove(content);
         self.checksums.remove(content);
         self.unfinished.remove(content);
         let held = self.by_hash.remove(content)?;

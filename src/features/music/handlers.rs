@@ -103,10 +103,6 @@ pub fn handle(
             let bytes = store.proved_piece(&content, piece, now).map_err(Failure::refused)?;
             let bytes = bytes.unwrap_or_default();
             let from = ((at % CONTENT_PIECE_BYTES as u64) as usize).min(bytes.len());
-            let end = at.saturating_add((bytes.len() - from) as u64);
-            if store.get(&content).is_some_and(|held| held.tree.size() == end) {
-                store.note_collected(content);
-            }
             ContentAnswer::Bytes(Rdata(bytes[from..].into()))
         }
         ContentRequest::Verify { content } => {

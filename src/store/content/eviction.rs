@@ -42,7 +42,6 @@ impl Contents {
     fn priority(&self, content: &Id, pin: Pin) -> Priority {
         match pin {
             Pin::None => Priority::Cached,
-            Pin::Task if self.collected.contains(content) => Priority::Released,
             Pin::Copy if self.released.contains(content) => Priority::Released,
             Pin::Copy if self.spare.contains(content) => Priority::Spare,
             Pin::Task | Pin::Copy | Pin::Person => Priority::Needed,
@@ -107,14 +106,6 @@ impl ContentStore {
             contents.spare.insert(content);
         } else {
             contents.spare.remove(&content);
-        }
-    }
-
-    /// Notes that a content was read to its end. If it is the result of a task, its owner now has it.
-    pub(crate) fn note_collected(&self, content: Id) {
-        let mut contents = self.lock();
-        if contents.by_hash.get(&content).is_some_and(|stored| stored.pin == Pin::Task) {
-            contents.collected.insert(content);
         }
     }
 

@@ -126,8 +126,7 @@ fn a_download_displaces_nothing_above_itself() {
 
     let result = stored_as(Pin::Task);
     assert!(!displaced_by(Pin::Person));
-    store.note_collected(result);
-    assert!(!displaced_by(Pin::None) && displaced_by(Pin::Copy));
+    store.forget(&result).unwrap();
 
     let withdrawn = stored_as(Pin::Copy);
     store.release(BTreeSet::from([withdrawn]));
