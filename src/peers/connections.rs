@@ -73,6 +73,8 @@ impl ConnectionHandler for PeerConnections {
 
         self.0.dht.wake();
         self.0.abilities.forget(key);
+        // A copy here may be spare only because this peer has the file too.
+        self.0.transfers.copies.notify_one();
         self.0.web.on_closed(key);
         if !self.0.dht.is_passive()
             && self.0.network().is_some_and(|network| network.is_own_node(key))

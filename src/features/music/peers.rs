@@ -106,7 +106,7 @@ impl Shared {
 
             tokio::select! {
                 () = sleep(pause) => {}
-                // A new peer may have copies, or need some.
+                // A peer that came or left changes which copies are needed.
                 () = self.transfers.copies.notified() => sleep(CONTENT_COPIES_REST).await,
                 () = self.next_music_change(&shelf, &known) => {}
             }
