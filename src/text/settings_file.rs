@@ -13,8 +13,16 @@ pub(crate) fn refused(file: &Path, cause: &str) -> String {
     format!("nothing was changed, because {} would have an error\n{cause}", file.display())
 }
 
-pub(crate) fn shared_address(setting: &str, other: &str, address: SocketAddr) -> String {
-    format!("`{setting}` and `{other}` both have the address {address}. Choose another port")
+pub(crate) fn overlapping_listeners(
+    setting: &str,
+    address: SocketAddr,
+    other: &str,
+    other_address: SocketAddr,
+) -> String {
+    format!(
+        "{address} in `{setting}` overlaps {other_address} in `{other}`\n\
+         Remove one of the addresses, or choose another port"
+    )
 }
 
 pub(crate) fn port_taken(address: SocketAddr, holder: &str) -> String {

@@ -37,6 +37,22 @@ struct Listener {
     address: SocketAddr,
 }
 
+impl Listener {
+    /// Whether both need the same port of an address. `0.0.0.0` and `[::]` take the port on every address of their family.
+    fn overlaps(&self, other: &Listener) -> bool {
+        // For port 0 the system chooses a free port each time.
+        let is_same_port = self.address.port() != 0 && self.address.port() == other.address.port();
+        let is_same_family = self.address.is_ipv4() == other.address.is_ipv4();
+        let has_wildcard =
+            self.address.ip().is_unspecified() || other.address.ip().is_unspecified();
+
+        self.transport == other.transport
+            && is_same_port
+            && is_same_family
+            && (has_wildcard || self.address == other.address)
+    }
+}
+
 impl Draft<'_> {
     /// Returns the new settings, unless they are refused.
     pub(super) fn check(&self, client: &Client) -> Result<Config> {
@@ -104,15 +120,15 @@ impl Draft<'_> {
     /// Refuses a new listener on the address of another listener.
     fn check_listeners(&self, config: &Config) -> Result<()> {
         let all = listeners(config);
-        // For port 0 the system chooses a free port each time.
-        for new in all.iter().filter(|new| self.sets(new.setting) && new.address.port() != 0) {
-            let rival = all.iter().find(|other| {
-                other.setting != new.setting
-                    && other.transport == new.transport
-                    && other.address == new.address
-            });
-            if let Some(rival) = rival {
-                let cause = text::shared_address(new.setting, rival.setting, new.address);
+        for (index, new) in all.iter().enumerate().filter(|(_, new)| self.sets(new.setting)) {
+            let mut others = all[..index].iter().chain(&all[index + 1..]);
+            if let Some(rival) = others.find(|other| new.overlaps(other)) {
+                let cause = text::overlapping_listeners(
+                    new.setting,
+                    new.address,
+                    rival.setting,
+                    rival.address,
+                );
                 return Err(self.refusal(cause));
             }
         }

@@ -162,7 +162,7 @@ class Settings(lab.Test):
     def test_a_value_that_stops_the_start_is_refused(self):
         self.write("hosts = true\n")
         self.assertIn("/etc/passwd is not a directory", self.refused("set", "data-dir", "/etc/passwd"))
-        self.assertIn("`dns` and `dot`", self.refused("set", "dns=127.0.0.1:5301", "dot=127.0.0.1:5301"))
+        self.assertIn("in `dns` overlaps 127.0.0.1:5301 in `dot`", self.refused("set", "dns=127.0.0.1:5301", "dot=127.0.0.1:5301"))
         self.config("set", "dot=127.0.0.1:8853", "doq=127.0.0.1:8853")
         self.assertIn("a.pem", self.refused("set", "tls-cert=a.pem", "tls-key=a.key"))
 
@@ -179,6 +179,12 @@ class Settings(lab.Test):
         self.refused("set", "doh", "127.0.0.1:8443")
         self.config("set", "hosts", "false")
         self.config("unset", "dot", "doq")
+
+    def test_a_wildcard_address_takes_its_port_on_every_address(self):
+        allow = "allow=192.0.2.0/24"
+        self.assertIn("overlaps", self.refused("set", allow, "dns=0.0.0.0:5301,127.0.0.1:5301"))
+        self.assertIn("overlaps", self.refused("set", allow, "dns=0.0.0.0:8853", "dot=127.0.0.1:8853"))
+        self.config("set", allow, "dns=0.0.0.0:5301,[::1]:5301,127.0.0.1:5302")
 
     def test_a_port_of_another_program_is_named(self):
         server = self.ann.spawn("/usr/bin/python3", "-m", "http.server", "--bind", "127.0.0.1", "5301")
