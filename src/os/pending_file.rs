@@ -14,6 +14,8 @@ use std::{
 use super::{file_system, path_error, permissions, platform::Platform};
 
 const PARTIAL_SUFFIX: &str = ".djdns-partial";
+/// The longest `NAME` of an unfinished file (most file systems allow 255 bytes, and the ending takes up to 36).
+const STEM_BYTES_MAX: usize = 219;
 /// Attempts to find a free name (choice: only a process with the same id in another container takes such a name).
 const NAME_TRIES_MAX: usize = 100;
 /// The limit of Linux (path_resolution(7)), which also ends circles.
@@ -40,10 +42,11 @@ impl PendingFile {
     pub(crate) fn begin(path: &Path, create: Create) -> io::Result<PendingFile> {
         static COUNT: AtomicU32 = AtomicU32::new(0);
 
-        let has_other_writer = remove_leftovers(path);
+        let stem = shortened(path);
+        let has_other_writer = remove_leftovers(&stem);
         for _ in 0..NAME_TRIES_MAX {
             let count = COUNT.fetch_add(1, Ordering::Relaxed);
-            let mut partial = path.as_os_str().to_owned();
+            let mut partial = stem.as_os_str().to_owned();
             partial.push(format!(".{}-{count}{PARTIAL_SUFFIX}", process::id()));
             let partial = PathBuf::from(partial);
 
@@ -244,6 +247,16 @@ fn replaceable(path: &Path) -> io::Result<Option<Metadata>> {
         Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
         Err(error) => Err(error),
     }
+}
+
+/// The path with a name that leaves room for the ending of an unfinished file.
+fn shortened(path: &Path) -> PathBuf {
+    let name = path.file_name().unwrap_or_default().to_string_lossy();
+    if name.len() <= STEM_BYTES_MAX {
+        return path.to_owned();
+    }
+
+    path.with_file_name(&name[..name.floor_char_boundary(STEM_BYTES_MAX)])
 }
 
 /// Removes the unfinished versions of `path` that no command is writing. Returns whether a command is writing a version.

@@ -91,6 +91,14 @@ class OwnFiles(lab.Test):
 
                 self.assertEqual([file.read_bytes() for file in self.out.glob(f"{number}.*")], [MINE] * 3)
 
+    def test_an_output_may_have_the_longest_name(self):
+        file = self.out / ("n" * 255)
+        # An interrupted command has left this file.
+        (self.out / ("n" * 219 + ".1-0.djdns-partial")).write_text("half")
+        self.ann.run("page", "export", "mylab", "-o", file)
+        self.assertIn("SOA", file.read_text())
+        self.assertEqual(os.listdir(self.out), [file.name])
+
     def test_an_export_keeps_the_owner(self):
         file = self.out / "zone"
         file.touch(0o640)
