@@ -10,7 +10,7 @@ use crate::{
     client::{ClientError, Result},
     limits::BACKUP_CHUNK_BYTES,
     os::{
-        pending_file::{PendingFile, folder_of},
+        pending_file::{self, PendingFile, folder_of},
         permissions,
     },
     store::disk::sync_dir,
@@ -41,9 +41,9 @@ impl Target {
     /// When the file exists and may not be replaced, another backup writes it, or the system refuses.
     pub fn open(path: &Path, replaces: bool) -> Result<Target> {
         let failed = |error: io::Error| ClientError::file("written", path, &error);
-        let target = |sink| Target {
+        let target = |sink: Sink, path: PathBuf| Target {
             out: BufWriter::with_capacity(BACKUP_CHUNK_BYTES, sink),
-            path: path.to_owned(),
+            path,
             replaces,
         };
         match fs::metadata(path) {
@@ -55,21 +55,24 @@ impl Target {
             }
             Ok(found) if !found.is_file() => {
                 let out = OpenOptions::new().write(true).open(path).map_err(failed)?;
-                return Ok(target(Sink::Through(out)));
+                return Ok(target(Sink::Through(out), path.to_owned()));
             }
             Ok(_) if !replaces => return Err(exists(path)),
             Err(error) if error.kind() != ErrorKind::NotFound => return Err(failed(error)),
             _ => {}
         }
 
-        let file = PendingFile::begin(path, permissions::create_personal).map_err(failed)?;
+        // A symbolic link stays, and the file that it leads to is replaced.
+        let real =
+            if replaces { pending_file::followed(path).map_err(failed)? } else { path.to_owned() };
+        let file = PendingFile::begin(&real, permissions::create_personal).map_err(failed)?;
         if file.has_other_writer() {
             return Err(ClientError::refused(format!(
                 "another backup is being written to {}. Wait until it is done",
                 path.display()
             )));
         }
-        Ok(target(Sink::File(file)))
+        Ok(target(Sink::File(file), real))
     }
 
     /// Puts the complete file in its place, durably.

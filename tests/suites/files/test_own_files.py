@@ -99,6 +99,17 @@ class OwnFiles(lab.Test):
         self.assertIn("SOA", file.read_text())
         self.assertEqual(os.listdir(self.out), [file.name])
 
+    def test_a_backup_replaces_the_target_of_a_link(self):
+        link, target = self.out / "link", self.out / "target"
+        self.ann.run("backup", "--no-music", target)
+        before = target.stat().st_size
+        link.symlink_to(target.name)
+        self.assertIn("exists already", self.refused("backup", link))
+
+        self.ann.run("backup", "--force", link)
+        self.assertTrue(link.is_symlink())
+        self.assertGreater(target.stat().st_size, before)
+
     def test_an_export_keeps_the_owner(self):
         file = self.out / "zone"
         file.touch(0o640)
