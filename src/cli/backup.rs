@@ -12,6 +12,7 @@ use serde::Serialize;
 use crate::{
     cli::{
         context::Context,
+        out::means_stdout,
         output, stats,
         table::{Table, label, text},
     },
@@ -114,7 +115,7 @@ impl Contents {
 
 impl Backup {
     pub fn run(self, context: &mut Context) -> Result<()> {
-        let is_piped = self.file.as_os_str() == "-";
+        let is_piped = means_stdout(&self.file);
         if is_piped && context.json {
             return Err(ClientError::invalid(
                 "the backup and the JSON report cannot both go to standard output\nGive a file name, or omit --json",

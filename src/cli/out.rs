@@ -9,7 +9,7 @@ use std::{
 use super::output;
 use crate::{
     client::{ClientError, Result},
-    os::pending_file::{PendingFile, create_ordinary},
+    os::pending_file::{PendingFile, create_ordinary, leads_to_stdout},
 };
 
 /// The destination of an output.
@@ -29,13 +29,18 @@ pub(crate) enum Out {
     },
 }
 
+/// Whether the user means standard output by this path: `-`, or a name such as `/dev/stdout`.
+pub(crate) fn means_stdout(path: &Path) -> bool {
+    path.as_os_str() == "-" || leads_to_stdout(path)
+}
+
 impl Out {
-    /// Opens standard output for none or `-`, or else this path, which the user has named. An earlier file is replaced.
+    /// Opens standard output for none or a path that [`means_stdout`], or else this path, which the user has named. An earlier file is replaced.
     ///
     /// # Errors
     /// When it cannot be written.
     pub fn open(path: Option<&Path>) -> Result<Out> {
-        let Some(path) = path.filter(|path| path.as_os_str() != "-") else {
+        let Some(path) = path.filter(|path| !means_stdout(path)) else {
             return Ok(Out::Stdout);
         };
         let failed = |error: io::Error| ClientError::file("written", path, &error);

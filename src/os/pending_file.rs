@@ -20,6 +20,8 @@ const STEM_BYTES_MAX: usize = 219;
 const NAME_TRIES_MAX: usize = 100;
 /// The limit of Linux (path_resolution(7)), which also ends circles.
 const LINKS_MAX: usize = 40;
+/// The names that Unix has for standard output.
+const STDOUT_PATHS: [&str; 3] = ["/dev/stdout", "/dev/fd/1", "/proc/self/fd/1"];
 
 /// Creates a file that must not exist, and decides who may read it. An example is [`permissions::create_private`].
 pub(crate) type Create = fn(&Path) -> io::Result<File>;
@@ -300,6 +302,19 @@ pub(crate) fn followed(path: &Path) -> io::Result<PathBuf> {
         }
     }
     Err(ErrorKind::InvalidInput.into())
+}
+
+/// Whether a path, or a symbolic link on its way, names standard output. A file behind such a path must not be replaced.
+pub(crate) fn leads_to_stdout(path: &Path) -> bool {
+    let mut path = path.to_owned();
+    for _ in 0..LINKS_MAX {
+        if STDOUT_PATHS.iter().any(|name| path.as_path() == Path::new(name)) {
+            return true;
+        }
+        let Ok(target) = fs::read_link(&path) else { break };
+        path = folder_of(&path).join(target);
+    }
+    false
 }
 
 #[cfg(test)]

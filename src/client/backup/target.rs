@@ -57,6 +57,12 @@ impl Target {
                 let out = OpenOptions::new().write(true).open(path).map_err(failed)?;
                 return Ok(target(Sink::Through(out), path.to_owned()));
             }
+            Ok(_) if pending_file::leads_to_stdout(path) => {
+                return Err(ClientError::invalid(format!(
+                    "{} is standard output, which a backup cannot replace\nGive the name of a file",
+                    path.display()
+                )));
+            }
             Ok(_) if !replaces => return Err(exists(path)),
             Err(error) if error.kind() != ErrorKind::NotFound => return Err(failed(error)),
             _ => {}

@@ -110,6 +110,19 @@ class OwnFiles(lab.Test):
         self.assertTrue(link.is_symlink())
         self.assertGreater(target.stat().st_size, before)
 
+    def test_a_file_behind_standard_output_is_not_replaced(self):
+        link, log = self.out / "stdout", self.out / "log"
+        link.symlink_to("/proc/self/fd/1")
+        for command in ["page export mylab -o", "track get First -o", "backup --force"]:
+            with self.subTest(command):
+                log.write_bytes(MINE)
+                self.ann.execute("sh", "-ec", f'{{ djdns {command} "$0"; echo last; }} >> "$1"', link, log)
+
+                written = log.read_bytes()
+                self.assertTrue(written.startswith(MINE) and written.endswith(b"last\n"))
+                self.assertGreater(len(written), len(MINE + b"last\n"))
+                self.assertTrue(link.is_symlink())
+
     def test_an_export_keeps_the_owner(self):
         file = self.out / "zone"
         file.touch(0o640)

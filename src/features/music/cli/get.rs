@@ -7,7 +7,11 @@ use std::{
 };
 
 use crate::{
-    cli::{context::Context, out::Out, output},
+    cli::{
+        context::Context,
+        out::{Out, means_stdout},
+        output,
+    },
     client::{ClientError, Result},
     features::music::{
         api::Fetched,
@@ -32,7 +36,7 @@ enum Destination {
 /// Fetches a track or album, and writes it to `output` if that is given. `yes` replaces a named file without a question.
 pub fn run(context: &mut Context, name: &str, output: Option<PathBuf>, yes: bool) -> Result<()> {
     let Selection { tracks, is_album, .. } = context.find_music(name)?;
-    let is_stdout = output.as_ref().is_some_and(|path| path.as_os_str() == "-");
+    let is_stdout = output.as_deref().is_some_and(means_stdout);
     if is_album && is_stdout {
         return Err(ClientError::invalid(
             "an album cannot be written to standard output. Name a folder",
