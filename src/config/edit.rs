@@ -6,7 +6,7 @@ use toml_edit::{Array, Document, DocumentMut, Item, TableLike, TomlError, Value}
 
 use super::{
     errors, line, patterns,
-    variables::{self, TABLES},
+    variables::{self, LISTS, TABLES},
 };
 use crate::page::name::Name;
 
@@ -55,6 +55,14 @@ impl SettingName {
     /// Whether this names a whole section with domain names as its keys.
     pub(crate) fn is_table(&self) -> bool {
         self.section.is_none() && TABLES.contains(&self.key.as_str())
+    }
+
+    /// Whether this takes a single value, unlike a list, a table or an entry of a table.
+    pub(crate) fn takes_one_value(&self) -> bool {
+        let first = self.section.as_deref().unwrap_or(self.key.as_str());
+        let name = self.to_string();
+
+        !TABLES.contains(&first) && !LISTS.contains(&name.as_str())
     }
 
     /// Whether a row of `config show` belongs to this setting.

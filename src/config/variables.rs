@@ -12,7 +12,7 @@ use super::{ConfigError, Environment, errors, set};
 const PREFIX: &str = "DJDNS_";
 
 /// The settings that take a list.
-const LISTS: [&str; 16] = [
+pub(super) const LISTS: [&str; 16] = [
     "dns",
     "dot",
     "doh",

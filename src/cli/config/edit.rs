@@ -50,12 +50,20 @@ pub(super) fn set(context: &mut Context, words: &[String]) -> Result<()> {
         .map(|word| word.trim_end_matches(','))
         .filter(|word| *word != "=")
         .collect();
+    let has_several_values = pairs.is_none() && values.len() > 1;
     let values = values.join(",");
     let rows = context.effective_config().map(|report| report.settings).unwrap_or_default();
 
     let mut changes = Vec::new();
     for (name, value) in pairs.unwrap_or_else(|| vec![(&words[0], &values)]) {
         let name = setting(name)?;
+        if has_several_values && name.takes_one_value() {
+            return Err(ClientError::invalid(format!(
+                "{name} takes only one value\n\
+                 Put a value with spaces in quotes. To change several settings, write each as SETTING=VALUE"
+            )));
+        }
+
         let is_flag = rows
             .iter()
             .any(|row| name.covers(&row.name) && row.value.concat().parse::<bool>().is_ok());

@@ -186,6 +186,12 @@ class Settings(lab.Test):
         self.assertIn("overlaps", self.refused("set", allow, "dns=0.0.0.0:8853", "dot=127.0.0.1:8853"))
         self.config("set", allow, "dns=0.0.0.0:5301,[::1]:5301,127.0.0.1:5302")
 
+    def test_only_a_list_takes_several_values(self):
+        self.assertIn("only one value", self.refused("set", "trust-anchor-file", "anchors", "dnssec"))
+        self.config("set", "dns", "127.0.0.1:5301", "127.0.0.1:5302")
+        self.config("set", "overrides.nas.example", "192.0.2.1", "192.0.2.2")
+        self.config("set", "hosts", "=", "false")
+
     def test_a_port_of_another_program_is_named(self):
         server = self.ann.spawn("/usr/bin/python3", "-m", "http.server", "--bind", "127.0.0.1", "5301")
         self.addCleanup(server.kill)
