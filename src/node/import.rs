@@ -84,10 +84,12 @@ pub(crate) fn import_bundle(
     if node.page(&id).is_none() {
         let (statements, seals) = (page_log.said.len() - page_log.seals(), page_log.seals());
         let page = node.admit_page(page_log, progress)?;
+        node.recall_seat_from_file(&mut node.state(), &id);
         node.note_compared(&id);
         let bundle_height = page.page().height();
         return Ok(Imported { page, outcome: CarryOutcome::New, statements, seals, bundle_height });
     }
+    let was_named = node.page(&id).is_some_and(|page| page.is_named(&node.key()));
     let bundle = check(page_log, progress)?;
     let said = bundle.page_log.said.iter().map(|(_, bytes)| bytes.as_slice());
     node.take_missing(&id, said.filter(|bytes| !is_covered(bytes)));
@@ -113,6 +115,9 @@ pub(crate) fn import_bundle(
         }
         None => add_new(node, &mut state, page, &held, &bundle)?,
     };
+    if !was_named {
+        node.recall_seat_from_file(&mut state, &id);
+    }
     if outcome.0 == CarryOutcome::Nothing {
         check_same_history(&ours, &bundle)?;
     }

@@ -105,6 +105,15 @@ impl Node {
         recall.save(&self.store);
     }
 
+    /// Call this after a file has changed a page that did not name this node before. If it does now, a restore may have lost the
+    /// node's seat, and its votes with it.
+    pub(super) fn recall_seat_from_file(&self, state: &mut State, id: &Id) {
+        let is_named = state.page(id).is_some_and(|page| page.is_named(&self.key()));
+        if is_named && state.recall.note_later_page(*id) {
+            state.recall.save(&self.store);
+        }
+    }
+
     /// Whether this node has a seat on a page, and waits for peers before it votes.
     pub(crate) fn is_recalling(&self, id: &Id) -> bool {
         let state = self.state();
@@ -158,6 +167,16 @@ mod tests {
         let restored = start(Some(&[]), 1);
         assert_eq!(is_restored(&restored), Some(true));
         assert_eq!(is_restored(&start(Some(&restored.encode()), 2)), Some(true));
+    }
+
+    #[test]
+    fn a_restore_also_covers_later_pages() {
+        let later = Id::from_bytes([8; 32]);
+        assert!(!start(None, 1).note_later_page(later));
+
+        let mut restarted = start(Some(&start(Some(&[]), 1).encode()), 1);
+        assert!(restarted.note_later_page(later));
+        assert!(restarted.pages[&later].is_restored);
     }
 
     #[test]

@@ -69,8 +69,14 @@ pub(crate) fn import(node: &Node, file: &[u8]) -> Result<VisitReport, Failure> {
 
     let mut state = node.state();
     let mut visit = Visitor::begin(node, &mut state, id)?;
-    let seals = visit.add_seals(&verified.seals)?;
-    let statements = visit.add_open(&verified.open)?;
+    let seals = visit.add_seals(&verified.seals);
+    let added = seals.and_then(|seals| Ok((seals, visit.add_open(&verified.open)?)));
+
+    // A refused file may also have left valid seals that name this node.
+    if !page.is_named(&node.key()) {
+        node.recall_seat_from_file(visit.state, &id);
+    }
+    let (seals, statements) = added?;
 
     // Only another node's view of the open height can show votes that this node has forgotten.
     let is_meeting = !is_own && increment.height() == visit.page()?.page().height();

@@ -18,6 +18,9 @@ use crate::{
 /// When the file of the node key last changed, in seconds and nanoseconds. Only on Windows can a copy keep that time.
 pub(super) type KeyStamp = (u64, u64);
 
+/// Stands for the pages that a restored or copied directory lacked. This node may have voted on them too.
+const LATER_PAGES: Id = Id::ZERO;
+
 /// The pages on which the vote journal may be outdated.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(crate) struct Recall {
@@ -67,7 +70,7 @@ impl Recall {
         let is_unchanged = known.as_ref().is_some_and(|(known, _)| *known == stamp);
         let mut doubts: BTreeMap<Id, Doubt> =
             known.into_iter().flat_map(|(_, it)| it).collect_tree();
-        for page in pages.iter().filter(|_| !is_unchanged) {
+        for page in pages.iter().chain([&LATER_PAGES]).filter(|_| !is_unchanged) {
             let is_restored =
                 stored.is_empty() || doubts.get(page).is_some_and(|it| it.is_restored);
             doubts
@@ -80,6 +83,14 @@ impl Recall {
     pub(super) fn note_copied(&mut self, page: Id, now: Timestamp) {
         let doubt = Doubt { is_restored: false, since: now, height: 0, answered: Vec::new() };
         self.pages.entry(page).or_insert(doubt);
+    }
+
+    /// Doubts the journal of a page that names this node unexpectedly, if the directory was ever restored or copied. Returns whether
+    /// it was.
+    pub(super) fn note_later_page(&mut self, page: Id) -> bool {
+        let Some(doubt) = self.pages.get(&LATER_PAGES).cloned() else { return false };
+        self.pages.entry(page).or_insert(doubt);
+        true
     }
 
     /// Doubts every journal on Windows, where old files can be copied back with all their timestamps. An earlier doubt

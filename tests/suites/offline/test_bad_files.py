@@ -87,6 +87,30 @@ class BadFiles(lab.Test):
                 machine.run("page", "export", "ourclub", "--since", "1", "-o", self.club.stick)
                 self.assertEqual(unpack(self.club.stick.read_bytes())[MESSAGES][VOTES], unpack(self.file)[MESSAGES][VOTES])
 
+    def test_a_backup_from_before_the_page_signs_nothing(self):
+        original, restored = self.club.new_machine("early"), self.club.new_machine("late")
+        friend = self.club.new_machine("friend")
+        backup, whole, news = (self.club.folder / name for name in ("early.backup", "whole", "news"))
+        keys = []
+        for machine, name in ((original, "early"), (friend, "friend")):
+            machine.run("key", "new", name)
+            keys += ["--participant", re.search(r"did:key:\w+", machine.run("key", "show", name))[0]]
+        original.run("page", "create", "older", "--participant", "early")
+        original.run("backup", "--keys", backup)
+
+        page = friend.run("page", "create", "pair", *keys, "-q").strip()
+        friend.run("host", page)
+        friend.run("page", "export", page, "--format", "bundle", "-o", whole)
+        original.run("page", "carry", whole)
+        original.run("host", page)
+        original.run("page", "export", page, "--since", "0", "-o", news)
+        friend.run("page", "carry", news)
+        friend.run("page", "export", page, "--since", "0", "-o", news)
+
+        restored.run("restore", backup, "--same-node")
+        restored.run("page", "carry", whole)
+        self.assertIn("signs no seal from a file", restored.execute("page", "carry", news).stderr)
+
     def test_a_full_disk_is_named(self):
         machine = self.club.new_machine("small")
         machine.data.mkdir()
