@@ -22,6 +22,8 @@ pub struct VisitReport {
     pub signed: Option<OwnVote>,
     /// `None` if there is nothing to seal.
     pub next_seal: Option<PendingSeal>,
+    /// Why this machine signs nothing, although it has a seat.
+    pub silence: Option<Silence>,
     pub route: Route,
 }
 
@@ -63,8 +65,6 @@ pub struct PendingSeal {
     pub due: Option<Timestamp>,
     /// When the proposer's turn ends.
     pub turn_ends: Option<Timestamp>,
-    /// Why this machine signs nothing, although it has a seat.
-    pub silence: Option<Silence>,
 }
 
 /// Why a machine does not sign.

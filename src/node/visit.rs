@@ -402,7 +402,6 @@ impl<'a> Visitor<'a> {
                 Awaited::Proposal { until, .. } => until.map(|until| until + lag),
                 Awaited::Votes(_) => None,
             },
-            silence: self.silence(height),
         });
 
         // The last vote may be cast before the next file is written. That file then has to begin the seal.
@@ -421,6 +420,7 @@ impl<'a> Visitor<'a> {
             sealed: None,
             signed: self.signed,
             next_seal,
+            silence: self.silence(height),
             route,
         })
     }

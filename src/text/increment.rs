@@ -68,7 +68,7 @@ fn final_changes(sealed: &SealedChanges, height: u64) -> String {
 /// Why this machine has not signed, and what helps.
 pub(crate) fn silence(report: &VisitReport) -> Option<String> {
     let page = page_title(&report.name);
-    let explanation = match report.next_seal.as_ref()?.silence.as_ref()? {
+    let explanation = match report.silence.as_ref()? {
         Silence::HeldBack(problem) => return Some(problem.to_string()),
         Silence::Restored => format!(
             "Its data was restored or copied, so it may have forgotten what it has signed\n\

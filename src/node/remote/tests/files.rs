@@ -243,7 +243,7 @@ fn no_file_makes_a_restored_node_sign() {
     for _ in 0..3 {
         club.wait(9 * DAY);
         let report = club.import(proposer, &file).unwrap();
-        assert!(matches!(report.next_seal.unwrap().silence, Some(Silence::Restored)));
+        assert!(matches!(report.silence, Some(Silence::Restored)));
 
         let written = Increment::read(&club.export(proposer, 1).0).unwrap();
         assert!(written.messages.votes.is_empty() && written.messages.proposals.is_empty());
