@@ -163,7 +163,10 @@ impl Visits {
             common_height = common_height.min(known_height);
 
             let errand = match seal {
-                Some(Awaited::Proposal { node: turn, .. }) if *turn == Some(node) => {
+                // A node that was replaced keeps its turn until the next seal.
+                Some(Awaited::Proposal { node: turn, .. })
+                    if *turn == Some(node) && electorate.power.contains_key(&node) =>
+                {
                     Errand::Propose
                 }
                 Some(Awaited::Votes(nodes)) if nodes.contains(&node) => Errand::Sign,
