@@ -200,6 +200,10 @@ impl Visits {
                 Some(_) if page.speaker(member).is_some() => continue,
                 Some(_) => (if needs_hosts { 0 } else { 3 }, Errand::Host),
                 None if lacks_vote(member) => (1, Errand::Vote),
+                // A newcomer has to name her machine if the next seal cannot do without her.
+                None if named_power < electorate.quorum && page.speaker(member).is_none() => {
+                    (2, Errand::Host)
+                }
                 None => continue,
             };
             candidates.push((rank, Timestamp::EPOCH, Stop { member: *member, errand }));
