@@ -50,6 +50,11 @@ impl Carry {
     pub fn run(self, context: &mut Context) -> Result<()> {
         context.allow_creating();
         let Some(bytes) = zone::read_if(&self.file, bundle::is_bundle)? else {
+            if self.file.as_os_str() == "-" {
+                return Err(ClientError::refused(
+                    "standard input is not a bundle\nIf noise has damaged its beginning, ask for the same file again",
+                ));
+            }
             return Err(ClientError::refused(format!(
                 "{} is not a bundle\nTo create a bundle, run `djdns page export PAGE --format bundle`",
                 self.file.display()
