@@ -259,7 +259,7 @@ fn a_lower_limit_deletes_last_copies_last() {
 }
 
 #[test]
-fn a_copy_is_the_last_unless_a_member_has_promised_another() {
+fn only_a_members_promise_counts_as_another_copy() {
     let files = files(&[1]);
     let me = claiming(keeper(0, 3), &files, Claim::Copy);
     let stranger = Keeper { is_member: false, ..claiming(keeper(1, 3), &files, Claim::Pinned) };
