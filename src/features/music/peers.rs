@@ -212,9 +212,11 @@ impl Shared {
         patience: Duration,
     ) -> Vec<Keeper> {
         let roots: Arc<[Id]> = roots.into();
-        let (shared, peers) = (self.clone(), self.able_peers(Family::Content));
+        let shared = self.clone();
+        let peers = self.able_peers(Family::Content);
         let ask = move |peer: PublicKey| {
-            let (asker, roots) = (shared.clone(), roots.clone());
+            let asker = shared.clone();
+            let roots = roots.clone();
             shared.runtime.spawn(async move {
                 let asked = async {
                     match asker.ask_claims(peer, page, &roots).await {

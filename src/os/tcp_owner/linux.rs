@@ -52,7 +52,8 @@ pub(crate) fn has_socket(local: SocketAddr, remote: SocketAddr) -> bool {
 }
 
 fn find(local: SocketAddr, remote: SocketAddr) -> Option<Socket> {
-    let (local, remote) = (canonical(local), canonical(remote));
+    let local = canonical(local);
+    let remote = canonical(remote);
     let from_tables = || tables().ok()?.iter().find_map(|table| connected_in(table, local, remote));
     look_up(local, remote).or_else(from_tables)
 }
