@@ -191,7 +191,7 @@ class LargePage(lab.Test):
         console.sees("Your vote decides")
         console.go("page?id=crowd&show=people")
         console.sees("24 of 300 members lend their votes", "zoe (you) 29.15 %", "274 more members")
-        console.click("Actions for you")
+        # Her actions are open, because she has not chosen a machine for the club.
         console.click("Lend your vote")
         console.type("Lend to", "max")
         console.click("Lend", near="Until")
