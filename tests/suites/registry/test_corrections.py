@@ -95,17 +95,21 @@ class Admission(lab.Test):
         fay.run("join", invitation, "--name", "fay")
         (request,) = wait_for(lambda: voters[0].json("requests", "choir")["petitions"], "the request")
 
+        # Once fay has heard that her request was granted, she sends it to no further host.
+        fay.stop()
         voters[0].run("admit", "choir", "fay")
         proposal = voters[0].json("proposals", "choir")["operations"][0]["id"]
         for home in voters[1:]:
             wait_for(lambda home=home: home.execute("djdns", "vote", "choir", proposal, check=False).returncode == 0, "the vote")
-        fay.stop()
         late.start()
         wait_for(lambda: late.json("page", "show", "choir")["participants"] == 5, "the seal")
 
-        # The host that was off gets the request only now, and turns it away.
+        # The host that was off gets the request only now, and turns it away before another host can respond.
+        for home in voters:
+            home.stop()
         fay.start()
         wait_for(lambda: any(host["said"] == "not taken" for host in status(fay, request["id"])["hosts"]), "the late response")
+        voters[0].start()
         wait_for(lambda: "is a member now" in fay.run("request", "status"), "the admission")
         self.assertNotIn("refused", fay.run("request", "status"))
 
