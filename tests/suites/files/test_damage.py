@@ -18,7 +18,7 @@ SERVE = ("--dot", "127.0.0.1:8853")
 RARE = {"joins", "successors", "requests", "asked", "behind", "old-machine", "restored", "port", "dns-cert.previous.pem", "light/*", "pages/*/image",
         "pages/*/checkpoint", "pages/*/verified", "pages/*/late", "pages/*/carried", "pages/*/heard", "pages/*/reported",
         "addresses", "ports", "passes", "serials", "public-names", "link-hosts", "parents", "last-good.toml", "predecessors", "pages/*/listened",
-        "port-53-taken", "reverse-names", "web-addresses", "pages/*/rivals", "pages/*/false-seal", "pages/*/visits"}
+        "port-53-taken", "reverse-names", "web-addresses", "pages/*/rivals", "pages/*/false-seal", "pages/*/visits", "unlisted-copies"}
 DAMAGE = {
     "changed": lambda file, content: file.write_bytes(content[:-30] + bytes([content[-30:][0] ^ 0x80]) + content[-30:][1:]),
     "emptied": lambda file, _: file.write_bytes(b""),
@@ -35,7 +35,11 @@ class Damage(lab.Test):
     def setUpClass(cls):
         ann, ben = cls.ann, cls.ben = lab.Home("ann", serve=SERVE), lab.Home("ben")
         lab.Club("ourclub", ann).follow(ben)
-        lab.Club("bensclub", ben).follow(ann)
+        bensclub = lab.Club("bensclub", ben)
+        # An invitation has a known seal once the rules or the members have changed.
+        ben.run("propose", "bensclub", "params", "track1_bp=4000")
+        lab.wait_for(lambda: ben.json("page", "show", "bensclub").get("known_seal"), "the known seal")
+        bensclub.follow(ann)
         ann.run("name", "claim", "--page", "homelab")
         cls.secret = ann.json("name", "secret", "homelab")
         ann.execute("sh", "-ec", "mkdir site; echo hello > site/index.html; ffmpeg -v error -f lavfi -i sine=d=1 song.mp3")
