@@ -3,7 +3,7 @@
 import re
 
 # An invitation, a key that a person has to compare, the id of a site's version, and a choice in the list of record types.
-ALLOWED = re.compile(r"DJDNS:\S+( VIA:\S+)?|[Kk]ey begins with z6Mk\w+|^version [0-9a-f]{8}$|^CNAME$")
+ALLOWED = re.compile(r"DJDNS:\S+( VIA:\S+)?( SEAL:\S+)?|[Kk]ey begins with z6Mk\w+|^version [0-9a-f]{8}$|^CNAME$")
 JARGON = re.compile("|".join((
     r"z6Mk|did:key",
     r"\b[0-9a-f]{8,}\b",
