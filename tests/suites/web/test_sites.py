@@ -1,14 +1,35 @@
-"""Sites (W1) in several homes: publishing, previews, votes, copies on hosts, new versions and revert."""
+"""Sites (W1) in several homes: publishing, previews, votes, copies on hosts, new versions and revert.
+
+With DJDNS_RELEASED=PROGRAM, a node of version 0.6 takes part in one more test.
+"""
 
 import io
 import os
+import pathlib
 import re
+import unittest
 import wave
 
 import lab
 from site_helpers import FILM, copy_of, disk_bytes, folder_of, parts_of, publish, sha256, version, wait_for_copy
 
 WWW = "http://www.ourclub.localhost:8055/"
+
+
+def publish_beside_damaged_track(home, name):
+    """Proposes a site with a song, of which the home also has a damaged copy as music. Returns the song and the proposal."""
+    sound = io.BytesIO()
+    with wave.open(sound, "wb") as track:
+        track.setparams((1, 1, 8000, 0, "NONE", ""))
+        track.writeframes(os.urandom(8000))
+    song = sound.getvalue()
+    folder = folder_of(home, {"song.wav": song})
+
+    home.run("track", "add", folder / "song.wav", "--no-propose")
+    digest = sha256(song).hex()
+    (parts_of(home).parent / "content" / digest[:2] / digest).write_bytes(bytes(len(song)))
+
+    return song, home.run("site", "publish", folder, name, "-q")
 
 
 class Story(lab.Test):
@@ -123,21 +144,10 @@ class Story(lab.Test):
         self.club.change("revert", removal)
         self.assertEqual(self.ben.curl(WWW + "only-1.txt").status, 200)
 
-    def test_false_bytes_of_a_peer_are_not_served(self):
-        # A node sends music without verifying it. So Ann's damaged track makes her node send false bytes for an equal part.
-        sound = io.BytesIO()
-        with wave.open(sound, "wb") as track:
-            track.setparams((1, 1, 8000, 0, "NONE", ""))
-            track.writeframes(os.urandom(8000))
-        folder = folder_of(self.ann, {"song.wav": sound.getvalue()})
-        self.ann.run("track", "add", folder / "song.wav", "--no-propose")
-        name = sha256(sound.getvalue()).hex()
-        (parts_of(self.ann).parent / "content" / name[:2] / name).write_bytes(bytes(len(sound.getvalue())))
-        self.club.approve(self.ann.run("site", "publish", folder, "song.ourclub", "-q"))
-        response = self.ben.curl("http://song.ourclub.localhost:8055/song.wav")
-        self.assertEqual((response.status, response.headers.get("retry-after")), (504, "5"))
-        self.assertIn("not on this machine yet", response.text)
-        self.assertIn("a peer sent an invalid part of a site", self.ben.log.read_text())
+    def test_a_damaged_track_does_not_spoil_an_equal_file(self):
+        song, proposal = publish_beside_damaged_track(self.ann, "song.ourclub")
+        self.club.approve(proposal)
+        self.assertEqual(self.ben.curl("http://song.ourclub.localhost:8055/song.wav").body, song)
 
     def test_a_follower_can_request_a_site(self):
         self.dan.run("key", "new", "dan")
@@ -146,6 +156,26 @@ class Story(lab.Test):
         take_up = lambda: self.ann.run("propose", "ourclub", "--from-request", request, "-q", check=False)
         self.club.approve(lab.wait_for(take_up, "the request"))
         lab.wait_for(lambda: self.ben.curl("http://dan.ourclub.localhost:8055/").text == "by Dan", "Dan's site")
+
+
+@unittest.skipUnless(os.environ.get("DJDNS_RELEASED"), "DJDNS_RELEASED names no program")
+class Released(lab.Test):
+    def test_false_bytes_of_a_peer_are_not_served(self):
+        new = lab.Home("new")
+        old = lab.Home("old", serve=None)
+        (old.folder / "djdns").symlink_to(pathlib.Path(os.environ["DJDNS_RELEASED"]).resolve())
+        old.environment["PATH"] = f"{old.folder}:{old.environment['PATH']}"
+        old.start()
+        club = lab.Club("mixed", old, new)
+
+        # Version 0.6 sends music without verifying it, also as the part of a site that has the same hash.
+        _, proposal = publish_beside_damaged_track(old, "song.mixed")
+        club.approve(proposal)
+
+        response = new.curl("http://song.mixed.localhost:8055/song.wav")
+        self.assertEqual((response.status, response.headers.get("retry-after")), (504, "5"))
+        self.assertIn("not on this machine yet", response.text)
+        self.assertIn("a peer sent an invalid part of a site", new.log.read_text())
 
 
 lab.main()
