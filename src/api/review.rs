@@ -147,6 +147,16 @@ pub struct FinalChange<R> {
     pub time: Timestamp,
     /// Whether it changed only records, so that `djdns propose PAGE revert` undoes it.
     pub can_undo: bool,
+    /// The keys in this row that have been replaced since.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) replaced_keys: Vec<ReplacedKey>,
+}
+
+/// A key that a member had, and her newest key. Both are written as `did:key:…`.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct ReplacedKey {
+    pub old: String,
+    pub newest: String,
 }
 
 impl Group {

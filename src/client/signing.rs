@@ -24,6 +24,7 @@ use crate::{
         proposal::ProposalState,
         report::PageReport,
         request::{Draft, Failure, FailureKind},
+        review::ReplacedKey,
         shares::Shares,
     },
     control::calls,
@@ -255,6 +256,11 @@ impl Acquaintances {
         });
         let known = own.chain(people).chain(demo).chain(chosen);
         Acquaintances(text::people::People::new(known.map(|(key, name)| (key.to_string(), name))))
+    }
+
+    /// See [`text::people::People::with_replaced`].
+    pub fn with_replaced(&self, replaced: &[ReplacedKey]) -> Acquaintances {
+        Acquaintances(self.0.with_replaced(replaced).into_owned())
     }
 
     /// The names, for sentences.

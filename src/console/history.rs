@@ -144,7 +144,10 @@ pub fn section(
 }
 
 fn change_row(console: &Console<'_>, place: Place<'_>, change: &FinalChange<Review>) -> Markup {
-    let (voice, review) = (Voice::of(console), &change.review);
+    let people = console.people.with_replaced(&change.replaced_keys);
+    let voice = Voice::of(console).with_people(&people);
+
+    let review = &change.review;
     let cast = review.votes.as_ref().map(Votes::cast).unwrap_or_default();
     let voters =
         review.votes.iter().flat_map(|votes| votes.agreed.named.iter().chain(&votes.against.named));

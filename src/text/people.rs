@@ -1,12 +1,13 @@
 //! The names by which all faces show keys.
 
 use std::{
+    borrow::Cow,
     collections::HashMap,
     fmt::{self, Formatter},
 };
 
 use crate::{
-    api::report::connections::stub,
+    api::{report::connections::stub, review::ReplacedKey},
     key::{PublicKey, RawKey},
     limits::PEOPLE_TOLD_MAX,
     util::folding::lookalike,
@@ -105,6 +106,19 @@ impl People {
             }
         }
         self
+    }
+
+    /// Adds names for replaced keys. Such a name is marked, because a thief may have signed with that key.
+    pub(crate) fn with_replaced(&self, replaced: &[ReplacedKey]) -> Cow<'_, People> {
+        let mut people = Cow::Borrowed(self);
+        for key in replaced {
+            if self.known(&key.old).is_none()
+                && let Some(name) = self.known(&key.newest)
+            {
+                people.to_mut().names.insert(key.old.clone(), format!("{name} (old key)"));
+            }
+        }
+        people
     }
 
     /// The name of a key, or its first letters.

@@ -68,7 +68,8 @@ impl Timeline<Change> {
 
 impl FinalChange<Change> {
     pub fn described(self) -> FinalChange<Review> {
-        FinalChange { review: Review::of(self.review), time: self.time, can_undo: self.can_undo }
+        let FinalChange { review, time, can_undo, replaced_keys } = self;
+        FinalChange { review: Review::of(review), time, can_undo, replaced_keys }
     }
 }
 

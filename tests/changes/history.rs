@@ -66,6 +66,32 @@ fn explain_keeps_voters_and_reasons_of_a_final_change() {
 }
 
 #[test]
+fn a_replaced_key_is_named_after_its_member() {
+    let mut club = Club::new(4, WWW, "");
+    pass(&mut club, "propose ourclub set www A 192.0.2.2 --as dan", "ben");
+
+    for (old, new) in [("dan", "danny"), ("danny", "daniel")] {
+        club.run(&format!("key new {new}"));
+        let accepted = club.run(&format!("page accept {} --as {new}", club.id));
+        let code = accepted.split_whitespace().find(|word| word.starts_with("accept:")).unwrap();
+        let id = club.run(&format!(
+            "propose ourclub participant replace {old} {new} --acceptance {code} --as ben"
+        ));
+        club.run(&format!("vote ourclub {id} --as cleo"));
+        club.run(&format!("vote ourclub {id} --as ann"));
+        club.seal();
+
+        // A key file would give the old key a name of its own.
+        let key = club.json_on("host", &format!("key show {old}"));
+        std::fs::remove_file(key["file"].as_str().unwrap()).unwrap();
+
+        let explained = said(&mut club, "explain www.ourclub");
+        assert_has(&explained, &[&format!("{new} (old key) made www.ourclub point to")]);
+        assert_lacks(&explained, "z6Mk");
+    }
+}
+
+#[test]
 fn explain_says_who_removed_a_name() {
     let mut club = Club::new(2, &format!("{WWW}*.lab A 192.0.2.7\nnas.lab A 192.0.2.8\n"), "");
     let id = club.run("propose ourclub delete www --reason unused --as ben");

@@ -144,7 +144,8 @@ impl Cards<'_> {
     pub fn final_change(&self, change: &FinalChange<Review>) -> String {
         let since = since(change.time.0, clock::now());
         let state = format!("{} is final since {since}", change.review.id.short());
-        self.change(&change.review) + &self.lines(Paint::Dim, &state)
+        let known = &self.known.with_replaced(&change.replaced_keys);
+        Cards { known, ..*self }.change(&change.review) + &self.lines(Paint::Dim, &state)
     }
 
     /// The text that a person wrote with a request.

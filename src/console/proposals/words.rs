@@ -9,7 +9,7 @@ use crate::{
         markup::{Tone, sentence, sentence_case},
         ui::{fold, notice},
     },
-    text::{advice::Advice, sentence::Reader},
+    text::{advice::Advice, people::People, sentence::Reader},
 };
 
 /// The names by which the console calls people. A user with one key is "you".
@@ -23,6 +23,10 @@ impl<'v> Voice<'v> {
             _ => None,
         };
         Voice(Reader { people: console.people, own })
+    }
+
+    pub fn with_people(self, people: &'v People) -> Voice<'v> {
+        Voice(Reader { people, ..self.0 })
     }
 
     pub fn is_own(self, key: &str) -> bool {

@@ -36,7 +36,7 @@ use crate::{
         change::{Change, Content, Diff, EntryChange, Remark, Tense},
         links::{CheckedLink, LinkCheck, NewLink, SealChange},
         request::{Answer, Changes, Failure},
-        review::{ReviewAnswer, ReviewRequest},
+        review::{ReplacedKey, ReviewAnswer, ReviewRequest},
         sentence::Review,
     },
     governance::{
@@ -181,6 +181,7 @@ struct Reviewer<'a> {
     versions: Option<Versions>,
     held: OnceCell<requests::Held>,
     references: OnceCell<References>,
+    replaced_keys: OnceCell<Vec<ReplacedKey>>,
 }
 
 impl<'a> Reviewer<'a> {
@@ -195,6 +196,7 @@ impl<'a> Reviewer<'a> {
             versions,
             held,
             references: OnceCell::new(),
+            replaced_keys: OnceCell::new(),
         }
     }
 

@@ -144,7 +144,8 @@ fn explain(call: &mut Call) -> Result<Value> {
 
     let mut changes = Vec::new();
     for last in timeline::last_changes(&mut call.client, &explanation) {
-        let Some(FinalChange { review, time, .. }) = last.row else { continue };
+        let Some(FinalChange { review, time, replaced_keys, .. }) = last.row else { continue };
+        let people = people.with_replaced(&replaced_keys);
         let mut lines = review.lines(people.reader());
         if let Some(votes) = &review.votes {
             lines.push(votes.line(people.reader()));

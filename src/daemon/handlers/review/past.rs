@@ -3,6 +3,7 @@
 //! A page forgets ballots when their operation ends. Only the log still has them.
 
 pub(super) mod last_change;
+mod replaced_keys;
 pub(super) mod unseen;
 
 use std::{
@@ -436,7 +437,7 @@ fn of_seal(
         };
         if let Some(content) = content {
             let review = reviewer.change(*id, statement.author(), Tense::Done, content);
-            changes.push(FinalChange { review, time: seal.time, can_undo: false });
+            changes.push(timeline_row(reviewer, seal, review));
         }
     }
     changes
@@ -475,7 +476,14 @@ fn final_change(
         let first = reviewer.statement(operations.first()?)?;
         matches!(first.as_operation()?.change, operation::Change::SetEntry(_))
     };
-    Some(FinalChange { review, time: seal.time, can_undo })
+    Some(FinalChange { can_undo, ..timeline_row(reviewer, seal, review) })
+}
+
+/// The row of a change in a seal, without an offer to undo it.
+fn timeline_row(reviewer: &Reviewer<'_>, seal: &Sealed, review: Change) -> FinalChange<Change> {
+    let read = || replaced_keys::of_page(reviewer.api.node, reviewer.page);
+    let replaced_keys = replaced_keys::mentioned(reviewer.replaced_keys.get_or_init(read), &review);
+    FinalChange { review, time: seal.time, can_undo: false, replaced_keys }
 }
 
 /// `None` if a presence changes neither the participant's machine nor the lending.

@@ -1,6 +1,6 @@
 //! Finds the row of the timeline that has the last final change of a name.
 
-use super::{Found, Reviewer, Tail, final_change};
+use super::{Found, Reviewer, Tail, final_change, timeline_row};
 use crate::{
     api::{
         change::{Change, Tense},
@@ -104,7 +104,7 @@ fn row(
     review.requests =
         reviewer.requests(&[operation], &tail.approvals(&[operation], &author), Tense::Done);
     review.more_in_seal = ids.len() - 1;
-    Ok(Some(FinalChange { review, time: seal.time, can_undo: false }))
+    Ok(Some(timeline_row(&reviewer, seal, review)))
 }
 
 /// The position after the seal that applied an operation, searched from `start` on.

@@ -1,0 +1,43 @@
+//! Finds the members behind keys that have been replaced, so that the timeline can still name them.
+
+use crate::{
+    api::{change::Change, review::ReplacedKey, sentence::Review},
+    governance::{Governance, operation::RosterChange},
+    key::PublicKey,
+    node::Node,
+};
+
+/// The replaced keys of a page, as far as its log has them.
+pub(super) fn of_page(node: &Node, page: &Governance) -> Vec<ReplacedKey> {
+    let mut replaced: Vec<ReplacedKey> = Vec::new();
+    for sealed in node.roster_changes(page) {
+        let RosterChange::Replace(keys) = sealed.change else { continue };
+        let Ok(old) = PublicKey::admit(keys.old) else { continue };
+        let Ok(new) = PublicKey::admit(keys.new) else { continue };
+
+        // The changes come newest first, so a later replacement of the new key is listed already.
+        let new = new.to_string();
+        let later = replaced.iter().find(|later| later.old == new);
+        let newest = later.map_or(new, |later| later.newest.clone());
+        replaced.push(ReplacedKey { old: old.to_string(), newest });
+    }
+    replaced
+}
+
+/// The replaced keys that the row of a change mentions.
+pub(super) fn mentioned(replaced: &[ReplacedKey], change: &Change) -> Vec<ReplacedKey> {
+    if replaced.is_empty() {
+        return Vec::new();
+    }
+
+    let review = Review::of(change.clone());
+    let mut people = vec![review.author.as_str()];
+    people.extend(review.description.people());
+    if let Some(votes) = &review.votes {
+        for voter in votes.agreed.named.iter().chain(&votes.against.named) {
+            people.push(&voter.key);
+        }
+    }
+
+    replaced.iter().filter(|key| people.contains(&key.old.as_str())).cloned().collect()
+}
