@@ -59,10 +59,17 @@ fn a_song_arrives_from_all_who_have_it() {
     for node in &nodes[1..3] {
         node.types(&["track", "get", "noise"]);
     }
-    // The disk of one node changes some bytes: in so many pieces that it is surely asked for one of them.
+    // The publisher has sent every piece, and now checks only its CRC-32. Adding the CRC's polynomial passes that check, so
+    // this node sends false bytes: in so many pieces that it is surely asked for one of them.
+    nodes.swap(0, 2);
     let file = stored(&nodes[2], &song);
     let mut bytes = fs::read(&file).expect("it has the song");
-    (1..24).step_by(2).for_each(|piece: usize| bytes[piece * MIB + 77] ^= 1);
+    for piece in (1..24).step_by(2) {
+        for (byte, term) in bytes[piece * MIB + 77..].iter_mut().zip([0x41, 0x06, 0x71, 0xdb, 0x01])
+        {
+            *byte ^= term;
+        }
+    }
     fs::write(&file, &bytes).expect("it can be damaged");
     let (one, fetching) = (nodes.remove(0), nodes.pop().expect("the fourth"));
     let out = fetching.file("out.wav");
