@@ -619,7 +619,7 @@ impl Download {
 
         let Some(genesis) = &self.genesis else { return };
         let known = Known::genesis(genesis);
-        self.target = Some(Target { known, proofs: Vec::new(), source: *source });
+        self.set_target(Target { known, proofs: Vec::new(), source: *source });
         page.wake(manager.now.tick());
     }
 
