@@ -219,20 +219,14 @@ impl<'c> Watcher<'c> {
         if keys.is_empty() && self.login.is_some() && self.settings == NoticeSettings::default() {
             return Ok((keys, successors));
         }
-
-        let mut further_news = successors;
-        further_news.extend(self.client.name_news(&keys)?);
-        further_news.extend(self.client.flow_news(&keys)?);
-        if !keys.is_empty() {
-            further_news.extend(self.client.membership_news(&keys)?);
-            further_news.extend(self.client.renewal_news()?);
-        }
-
-        // The decisions are read last. If a seal admits the user between two calls, her club would otherwise be first seen
-        // without its earlier decisions, and these would later count as new.
         let mut clubs = self.client.call(calls::news(keys.clone()))?;
-        clubs.extend(further_news);
-
+        clubs.extend(successors);
+        clubs.extend(self.client.name_news(&keys)?);
+        clubs.extend(self.client.flow_news(&keys)?);
+        if !keys.is_empty() {
+            clubs.extend(self.client.membership_news(&keys)?);
+            clubs.extend(self.client.renewal_news()?);
+        }
         if let Some(club) = club {
             let id = self.client.call(calls::page(club))?.summary.page_id;
             let id = crate::client::report_fields::id(&id)?;
