@@ -152,7 +152,11 @@ fn proposals(
     own: &[PublicKey],
     asked: &[PublicKey],
 ) -> Vec<NewsItem> {
-    let heights: HashSet<u64> = page.known_seals().map(|head| head.height).collect();
+    // A new member's machine fetches the history from before her admission, which is no news for her.
+    let admitted_at = node.first_admission(page, own).and_then(|admission| admission.height);
+    let mut heights: HashSet<u64> = page.known_seals().map(|head| head.height).collect();
+    heights.retain(|height| admitted_at.is_none_or(|admitted_at| *height > admitted_at));
+
     let agenda = agenda::of(page);
     let mut batches: Vec<Statement> = Vec::new();
     let (mut ended_kinds, mut batches_read) = (Vec::new(), 0);

@@ -7,6 +7,7 @@ use crate::{
         operation::{Change, RosterChange},
     },
     id::Id,
+    key::PublicKey,
     limits::REVIEW_ROSTER_STEPS_MAX,
     node::Node,
 };
@@ -34,5 +35,27 @@ impl Node {
             Some(SealedChange { id: statement.id(), change: set.change.clone(), height })
         };
         std::iter::from_fn(read).take(REVIEW_ROSTER_STEPS_MAX)
+    }
+
+    /// The change that admitted the first of these members, also under an earlier key. `None` if a member is a founder.
+    pub(crate) fn first_admission(
+        &self,
+        page: &Governance,
+        members: &[PublicKey],
+    ) -> Option<SealedChange> {
+        let mut keys = Vec::from_iter(members.iter().map(PublicKey::raw));
+        for sealed in self.roster_changes(page) {
+            match &sealed.change {
+                RosterChange::Add(new) if keys == [new.key] => return Some(sealed),
+                RosterChange::Add(new) => keys.retain(|key| *key != new.key),
+                RosterChange::Replace(replacement) => {
+                    if let Some(key) = keys.iter_mut().find(|key| **key == replacement.new) {
+                        *key = replacement.old;
+                    }
+                }
+                _ => {}
+            }
+        }
+        None
     }
 }

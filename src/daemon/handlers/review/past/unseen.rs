@@ -8,11 +8,10 @@ use crate::{
         timeline::{Seen, Unseen},
     },
     daemon::handlers::{Api, absences, news::decisions::owner_of, review::pages_of},
-    governance::{Governance, operation::RosterChange, petition::citation::Citation},
+    governance::{Governance, petition::citation::Citation},
     id::Id,
     key::PublicKey,
     limits::{REVIEW_ENDED_MAX, REVIEW_HISTORY_READS_MAX, UNSEEN_PAGES_MAX},
-    node::Node,
 };
 
 /// The unseen changes of each club of these keys that has had a seal since its mark.
@@ -39,27 +38,14 @@ pub(in crate::daemon::handlers::review) fn of(
             continue;
         }
 
-        let member =
-            Member { key: *key, own: &own, height, admission: admission(api.node, &page, key) };
+        let admission = api.node.first_admission(&page, &[*key]).map(|sealed| sealed.id);
+        let member = Member { key: *key, own: &own, height, admission };
         pages.extend(member.unseen(api, &page, count.clamp(1, REVIEW_ENDED_MAX))?);
         if pages.len() == UNSEEN_PAGES_MAX {
             break;
         }
     }
     Ok(pages)
-}
-
-/// The operation that admitted a member, also under an earlier key. `None` for a founder.
-fn admission(node: &Node, page: &Governance, key: &PublicKey) -> Option<Id> {
-    let mut key = key.raw();
-    for sealed in node.roster_changes(page) {
-        match sealed.change {
-            RosterChange::Add(new) if new.key == key => return Some(sealed.id),
-            RosterChange::Replace(keys) if keys.new == key => key = keys.old,
-            _ => {}
-        }
-    }
-    None
 }
 
 /// A member who reads the changes of one page.
