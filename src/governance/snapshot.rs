@@ -19,7 +19,7 @@ use serde::{Deserialize, Serialize};
 use super::{
     chain::{
         ChainProof, ChainRefusal, Known,
-        certificate_chain::{Standpoint, climb},
+        certificate_chain::{Standpoint, climb, verify_from_genesis},
     },
     operation::{Change, RosterChange},
     seal::{Contents, Seal},
@@ -385,15 +385,9 @@ impl Governance {
     /// Any [`JumpRefusal`].
     pub fn founded_by(snapshot: &Snapshot, trust: Trust) -> Result<Governance, JumpRefusal> {
         let genesis = Genesis::decode(&snapshot.genesis)?;
-        let start = Known::genesis(&genesis);
-        // Each proof is checked by its own excerpt, the first too: peers get them unchanged.
         let known = match trust {
-            Trust::Nothing => snapshot
-                .proofs
-                .iter()
-                .try_fold(start, |known, proof| proof.check(&known))
-                .map_err(Box::new)?,
-            Trust::Checked => newest(snapshot).unwrap_or(start),
+            Trust::Nothing => verify_from_genesis(&genesis, &snapshot.proofs).map_err(Box::new)?,
+            Trust::Checked => newest(snapshot).unwrap_or_else(|| Known::genesis(&genesis)),
         };
         if known.head.height == 0 {
             return Err(JumpRefusal::NotAbove { held: 0, found: 0 });

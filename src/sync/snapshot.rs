@@ -25,7 +25,7 @@ use crate::{
     governance::{
         chain::{
             ChainProof, ChainRefusal, Known,
-            certificate_chain::{Standpoint, climb},
+            certificate_chain::{Standpoint, climb, verify_from_genesis},
         },
         forks::Decision,
         seal::Seal,
@@ -328,11 +328,12 @@ impl SnapshotSync {
             Err(why) => return manager.lied(peer, format!("invalid certificate proof: {why}")),
         };
 
-        let from = match &held {
-            Some(held) => Standpoint::Page(held.governance.page()),
-            None => Standpoint::Genesis(&genesis),
+        // The installation repeats this check. A fault that it found first would be blamed on the window's source.
+        let verified = match &held {
+            Some(held) => climb(Standpoint::Page(held.governance.page()), &proofs),
+            None => verify_from_genesis(&genesis, &proofs),
         };
-        match climb(from, &proofs) {
+        match verified {
             Ok(_)
                 if held.is_none()
                     && page.known_seal.is_some_and(|known| !known.proves(&proofs)) =>

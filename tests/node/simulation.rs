@@ -235,7 +235,7 @@ fn honest_nodes_end_equal_beside_a_dishonest_one() {
 #[test]
 #[ignore = "needs an optimised program: tests/run heavy"]
 fn a_page_fetched_from_dishonest_nodes_is_checked() {
-    for outcome in check("fetching", 2) {
+    for outcome in check("fetching", 5) {
         assert!(outcome.taken_over >= 3 && outcome.answered > 40, "{outcome:?}");
     }
 }

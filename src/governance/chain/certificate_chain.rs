@@ -455,6 +455,15 @@ pub fn climb(from: Standpoint, proofs: &[ChainProof]) -> Result<Known, ChainRefu
     climb_at(from, proofs).map(|(known, _)| known)
 }
 
+/// Verifies the proofs of a page that is new here. Unlike [`climb`], it skips no proof and no excerpt, because the node
+/// passes them on unchanged.
+pub(crate) fn verify_from_genesis(
+    genesis: &Genesis,
+    proofs: &[ChainProof],
+) -> Result<Known, ChainRefusal> {
+    proofs.iter().try_fold(Known::genesis(genesis), |known, proof| proof.check(&known))
+}
+
 /// The index of the first proof that a page keeps as a rung. It keeps all that it can verify, since any may be a known seal (T9).
 fn first_kept(own: &Page, proofs: &[ChainProof]) -> Result<usize, ChainRefusal> {
     let from = Standpoint::Page(own);
