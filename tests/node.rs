@@ -2,6 +2,9 @@
 //!
 //! Every request goes through a client's session and every question through the DNS server's code, with a
 //! data directory of its own.
+//!
+//! No test here may start a process. Until its `exec`, a child shares the locks of all open data directories, so
+//! another test could not reopen its node.
 
 mod node {
     mod health;
@@ -10,7 +13,6 @@ mod node {
     pub mod inbox;
     mod scripted_page;
     mod signing;
-    mod simulation;
     mod snapshot;
 }
 
