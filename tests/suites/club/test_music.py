@@ -24,6 +24,10 @@ def subsonic(home, call):
     return home.curl(f"{SERVER}/rest/{call}&f=json&c=test&v=1.16.1&u={login['user']}&p={login['password']}").json()["subsonic-response"]
 
 
+def copies(*hosts):
+    return {track["content"] for host in hosts for track in tracks(host) if track["state"] == "copy"}
+
+
 class Band(lab.Test):
     @classmethod
     def setUpClass(cls):
@@ -40,11 +44,7 @@ class Band(lab.Test):
 
     def wait_for_copies(self):
         listed = {track["content"] for track in tracks(self.ann)}
-
-        def copied():
-            return {track["content"] for host in self.hosts for track in tracks(host) if track["state"] == "copy"}
-
-        lab.wait_for(lambda: copied() == listed, "a copy of each song", pause=1)
+        lab.wait_for(lambda: copies(*self.hosts) == listed, "a copy of each song", pause=1)
 
     def playlist(self):
         return [(song["title"], song["track"], song["album"]) for song in subsonic(self.zoe, f"getPlaylist?id={self.best}")["playlist"]["entry"]]
@@ -67,6 +67,14 @@ class Band(lab.Test):
         self.assertEqual(self.playlist(), [("Meadow", 4, "Debut")])
         self.assertEqual([(row["name"], row["songCount"]) for row in subsonic(self.zoe, "getStarred2?")["starred2"]["album"]], [("Debut", 4)])
         self.wait_for_copies()
+
+    def test_forgetting_replaced_songs_makes_space_for_copies(self):
+        # Replaced songs give way only to a second copy, and ben may have taken all second copies.
+        for file in self.cleo.json("track", "list")["unlisted"]:
+            if not file["pinned"]:
+                self.cleo.run("track", "forget", file["content"], "--yes")
+
+        lab.wait_for(lambda: copies(self.cleo) & copies(self.ben, self.dan), "a copy that cleo may delete", pause=1)
 
     def test_every_song_plays_without_the_band_and_beside_a_full_disk(self):
         self.ann.stop()
