@@ -3,6 +3,7 @@
 import pathlib
 import re
 import shutil
+import time
 
 import lab
 from servers import DOMAIN, Knot, Nsd, Primary
@@ -45,14 +46,17 @@ class Choices(lab.Test):
 
     def test_the_secondaries_follow_the_chosen_history(self):
         data, copy = pathlib.Path(self.ann.json("status")["data_dir"]), self.ann.folder / "copy"
-        height = self.ann.json("page", "show", DOMAIN)["height"]
+        height = lambda: self.ann.json("page", "show", DOMAIN)["height"]
+        lab.wait_for(lambda: "later" in self.ann.run("page", "export", DOMAIN, "--height", height()), "the seal of the last change")
+        next_height = height() + 1
         self.ann.stop()
         shutil.copytree(data, copy)
         other = lambda *words, **options: self.ann.run("--data-dir", copy, *words, **options)
         other("page", "confirm", DOMAIN)
+        # The copy has no daemon. Only `propose` can make its seal, and only once the seal interval of 1 s has passed.
+        time.sleep(2)
         other("propose", DOMAIN, "set", "www", "A", "192.0.2.20")
-        is_sealed = lambda: "192.0.2.20" in other("page", "export", DOMAIN, "--height", height + 1, check=False)
-        lab.wait_for(is_sealed, "the other seal")
+        self.assertIn("192.0.2.20", other("page", "export", DOMAIN, "--height", next_height))
         other("page", "export", DOMAIN, "--format", "bundle", "-o", "other.bundle")
         self.ann.start()
         for number in range(10, 13):
