@@ -1,5 +1,6 @@
 """A club in which one machine still runs the released version, whose program DJDNS_RELEASED names. Then that machine is updated.
 
+With DJDNS_0_6=PROGRAM, a machine of version 0.6 keeps music.
 With DJDNS_0_5=PROGRAM, a machine of version 0.5 is updated too.
 """
 
@@ -12,6 +13,7 @@ import lab
 from albums import album, tracks
 
 RELEASED = os.environ.get("DJDNS_RELEASED")
+VERSION_0_6 = os.environ.get("DJDNS_0_6")
 VERSION_0_5 = os.environ.get("DJDNS_0_5")
 
 
@@ -64,14 +66,14 @@ class Update(lab.Test):
         self.old.run("page", "verify", "ourclub", "--full")
 
 
-@unittest.skipUnless(RELEASED, "DJDNS_RELEASED names no program")
+@unittest.skipUnless(VERSION_0_6, "DJDNS_0_6 names no program")
 class Keepers(lab.Test):
-    """A keeper of the released version beside a new keeper and a new listener."""
+    """A keeper of version 0.6, which does not say what it keeps, beside a new keeper and a new listener."""
 
     @classmethod
     def setUpClass(cls):
         cls.band, cls.fan, cls.new = (lab.Home(name) for name in ("band", "fan", "newer"))
-        cls.old = released_home("older", RELEASED)
+        cls.old = released_home("older", VERSION_0_6)
         cls.club = lab.Club("label", cls.band)
         for home in cls.fan, cls.old, cls.new:
             cls.club.follow(home)

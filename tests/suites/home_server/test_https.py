@@ -207,11 +207,11 @@ class WithoutNft(Https):
         self.assertEqual(self.advice(), "")
 
 
-@unittest.skipUnless(os.environ.get("DJDNS_RELEASED"), "DJDNS_RELEASED names no program")
-class Update(Https):
+@unittest.skipUnless(os.environ.get("DJDNS_0_6"), "DJDNS_0_6 names no program")
+class UpdateFromVersion06(Https):
     @classmethod
     def setUpClass(cls):
-        cls.start(program=os.environ["DJDNS_RELEASED"])
+        cls.start(program=os.environ["DJDNS_0_6"])
         cls.server.sh("sudo djdns system https ourclub")
         cls.server.install_program()
 

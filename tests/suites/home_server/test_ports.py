@@ -1,6 +1,6 @@
 """djdns takes no port that another server had, and the household gets the page names through that server.
 
-With DJDNS_RELEASED=PROGRAM, a build of version 0.6, its package is updated too.
+With DJDNS_0_6=PROGRAM, the package of version 0.6 is updated too.
 """
 
 import os
@@ -12,9 +12,9 @@ import household
 from household import NAS, PUBLIC, ROUTER, SERVER, laptop_finds
 from nodes import poll
 
-RELEASED = os.environ.get("DJDNS_RELEASED")
+VERSION_0_6 = os.environ.get("DJDNS_0_6")
 # The units and scripts of version 0.6.
-RELEASED_COMMIT = "1f7d2501"
+COMMIT_0_6 = "1f7d2501"
 # A validating server rejects the names of the DHT's nodes, which the router does not sign.
 WITHOUT_DHT = '[peers]\ndht = "off"\n'
 WARNING = "do not get all page names"
@@ -290,10 +290,10 @@ class Package(Case):
         self.assertEqual(self.addresses(), ["127.0.0.1:5335"])
         self.assertEqual(laptop_finds("*.example.com"), PUBLIC)
 
-    @unittest.skipUnless(RELEASED, "DJDNS_RELEASED names no program")
+    @unittest.skipUnless(VERSION_0_6, "DJDNS_0_6 names no program")
     def test_an_update_keeps_a_working_installation(self):
         self.server = household.Server().boot()
-        self.server.install_package(household.package(RELEASED, RELEASED_COMMIT))
+        self.server.install_package(household.package(VERSION_0_6, COMMIT_0_6))
         self.server.found(user="root")
         self.server.run("system", "enable", user="root")
         before = self.server.sh("cat /etc/resolv.conf")
@@ -305,10 +305,10 @@ class Package(Case):
             self.assertEqual(self.server.sh("cat /etc/resolv.conf"), before)
             self.reboot()
 
-    @unittest.skipUnless(RELEASED, "DJDNS_RELEASED names no program")
+    @unittest.skipUnless(VERSION_0_6, "DJDNS_0_6 names no program")
     def test_an_update_saves_dnsmasq_from_the_next_boot(self):
         self.server = household.Server("dnsmasq").boot()
-        self.server.install_package(household.package(RELEASED, RELEASED_COMMIT))
+        self.server.install_package(household.package(VERSION_0_6, COMMIT_0_6))
         self.server.install_package()
         self.reboot()
         self.assertEqual(laptop_finds("*.example.com"), PUBLIC)

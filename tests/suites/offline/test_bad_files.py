@@ -153,9 +153,9 @@ class BadFiles(lab.Test):
         self.assertIn("final at height 2: nas.ourclub", behind.run("page", "carry", self.club.stick))
         self.assertIn("--since 2", behind.execute("page", "export", "ourclub", "--since", "3", code=1).stderr)
 
-    @unittest.skipUnless(os.environ.get("DJDNS_RELEASED"), "needs DJDNS_RELEASED")
-    def test_a_released_program_reads_a_plain_export(self):
-        released = nodes.Node(self.club.folder / "released", os.environ["DJDNS_RELEASED"])
+    @unittest.skipUnless(os.environ.get("DJDNS_0_6"), "needs DJDNS_0_6")
+    def test_version_0_6_reads_a_plain_export(self):
+        released = nodes.Node(self.club.folder / "released", os.environ["DJDNS_0_6"])
         released.environment.update(self.club.ann.environment, HOME=str(released.folder), DJDNS_DATA_DIR=str(released.data))
         self.club.ann.run("page", "export", "ourclub", "--format", "bundle", "-o", self.club.stick)
         released.run("page", "carry", self.club.stick)

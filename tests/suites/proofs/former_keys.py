@@ -147,11 +147,11 @@ class Story(machines.Test):
             lab.wait_for(lambda it=observer: it.json("page", "show", CLUB)["height"] > height, f"a seal at {observer.name}'s")
             self.assertEqual(observer.resolves(f"{label}.{CLUB}"), TRUE)
 
-    @machines.needs_released
-    def test_a_released_node_that_meets_only_members_follows(self):
+    @machines.needs_0_6
+    def test_a_node_of_version_0_6_that_meets_only_members_follows(self):
         self.eve.stop()
         self.addCleanup(self.eve.start)
-        invited, linked = [self.machine(name, is_released=True) for name in ("old-invited", "old-linked")]
+        invited, linked = [self.machine(name, is_0_6=True) for name in ("old-invited", "old-linked")]
         invited.run("join", self.line, "--only-follow")
         linked.run("join", self.tom.run("page", "invite", "ourtown"), "--only-follow")
 

@@ -8,17 +8,17 @@ import unittest
 import lab
 from laptops import Laptop, Laptops
 
-RELEASED = os.environ.get("DJDNS_RELEASED")
-needs_released = unittest.skipUnless(RELEASED, "DJDNS_RELEASED names no program")
+VERSION_0_6 = os.environ.get("DJDNS_0_6")
+needs_0_6 = unittest.skipUnless(VERSION_0_6, "DJDNS_0_6 names no program")
 calendar = functools.cache(Laptops)
 
 
 class Machine(Laptop):
-    def __init__(self, name, is_released=False):
+    def __init__(self, name, is_0_6=False):
         super().__init__(name, "server", {"DJDNS_TEST_CLOCK": str(calendar().clock), "LD_PRELOAD": str(calendar().library)})
         self.environment["PATH"] = f"{self.folder}:{self.environment['PATH']}"
-        if is_released:
-            (self.folder / "djdns").symlink_to(pathlib.Path(RELEASED).resolve())
+        if is_0_6:
+            (self.folder / "djdns").symlink_to(pathlib.Path(VERSION_0_6).resolve())
         self.start()
 
     def restart(self):

@@ -148,9 +148,9 @@ class KnownSeals(machines.Test):
         new.meet(ben)
         self.wait_for_address(new, TRUE)
 
-    @machines.needs_released
-    def test_a_released_source_is_enough(self):
-        zoe = self.machine("zoe", self.holder("ben", self.true, is_released=True))
+    @machines.needs_0_6
+    def test_a_source_of_version_0_6_is_enough(self):
+        zoe = self.machine("zoe", self.holder("ben", self.true, is_0_6=True))
         zoe.says("page", "join", CLUB, self.page, self.known)
         self.wait_for_address(zoe, TRUE)
 

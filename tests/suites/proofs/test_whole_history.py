@@ -77,16 +77,16 @@ class WholeHistory(machines.Test):
         self.assertIn("The seal was signed for", zoe.says("status"))
         self.assertEqual(zoe.execute("djdns", "page", "verify", CLUB, check=False).returncode, 1)
 
-    @machines.needs_released
-    def test_a_hole_of_a_released_version_fills_from_a_released_peer(self):
-        zoe = self.holder("zoe", self.history.bundle(), is_released=True)
+    @machines.needs_0_6
+    def test_a_hole_of_version_0_6_fills_from_a_peer_of_that_version(self):
+        zoe = self.holder("zoe", self.history.bundle(), is_0_6=True)
         zoe.run("page", "follow", CLUB, "--history", "whole")
         self.change(200)
         zoe.carry(self.history.snapshot())
 
         zoe.upgrade()
         self.assertEqual(self.skipped(zoe), [[2, 201]])
-        zoe.meet(self.holder("ann", self.history.bundle(), is_released=True))
+        zoe.meet(self.holder("ann", self.history.bundle(), is_0_6=True))
         self.wait_until_whole(zoe)
 
 

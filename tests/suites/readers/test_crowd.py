@@ -29,9 +29,9 @@ class ComingAndGoing(lab.Test):
         self.assertLess(max(shares), len(readers), shares)
         self.assertLess(max(self.crowd.seal("192.0.2.2")), 5)
 
-    def test_released_nodes_join_the_crowd(self):
-        if not (released := os.environ.get("DJDNS_RELEASED")):
-            self.skipTest("needs DJDNS_RELEASED")
+    def test_nodes_of_version_0_6_join_the_crowd(self):
+        if not (released := os.environ.get("DJDNS_0_6")):
+            self.skipTest("needs DJDNS_0_6")
 
         old, *_ = self.crowd.add_readers(["server", "filter", "symmetric"], program=released)
         self.assertLess(max(self.crowd.seal("192.0.2.3")), 5)

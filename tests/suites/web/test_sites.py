@@ -1,6 +1,6 @@
 """Sites (W1) in several homes: publishing, previews, votes, copies on hosts, new versions and revert.
 
-With DJDNS_RELEASED=PROGRAM, a node of version 0.6 takes part in one more test.
+With DJDNS_0_6=PROGRAM, a node of version 0.6 takes part in one more test.
 """
 
 import io
@@ -158,12 +158,12 @@ class Story(lab.Test):
         lab.wait_for(lambda: self.ben.curl("http://dan.ourclub.localhost:8055/").text == "by Dan", "Dan's site")
 
 
-@unittest.skipUnless(os.environ.get("DJDNS_RELEASED"), "DJDNS_RELEASED names no program")
-class Released(lab.Test):
+@unittest.skipUnless(os.environ.get("DJDNS_0_6"), "DJDNS_0_6 names no program")
+class Version06(lab.Test):
     def test_false_bytes_of_a_peer_are_not_served(self):
         new = lab.Home("new")
         old = lab.Home("old", serve=None)
-        (old.folder / "djdns").symlink_to(pathlib.Path(os.environ["DJDNS_RELEASED"]).resolve())
+        (old.folder / "djdns").symlink_to(pathlib.Path(os.environ["DJDNS_0_6"]).resolve())
         old.environment["PATH"] = f"{old.folder}:{old.environment['PATH']}"
         old.start()
         club = lab.Club("mixed", old, new)
