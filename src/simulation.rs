@@ -3,7 +3,8 @@
 //! It runs real nodes with their sync engines on in-memory disks, and scripted participants. The seed
 //! determines latency, message loss, crashes and the behaviour of byzantine nodes, so a failed run can be
 //! repeated. Invariants are checked after every event, and convergence of the honest nodes at the end. Then
-//! every node verifies its logs in full, and restarts. A [`scenario::Scenario`] defines nodes and events.
+//! every node verifies its logs in full, and restarts. A [`scenario::Scenario`] defines nodes and events. In the module
+//! `life`, the seed draws them.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -31,6 +32,7 @@ mod asking;
 mod byzantine;
 mod invariants;
 pub(crate) mod laptops;
+pub(crate) mod life;
 mod member;
 mod network;
 mod people;
@@ -89,22 +91,7 @@ pub fn run(name: &str, scenario: &Scenario, seed: u64, crowd: &mut Crowd) -> Out
     let mut world = World::new(scenario, seed, std::mem::take(crowd));
     let result = world.live();
     *crowd = std::mem::take(&mut world.crowd);
-    Outcome {
-        scenario: name.to_owned(),
-        seed,
-        ok: result.is_ok(),
-        failure: result.err(),
-        seconds: world.now() / 1000,
-        events: world.events,
-        messages: world.messages,
-        seals: world.seals.keys().filter(|(_, height)| *height > 0).count() as u64,
-        changes: world.changes,
-        questions: world.questions,
-        answered: world.answered,
-        taken_over: world.taken_over(),
-        lied: world.lied.iter().map(|(_, liar)| liar).collect_tree::<BTreeSet<_>>().len() as u64,
-        again: repeat_scenario(name, seed),
-    }
+    world.outcome(name, seed, result)
 }
 
 /// A scheduled event.
@@ -215,25 +202,48 @@ impl<'s> World<'s> {
         self.ticks.load(Ordering::Relaxed)
     }
 
+    fn outcome(&self, name: &str, seed: u64, result: Result<(), String>) -> Outcome {
+        let liars: BTreeSet<usize> = self.lied.iter().map(|(_, liar)| *liar).collect_tree();
+        Outcome {
+            scenario: name.to_owned(),
+            seed,
+            ok: result.is_ok(),
+            failure: result.err(),
+            seconds: self.now() / 1000,
+            events: self.events,
+            messages: self.messages,
+            seals: self.seals.keys().filter(|(_, height)| *height > 0).count() as u64,
+            changes: self.changes,
+            questions: self.questions,
+            answered: self.answered,
+            taken_over: self.taken_over(),
+            lied: liars.len() as u64,
+            again: repeat_scenario(name, seed),
+        }
+    }
+
     fn live(&mut self) -> Result<(), String> {
         self.begin()?;
-        let end = self.scenario.seconds * 1000;
-        while let Some(((at, _), happening)) = self.queue.pop_first() {
-            if at > end {
-                break;
-            }
-            // Long actions may have advanced the time already.
-            self.ticks.fetch_max(at, Ordering::Relaxed);
-            self.events += 1;
-            if self.events > EVENTS_MAX {
-                return Err(format!("the run did not end after {EVENTS_MAX} events"));
-            }
-            self.happen(happening)?;
-            if let Some(failure) = self.failure.take() {
-                return Err(failure);
-            }
-        }
+        while self.next_event(self.scenario.seconds * 1000)? {}
         self.judge()
+    }
+
+    /// Runs the next event, unless it comes after `end`. Returns whether there was such an event.
+    fn next_event(&mut self, end: u64) -> Result<bool, String> {
+        let Some(next) = self.queue.first_entry().filter(|next| next.key().0 <= end) else {
+            return Ok(false);
+        };
+        let ((at, _), happening) = next.remove_entry();
+
+        // Long actions may have advanced the time already.
+        self.ticks.fetch_max(at, Ordering::Relaxed);
+        self.events += 1;
+        if self.events > EVENTS_MAX {
+            return Err(format!("the run did not end after {EVENTS_MAX} events"));
+        }
+
+        self.happen(happening)?;
+        self.failure.take().map_or(Ok(true), Err)
     }
 
     fn begin(&mut self) -> Result<(), String> {

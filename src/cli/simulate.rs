@@ -15,6 +15,7 @@ use crate::{
     simulation::{
         self, Crowd,
         laptops::{PARTICIPANTS_MAX, PARTICIPANTS_MIN},
+        life,
         scale::{NODES_MAX, NODES_MIN},
         scenario::{EMBEDDED, Scenario},
     },
@@ -33,6 +34,9 @@ mod measure;
 /// Each event is followed by checks: a node serves only signed data, never reverts to an older state,
 /// and loses nothing that it acknowledged. At the end all honest nodes must agree. Nothing is written
 /// to disk or sent over the network.
+///
+/// In the scenario `life`, the seed draws the events too: a club's machines crash, or are lost, restored or copied.
+/// Then machines with a quorum stay connected, and have to make a new change final.
 ///
 /// `--nodes` runs only the sync engines, of up to 20,000 nodes. It measures how fast a change reaches all
 /// of them, what that costs each node, and what attackers with many keys achieve.
@@ -98,10 +102,13 @@ impl Simulate {
     }
 
     fn simulate(&self, context: &mut Context, name: &str) -> Result<()> {
-        let scenario = read(name)?;
+        let scenario = (name != life::NAME).then(|| read(name)).transpose()?;
         let (mut crowd, mut outcomes, mut failed) = (Crowd::default(), Vec::new(), None);
         for seed in (self.seed..).take(usize::try_from(self.seeds).unwrap_or(usize::MAX)) {
-            let outcome = simulation::run(name, &scenario, seed, &mut crowd);
+            let outcome = match &scenario {
+                Some(scenario) => simulation::run(name, scenario, seed, &mut crowd),
+                None => life::run(seed),
+            };
             if !context.json {
                 output::print(&line(&outcome))?;
             }
@@ -135,6 +142,7 @@ fn list(context: &mut Context) -> Result<()> {
         let about = Scenario::embedded(name).map_err(ClientError::refused)?.about;
         listed.push(Listed { name: name.to_owned(), about });
     }
+    listed.push(Listed { name: life::NAME.to_owned(), about: life::ABOUT.to_owned() });
     if context.json {
         return output::print_json(&listed);
     }

@@ -50,7 +50,7 @@ mod people;
 mod petition_changes;
 pub mod petitions;
 pub(crate) mod plan;
-mod problems;
+pub(crate) mod problems;
 mod proofs;
 pub(crate) mod proposal_list;
 mod proposals;
@@ -96,7 +96,6 @@ impl<'a> Api<'a> {
     }
 
     /// The API of a node without a daemon.
-    #[cfg(test)]
     pub(crate) fn offline(node: &'a Node) -> Api<'a> {
         Api { node, daemon: None }
     }

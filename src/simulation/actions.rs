@@ -392,13 +392,13 @@ impl World<'_> {
 }
 
 /// The state of a disk after an orderly stop.
-fn kept() -> crate::store::fake::Survival {
+pub(super) fn kept() -> crate::store::fake::Survival {
     use crate::store::fake::{Bytes, Names, Survival};
     Survival { bytes: Bytes::Kept, names: Names::Kept }
 }
 
 /// Creates an operation and its author's approval in a free slot of the node, if there is one.
-fn propose(
+pub(super) fn propose(
     page: &Governance,
     (node, key): (&Node, &SecretKey),
     sequence: u64,
@@ -424,7 +424,7 @@ fn proposed(page: &Governance, owner: &Owner, address: Ipv4Addr) -> Option<Id> {
     found.map(|one| one.statement().id())
 }
 
-fn sign(
+pub(super) fn sign(
     page: &Governance,
     body: crate::governance::statement::Body,
     key: &SecretKey,

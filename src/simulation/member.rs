@@ -29,9 +29,9 @@ use crate::{
     util::mutex::lock,
 };
 
-const DATA_DIR: &str = "/data";
+pub const DATA_DIR: &str = "/data";
 const PORT: u16 = 31415;
-/// Lifetime of its beacon (choice: longer than any scenario).
+/// Lifetime of its beacon, which is renewed after half of that time (choice: longer than most scenarios).
 const BEACON_LIFE: Duration = Duration::from_secs(60 * 24 * 3600);
 
 /// A node of the simulation.
@@ -217,7 +217,9 @@ impl Member {
     /// Its signed beacon.
     pub fn beacon(&self) -> Option<Beacon> {
         let key = SecretKey::from_seed(&first_random(&self.name, self.seed));
-        Beacon::sign(&key, &[self.address], BEGIN + BEACON_LIFE.as_secs()).ok()
+        let elapsed = self.clock.ticks.load(Ordering::Relaxed) / 1000;
+        let renewed = elapsed - elapsed % (BEACON_LIFE.as_secs() / 2);
+        Beacon::sign(&key, &[self.address], BEGIN + renewed + BEACON_LIFE.as_secs()).ok()
     }
 
     /// Passes input to the sync engine.

@@ -266,11 +266,7 @@ impl Restoring {
         let (part, whole) = (self.part(), self.dir.join(WHOLE));
         // The next opening reports damaged pages. A missing index is expected here.
         let (store, _) = Store::open(Arc::new(RealDisk), &part, "djdns restore", progress)?;
-        // The old node may have sealed, and its key may have voted, since the backup (S5).
-        store.save(files::BEHIND, BEHIND_ON_ALL)?;
-        if part.join(NODE_KEY).exists() {
-            store.save(files::RECALL, &[])?;
-        }
+        mark_restored(&store, part.join(NODE_KEY).exists())?;
         drop(store);
         file_system::sync_tree(&part).map_err(failed("sync", &part))?;
         file_system::rename(&part, &whole).map_err(failed("rename", &part))?;
@@ -306,6 +302,15 @@ impl Drop for Restoring {
             let _ = fs::remove_dir(&self.dir);
         }
     }
+}
+
+/// Tells the next start that the old node may have sealed, and that its key may have voted, since the backup (S5).
+pub(crate) fn mark_restored(store: &Store, has_node_key: bool) -> Result<(), StoreError> {
+    store.save(files::BEHIND, BEHIND_ON_ALL)?;
+    if has_node_key {
+        store.save(files::RECALL, &[])?;
+    }
+    Ok(())
 }
 
 /// A file that is being restored.

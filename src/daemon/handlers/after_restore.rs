@@ -18,8 +18,8 @@ use crate::{
 pub(super) fn problems(survey: &Survey<'_>) -> Vec<Problem> {
     let api = survey.api;
     let Some(old) = api.node.old_machine() else { return Vec::new() };
-    let hosting = survey.pages.iter().filter_map(|page| hosting(api, &old, page));
-    let mut problems: Vec<Problem> = hosting.chain(steps(api, &old)).collect();
+    let mut problems = old_node_problems(survey);
+    problems.extend(steps(api, &old));
     match problems.last_mut().map(|last| &mut last.kind) {
         Some(ProblemKind::AfterRestore { is_last, .. }) => *is_last = true,
         // The next call tries again.
@@ -27,6 +27,12 @@ pub(super) fn problems(survey: &Survey<'_>) -> Vec<Problem> {
         _ => {}
     }
     problems
+}
+
+/// The pages whose participants still name the node of the backup.
+pub(super) fn old_node_problems(survey: &Survey<'_>) -> Vec<Problem> {
+    let Some(old) = survey.node.old_machine() else { return Vec::new() };
+    survey.pages.iter().filter_map(|page| hosting(survey.api, &old, page)).collect()
 }
 
 fn problem(step: RestoreStep, remedy: Remedy) -> Problem {

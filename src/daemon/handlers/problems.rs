@@ -1,7 +1,7 @@
 //! Collects the problems of a node from all its parts.
 
 use super::{
-    after_restore, attestations, beacon, clock,
+    Api, after_restore, attestations, beacon, clock,
     hooks::HandlerHooks,
     light, names,
     quorum::Seats,
@@ -16,7 +16,7 @@ use crate::{
         agenda::{self, AgendaItem},
     },
     hooks::Features,
-    node::{forks, petitions::inbox},
+    node::{Node, forks, petitions::inbox},
     page::name::Name,
 };
 
@@ -64,6 +64,14 @@ pub(super) fn all(survey: &Survey<'_>) -> Vec<Problem> {
     let mut problems: Vec<Problem> = SOURCES.iter().flat_map(|source| source(survey)).collect();
     problems.sort_by_key(Problem::area);
     problems
+}
+
+/// The problems that keep changes from becoming final, as far as a node knows them without a daemon. The people of a simulation
+/// follow their remedies.
+pub(crate) fn of_sealing(node: &Node) -> Vec<Problem> {
+    let survey = Survey::of(Api::offline(node));
+    let sources = [sealing, behind, after_restore::old_node_problems, clock::problems, storage];
+    sources.iter().flat_map(|source| source(&survey)).collect()
 }
 
 fn daemon(survey: &Survey<'_>) -> Vec<Problem> {

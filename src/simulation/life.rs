@@ -1,0 +1,280 @@
+//! The life of a club, drawn by a seed, and the check that the club can go on afterwards.
+//!
+//! Members change names and members, while their machines meet in small groups, crash, or are lost, restored or copied. Then
+//! machines with a quorum stay connected, and the other machines stay off. A new change has to become final on the same page.
+//! The invariants of all scenarios hold throughout.
+
+mod disks;
+mod events;
+mod judge;
+mod members;
+mod mishaps;
+
+use std::{collections::BTreeMap, sync::Arc, time::Duration};
+
+use super::{
+    Crowd, Outcome, World,
+    actions::kept,
+    scenario::{NodePlan, PagePlan, Scenario, Weather},
+};
+use crate::{
+    governance::{Governance, height::OpenHeight, rounds::Vote},
+    id::Id,
+    node::Node,
+    store::fake::FakeDisk,
+    time::millis,
+};
+
+/// The scenario's name in `djdns simulate`.
+pub(crate) const NAME: &str = "life";
+pub(crate) const ABOUT: &str =
+    "a club's machines are lost, restored and copied at random: a quorum still makes changes final";
+
+const PAGE: &str = "club";
+/// The plan of all machines, which know each other's addresses.
+const PLAN: &str = "laptop";
+/// The founders of the largest club, and one newcomer.
+const NAMES: [&str; 8] = ["ann", "ben", "cleo", "dan", "eve", "finn", "gus", "hana"];
+const FOUNDERS_MIN: usize = 3;
+/// How long the first seal may take (choice: the page's interval, and some rounds).
+const FOUNDING_TIME: Duration = Duration::from_secs(180);
+
+/// Why a run has failed, as [`Outcome::failure`] reports it.
+type Failure = String;
+
+/// A member, a former member, or a newcomer.
+struct Person {
+    name: &'static str,
+    /// The machine that she uses, as an index into the world's members.
+    machine: usize,
+    /// Her data directory at her last backup.
+    backup: FakeDisk,
+    /// A second data directory with her node key. She uses both in turn.
+    twin: Option<FakeDisk>,
+    /// The machine to which she has lent her seat at any time.
+    lent_to: Option<usize>,
+    /// Whether she is being admitted or removed, so that a quorum must not depend on her.
+    is_changing: bool,
+    /// The height of the newest seal when her seat last forgot votes, or got a second node (S2).
+    faulty_since: Option<u64>,
+}
+
+struct Life<'s> {
+    world: World<'s>,
+    seed: u64,
+    page: Id,
+    people: Vec<Person>,
+    /// What has happened, for the report of a failure.
+    story: Vec<String>,
+}
+
+/// Runs the life that a seed draws.
+pub(crate) fn run(seed: u64) -> Outcome {
+    let founders = FOUNDERS_MIN + (seed % (NAMES.len() - FOUNDERS_MIN) as u64) as usize;
+    let scenario = empty_world(&NAMES[..founders]);
+    let world = World::new(&scenario, seed, Crowd::default());
+
+    let mut life = Life { world, seed, page: Id::ZERO, people: Vec::new(), story: Vec::new() };
+    let result = life.live(founders).map_err(|failure| life.report(&failure));
+    life.world.outcome(NAME, seed, result)
+}
+
+/// A scenario with the club's page, and neither machines nor events.
+fn empty_world(founders: &[&str]) -> Scenario {
+    let mut power = BTreeMap::new();
+    for founder in founders {
+        power.insert((*founder).to_owned(), 1);
+    }
+    let page = PagePlan {
+        name: PAGE.to_owned(),
+        power,
+        keys_of: BTreeMap::new(),
+        sealed_by: None,
+        sealed_by_all: false,
+        names: 0,
+        later: false,
+        above: None,
+    };
+
+    let laptops = NodePlan { count: Some(0), ..NodePlan::default() };
+    let mut scenario = Scenario {
+        about: ABOUT.to_owned(),
+        seconds: 0,
+        network: Weather::default(),
+        pages: BTreeMap::new(),
+        nodes: BTreeMap::new(),
+        events: Vec::new(),
+        survival: None,
+        expect: Vec::new(),
+    };
+    scenario.pages.insert(PAGE.to_owned(), page);
+    scenario.nodes.insert(PLAN.to_owned(), laptops);
+    scenario
+}
+
+impl Life<'_> {
+    fn live(&mut self, founders: usize) -> Result<(), Failure> {
+        self.found(founders)?;
+        for _ in 0..self.world.chance.between(2, 7) {
+            self.episode()?;
+        }
+        self.check_progress()
+    }
+
+    /// Founds the club, and waits for the seal that names each founder's machine.
+    fn found(&mut self, founders: usize) -> Result<(), Failure> {
+        for name in &NAMES[..founders] {
+            self.add_person(name);
+        }
+        self.world.begin()?;
+        self.page = self.world.pages[PAGE];
+
+        for person in 0..founders {
+            self.host(person, false)?;
+        }
+        let is_sealed = |life: &Life<'_>| {
+            let is_sealed = |page: Governance| page.speakers().all(|it| it.unsealed.is_none());
+            (0..founders).all(|person| life.page_of(person).is_some_and(is_sealed))
+        };
+        if !self.run_until(FOUNDING_TIME, &is_sealed)? {
+            return Err("the founding is not sealed".to_owned());
+        }
+
+        for person in 0..founders {
+            self.back_up(person);
+        }
+        self.tell(format!("{founders} members found the club, and make backups"));
+        Ok(())
+    }
+
+    fn add_person(&mut self, name: &'static str) -> usize {
+        let machine = self.add_machine(name);
+        self.people.push(Person {
+            name,
+            machine,
+            backup: FakeDisk::new(),
+            twin: None,
+            lent_to: None,
+            is_changing: false,
+            faulty_since: None,
+        });
+        self.people.len() - 1
+    }
+
+    /// Adds a machine that is off, with a node key of its own.
+    fn add_machine(&mut self, owner: &str) -> usize {
+        let index = self.world.members.len();
+        let name = format!("{owner}-{index}");
+        let mut member =
+            super::Member::new(&name, index as u32 + 1, &self.world.ticks, 0, self.seed);
+        PLAN.clone_into(&mut member.plan);
+
+        self.world.keys.insert(member.key, index);
+        self.world.connectivity.group.push(0);
+        self.world.members.push(member);
+        index
+    }
+
+    fn tell(&mut self, line: String) {
+        self.story.push(format!("{:>8} s  {line}", self.world.now() / 1000));
+    }
+
+    fn pick(&mut self, count: usize) -> usize {
+        self.world.chance.below(count as u64) as usize
+    }
+
+    /// Returns true in so many of a hundred cases.
+    fn happens(&mut self, percent: u64) -> bool {
+        self.world.chance.happens(percent * 100)
+    }
+
+    /// All people, in a random order.
+    fn shuffled(&mut self) -> Vec<usize> {
+        let mut people: Vec<usize> = (0..self.people.len()).collect();
+        for last in 1..people.len() {
+            let other = self.pick(last + 1);
+            people.swap(last, other);
+        }
+        people
+    }
+
+    fn names(&self, people: &[usize]) -> String {
+        let names: Vec<&str> = people.iter().map(|person| self.people[*person].name).collect();
+        names.join(", ")
+    }
+
+    /// The node on a person's machine, if it is on.
+    fn node_of(&self, person: usize) -> Option<Arc<Node>> {
+        self.world.members[self.people[person].machine].node.clone()
+    }
+
+    fn page_of(&self, person: usize) -> Option<Governance> {
+        self.node_of(person)?.page(&self.page)
+    }
+
+    /// The people whose machines are on.
+    fn present(&self) -> Vec<usize> {
+        (0..self.people.len()).filter(|person| self.node_of(*person).is_some()).collect()
+    }
+
+    /// The height of the newest seal that any machine has had.
+    fn newest_height(&self) -> u64 {
+        self.world.seals.keys().next_back().map_or(0, |(_, height)| *height)
+    }
+
+    fn switch_on(&mut self, machine: usize) -> Result<(), Failure> {
+        if self.world.members[machine].node.is_none() {
+            self.world.restart(machine)?;
+        }
+        Ok(())
+    }
+
+    /// Stops a machine as its daemon would. That also ends the faults of its disk.
+    fn switch_off(&mut self, machine: usize) {
+        if let Some(node) = self.world.members[machine].node.clone() {
+            node.store_pending_carried();
+            self.world.halt(machine, Some(kept()));
+        }
+    }
+
+    /// Runs until a condition holds after an event, or the time is over. Returns whether the condition holds.
+    fn run_until(
+        &mut self,
+        time: Duration,
+        is_done: &dyn Fn(&Life<'_>) -> bool,
+    ) -> Result<bool, Failure> {
+        let end = self.world.now() + millis(time);
+        while self.world.next_event(end)? {
+            if is_done(self) {
+                return Ok(true);
+            }
+        }
+        self.world.ticks.fetch_max(end, std::sync::atomic::Ordering::Relaxed);
+        Ok(false)
+    }
+
+    fn run_for(&mut self, time: Duration) -> Result<(), Failure> {
+        self.run_until(time, &|_| false).map(drop)
+    }
+
+    /// Runs until the machines have cast so many votes on seals, or have been quiet for `timeout`.
+    fn run_steps(&mut self, steps: u64, timeout: Duration) -> Result<(), Failure> {
+        for _ in 0..steps {
+            let before = self.newest_votes();
+            if !self.run_until(timeout, &|life| life.newest_votes() != before)? {
+                break;
+            }
+        }
+        Ok(())
+    }
+
+    fn newest_votes(&self) -> Vec<Option<Vote>> {
+        let mut votes = Vec::new();
+        for node in self.world.members.iter().filter_map(|member| member.node.as_ref()) {
+            let state = node.state();
+            let height = state.pages.get(&self.page).and_then(|page| page.height.as_ref());
+            votes.push(height.and_then(OpenHeight::own_vote));
+        }
+        votes
+    }
+}

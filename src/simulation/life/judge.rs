@@ -1,0 +1,161 @@
+//! Checks that a club can go on: a quorum stays connected, follows the program's advice, and makes a new change final.
+
+use std::{net::Ipv4Addr, time::Duration};
+
+use super::{Failure, Life};
+use crate::{
+    api::problem::{Problem, ProblemKind, Remedy},
+    daemon::handlers::problems,
+    governance::{ballot::Choice, seal::quorum},
+    page::genesis::Parameters,
+    simulation::people,
+    time::millis,
+};
+
+/// The time in which the new change has to become final.
+const DEADLINE: Duration = Duration::from_secs(3600);
+/// How often people look at their machines meanwhile (choice).
+const LOOK_INTERVAL: Duration = Duration::from_secs(10);
+/// The time in which the machines finish their last seals and syncs (choice: two intervals between seals, and retries).
+const SETTLE_TIME: Duration = Duration::from_secs(150);
+
+const NAME: &str = "last";
+const ADDRESS: Ipv4Addr = Ipv4Addr::new(198, 51, 100, 1);
+
+impl Life<'_> {
+    pub(super) fn check_progress(&mut self) -> Result<(), Failure> {
+        let quorum = self.gather_quorum()?;
+
+        let end = self.world.now() + millis(DEADLINE);
+        while !quorum.iter().all(|person| self.is_final_for(*person)) {
+            if self.world.now() >= end {
+                return Err(
+                    "a quorum is connected, but a new change is not final after an hour".into()
+                );
+            }
+            self.run_for(LOOK_INTERVAL)?;
+
+            for person in &quorum {
+                self.follow_advice(*person)?;
+                self.vote(*person, Choice::Approve)?;
+            }
+            self.propose_last_change(&quorum)?;
+        }
+
+        self.run_for(SETTLE_TIME)?;
+        self.world.judge()
+    }
+
+    /// Switches on the machines of a quorum, often of the smallest quorum, and switches off all other machines.
+    fn gather_quorum(&mut self) -> Result<Vec<usize>, Failure> {
+        let mut absent: Vec<usize> = Vec::new();
+        let mut quorum: Vec<usize> = Vec::new();
+        for person in self.shuffled() {
+            absent.push(person);
+            if self.happens(25) || !self.keeps_quorum_without(&absent) {
+                quorum.extend(absent.pop());
+            }
+        }
+        self.tell(format!("{} stay connected", self.names(&quorum)));
+
+        for machine in 0..self.world.members.len() {
+            if quorum.iter().any(|person| self.people[*person].machine == machine) {
+                self.switch_on(machine)?;
+            } else {
+                self.switch_off(machine);
+            }
+        }
+        Ok(quorum)
+    }
+
+    /// Whether the other machines hold a quorum, whichever admissions, removals and loans are sealed.
+    pub(super) fn keeps_quorum_without(&self, absent: &[usize]) -> bool {
+        let is_on = |machine: usize| {
+            let owner = self.people.iter().position(|person| person.machine == machine);
+            owner.is_some_and(|owner| !absent.contains(&owner))
+        };
+
+        // In the worst case, only absent people among the changing members have a seat.
+        let mut seats = 0;
+        let mut signing = 0;
+        for person in &self.people {
+            let can_sign = is_on(person.machine) && person.lent_to.is_none_or(is_on);
+            seats += u64::from(!person.is_changing || !can_sign);
+            signing += u64::from(!person.is_changing && can_sign);
+        }
+        signing >= quorum(Parameters::default().track2_bp, seats)
+    }
+
+    /// Proposes the last change, unless a machine has it already.
+    fn propose_last_change(&mut self, quorum: &[usize]) -> Result<(), Failure> {
+        let has_change = |person: &usize| {
+            let Some(page) = self.page_of(*person) else { return false };
+            let mut open = page.proposals().filter_map(|proposal| proposal.sets());
+            self.is_final_for(*person) || open.any(|sets| people::has_address(sets, ADDRESS))
+        };
+
+        if !quorum.iter().any(has_change) {
+            let author = quorum[self.pick(quorum.len())];
+            self.set(author, NAME, ADDRESS)?;
+        }
+        Ok(())
+    }
+
+    fn is_final_for(&self, person: usize) -> bool {
+        let Some(page) = self.page_of(person) else { return false };
+        let entry = people::owner(&page, NAME).ok().and_then(|owner| page.page().entry(&owner));
+        entry.is_some_and(|entry| people::has_address(&entry.sets, ADDRESS))
+    }
+
+    /// Runs the remedy of each problem on a person's machine.
+    pub(super) fn follow_advice(&mut self, person: usize) -> Result<(), Failure> {
+        let Some((node, page)) = self.node_of(person).zip(self.page_of(person)) else {
+            return Ok(());
+        };
+        let name = self.people[person].name;
+
+        // After `djdns join`, a newcomer's machine hosts as soon as she is admitted.
+        let key = people::key(name).public();
+        if page.presence(&key).is_none() {
+            let is_replacement = self.people[person].faulty_since.is_some();
+            self.host(person, is_replacement)?;
+        }
+
+        for Problem { kind, remedy, .. } in problems::of_sealing(&node) {
+            match (kind, remedy) {
+                (ProblemKind::AfterRestore { .. }, Some(Remedy::Host { .. })) => {
+                    if self.host(person, true)? {
+                        self.tell(format!("{name} runs `host --old-node-lost`"));
+                    }
+                }
+                (ProblemKind::DiskFull, _) => {
+                    self.world.members[self.people[person].machine].disk.set_space(None);
+                }
+                (_, Some(Remedy::RenewPage { .. })) => {
+                    return Err(format!("{name} is told to renew the page"));
+                }
+                // She leaves the clock to her peers, and cannot know that no other node has later changes.
+                _ => {}
+            }
+        }
+        Ok(())
+    }
+
+    /// A failure with the story of the run, and the state of each machine that is on.
+    pub(super) fn report(&self, failure: &str) -> Failure {
+        let mut lines = vec![failure.to_owned()];
+        lines.extend(self.story.iter().cloned());
+
+        for member in &self.world.members {
+            let Some(node) = &member.node else { continue };
+            let Some(page) = node.page(&self.page) else { continue };
+            let height = page.page().height();
+            lines.push(format!("{} ({}) is at height {height}", member.name, member.key.stub()));
+
+            let state = node.state().pages.get(&self.page).and_then(|it| it.height.clone());
+            lines.extend(state.map(|state| format!("  {state}")));
+            lines.extend(problems::of_sealing(node).iter().map(|problem| format!("  {problem}")));
+        }
+        lines.join("\n") + "\nThe run has failed"
+    }
+}

@@ -1,0 +1,158 @@
+//! The commands of a club's members. Each acts on the member's own machine, and does nothing if that machine is off or refuses.
+
+use std::net::Ipv4Addr;
+
+use super::{Failure, Life};
+use crate::{
+    beacon::Beacon,
+    governance::{
+        Governance,
+        ballot::Choice,
+        operation::{Change, Operation, Register, RosterChange, SetRoster},
+        presence::Presence,
+        speakers::OLD_NODE_LOST,
+        statement::{Body, Statement},
+    },
+    id::Id,
+    key::SecretKey,
+    node::Node,
+    simulation::{
+        actions::{kept, propose, sign},
+        people,
+    },
+};
+
+/// A member at her running machine.
+struct Author<'a> {
+    node: &'a Node,
+    page: &'a Governance,
+    key: &'a SecretKey,
+    /// The sequence of her next ballot.
+    sequence: u64,
+}
+
+impl Life<'_> {
+    /// Submits what a member signs. Returns whether her machine has accepted anything.
+    fn submit(
+        &mut self,
+        person: usize,
+        draft: &dyn Fn(Author<'_>) -> Result<Vec<Statement>, Failure>,
+    ) -> Result<bool, Failure> {
+        let Some((node, page)) = self.node_of(person).zip(self.page_of(person)) else {
+            return Ok(false);
+        };
+        let key = people::key(self.people[person].name);
+        if page.page().roster().power(&key.public()).is_none() {
+            return Ok(false);
+        }
+
+        // As in a real draft, the seal clock dates the ballot (S6).
+        let time = node.milliseconds() - crate::time::millis(node.clock_lag(&page));
+        let sequence = time.max(page.next_sequence(&key.public()));
+        let statements = draft(Author { node: &node, page: &page, key: &key, sequence })?;
+
+        let machine = self.people[person].machine;
+        let is_accepted = !statements.is_empty() && self.world.submit(machine, &node, &statements);
+        self.world.settle(machine);
+        Ok(is_accepted)
+    }
+
+    /// `djdns set`.
+    pub(super) fn set(
+        &mut self,
+        person: usize,
+        name: &str,
+        address: Ipv4Addr,
+    ) -> Result<bool, Failure> {
+        self.submit(person, &|Author { node, page, key, sequence }| {
+            let owner = people::owner(page, name)?;
+            let proposed = propose(page, (node, key), sequence, &owner, people::addressed(address));
+            Ok(proposed?.unwrap_or_default())
+        })
+    }
+
+    /// `djdns people add` or `djdns people remove`.
+    pub(super) fn change_members(
+        &mut self,
+        person: usize,
+        change: &RosterChange,
+    ) -> Result<bool, Failure> {
+        self.submit(person, &|Author { node, page, key, sequence }| {
+            let base = page.base(&key.public(), node.now());
+            let [slots, _] = page.free_slots_at(&node.key(), &key.public(), &base, [1, 0]);
+            let Some(slot) = slots.first().copied() else { return Ok(Vec::new()) };
+
+            let parent = page.version(&Register::Roster);
+            let change = Change::SetRoster(SetRoster { parent, change: change.clone() });
+            let operation = Operation { author: key.public().raw(), slot, base, change };
+            let operation = sign(page, Body::Operation(operation), key)?;
+
+            let approval = people::ballot(key, sequence, vec![(operation.id(), Choice::Approve)]);
+            Ok(vec![operation, sign(page, approval, key)?])
+        })
+    }
+
+    /// `djdns vote`, on each open proposal on which she has not made this choice.
+    pub(super) fn vote(&mut self, person: usize, choice: Choice) -> Result<bool, Failure> {
+        self.submit(person, &|Author { page, key, sequence, .. }| {
+            let mut rows: Vec<(Id, Choice)> = Vec::new();
+            for proposal in page.proposals() {
+                let own = proposal.cast().find(|(voter, _)| **voter == key.public());
+                if own.is_none_or(|(_, cast)| cast.choice != choice) {
+                    rows.push((proposal.statement().id(), choice));
+                }
+            }
+
+            if rows.is_empty() {
+                return Ok(Vec::new());
+            }
+            Ok(vec![sign(page, people::ballot(key, sequence, rows), key)?])
+        })
+    }
+
+    /// `djdns host`, with or without `--old-node-lost`.
+    pub(super) fn host(&mut self, person: usize, is_old_lost: bool) -> Result<bool, Failure> {
+        let machine = &self.world.members[self.people[person].machine];
+        let node = machine.key.raw();
+        let mut beacons: Vec<String> = machine.beacon().iter().map(Beacon::to_string).collect();
+        beacons.extend(is_old_lost.then(|| OLD_NODE_LOST.to_owned()));
+
+        self.change_presence(person, &|presence| {
+            presence.node = vec![node];
+            presence.beacons.clone_from(&beacons);
+        })
+    }
+
+    /// `djdns delegate --seat`.
+    pub(super) fn lend_seat(&mut self, lender: usize, delegate: usize) -> Result<bool, Failure> {
+        let node = self.world.members[self.people[delegate].machine].key.raw();
+        let delegate = people::key(self.people[delegate].name);
+
+        self.change_presence(lender, &|presence| {
+            people::lend_all(presence, &delegate);
+            presence.node = vec![node];
+            presence.beacons.clear();
+            presence.set_seat_lent_to(Some(delegate.public().raw()));
+        })
+    }
+
+    fn change_presence(
+        &mut self,
+        person: usize,
+        change: &dyn Fn(&mut Presence),
+    ) -> Result<bool, Failure> {
+        self.submit(person, &|Author { page, key, sequence, .. }| {
+            let change = |presence: &mut Presence| {
+                presence.joined_by = page.joined_by(&key.public()).into_iter().collect();
+                change(presence);
+            };
+            Ok(vec![sign(page, people::presence(page, key, change, sequence), key)?])
+        })
+    }
+
+    /// `djdns backup --keys`.
+    pub(super) fn back_up(&mut self, person: usize) {
+        let disk = &self.world.members[self.people[person].machine].disk;
+        self.people[person].backup = disk.reboot(kept());
+    }
+}
