@@ -133,11 +133,13 @@ struct Journal {
 impl OpenHeight {
     /// The height above the newest seal of a page, of which this node knows nothing yet.
     pub fn new(page: &Governance, node: &PublicKey) -> OpenHeight {
-        let place = place_above(page);
+        let mut rounds = Rounds::new(node.raw());
+        rounds.note_moved_seats(page.moved_seats());
+
         OpenHeight {
-            place,
+            place: place_above(page),
             electorate: page.electorate(),
-            rounds: Rounds::new(node.raw()),
+            rounds,
             votes: BTreeMap::new(),
             proposals: BTreeMap::new(),
             objections: Objections::default(),
@@ -172,6 +174,7 @@ impl OpenHeight {
         let locked = stored.locked.first().copied();
         let valid = stored.valid.first().copied();
         open.rounds = Rounds::restore(node.raw(), Memory { round: stored.round, locked, valid });
+        open.rounds.note_moved_seats(page.moved_seats());
 
         for statement in stored.statements {
             if let Ok(statement) = Statement::reopen(&statement.0) {
@@ -287,6 +290,7 @@ impl OpenHeight {
     /// Notes that the page has changed: seats may vote through other nodes, and proposals may be judged differently.
     pub fn page_changed(&mut self, page: &Governance) {
         let before = std::mem::replace(&mut self.electorate, page.electorate());
+        self.rounds.note_moved_seats(page.moved_seats());
         let me = self.rounds.me();
         if !before.power.contains_key(&me) && self.electorate.power.contains_key(&me) {
             self.rounds.take_seat();

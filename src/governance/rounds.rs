@@ -4,13 +4,14 @@
 //! signatures. Messages are recorded in any order; [`Rounds::step`] then applies every rule that holds, and returns the
 //! messages to send. A caller has to store [`Rounds`] durably before it sends any of them (S5).
 //!
-//! It differs from the paper in three places. A quorum of prevotes needs no proposal, only the seal itself. Votes of
+//! It differs from the paper in four places. A quorum of prevotes needs no proposal, only the seal itself. Votes of
 //! one node for several seals count for each of them, since otherwise the order of arrival would decide which vote of a
-//! dishonest node counts. A round in which no seal can get a quorum any more ends immediately. The module `timers` has
-//! the timeouts.
+//! dishonest node counts. A round in which no seal can get a quorum any more ends immediately. A seat can change its
+//! node during a height, which the module `cited` allows for. The module `timers` has the timeouts.
 
 use std::collections::BTreeMap;
 
+pub(crate) mod cited;
 pub mod messages;
 pub mod objections;
 pub mod place;
@@ -18,7 +19,10 @@ pub(crate) mod progress;
 mod timers;
 pub(crate) mod waiting;
 
-use self::waiting::{Online, Wait};
+use self::{
+    cited::{CitedQuorum, MovedSeat},
+    waiting::{Online, Wait},
+};
 use super::seal::Step;
 use crate::{
     id::Id,
@@ -132,6 +136,8 @@ pub struct Rounds {
     online: Option<Online>,
     unix: Timestamp,
     wait: Option<Wait>,
+    /// Set by [`Rounds::note_moved_seats`].
+    moved_seats: Vec<MovedSeat>,
 }
 
 impl Electorate {
@@ -183,6 +189,7 @@ impl Rounds {
             online: None,
             unix: Timestamp::EPOCH,
             wait: None,
+            moved_seats: Vec::new(),
         }
     }
 
@@ -529,24 +536,26 @@ impl Rounds {
         let judgement = *self.judged.get(&seal)?;
         let is_locked_on_it = self.locked.is_some_and(|(_, locked)| locked == seal);
 
-        match (judgement, valid_round) {
-            (Judgement::Invalid, _) => Some(None),
-            (_, Some(valid_round)) => {
-                // The node waits until it has seen the quorum that the proposer refers to.
-                let prevotes = self.votes.get(&(valid_round, Step::Prevote))?;
-                if support(prevotes, &Some(seal), electorate) < electorate.quorum {
-                    return None;
-                }
-
-                let may_unlock = self.locked.is_none_or(|(locked, _)| locked <= valid_round);
-                if may_unlock || is_locked_on_it { Some(Some(seal)) } else { Some(None) }
-            }
-            (_, None) if is_locked_on_it => Some(Some(seal)),
-            (_, None) if self.locked.is_some() => Some(None),
-            (Judgement::Fresh, None) => Some(Some(seal)),
-            // Statements that are still in transit may change the judgement.
-            (Judgement::Replays, None) => None,
+        if judgement == Judgement::Invalid {
+            return Some(None);
         }
+        if is_locked_on_it {
+            return Some(Some(seal));
+        }
+
+        let cited = valid_round.map(|round| self.cited_quorum(round, seal, electorate));
+        if let Some((locked_round, _)) = self.locked {
+            // Only a shown quorum of a later round ends a lock.
+            return match cited {
+                _ if valid_round < Some(locked_round) => Some(None),
+                Some(CitedQuorum::Shown) => Some(Some(seal)),
+                _ => None,
+            };
+        }
+
+        // Without its quorum, a repeated seal is judged like a new seal. Messages in transit may still change the judgement.
+        let has_had_quorum = cited.is_some_and(|cited| cited != CitedQuorum::Missing);
+        (has_had_quorum || judgement == Judgement::Fresh).then_some(Some(seal))
     }
 
     /// Enters the phase of this step, and votes unless this node has already voted in it.

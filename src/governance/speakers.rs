@@ -7,7 +7,7 @@ use std::{borrow::Cow, collections::BTreeMap};
 
 use super::{
     presence::Presence,
-    rounds::Electorate,
+    rounds::{Electorate, cited::MovedSeat},
     seal::{SealRecord, quorum},
     *,
 };
@@ -54,6 +54,28 @@ impl Governance {
         self.page.roster().iter().filter_map(|(participant, _)| self.speaker(participant))
     }
 
+    /// The seats that vote through a node that the newest seal does not name.
+    pub(crate) fn moved_seats(&self) -> Vec<MovedSeat> {
+        let mut seats = Vec::new();
+        for participant in self.presences.keys() {
+            let Some(speaker) = self.speaker(participant) else { continue };
+            let sealed_node = self.sealed_node(participant);
+
+            if sealed_node != Some(speaker.node) {
+                seats.push(MovedSeat {
+                    power: self.page.roster().power(participant).map_or(0, u64::from),
+                    node: speaker.node.raw(),
+                    sealed_node: sealed_node.map(|node| node.raw()),
+                });
+            }
+        }
+        seats
+    }
+
+    fn sealed_node(&self, participant: &PublicKey) -> Option<PublicKey> {
+        self.sealed_presences.get(participant)?.as_presence()?.node()
+    }
+
     /// The record of the seal above this page, with all seats in its certificate.
     pub fn with_seats<'r>(&self, record: &'r SealRecord) -> Cow<'r, SealRecord> {
         let sealed = |key: &PublicKey| self.sealed_presence(key).cloned();
@@ -80,11 +102,10 @@ impl Governance {
             if let Some(node) = node {
                 *power.entry(node).or_default() += u64::from(seat);
             }
-            // Nodes that know different presences must expect the same proposer.
-            let named = self.sealed_presences.get(participant).and_then(Statement::as_presence);
-            if let Some(named) = named.and_then(Presence::node) {
+            // Nodes that know different presences must pick the same seat. If its node is lost, the new node takes the turn.
+            if self.sealed_node(participant).is_some() {
                 sealed_power += u64::from(seat);
-                sealed.push((sealed_power, Some(named.raw())));
+                sealed.push((sealed_power, node));
             }
         }
         let quorum = quorum(self.page.parameters().track2_bp, total);

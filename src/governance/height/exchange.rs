@@ -4,9 +4,12 @@ use std::collections::BTreeSet;
 
 use super::{News, OpenHeight};
 use crate::{
-    governance::rounds::{
-        messages::{RoundMessages, SignedProposal, SignedVote},
-        objections::SignedObjection,
+    governance::{
+        rounds::{
+            messages::{RoundMessages, SignedProposal, SignedVote},
+            objections::SignedObjection,
+        },
+        seal::Step,
     },
     id::Id,
     key::PublicKey,
@@ -90,7 +93,9 @@ impl OpenHeight {
 
         for vote in &messages.votes {
             let slot = (vote.round, vote.step, vote.node, vote.seal);
-            if self.votes.contains_key(&slot) || !self.electorate.power.contains_key(&vote.node) {
+            let may_count = self.electorate.power.contains_key(&vote.node)
+                || vote.step == Step::Prevote as u8 && self.rounds.is_replaced(&vote.node);
+            if self.votes.contains_key(&slot) || !may_count {
                 continue;
             }
             if !vote.is_signed(&self.place) {

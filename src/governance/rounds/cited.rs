@@ -1,0 +1,72 @@
+//! Judges the quorum of prevotes that a repeated proposal cites, after seats have changed their node (S2, S4).
+//!
+//! A lock can rest on the prevote of a node that is lost since. Locked nodes accept no other seal, so that prevote has to keep
+//! showing the quorum. It counts for nothing else: no node locks or decides by it.
+
+use super::{Electorate, Rounds, support};
+use crate::{governance::seal::Step, id::Id, key::RawKey};
+
+/// A seat that votes through a node that the newest seal does not name.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub(crate) struct MovedSeat {
+    pub power: u64,
+    /// The node that votes for the seat now.
+    pub node: RawKey,
+    /// The node that the newest seal names, if it names any.
+    pub sealed_node: Option<RawKey>,
+}
+
+/// What a node knows about a cited quorum.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum CitedQuorum {
+    /// It has the prevotes.
+    Shown,
+    /// It lacks only the prevotes of moved seats. They may have voted through a node that no presence names any more.
+    Plausible,
+    Missing,
+}
+
+impl Rounds {
+    /// Notes the seats whose node is not sealed.
+    pub(crate) fn note_moved_seats(&mut self, seats: Vec<MovedSeat>) {
+        self.moved_seats = seats;
+    }
+
+    /// Whether the newest seal names this node for a seat that has moved since.
+    pub(crate) fn is_replaced(&self, node: &RawKey) -> bool {
+        self.moved_seats.iter().any(|seat| seat.sealed_node == Some(*node))
+    }
+
+    /// Looks for a quorum of prevotes for a seal. Each seat counts once, also if both of its nodes have prevoted.
+    pub(super) fn cited_quorum(
+        &self,
+        round: u32,
+        seal: Id,
+        electorate: &Electorate,
+    ) -> CitedQuorum {
+        let Some(prevotes) = self.votes.get(&(round, Step::Prevote)) else {
+            return CitedQuorum::Missing;
+        };
+        let has_prevoted =
+            |node: &RawKey| prevotes.get(node).is_some_and(|seals| seals.contains(&Some(seal)));
+
+        let mut shown = support(prevotes, &Some(seal), electorate);
+        let mut unknown = 0;
+        for seat in self.moved_seats.iter().filter(|seat| !has_prevoted(&seat.node)) {
+            if seat.sealed_node.as_ref().is_some_and(has_prevoted) {
+                shown += seat.power;
+            } else {
+                unknown += seat.power;
+            }
+        }
+
+        // However many seats have moved, nodes that cannot stop the page must not be able to invent a quorum.
+        if shown >= electorate.quorum {
+            CitedQuorum::Shown
+        } else if shown + unknown >= electorate.quorum && shown >= electorate.skip() {
+            CitedQuorum::Plausible
+        } else {
+            CitedQuorum::Missing
+        }
+    }
+}
