@@ -89,6 +89,11 @@ impl Past {
         }
     }
 
+    /// The part of the past that follows from the seals. Which operations have ended is known only to nodes that had them.
+    pub(super) fn without_outcomes(&self) -> Past {
+        Past { closed: OrdMap::new(), order: Vector::new(), ..self.clone() }
+    }
+
     /// Remembers how a seal changed the participants and parameters.
     pub fn note_order(&mut self, before: &Page, after: &Page) {
         let time = after.head().time;

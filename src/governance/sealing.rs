@@ -25,6 +25,13 @@ pub struct SealProposal {
     page: Page,
 }
 
+/// The result of replaying a seal's list of statements.
+struct Replayed {
+    page: Page,
+    /// A listed ballot or batch that counts on no listed operation.
+    needless: Option<Id>,
+}
+
 /// Why nothing is proposed (S6).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Unready {
@@ -186,7 +193,7 @@ impl Governance {
             let contents = self.sealable(&left);
             match self.replay(&contents, &|id| said.get(id).cloned()) {
                 Ok(_) if contents.is_empty() && !left.is_empty() => return Err(Unready::Nothing),
-                Ok(page) => return Ok((contents, page)),
+                Ok(replayed) => return Ok((contents, replayed.page)),
                 Err(SealRefusal::NotEligible(id) | SealRefusal::Statement(id, _)) => {
                     let register = self.operations.get(&id).map(Proposal::register);
                     if register.is_none_or(|register| left.insert(register).is_some()) {
@@ -312,13 +319,18 @@ impl Governance {
         if seal.contents != contents.root() {
             return Err(SealRefusal::Contents);
         }
-        let page = self.replay(contents, find)?;
+        let Replayed { page, needless } = self.replay(contents, find)?;
         let (named, found) = (seal.state_root, page.state_root());
         if named != found {
             return Err(SealRefusal::StateRoot { named, found });
         }
         if let Some(clock) = clock {
             self.check_fresh(seal, contents, clock)?;
+
+            // Nodes before 0.8 refuse the certified seal if they remember what such a statement is about.
+            if let Some(id) = needless {
+                return Err(SealRefusal::Statement(id, Refusal::Outranked));
+            }
         }
         Ok(SealProposal { seal: seal.clone(), contents: contents.clone(), page })
     }
@@ -431,8 +443,8 @@ impl Governance {
         Ok(self.sealed(&SealProposal { seal, contents, page }, find))
     }
 
-    /// Replays a list of statements on the sealed page, without any other statement (S4).
-    fn replay(&self, contents: &Contents, find: Lookup) -> Result<Page, SealRefusal> {
+    /// Replays a list of statements on the sealed page, without any other statement (S4). All nodes get the same result.
+    fn replay(&self, contents: &Contents, find: Lookup) -> Result<Replayed, SealRefusal> {
         if !contents.is_tidy() {
             return Err(SealRefusal::NotSorted);
         }
@@ -457,7 +469,11 @@ impl Governance {
                 return Err(SealRefusal::Statement(statement.id(), Refusal::NotCovered));
             }
             let taken = bare.check_sequence(statement).and_then(|()| bare.take(statement));
-            taken.map_err(|refusal| SealRefusal::Statement(statement.id(), refusal))?;
+            match taken {
+                // A ballot that does not count changes nothing.
+                Ok(_) | Err(Refusal::Outranked) if statement.kind() == Kind::Ballot => {}
+                taken => drop(taken.map_err(|why| SealRefusal::Statement(statement.id(), why))?),
+            }
         }
         let eligible: Vec<Id> =
             bare.registers.keys().flat_map(|register| bare.walk_to_replay(register)).collect();
@@ -466,7 +482,20 @@ impl Governance {
             let out = contents.operations.iter().find(is_out).copied();
             return Err(out.map_or(SealRefusal::Order, SealRefusal::NotEligible));
         }
-        self.apply(&statements).map_err(|(id, why)| SealRefusal::Statement(id, why))
+
+        let page = self.apply(&statements).map_err(|(id, why)| SealRefusal::Statement(id, why))?;
+        Ok(Replayed { page, needless: bare.first_needless(contents) })
+    }
+
+    /// The first listed batch that has none of the open operations, or ballot that counts on none of them.
+    fn first_needless(&self, contents: &Contents) -> Option<Id> {
+        let mut needed: BTreeSet<Id> = BTreeSet::new();
+        for (id, proposal) in &self.operations {
+            needed.extend(self.batches_of.get(id).into_iter().flatten());
+            needed.extend(proposal.cast.values().map(|cast| cast.ballot.id()));
+        }
+
+        contents.batches.iter().chain(&contents.ballots).find(|id| !needed.contains(id)).copied()
     }
 
     /// Refuses a presence that is not newer than its author's last presence. `take` may accept it, as evidence.
@@ -489,9 +518,9 @@ impl Governance {
         ids.map(|id| find(id).ok_or(SealRefusal::Missing(*id))).collect()
     }
 
-    /// The page as sealed, without open statements.
+    /// The page as sealed, without open statements and without this node's memory of ended statements.
     fn bare(&self) -> Governance {
-        let (page, past) = (self.page.clone(), self.past.clone());
+        let (page, past) = (self.page.clone(), self.past.without_outcomes());
         let mut bare = Governance {
             waits_are_bounded: false,
             lending: self.lending.clone(),
