@@ -59,7 +59,7 @@ mod roster;
 pub mod rounds;
 pub(crate) mod route;
 pub mod seal;
-mod seal_date;
+pub(crate) mod seal_date;
 pub mod sealing;
 mod slots;
 pub mod snapshot;
@@ -184,6 +184,8 @@ pub struct Governance {
     evidence: OrdMap<PublicKey, (Statement, Statement)>,
     /// Statements that may still become evidence of a contradiction.
     apart: Apart,
+    /// When this node stored the open operations whose base is old (S6).
+    arrivals: OrdMap<Id, u64>,
 }
 
 impl Governance {

@@ -610,7 +610,12 @@ impl Node {
     }
 
     /// Puts a stored page into the state, in place of its older version.
-    pub(crate) fn put(&self, state: &mut State, page: Governance) {
+    pub(crate) fn put(&self, state: &mut State, mut page: Governance) {
+        let id = page.page().id();
+        page.note_arrivals(self.now(), &|operation| {
+            petitions::requested::stored_at(self, &id, operation)
+        });
+
         state.directory.put(page.page().id(), page.page().name(), self.tick());
         self.watchlists.add(page.page().id());
         self.compare_journal(state, &page);
@@ -619,7 +624,6 @@ impl Node {
         if page.is_named(&self.key.public()) {
             held.next_seal = Some(Timestamp::EPOCH);
         }
-        let id = page.page().id();
         Features::page_stored(self, state, &id, Some(&page));
         let held = state.of(&id);
         held.governance = Some(page);

@@ -36,6 +36,7 @@ impl Governance {
     ) -> Governance {
         Governance {
             past,
+            arrivals: OrdMap::new(),
             operations: OrdMap::new(),
             by_base: OrdSet::new(),
             slots: OrdMap::new(),

@@ -72,6 +72,8 @@ impl Governance {
             newest_ballot: _,
             evidence: _,
             apart: _,
+            // The node reads them from the log.
+            arrivals: _,
             operations,
             by_base,
             slots,

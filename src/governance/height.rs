@@ -24,6 +24,7 @@ use super::{
         waiting::Online,
     },
     seal::{Certificate, Commit, SealRecord, Step},
+    seal_date::AgeBy,
     sealing::{Lookup, SealProposal, SealRefusal, Unready},
     *,
 };
@@ -705,7 +706,7 @@ impl Governance {
 
         let ends = self.ends.get_min().is_some_and(|(until, _)| *until <= seal.time);
         let expires = self.expiring(seal.time).next().is_some()
-            && !self.would_expire_recent(seal.time, clock);
+            && !self.would_expire_recent(seal.time, clock, AgeBy::Ballots);
 
         if contents.is_empty() && !ends && !expires {
             return Err(Unready::Nothing);

@@ -2,6 +2,7 @@
 
 use super::{
     operation::{Change, RosterChange},
+    seal_date::AgeBy,
     *,
 };
 
@@ -180,11 +181,10 @@ impl Governance {
     /// The time by the clock from which a seal ends this operation (G10, S6).
     pub(crate) fn expiry(&self, proposal: &Proposal) -> u64 {
         let (base, life) = (proposal.base_time, OPERATION_LIFE.as_secs());
-        let is_spared = self.is_recent(&(base, proposal.statement.id()), base + life);
-        let votes = proposal
-            .cast
-            .values()
-            .filter_map(|cast| Some(cast.ballot.as_ballot()?.sequence / 1000));
-        votes.min().filter(|_| is_spared).unwrap_or(base).saturating_add(life)
+        let id = proposal.statement.id();
+
+        let is_spared = self.is_recent(&(base, id), base + life, AgeBy::Arrival);
+        let proposed_at = self.proposed_at(&id, base + life, AgeBy::Arrival);
+        proposed_at.filter(|_| is_spared).unwrap_or(base).saturating_add(life)
     }
 }

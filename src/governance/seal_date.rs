@@ -2,8 +2,21 @@
 //!
 //! An operation expires 30 days after the seal on which it is based. On a page that was quiet for a month, the next seal
 //! would therefore end every operation that it does not apply.
+//!
+//! A ballot is dated by its voter's seal clock, which lags on a machine that was off for long. So an operation's age counts from its
+//! arrival at this node, if that is later than its first ballot.
 
 use super::{seal::Contents, *};
+
+/// Whose view of an operation's age decides.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum AgeBy {
+    /// This node's own view, by which it proposes seals.
+    Arrival,
+    /// The view that all nodes share, by which this node judges their seals. A node that got an operation late must not block
+    /// its expiry.
+    Ballots,
+}
 
 impl Governance {
     /// The operations and batches that a seal dated `clock` would expire, with the times of their bases.
@@ -11,23 +24,51 @@ impl Governance {
         self.by_base.iter().take_while(move |(base, _)| history::has_expired(*base, clock))
     }
 
-    /// Whether an operation or batch was first voted on within the last 30 days, and is based on one of the newest
+    /// Notes when the open operations have arrived, as far as their base is older than a day at `clock`. `stored_at` is asked once
+    /// for each operation.
+    pub(crate) fn note_arrivals(&mut self, clock: u64, stored_at: &dyn Fn(&Id) -> Option<u64>) {
+        let is_old = |(base, _): &&(u64, Id)| clock.saturating_sub(*base) > BASE_AGE_MAX.as_secs();
+
+        let mut arrivals = OrdMap::new();
+        for (_, id) in self.by_base.iter().take_while(is_old) {
+            if self.operations.contains_key(id) {
+                let known = self.arrivals.get(id).copied();
+                arrivals.insert(*id, known.or_else(|| stored_at(id)).unwrap_or(0));
+            }
+        }
+        self.arrivals = arrivals;
+    }
+
+    /// The time from which the age of an operation counts at `clock`. `None` if it has no ballot, or is abandoned.
+    pub(super) fn proposed_at(&self, id: &Id, clock: u64, by: AgeBy) -> Option<u64> {
+        let proposal = self.operations.get(id).filter(|it| !self.is_abandoned(it))?;
+        let ballots = proposal.cast.values().filter_map(|cast| cast.ballot.as_ballot());
+        let first_vote = ballots.map(|ballot| ballot.sequence / 1000).min()?;
+
+        // An arrival far in the future was noted by a wrong clock.
+        let arrival = self.arrivals.get(id).copied().unwrap_or(0);
+        if by == AgeBy::Ballots || history::has_expired(clock, arrival) {
+            return Some(first_vote);
+        }
+        Some(first_vote.max(arrival))
+    }
+
+    /// Whether an operation or batch was proposed within the last 30 days, and is based on one of the newest
     /// seals. The second condition keeps a participant from stopping seal time by voting again and again.
-    pub(super) fn is_recent(&self, (base, id): &(u64, Id), clock: u64) -> bool {
-        let first_vote = |id: &Id| {
-            let ballots =
-                self.operations.get(id).filter(|it| !self.is_abandoned(it))?.cast.values();
-            ballots.filter_map(|cast| Some(cast.ballot.as_ballot()?.sequence / 1000)).min()
-        };
-        let is_new = |voted: u64| !history::has_expired(voted, clock);
-        *base >= self.past.oldest_time_of(RECENT_SEALS)
-            && self.operations_behind(id).iter().find_map(first_vote).is_some_and(is_new)
+    pub(super) fn is_recent(&self, (base, id): &(u64, Id), clock: u64, by: AgeBy) -> bool {
+        if *base < self.past.oldest_time_of(RECENT_SEALS) {
+            return false;
+        }
+
+        let operations = self.operations_behind(id);
+        let proposed_at = operations.iter().find_map(|id| self.proposed_at(id, clock, by));
+        proposed_at.is_some_and(|time| !history::has_expired(time, clock))
     }
 
     /// Whether a seal with this date would expire an operation that is recent at `clock`. A seal that only expires
     /// operations has to wait until that operation is decided or old.
-    pub(crate) fn would_expire_recent(&self, date: u64, clock: u64) -> bool {
-        self.expiring(date).any(|one| self.is_recent(one, clock))
+    pub(crate) fn would_expire_recent(&self, date: u64, clock: u64, by: AgeBy) -> bool {
+        self.expiring(date).any(|one| self.is_recent(one, clock, by))
     }
 
     /// The time of a seal with these contents, made at `clock`. `is_slow`: its signatures may take days, in which more
@@ -43,7 +84,8 @@ impl Governance {
         let applied: OrdSet<Id> =
             contents.operations.iter().chain(&contents.batches).copied().collect();
         let mut open = self.expiring(clock).filter(|(_, id)| !applied.contains(id));
-        let spared = open.find(|one| self.is_recent(one, clock)).map(|(base, _)| *base);
+        let spared =
+            open.find(|one| self.is_recent(one, clock, AgeBy::Arrival)).map(|(base, _)| *base);
         let unknown = is_slow && history::has_expired(newest, clock);
         let Some(base) = spared.or(unknown.then_some(newest)) else { return clock.max(newest + 1) };
 
@@ -58,7 +100,7 @@ impl Governance {
     fn date_of_ending(&self, earliest: u64, clock: u64) -> u64 {
         // A loan ends even if that expires an operation. Otherwise its delegate could prolong it by proposing.
         match self.ends.get_min() {
-            Some((until, _)) if self.would_expire_recent(clock, clock) => {
+            Some((until, _)) if self.would_expire_recent(clock, clock, AgeBy::Arrival) => {
                 (*until).max(earliest).min(clock)
             }
             _ => clock,

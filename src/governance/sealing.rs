@@ -13,6 +13,7 @@ use super::{
     covered::Cover,
     operation::{Change, Register},
     seal::{Certificate, CertificateRefusal, Contents, Seal, SealRecord, node_in},
+    seal_date::AgeBy,
     *,
 };
 use crate::{page::Changes, time::date, util::collect::CollectTree as _};
@@ -165,7 +166,8 @@ impl Governance {
     pub fn would_end(&self, proposal: &SealProposal, clock: u64) -> bool {
         let is_applied = |id: &Id| proposal.contents.operations.contains(id);
         let is_spared = |one: &(u64, Id)| {
-            !history::has_expired(one.0, proposal.seal.time) && self.is_recent(one, clock)
+            !history::has_expired(one.0, proposal.seal.time)
+                && self.is_recent(one, clock, AgeBy::Arrival)
         };
         let mut old = self.expiring(clock).filter(|one| !is_spared(one));
         self.ends.get_min().is_some_and(|(until, _)| *until <= clock)
@@ -213,7 +215,8 @@ impl Governance {
     /// Whether a seal made at `clock` would change anything: statements to apply, or a window that
     /// closes (S6).
     fn has_something_to_seal(&self, clock: u64) -> bool {
-        self.expiring(clock).next().is_some() && !self.would_expire_recent(clock, clock)
+        self.expiring(clock).next().is_some()
+            && !self.would_expire_recent(clock, clock, AgeBy::Arrival)
             || self.has_changes_to_seal(clock)
     }
 

@@ -6,7 +6,9 @@ use crate::{
         Api,
         quorum::{Attendance, Seats},
     },
-    governance::{Governance, sealing::Unready, statement::Statement, tally::voters_needed},
+    governance::{
+        Governance, seal_date::AgeBy, sealing::Unready, statement::Statement, tally::voters_needed,
+    },
     key::PublicKey,
     limits::{BASE_AGE_MAX, BASE_SEAL_TIMEOUT},
     page::genesis::reaches,
@@ -43,7 +45,7 @@ pub(super) fn of(api: Api<'_>, page: &Governance, author: &PublicKey) -> NextSea
     NextSeal {
         renews_base: age > BASE_AGE_MAX.as_secs()
             && !page.page().is_demonstration()
-            && !page.would_expire_recent(clock, clock),
+            && !page.would_expire_recent(clock, clock, AgeBy::Arrival),
         frees_slots: page.seal_frees_slots(author),
         decides_alone: seals_alone && ratifies_alone,
         needs_presence,
