@@ -1,0 +1,246 @@
+"""`status`, the console and the metrics report a page that does not catch up or does not seal, and no healthy page.
+
+The daemons measure these waits by the monotonic clock, which the lab does not move. So all clubs start together, and wait side by side.
+The overdue seals need DJDNS_RELEASED=PROGRAM, a build of version 0.7.
+"""
+
+import concurrent.futures
+import html
+import itertools
+import re
+import subprocess
+import time
+
+import lab
+from laptops import CLUB
+from members import LAGGING, OVERDUE, RELEASED, Members, needs_released
+from nodes import poll
+
+THREE, FOUR = ("ann", "ben", "cleo"), ("ann", "ben", "cleo", "dan")
+LAG_SECONDS, OVERDUE_SECONDS = 120, 300
+# The most lines about failed requests in a minute.
+FAILURES_LOGGED_MAX = 12
+
+
+def stalled_pages(machine):
+    metrics = machine.curl("http://127.0.0.1:8053/metrics").text
+    values = re.findall(r"(?m)^djdns_pages_stalled(?:\{.*\})? (\S+)$", metrics)
+    assert values, "the metrics have no gauge djdns_pages_stalled"
+    return sum(map(float, values))
+
+
+def console_home(machine):
+    """The text of the console's first view."""
+    with machine.spawn("djdns", "open", "--print", stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True) as console:
+        try:
+            page = machine.execute("curl", "-sSL", "--cookie-jar", "cookies", console.stdout.readline().strip()).stdout
+        finally:
+            console.terminate()
+    return " ".join(html.unescape(re.sub(r"<[^>]*>", " ", page)).split())
+
+
+class ReplacedLaptop:
+    """A club of the released version that is stuck. Only the new laptop of `owner` has the program under test.
+
+    Her old laptop proposed a seal and signed it once. Her friends locked on that seal, and were off when she named the new laptop.
+    """
+
+    def __init__(self):
+        club = self.club = Members(THREE, released=THREE)
+        club.propose("ann", "ben", "www")
+        club.wait_until_final("www")
+        owner = club.proposer(club["ann"].page())
+        first, second = self.friends = [name for name in THREE if name != owner]
+        backup = club.back_up(owner)
+
+        def wait_for_signatures(percent):
+            club.wait_for(lambda: f"{percent} % of" in club[first].says("explain", f"wiki.{CLUB}"), f"{percent} % of the signatures")
+
+        club.only(owner, first)
+        club.propose(first, owner, "wiki")
+        wait_for_signatures(33)
+        club.only(first, second)
+        wait_for_signatures(83)
+
+        club.only()
+        self.owner = club.replace_machine(owner, is_released=False)
+        self.owner.must("restore", backup)
+        self.owner.switch_on()
+        self.owner.must("host", CLUB, "--old-node-lost")
+        self.since = time.monotonic()
+        club.only(*THREE)
+
+        self.early_status, self.early_renewal = self.owner.status(), self.owner.attempt("page", "renew", CLUB)
+
+    def wait_until_overdue(self):
+        seconds = max(0, self.since + OVERDUE_SECONDS - time.monotonic()) + lab.PATIENCE
+        self.club.wait_for(lambda: OVERDUE in self.owner.status(), "the overdue seal", seconds)
+
+
+def live_healthily():
+    """Makes changes for longer than both waits, while one laptop after the other is off. Returns the false alarms."""
+    club, alarms = Members(FOUR), []
+
+    def watch(seconds):
+        end = time.monotonic() + seconds
+        while time.monotonic() < end:
+            statuses = {name: club[name].status() for name in club.running()}
+            alarms.extend(f"{name}: {status}" for name, status in statuses.items() if LAGGING in status or OVERDUE in status)
+            time.sleep(4)
+
+    # Ann's machine stays on, so that none of her timers starts anew.
+    end = time.monotonic() + OVERDUE_SECONDS + 30
+    for number, absent in enumerate(itertools.cycle(FOUR[1:])):
+        present = [name for name in FOUR if name != absent]
+        club.only(*present)
+        club.propose("ann", present[1], f"n{number}")
+        club.wait_until_final(f"n{number}")
+        watch(25)
+        if time.monotonic() > end:
+            club.only()
+            return alarms
+
+
+def wait_for_friends():
+    """A seal waits for a laptop that is off for longer than both waits, and then comes on. Returns the false alarms."""
+    club = Members(THREE)
+    club.only("ann", "ben")
+    club.propose("ann", "ben", "www")
+
+    def alarms():
+        statuses = {name: club[name].status() for name in club.running()}
+        return [f"{name}: {status}" for name, status in statuses.items() if LAGGING in status or OVERDUE in status]
+
+    found = poll(alarms, OVERDUE_SECONDS + 20, pause=10)
+    club.only(*THREE)
+    found += alarms()
+    club.wait_until_final("www")
+    found += alarms()
+    club.only()
+    return found
+
+
+def setUpModule():
+    global renewed, updated, healthy, waiting
+    # The first club makes the lab, so it is not made by a thread.
+    LargePackets.club = Members(FOUR)
+    threads = concurrent.futures.ThreadPoolExecutor(4)
+    healthy, waiting = threads.submit(live_healthily), threads.submit(wait_for_friends)
+    if RELEASED:
+        renewed, updated = threads.submit(ReplacedLaptop), threads.submit(ReplacedLaptop)
+
+
+class LargePackets(lab.Test):
+    """Dan's network loses large packets, after his machine has connected."""
+
+    @classmethod
+    def setUpClass(cls):
+        cls.dan = cls.club["dan"]
+        cls.dan.switch_off()
+        cls.dan.switch_on("-v")
+        assert cls.club.meet(*FOUR)
+        cls.club.propose("ann", "dan", "www")
+        cls.club.wait_until_final("www")
+
+        cls.log_start, cls.since = cls.dan.log.stat().st_size, time.monotonic()
+        rule = 'iifname != "lo" meta length > 900 drop'
+        cls.dan.execute("nft", f"table inet narrow {{ chain arriving {{ type filter hook input priority filter; {rule}; }}; }}")
+        cls.club.propose("ann", "ben", "large", "TXT", *["x" * 250] * 6)
+        cls.club.wait_until_final("large", *THREE)
+
+    def test_status_reports_it_after_two_minutes(self):
+        self.club.wait_for(lambda: LAGGING in self.dan.status(), "the problem", LAG_SECONDS + lab.PATIENCE)
+        self.assertGreaterEqual(time.monotonic() - self.since, LAG_SECONDS)
+        self.assertNotIn("all is well", self.dan.status())
+        self.assertFalse(self.dan.is_final("large"))
+
+    def test_the_console_reports_it(self):
+        self.assertIn(LAGGING, console_home(self.dan))
+
+    def test_the_metrics_report_it(self):
+        self.assertGreater(stalled_pages(self.dan), 0)
+        self.assertEqual(stalled_pages(self.club["ann"]), 0)
+
+    def test_the_other_members_have_no_problem(self):
+        for name in THREE:
+            self.assertNotRegex(self.club[name].status(), f"{LAGGING}|{OVERDUE}")
+
+    def test_the_log_names_the_failed_requests(self):
+        log = self.dan.log.read_bytes()[self.log_start :].decode()
+        lines = [line for line in log.splitlines() if "a request failed" in line]
+        self.assertTrue(lines, log[-3000:])
+        for line in lines:
+            self.assertRegex(line, r"\bpage=\S")
+            self.assertRegex(line, r"\bpeer=\S")
+        self.assertLessEqual(len(lines), FAILURES_LOGGED_MAX * (1 + (time.monotonic() - self.since) / 60), lines)
+
+    def test_the_problem_ends_when_the_packets_pass(self):
+        self.dan.execute("nft", "delete table inet narrow")
+        self.club.wait_until_final("large", "dan", seconds=2 * lab.PATIENCE)
+        self.club.wait_for(lambda: LAGGING not in self.dan.status(), "the problem's end", 10)
+
+    def test_the_metrics_are_well_again(self):
+        self.assertEqual(stalled_pages(self.dan), 0)
+
+
+@needs_released
+class OverdueSeal(lab.Test):
+    @classmethod
+    def setUpClass(cls):
+        cls.renewed, cls.updated = renewed.result(), updated.result()
+
+    def test_a_young_seal_is_no_problem(self):
+        self.assertNotIn(OVERDUE, self.renewed.early_status)
+        self.assertIn("needs no renewal", self.renewed.early_renewal.stderr)
+
+    def test_status_reports_it_after_five_minutes(self):
+        self.renewed.wait_until_overdue()
+        self.assertGreaterEqual(time.monotonic() - self.renewed.since, OVERDUE_SECONDS)
+        self.assertNotIn("all is well", self.renewed.owner.status())
+        self.assertIn("djdns page renew", self.renewed.owner.status())
+
+    def test_the_console_reports_it(self):
+        self.assertIn(OVERDUE, console_home(self.renewed.owner))
+
+    def test_the_metrics_report_it(self):
+        self.assertGreater(stalled_pages(self.renewed.owner), 0)
+
+    def test_the_members_renew_the_page(self):
+        club, owner, friends = self.renewed.club, self.renewed.owner, self.renewed.friends
+        successor = owner.must("page", "renew", CLUB).split()[0]
+        for name in friends:
+            club.wait_for(lambda name=name: successor[:8] in club[name].says("page", "successors", CLUB), f"the successor at {name}'s")
+            club[name].must("page", "switch", CLUB, successor[:8], "--yes")
+
+        club.propose(owner.name, friends[0], "nas")
+        club.wait_until_final("nas")
+        for name in THREE:
+            self.assertEqual(club[name].page()["page_id"], successor)
+            self.assertIn("192.0.2.80", club[name].run("resolve", f"www.{CLUB}"))
+        club.wait_for(lambda: OVERDUE not in owner.status(), "the problem's end", 10)
+
+    def test_the_page_goes_on_after_the_update(self):
+        club, owner = self.updated.club, self.updated.owner
+        self.updated.wait_until_overdue()
+        for name in self.updated.friends:
+            club[name].update()
+
+        club.wait_until_final("wiki", seconds=2 * lab.PATIENCE)
+        club.propose(owner.name, self.updated.friends[0], "nas")
+        club.wait_until_final("nas")
+        for name in THREE:
+            self.assertEqual(club[name].page()["page_id"], club.id)
+            self.assertNotIn(OVERDUE, club[name].status())
+
+
+class WellClubs(lab.Test):
+    """The classes run in alphabetical order, and these clubs take longest."""
+
+    def test_changes_and_holidays_raise_no_problem(self):
+        self.assertEqual(healthy.result(), [])
+
+    def test_a_seal_without_a_quorum_online_is_not_overdue(self):
+        self.assertEqual(waiting.result(), [])
+
+
+lab.main()
