@@ -57,15 +57,15 @@ mod alarm;
 pub(crate) mod anchors;
 mod announced;
 mod append_seal;
-pub(crate) mod behind;
 mod carrying;
 mod changes;
-mod consensus;
+pub(crate) mod consensus;
 mod content_store;
 mod copied_home;
 pub(crate) mod damage;
 pub(crate) mod dht_memory;
 pub(crate) mod directory;
+mod doubts;
 mod entry_index;
 pub mod env;
 pub(crate) mod export_snapshot;
@@ -99,7 +99,6 @@ mod partial_state;
 pub mod petitions;
 pub(crate) mod predecessors;
 pub mod publish;
-mod recall;
 pub(crate) mod remote;
 pub(crate) mod remove_page;
 mod repair;
@@ -407,8 +406,7 @@ impl Node {
             log_lookups: Opaque::default(),
             opened_at,
         });
-        let is_copy = node.open_recall()?;
-        node.open_behind(is_copy)?;
+        node.open_doubts()?;
         node.load_light_copies();
         node.load_pages(progress)?;
         // A damaged page does not take its checkpoint.

@@ -15,6 +15,7 @@ pub(crate) mod carried;
 mod exchange;
 
 use super::{
+    lent_seats::Risk,
     rounds::{
         Action, Electorate, Judgement, Memory, Rounds, Vote,
         messages::{SignedProposal, SignedVote, Value},
@@ -261,7 +262,12 @@ impl OpenHeight {
 
     /// Whether this node has a seat, and may not vote.
     fn is_silent(&self) -> bool {
-        self.has_seat() && (self.is_doubled() || !self.may_vote())
+        self.has_seat() && (self.may_fork() || !self.may_vote())
+    }
+
+    /// The power of the seats that vote through this node.
+    pub(crate) fn own_power(&self) -> u64 {
+        self.electorate.power.get(&self.rounds.me()).copied().unwrap_or_default()
     }
 
     fn has_seat(&self) -> bool {
@@ -346,9 +352,16 @@ impl OpenHeight {
         self.listed.get(id)
     }
 
-    /// Whether two votes of this node's key contradict each other: another node has the same key.
+    /// Whether two votes of this node's key contradict each other: the node has forgotten a vote, or another node has its key.
     pub fn is_doubled(&self) -> bool {
         self.contradicting.contains(&self.rounds.me())
+    }
+
+    /// Whether this node's key has voted twice, and has the power to complete two seals of one height. A weaker node keeps voting,
+    /// because the page may need it, and its seats already count as faulty (S2).
+    pub(crate) fn may_fork(&self) -> bool {
+        let Electorate { quorum, total, .. } = self.electorate;
+        self.is_doubled() && Risk::with_power(self.own_power(), quorum, total) >= Some(Risk::Fork)
     }
 
     /// Other nodes that voted for two seals in one step, which no honest node does (S2).
@@ -650,16 +663,11 @@ impl OpenHeight {
     }
 }
 
-/// For the log: the round, and each node's votes in it.
+/// For the log: the round, its step, the power that has signed, and the nodes that are awaited.
 impl fmt::Display for OpenHeight {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let round = self.rounds.round();
-        write!(f, "height {}, round {round}, may vote: {}", self.place.height, self.may_vote())?;
-        for vote in self.votes.values().filter(|vote| vote.round == round) {
-            let node = Id::from_bytes(vote.node.0);
-            write!(f, "; {} step {}: {}", node.short(), vote.step, vote.seal.short())?;
-        }
-        Ok(())
+        write!(f, "height {}, ", self.place.height)?;
+        self.rounds.describe(f, &self.electorate)
     }
 }
 

@@ -85,3 +85,8 @@ pub(crate) const FILE_VISITS_MAX: usize = 64;
 pub(crate) const ROUTE_STOPS_MAX: usize = 6;
 /// The rounds that a file may end without a pause (choice: a bound on the work for one file).
 pub(crate) const ROUNDS_ENDED_BY_FILE_MAX: u32 = 48;
+
+/// How long a seal may be due with a quorum online before that is a problem (choice: dozens of rounds).
+pub(crate) const SEAL_OVERDUE_TIME: Duration = Duration::from_secs(300);
+/// How long fetching what a node with a seat has shown may make no progress before that is a problem (choice: several timeouts).
+pub(crate) const SYNC_STALL_TIME: Duration = Duration::from_secs(120);

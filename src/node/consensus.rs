@@ -1,12 +1,16 @@
 //! Takes part in deciding the next seal of each page, together with the other nodes of its seats (S3, S5).
 //!
 //! [`OpenHeight`] decides what to say. Here it gets the page, the clocks and a journal, and what it says is stored before
-//! a peer can see it.
+//! a peer can see it. The module `decision` says whether this node takes part, and `step` carries that out.
 
+pub(crate) mod decision;
+pub(super) mod overdue;
+mod step;
+
+use self::decision::SealWait;
 use super::{
     Node, State,
     append_seal::SealOrigin,
-    flow,
     log::replay::{Cause, Note},
     sentence,
     state::CarriedFile,
@@ -18,10 +22,10 @@ use crate::{
     },
     governance::{
         Governance,
-        height::{Clocks, News, OpenHeight, OpenRounds, Stepped},
+        height::{Clocks, News, OpenHeight, OpenRounds},
         rounds::{messages::RoundMessages, progress::Progress, waiting::Online},
         seal::SealRecord,
-        sealing::{SealProposal, Unready},
+        sealing::SealProposal,
     },
     id::Id,
     key::PublicKey,
@@ -40,127 +44,6 @@ impl HeldBack {
 }
 
 impl Node {
-    /// Does what this node can do now for the next seal of a page. Returns whether there is a new one.
-    ///
-    /// `is_due`: by this node's own state and clock, something is to be sealed.
-    pub(super) fn step_height(
-        &self,
-        state: &mut State,
-        id: &Id,
-        is_due: bool,
-        now: Timestamp,
-    ) -> bool {
-        let Some(page) = state.page(id).cloned() else { return false };
-        if self.has_stopped_signing(state, &page) {
-            return false;
-        }
-        let Some(mut height) = self.take_height(state, &page) else { return false };
-        self.recall_votes(state, &page, &mut height);
-
-        let clocks = Clocks { unix: self.seal_time(&page, now).0, ticks: self.tick().0 };
-        let entry = state.of(id);
-        entry.online = entry.online_now(Clocks { unix: now.0, ..clocks });
-        if entry.peers.is_tracked {
-            height.note_online(&entry.online, clocks.unix);
-        }
-
-        let was_open = height.is_open();
-        let electorate = height.electorate();
-        let power = electorate.power.get(&self.key().raw()).copied().unwrap_or_default();
-        let is_alone = power >= electorate.quorum;
-        let behind = is_alone.then(|| self.behind_problem(state, &page)).flatten();
-        let is_delayed = || behind.is_some() || self.must_wait_to_seal(id);
-
-        // A machine that was off for a month gives a new proposal an old date. By file, a seal that only expires operations
-        // would end that proposal before its voters have seen it (S10).
-        let is_by_file = state.of(id).online.is_by_file;
-        if is_by_file && !page.has_changes_to_seal(clocks.unix) {
-            height.rest();
-        } else if is_due && power > 0 && !(is_alone && is_delayed()) {
-            height.start(self.tick().0);
-        } else if page.check_ready(clocks.unix) == Err(Unready::Nothing) {
-            height.rest();
-        }
-
-        let must_wait = match is_alone {
-            true => is_delayed(),
-            false => power > 0 && (height.is_doubled() || !height.may_vote()),
-        };
-        if must_wait {
-            tracing::debug!(page = %id, "waits: {height}");
-            let restored = (!is_alone && state.is_restored(id)).then_some(HeldBack::Restored);
-            let reason = height.is_doubled().then_some(HeldBack::KeyUsedTwice).or(restored);
-            let entry = state.of(id);
-            entry.held_back = reason.map(|reason| reason.into_problem(&page)).or(behind);
-            entry.next_seal = Some(now.next()).filter(|_| is_due).or(entry.next_seal);
-            entry.height = Some(height);
-            // The sync engine then asks the other nodes for their votes.
-            if is_due && !is_alone {
-                self.notify_change(id);
-            }
-            return false;
-        }
-
-        state.of(id).has_recalled |= power > 0 && !is_alone;
-        let find_statement = self.logged_statements(&page);
-        let mut held_back = None;
-        let mut may_propose = |proposal: &SealProposal| match self
-            .may_sign(&page, proposal, is_alone, now)
-            .map_err(|reason| reason.into_problem(&page))
-        {
-            Ok(()) => true,
-            Err(why) => {
-                tracing::debug!(page = %id, "not sealed: {why}");
-                held_back = Some(why);
-                false
-            }
-        };
-
-        // A node that seals alone takes no proposal from a peer, and syncs after its start (S5).
-        let sync_wait = &mut state.of(id).sync_wait;
-        height.note_syncing(power > 0 && !is_alone && sync_wait.applies(&page, Tick(clocks.ticks)));
-
-        let proposed = height.own_proposal();
-        let stepped = height.step(&page, &self.key, clocks, &find_statement, &mut may_propose);
-        let has_begun_waiting = height.awaits_sync() && sync_wait.begin(Tick(clocks.ticks));
-        let Stepped { has_spoken, decided } = stepped;
-        tracing::debug!(page = %id, has_spoken, is_decided = decided.is_some(), "{height}");
-        state.of(id).held_back = held_back;
-
-        if let Some((record, proposal)) = decided {
-            // The statements that only the open height has are written with the seal.
-            state.of(id).height = Some(height);
-            let is_written = self.write_seal(state, &record, &proposal, now);
-            state.of(id).height = None;
-            return is_written;
-        }
-
-        if has_spoken && !is_alone {
-            // A proposal that no peer has yet would be lost in a crash, and its round could only time out.
-            if height.own_proposal() != proposed {
-                self.store_carried(&mut state.of(id).carried, id, Some(&height));
-            }
-            let journal = height.journal();
-            if let Err(error) = self.store.note_open_height(id, &self.key().raw(), &journal) {
-                // No peer may see what is not stored. The node begins again with what it stored before.
-                tracing::error!(page = %id, "a vote could not be recorded: {error}");
-                return false;
-            }
-        }
-        if has_spoken {
-            let _page = flow::page_span(id).entered();
-            tracing::debug!(target: flow::TARGET, "voted on the next seal: {height}");
-        }
-
-        // The sync engine runs all timers, including the wait for the first proposal.
-        let has_opened = !was_open && height.is_open();
-        state.of(id).height = Some(height);
-        if has_spoken || has_opened || has_begun_waiting {
-            self.notify_change(id);
-        }
-        false
-    }
-
     /// The height above the newest seal: as it was left, as stored before a restart, or a new one. None if this node
     /// must not vote there.
     pub(super) fn take_height(&self, state: &mut State, page: &Governance) -> Option<OpenHeight> {
@@ -183,7 +66,7 @@ impl Node {
 
         let mut height = self
             .restore_height(page)
-            .map_err(|why| entry.held_back = Some(why.into_problem(page)))
+            .map_err(|why| entry.seal_wait = Some(SealWait::HeldBack(why)))
             .ok()?;
         self.load_carried(entry, &id, &mut height);
         Some(height)
@@ -301,11 +184,17 @@ impl Node {
         let time = Timestamp(now.unix);
         self.resume_height(&mut state, id);
 
+        // A node that may have forgotten votes asks its peers as soon as they connect, also while no seal is due (S5).
+        let is_asking = self.ask_for_votes(&mut state, id, time);
         let entry = state.pages.get_mut(id)?;
+        if is_asking && entry.open_rounds(time).is_none() {
+            return entry.height.as_ref().map(OpenHeight::exchange);
+        }
+
         let has_other_nodes = entry.online != entry.online_now(now);
         let has_synced = entry.is_sync_wait_over(Tick(now.ticks));
         if entry.open_rounds(time)?.wake_at <= now.ticks || has_other_nodes || has_synced {
-            self.step_height(&mut state, id, false, time);
+            self.advance_seal(&mut state, id, false, time);
             if has_other_nodes {
                 self.change_counter.raise();
             }
@@ -322,6 +211,18 @@ impl Node {
             self.signal_online(&mut state, id, time);
         }
         Some(OpenRounds { wake_at, ..open })
+    }
+
+    /// Opens the height of a page on which this node may have forgotten votes. Returns whether it still needs responses of peers.
+    fn ask_for_votes(&self, state: &mut State, id: &Id, now: Timestamp) -> bool {
+        let is_doubted = |state: &State| state.doubts.has_votes(id);
+        let has_seat = |page: &Governance| page.is_named(&self.key()) && !self.seals_alone(page);
+        if !is_doubted(state) || !state.page(id).is_some_and(has_seat) {
+            return false;
+        }
+
+        self.advance_seal(state, id, false, now);
+        is_doubted(state)
     }
 
     /// Opens the height of a page if messages about it were stored before the start.
@@ -405,7 +306,7 @@ impl Node {
 
         if received? {
             state.of(id).sync_wait.note_sender(&page, *peer);
-            let is_sealed = self.step_height(&mut state, id, false, self.timestamp());
+            let is_sealed = self.advance_seal(&mut state, id, false, self.timestamp());
             // Nodes that are not connected to this peer get its votes through this node.
             if !is_sealed && !is_answer {
                 self.notify_change(id);

@@ -29,8 +29,8 @@ impl Node {
         self.field(&page.page().id()).picture(page, self.now())
     }
 
-    /// Once a minute: attests what is due, drops expired attestations, and serves each page as
-    /// fresh or stale.
+    /// Once a minute: attests what is due, drops expired attestations, serves each page as
+    /// fresh or stale, and notes which seals are overdue.
     pub(crate) fn keep_all_fresh(&self, state: &mut State, now: Timestamp) {
         if (state.freshness_checked..state.freshness_checked + FRESHNESS_LOOK_INTERVAL)
             .contains(&now)
@@ -45,6 +45,7 @@ impl Node {
                 self.attestations_changed(state, &id, now);
             }
             self.keep_fresh(state, &id, now);
+            self.watch_seal(state.of(&id), now);
         }
     }
 

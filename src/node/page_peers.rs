@@ -53,6 +53,11 @@ impl PagePeers {
         self.nodes = nodes.iter().copied().collect_tree();
     }
 
+    /// Whether a node is connected.
+    pub fn has(&self, node: &PublicKey) -> bool {
+        self.nodes.contains(node)
+    }
+
     /// Whether any peer of the page was connected since the start.
     pub fn has_met(&self) -> bool {
         self.met_at.is_some()

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use super::{Node, State, state::PageState};
+use super::{Node, State};
 use crate::{
     api::problem::{HeldBack, Problem},
     governance::{
@@ -101,7 +101,7 @@ impl Node {
             }
         }
 
-        self.step_height(state, id, ready.is_ok(), now)
+        self.advance_seal(state, id, ready.is_ok(), now)
     }
 
     /// Refuses a proposal of this node if its clock may be wrong, or if it signed another seal at
@@ -142,8 +142,8 @@ impl Node {
     /// Why pages that this node could seal are not sealed.
     pub fn held(&self) -> Vec<(Id, String)> {
         let state = self.state();
-        let why = |(id, page): (&Id, &PageState)| Some((*id, page.held_back.as_ref()?.to_string()));
-        state.pages.iter().filter_map(why).collect()
+        let why = |id: &Id| Some((*id, self.wait_problem(&state, id)?.to_string()));
+        state.pages.keys().filter_map(why).collect()
     }
 
     /// Why a page that this node could seal is not sealed.
@@ -153,7 +153,7 @@ impl Node {
 
     /// The same as data.
     pub(crate) fn held_back_problem(&self, id: &Id) -> Option<Problem> {
-        self.state().pages.get(id)?.held_back.clone()
+        self.wait_problem(&self.state(), id)
     }
 
     /// Shows a page under a new seal.
@@ -169,7 +169,7 @@ impl Node {
         held.below = held.governance.as_ref().map(|before| before.page().clone());
         // The seal may be one that the log had lost (S5).
         if held.voted > held.below.as_ref().map(crate::page::Page::height) {
-            held.held_back = None;
+            held.seal_wait = None;
         }
         held.attestations.sealed(&page, seal, certificate);
 

@@ -6,14 +6,19 @@ use std::{
 };
 
 use super::{
-    NodeNotice, anchors::Anchors, damage::Damage, directory::Directory, light::state::LightState,
-    log::repair::Repair, page_peers::PagePeers, partial_state::PartialState, recall::Recall,
+    NodeNotice,
+    anchors::Anchors,
+    consensus::{decision::SealWait, overdue::SealWatch},
+    damage::Damage,
+    directory::Directory,
+    doubts::Doubts,
+    light::state::LightState,
+    log::repair::Repair,
+    page_peers::PagePeers,
+    partial_state::PartialState,
 };
 use crate::{
-    api::{
-        problem::Problem,
-        trust::{FalseSeal, Hole, HoleCause},
-    },
+    api::trust::{FalseSeal, Hole, HoleCause},
     dns::PageView,
     governance::{
         Governance,
@@ -47,10 +52,8 @@ pub(crate) struct State {
     pub freshness_checked: Timestamp,
     /// Whether the view is built, and follows every change.
     pub is_shown: bool,
-    /// The pages on which the vote journal may be outdated (S5).
-    pub recall: Recall,
-    /// The pages on which this node may be behind (S5).
-    pub behind: super::behind::Uncompared,
+    /// What this node may have forgotten about its pages (S5).
+    pub doubts: Doubts,
     /// Which pages keep their whole history (N13).
     pub history: super::history::settings::Settings,
     /// The page of the last download that was checked, if it does not fit in memory.
@@ -80,8 +83,12 @@ pub(crate) struct PageState {
     pub open_set: Option<Arc<Trie>>,
     /// When to try to seal it. None if this node has no seat there.
     pub next_seal: Option<Timestamp>,
-    /// Why this node does not seal it although it could.
-    pub held_back: Option<Problem>,
+    /// Why this node did nothing for its next seal at the last step.
+    pub seal_wait: Option<SealWait>,
+    /// For how long its next seal has been due with a quorum online (S8).
+    pub seal_watch: SealWatch,
+    /// The state of its next seal that was last logged.
+    pub logged_step: String,
     /// The votes of the nodes of its seats on its next seal (S3).
     pub height: Option<OpenHeight>,
     /// The stored part of `height` (S9).
@@ -143,7 +150,7 @@ impl PageState {
     /// Sets when to try to seal the page. Nothing that this node knows holds it back until then.
     pub fn seal_at(&mut self, time: Option<Timestamp>) {
         self.next_seal = time;
-        self.held_back = None;
+        self.seal_wait = None;
     }
 
     /// The nodes that are online, by the machine's clock.

@@ -297,7 +297,7 @@ impl<'a> Visitor<'a> {
                 taken = height.take_file(messages, listed, &node.logged_statements(&page));
             }
             // Any old file can be shown to a restored node, so no file ends its wait (S5).
-            if is_meeting && !self.state.may_have_forgotten(&id) {
+            if is_meeting && !self.state.doubts.has(&id) {
                 height.note_recalled();
             }
 
@@ -310,7 +310,7 @@ impl<'a> Visitor<'a> {
 
             let is_due = page.check_ready(node.seal_time(&page, self.now).0).is_ok();
             self.state.of(&id).peers.has_file = is_meeting;
-            let is_sealed = node.step_height(self.state, &id, is_due, self.now);
+            let is_sealed = node.advance_seal(self.state, &id, is_due, self.now);
             self.state.of(&id).peers.has_file = false;
 
             // The seal above a new seal may be due at once.
@@ -427,14 +427,14 @@ impl<'a> Visitor<'a> {
 
     fn silence(&self, height: &OpenHeight) -> Option<Silence> {
         let has_seat = height.electorate().power.contains_key(&self.node.key().raw());
-        if has_seat && !height.may_vote() && self.state.may_have_forgotten(&self.id) {
+        if has_seat && !height.may_vote() && self.state.doubts.has(&self.id) {
             let is_assumed = Platform::CURRENT == Platform::Windows
-                && !self.state.is_restored(&self.id)
-                && !self.state.behind.has(&self.id);
+                && !self.state.doubts.is_restored(&self.id)
+                && !self.state.doubts.has_log(&self.id);
             return Some(if is_assumed { Silence::MayBeCopy } else { Silence::Restored });
         }
 
-        let problem = self.state.pages.get(&self.id)?.held_back.clone()?;
+        let problem = self.node.wait_problem(self.state, &self.id)?;
         Some(Silence::HeldBack(Box::new(problem)))
     }
 }

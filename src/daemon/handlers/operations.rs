@@ -24,6 +24,7 @@ use crate::{
     id::Id,
     key::{PublicKey, RawKey},
     limits::{OPERATION_LIFE, POWER_UNITS},
+    node::consensus::decision::SealWait,
     node::{Node, forks},
     page::entry::RecordSets,
     text::change::diff::full,
@@ -107,7 +108,8 @@ pub(super) fn add_seal_delay(
         Delay::NotDue(due.since(now).as_secs())
     } else if !is_due {
         return;
-    } else if seats.own > 0 && node.is_recalling(&page.page().id()) {
+    } else if seats.own > 0 && node.seal_wait(&page.page().id()) == Some(SealWait::AwaitsResponses)
+    {
         Delay::Recalling
     } else {
         Delay::Imminent

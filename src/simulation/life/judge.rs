@@ -124,9 +124,8 @@ impl Life<'_> {
         for Problem { kind, remedy, .. } in problems::of_sealing(&node) {
             match (kind, remedy) {
                 (ProblemKind::AfterRestore { .. }, Some(Remedy::Host { .. })) => {
-                    if self.host(person, true)? {
-                        self.tell(format!("{name} runs `host --old-node-lost`"));
-                    }
+                    self.host(person, true)?;
+                    self.tell(format!("{name} runs `host --old-node-lost`"));
                 }
                 (ProblemKind::DiskFull, _) => {
                     self.world.members[self.people[person].machine].disk.set_space(None);
@@ -152,7 +151,7 @@ impl Life<'_> {
             let height = page.page().height();
             lines.push(format!("{} ({}) is at height {height}", member.name, member.key.stub()));
 
-            let state = node.state().pages.get(&self.page).and_then(|it| it.height.clone());
+            let state = node.state().of(&self.page).describe_next_seal();
             lines.extend(state.map(|state| format!("  {state}")));
             lines.extend(problems::of_sealing(node).iter().map(|problem| format!("  {problem}")));
         }

@@ -17,8 +17,10 @@ use crate::{
 pub(super) fn held_back(page: &Name, reason: &HeldBack) -> Advice {
     match reason {
         HeldBack::KeyUsedTwice => advice!(
-            "this node does not vote on {page}: another node has the same key, and votes with it";
-            "Stop one of the two nodes, or give it its own data directory"
+            "this node does not vote on {page}: its key has voted twice, and has the power to fork the page";
+            "Either the node has forgotten a vote after a restore, or a copy of its data directory runs elsewhere\n\
+             Stop any such copy. Then stop djdns here, remove `node.key`, start djdns, and run `djdns host {} --old-node-lost`",
+            typed_page(page)
         ),
         HeldBack::Restored => advice!(
             "this node does not vote on {page} yet: it was restored from a backup, and may have voted since";

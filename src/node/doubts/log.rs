@@ -5,13 +5,6 @@
 //!
 //! The node still takes presences, so that participants can name a node.
 
-mod uncompared;
-
-use std::collections::BTreeSet;
-
-use self::uncompared::Pages;
-pub(crate) use self::uncompared::Uncompared;
-use super::{Node, State, sentence};
 use crate::{
     api::{
         problem::{Problem, ProblemKind, Remedy},
@@ -20,50 +13,15 @@ use crate::{
     governance::{Governance, height::OpenHeight},
     id::Id,
     key::PublicKey,
-    limits::BEHIND_NEWCOMERS_MAX,
-    store::{StoreError, Vote, backup::BEHIND_ON_ALL, files},
-    sync::Book,
+    node::{Node, State, sentence},
+    store::{StoreError, Vote, files},
     time::Timestamp,
-    util::collect::CollectTree as _,
 };
 
 impl Node {
-    /// Reads the stored pages of this state. In a copy of a data directory, all pages enter it.
-    pub(super) fn open_behind(&self, is_copy: bool) -> Result<(), StoreError> {
-        let store = &self.store;
-        let stored = store.load(files::BEHIND);
-        let is_all = is_copy || stored == BEHIND_ON_ALL || store.is_lost(files::BEHIND);
-        let line = |line: &str| {
-            let mut words = line.split(' ');
-            let page = Id::from_hex(words.next()?)?;
-            Some((page, words.filter_map(|key| PublicKey::parse(key).ok()).collect_tree()))
-        };
-        let mut pages: Pages =
-            String::from_utf8_lossy(&stored).lines().filter_map(line).collect_tree();
-        if is_all {
-            for page in store.pages()? {
-                pages.entry(page).or_default();
-            }
-        }
-        // Versions before 0.4 have only the list of peers.
-        let knows_peers = || {
-            let book = store.load(files::PEERS);
-            !book.is_empty() && !Book::read(&book, self.key(), 0).is_ok_and(|book| book.is_empty())
-        };
-        let is_unknown = store.is_lost(files::MET) || store.is_lost(files::PEERS);
-        if is_all {
-            self.save_behind(&pages);
-        }
-        self.state().behind = Uncompared { pages, has_had_peer: store.has_file(files::MET) };
-        if !store.has_file(files::MET) && (is_unknown || knows_peers()) {
-            self.note_any_peer();
-        }
-        Ok(())
-    }
-
     /// Notes for good that this node has, or learns of, a peer.
     pub(crate) fn note_any_peer(&self) {
-        if !std::mem::replace(&mut self.state().behind.has_had_peer, true)
+        if !std::mem::replace(&mut self.state().doubts.has_had_peer, true)
             && let Err(error) = self.store.save(files::MET, &[])
         {
             tracing::debug!("cannot save that this node has had a peer: {}", sentence(error));
@@ -73,15 +31,20 @@ impl Node {
 
     /// Ends the state on all pages if no other node can have more, so that a first peer does not stop them later.
     pub(crate) fn continue_if_always_alone(&self) {
-        let behind = &mut self.state().behind;
-        if !behind.has_had_peer && !behind.pages.is_empty() {
-            behind.pages.clear();
-            self.save_behind(&behind.pages);
+        let doubts = &mut self.state().doubts;
+        let pages: Vec<Id> = doubts.pages.keys().copied().filter(|id| doubts.has_log(id)).collect();
+        if doubts.has_had_peer || pages.is_empty() {
+            return;
         }
+
+        for page in pages {
+            doubts.set_log(page, None);
+        }
+        doubts.save_logs(&self.store);
     }
 
     /// Reads the vote journal of a page when the page first names this node.
-    pub(super) fn compare_journal(&self, state: &mut State, page: &Governance) {
+    pub(in crate::node) fn compare_journal(&self, state: &mut State, page: &Governance) {
         let (id, key, store) = (page.page().id(), self.key(), &self.store);
         if state.of(&id).voted.is_some() || !page.is_named(&key) {
             return;
@@ -92,9 +55,8 @@ impl Node {
         let open = open.as_deref().and_then(OpenHeight::height_in);
         let voted = sealed.max(open.map(|open| open.saturating_sub(1))).unwrap_or(0);
         state.of(&id).voted = Some(voted);
-        if self.lost_seal(state, page).is_some() && !state.behind.pages.contains_key(&id) {
-            state.behind.pages.insert(id, BTreeSet::new());
-            self.save_behind(&state.behind.pages);
+        if self.lost_seal(state, page).is_some() && state.doubts.doubt_log(id) {
+            state.doubts.save_logs(&self.store);
         }
     }
 
@@ -110,7 +72,7 @@ impl Node {
         let is_short = self.lost_seal(state, page);
         // Enough nodes of the page have answered before a node votes with them.
         let is_uncompared =
-            state.behind.has_had_peer && state.behind.pages.contains_key(&id) && !held.has_recalled;
+            state.doubts.has_had_peer && state.doubts.has_log(&id) && !held.has_recalled;
         if is_short.is_none() && !is_uncompared
             || page.page().is_demonstration()
             || !page.is_named(&self.key())
@@ -129,34 +91,30 @@ impl Node {
     }
 
     /// Notes that a peer fetches a page from this node.
-    pub(super) fn note_newcomer(&self, id: &Id, peer: &PublicKey) {
-        let pages = &mut self.state().behind.pages;
-        if pages
-            .get_mut(id)
-            .is_some_and(|known| known.len() < BEHIND_NEWCOMERS_MAX && known.insert(*peer))
-        {
-            self.save_behind(pages);
+    pub(in crate::node) fn note_newcomer(&self, id: &Id, peer: &PublicKey) {
+        let doubts = &mut self.state().doubts;
+        if doubts.note_newcomer(id, *peer) {
+            doubts.save_logs(&self.store);
         }
     }
 
     /// Ends the state if one of these peers, which have nothing more for the page, has a copy of its own.
-    pub(super) fn note_peer_in_step(&self, id: &Id, peers: &mut dyn Iterator<Item = &PublicKey>) {
+    pub(in crate::node) fn note_peer_in_step(
+        &self,
+        id: &Id,
+        peers: &mut dyn Iterator<Item = &PublicKey>,
+    ) {
         let mut state = self.state();
-        let (Some(newcomers), Some(page)) = (state.behind.pages.get(id), state.page(id)) else {
-            return;
-        };
-        let counts = |peer: &&PublicKey| {
-            !newcomers.contains(*peer)
-                && (newcomers.len() < BEHIND_NEWCOMERS_MAX || page.is_named(peer))
-        };
+        let Some(page) = state.page(id).filter(|_| state.doubts.has_log(id)) else { return };
+        let counts = |peer: &&PublicKey| state.doubts.is_witness(id, peer, page.is_named(peer));
         if peers.filter(counts).count() > 0
             && self.lost_seal(&state, page).is_none()
             && self.update_journal(page).is_ok()
         {
-            state.behind.pages.remove(id);
-            state.of(id).held_back = None;
+            state.doubts.set_log(*id, None);
+            state.of(id).seal_wait = None;
             self.notify_secondaries(id);
-            self.save_behind(&state.behind.pages);
+            state.doubts.save_logs(&self.store);
         }
     }
 
@@ -180,8 +138,8 @@ impl Node {
             }
             Some(_) => {
                 self.update_journal(page).map_err(Failure::refused)?;
-                state.behind.pages.remove(&id);
-                self.save_behind(&state.behind.pages);
+                state.doubts.set_log(id, None);
+                state.doubts.save_logs(&self.store);
                 self.notify_secondaries(&id);
                 state.of(&id).seal_at(Some(Timestamp::EPOCH));
                 self.seal_in(&mut state, &id, self.timestamp());
@@ -214,24 +172,9 @@ impl Node {
         (!is_rejected).then_some(voted)
     }
 
-    fn seals_alone(&self, page: &Governance) -> bool {
+    pub(in crate::node) fn seals_alone(&self, page: &Governance) -> bool {
         let height = OpenHeight::new(page, &self.key());
         let electorate = height.electorate();
         electorate.power.get(&self.key().raw()).is_some_and(|power| *power >= electorate.quorum)
-    }
-
-    fn save_behind(&self, pages: &Pages) {
-        let line = |(page, newcomers): (&Id, &BTreeSet<PublicKey>)| {
-            let words =
-                [page.to_string()].into_iter().chain(newcomers.iter().map(ToString::to_string));
-            words.collect::<Vec<String>>().join(" ") + "\n"
-        };
-        let lines: String = pages.iter().map(line).collect();
-        if let Err(error) = self.store.save(files::BEHIND, lines.as_bytes()) {
-            tracing::debug!(
-                "cannot save on which pages this node may be behind: {}",
-                sentence(error)
-            );
-        }
     }
 }

@@ -1,0 +1,103 @@
+//! Decides how much a node has to hear from peers before its first vote on a page (S5).
+//!
+//! The vote journal of a restored or copied data directory may lack the last votes of its key.
+//! Peers that have these votes show them when they are asked.
+//!
+//! Only a peer's own response counts. Votes that a peer forwards do not show which votes of this node their signers hold.
+//! The responses are stored, so the peers need not be online together.
+
+use std::{
+    fs::File,
+    path::{Path, PathBuf},
+    time::{Duration, UNIX_EPOCH},
+};
+
+use super::VoteDoubt;
+use crate::{
+    governance::{Governance, height::OpenHeight},
+    id::Id,
+    key::RawKey,
+    node::{Node, State},
+    os::file_system,
+    store::StoreError,
+};
+
+/// By how much a journal's own times may differ (choice: they count in whole seconds).
+const TIMES_DIFFER_SECONDS_MAX: i64 = 1;
+
+/// Whether a file was written by a program that kept its old modification time, as `cp -a` and `rsync -a` do.
+pub(super) fn is_copy(path: &Path) -> bool {
+    let (Ok((changed, _)), Ok(file)) = (file_system::changed_at(path), path.metadata()) else {
+        return false;
+    };
+    changed > file_system::modified_at(&file).saturating_add(TIMES_DIFFER_SECONDS_MAX)
+}
+
+impl Node {
+    /// Stores the state of an open height durably.
+    pub(in crate::node) fn store_journal(
+        &self,
+        page: &Id,
+        height: &OpenHeight,
+    ) -> Result<(), StoreError> {
+        self.store.note_open_height(page, &self.key().raw(), &height.journal())?;
+
+        // After a slow sync, the file was renamed long after it was written, and looks like a copy.
+        if let Some(path) = self.journal_on_host(page).filter(|path| is_copy(path)) {
+            let now = UNIX_EPOCH + Duration::from_millis(self.milliseconds());
+            let file = File::options().write(true).open(&path);
+            if let Err(error) = file.and_then(|file| file.set_modified(now)) {
+                tracing::debug!("cannot set the time of {}: {error}", path.display());
+            }
+        }
+        Ok(())
+    }
+
+    pub(super) fn journal_on_host(&self, page: &Id) -> Option<PathBuf> {
+        self.env.disk.on_host(&self.store.open_height_path(page, &self.key().raw()))
+    }
+
+    /// Sets, in the open height of a page, whose answers this node needs before it votes, and stores
+    /// the answers that it has after a restore.
+    pub(in crate::node) fn recall_votes(
+        &self,
+        state: &mut State,
+        page: &Governance,
+        open: &mut OpenHeight,
+    ) {
+        let id = page.page().id();
+        let head = page.page().head();
+        if state.of(&id).has_recalled {
+            open.note_recalled();
+        }
+
+        let Some(doubt) = state.doubts.votes(&id) else { return open.note_waited() };
+        if doubt.is_over(&head) || doubt.trusts_one_peer(self.uptime()) {
+            open.note_waited();
+        }
+        if doubt.height == head.height + 1 {
+            open.note_answered(doubt.answered.iter().copied());
+        }
+
+        let answered: Vec<RawKey> = open.answered_voters().collect();
+        let updated = VoteDoubt { height: head.height + 1, answered, ..doubt.clone() };
+        if !open.has_answers() || updated == *doubt && !open.may_vote() {
+            return;
+        }
+
+        // The votes that these peers showed have to survive a restart with their names.
+        if self.store_journal(&id, open).is_ok() {
+            state.doubts.set_votes(id, Some(updated).filter(|_| !open.may_vote()));
+            state.doubts.save_votes(&self.store);
+        }
+    }
+
+    /// Call this after a file has changed a page that did not name this node before. If it does now, a restore may have lost the
+    /// node's seat, and its votes with it.
+    pub(in crate::node) fn recall_seat_from_file(&self, state: &mut State, id: &Id) {
+        let is_named = state.page(id).is_some_and(|page| page.is_named(&self.key()));
+        if is_named && state.doubts.note_later_page(*id) {
+            state.doubts.save_votes(&self.store);
+        }
+    }
+}
