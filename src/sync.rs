@@ -45,6 +45,7 @@ mod dialling;
 pub(crate) mod endorsements;
 mod engine;
 pub(crate) mod error;
+mod failure_log;
 mod fork_search;
 mod future_seals;
 mod host_search;
@@ -75,6 +76,7 @@ mod seals;
 mod serve;
 mod small_page;
 mod snapshot;
+mod stall;
 mod timers;
 mod want_list;
 
@@ -84,6 +86,7 @@ pub use book::{BeaconOutcome, Book, BookRefusal, Candidate, Known, Lie, Link, So
 pub(crate) use book::{Group, WebEntries, WebSource};
 pub(crate) use dialling::{Call, NetworkFacts, Report};
 pub use engine::SyncEngine;
+pub(crate) use failure_log::FLOW_TARGET;
 pub(crate) use link_hosts::{LinkHosts, LostPage, SealSigners};
 pub(crate) use page_lookup::Terms;
 pub(crate) use peer_state::is_due;
@@ -95,6 +98,7 @@ pub(crate) use small_page::{
     RESPONSE_BYTES_MAX as SMALL_PAGE_RESPONSE_BYTES_MAX, request as small_page_request,
     respond as small_page_response,
 };
+pub(crate) use stall::Stall;
 
 #[doc(hidden)]
 pub use crate::page::trie_codec;

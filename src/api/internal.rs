@@ -93,6 +93,7 @@ impl InternalRequest {
     /// The version that introduced this request. An older daemon cannot decode it, so each new request needs an arm here.
     pub(crate) fn since(&self) -> &'static str {
         match self {
+            InternalRequest::Successors(SuccessorRequest::IsSealOverdue { .. }) => "0.8.0",
             InternalRequest::Trust(_)
             | InternalRequest::Transfer(
                 TransferRequest::ExportIncrement(..) | TransferRequest::ImportIncrement(_),

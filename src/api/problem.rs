@@ -10,6 +10,7 @@ pub(crate) mod notices;
 mod pages;
 mod peers;
 pub(crate) mod renewal;
+pub(crate) mod stop;
 mod storage;
 
 use std::{
@@ -378,6 +379,10 @@ impl Problem {
             ChosenSealMissing { .. } | SealPending(_) | SealBlocked(_) | SealHeldBack { .. } => {
                 ProblemArea::Sealing
             }
+            Other(OtherProblem(InternalProblem::Stop(ref stop))) => match **stop {
+                stop::PageStop::NotCatchingUp { .. } => ProblemArea::Freshness,
+                stop::PageStop::SealOverdue { .. } => ProblemArea::Sealing,
+            },
             PageStale { .. } | LightCopyStale { .. } | LightCopyWithoutPeer { .. } => {
                 ProblemArea::Freshness
             }

@@ -121,6 +121,8 @@ pub enum SuccessorRequest {
     MissedChanges { page: Id },
     /// Stops offering these changes, until the page changes again.
     DismissChanges { page: Id },
+    /// Whether the next seal of a page is so late that the page may be renewed.
+    IsSealOverdue { page: Id },
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -135,6 +137,7 @@ pub enum SuccessorAnswer {
     Fetched(bool),
     MissedChanges(Sample<RecordDifference>),
     Done,
+    IsSealOverdue(bool),
 }
 
 impl Succession {

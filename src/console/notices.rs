@@ -11,6 +11,7 @@ use super::{
     ui::{Icon, icon},
 };
 use crate::{
+    api::problem::stop::PageStop,
     api::problem::{
         DaemonProblem, InternalProblem, InternalRemedy, OtherProblem, OtherRemedy, PeerProblem,
         Problem, ProblemKind, Remedy, Severity,
@@ -78,6 +79,7 @@ pub fn of_problem(console: &Console<'_>, problem: &Problem) -> Markup {
 pub fn tone(problem: &Problem) -> Tone {
     use ProblemKind::*;
     let asks = match &problem.remedy {
+        _ if matches!(problem.internal(), Some(InternalProblem::Stop(_))) => true,
         Some(Remedy::ShowPeers | Remedy::ShowAttestations { .. }) => false,
         Some(_) => true,
         None if problem.of_public_names().is_some() => true,
@@ -111,6 +113,10 @@ fn subject(kind: &ProblemKind) -> String {
         Other(OtherProblem(InternalProblem::Absences { page, warning })) => {
             format!("away {page} {}", warning.subject())
         }
+        Other(OtherProblem(InternalProblem::Stop(stop))) => match &**stop {
+            PageStop::NotCatchingUp { page, .. } => format!("not catching up {page}"),
+            PageStop::SealOverdue { page, .. } => format!("overdue {page}"),
+        },
         PageStale { page, .. } | LightCopyStale { page, .. } => format!("stale {page}"),
         PageNotInSync { page, .. } => format!("not in sync {page}"),
         PageAlmostTooLarge { page, .. } => format!("large {page}"),

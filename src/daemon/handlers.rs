@@ -68,6 +68,7 @@ pub(crate) mod session;
 mod statements;
 pub(crate) mod stats;
 pub mod status;
+mod stops;
 mod successor_summary;
 pub(crate) mod successors;
 pub(crate) mod superseded;

@@ -227,6 +227,21 @@ impl Governance {
             || self.registers.keys().any(|register| !self.walk_to_seal(register).is_empty())
     }
 
+    /// Since when a change has been ready for a seal, by the dates of its signers. `None` if nothing is ready.
+    pub(crate) fn unsealed_since(&self) -> Option<u64> {
+        let presences = self.presences.values().filter_map(Statement::as_presence);
+        let mut sequences: Vec<u64> = presences.map(|presence| presence.sequence).collect();
+
+        for id in self.registers.keys().flat_map(|register| self.walk_to_seal(register)) {
+            let Some(proposal) = self.operations.get(&id) else { continue };
+            let ballots = proposal.cast.values().filter_map(|cast| cast.ballot.as_ballot());
+            sequences.extend(ballots.map(|ballot| ballot.sequence).max());
+        }
+
+        // No change has waited for this seal since before the previous seal.
+        sequences.into_iter().min().map(|sequence| self.page.head().time.max(sequence / 1000))
+    }
+
     /// The statements that the next seal applies: presences, then the operations of every
     /// register's walk, with all ballots that count on them, as far as a seal has space.
     fn sealable(&self, left: &OrdSet<Register>) -> Contents {

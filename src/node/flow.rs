@@ -10,7 +10,7 @@ use crate::{
     key::PublicKey,
 };
 
-pub(crate) const TARGET: &str = "djdns::flow";
+pub(crate) const TARGET: &str = crate::sync::FLOW_TARGET;
 
 /// Ids that are logged for one change (choice: a large import must not flood the log).
 const IDS_MAX: usize = 16;

@@ -20,10 +20,10 @@ use crate::{
     governance::history::has_expired,
     id::Id,
     key::PublicKey,
-    limits::{NETWORK_SILENT, PEERS_LOOK_PATIENCE},
+    limits::{NETWORK_SILENT, PEERS_LOOK_PATIENCE, SEAL_CLOCK_GAP_MAX},
     network::{Network, PeerLook},
     page::name::Name,
-    sync::{Beside, Known, PeerReport, Postponed, Progress},
+    sync::{Beside, Known, PeerReport, Postponed, Progress, Stall},
     time::Timestamp,
     util::collect::CollectTree as _,
 };
@@ -195,6 +195,21 @@ impl Peers {
         let looked = looked.into_iter().flatten();
         let unheard = self.unheard();
         looked.map(|(page, progress)| (page, alongside(&progress, &unheard))).collect_tree()
+    }
+
+    /// The pages that do not catch up with a node that has a seat.
+    pub(crate) fn stalls(&self) -> Vec<(Id, Stall)> {
+        self.shared.query_engine(PEERS_LOOK_PATIENCE, |engine| engine.stalls()).unwrap_or_default()
+    }
+
+    /// Whether the clocks of the connected peers are more than a day ahead of this machine's clock. `None` without peers.
+    pub(crate) fn is_clock_far_behind(&self) -> Option<bool> {
+        let reports = self.shared.query_engine(PEERS_LOOK_PATIENCE, |engine| engine.peers())?;
+        let offsets: Vec<i64> = reports.iter().filter_map(|peer| peer.clock_off).collect();
+
+        let gap = SEAL_CLOCK_GAP_MAX.as_secs() as i64;
+        let ahead = offsets.iter().filter(|seconds| **seconds > gap).count();
+        (!offsets.is_empty()).then_some(2 * ahead > offsets.len())
     }
 
     /// Whether a connected node keeps a page in sync with this node.

@@ -171,6 +171,11 @@ impl CatchUp {
         self.batch.is_some()
     }
 
+    /// The number of statements that have arrived for the next seal.
+    pub fn received_statements(&self) -> usize {
+        self.batch.as_ref().map_or(0, |batch| batch.received.len())
+    }
+
     /// Drops the seals that are being applied or requested.
     pub fn stop(&mut self) {
         self.batch = None;

@@ -7,11 +7,13 @@ use std::{
 };
 
 use super::{
-    AskFailed, Event, How, Input, Moment, Output, Pace, PeerReport, Progress, Replica, Want, Wish,
+    AskFailed, Event, How, Input, Moment, Output, Pace, PeerReport, Progress, Replica, Stall, Want,
+    Wish,
     book::Book,
     context::PageContext,
     dialling::Dialler,
     error::SyncError,
+    failure_log::FailureLog,
     host_search::HostSearches,
     light::light_store,
     light_copy::{CopyPolicy, LightStore},
@@ -54,6 +56,7 @@ pub struct SyncEngine {
     pub(super) clock: i64,
     /// When this machine's clock is checked next.
     pub(super) clock_at: Tick,
+    failure_log: FailureLog,
     has_begun: bool,
 }
 
@@ -89,6 +92,7 @@ impl SyncEngine {
             clock_off: [None; 2],
             clock: 0,
             clock_at: Tick::START,
+            failure_log: FailureLog::new(),
             has_begun: false,
         }
     }
@@ -511,6 +515,7 @@ impl SyncEngine {
             }
 
             for asked in std::mem::take(&mut self.manager.orphaned) {
+                self.failure_log.record(&asked, AskFailed::Unreachable, self.manager.now.tick());
                 self.dispatch(&asked, None, replica);
             }
 
@@ -543,6 +548,7 @@ impl SyncEngine {
     fn update_page(&mut self, id: &Id, replica: &dyn Replica) {
         let Some(page) = self.pages.get_mut(id) else { return };
         page.look(&mut self.manager, replica);
+        page.watch_progress(&self.manager);
         page.offer_when_complete(&self.handed, &mut self.manager);
 
         let is_kept = page.has_policy() || page.light.is_held();
@@ -639,6 +645,12 @@ impl SyncEngine {
         let pages = self.pages.iter().map(|(id, page)| (id, &page.context));
         let why = |page: &PageContext| page.lookup.as_ref().map(|lookup| lookup.terms.why());
         pages.map(|(id, page)| (*id, why(page), page.sources().count())).collect()
+    }
+
+    /// The pages that have not caught up with a node that has a seat for long.
+    pub(crate) fn stalls(&self) -> Vec<(Id, Stall)> {
+        let now = self.manager.now.tick();
+        self.pages.iter().filter_map(|(id, page)| Some((*id, page.stall(now)?))).collect()
     }
 
     /// The sync state of a page.

@@ -5,6 +5,7 @@
 //! [`CatchUp`], [`SnapshotSync`], [`Reconciliation`] and [`WantList`].
 
 mod arriving;
+mod watching;
 
 use super::{
     Beside, Event, LocalPage, Pace, Progress, Replica, Verdict, announce,
@@ -25,6 +26,7 @@ use super::{
     rounds,
     small_page::SmallPage,
     snapshot::SnapshotSync,
+    stall::StallWatch,
     want_list::WantList,
 };
 use crate::{
@@ -45,6 +47,9 @@ pub struct Page {
     reconciliation: Reconciliation,
     want_list: WantList,
     is_in_step: bool,
+    stall_watch: StallWatch,
+    /// The number of responses that have brought new statements.
+    admitted: u64,
     /// With [`Pace::Every`]: until when changes are fetched, and when they are the next time.
     pull_until: Tick,
     pull_at: Tick,
@@ -77,6 +82,8 @@ impl Page {
             reconciliation: Reconciliation::default(),
             want_list: WantList::default(),
             is_in_step: false,
+            stall_watch: StallWatch::default(),
+            admitted: 0,
             pull_until: Tick::START,
             pull_at: Tick::START,
             size: None,
@@ -520,6 +527,7 @@ impl Page {
         }
 
         if verdicts.iter().any(|(_, verdict)| *verdict == Verdict::New) {
+            self.admitted += 1;
             self.context.reward(peer, manager);
             manager.gave_news(peer);
             self.refresh(replica.held(&page).as_ref(), manager, Some(peer));

@@ -6,6 +6,7 @@ mod home_network;
 mod notices;
 mod pages;
 mod peers;
+mod stop;
 mod storage;
 
 pub(crate) use daemon::{TAKE_PORT_53, no_host_name};
@@ -213,6 +214,7 @@ fn internal_sentence(problem: &InternalProblem, command: &str, people: &People) 
         HomeNetwork(problem) => problem.advice(),
         Notices(problem) => problem.advice(),
         Renewal(problem) => problem.advice(),
+        Stop(stop) => stop.advice(people),
     }
 }
 

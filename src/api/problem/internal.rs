@@ -75,6 +75,8 @@ pub(crate) enum InternalProblem {
     Renewal(super::renewal::RenewalProblem),
     /// Something weakens the proof of a page (T4, T9, N18).
     Trust(Box<crate::api::trust::TrustProblem>),
+    /// A page does not catch up or does not seal, and no other problem says why.
+    Stop(Box<super::stop::PageStop>),
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

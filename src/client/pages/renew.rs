@@ -1,4 +1,4 @@
-//! Founds a page again, after keys were lost or a seal was dated far ahead.
+//! Founds a page again, after keys were lost, or a seal is overdue or was dated far ahead.
 
 use std::collections::BTreeSet;
 
@@ -70,7 +70,11 @@ impl Client {
     /// If the page needs no renewal, no participant would be left, or another page would be replaced without consent.
     pub fn renew_page(&mut self, page: &str, options: &RenewOptions) -> Result<RenewedPage> {
         let old = self.page_report(page)?;
-        let left = left(&old, options, clock::now())?;
+        let left = match left(&old, options, clock::now(), false) {
+            // The daemon is asked only now, so that a daemon of 0.7 still renews for the other reasons.
+            Err(_) if self.is_seal_overdue(&old) => left(&old, options, clock::now(), true)?,
+            left => left?,
+        };
         let parameters = parameters(&old)?;
         let old_name = Name::parse(&old.summary.name).map_err(ClientError::refused)?;
         let name = options.rename.clone().unwrap_or_else(|| old_name.clone());
@@ -111,6 +115,12 @@ impl Client {
         let new = NewPage { old: page, old_name: &old_name, page: id, name: &name, key_name };
         let link = self.ask_parent_after_renewal(&new, key.as_ref());
         Ok(RenewedPage { page: Page::of(renewed)?, previous: page, link })
+    }
+
+    /// False if the daemon is too old to tell.
+    fn is_seal_overdue(&mut self, page: &PageReport) -> bool {
+        let Ok(id) = field::id(&page.summary.page_id) else { return false };
+        self.call(calls::successors::is_seal_overdue(id)).unwrap_or(false)
     }
 
     /// The members with these names or keys.
@@ -250,7 +260,12 @@ impl Client {
 }
 
 /// The participants without the lost ones, with their power.
-fn left(old: &PageReport, options: &RenewOptions, now: u64) -> Result<Vec<(PublicKey, u32)>> {
+fn left(
+    old: &PageReport,
+    options: &RenewOptions,
+    now: u64,
+    is_seal_overdue: bool,
+) -> Result<Vec<(PublicKey, u32)>> {
     let lost = &options.without;
     let page = &old.summary;
     if page.demonstration {
@@ -261,10 +276,10 @@ fn left(old: &PageReport, options: &RenewOptions, now: u64) -> Result<Vec<(Publi
     }
     let held_back = page.alongside.as_ref().and_then(|peers| peers.postponed);
     let is_dated_ahead = is_far_ahead(held_back.map_or(old.sealed, |seal| seal.time), now);
-    let has_other_reason = is_dated_ahead || options.rename.is_some();
+    let has_other_reason = is_dated_ahead || is_seal_overdue || options.rename.is_some();
     if lost.is_empty() && !has_other_reason {
         return Err(ClientError::invalid(format!(
-            "{} needs no renewal: its newest seal is not dated more than a day ahead.\n\
+            "{} needs no renewal: no seal is overdue, or dated more than a day ahead.\n\
              If keys are lost, name each lost participant with `--without NAME`",
             page.name
         )));

@@ -49,6 +49,10 @@ declare_calls! {
     last_heard(page: Id, members: Vec<PublicKey>) -> Vec<Option<Timestamp>>
         = InternalRequest::Successors(SuccessorRequest::LastHeard { page, members }),
         InternalAnswer::Successors(SuccessorAnswer::LastHeard(times)) => times;
+    /// Replies whether the next seal of a page is so late that the page may be renewed.
+    is_seal_overdue(page: Id) -> bool
+        = InternalRequest::Successors(SuccessorRequest::IsSealOverdue { page }),
+        InternalAnswer::Successors(SuccessorAnswer::IsSealOverdue(is_overdue)) => is_overdue;
     equal(page: Id, renewal: Id) -> Option<Id>
         = InternalRequest::Successors(SuccessorRequest::Equal { page, renewal }),
         InternalAnswer::Successors(SuccessorAnswer::Equal(successor)) => successor;

@@ -6,6 +6,7 @@ use super::{quorum::Seats, survey::Survey};
 use crate::{
     api::problem::{Problem, ProblemKind, Remedy},
     governance::{Governance, sealing::is_far_ahead},
+    peers::Peers,
     time::Timestamp,
 };
 
@@ -39,14 +40,31 @@ fn after_clock(survey: &Survey<'_>, page: &Governance) -> Option<Problem> {
     Some(Problem::new(ProblemKind::SealAfterClock { page, sealed, now: Timestamp(now) }))
 }
 
-/// The newest seal of a page, here or on a peer, is dated far ahead.
-fn far_ahead(survey: &Survey<'_>, page: &Governance) -> Option<Problem> {
-    let (node, page) = (survey.node, page.page());
+/// The newest seal of a page, here or on a peer, is dated far ahead, or this machine's clock is far behind.
+fn far_ahead(survey: &Survey<'_>, governance: &Governance) -> Option<Problem> {
+    let (node, page) = (survey.node, governance.page());
     let held_back = survey.api.peers().and_then(|peers| peers.postponed(&page.id()));
     let (time, now) = (held_back.map_or(page.head().time, |seal| seal.time), node.now());
-    is_far_ahead(time, now).then(|| {
-        let (selector, ahead) = (node.name_selector(page), Duration::from_secs(time - now));
-        Problem::new(ProblemKind::SealFarAhead { page: page.name().clone(), ahead })
-            .with(Remedy::RenewPage { selector, without: Vec::new() })
-    })
+    if !is_far_ahead(time, now) {
+        return None;
+    }
+    let ahead = Duration::from_secs(time - now);
+
+    // Unless peers show which time is wrong, believe the other nodes: each has checked the date by its own clock (S4).
+    let is_clock_behind = survey.api.peers().and_then(Peers::is_clock_far_behind);
+    if is_clock_behind.unwrap_or_else(|| has_several_signers(governance)) {
+        let is_reported =
+            |problem: &Problem| matches!(problem.kind, ProblemKind::ClockDiffers { .. });
+        let problem = Problem::new(ProblemKind::ClockDiffers { by: ahead, is_behind: true });
+        return (!survey.peer_problems.iter().any(is_reported)).then_some(problem);
+    }
+
+    let remedy = Remedy::RenewPage { selector: node.name_selector(page), without: Vec::new() };
+    Some(Problem::new(ProblemKind::SealFarAhead { page: page.name().clone(), ahead }).with(remedy))
+}
+
+/// Whether no single node can seal a page.
+fn has_several_signers(page: &Governance) -> bool {
+    let electorate = page.electorate();
+    electorate.power.values().all(|power| *power < electorate.quorum)
 }

@@ -5,6 +5,7 @@ use super::{
     hooks::HandlerHooks,
     light, names,
     quorum::Seats,
+    stops,
     survey::{Survey, concerns_user, obstacle, waits_for_a_seal},
     unchosen,
 };
@@ -62,6 +63,7 @@ const SOURCES: &[fn(&Survey<'_>) -> Vec<Problem>] = &[
 /// All problems, sorted by area.
 pub(super) fn all(survey: &Survey<'_>) -> Vec<Problem> {
     let mut problems: Vec<Problem> = SOURCES.iter().flat_map(|source| source(survey)).collect();
+    stops::add(survey, &mut problems);
     problems.sort_by_key(Problem::area);
     problems
 }
@@ -71,7 +73,10 @@ pub(super) fn all(survey: &Survey<'_>) -> Vec<Problem> {
 pub(crate) fn of_sealing(node: &Node) -> Vec<Problem> {
     let survey = Survey::of(Api::offline(node));
     let sources = [sealing, behind, after_restore::old_node_problems, clock::problems, storage];
-    sources.iter().flat_map(|source| source(&survey)).collect()
+
+    let mut problems: Vec<Problem> = sources.iter().flat_map(|source| source(&survey)).collect();
+    stops::add(&survey, &mut problems);
+    problems
 }
 
 fn daemon(survey: &Survey<'_>) -> Vec<Problem> {
@@ -120,7 +125,8 @@ fn settings(survey: &Survey<'_>) -> Vec<Problem> {
 fn anchors(survey: &Survey<'_>) -> Vec<Problem> {
     let (node, peers) = (survey.node, survey.api.peers());
     let mut problems = Vec::new();
-    if !node.anchors().contains_key(&Name::root()) {
+    // A page that is trusted by its own name needs no root.
+    if node.anchors().is_empty() {
         let remedy = Remedy::JoinPage { name: Name::root(), page: None };
         problems.push(Problem::new(ProblemKind::NoRoot).with(remedy));
     }

@@ -66,6 +66,10 @@ pub(super) fn handle(api: Api<'_>, request: SuccessorRequest) -> Result<Successo
                 &stored(node, renewal)?,
             )));
         }
+        SuccessorRequest::IsSealOverdue { page } => {
+            let is_overdue = super::stops::is_seal_overdue(node, &stored(node, page)?);
+            return Ok(SuccessorAnswer::IsSealOverdue(is_overdue));
+        }
         SuccessorRequest::Fetch { page, successor } => {
             let old = stored(node, page)?;
             let fetch =

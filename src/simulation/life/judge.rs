@@ -43,6 +43,9 @@ impl Life<'_> {
         }
 
         self.run_for(SETTLE_TIME)?;
+        for person in &quorum {
+            self.check_not_stopped(*person)?;
+        }
         self.world.judge()
     }
 
@@ -105,6 +108,17 @@ impl Life<'_> {
         let Some(page) = self.page_of(person) else { return false };
         let entry = people::owner(&page, NAME).ok().and_then(|owner| page.page().entry(&owner));
         entry.is_some_and(|entry| people::has_address(&entry.sets, ADDRESS))
+    }
+
+    /// A page that goes on must not be reported as stopped.
+    fn check_not_stopped(&self, person: usize) -> Result<(), Failure> {
+        let member = &self.world.members[self.people[person].machine];
+        let is_overdue = member.node.iter().any(|node| node.seal_overdue(&self.page).is_some());
+
+        if is_overdue || !member.machine.stalls().is_empty() {
+            return Err(format!("{} reports that the page has stopped", member.name));
+        }
+        Ok(())
     }
 
     /// Runs the remedy of each problem on a person's machine.

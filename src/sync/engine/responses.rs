@@ -27,6 +27,8 @@ impl SyncEngine {
                 self.dispatch(&asked, Some(&bytes), replica);
             }
             Err(failed) => {
+                self.failure_log.record(&asked, failed, self.manager.now.tick());
+
                 // A response may exceed a limit that this node has lowered, but not the protocol's limit.
                 let had_full_limit = asked.bytes_max >= asked.request.answer_bytes_max();
                 match failed {

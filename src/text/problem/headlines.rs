@@ -88,6 +88,7 @@ pub(crate) fn headline(problem: &Problem) -> Headline<'_> {
         Other(OtherProblem(InternalProblem::Nameserver(problem))) if problem.is_pause() => {
             (14, "djdns is paused as this machine's nameserver", BELOW)
         }
+        Other(OtherProblem(InternalProblem::Stop(stop))) => (14, stop.headline(), BELOW),
         PageAlmostTooLarge { .. }
         | PageHidden { .. }
         | BeaconExpiring { .. }

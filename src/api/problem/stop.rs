@@ -1,0 +1,16 @@
+//! A page that has stopped, as measured by its outcome and whatever the cause.
+
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use crate::{api::quorum::SealProgress, key::PublicKey, page::name::Name};
+
+/// How a page has stopped.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum PageStop {
+    /// A node with a seat has shown a newer seal or statement, and fetching it makes no progress (N3).
+    NotCatchingUp { page: Name, peer: PublicKey, duration: Duration },
+    /// A seal has been due for long, with a quorum online (S8). `selector` names the page in a command.
+    SealOverdue { page: Name, selector: String, duration: Duration, progress: Option<SealProgress> },
+}

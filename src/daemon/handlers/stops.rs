@@ -1,0 +1,95 @@
+//! Finds the pages that do not catch up or do not seal, whatever the cause (N3, S8).
+//!
+//! All other problems are known causes. Without this check, a fault that has no problem of its own would read as health.
+
+use std::time::Duration;
+
+use super::{quorum::Seats, survey::Survey};
+use crate::{
+    api::problem::{InternalProblem, PeerProblem, Problem, ProblemKind, Remedy, stop::PageStop},
+    governance::Governance,
+    limits::ROUND_LONG_TIME,
+    node::Node,
+    page::name::Name,
+    peers::Peers,
+    sync::Stall,
+    time::Timestamp,
+};
+
+/// Adds a problem for each page that has stopped, unless `problems` has the cause.
+pub(super) fn add(survey: &Survey<'_>, problems: &mut Vec<Problem>) {
+    let stalls = survey.api.peers().map(Peers::stalls).unwrap_or_default();
+
+    for page in survey.voting() {
+        let id = page.page().id();
+        let name = page.page().name();
+        let has_cause = |is_cause: fn(&ProblemKind, &Name) -> bool| {
+            problems.iter().any(|problem| is_cause(&problem.kind, name))
+        };
+        if has_cause(stops_sync) {
+            continue;
+        }
+
+        // A page that does not catch up cannot seal either.
+        if let Some((_, Stall { peer, duration })) = stalls.iter().copied().find(|it| it.0 == id) {
+            let stop = PageStop::NotCatchingUp { page: name.clone(), peer, duration };
+            problems.push(problem(stop).with(Remedy::ShowPeers));
+        } else if let Some(duration) = survey.node.seal_overdue(&id)
+            && !has_cause(stops_sealing)
+        {
+            // The new problem includes the progress.
+            problems
+                .retain(|it| !matches!(&it.kind, ProblemKind::SealPending(it) if it.page == *name));
+            problems.push(overdue(survey, page, duration));
+        }
+    }
+}
+
+/// Whether the members may renew a page because of its next seal. No known cause rules that out, since it is the last way out.
+///
+/// Machines that are never online together cannot measure a stop, so a change that has waited for a whole long timer counts too.
+pub(super) fn is_seal_overdue(node: &Node, page: &Governance) -> bool {
+    let has_waited_long = |since: u64| node.timestamp().since(Timestamp(since)) >= ROUND_LONG_TIME;
+
+    node.seal_overdue(&page.page().id()).is_some()
+        || page.unsealed_since().is_some_and(has_waited_long)
+}
+
+fn overdue(survey: &Survey<'_>, page: &Governance, duration: Duration) -> Problem {
+    problem(PageStop::SealOverdue {
+        page: page.page().name().clone(),
+        selector: survey.node.name_selector(page.page()),
+        duration,
+        progress: Seats::of(page, &survey.attendance).progress(page),
+    })
+}
+
+fn problem(stop: PageStop) -> Problem {
+    InternalProblem::Stop(Box::new(stop)).into()
+}
+
+/// Whether a problem explains why a page does not catch up.
+fn stops_sync(kind: &ProblemKind, name: &Name) -> bool {
+    match kind {
+        ProblemKind::DiskFull
+        | ProblemKind::ReadOnly
+        | ProblemKind::Peers(PeerProblem::OwnKeyUsedTwice { .. }) => true,
+        ProblemKind::PageNotInSync { page, .. }
+        | ProblemKind::SealPostponed { page, .. }
+        | ProblemKind::PageInRepair { page, .. }
+        | ProblemKind::ChosenSealMissing { page, .. }
+        | ProblemKind::PageForked { name: page, .. } => page == name,
+        _ => false,
+    }
+}
+
+/// Whether a problem explains why a page that is in sync does not seal.
+fn stops_sealing(kind: &ProblemKind, name: &Name) -> bool {
+    match kind {
+        ProblemKind::SealHeldBack { page, .. } | ProblemKind::PageBehind { page, .. } => {
+            page == name
+        }
+        ProblemKind::SealBlocked(obstacle) => obstacle.page == *name,
+        _ => false,
+    }
+}

@@ -1,0 +1,40 @@
+//! Says that a page has stopped for an unknown reason, and what to try.
+
+use crate::{
+    api::problem::stop::PageStop,
+    text::{
+        advice::{Advice, advice},
+        bare, capitalized,
+        people::People,
+        quorum,
+        shell_word::typed,
+    },
+    time::lasted,
+};
+
+impl PageStop {
+    pub(crate) fn advice(&self, people: &People) -> Advice {
+        match self {
+            PageStop::NotCatchingUp { page, peer, duration } => advice!(
+                "{} does not catch up: nothing has arrived for {}", bare(page), lasted(duration.as_secs());
+                "The machine of {} has newer changes. A VPN or a router that drops large packets can cause this\n\
+                 Try another network. `djdns peers` shows the connections, and `djdns -v serve` logs each failed request",
+                people.person(peer)
+            ),
+            PageStop::SealOverdue { page, selector, duration, progress } => advice!(
+                "the next seal of {} is overdue: enough machines have been online for {}", bare(page), lasted(duration.as_secs());
+                "{}Have each member update djdns and run `djdns status`. `djdns -v serve` logs whom the seal waits for\n\
+                 If nothing else helps, the members can move to a new page: `djdns page renew {}`",
+                progress.as_ref().map(|it| capitalized(&quorum::progress(it, people)) + "\n").unwrap_or_default(),
+                typed(selector)
+            ),
+        }
+    }
+
+    pub(super) fn headline(&self) -> &'static str {
+        match self {
+            PageStop::NotCatchingUp { .. } => "a page does not catch up with its other machines",
+            PageStop::SealOverdue { .. } => "changes to a page do not become final",
+        }
+    }
+}
