@@ -69,7 +69,7 @@ class Life:
         size = self.random.choice([3, 3, 3, 3, 4, 4, 4, 5, 5, 5, 6, 7])
         self.founders = NAMES[: max(size, 4) if "removal" in self.mishaps else size]
         self.released = self.random.choice(self.founders) if has_released_member(seed) else None
-        self.lender, self.delegate = self.random.sample(self.founders, 2) if self.random.random() < 0.3 else (None, None)
+        self.lender, self.delegate = self.random.sample(self.founders, 2) if seed % 3 == 0 else (None, None)
         self.club = self.removed = None
         self.summary = [f"{len(self.founders)} members"] + ["a lent seat"] * bool(self.lender) + ["one released"] * bool(self.released)
         self.changes = itertools.count(1)

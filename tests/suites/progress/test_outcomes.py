@@ -8,6 +8,7 @@ import concurrent.futures
 import html
 import itertools
 import re
+import secrets
 import subprocess
 import time
 
@@ -145,7 +146,8 @@ class LargePackets(lab.Test):
         cls.log_start, cls.since = cls.dan.log.stat().st_size, time.monotonic()
         rule = 'iifname != "lo" meta length > 900 drop'
         cls.dan.execute("nft", f"table inet narrow {{ chain arriving {{ type filter hook input priority filter; {rule}; }}; }}")
-        cls.club.propose("ann", "ben", "large", "TXT", *["x" * 250] * 6)
+        # Compression must not fit the record into a small packet.
+        cls.club.propose("ann", "ben", "large", "TXT", *(secrets.token_hex(120) for _ in range(12)))
         cls.club.wait_until_final("large", *THREE)
 
     def test_status_reports_it_after_two_minutes(self):
