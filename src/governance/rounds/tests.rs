@@ -203,7 +203,9 @@ fn a_dropped_own_vote_completes_an_old_quorum() {
     let round = ROUNDS_KEPT + 1;
     let proposer = town.electorate.proposer(round).unwrap();
     let me = (0..4).find(|n| node(*n) != proposer).unwrap();
-    town.nodes[usize::from(me)] = Rounds::restore(node(me), Memory { round, ..Memory::default() });
+    // Without a lock, the node would not wait for the quorum.
+    let memory = Memory { round, locked: Some((0, seal(8))), valid: None };
+    town.nodes[usize::from(me)] = Rounds::restore(node(me), memory);
     town.start(&[me.into()]);
     let again = Proposed { round, valid_round: Some(0), seal: seal(9) };
     town.deliver(me.into(), Message::Proposal(proposer, again));
@@ -301,4 +303,15 @@ proptest! {
         prop_assert_eq!(town.decided.len(), 1);
         prop_assert_eq!(town.done.len(), powers.len());
     }
+}
+
+/// S3 accepts: a seal of a bare quorum in which one node is far ahead, after the nodes that took it there are lost.
+#[test]
+fn nodes_reach_a_single_node_that_is_ahead() {
+    let mut town = Town::new(&[1; 4]);
+    town.nodes[0] = Rounds::restore(node(0), Memory { round: 9, ..Memory::default() });
+
+    town.start(&[0, 1, 2]);
+    town.settle(&[0, 1, 2]);
+    assert_eq!((town.done.len(), town.decided.len()), (3, 1));
 }

@@ -7,7 +7,10 @@
 //! other vote never expires. A proposer that never returns costs one long wait per height, because its later turns are cut
 //! short.
 
-use std::{collections::BTreeSet, time::Duration};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    time::Duration,
+};
 
 use super::{
     Electorate, Judgement, Phase, Rounds, support,
@@ -64,8 +67,7 @@ impl Rounds {
             .flatten()
             .filter(|(_, seals)| seals.contains(&None))
             .map(|(node, _)| node);
-        let ahead =
-            self.newest.iter().filter(|(_, round)| **round > self.round).map(|(node, _)| node);
+        let ahead = self.nodes_ahead();
 
         let nodes: BTreeSet<&RawKey> =
             voted_nil.chain(ahead).chain(&online.nodes).chain([&self.me]).collect_tree();
@@ -174,7 +176,7 @@ impl Rounds {
         self.online.as_ref().is_none_or(|online| online.is_settled)
     }
 
-    /// Whether the current step can time out. Votes are awaited without a limit until a quorum has voted.
+    /// Whether the current step can time out. Votes are awaited without a limit until a quorum has voted or moved on.
     fn is_waiting(&self, electorate: &Electorate) -> bool {
         let step = match self.phase {
             Phase::Idle | Phase::Decided => return false,
@@ -183,8 +185,15 @@ impl Rounds {
             Phase::Precommit => Step::Precommit,
         };
 
-        let slot = self.votes.get(&(self.round, step));
-        slot.is_some_and(|slot| electorate.power(slot.keys()) >= electorate.quorum)
+        // A node in a later round casts no more votes in this round. The nodes that took it there may be lost since.
+        let voters = self.votes.get(&(self.round, step)).into_iter().flat_map(BTreeMap::keys);
+        let nodes: BTreeSet<&RawKey> = voters.chain(self.nodes_ahead()).collect_tree();
+        electorate.power(nodes) >= electorate.quorum
+    }
+
+    /// The nodes that have voted in a later round.
+    fn nodes_ahead(&self) -> impl Iterator<Item = &RawKey> {
+        self.newest.iter().filter(|(_, round)| **round > self.round).map(|(node, _)| node)
     }
 
     /// The timeout of the current step, if a short timer runs.
