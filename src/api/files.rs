@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use crate::id::Id;
+use crate::store::{Store, files};
 
 /// The data directory of the system's service on Linux.
 pub(crate) const SERVICE_DATA_DIR: &str = "/var/lib/djdns";
@@ -50,6 +51,8 @@ pub struct FilesReport {
 pub(crate) struct OldMachine {
     /// The key of its node.
     pub node: Option<String>,
+    /// The nodes that this machine had replaced in an unfinished restore, newest first. Pages may still name them.
+    pub earlier_nodes: Vec<String>,
     pub had_daemon: bool,
     /// Whether `djdns system enable` was in effect.
     pub was_nameserver: bool,
@@ -57,4 +60,20 @@ pub(crate) struct OldMachine {
     pub had_https: bool,
     /// The secrets that the backup does not have.
     pub left_out: Vec<String>,
+}
+
+/// The most nodes of earlier restores that a backup names (choice: more machines than one person loses in a row).
+const EARLIER_NODES_MAX: usize = 16;
+
+impl OldMachine {
+    /// The machine from whose backup a data directory was restored, while steps of that restore are left.
+    pub(crate) fn stored(store: &Store) -> Option<OldMachine> {
+        serde_json::from_slice(&store.load(files::OLD_MACHINE)).ok()
+    }
+
+    /// The nodes that a new backup of this data directory has to name as earlier nodes.
+    pub(crate) fn replaced_nodes(store: &Store) -> Vec<String> {
+        let Some(old) = OldMachine::stored(store) else { return Vec::new() };
+        old.node.into_iter().chain(old.earlier_nodes).take(EARLIER_NODES_MAX).collect()
+    }
 }

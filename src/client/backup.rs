@@ -11,6 +11,7 @@ use std::{
     fs::{self, File},
     io::{self, ErrorKind, Write},
     path::{Path, PathBuf},
+    sync::Arc,
 };
 
 use self::{
@@ -38,11 +39,13 @@ use crate::{
     node,
     os::platform::Platform,
     store::{
+        Store,
         backup::{
             Part, SavedFile,
             survey::{Survey, Verdict},
         },
         content::{self, PinnedContent},
+        disk::RealDisk,
         files::{Class, Declared, Format, LostFile},
     },
     text::{missing_key, user_files::damaged},
@@ -251,8 +254,11 @@ fn describe_machine(client: &mut Client, dir: &Path) -> OldMachine {
             }
         }
     }
+
+    let store = Store::open_read_only(Arc::new(RealDisk), dir);
     OldMachine {
         node: node::key::existing(dir).map(|key| key.to_string()),
+        earlier_nodes: store.map(|store| OldMachine::replaced_nodes(&store)).unwrap_or_default(),
         had_daemon,
         was_nameserver: is_nameserver(),
         had_https,

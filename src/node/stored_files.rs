@@ -35,7 +35,7 @@ impl Node {
 
     /// The set-up of the machine of a restored backup, until all of it works here or the user dismisses it.
     pub(crate) fn old_machine(&self) -> Option<OldMachine> {
-        serde_json::from_slice(&self.store.load(files::OLD_MACHINE)).ok()
+        OldMachine::stored(&self.store)
     }
 
     /// Repeats a failed [`Node::save_closing`], after its change has freed space.

@@ -111,9 +111,12 @@ fn old_listings(api: Api<'_>, old: PublicKey) -> Vec<Problem> {
 /// The step for a page whose participants still name the old node.
 fn hosting(api: Api<'_>, old: &OldMachine, page: &Governance) -> Option<Problem> {
     let own = api.node.key();
-    let old = replaced_node(api, old)?;
+    let old =
+        old.node.iter().chain(&old.earlier_nodes).filter_map(|key| PublicKey::parse(key).ok());
+    let old: Vec<PublicKey> = old.filter(|node| *node != own).collect();
     // A claimed name has a notice of its own.
-    if page.page().is_demonstration()
+    if old.is_empty()
+        || page.page().is_demonstration()
         || !api.node.role(page.page()).is_current()
         || api.node.name_key(&page.page().id()).is_some()
     {
@@ -121,7 +124,8 @@ fn hosting(api: Api<'_>, old: &OldMachine, page: &Governance) -> Option<Problem>
     }
     let named =
         |key| page.presence(key).and_then(Statement::as_presence).and_then(Presence::own_node);
-    let count = page.page().roster().iter().filter(|(key, _)| named(key) == Some(old)).count();
+    let names_old_node = |key| named(key).is_some_and(|node| old.contains(&node));
+    let count = page.page().roster().iter().filter(|(key, _)| names_old_node(key)).count();
     let page = page.page().name();
     (count > 0).then(|| {
         let step =

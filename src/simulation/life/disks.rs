@@ -26,6 +26,8 @@ pub(super) fn restored(
     is_same_node: bool,
 ) -> Result<FakeDisk, Failure> {
     let disk = backup.reboot(kept());
+    let earlier_nodes = OldMachine::replaced_nodes(&open(&disk)?);
+
     for name in file_names(&disk, Path::new("")) {
         // A backup has a folder for the journals of each page.
         let saved_as = name.to_string_lossy().replace('\\', "/");
@@ -41,7 +43,8 @@ pub(super) fn restored(
     let store = open(&disk)?;
     mark_restored(&store, is_same_node).map_err(failure)?;
 
-    let old = OldMachine { node: Some(old_node.to_string()), ..OldMachine::default() };
+    let old =
+        OldMachine { node: Some(old_node.to_string()), earlier_nodes, ..OldMachine::default() };
     store.save(files::OLD_MACHINE, &serde_json::to_vec(&old).map_err(failure)?).map_err(failure)?;
     Ok(disk)
 }

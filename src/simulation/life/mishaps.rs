@@ -92,7 +92,9 @@ impl Life<'_> {
             }
         }
         self.switch_on(new)?;
-        self.follow_advice(person)?;
+        if self.happens(80) {
+            self.follow_advice(person)?;
+        }
         self.back_up(person);
         Ok(())
     }
