@@ -72,6 +72,12 @@ impl Governance {
         seats
     }
 
+    /// The sealed node of a participant, if she has said that it is lost.
+    pub(crate) fn node_declared_lost(&self, participant: &PublicKey) -> Option<PublicKey> {
+        let speaker = self.speaker(participant)?;
+        self.sealed_node(participant).filter(|sealed| *sealed != speaker.node)
+    }
+
     fn sealed_node(&self, participant: &PublicKey) -> Option<PublicKey> {
         self.sealed_presences.get(participant)?.as_presence()?.node()
     }

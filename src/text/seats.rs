@@ -222,7 +222,7 @@ impl SeatProblem {
                     LoanTrouble::DelegateLeft => "who is no longer a member",
                     LoanTrouble::LeftBehind => "who has moved to another machine without it",
                     LoanTrouble::NodeLost | LoanTrouble::NoQuorum => {
-                        "on a machine that was not seen for a week"
+                        "on a machine that is lost or was not seen for a week"
                     }
                 };
                 let remedy = match trouble {

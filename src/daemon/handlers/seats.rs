@@ -180,7 +180,13 @@ fn own_loan(api: Api<'_>, page: &Governance, lender: PublicKey) -> Option<OwnLoa
     let attendance = Attendance::of(api);
     let is_lost = presence.node().is_some_and(|node| attendance.lost_for(page, &node).is_some());
 
-    let trouble = if is_lost && !Seats::of(page, &attendance).are_enough() {
+    // A delegate who has declared her node lost spares the lender a week of waiting.
+    let declared_lost =
+        page.node_declared_lost(&delegate).filter(|node| presence.node() == Some(*node));
+
+    let trouble = if is_lost && !Seats::of(page, &attendance).are_enough()
+        || declared_lost.is_some_and(|node| is_needed(page, &node))
+    {
         Some(LoanTrouble::NoQuorum)
     } else if is_lost {
         Some(LoanTrouble::NodeLost)
@@ -196,6 +202,13 @@ fn own_loan(api: Api<'_>, page: &Governance, lender: PublicKey) -> Option<OwnLoa
 
     let is_final = sealed.is_some_and(|sealed| sealed.node == presence.node);
     Some(OwnLoan { lender, delegate, is_final, trouble })
+}
+
+/// Whether the other nodes hold less than a quorum.
+fn is_needed(page: &Governance, node: &PublicKey) -> bool {
+    let mut electorate = page.electorate();
+    electorate.power.remove(&node.raw());
+    electorate.power.values().sum::<u64>() < electorate.quorum
 }
 
 fn preview(api: Api<'_>, page: &Governance, lender: PublicKey, delegate: PublicKey) -> SeatPreview {
