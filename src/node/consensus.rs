@@ -216,8 +216,11 @@ impl Node {
     /// Opens the height of a page on which this node may have forgotten votes. Returns whether it still needs responses of peers.
     fn ask_for_votes(&self, state: &mut State, id: &Id, now: Timestamp) -> bool {
         let is_doubted = |state: &State| state.doubts.has_votes(id);
-        let has_seat = |page: &Governance| page.is_named(&self.key()) && !self.seals_alone(page);
-        if !is_doubted(state) || !state.page(id).is_some_and(has_seat) {
+        let Some(page) = state.page(id).filter(|_| is_doubted(state)) else { return false };
+
+        // A node that seals alone has cast no votes that peers could show.
+        let power: u64 = page.seating().of_node(&self.key()).map(|(_, bench)| bench.power).sum();
+        if power == 0 || power >= page.seal_quorum() {
             return false;
         }
 

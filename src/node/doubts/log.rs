@@ -172,7 +172,7 @@ impl Node {
         (!is_rejected).then_some(voted)
     }
 
-    pub(in crate::node) fn seals_alone(&self, page: &Governance) -> bool {
+    fn seals_alone(&self, page: &Governance) -> bool {
         let height = OpenHeight::new(page, &self.key());
         let electorate = height.electorate();
         electorate.power.get(&self.key().raw()).is_some_and(|power| *power >= electorate.quorum)
