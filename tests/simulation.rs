@@ -287,3 +287,15 @@ fn an_old_copy_finds_peers_by_its_own_addresses() {
 fn the_same_seed_gives_the_same_run() {
     assert_eq!(outcomes("lossy", 2), outcomes("lossy", 2));
 }
+
+/// S2, S5: no mishap of honest members stops a page that still has a quorum. Each club size has one seed.
+#[test]
+fn a_club_goes_on_after_any_mishap() {
+    check("life", 5);
+}
+
+#[test]
+#[ignore = "needs an optimised program: tests/run heavy"]
+fn many_clubs_go_on_after_any_mishap() {
+    check("life", 100);
+}

@@ -527,6 +527,7 @@ mod histories;
 mod invariants;
 mod judging;
 mod lineage;
+mod memory;
 mod newcomers;
 mod orders;
 mod presence;

@@ -70,3 +70,47 @@ impl Rounds {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::governance::rounds::Vote;
+
+    const SEAL: Id = Id::from_bytes([1; 32]);
+    const OLD: u8 = 9;
+
+    fn node(n: u8) -> RawKey {
+        RawKey([n; 32])
+    }
+
+    /// The quorum of these prevotes among four seats, of which the first have moved. The first seat's old node is known.
+    fn judged(moved: u8, prevoters: &[u8]) -> CitedQuorum {
+        let power = (0..4).map(|n| (node(n), 1)).collect();
+        let electorate = Electorate { power, total: 4, quorum: 3, ..Electorate::default() };
+        let seat =
+            |n| MovedSeat { power: 1, node: node(n), sealed_node: (n == 0).then(|| node(OLD)) };
+
+        let mut rounds = Rounds::new(node(100));
+        rounds.note_moved_seats((0..moved).map(seat).collect());
+        for n in prevoters {
+            rounds.vote(node(*n), Vote { round: 0, step: Step::Prevote, seal: Some(SEAL) });
+        }
+        rounds.cited_quorum(0, SEAL, &electorate)
+    }
+
+    /// S2 accepts: the prevote of a replaced node, to show a cited quorum.
+    /// S2 refuses: to count its seat twice.
+    #[test]
+    fn a_seat_shows_a_quorum_by_either_node() {
+        assert_eq!(judged(1, &[OLD, 1, 2]), CitedQuorum::Shown);
+        assert_eq!(judged(1, &[0, 1, 2]), CitedQuorum::Shown);
+        assert_eq!(judged(1, &[OLD, 0, 1]), CitedQuorum::Missing);
+        assert_eq!(judged(0, &[OLD, 1, 2]), CitedQuorum::Missing);
+    }
+
+    #[test]
+    fn moved_seats_alone_make_no_quorum_plausible() {
+        assert_eq!(judged(1, &[1, 2]), CitedQuorum::Plausible);
+        assert_eq!(judged(4, &[3]), CitedQuorum::Missing);
+    }
+}

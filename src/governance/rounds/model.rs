@@ -7,6 +7,8 @@
 //! A node's options depend on its own history only, so the engine runs once for each history, not for each state.
 //! Three rounds take a minute in an optimised build: `DJDNS_FULL=1 tests/run --release --lib model`.
 
+mod replaced;
+
 use std::{
     collections::{BTreeMap, HashMap},
     iter::{once, repeat_n},
@@ -147,6 +149,7 @@ struct Engine {
     electorate: Electorate,
     mails: Vec<Mail>,
     fault: Option<Fault>,
+    moved_seats: Vec<MovedSeat>,
 }
 
 impl Engine {
@@ -159,7 +162,7 @@ impl Engine {
         let turns = vec![(total, Some(LIAR))];
         let electorate = Electorate { page: Id::ZERO, height: 1, power, total, quorum, turns };
         let mails = mails(rounds, honest.len() - 1, honest[0] == liar);
-        Engine { rounds, electorate, mails, fault }
+        Engine { rounds, electorate, mails, fault, moved_seats: Vec::new() }
     }
 
     /// All histories that begin with this one.
@@ -200,6 +203,7 @@ impl Engine {
     /// Lets a node get each mail after a restart.
     fn try_all(&self, stored: &Stored, found: &mut dyn FnMut(RequiredVotes, Stored, Option<Id>)) {
         let mut idle = stored.restart(node(0));
+        idle.note_moved_seats(self.moved_seats.clone());
         idle.locked = match self.fault {
             None => idle.locked,
             Some(Fault::LocksIgnored) => None,
@@ -359,14 +363,14 @@ struct Height {
     nodes: usize,
     /// The nodes that may be taken for the speakers of the seats: one set, if S2 holds.
     speakers: Vec<Vec<usize>>,
-    /// Whether to look for states in which nothing can be decided any more.
-    checks_progress: bool,
+    /// Whether a seal can still be decided after a state.
+    progress: fn(&Height, &[usize]) -> bool,
 }
 
 impl Height {
     fn new(histories: Vec<History>, nodes: usize) -> Height {
         let speakers = vec![(0..nodes).collect()];
-        Height { histories, nodes, speakers, checks_progress: false }
+        Height { histories, nodes, speakers, progress: |_, _| true }
     }
 
     fn can_hear(&self, state: &[usize], me: usize, heard: &RequiredVotes) -> bool {
@@ -396,6 +400,11 @@ impl Height {
     /// Whether all honest nodes decide, once everything that they say arrives and the faulty node has gone, by the
     /// short timers and by the long ones.
     fn goes_on(&self, state: &[usize]) -> bool {
+        self.rest(state).decides_by_both_timers()
+    }
+
+    /// The honest nodes after a restart, with all votes that they have stored.
+    fn rest(&self, state: &[usize]) -> Rest {
         let stored = || state.iter().map(|history| &self.histories[*history].stored);
         let mut rest = Rest::new(stored().enumerate().map(|(n, stored)| stored.restart(node(n))));
         for (n, stored) in stored().enumerate() {
@@ -405,8 +414,7 @@ impl Height {
                 (LIAR, Vote { round, step: Step::Prevote, seal: Some(seal) })
             }));
         }
-        let together = all_online(&rest.electorate);
-        rest.clone().decide(&apart_online()) && rest.decide(&together)
+        rest
     }
 
     /// The votes of each node.
@@ -476,9 +484,7 @@ impl Model for Height {
             Property::sometimes("a seal", |all: &Height, state: &State| {
                 !all.decided(state).is_empty()
             }),
-            Property::always("progress", |all: &Height, state: &State| {
-                !all.checks_progress || all.goes_on(state)
-            }),
+            Property::always("progress", |all: &Height, state: &State| (all.progress)(all, state)),
         ]
     }
 }
@@ -492,6 +498,8 @@ struct Rest {
     proposals: Vec<(RawKey, Proposed)>,
     decided: BTreeMap<usize, Id>,
     now: u64,
+    /// How the nodes judge the seals that were proposed before.
+    earlier_seals: Judgement,
 }
 
 impl Rest {
@@ -500,7 +508,20 @@ impl Rest {
         let turns = (1..).zip(turns.map(Some)).collect();
         let electorate = Electorate { turns, ..Engine::new(0, &[1; 3], 1, None).electorate };
         let (votes, proposals, decided) = (Vec::new(), Vec::new(), BTreeMap::new());
-        Rest { electorate, nodes: nodes.collect(), votes, proposals, decided, now: 0 }
+        Rest {
+            electorate,
+            nodes: nodes.collect(),
+            votes,
+            proposals,
+            decided,
+            now: 0,
+            earlier_seals: Judgement::Fresh,
+        }
+    }
+
+    fn decides_by_both_timers(mut self) -> bool {
+        let together = all_online(&self.electorate);
+        self.clone().decide(&apart_online()) && self.decide(&together)
     }
 
     /// Whether all decide the same in the end.
@@ -532,7 +553,8 @@ impl Rest {
 
     /// Gives a node everything, and lets it do all that it can.
     fn run(&mut self, n: usize) {
-        let (me, rounds) = (node(n), &mut self.nodes[n]);
+        let rounds = &mut self.nodes[n];
+        let me = rounds.me();
         for (from, vote) in &self.votes {
             let slot = rounds.votes.get(&(vote.round, vote.step));
             if *from != me {
@@ -546,7 +568,8 @@ impl Rest {
         }
         loop {
             for seal in rounds.wanted(&self.electorate) {
-                rounds.judge(seal, Judgement::Fresh);
+                let is_earlier = WORDS.contains(&Some(seal));
+                rounds.judge(seal, if is_earlier { self.earlier_seals } else { Judgement::Fresh });
             }
             if rounds.is_to_propose(&self.electorate) {
                 self.proposals.push((me, rounds.propose(Id::from_bytes([100 + n as u8; 32]))));
@@ -587,7 +610,7 @@ fn a_liar_of_four_gets_no_second_seal() {
 fn a_liar_of_four_stops_nothing_for_ever() {
     let engine = Engine::new(if is_full() { 2 } else { 1 }, &[1; 3], 1, None);
     let height = Height::new(engine.histories(Stored::default()), 3);
-    println!("{} states", Height { checks_progress: true, ..height }.check().unwrap());
+    println!("{} states", Height { progress: Height::goes_on, ..height }.check().unwrap());
 }
 
 #[test]

@@ -8,7 +8,8 @@ use super::{
 };
 use crate::governance::{
     height::{Clocks, OpenHeight},
-    seal::SealRecord,
+    rounds::{Vote, messages::SignedVote},
+    seal::{SealRecord, Step},
     speakers::OLD_NODE_LOST,
 };
 
@@ -182,4 +183,45 @@ fn a_seat_that_moves_votes_through_one_node() {
     let record = decide(&page, std::slice::from_ref(&new), 1).pop().unwrap();
     let said = page.said();
     assert!(page.admit_seal(&record, &|id| said.get(id).cloned()).is_ok());
+}
+
+/// Seals the presences of a page of friends.
+fn sealed_friends(participants: u8) -> Governance {
+    let page = friends(participants);
+    let nodes: Vec<SecretKey> = (0..participants).map(own).collect();
+    let record = decide(&page, &nodes, 30).pop().unwrap();
+
+    let said = page.said();
+    page.admit_seal(&record, &|id| said.get(id).cloned()).unwrap().0
+}
+
+/// S3 accepts: the new nodes of lost seats as proposers, although no sealed node is left.
+#[test]
+fn new_nodes_take_the_turns_of_lost_nodes() {
+    let mut page = sealed_friends(3);
+    (0..3).for_each(|who| name(&mut page, who, &own(10 + who), true));
+
+    let nodes: Vec<SecretKey> = (10..13).map(own).collect();
+    assert_eq!(decide(&page, &nodes, 120).len(), 3);
+}
+
+/// S2 accepts: a node that has voted twice, while the other nodes need it.
+/// S2 refuses: further votes of such a node if it could fork the page.
+#[test]
+fn only_a_node_that_could_fork_stops_voting() {
+    for (seats, may_fork) in [(1, false), (2, true)] {
+        let mut page = friends(4);
+        (0..seats).for_each(|who| name(&mut page, who, &own(0), false));
+        let mut height = OpenHeight::new(&page, &own(0).public());
+
+        let mut messages = height.messages_for(&own(3).public(), &[], usize::MAX);
+        for seal in [None, Some(Id::hash(&[b"seal"]))] {
+            let vote = Vote { round: 0, step: Step::Prevote, seal };
+            messages.votes.push(SignedVote::sign(&messages.place, &vote, &own(0)));
+        }
+        height.receive(&own(3).public(), &messages, true).unwrap();
+
+        assert!(height.is_doubled());
+        assert_eq!(height.may_fork(), may_fork);
+    }
 }

@@ -494,6 +494,12 @@ fn a_fork_is_found_however_far_one_side_has_gone() {
     let mut network = TestNetwork::new([twin, left]);
     network.connect(0, 1);
     network.run(600);
+
+    for n in 0..2 {
+        assert!(is_forked(&network, n, &id), "{n}");
+        assert_eq!(network.members[n].home.node.forked_at(&id), Some(3), "{n}");
+    }
+    network.check_no_lies();
 }
 
 /// Whether a newcomer to a page that was quiet for three months reports another history, when it meets a peer that has
