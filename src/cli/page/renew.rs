@@ -1,4 +1,4 @@
-//! `djdns page renew`: founds a page again, after keys were lost or a seal was dated far ahead.
+//! `djdns page renew`: founds a page again, after keys were lost, or a seal is overdue or was dated far ahead.
 
 use clap::Args;
 use serde::Serialize;
@@ -30,6 +30,9 @@ use crate::{
 ///
 /// A page whose newest seal is dated more than a day ahead is renewed with all its participants, without --without.
 /// Peers accept no seal of such a page before that date. Check first that this machine's clock is right.
+///
+/// So is a page whose next seal is overdue for any reason: it has been due for five minutes with enough machines online, or a
+/// change has waited for it for a week. Try the advice of `djdns status` first.
 ///
 /// With --rename the new page gets another name, and the names inside its records change with it. Subpages and claimed names
 /// are bound to their names, so the command lists them and asks before it changes anything.
