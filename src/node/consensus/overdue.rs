@@ -6,33 +6,51 @@ use crate::{
     governance::{Governance, height::Clocks},
     id::Id,
     key::PublicKey,
-    limits::SEAL_OVERDUE_TIME,
+    limits::{ONLINE_SIGNAL_LIFE, SEAL_OVERDUE_TIME},
     node::{Node, state::PageState},
     time::{Tick, Timestamp},
 };
 
-/// The wait for the seal above `previous`.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-struct Due {
-    previous: Id,
-    since: Tick,
+/// Whether a seal could be made now.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Chance {
+    /// No change is due, or too few nodes are online.
+    None,
+    /// A quorum counts as online, in part by signatures that have come through peers (S3).
+    QuorumHeard,
+    /// This node and its peers hold a quorum.
+    QuorumConnected,
 }
 
-/// The watch on one page. Callers pass the time.
+/// The watch on the seal above `previous`. Callers pass the time.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct SealWatch(Option<Due>);
+pub(crate) struct SealWatch {
+    previous: Option<Id>,
+    heard_since: Option<Tick>,
+    connected_since: Option<Tick>,
+}
 
 impl SealWatch {
-    /// Notes whether the seal above `previous` is due, with a quorum online.
-    fn observe(&mut self, previous: Id, could_seal: bool, now: Tick) {
-        let running = self.0.filter(|due| due.previous == previous);
-        self.0 = could_seal.then(|| running.unwrap_or(Due { previous, since: now }));
+    fn observe(&mut self, previous: Id, chance: Chance, now: Tick) {
+        if self.previous != Some(previous) {
+            *self = SealWatch { previous: Some(previous), ..SealWatch::default() };
+        }
+
+        let since = |since: Option<Tick>, least| (chance >= least).then(|| since.unwrap_or(now));
+        self.heard_since = since(self.heard_since, Chance::QuorumHeard);
+        self.connected_since = since(self.connected_since, Chance::QuorumConnected);
     }
 
-    /// For how long the seal above `previous` has been overdue.
-    fn overdue_for(&self, previous: Id, now: Tick) -> Option<Duration> {
-        let due = self.0.filter(|due| due.previous == previous)?;
-        now.since(due.since).checked_sub(SEAL_OVERDUE_TIME)
+    /// For how long a quorum has surely been online, if the seal above `previous` is overdue.
+    fn overdue(&self, previous: Id, now: Tick) -> Option<Duration> {
+        let connected = self.connected_since.map(|since| now.since(since));
+
+        // A laptop counts as online for minutes after its last signature, although it may be off.
+        let heard =
+            self.heard_since.map(|since| now.since(since).saturating_sub(ONLINE_SIGNAL_LIFE));
+
+        let online = connected.max(heard).filter(|_| self.previous == Some(previous))?;
+        (online >= SEAL_OVERDUE_TIME).then_some(online)
     }
 }
 
@@ -42,77 +60,88 @@ impl Node {
         let Some(page) = &entry.governance else { return };
         let clocks = Clocks { unix: now.0, ticks: self.tick().0 };
 
-        let could_seal = is_change_due(page, now) && {
-            let online = entry.online_now(clocks);
-            self.has_quorum(page, &|node| online.nodes.contains(&node.raw()))
-        };
-        entry.seal_watch.observe(page.page().seal(), could_seal, Tick(clocks.ticks));
+        let chance = self.chance_of_seal(page, entry, clocks);
+        entry.seal_watch.observe(page.page().seal(), chance, Tick(clocks.ticks));
     }
 
     /// For how long the next seal of a page has been due with a quorum online, if that is far longer than a seal takes.
     pub(crate) fn seal_overdue(&self, id: &Id) -> Option<Duration> {
-        let now = self.timestamp();
-        let state = self.state();
-        let entry = state.pages.get(id)?;
-        let page = entry.governance.as_ref().filter(|page| is_change_due(page, now))?;
-        let overdue_for = entry.seal_watch.overdue_for(page.page().seal(), self.tick())?;
+        let mut state = self.state();
+        let entry = state.pages.get_mut(id)?;
+        let previous = entry.governance.as_ref()?.page().seal();
+        entry.seal_watch.overdue(previous, self.tick())?;
 
-        // A laptop counts as online for minutes after its last signature, so it has to have signed since the seal is overdue.
-        let signers: Vec<&PublicKey> =
-            entry.attestations.online_since((now - overdue_for).0).collect();
-        let is_online = |node: &PublicKey| entry.peers.has(node) || signers.contains(&node);
-        self.has_quorum(page, &is_online).then_some(overdue_for + SEAL_OVERDUE_TIME)
+        // The last check may be a minute old.
+        self.watch_seal(entry, self.timestamp());
+        entry.seal_watch.overdue(previous, self.tick())
     }
 
-    /// Whether this node and the nodes that are online hold a quorum.
-    fn has_quorum(&self, page: &Governance, is_online: &dyn Fn(&PublicKey) -> bool) -> bool {
-        let own = self.key();
-
-        let mut power = 0;
-        for speaker in page.speakers().filter(|it| it.node == own || is_online(&it.node)) {
-            power += page.page().roster().power(&speaker.participant).map_or(0, u64::from);
+    fn chance_of_seal(&self, page: &Governance, entry: &PageState, now: Clocks) -> Chance {
+        // An expiry alone does not count, because nodes need not agree on when an operation is old (S6).
+        let is_change_due = !page.page().is_demonstration()
+            && page.seating().power() > 0
+            && page.has_changes_to_seal(now.unix)
+            && page.check_ready(now.unix).is_ok();
+        if !is_change_due {
+            return Chance::None;
         }
-        power >= page.seal_quorum()
-    }
-}
 
-/// Whether a seal is due that would do more than expire operations. Nodes need not agree on when an operation is old (S6).
-fn is_change_due(page: &Governance, now: Timestamp) -> bool {
-    !page.page().is_demonstration()
-        && page.seating().power() > 0
-        && page.has_changes_to_seal(now.0)
-        && page.check_ready(now.0).is_ok()
+        let own = self.key();
+        let online = entry.online_now(now);
+        let is_connected = |node: &PublicKey| *node == own || entry.peers.has(node);
+
+        let mut connected = 0;
+        let mut heard = 0;
+        for speaker in page.speakers() {
+            let power = page.page().roster().power(&speaker.participant).map_or(0, u64::from);
+            if is_connected(&speaker.node) {
+                connected += power;
+            } else if online.nodes.contains(&speaker.node.raw()) {
+                heard += power;
+            }
+        }
+
+        match page.seal_quorum() {
+            quorum if connected >= quorum => Chance::QuorumConnected,
+            quorum if connected + heard >= quorum => Chance::QuorumHeard,
+            _ => Chance::None,
+        }
+    }
 }
 
 #[cfg(test)]
 mod tests {
-    use super::*;
+    use super::{Chance::*, Id, SealWatch, Tick};
 
     const SEAL: Id = Id::from_bytes([1; 32]);
 
-    fn minute(count: u64) -> Tick {
-        Tick(count * 60_000)
+    /// The first minute in which the seal is overdue, after so many minutes with each chance.
+    fn overdue_from(phases: &[(usize, super::Chance)]) -> Option<u64> {
+        let mut watch = SealWatch::default();
+        let chances = phases.iter().flat_map(|(minutes, chance)| vec![*chance; *minutes]);
+
+        (0..).zip(chances).find_map(|(minute, chance)| {
+            let now = Tick(minute * 60_000);
+            watch.observe(SEAL, chance, now);
+            assert!(watch.overdue(Id::ZERO, now).is_none(), "a new seal ends the wait");
+            watch.overdue(SEAL, now).map(|_| minute)
+        })
     }
 
+    /// S8 accepts: an overdue seal after five minutes with a quorum.
     #[test]
     fn a_seal_is_overdue_after_five_minutes() {
-        let mut watch = SealWatch::default();
-        for count in 0..=7 {
-            watch.observe(SEAL, true, minute(count));
-            assert_eq!(watch.overdue_for(SEAL, minute(count)).is_some(), count >= 5);
-        }
-
-        assert_eq!(watch.overdue_for(Id::ZERO, minute(7)), None, "a new seal has arrived");
+        assert_eq!(overdue_from(&[(20, QuorumConnected)]), Some(5));
+        assert_eq!(overdue_from(&[(20, QuorumHeard)]), Some(11));
+        assert_eq!(
+            overdue_from(&[(4, QuorumConnected), (1, None), (20, QuorumConnected)]),
+            Some(10)
+        );
     }
 
+    /// S8 refuses: to count the time in which a laptop was off, and its last signature was still recent.
     #[test]
-    fn the_wait_begins_again_without_a_quorum() {
-        let mut watch = SealWatch::default();
-        watch.observe(SEAL, true, minute(0));
-        watch.observe(SEAL, false, minute(4));
-        watch.observe(SEAL, true, minute(5));
-
-        assert_eq!(watch.overdue_for(SEAL, minute(9)), None);
-        assert_eq!(watch.overdue_for(SEAL, minute(10)), Some(Duration::ZERO));
+    fn a_laptop_that_returns_raises_no_alarm() {
+        assert!(overdue_from(&[(6, QuorumHeard), (2, QuorumConnected)]).is_none());
     }
 }
