@@ -62,7 +62,7 @@ impl Api<'_> {
             secondaries: daemon.and_then(DaemonHandle::secondaries),
             upstreams: daemon.map(DaemonHandle::upstreams),
             peers: survey.peers.clone(),
-            resolves: root.is_some() && survey.missing_anchors().next().is_none(),
+            resolves: !anchors.is_empty() && survey.missing_anchors().next().is_none(),
             pages: pages.len(),
             entries: pages.iter().map(|page| page.page().entry_count()).sum(),
             open_operations: survey.own.iter().map(open_operations).sum(),
