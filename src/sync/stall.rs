@@ -7,13 +7,25 @@ use crate::{key::PublicKey, limits::SYNC_STALL_TIME, time::Tick};
 /// How often a page is looked at while it lacks something (choice). A longer gap is a suspended machine, and does not count.
 pub(super) const LOOK_INTERVAL: Duration = Duration::from_secs(15);
 
-/// What this node lacks, with how much of it has arrived. Any change of these numbers is progress.
+/// What has arrived of a page, while it lacks something.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Lack {
-    /// A newer seal. `parts` counts what has arrived of the next seal, or of a snapshot.
-    Seal { height: u64, parts: u64 },
-    /// Open statements. `admitted` counts the new statements of all peers.
-    Statements { height: u64, admitted: u64 },
+pub(super) struct Lack {
+    pub height: u64,
+    /// Whether a newer seal is missing. Otherwise only open statements are.
+    pub is_seal: bool,
+    /// How much has arrived of the next seal, or of a snapshot.
+    pub parts: u64,
+    /// The number of responses that have brought open statements.
+    pub admitted: u64,
+}
+
+impl Lack {
+    /// Whether anything that is missing has arrived since. Open statements do not bring a seal nearer.
+    fn is_progress_from(&self, before: &Lack) -> bool {
+        self.height != before.height
+            || self.parts > before.parts
+            || !self.is_seal && self.admitted != before.admitted
+    }
 }
 
 /// A fetch that makes no progress.
@@ -41,7 +53,7 @@ pub(super) struct StallWatch(Option<Fetch>);
 impl StallWatch {
     /// Notes that a connected node with a seat has something that is missing here.
     pub(super) fn on_lacking(&mut self, peer: PublicKey, lack: Lack, now: Tick) {
-        let duration = match self.0.filter(|fetch| fetch.lack == lack) {
+        let duration = match self.0.filter(|fetch| !lack.is_progress_from(&fetch.lack)) {
             Some(fetch) if fetch.is_connected => {
                 fetch.stall.duration + now.since(fetch.seen_at).min(2 * LOOK_INTERVAL)
             }
@@ -61,11 +73,8 @@ impl StallWatch {
         is_connected: impl Fn(&PublicKey) -> bool,
     ) {
         let Some(fetch) = &mut self.0 else { return };
-        let (Lack::Seal { height: before, .. } | Lack::Statements { height: before, .. }) =
-            fetch.lack;
-
         fetch.is_connected = false;
-        if height != before || is_connected(&fetch.stall.peer) {
+        if height != fetch.lack.height || is_connected(&fetch.stall.peer) {
             self.clear();
         }
     }
@@ -88,7 +97,7 @@ mod tests {
     use super::*;
     use crate::key::SecretKey;
 
-    const SEAL: Lack = Lack::Seal { height: 4, parts: 0 };
+    const SEAL: Lack = Lack { height: 4, is_seal: true, parts: 0, admitted: 0 };
 
     fn at(second: u64) -> Tick {
         Tick(second * 1000)
@@ -107,7 +116,8 @@ mod tests {
         let mut watch = StallWatch::default();
         assert!(!lack(&mut watch, SEAL, 0..120));
         assert!(lack(&mut watch, SEAL, 120..121));
-        assert!(!lack(&mut watch, Lack::Seal { height: 4, parts: 1 }, 121..240));
+        assert!(lack(&mut watch, Lack { is_seal: false, ..SEAL }, 121..122), "another peer");
+        assert!(!lack(&mut watch, Lack { parts: 1, ..SEAL }, 122..240));
     }
 
     #[test]

@@ -48,6 +48,9 @@ impl Page {
         let height = ours.height;
         let announcers = self.want_list.announcers();
 
+        let parts = self.snapshot.progress().0 + self.catch_up.received_statements() as u64;
+        let lack = Lack { height, is_seal: false, parts, admitted: self.admitted };
+
         let mut statements = None;
         for (peer, state) in &page.peers {
             let is_ahead = state.standing.height > height && !state.is_early(manager.now.unix);
@@ -58,10 +61,9 @@ impl Page {
             }
 
             if is_ahead {
-                let parts = self.snapshot.progress().0 + self.catch_up.received_statements() as u64;
-                return Some((*peer, Lack::Seal { height, parts }));
+                return Some((*peer, Lack { is_seal: true, ..lack }));
             }
-            statements.get_or_insert((*peer, Lack::Statements { height, admitted: self.admitted }));
+            statements.get_or_insert((*peer, lack));
         }
         statements
     }
