@@ -39,6 +39,8 @@ pub struct PageContext {
     pub rounds_opened: Option<(Id, Tick)>,
     /// None: the rate is not limited (N8).
     rate_limiter: Option<PageRate>,
+    /// Whether requests to all peers are paused because of a problem on this machine, such as a full disk.
+    is_paused_here: bool,
 }
 
 impl PageContext {
@@ -54,6 +56,7 @@ impl PageContext {
             look_at: Tick::START,
             rounds_opened: None,
             rate_limiter: None,
+            is_paused_here: false,
         }
     }
 
@@ -161,6 +164,11 @@ impl PageContext {
     pub fn reward(&mut self, peer: &PublicKey, manager: &mut PeerManager) {
         manager.reward(peer);
         self.peers.get_mut(peer).into_iter().for_each(PeerState::rewarded);
+
+        // The answer was stored, so that problem is over.
+        if std::mem::take(&mut self.is_paused_here) {
+            self.peers.values_mut().for_each(PeerState::rewarded);
+        }
     }
 
     /// Peers that fit and can be asked now. Peers that fit and are left alone wake the page when that ends.
@@ -216,6 +224,7 @@ impl PageContext {
     /// Reports a problem that a person can solve, and sends no requests for a while.
     fn stall(&mut self, why: String, manager: &mut PeerManager) {
         manager.event(Event::Stuck { page: self.id, why });
+        self.is_paused_here = true;
         let until = manager.after(PAUSE_MAX);
         self.peers.values_mut().for_each(|state| state.not_before = until);
         self.wake(until);
