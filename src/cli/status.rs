@@ -475,10 +475,15 @@ fn attention(
     }
     for problem in details(problems) {
         let sentence = unsealed(problem, &pages, known);
-        let sentence = sentence.unwrap_or_else(|| {
+        let mut sentence = sentence.unwrap_or_else(|| {
             let people = known.people();
             if context.details { problem.named(people) } else { everyday(problem, people) }
         });
+        if let ProblemKind::SealPending(progress) = &problem.kind
+            && let Some(hint) = standing::own_machine_awaited(progress, &context.readable_keys())
+        {
+            sentence = format!("{sentence}\n{hint}");
+        }
         out += &style.paint(Paint::Notice, &list_item(&sentence));
     }
 

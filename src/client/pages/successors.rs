@@ -64,7 +64,7 @@ impl Client {
     }
 
     /// Without readable keys the user is a member of no page.
-    pub(super) fn readable_keys(&self) -> Vec<PublicKey> {
+    pub(crate) fn readable_keys(&self) -> Vec<PublicKey> {
         let (keys, _) = Keyring::open(self).and_then(|ring| ring.all()).unwrap_or_default();
         keys.iter().map(|key| key.file.public()).collect()
     }

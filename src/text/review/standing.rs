@@ -7,11 +7,12 @@ use std::time::Duration;
 use crate::{
     api::{
         proposal::ProposalState,
-        quorum::{Obstacle, Participants, QuorumWarning},
+        quorum::{NextSigner, Obstacle, Participants, QuorumWarning, SealProgress},
         report::machines::NextSeal,
         sentence::{Text, Word},
         vote::Caution,
     },
+    key::PublicKey,
     text::{
         advice::Advice,
         bare,
@@ -105,6 +106,20 @@ pub fn signatures(
         text = words![text, ". They wait for ", Text::list(owners, 0, "or"), " machine"];
     }
     Some(text.line(reader))
+}
+
+/// The way out for a user whose own seat is on another machine, if a seal waits for that machine.
+pub(crate) fn own_machine_awaited(
+    progress: &SealProgress,
+    own_keys: &[PublicKey],
+) -> Option<String> {
+    let NextSigner::Offline { owners, .. } = &progress.next else { return None };
+    owners.first.iter().find(|owner| own_keys.contains(owner))?;
+
+    Some(format!(
+        "Another machine signs for you. If it is permanently lost, run `djdns host {} --old-node-lost` here",
+        typed_page(&progress.page)
+    ))
 }
 
 impl NextSeal {
