@@ -61,7 +61,7 @@ pub struct Status {
     pub peers: Option<Neighbourhood>,
     /// Whether the query log is enabled.
     pub query_log: bool,
-    /// Whether names of pages resolve: the root page and all trusted pages are available.
+    /// Whether names of pages resolve: a page is trusted, and all trusted pages are available.
     pub resolves: bool,
     pub pages: usize,
     pub entries: usize,

@@ -37,7 +37,7 @@ pub struct NodeStatus {
     pub upstreams: Option<Upstreams>,
     /// `None` without a daemon, or if peers are off.
     pub peers: Option<PeerSummary>,
-    /// Whether the root page and all trusted pages are available.
+    /// Whether a page is trusted, and all trusted pages are available.
     pub resolves: bool,
     pub pages: usize,
     pub entries: usize,

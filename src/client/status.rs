@@ -45,7 +45,7 @@ pub struct Status {
     pub health: String,
     /// Problems on this machine and their remedies, as sentences.
     pub notices: Vec<String>,
-    /// Whether page names resolve: the root page and all trusted pages are available.
+    /// Whether page names resolve: a page is trusted, and all trusted pages are available.
     pub resolves: bool,
     /// The version of the daemon, or of this library if no daemon runs.
     pub version: String,

@@ -11,8 +11,9 @@
 
 use std::collections::BTreeMap;
 
-pub(crate) mod cited;
+mod cited;
 pub mod messages;
+pub(crate) mod moved;
 pub mod objections;
 pub mod place;
 pub(crate) mod progress;
@@ -20,7 +21,7 @@ mod timers;
 pub(crate) mod waiting;
 
 use self::{
-    cited::{CitedQuorum, MovedSeat},
+    moved::{CitedQuorum, MovedSeat},
     waiting::{Online, Wait},
 };
 use super::seal::Step;

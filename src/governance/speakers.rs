@@ -7,7 +7,7 @@ use std::{borrow::Cow, collections::BTreeMap};
 
 use super::{
     presence::Presence,
-    rounds::{Electorate, cited::MovedSeat},
+    rounds::{Electorate, moved::MovedSeat},
     seal::{SealRecord, quorum},
     *,
 };

@@ -4,8 +4,9 @@
 //! a peer can see it. The module `decision` says whether this node takes part, and `step` carries that out.
 
 pub(crate) mod decision;
-pub(super) mod overdue;
+mod overdue;
 mod step;
+pub(super) mod watch;
 
 use self::decision::SealWait;
 use super::{

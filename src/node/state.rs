@@ -8,7 +8,7 @@ use std::{
 use super::{
     NodeNotice,
     anchors::Anchors,
-    consensus::{decision::SealWait, overdue::SealWatch},
+    consensus::{decision::SealWait, watch::SealWatch},
     damage::Damage,
     directory::Directory,
     doubts::Doubts,

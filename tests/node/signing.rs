@@ -93,8 +93,10 @@ fn a_seal_waits_after_a_clock_jump() {
     let mut home = Home::new();
     let (_, raw) = found("own.ct", ZONE, "a leap");
     home.admit(raw, vec![]).unwrap();
-    // The page was founded years ago, so this operation is as old as possible when it is sealed.
-    let open = home.propose("own.ct", &key(5), "brick", &["60 A 192.0.2.77"]);
+    // The page was founded years ago, so this operation is as old as possible when it is sealed. With a vote, it would count as new.
+    let change = home.change("own.ct", &key(5), "brick", &["60 A 192.0.2.77"]);
+    home.submit(&[&change]).unwrap();
+    let open = change.id();
     let node = home.node.key();
     for n in 1..=4 {
         let presence = home.presence("own.ct", &key(n), &node);
@@ -103,7 +105,8 @@ fn a_seal_waits_after_a_clock_jump() {
     assert_eq!(home.page("own.ct").height, 0);
     assert!(held(&home).contains("If the clock is wrong, set it"), "{}", held(&home));
     // An operation that the seal applies does not expire by it.
-    home.vote("own.ct", &key(1), open, Approve);
+    let approvals = [1, 5].map(|n| home.ballot("own.ct", &key(n), open, Approve));
+    home.submit(&approvals.each_ref()).unwrap();
     assert_eq!(home.page("own.ct").height, 1);
     assert_eq!(held(&home), "");
 }

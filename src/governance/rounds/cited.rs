@@ -3,28 +3,12 @@
 //! A lock can rest on the prevote of a node that is lost since. Locked nodes accept no other seal, so that prevote has to keep
 //! showing the quorum. It counts for nothing else: no node locks or decides by it.
 
-use super::{Electorate, Rounds, support};
+use super::{
+    Electorate, Rounds,
+    moved::{CitedQuorum, MovedSeat},
+    support,
+};
 use crate::{governance::seal::Step, id::Id, key::RawKey};
-
-/// A seat that votes through a node that the newest seal does not name.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub(crate) struct MovedSeat {
-    pub power: u64,
-    /// The node that votes for the seat now.
-    pub node: RawKey,
-    /// The node that the newest seal names, if it names any.
-    pub sealed_node: Option<RawKey>,
-}
-
-/// What a node knows about a cited quorum.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum CitedQuorum {
-    /// It has the prevotes.
-    Shown,
-    /// It lacks only the prevotes of moved seats. They may have voted through a node that no presence names any more.
-    Plausible,
-    Missing,
-}
 
 impl Rounds {
     /// Notes the seats whose node is not sealed.

@@ -23,11 +23,12 @@ LAG_SECONDS, OVERDUE_SECONDS = 120, 300
 FAILURES_LOGGED_MAX = 12
 
 
-def stalled_pages(machine):
+def warnings(machine, area):
+    """The number of warnings of an area in the metrics."""
     metrics = machine.curl("http://127.0.0.1:8053/metrics").text
-    values = re.findall(r"(?m)^djdns_pages_stalled(?:\{.*\})? (\S+)$", metrics)
-    assert values, "the metrics have no gauge djdns_pages_stalled"
-    return sum(map(float, values))
+    rows = re.findall(r"(?m)^djdns_problems\{(.*)\} (\S+)$", metrics)
+    (value,) = [value for labels, value in rows if 'severity="warning"' in labels and f'area="{area}"' in labels]
+    return float(value)
 
 
 def console_home(machine):
@@ -160,8 +161,8 @@ class LargePackets(lab.Test):
         self.assertIn(LAGGING, console_home(self.dan))
 
     def test_the_metrics_report_it(self):
-        self.assertGreater(stalled_pages(self.dan), 0)
-        self.assertEqual(stalled_pages(self.club["ann"]), 0)
+        self.assertGreater(warnings(self.dan, "freshness"), 0)
+        self.assertEqual(warnings(self.club["ann"], "freshness"), 0)
 
     def test_the_other_members_have_no_problem(self):
         for name in THREE:
@@ -182,7 +183,7 @@ class LargePackets(lab.Test):
         self.club.wait_for(lambda: LAGGING not in self.dan.status(), "the problem's end", 10)
 
     def test_the_metrics_are_well_again(self):
-        self.assertEqual(stalled_pages(self.dan), 0)
+        self.assertEqual(warnings(self.dan, "freshness"), 0)
 
 
 @needs_released
@@ -205,7 +206,7 @@ class OverdueSeal(lab.Test):
         self.assertIn(OVERDUE, console_home(self.renewed.owner))
 
     def test_the_metrics_report_it(self):
-        self.assertGreater(stalled_pages(self.renewed.owner), 0)
+        self.assertGreater(warnings(self.renewed.owner, "sealing"), 0)
 
     def test_the_members_renew_the_page(self):
         club, owner, friends = self.renewed.club, self.renewed.owner, self.renewed.friends
