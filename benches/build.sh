@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Measures the processor time and the peak memory of the library's unoptimised build, beside a released version.
 #
-#     benches/build.sh                     beside version 0.7
+#     benches/build.sh                     beside version 0.6
 #     ROUNDS=1 benches/build.sh COMMIT
 #
 # Each build is the first build of `cargo run`: incremental, with an empty cache. Dependencies are built before, and do not count.
@@ -9,7 +9,7 @@
 # shellcheck source=benches/common.sh
 . "$(dirname "$0")/common.sh"
 
-baseline=${1:-caaf1fd8}
+baseline=${1:-1f7d2501}
 rounds=${ROUNDS:-5}
 need cargo git awk
 [ -x /usr/bin/time ] || fail "missing: GNU time. On Debian: sudo apt install time"
