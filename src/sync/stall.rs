@@ -7,6 +7,12 @@ use crate::{key::PublicKey, limits::SYNC_STALL_TIME, time::Tick};
 /// How often a page is looked at while it lacks something (choice). A longer gap is a suspended machine, and does not count.
 pub(super) const LOOK_INTERVAL: Duration = Duration::from_secs(15);
 
+/// From this time without progress, a peer that leaves has not just been switched off (choice: longer than a dead connection
+/// lasts). A line that loses large packets ends its connections, and lets no new connection through.
+const SUSPICIOUS_AFTER: Duration = Duration::from_secs(40);
+/// For how long such a stall is remembered without the peer (choice: the peer may be off by now).
+const REMEMBERED_FOR: Duration = Duration::from_secs(3600);
+
 /// What has arrived of a page, while it lacks something.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Lack {
@@ -33,7 +39,7 @@ impl Lack {
 pub(crate) struct Stall {
     /// A node with a seat that has shown what is missing here.
     pub peer: PublicKey,
-    /// For how long such a node has been connected since the last progress.
+    /// The time since the last progress.
     pub duration: Duration,
 }
 
@@ -46,6 +52,24 @@ struct Fetch {
     is_connected: bool,
 }
 
+impl Fetch {
+    /// The time without progress. The time without the peer counts only after a suspicious time with it.
+    fn duration_at(&self, now: Tick) -> Duration {
+        let unseen = now.since(self.seen_at);
+        let duration = self.stall.duration;
+
+        if self.is_connected {
+            duration + unseen.min(2 * LOOK_INTERVAL)
+        } else if unseen >= REMEMBERED_FOR {
+            Duration::ZERO
+        } else if duration >= SUSPICIOUS_AFTER {
+            duration + unseen
+        } else {
+            duration
+        }
+    }
+}
+
 /// The watch on one page.
 #[derive(Debug, Default)]
 pub(super) struct StallWatch(Option<Fetch>);
@@ -53,13 +77,8 @@ pub(super) struct StallWatch(Option<Fetch>);
 impl StallWatch {
     /// Notes that a connected node with a seat has something that is missing here.
     pub(super) fn on_lacking(&mut self, peer: PublicKey, lack: Lack, now: Tick) {
-        let duration = match self.0.filter(|fetch| !lack.is_progress_from(&fetch.lack)) {
-            Some(fetch) if fetch.is_connected => {
-                fetch.stall.duration + now.since(fetch.seen_at).min(2 * LOOK_INTERVAL)
-            }
-            Some(fetch) => fetch.stall.duration,
-            None => Duration::ZERO,
-        };
+        let stalled = self.0.filter(|fetch| !lack.is_progress_from(&fetch.lack));
+        let duration = stalled.map_or(Duration::ZERO, |fetch| fetch.duration_at(now));
 
         let stall = Stall { peer, duration };
         self.0 = Some(Fetch { lack, stall, seen_at: now, is_connected: true });
@@ -83,10 +102,11 @@ impl StallWatch {
         self.0 = None;
     }
 
-    /// The stall, if it has lasted long. It ends soon after the peer has gone, because that machine may just be off.
+    /// The stall, if it has lasted long.
     pub(super) fn stall(&self, now: Tick) -> Option<Stall> {
-        let fetch = self.0.filter(|fetch| now.since(fetch.seen_at) < SYNC_STALL_TIME)?;
-        Some(fetch.stall).filter(|stall| stall.duration >= SYNC_STALL_TIME)
+        let fetch = self.0?;
+        let duration = fetch.duration_at(now);
+        (duration >= SYNC_STALL_TIME).then_some(Stall { duration, ..fetch.stall })
     }
 }
 
@@ -114,23 +134,31 @@ mod tests {
     #[test]
     fn any_progress_restarts_the_count() {
         let mut watch = StallWatch::default();
-        assert!(!lack(&mut watch, SEAL, 0..120));
-        assert!(lack(&mut watch, SEAL, 120..121));
+        assert!(!lack(&mut watch, SEAL, 0..119));
+        assert!(lack(&mut watch, SEAL, 119..121));
         assert!(lack(&mut watch, Lack { is_seal: false, ..SEAL }, 121..122), "another peer");
         assert!(!lack(&mut watch, Lack { parts: 1, ..SEAL }, 122..240));
     }
 
     #[test]
-    fn only_the_time_with_the_peer_counts() {
+    fn a_laptop_that_is_closed_is_no_stall() {
         let mut watch = StallWatch::default();
-        lack(&mut watch, SEAL, 0..100);
+        lack(&mut watch, SEAL, 0..30);
         watch.on_nothing_shown(4, |_| false);
-        assert!(!lack(&mut watch, SEAL, 1000..1010));
-        assert!(lack(&mut watch, SEAL, 1010..1030));
 
+        assert_eq!(watch.stall(at(1000)), None);
+        assert!(!lack(&mut watch, SEAL, 1000..1010));
+    }
+
+    #[test]
+    fn a_stall_outlasts_the_connection_that_it_ends() {
+        let mut watch = StallWatch::default();
+        lack(&mut watch, SEAL, 0..60);
         watch.on_nothing_shown(4, |_| false);
-        assert!(watch.stall(at(1060)).is_some());
-        assert_eq!(watch.stall(at(1200)), None, "the peer is off");
+
+        assert_eq!(watch.stall(at(119)), None);
+        assert!(watch.stall(at(120)).is_some());
+        assert_eq!(watch.stall(at(4000)), None, "the peer may be off by now");
     }
 
     #[test]
