@@ -84,7 +84,7 @@ impl StallWatch {
         self.0 = Some(Fetch { lack, stall, seen_at: now, is_connected: true });
     }
 
-    /// Notes that no connected node has anything more. A bad line also breaks connections, so the count goes on when a peer that
+    /// Notes that no connected node has anything more. A bad line also breaks connections, so the count continues when a peer that
     /// has left returns.
     pub(super) fn on_nothing_shown(
         &mut self,

@@ -110,7 +110,7 @@ impl Life<'_> {
         entry.is_some_and(|entry| people::has_address(&entry.sets, ADDRESS))
     }
 
-    /// A page that goes on must not be reported as stopped.
+    /// A page that makes progress must not be reported as stopped.
     fn check_not_stopped(&self, person: usize) -> Result<(), Failure> {
         let member = &self.world.members[self.people[person].machine];
         let is_overdue = member.node.iter().any(|node| node.seal_overdue(&self.page).is_some());

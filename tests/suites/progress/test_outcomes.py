@@ -90,7 +90,7 @@ def live_healthily():
             alarms.extend(f"{name}: {status}" for name, status in statuses.items() if LAGGING in status or OVERDUE in status)
             time.sleep(4)
 
-    # Ann's machine stays on, so that none of her timers starts anew.
+    # Ann's machine stays on, so that none of her timers restarts.
     end = time.monotonic() + OVERDUE_SECONDS + 30
     for number, absent in enumerate(itertools.cycle(FOUR[1:])):
         present = [name for name in FOUR if name != absent]

@@ -39,7 +39,7 @@ fn the_model_finds_a_seat_that_counts_twice() {
     assert!(two_nodes_of_one_seat(unrelated).unwrap_err().starts_with("one seal"));
 }
 
-/// Whether the page goes on after the faulty node is replaced, and any honest node is gone. The ballots have changed meanwhile,
+/// Whether a seal is decided after the faulty node is replaced, and any honest node is gone. The ballots have changed meanwhile,
 /// so that no node would propose the earlier seals again by itself.
 fn goes_on_after_replacement(height: &Height, state: &[usize], moved: &[MovedSeat]) -> bool {
     (0..state.len()).all(|gone| {
