@@ -538,7 +538,8 @@ impl Governance {
 
     /// The page as sealed, without open statements and without this node's memory of ended statements.
     fn bare(&self) -> Governance {
-        let (page, past) = (self.page.clone(), self.past.without_outcomes());
+        let page = self.page.clone();
+        let past = self.past.without_outcomes();
         let mut bare = Governance {
             waits_are_bounded: false,
             lending: self.lending.clone(),

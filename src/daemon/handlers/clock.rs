@@ -42,7 +42,8 @@ fn after_clock(survey: &Survey<'_>, page: &Governance) -> Option<Problem> {
 
 /// The newest seal of a page, here or on a peer, is dated far ahead, or this machine's clock is far behind.
 fn far_ahead(survey: &Survey<'_>, governance: &Governance) -> Option<Problem> {
-    let (node, page) = (survey.node, governance.page());
+    let node = survey.node;
+    let page = governance.page();
     let held_back = survey.api.peers().and_then(|peers| peers.postponed(&page.id()));
     let (time, now) = (held_back.map_or(page.head().time, |seal| seal.time), node.now());
     if !is_far_ahead(time, now) {

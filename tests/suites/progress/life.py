@@ -413,7 +413,7 @@ class Life:
         self.look(*self.club.machines)
         for name in members:
             status = self.club[name].status()
-            assert LAGGING not in status and OVERDUE not in status, f"the page goes on, but {name} reads: {status}"
+            assert LAGGING not in status and OVERDUE not in status, f"the page makes progress, but {name} reads: {status}"
 
     def live(self):
         self.found()
