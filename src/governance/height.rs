@@ -574,6 +574,10 @@ impl OpenHeight {
 
     /// Judges the seals that the rounds are waiting for.
     fn judge(&mut self, page: &Governance, clock: u64, find: Lookup) {
+        for (id, candidate) in &self.candidates {
+            self.rounds.note_date(*id, page.is_dated_ahead(&candidate.value.seal, clock));
+        }
+
         for id in self.rounds.wanted(&self.electorate) {
             let Some(candidate) = self.candidates.get_mut(&id) else { continue };
             if candidate.is_judged {

@@ -9,7 +9,7 @@
 //! dishonest node counts. A round in which no seal can get a quorum any more ends immediately. A seat can change its
 //! node during a height, which the module `cited` allows for. The module `timers` has the timeouts.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 mod cited;
 pub mod messages;
@@ -139,6 +139,8 @@ pub struct Rounds {
     wait: Option<Wait>,
     /// Set by [`Rounds::note_moved_seats`].
     moved_seats: Vec<MovedSeat>,
+    /// The judged seals that are dated ahead of this node's clock.
+    dated_ahead: BTreeSet<Id>,
 }
 
 impl Electorate {
@@ -191,6 +193,7 @@ impl Rounds {
             unix: Timestamp::EPOCH,
             wait: None,
             moved_seats: Vec::new(),
+            dated_ahead: BTreeSet::new(),
         }
     }
 

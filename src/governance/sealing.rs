@@ -370,9 +370,14 @@ impl Governance {
         Ok(())
     }
 
-    fn check_fresh(&self, seal: &Seal, contents: &Contents, clock: u64) -> Result<(), SealRefusal> {
+    /// Whether the next seal has a later date than a node with this clock accepts in a new proposal (S6).
+    pub(super) fn is_dated_ahead(&self, seal: &Seal, clock: u64) -> bool {
         let previous = self.page.head().time;
-        if seal.time > (previous + 1).max(clock.saturating_add(SEAL_AHEAD.as_secs())) {
+        seal.time > (previous + 1).max(clock.saturating_add(SEAL_AHEAD.as_secs()))
+    }
+
+    fn check_fresh(&self, seal: &Seal, contents: &Contents, clock: u64) -> Result<(), SealRefusal> {
+        if self.is_dated_ahead(seal, clock) {
             return Err(SealRefusal::Ahead { time: seal.time, clock });
         }
         if let Some(id) = contents.operations.iter().find(|id| !self.operations.contains_key(*id)) {

@@ -16,6 +16,15 @@ impl Rounds {
         self.moved_seats = seats;
     }
 
+    /// Notes whether a proposed seal is dated ahead of this node's clock.
+    pub(crate) fn note_date(&mut self, seal: Id, is_ahead: bool) {
+        if is_ahead {
+            self.dated_ahead.insert(seal);
+        } else {
+            self.dated_ahead.remove(&seal);
+        }
+    }
+
     /// Whether the newest seal names this node for a seat that has moved since.
     pub(crate) fn is_replaced(&self, node: &RawKey) -> bool {
         self.moved_seats.iter().any(|seat| seat.sealed_node == Some(*node))
@@ -45,9 +54,12 @@ impl Rounds {
         }
 
         // However many seats have moved, nodes that cannot stop the page must not be able to invent a quorum.
+        let is_plausible = shown + unknown >= electorate.quorum && shown >= electorate.skip();
+
+        // In a small club one member can make a quorum plausible, so no honest node may have checked the date.
         if shown >= electorate.quorum {
             CitedQuorum::Shown
-        } else if shown + unknown >= electorate.quorum && shown >= electorate.skip() {
+        } else if is_plausible && !self.dated_ahead.contains(&seal) {
             CitedQuorum::Plausible
         } else {
             CitedQuorum::Missing
@@ -69,6 +81,10 @@ mod tests {
 
     /// The quorum of these prevotes among four seats, of which the first have moved. The first seat's old node is known.
     fn judged(moved: u8, prevoters: &[u8]) -> CitedQuorum {
+        judged_with_date(moved, prevoters, false)
+    }
+
+    fn judged_with_date(moved: u8, prevoters: &[u8], is_ahead: bool) -> CitedQuorum {
         let power = (0..4).map(|n| (node(n), 1)).collect();
         let electorate = Electorate { power, total: 4, quorum: 3, ..Electorate::default() };
         let seat =
@@ -76,6 +92,7 @@ mod tests {
 
         let mut rounds = Rounds::new(node(100));
         rounds.note_moved_seats((0..moved).map(seat).collect());
+        rounds.note_date(SEAL, is_ahead);
         for n in prevoters {
             rounds.vote(node(*n), Vote { round: 0, step: Step::Prevote, seal: Some(SEAL) });
         }
@@ -90,6 +107,13 @@ mod tests {
         assert_eq!(judged(1, &[0, 1, 2]), CitedQuorum::Shown);
         assert_eq!(judged(1, &[OLD, 0, 1]), CitedQuorum::Missing);
         assert_eq!(judged(0, &[OLD, 1, 2]), CitedQuorum::Missing);
+    }
+
+    /// S2 refuses: a seal that is dated ahead, by a quorum that is only plausible.
+    #[test]
+    fn only_a_shown_quorum_vouches_for_a_date() {
+        assert_eq!(judged_with_date(1, &[1, 2], true), CitedQuorum::Missing);
+        assert_eq!(judged_with_date(1, &[OLD, 1, 2], true), CitedQuorum::Shown);
     }
 
     #[test]
