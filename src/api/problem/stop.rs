@@ -11,6 +11,12 @@ use crate::{api::quorum::SealProgress, key::PublicKey, page::name::Name};
 pub(crate) enum PageStop {
     /// A node with a seat has shown a newer seal or statement, and fetching it makes no progress (N3).
     NotCatchingUp { page: Name, peer: PublicKey, duration: Duration },
-    /// A seal has been due for long, with a quorum online (S8). `selector` names the page in a command.
-    SealOverdue { page: Name, selector: String, duration: Duration, progress: Option<SealProgress> },
+    /// A seal has been due for long, with a quorum online (S8). `selector` names the page in the command that renews it.
+    /// It is `None` if members have proposed a successor already.
+    SealOverdue {
+        page: Name,
+        selector: Option<String>,
+        duration: Duration,
+        progress: Option<SealProgress>,
+    },
 }

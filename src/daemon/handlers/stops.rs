@@ -49,7 +49,9 @@ pub(super) fn add(survey: &Survey<'_>, problems: &mut Vec<Problem>) {
 ///
 /// Machines that are never online together cannot measure a stop, so a change that has waited for a whole long timer counts too.
 pub(super) fn is_seal_overdue(node: &Node, page: &Governance) -> bool {
-    let has_waited_long = |since: u64| node.timestamp().since(Timestamp(since)) >= ROUND_LONG_TIME;
+    // Ballots are dated by the seal clock.
+    let now = node.timestamp() - node.clock_lag(page);
+    let has_waited_long = |since: u64| now.since(Timestamp(since)) >= ROUND_LONG_TIME;
 
     node.seal_overdue(&page.page().id()).is_some()
         || page.unsealed_since().is_some_and(has_waited_long)
@@ -58,7 +60,7 @@ pub(super) fn is_seal_overdue(node: &Node, page: &Governance) -> bool {
 fn overdue(survey: &Survey<'_>, page: &Governance, duration: Duration) -> Problem {
     problem(PageStop::SealOverdue {
         page: page.page().name().clone(),
-        selector: survey.node.name_selector(page.page()),
+        selector: page.successors().is_empty().then(|| survey.node.name_selector(page.page())),
         duration,
         progress: Seats::of(page, &survey.attendance).progress(page),
     })

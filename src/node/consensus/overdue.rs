@@ -35,11 +35,15 @@ impl Node {
 
     fn chance_of_seal(&self, page: &Governance, entry: &PageState, now: Clocks) -> Chance {
         // An expiry alone does not count, because nodes need not agree on when an operation is old (S6).
-        let is_change_due = !page.page().is_demonstration()
+        let has_changes = !page.page().is_demonstration()
             && page.seating().power() > 0
-            && page.has_changes_to_seal(now.unix)
-            && page.check_ready(now.unix).is_ok();
-        if !is_change_due {
+            && page.has_changes_to_seal(now.unix);
+        if !has_changes {
+            return Chance::None;
+        }
+
+        // The interval between seals is measured by the seal clock, which can lag behind the machine's clock.
+        if page.check_ready(self.seal_time(page, Timestamp(now.unix)).0).is_err() {
             return Chance::None;
         }
 

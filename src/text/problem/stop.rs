@@ -24,9 +24,12 @@ impl PageStop {
             PageStop::SealOverdue { page, selector, duration, progress } => advice!(
                 "the next seal of {} is overdue: enough machines have been online for {}", bare(page), lasted(duration.as_secs());
                 "{}Have each member update djdns and run `djdns status`. `djdns -v serve` logs whom the seal waits for\n\
-                 If nothing else helps, the members can move to a new page: `djdns page renew {}`",
+                 If nothing else helps, the members can move to a new page: {}",
                 progress.as_ref().map(|it| capitalized(&quorum::progress(it, people)) + "\n").unwrap_or_default(),
-                typed(selector)
+                match selector {
+                    Some(selector) => format!("`djdns page renew {}`", typed(selector)),
+                    None => "`djdns inbox` shows the successor that members have proposed".to_owned(),
+                }
             ),
         }
     }
