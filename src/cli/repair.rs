@@ -27,7 +27,7 @@ pub struct Repair {
     /// backup work again
     #[arg(long, value_name = "BACKUP")]
     from: Option<PathBuf>,
-    /// Go on without this lost file
+    /// Continue without this lost file
     #[arg(long, value_name = "NAME")]
     reset: Option<String>,
     /// Stop listing the steps after a restore
@@ -49,6 +49,7 @@ impl Repair {
     pub fn run(self, context: &mut Context) -> Result<()> {
         let taken = self.from.map(|backup| take_from(context, &backup)).transpose()?;
         let Repaired { files: staged, keys } = taken.unwrap_or_default();
+        let reset = self.reset.as_ref().map(|name| format!("`{name}` was reset\n"));
         let files = match self.reset {
             Some(name) => context.reset_file(name)?,
             None if self.dismiss => context.dismiss_restore()?,
@@ -63,7 +64,7 @@ impl Repair {
             return output::print_json(&report);
         }
         let taken = report.taken.iter().map(|name| format!("`{name}` was taken from the backup\n"));
-        let mut text: String = taken.collect();
+        let mut text: String = reset.into_iter().chain(taken).collect();
         if !staged.is_empty() && context.daemon_runs()? {
             text += "Restart djdns to use it\n";
         }

@@ -374,7 +374,7 @@ fn sentence(kind: &ProblemKind, command: &str, people: &People) -> Advice {
         NodeVotedTwice { node, page, height } => advice!(
             "the node {} voted for two seals of {page} at height {height}", people.person(node);
             "The node has forgotten a vote after a restore, shares its key with a copy, or is dishonest\n\
-             Changes still become final. Ask its owner whether a copy of its data directory is in use"
+             Ask its owner to run `djdns status`, and whether a copy of its data directory is in use"
         ),
         ClockUnconfirmed { now, jump } => advice!(
             "this machine's clock says {now}, an unconfirmed jump of {}", lasted(jump.as_secs());

@@ -12,7 +12,15 @@ use crate::{
 
 pub(super) fn problems(survey: &Survey<'_>) -> Vec<Problem> {
     let ahead = survey.own.iter().filter_map(|page| after_clock(survey, page));
-    let far_ahead = survey.voting().filter_map(|page| far_ahead(survey, page));
+    let mut far_ahead = Vec::from_iter(survey.voting().filter_map(|page| far_ahead(survey, page)));
+
+    // A clock that is behind is one problem, however many pages show it.
+    let mut is_reported = false;
+    far_ahead.retain(|problem| {
+        !matches!(problem.kind, ProblemKind::ClockDiffers { .. })
+            || !std::mem::replace(&mut is_reported, true)
+    });
+
     unconfirmed(survey).into_iter().chain(ahead).chain(far_ahead).collect()
 }
 

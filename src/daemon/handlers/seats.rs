@@ -70,9 +70,13 @@ pub(super) fn problems(survey: &Survey<'_>) -> Vec<Problem> {
         borrowers.retain(|(_, seats)| seats.borrowed > 0);
 
         let found = borrowers.iter().filter_map(|(node, seats)| {
+            // Until the next seal, which may need the lent seats, a lost node still has its owner.
+            let is_orphaned =
+                seats.owner.is_none_or(|owner| page.node_declared_lost(&owner) == Some(*node));
+
             let node = node_power(survey.api, page, *node, seats);
             let name = page.page().name().clone();
-            if seats.owner.is_none() {
+            if is_orphaned {
                 Some(SeatProblem::Orphaned { page: name, node })
             } else if is_concentrated(page, seats) {
                 Some(SeatProblem::Concentrated { page: name, node })

@@ -173,8 +173,7 @@ impl Node {
     }
 
     fn seals_alone(&self, page: &Governance) -> bool {
-        let height = OpenHeight::new(page, &self.key());
-        let electorate = height.electorate();
+        let electorate = page.electorate();
         electorate.power.get(&self.key().raw()).is_some_and(|power| *power >= electorate.quorum)
     }
 }

@@ -19,7 +19,7 @@ pub(super) fn held_back(page: &Name, reason: &HeldBack) -> Advice {
         HeldBack::KeyUsedTwice => advice!(
             "this node does not vote on {page}: its key has voted twice, and has the power to fork the page";
             "Either the node has forgotten a vote after a restore, or a copy of its data directory runs elsewhere\n\
-             Stop any such copy. Then stop djdns here, remove `node.key`, and run `djdns repair --reset node.key`\n\
+             Stop any such copy. Then stop djdns here, remove `node.key` from the data directory, and run `djdns repair --reset node.key`\n\
              Start djdns again, and run `djdns host {} --old-node-lost`",
             typed_page(page)
         ),

@@ -6,7 +6,7 @@ import time
 
 import lab
 from laptops import CLUB
-from members import DISK, Machine, Members
+from members import DAY, DISK, Machine, Members, Transcript, calendar
 
 THREE, FOUR = ("ann", "ben", "cleo"), ("ann", "ben", "cleo", "dan")
 VOTED_TWICE, STILL_LENT = "its key has voted twice", "is still lent to ann"
@@ -36,7 +36,7 @@ class Story(lab.Test):
         advice = self.club.wait_for(problem, f"'{words}' at {name}'s")
         return [shlex.split(command) for command in re.findall(r"`djdns ([^`]*)`", advice)]
 
-    def assert_goes_on(self):
+    def assert_makes_progress(self):
         self.club.propose("ann", "ben", "nas")
         self.club.wait_until_final("nas")
         for name in self.club.running():
@@ -82,7 +82,7 @@ class VotedTwice(Story):
     def wait_for_prevote(self, name, label):
         self.club.wait_for(lambda: "33 % of" in self.club[name].says("explain", f"{label}.{CLUB}"), f"Ann's prevote for {label}")
 
-    def test_a_new_node_key_lets_the_page_go_on(self):
+    def test_the_page_seals_again_with_a_new_node_key(self):
         club, ann = self.club, self.club["ann"]
         reset, host = self.commands("ann", VOTED_TWICE)
         club.only(*FOUR)
@@ -102,7 +102,7 @@ class VotedTwice(Story):
         _, take_back = self.commands("dan", STILL_LENT)
         club["dan"].must(*take_back)
         club.wait_until_sealed()
-        self.assert_goes_on()
+        self.assert_makes_progress()
 
 
 class DelegateLost(Story):
@@ -116,11 +116,30 @@ class DelegateLost(Story):
         ann.switch_on()
         self.assertIn("Ask the lenders", ann.attempt("host", CLUB, "--old-node-lost").stderr)
 
+        self.commands("ben", "Only a lender can move her seat")
         (host,) = self.commands("cleo", STILL_LENT)
         self.assertIn("--old-node-lost", host)
         club["cleo"].must(*host)
         club.wait_until_sealed()
-        self.assert_goes_on()
+        self.assert_makes_progress()
+
+
+class LaggingClock(lab.Test):
+    def test_a_new_change_after_a_long_pause_is_no_reason_to_renew(self):
+        ann = Machine("zoe", Transcript())
+        ann.switch_on()
+        self.addCleanup(ann.switch_off)
+        ann.must("found", CLUB, "--alone", "--name", "ann")
+        ann.must("propose", CLUB, "params", "seal_interval=3600")
+        lab.wait_for(lambda: not ann.json("proposals", CLUB)["operations"], "the seal")
+
+        ann.switch_off()
+        calendar().pass_time(41 * DAY)
+        ann.switch_on()
+        for label in "first", "second":
+            ann.must("set", f"{label}.{CLUB}", "192.0.2.1")
+
+        self.assertIn("needs no renewal", ann.attempt("page", "renew", CLUB).stderr)
 
 
 lab.main()
