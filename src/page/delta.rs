@@ -46,6 +46,16 @@ impl Delta {
         before.rdata.iter().all(|record| after.rdata.binary_search(record).is_ok())
     }
 
+    /// Whether the type gets a new record, and does not only add it to its records. The first record of a type counts too,
+    /// because `set` and `add` make the same operation for it.
+    fn replaces(&self, rtype: RecordType) -> bool {
+        let Some(after) = set_of(&self.after, rtype) else { return false };
+        let before = set_of(&self.before, rtype).map_or(&[][..], |set| &set.rdata);
+
+        let has_new = after.rdata.iter().any(|record| before.binary_search(record).is_err());
+        has_new && !self.keeps(rtype)
+    }
+
     /// Whether nothing of this change is left to do: each changed type is as wanted in `present`, or after a later change of the
     /// same author, or such a change has retried it, or replaced or deleted its records. The first record of a type may be an addition, so it
     /// replaces nothing.
@@ -78,7 +88,7 @@ impl Delta {
         present.order_by_key(|set| set.rtype);
     }
 
-    /// Applies the change record by record, so that the records of another change stay.
+    /// Makes the change again. A replaced set is replaced again, and an addition or a deletion keeps the records of other changes.
     pub fn merge(&self, present: &mut Vec<RecordSet>) {
         for rtype in self.types() {
             let merged = self.merged(rtype, present);
@@ -91,6 +101,10 @@ impl Delta {
     fn merged(&self, rtype: RecordType, present: &[RecordSet]) -> Option<RecordSet> {
         let before = set_of(&self.before, rtype);
         let after = set_of(&self.after, rtype);
+        if self.replaces(rtype) {
+            return after.cloned();
+        }
+
         let present = set_of(present, rtype);
         let has = |set: Option<&RecordSet>, record: &Rdata| {
             set.is_some_and(|set| set.rdata.binary_search(record).is_ok())

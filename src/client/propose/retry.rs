@@ -19,21 +19,25 @@ use crate::{
     },
     client::{Client, ClientError, Proposal, Result, keys::ring::Keyring, signing},
     control::calls::people,
-    governance::{operation::RosterChange, owners::recorded_name, petition::Joining},
+    governance::{operation::RosterChange, petition::Joining},
     page::{
         delta::{Delta, set_of},
         name::Owner,
-        record::RecordType,
     },
-    text::change::key_text,
-    util::plural::texts,
+    text::{
+        change::{diff::data_text, key_text},
+        shortened,
+    },
 };
+
+/// The longest data of a record in a warning (choice: an IPv6 address or a host name fits).
+const RECORD_CHARS_MAX: usize = 60;
 
 const MIXED_BATCH: &str =
     "only a batch of names or of people can be proposed again\nPropose its changes one by one";
 const ALL_IN_EFFECT: &str = "nothing was proposed, because all of these changes are in effect";
 const NOTHING_LEFT: &str = "nothing was proposed, because the proposal has nothing left to change\n\
-    A retry keeps the records that other members have added since. To remove these records, delete them";
+    A retry of a deletion keeps the records that other members have added since. To remove these records, delete them";
 
 /// The new proposal.
 pub(crate) enum Retried {
@@ -115,8 +119,8 @@ fn retry_names(
     let mut plan = proposer.plan(client)?;
     plan.options.list_changes = true;
 
-    let overridden = RefCell::new(BTreeSet::new());
-    let edits = edits(changes, &overridden)?;
+    let undone = RefCell::new(BTreeSet::new());
+    let edits = edits(changes, &undone)?;
 
     let retried = if let [only] = &edits[..] {
         match plan.change(client, &only.owner, &only.edit) {
@@ -131,12 +135,10 @@ fn retry_names(
         Retried::Batch(Box::new(batch))
     };
 
-    let names = texts(overridden.take());
-    if !names.is_empty() {
-        client.warn(format!(
-            "this replaces the newer records of {}, because a name cannot have both",
-            first_names(names.iter().map(String::as_str))
-        ));
+    let undone = undone.take();
+    if !undone.is_empty() {
+        let records = first_names(undone.iter().map(String::as_str));
+        client.warn(format!("this replaces newer records: {records}"));
     }
     Ok(retried)
 }
@@ -173,10 +175,10 @@ fn remaining_members(
     Ok(remaining)
 }
 
-/// The edits that make changes again. They note the names at which they have to replace the records of another change.
+/// The edits that make changes again. They note the records of other changes that they replace.
 fn edits<'c>(
     changes: &'c [ProposedChange],
-    overridden: &'c RefCell<BTreeSet<Owner>>,
+    undone: &'c RefCell<BTreeSet<String>>,
 ) -> Result<Vec<NameEdit<'c>>> {
     let mut by_owner: BTreeMap<&Owner, Vec<&EntryChange>> = BTreeMap::new();
     for change in changes {
@@ -190,9 +192,7 @@ fn edits<'c>(
     for (owner, changes) in by_owner {
         edits.push(NameEdit::new(owner.clone(), move |sets| {
             for change in &changes {
-                if !redo(change, sets) {
-                    overridden.borrow_mut().insert(change.owner.clone());
-                }
+                undone.borrow_mut().extend(redo(change, sets));
             }
             Ok(())
         }));
@@ -200,44 +200,34 @@ fn edits<'c>(
     Ok(edits)
 }
 
-/// Applies a change to the present records of its name. Returns whether the records of other changes could stay.
-fn redo(change: &EntryChange, present: &mut Sets) -> bool {
+/// Applies a change to the present records of its name. Returns the removed records that its author had not seen.
+fn redo(change: &EntryChange, present: &mut Sets) -> Vec<String> {
     if change.after.is_empty() && change.before.is_none() {
         present.clear();
-        return true;
+        return Vec::new();
     }
 
-    let delta = Delta::new(change.known_before().as_slice(), change.after.as_slice());
-    let mut merged = present.clone();
-    delta.merge(&mut merged);
+    let before = change.known_before().as_slice();
+    let earlier = present.clone();
+    Delta::new(before, change.after.as_slice()).merge(present);
 
-    if is_ambiguous(&change.owner, &merged) {
-        delta.apply(present);
-    } else {
-        present.clone_from(&merged);
+    let mut undone = Vec::new();
+    for set in &earlier {
+        for record in &set.rdata {
+            let has = |sets| set_of(sets, set.rtype).is_some_and(|it| it.rdata.contains(record));
+            if !has(before) && !has(present) {
+                let data = shortened(data_text(set.rtype, &record.0), RECORD_CHARS_MAX);
+                undone.push(format!("{} {} {data}", change.owner, set.rtype));
+            }
+        }
     }
-    *present == merged
-}
-
-/// Whether a name would lead to two things of which it can have only one, such as two sites, or an alias and an address.
-fn is_ambiguous(owner: &Owner, sets: &Sets) -> bool {
-    use RecordType as Type;
-    let has = |rtype| set_of(sets, rtype).is_some();
-    let is_single = |rtype| {
-        [Type::CNAME, Type::DNAME, Type::PAGE, Type::SITE, Type::SERVICE, Type::ALBUM]
-            .contains(&rtype)
-            || recorded_name(owner).is_some()
-    };
-
-    sets.iter().any(|set| set.rdata.len() > 1 && is_single(set.rtype))
-        || has(Type::CNAME) && sets.len() > 1
-        || has(Type::SITE) && has(Type::SERVICE)
+    undone
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::page::{entry::RecordSets, name::Name};
+    use crate::page::{entry::RecordSets, name::Name, record::RecordType};
 
     #[test]
     fn a_change_is_redone_on_the_present_records() {
@@ -249,20 +239,22 @@ mod tests {
             let text = has_text.then(|| (RecordType::TXT, 60, vec![1, b'x']));
             RecordSets::gather(addresses.chain(text), &owner, &page).unwrap()
         };
-        let check = |before: &[u8], after: &[u8], present: &[u8], expect: &[u8]| {
-            let change = EntryChange {
-                owner: owner.clone(),
-                before: Some(sets(before, false)),
-                after: sets(after, false),
+        let check =
+            |before: &[u8], after: &[u8], present: &[u8], expect: &[u8], undone: &[&str]| {
+                let change = EntryChange {
+                    owner: owner.clone(),
+                    before: Some(sets(before, false)),
+                    after: sets(after, false),
+                };
+                let mut present = sets(present, true).into_vec();
+                assert_eq!(redo(&change, &mut present), undone);
+                assert_eq!(present, sets(expect, true).into_vec());
             };
-            let mut present = sets(present, true).into_vec();
-            assert!(redo(&change, &mut present));
-            assert_eq!(present, sets(expect, true).into_vec());
-        };
-        check(&[], &[1], &[2], &[1, 2]);
-        check(&[1], &[2], &[3], &[2, 3]);
-        check(&[1], &[1, 2], &[3], &[2, 3]);
-        check(&[1, 2], &[1, 3], &[2], &[3]);
-        check(&[1], &[], &[1, 3], &[3]);
+        check(&[], &[1], &[2], &[1], &["www A 192.0.2.2"]);
+        check(&[1], &[2], &[3], &[2], &["www A 192.0.2.3"]);
+        check(&[1, 2], &[1, 3], &[2], &[1, 3], &[]);
+        check(&[1], &[1, 2], &[3], &[2, 3], &[]);
+        check(&[1, 2], &[1], &[1, 2, 3], &[1, 3], &[]);
+        check(&[1], &[], &[1, 3], &[3], &[]);
     }
 }

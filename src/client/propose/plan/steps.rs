@@ -106,7 +106,7 @@ fn settled_failures(edit: &NameEdit<'_>, draft: &EntryDraft, after: &Sets) -> Ve
         failed.apply(&mut sets);
         let is_overridden = (edit.edit)(&mut sets).is_ok() && sets == *after;
 
-        // A retry makes the failed change again, beside the records of the winner.
+        // A retry makes the failed change again, on the records of the winner.
         let mut merged = draft.records().to_vec();
         failed.merge(&mut merged);
         let is_retried = merged == *after;
