@@ -123,8 +123,9 @@ pub(crate) mod tree_file;
 mod ui;
 pub(crate) mod undo;
 pub(crate) mod uninstall;
+mod untouched;
 pub(crate) mod user_files;
-mod vote;
+pub(crate) mod vote;
 pub(crate) mod vote_flow;
 
 #[doc(inline)]

@@ -4,7 +4,6 @@
 //! that an interrupted restore can run again.
 
 mod settings;
-mod untouched;
 
 use std::{
     fs::File,
@@ -14,7 +13,7 @@ use std::{
 
 use zeroize::Zeroizing;
 
-use self::untouched::is_untouched;
+use super::untouched::is_untouched;
 use crate::{
     api::{error::note::ActionNote, files::OldMachine, report::PageSummary, user_files::UserFile},
     client::{

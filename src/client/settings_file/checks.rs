@@ -8,17 +8,22 @@ use std::{
     fs,
     net::SocketAddr,
     path::{self, Path, PathBuf},
+    sync::Arc,
 };
 
 use super::Change;
 use crate::{
-    client::{Client, ClientError, Result, location::service_dir, session::environment},
+    client::{
+        Client, ClientError, Result, location::service_dir, session::environment,
+        untouched::is_untouched,
+    },
     clock,
     config::{self, Config, ConfigError},
     daemon::certificate,
     limits::CONFIG_BYTES_MAX,
     node,
     os::{path_error, permissions, port_owner, systemd},
+    store::{Store, disk::RealDisk},
     text::settings_file::{self as text, DirState, LeftData},
 };
 
@@ -153,7 +158,7 @@ impl Draft<'_> {
         let named = config::data_dir_despite_errors(Some(self.path), &environment);
         let Some(old) = self.data_dir(named) else { return Ok(()) };
         let is_of_service = Some(old.as_path()) == service_dir();
-        let has_data = old.join("pages").is_dir() || is_of_service && !node::is_new(&old);
+        let has_data = has_own_pages(&old) || is_of_service && !node::is_new(&old);
         let is_same = old.canonicalize().is_ok_and(|old| new.canonicalize().ok() == Some(old));
         // A user's own file does not affect the service.
         if !has_data || is_same || is_of_service && !self.is_file_of_service() {
@@ -207,6 +212,14 @@ fn listeners(config: &Config) -> Vec<Listener> {
         }
     }
     listeners
+}
+
+/// Whether a data directory has more than the demonstration, which a new directory gets again.
+fn has_own_pages(dir: &Path) -> bool {
+    match Store::open_read_only(Arc::new(RealDisk), dir) {
+        Ok(store) => !is_untouched(&store),
+        Err(_) => dir.join("pages").is_dir(),
+    }
 }
 
 fn state_of(dir: &Path) -> DirState {

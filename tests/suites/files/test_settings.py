@@ -159,6 +159,10 @@ class Settings(lab.Test):
         self.ann.execute("sh", "-c", "mkdir -p .local/share && cp -a first .local/share/djdns")
         self.config("set", "data-dir", "second", "--config", "second.toml")
 
+    def test_the_demonstration_is_no_reason_to_stay(self):
+        self.ann.start()
+        self.assertNotIn("without your pages", self.config("set", "data-dir", "~/disk"))
+
     def test_a_value_that_stops_the_start_is_refused(self):
         self.write("hosts = true\n")
         self.assertIn("/etc/passwd is not a directory", self.refused("set", "data-dir", "/etc/passwd"))
