@@ -1,6 +1,7 @@
 //! A page's history as a hash chain that reveals removed or altered rows.
 
 mod csv;
+mod filled;
 
 use std::{
     ops::{RangeBounds, RangeInclusive},
@@ -124,18 +125,34 @@ fn fields(row: &AuditRow) -> [String; 8] {
 
 /// Compares an exported file with the log. Returns the numbers of its first and last row.
 fn check(rows: &[AuditRow], text: &str) -> Result<(u64, u64), String> {
-    // Editors, mail and git change the ends of lines.
-    let unix = |text: &str| text.replace("\r\n", "\n");
     let text = unix(text).trim_end().to_owned() + "\n";
     let (format, body) = match text.strip_prefix(&unix(&csv_head())) {
         Some(body) => (AuditFormat::Csv, body),
         None => (AuditFormat::Json, text.as_str()),
     };
-    // The text after a row, if the text begins with that row.
-    let after = |text, row: &AuditRow| {
-        str::strip_prefix(text, &unix(&line(row, format)))
-            .or_else(|| str::strip_prefix(text, &unix(&legacy_line(row, format))))
-    };
+
+    check_same_log(rows, body, format)
+        .or_else(|error| filled::check(rows, body, format).unwrap_or(Err(error)))
+}
+
+/// Editors, mail and git change the ends of lines.
+fn unix(text: &str) -> String {
+    text.replace("\r\n", "\n")
+}
+
+/// The text after a row, if the text begins with that row.
+fn after_row<'t>(text: &'t str, row: &AuditRow, format: AuditFormat) -> Option<&'t str> {
+    text.strip_prefix(&unix(&line(row, format)))
+        .or_else(|| text.strip_prefix(&unix(&legacy_line(row, format))))
+}
+
+/// [`check`] for a file that was exported from the log as it is now.
+fn check_same_log(
+    rows: &[AuditRow],
+    body: &str,
+    format: AuditFormat,
+) -> Result<(u64, u64), String> {
+    let after = |text, row: &AuditRow| after_row(text, row, format);
     let Some(first) = rows.iter().position(|row| after(body, row).is_some()) else {
         return Err(no_first_row(rows, body, format));
     };

@@ -18,7 +18,7 @@ use crate::{
     id::{Id, Kind},
     node::log::{
         append::PendingAppend,
-        replay::{self, Start},
+        replay::{self, Cause, Note, Start},
         rewrite::seal_of,
         snapshot::Download,
     },
@@ -126,7 +126,7 @@ impl Rebuild {
                 |it: &Segment| it.seals.last().is_some_and(|last| last.seal == top.seal);
             if let Some(position) = self.segments.iter().position(ends_here) {
                 let segment = self.segments.swap_remove(position);
-                return self.replay(&segment);
+                return self.fill(&segment);
             }
 
             let (page, _) = own.jumped_by(&snapshot, Trust::Checked)?;
@@ -138,6 +138,20 @@ impl Rebuild {
 
         self.log.records.extend(parts);
         self.log.records.push(end);
+        Ok(())
+    }
+
+    /// Writes a segment in place of its snapshot. Its note tells `audit --check` which rows an earlier export lacks.
+    fn fill(&mut self, segment: &Segment) -> Result<(), RebuildError> {
+        let last = self.log.records.iter().rfind(|record| record.kind == replay::NOTE);
+        let note = last.and_then(|record| Note::read(&record.bytes));
+        let note = note.filter(|note| note.cause() != Some(Cause::Fetched));
+
+        self.log
+            .records
+            .extend(note.as_ref().map(|it| Note::new(it.time, Cause::Fetched).record()));
+        self.replay(segment)?;
+        self.log.records.extend(note.map(|note| note.record()));
         Ok(())
     }
 

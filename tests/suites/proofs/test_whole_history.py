@@ -62,6 +62,28 @@ class WholeHistory(machines.Test):
         zoe.carry(self.history.bundle())
         self.wait_until_whole(zoe)
 
+    def test_an_audit_file_outlasts_the_filling_of_a_hole(self):
+        zoe = self.holder("zoe", self.history.bundle())
+        self.change(5)
+        zoe.carry(self.history.snapshot())
+        self.change(2)
+        zoe.carry(self.history.snapshot())
+        exports = {form: zoe.run("audit", CLUB, "--format", form).splitlines(keepends=True) for form in ("json", "csv")}
+
+        zoe.run("page", "follow", CLUB, "--history", "whole")
+        zoe.carry(self.history.bundle())
+        self.wait_until_whole(zoe)
+
+        def check(lines):
+            (zoe.folder / "filed").write_text("".join(lines))
+            return zoe.execute("djdns", "audit", CLUB, "--check", "filed", check=False).returncode
+
+        for lines in exports.values():
+            self.assertEqual(check(lines), 0)
+            self.assertEqual(check(lines[:-2] + lines[-1:]), 1)
+            self.assertEqual(check(lines[:-2] + [lines[-1], lines[-2]]), 1)
+            self.assertEqual(check(lines[:-1] + [lines[-1].replace("height", "hight")]), 1)
+
     def test_a_seal_without_votes_raises_an_alarm(self):
         zoe = self.holder("zoe", self.history.bundle())
         zoe.run("page", "follow", CLUB, "--history", "whole")
